@@ -115,7 +115,8 @@ fn hold_and_release(name: &str, mut venue: Venue) {
         timed(|| run(&ends))
     }) / COUNT;
     holding.sort_unstable();
-    let (waiting, holding) = (venue.map.waitlist().len(), holding[holding.len() / 2]);
+    let waiting = venue.map.waitlist().len();
+    let holding = holding[holding.len() / 2];
     println!("| {name} | {releasing:.1?} | {waiting} wait; a hold takes {holding:.1?} |");
 }
 
@@ -149,7 +150,8 @@ fn waitlist() {
         let all = venue.ok(block(&names(0..seats)));
         let mut venue = venue.queue(MAX_WAITLIST_ENTRIES, |n, join| {
             let leg = n as u16 % leg_count;
-            (join.request.quantity, join.request.legs) = (2, Span::Legs(legs(leg, leg + 1)));
+            join.request.quantity = 2;
+            join.request.legs = Span::Legs(legs(leg, leg + 1));
         });
         venue.ok(unblock(all, "s0"));
         let name = |what| format!("{} couples, {seats} seats: {what}", venue.map.waitlist().len());
@@ -267,7 +269,8 @@ fn class_holds() {
         let rounds: Vec<_> = (0..3 * ROUNDS).map(|_| kinds.map(round)).collect();
         let fastest = |kind: usize| rounds.iter().map(|times| times[kind]).min().unwrap();
         for (index, (kind, _)) in kinds.iter().enumerate() {
-            let (time, ratio) = (fastest(index), fastest(0).div_duration_f64(fastest(index)));
+            let time = fastest(index);
+            let ratio = fastest(0).div_duration_f64(fastest(index));
             println!("| {request} {kind} | {time:.2?} | {ratio:.2} of the plain throughput |");
         }
     }
@@ -294,7 +297,8 @@ fn class_limits() {
         let mut venue = closed(Venue::new(hall(1000, 100, 1), 118));
         let held = venue.ok(in_class("c255", hold(&names(0..100))));
         let venue = venue.queue(rides.len(), |n, join| {
-            (join.request.legs, join.options.fare_class) = (Span::Legs(rides[n]), wanted.into());
+            join.request.legs = Span::Legs(rides[n]);
+            join.options.fare_class = wanted.into();
             join.options.cheapest_class = wanted.is_empty();
         });
         let name = format!("release while {} wait for {name}", venue.map.waitlist().len());
@@ -317,7 +321,8 @@ fn selection() {
     batch("of the same", &mut tables, |_| best(100, Attributes::NONE));
 
     // Each seat is free on one eighth of the trip.
-    let (mut venue, share) = (train(), LEGS / MAX_SEGMENTS as u16);
+    let mut venue = train();
+    let share = LEGS / MAX_SEGMENTS as u16;
     for (first, part) in (0..65_536).step_by(128).zip((0..MAX_SEGMENTS as u16).cycle()) {
         let seats = names(first..first + 128);
         for (from, to) in [(0, part * share), ((part + 1) * share, LEGS)] {
@@ -407,7 +412,8 @@ fn vehicle_swaps() {
 fn whole_trip(mut venue: Venue, holds: impl Iterator<Item = CommandBody>) {
     let holds: Vec<_> = holds.map(|hold| venue.ok(hold)).collect();
     venue.ok(release(holds[0]));
-    let (map, legs) = (&venue.map, venue.map.legs());
+    let map = &venue.map;
+    let legs = venue.map.legs();
     read("states of all seats", || map.view().seats(legs).flatten().count());
     read("free places", || map.view().free(ZoneNo::new(0), legs));
     read("owners of a seat", || map.seat_story(SeatNo::new(0), legs));

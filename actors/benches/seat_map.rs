@@ -57,7 +57,8 @@ impl Trip {
             layout: Arc::new(Layout::new(spec).unwrap()),
             rules: Rules::default(),
         });
-        let (at, pos) = (Timestamp::default(), LogPosition::new(LogIndex::new(1), 0));
+        let at = Timestamp::default();
+        let pos = LogPosition::new(LogIndex::new(1), 0);
         let map = SeatMap::open(at, pos, command_id(u64::MAX), &open).unwrap();
         Self { map, index: 1, at: 0 }
     }

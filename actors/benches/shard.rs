@@ -72,7 +72,8 @@ impl ShardLog for RecordingLog {
     }
 
     fn leadership(&self) -> Leadership {
-        let (leader, term) = (Some(1), 1);
+        let leader = Some(1);
+        let term = 1;
         Leadership {
             leader,
             term,
@@ -248,7 +249,8 @@ async fn run(batch: usize, per_trip: u32) {
         resent: false,
         wanted_until_ms: NEVER,
     };
-    let (mut leader, mut follower) = (Replica::start().await, Replica::start().await);
+    let mut leader = Replica::start().await;
+    let mut follower = Replica::start().await;
     let body = open();
     for number in 0..TRIPS {
         let id = CommandId::from_u128(u128::from(number) + 1).unwrap();

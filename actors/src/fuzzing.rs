@@ -117,7 +117,9 @@ pub type Commands<'a> = Vec<(&'a str, &'a [u8])>;
 pub fn read_entry(bytes: &[u8]) -> Result<(Kind, Timestamp, u64, Commands<'_>), &'static str> {
     let why = |bad: BadEntry| bad.0;
     let mut reader = EntryReader::new(bytes).map_err(why)?;
-    let (kind, at, proposal) = (reader.kind, reader.at, reader.proposal);
+    let kind = reader.kind;
+    let at = reader.at;
+    let proposal = reader.proposal;
     let mut commands = Vec::new();
     while let Some(command) = reader.next().map_err(why)? {
         commands.push(command);
@@ -134,7 +136,8 @@ pub fn read_feed_page(page: &[u8]) -> Option<Vec<crate::feed::FeedChange>> {
 /// Applies commands to a copy of a trip and returns the first feed page of their changes.
 #[must_use]
 pub fn feed_page(trip: &TripId, map: &SeatMap, commands: &[Command]) -> Vec<u8> {
-    let (mut map, mut feed) = (map.clone(), Feed::default());
+    let mut map = map.clone();
+    let mut feed = Feed::default();
     for command in commands {
         let position = LogPosition::from_packed(map.position().packed() + 1);
         let journal = feed.journal.for_trip(trip.as_str());

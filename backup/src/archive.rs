@@ -240,9 +240,11 @@ impl Archive {
 
     /// What follows each shard of a backup.
     pub async fn continuations(&self, backup: &Backup) -> Result<Vec<Continuation>, Error> {
-        let (mut all, mut absent) = (Vec::new(), Vec::new());
+        let mut all = Vec::new();
+        let mut absent = Vec::new();
         for copy in &backup.manifest.shards {
-            let (segments, end) = (self.segments(copy.shard).await?, self.recorded_end(copy.shard));
+            let segments = self.segments(copy.shard).await?;
+            let end = self.recorded_end(copy.shard);
             if segments.is_empty() && end.is_none() {
                 absent.push((all.len(), copy));
             }
@@ -272,7 +274,8 @@ impl Archive {
         if let Some(next) = entries.first()
             && (next.term < last.term || next.index - last.index > RESTORE_GAP)
         {
-            let (next, last) = (next.index, last.index);
+            let next = next.index;
+            let last = last.index;
             return Err(
                 self.diverged(&format!("entry {next} of shard {shard} cannot follow {last}"))
             );

@@ -108,7 +108,8 @@ impl Cipher {
             content.extend_from_slice(checksum.as_ref());
             return Ok(content);
         };
-        let (nonce, label) = (random::<NONCE_LEN>()?, Aad::from(self.label(name)));
+        let nonce = random::<NONCE_LEN>()?;
+        let label = Aad::from(self.label(name));
         keys.objects
             .seal_in_place_append_tag(Nonce::assume_unique_for_key(nonce), label, &mut content)
             .map_err(|_| Error::Crypto("encrypt"))?;
@@ -128,7 +129,8 @@ impl Cipher {
             return is_intact.then(|| object.slice(..content.len()));
         };
         let (nonce, ciphertext) = object.split_first_chunk::<NONCE_LEN>()?;
-        let (mut content, label) = (ciphertext.to_vec(), Aad::from(self.label(name)));
+        let mut content = ciphertext.to_vec();
+        let label = Aad::from(self.label(name));
         let length = keys.objects.open_in_place(nonce.into(), label, &mut content).ok()?.len();
         content.truncate(length);
         Some(content.into())

@@ -77,7 +77,8 @@ impl From<State> for &str {
 
 impl Listing {
     pub async fn read(prefix: Store) -> Result<Self, Error> {
-        let (mut listing, mut level) = (Self::default(), vec![prefix]);
+        let mut listing = Self::default();
+        let mut level = vec![prefix];
         for depth in 0..=MAX_DEPTH {
             let stores = stream::iter(std::mem::take(&mut level));
             let mut directories = stores.map(Directory::read).buffered(CONCURRENT_DIRECTORIES);
@@ -113,7 +114,8 @@ impl Directory {
     async fn read(store: Store) -> Result<Self, Error> {
         let mut contents = store.contents().await?;
         let written_ms = |name| Some(contents.files.iter().find(|it| it.name == name)?.written_ms);
-        let (mut backup, mut archive) = (None, None);
+        let mut backup = None;
+        let mut archive = None;
         if let Some(started_ms) = written_ms(STARTED).or(written_ms(MANIFEST)) {
             backup = Some(
                 complete(&store, read_backup(&store, started_ms).await, identity::OF_BACKUP)
@@ -154,7 +156,8 @@ async fn complete(store: &Store, read: Result<Entry, Error>, name: &str) -> Resu
             Ok(Entry { cluster_uid, ..entry })
         }
         Err(error) if !error.is_transient() => {
-            let (location, problem) = (store.location.clone(), Some(error.to_string()));
+            let location = store.location.clone();
+            let problem = Some(error.to_string());
             Ok(Entry { location, problem, ..Entry::default() })
         }
         Err(error) => Err(error),
@@ -217,7 +220,9 @@ async fn read_archive(store: &Store) -> Result<Entry, Error> {
     let document = document.ok_or_else(|| store.missing(DESCRIPTION))?;
     let ends = document::peek::<End>(store, END).await?;
     let ends = ends.map_or(Vec::new(), |end| end.content.last_indexes);
-    let (mut problem, mut total_bytes, mut times_ms) = (None, 0, Vec::new());
+    let mut problem = None;
+    let mut total_bytes = 0;
+    let mut times_ms = Vec::new();
     for shard in 0..document.content.shards {
         let (segments, bytes) = segments::list(store, shard).await?;
         total_bytes += bytes;

@@ -131,7 +131,8 @@ impl Plan {
         if policy.trusts_cluster_ids {
             infer_identities(&mut listing);
         }
-        let (ids, mut plan) = (policy.kept(&listing.backups), Self::default());
+        let ids = policy.kept(&listing.backups);
+        let mut plan = Self::default();
         for backup in listing.backups {
             match &backup.store {
                 Some(store) if !ids.contains(&backup.id) => {
@@ -202,7 +203,8 @@ impl Removal {
         stages: Vec<Vec<String>>,
         bytes: u64,
     ) -> Self {
-        let (location, objects) = (store.location.clone(), stages.iter().flatten().count() as u64);
+        let location = store.location.clone();
+        let objects = stages.iter().flatten().count() as u64;
         Self { location, kind, time_ms, objects, bytes, store: store.clone(), stages }
     }
 
@@ -280,7 +282,8 @@ mod tests {
 
     #[test]
     fn a_link_or_a_backup_of_another_history_displaces_no_other() {
-        let (old, new) = (("a", "x", 5, 1, Complete), ("b", "x", 5, 90, Complete));
+        let old = ("a", "x", 5, 1, Complete);
+        let new = ("b", "x", 5, 90, Complete);
         assert_eq!(kept(2, 0, &[old, new, new]), "ab");
         assert_eq!(kept(1, 0, &[old, new, ("c", "x", 0, 120, Complete)]), "bc");
         assert_eq!(kept(1, 0, &[old, new, ("d", "x", 9, 95, Complete)]), "bd");

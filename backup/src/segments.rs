@@ -69,7 +69,8 @@ impl Gap {
 
     /// The last gap between the first of the sorted `segments` and the index `end`.
     pub fn last(shard: u32, segments: &[Segment], end: u64) -> Option<Self> {
-        let (mut last, mut gap) = (segments.first()?.last, None);
+        let mut last = segments.first()?.last;
+        let mut gap = None;
         for segment in segments {
             gap = Self::between(shard, last, segment.first).or(gap);
             last = last.max(segment.last);

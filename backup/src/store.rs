@@ -60,7 +60,8 @@ impl Store {
         create: bool,
         timeout: Duration,
     ) -> Result<Self, Error> {
-        let (location, path) = (path.display().to_string(), path.to_owned());
+        let location = path.display().to_string();
+        let path = path.to_owned();
         let root = Some(path.clone());
         let action = format!("open {location}");
         // A network file system can block without limit.
@@ -105,7 +106,8 @@ impl Store {
     pub(crate) async fn leads_outside(&self, name: &str) -> Result<bool, Error> {
         let Some(root) = self.root.clone() else { return Ok(false) };
         let path = std::path::Path::new(&self.location).join(name);
-        let (action, timeout) = (format!("resolve {}", path.display()), self.timeout);
+        let action = format!("resolve {}", path.display());
+        let timeout = self.timeout;
         let resolve = tokio::task::spawn_blocking(move || {
             let real = (root.canonicalize(), path.canonicalize());
             matches!(real, (Ok(root), Ok(path)) if !path.starts_with(&root))
@@ -128,7 +130,8 @@ impl Store {
         if self.get(name).await?.is_some() {
             return Ok(false);
         }
-        let (path, content) = (Path::from(name), Bytes::from(content));
+        let path = Path::from(name);
+        let content = Bytes::from(content);
         let put = async {
             match self.objects.put_opts(&path, content.clone().into(), PutMode::Create.into()).await
             {
@@ -157,7 +160,8 @@ impl Store {
 
     /// All objects under `prefix`, in any order. The time limit applies to each page.
     pub(crate) async fn list(&self, prefix: &str) -> Result<Vec<File>, Error> {
-        let (mut objects, mut files) = (self.objects.list(Some(&Path::from(prefix))), Vec::new());
+        let mut objects = self.objects.list(Some(&Path::from(prefix)));
+        let mut files = Vec::new();
         while let Some(object) = self.call("list", prefix, objects.try_next()).await? {
             files.push(object.into());
         }

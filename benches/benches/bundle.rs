@@ -25,7 +25,8 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     };
     let options = Options::default().deadline(Duration::from_secs(30));
     let client = Client::connect(endpoints.split(','), options).await?;
-    let (layout, run) = (Layout::parse("hall.json", HALL)?, new_hold_id());
+    let layout = Layout::parse("hall.json", HALL)?;
+    let run = new_hold_id();
     let mut trips = Vec::new();
     for number in 0..TRIPS {
         let trip = TripId::new(&format!("bench-{run}-{number}"))?;
@@ -50,7 +51,8 @@ async fn measure(
     client: &Client,
     trips: &[TripId],
 ) -> Result<(Vec<Duration>, Vec<Duration>), Error> {
-    let (mut holds, mut bundles) = (Vec::new(), Vec::new());
+    let mut holds = Vec::new();
+    let mut bundles = Vec::new();
     for (round, trip) in (0..WARMUP_ROUNDS + ROUNDS).zip(trips.iter().cycle()) {
         let start = Instant::now();
         drop(client.hold(Hold::numbers(trip, [2 * round])).await?);

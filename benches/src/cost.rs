@@ -171,7 +171,8 @@ mod tests {
     #[test]
     fn child_processes_are_included() {
         let mut child = std::process::Command::new("sleep").arg("10").spawn().expect("a sleep");
-        let (alone, tree) = (own().resident_bytes, of_trees(&[std::process::id()]).resident_bytes);
+        let alone = own().resident_bytes;
+        let tree = of_trees(&[std::process::id()]).resident_bytes;
         child.kill().and_then(|()| child.wait()).expect("it ends");
         assert!(tree > alone, "{tree} {alone}");
     }

@@ -208,14 +208,18 @@ impl LoadDriver {
     /// An unsliced closed loop with `depth` requests in flight per lane.
     #[must_use]
     pub fn closed(workload: Workload, depth: u32, duration: Duration) -> Self {
-        let (arrivals, rest, warmup) = (Arrivals::Closed, Duration::ZERO, WARMUP);
+        let arrivals = Arrivals::Closed;
+        let rest = Duration::ZERO;
+        let warmup = WARMUP;
         Self { workload, depth, arrivals, rest, warmup, duration, slice: None, seed: 1 }
     }
 
     /// A variant that requests every seat once, to sell out the inventory.
     pub(crate) fn selling_out(&self) -> Self {
         let workload = Workload { kind: Kind::Spread, ..self.workload };
-        let (arrivals, warmup, duration) = (Arrivals::Closed, Duration::ZERO, MAX_DRAIN);
+        let arrivals = Arrivals::Closed;
+        let warmup = Duration::ZERO;
+        let duration = MAX_DRAIN;
         Self { workload, arrivals, warmup, duration, slice: None, ..*self }
     }
 
@@ -258,7 +262,8 @@ impl LoadDriver {
         lanes: Vec<L>,
         requests: Vec<RequestGenerator>,
     ) -> io::Result<(Measured, Vec<L>)> {
-        let (begin, count) = (Instant::now(), lanes.len() as u32);
+        let begin = Instant::now();
+        let count = lanes.len() as u32;
         let ticks: Vec<Arc<Notify>> = lanes.iter().map(|_| Arc::default()).collect();
         let mut tasks = JoinSet::new();
         for (((number, lane), requests), tick) in (0..count).zip(lanes).zip(requests).zip(&ticks) {
@@ -276,7 +281,8 @@ impl LoadDriver {
             Arrivals::Closed => None,
             Arrivals::Open(rate) => Some(Ticker::start(ticks, rate)),
         };
-        let (mut all, mut lanes) = (Measured::empty(), Vec::new());
+        let mut all = Measured::empty();
+        let mut lanes = Vec::new();
         while let Some(done) = tasks.join_next().await {
             let (measured, lane) = done.expect("no lane panics")?;
             all.add(&measured);
@@ -297,11 +303,14 @@ impl LoadDriver {
         async move {
             // All times are nanoseconds since `begin`.
             let clock = || nanos(begin.elapsed());
-            let (from, end) = (nanos(driver.warmup), nanos(driver.warmup + driver.duration));
+            let from = nanos(driver.warmup);
+            let end = nanos(driver.warmup + driver.duration);
             let mut measured = Measured::empty();
             let mut idle: Vec<u32> = (0..driver.depth).rev().collect();
             let mut pending = vec![(0, SeatRequest::default()); driver.depth as usize];
-            let (mut answers, mut sold_out, mut last) = (Vec::new(), false, from);
+            let mut answers = Vec::new();
+            let mut sold_out = false;
+            let mut last = from;
             loop {
                 let now = clock();
                 while !sold_out && !idle.is_empty() {
@@ -424,7 +433,8 @@ mod tests {
             LoadDriver { arrivals: Arrivals::Open(rate), warmup: Duration::ZERO, ..closed };
         // Ten times as many arrive as are answered.
         let measured = driver.run(vec![slow(Duration::from_millis(10))]).await.expect("it answers");
-        let (begin, mut expected) = (Instant::now(), 0);
+        let begin = Instant::now();
+        let mut expected = 0;
         let mut arrivals = pace::Arrivals::new(begin, rate, driver.seed);
         while arrivals.due(begin + duration).is_some() {
             expected += 1;
@@ -451,7 +461,8 @@ mod tests {
 
     #[tokio::test]
     async fn every_reply_of_a_batch_is_counted() {
-        let (workload, long) = (Workload { trips: 1, ..Workload::spread(1) }, MAX_DRAIN);
+        let workload = Workload { trips: 1, ..Workload::spread(1) };
+        let long = MAX_DRAIN;
         let driver = LoadDriver::closed(workload, 16, long);
         let driver = LoadDriver { warmup: Duration::ZERO, slice: Some(long), ..driver };
         let measured = driver.run(vec![Together(Vec::new())]).await.expect("it answers");

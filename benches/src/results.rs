@@ -89,7 +89,8 @@ pub struct Trend {
 pub fn trend(slices: &[Slice], of: impl Fn(&Slice) -> f64) -> Option<Trend> {
     let count = slices.len() as f64;
     let mean = |of: &dyn Fn(&Slice) -> f64| slices.iter().map(of).sum::<f64>() / count;
-    let (time, figure) = (mean(&|slice| slice.end_s), mean(&of));
+    let time = mean(&|slice| slice.end_s);
+    let figure = mean(&of);
     let both: f64 = slices.iter().map(|s| (s.end_s - time) * (of(s) - figure)).sum();
     let square: f64 = slices.iter().map(|s| (s.end_s - time).powi(2)).sum();
     let slope = both / square;
@@ -268,7 +269,8 @@ mod tests {
     fn a_run_without_rows_is_removed() {
         let mut all = Results::default();
         for system in ["a", "b", "a"] {
-            let (rows, runs) = (vec![row(system, &[1.0])], vec![Run::default()]);
+            let rows = vec![row(system, &[1.0])];
+            let runs = vec![Run::default()];
             all.add(Results { rows, runs, ..Results::default() });
         }
         let rows: Vec<_> = all.rows.iter().map(|row| (&*row.system, row.run)).collect();

@@ -261,14 +261,17 @@ impl Iterator for RequestGenerator {
                 (0, first, self.rng.random_range(0..sections))
             }
             Kind::Spread | Kind::Life | Kind::Turnover | Kind::Lapse => {
-                let (group, groups) = (self.left.pop_back()?, self.workload.groups());
-                let (at, sections) = (group % groups, u32::from(sections));
+                let group = self.left.pop_back()?;
+                let groups = self.workload.groups();
+                let at = group % groups;
+                let sections = u32::from(sections);
                 (group / groups, at / sections * u32::from(per_hold), (at % sections) as u16)
             }
         };
         self.buyer += self.step;
         let section = (self.workload.legs > 1).then_some(section);
-        let (count, buyer) = (per_hold, self.buyer);
+        let count = per_hold;
+        let buyer = self.buyer;
         let ttl_s = self.workload.ttl_s;
         Some(SeatRequest { step: Step::Hold, trip, first, count, section, buyer, ttl_s })
     }
@@ -301,7 +304,8 @@ mod tests {
         let workload = Workload { trips: 3, seats: 5, ..Workload::legs(2) };
         let all: Vec<SeatRequest> = RequestGenerator::new(workload, (0, 1), 1).collect();
         let places = |ask: &SeatRequest| {
-            let (trip, legs) = (ask.trip, ask.legs().into_iter().flatten());
+            let trip = ask.trip;
+            let legs = ask.legs().into_iter().flatten();
             let seats: Vec<u32> = ask.seats().collect();
             legs.flat_map(move |leg| seats.clone().into_iter().map(move |seat| (trip, seat, leg)))
                 .collect::<Vec<_>>()
@@ -320,7 +324,8 @@ mod tests {
             let next = holds.iter().filter_map(|hold| workload.follow_up(hold));
             next.filter(|next| next.step == step).count() as f64 / holds.len() as f64
         };
-        let (bought, given_back) = (steps(Step::Confirm), steps(Step::Release));
+        let bought = steps(Step::Confirm);
+        let given_back = steps(Step::Release);
         assert!((0.6..0.65).contains(&bought), "{bought}");
         assert!((0.29..0.335).contains(&given_back), "{given_back}");
         let next = holds.iter().find_map(|hold| workload.follow_up(hold)).expect("there are some");

@@ -133,7 +133,8 @@ impl fmt::Display for Verdict {
         for report in self.reports.iter().filter(|report| !report.violations.is_empty()) {
             writeln!(f, "seed {}:", report.seed)?;
             for violation in report.violations.iter().take(PRINTED_PER_SEED) {
-                let (ms, invariant) = (violation.at_ms, violation.invariant);
+                let ms = violation.at_ms;
+                let invariant = violation.invariant;
                 let what = &violation.what;
                 writeln!(f, "  {:>4}.{:03} {invariant}: {what}", ms / 1_000, ms % 1_000)?;
             }
@@ -155,14 +156,17 @@ impl fmt::Display for Verdict {
         for (what, times) in self.coverage.parts() {
             writeln!(f, "  {times:<8}{what}")?;
         }
-        let (messages, lost) = (sum(|r| r.messages), sum(|r| r.lost));
-        let (repeated, reordered) = (sum(|r| r.repeated), sum(|r| r.reordered));
+        let messages = sum(|r| r.messages);
+        let lost = sum(|r| r.lost);
+        let repeated = sum(|r| r.repeated);
+        let reordered = sum(|r| r.reordered);
         writeln!(
             f,
             "messages          {messages}: {lost} lost, {repeated} duplicated, {reordered} \
              reordered"
         )?;
-        let (yes, unknown) = (sum(|r| r.buyers.yes), sum(|r| r.buyers.unknown));
+        let yes = sum(|r| r.buyers.yes);
+        let unknown = sum(|r| r.buyers.unknown);
         let refused = sum(|r| r.buyers.refused.values().sum());
         let unavailable = sum(|r| r.buyers.unavailable);
         writeln!(
@@ -173,7 +177,8 @@ impl fmt::Display for Verdict {
         )?;
         writeln!(f, "entries applied   {}", sum(|r| r.entries_applied))?;
         writeln!(f, "audits            {}", sum(|r| r.audits))?;
-        let (explained, given_up) = (sum(|r| r.explained), sum(|r| r.given_up));
+        let explained = sum(|r| r.explained);
+        let given_up = sum(|r| r.given_up);
         writeln!(
             f,
             "linearizability   {explained} calls checked, {given_up} searches hit a limit"

@@ -35,7 +35,8 @@ pub(crate) struct ConnectionArgs {
 impl ConnectionArgs {
     /// The options for the client `name` of a directory that `certs init` has written.
     pub(crate) fn of(dir: &Path, name: &str) -> Self {
-        let (tls_ca, tls_cert) = (dir.join(tls::issue::CA_FILE), dir.join(format!("{name}.crt")));
+        let tls_ca = dir.join(tls::issue::CA_FILE);
+        let tls_cert = dir.join(format!("{name}.crt"));
         Self { tls_ca: Some(tls_ca), tls_cert: Some(tls_cert), ..Self::default() }
     }
 
@@ -73,7 +74,8 @@ impl ConnectionArgs {
 
     /// What to try after `error` has prevented a connection.
     pub(crate) fn hint(&self, error: &client_sdk::Error, endpoints: &[String]) -> String {
-        let (text, tried) = (error.to_string(), endpoints.join(", "));
+        let text = error.to_string();
+        let tried = endpoints.join(", ");
         if matches!(error, client_sdk::Error::Invalid(_)) || text.contains("TLS handshake") {
             "check --tls-ca, and --tls-cert or --auth-token-file".to_owned()
         } else if self.tls_ca.is_some() || text.contains("refused") {

@@ -48,8 +48,8 @@ impl Context {
 
     /// Connects with `options`, overriding the deadline with `--timeout`.
     pub(crate) async fn client_with(&self, options: Options) -> Result<Client, Failure> {
-        let (options, credentials) =
-            (options.deadline(self.timeout), self.connection.credentials()?);
+        let options = options.deadline(self.timeout);
+        let credentials = self.connection.credentials()?;
         let client = Client::connect_with(&self.endpoints, options, &credentials).await;
         if let Ok(client) = &client {
             self.connected.get_or_init(|| client.clone());

@@ -43,7 +43,8 @@ pub(crate) fn fit(config: &mut Config, reserve_mib: Option<u32>) -> u32 {
     node::memory::fit_defaults(config, limit);
     let reserve_mib = reserve_mib.unwrap_or(*config.memory.reserve_mib.get_ref());
     let remember_mib = *config.memory.remember_mib.get_ref();
-    let (log_cache_mib, limit_mib) = (*config.storage.log_cache_mib.get_ref(), limit >> 20);
+    let log_cache_mib = *config.storage.log_cache_mib.get_ref();
+    let limit_mib = limit >> 20;
     info!(limit_mib, reserve_mib, remember_mib, log_cache_mib, "memory settings");
     // The reserve is reused for the other two.
     if u64::from(reserve_mib.max(remember_mib + log_cache_mib)) > limit_mib {
@@ -163,7 +164,8 @@ mod tests {
         // Some of it may have been resident already.
         assert!(resident() >= before + (48 << 20), "{} of {before}", resident());
 
-        let (mut taken, mut margin) = (Vec::new(), Margin::default());
+        let mut taken = Vec::new();
+        let mut margin = Margin::default();
         let waited = (0..8).filter(|_| step_causes_faults(&mut taken)).count();
         assert!(waited >= 4, "without a margin {waited} steps of 8 waited");
         let with_margin = (0..8).filter(|_| {

@@ -72,7 +72,8 @@ pub(crate) async fn read_all(
     limit: Duration,
 ) -> Vec<NodeProblem> {
     let read = |node: &pb::NodeInfo| {
-        let (node, endpoint) = (node.node_id, node.endpoint.clone());
+        let endpoint = node.endpoint.clone();
+        let node = node.node_id;
         async move {
             match timeout(limit, client.status(&endpoint)).await {
                 Ok(status) => NodeProblem::of(node, &status),
@@ -124,7 +125,8 @@ pub(crate) async fn poll<T, F: Future<Output = Result<T, String>>>(
     limit: Duration,
     mut probe: impl FnMut() -> F,
 ) -> Result<T, String> {
-    let (deadline, mut cause) = (Instant::now() + limit, silence(limit));
+    let deadline = Instant::now() + limit;
+    let mut cause = silence(limit);
     while let Ok(result) = timeout_at(deadline, probe()).await {
         match result {
             Ok(value) => return Ok(value),

@@ -214,8 +214,8 @@ mod tests {
 
     #[test]
     fn variables_override_the_file_and_nothing_is_exported_by_default() {
-        let (file, general) =
-            ("endpoint = 'http://a'", ("OTEL_EXPORTER_OTLP_ENDPOINT", "http://b"));
+        let file = "endpoint = 'http://a'";
+        let general = ("OTEL_EXPORTER_OTLP_ENDPOINT", "http://b");
         let traces = ("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", "http://c");
         let http = ("OTEL_EXPORTER_OTLP_PROTOCOL", "http/protobuf");
         assert_eq!(resolve("", &[http]), Ok(None));

@@ -53,9 +53,11 @@ fn main() {
 }
 
 async fn report(name: &str, streams: usize, run: impl Future<Output = u64>) {
-    let (cpu_before, before) = (thread_cpu(), Instant::now());
+    let cpu_before = thread_cpu();
+    let before = Instant::now();
     let operations = run.await;
-    let (cpu, wall) = (thread_cpu() - cpu_before, before.elapsed());
+    let cpu = thread_cpu() - cpu_before;
+    let wall = before.elapsed();
     println!(
         "{name:5} streams {streams}: {:7.0} ops/s, {:4.0} ns of client CPU each, {:.0} ops/s per core",
         operations as f64 / wall.as_secs_f64(),
@@ -110,7 +112,8 @@ async fn calls(client: &Client) -> u64 {
     let until = Instant::now() + RUN;
     let tasks: Vec<_> = (0..OUTSTANDING)
         .map(|n| {
-            let (client, trip) = (client.clone(), trip.clone());
+            let client = client.clone();
+            let trip = trip.clone();
             tokio::spawn(async move {
                 let mut operations = 0;
                 while Instant::now() < until {

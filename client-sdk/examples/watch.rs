@@ -40,7 +40,8 @@ pub async fn run(endpoint: &str) -> Result<SeatMapView, Error> {
 
 fn show(view: &mut SeatMapView, event: seatgrid_client_sdk::Event) {
     view.apply(&event).expect("a watch has no gaps");
-    let (version, free) = (view.version(), view.count(SeatState::Free));
+    let version = view.version();
+    let free = view.count(SeatState::Free);
     let taken: Vec<&str> = view
         .seats()
         .filter(|(_, seat)| seat.state != SeatState::Free)

@@ -87,7 +87,8 @@ mod tests {
 
     #[test]
     fn a_deadline_is_set_once_in_a_tick_wherever_the_clock_is_set_to() {
-        let (start, ms) = (Instant::now(), Duration::from_millis);
+        let start = Instant::now();
+        let ms = Duration::from_millis;
         let mut deadlines = DeadlineCache::new(ms(100));
         for (tick, now, at) in [(50, 0, 100), (50, 3, 100), (54, 4, 104), (1, 8, 108)] {
             let deadline = deadlines.deadline_in(ms(tick), || start + ms(now));

@@ -160,7 +160,8 @@ impl std::fmt::Display for Invalid {
 impl Error {
     /// A client-side validation error.
     pub(crate) fn invalid(field: &str, message: impl Into<String>) -> Self {
-        let (field, message) = (field.to_owned(), message.into());
+        let field = field.to_owned();
+        let message = message.into();
         Self::Invalid(Box::new(Invalid {
             code: Code::InvalidArgument,
             field,

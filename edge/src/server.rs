@@ -107,7 +107,8 @@ impl Server {
 
     #[base::boxed]
     async fn serve(mut self, stopped: oneshot::Receiver<()>) {
-        let (app, mut workers) = (self.app.clone(), self.app.start_tasks());
+        let app = self.app.clone();
+        let mut workers = self.app.start_tasks();
         let connections = GracefulShutdown::new();
         tokio::select! {
             () = self.accept(&connections) => {}

@@ -32,7 +32,8 @@ impl Agencies {
         let mut agencies = Self::default();
         let mut unknown = None;
         for_each_row(source, FILE, &COLUMNS, report, |fields, report| {
-            let (name, line) = (fields.get(0), fields.line);
+            let name = fields.get(0);
+            let line = fields.line;
             if fields.shifted {
                 report.note(FILE, line, &fields.get(2), Reason::ExtraValues);
             }

@@ -69,7 +69,8 @@ impl Regular {
     }
 
     fn count(&self, range: &Range<Date>) -> u64 {
-        let (start, end) = (self.start.max(range.start), add_days(self.end, 1).min(range.end));
+        let start = self.start.max(range.start);
+        let end = add_days(self.end, 1).min(range.end);
         let days = u64::try_from(days_between(start, end)).unwrap_or(0);
         let a_week = self.weekdays.iter().filter(|runs| **runs).count() as u64;
         let rest = (0..days % 7).filter(|day| self.runs_on(add_days(start, *day as i64)));
@@ -220,7 +221,8 @@ pub(super) fn read(
 pub(super) fn read_validity(source: &mut Source, report: &mut Report) -> RangeInclusive<Date> {
     const FILE: &str = "feed_info.txt";
     const COLUMNS: [Column; 2] = [Optional("feed_start_date"), Optional("feed_end_date")];
-    let (mut days, mut of_file) = (Date::MIN..=Date::MAX, Report::default());
+    let mut days = Date::MIN..=Date::MAX;
+    let mut of_file = Report::default();
     let _ = for_each_row(source, FILE, &COLUMNS, &mut of_file, |fields, _| {
         let mut read = |column| {
             let read = date(fields, column);
@@ -252,7 +254,8 @@ fn read_regular(fields: &Fields<'_>, service: &mut Service) -> Result<(), RowErr
             _ => return Err((Reason::BadNumber, format!("{} {text:?}", CALENDAR[column].name()))),
         };
     }
-    let (start, end) = (date(fields, 8)?, date(fields, 9)?);
+    let start = date(fields, 8)?;
+    let end = date(fields, 9)?;
     if service.regular.is_some() {
         let row = Regular { weekdays, start: start.min(end), end: start.max(end) };
         service.skipped = Some(service.skipped.map_or(row, |earlier| earlier.union(row)));

@@ -28,9 +28,11 @@ pub(super) fn read(
     trips: &mut [TripRow],
 ) -> Result<Vec<Option<Vec<i32>>>, GtfsError> {
     let mut of_trips: Vec<Option<Vec<i32>>> = vec![None; trips.len()];
-    let (mut total, mut overflow) = (0, None);
+    let mut total = 0;
+    let mut overflow = None;
     for_each_row(source, FILE, &COLUMNS, report, |fields, report| {
-        let (id, line) = (fields.get(0), fields.line);
+        let id = fields.get(0);
+        let line = fields.line;
         let Some(trip) = trip_ids.get(&id) else {
             return report.skip(FILE, line, &format!("trip {id}"), Reason::UnknownTrip);
         };

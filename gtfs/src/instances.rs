@@ -92,7 +92,8 @@ impl<'a> Instances<'a> {
     }
 
     fn enter_day(&mut self) {
-        (self.trip, self.departure) = (0, 0);
+        self.trip = 0;
+        self.departure = 0;
         self.sold = None;
         if self.day < self.end {
             let sold = self.shift.apply(self.day);

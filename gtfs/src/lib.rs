@@ -156,7 +156,9 @@ fn read_source(mut source: Source, options: &Options) -> Result<Feed, GtfsError>
 
     let base_of = |id: &str| names::key_base(&format!("{}{id}", options.key_prefix));
     let last_trip = calls.last_trip.map(|trip| base_of(&rows[trip as usize].id));
-    let (mut trips, mut skipped, mut conflicts) = (Vec::new(), HashMap::new(), HashMap::new());
+    let mut trips = Vec::new();
+    let mut skipped = HashMap::new();
+    let mut conflicts = HashMap::new();
     let has_skipped_rows = Vec::from_iter(services.rows.iter().map(Service::has_skipped_rows));
     for ((mut row, own), departures) in rows.into_iter().zip(calls.of_trips).zip(departures) {
         let key_base = base_of(&row.id);

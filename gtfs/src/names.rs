@@ -55,7 +55,8 @@ pub(crate) fn split_key(key: &str) -> Option<(&str, jiff::civil::Date)> {
 /// A variant of a key that is taken, such as `t~2@2019-03-25`.
 pub(crate) fn numbered_key(key: &str, number: u32) -> String {
     let (base, day) = key.rsplit_once('@').expect("a trip key has a day");
-    let (mut base, suffix) = (base.to_owned(), format!("~{number}@{day}"));
+    let mut base = base.to_owned();
+    let suffix = format!("~{number}@{day}");
     truncate(&mut base, MAX_TRIP_KEY_BYTES - suffix.len());
     base + &suffix
 }

@@ -102,7 +102,8 @@ impl Record {
 
 /// Finds the quote that ends a field, and whether all quotes before it are doubled.
 fn closing_quote(text: &[u8], delimiter: u8) -> Option<(usize, bool)> {
-    let (mut escaped, mut unpaired) = (true, false);
+    let mut escaped = true;
+    let mut unpaired = false;
     for at in (0..text.len()).filter(|at| text[*at] == b'"') {
         let ends_field = skip_spaces(&text[at + 1..]).first().is_none_or(|next| *next == delimiter);
         if ends_field && !unpaired {
@@ -141,7 +142,8 @@ pub(super) struct Reader<R> {
 
 impl<R: BufRead> Reader<R> {
     pub(super) fn new(input: R) -> Self {
-        let (ahead, text) = (VecDeque::new(), Vec::new());
+        let ahead = VecDeque::new();
+        let text = Vec::new();
         Self { input, after_cr: false, ahead, text, line: 0, unterminated: false }
     }
 
@@ -174,7 +176,8 @@ impl<R: BufRead> Reader<R> {
 
     /// Extends `record` over the following lines if they close its quote and are not rows.
     fn join_lines(&mut self, record: &mut Record, delimiter: u8, width: usize) -> io::Result<()> {
-        let (mut text, mut lines) = (self.text.clone(), 0);
+        let mut text = self.text.clone();
+        let mut lines = 0;
         let mut joined = Record::default();
         loop {
             if lines == self.ahead.len() && self.read_line()? {

@@ -84,7 +84,8 @@ pub(super) fn read(
         if known.is_none() {
             last = Some((id.clone().into_owned(), trip));
         }
-        let (owner, count) = (&mut trips[trip as usize], &mut counts[trip as usize]);
+        let owner = &mut trips[trip as usize];
+        let count = &mut counts[trip as usize];
         *count += 1;
         // The margin allows for repeated rows, which are removed after sorting.
         if *count > 2 * MAX_STOPS_PER_TRIP {
@@ -132,7 +133,8 @@ fn read_row(
     trip: u32,
     stops: &mut Stops,
 ) -> Result<CallRow, (Reason, String)> {
-    let (line, stop_id) = (fields.line, fields.get(1));
+    let line = fields.line;
+    let stop_id = fields.get(1);
     if fields.shifted {
         return Err((Reason::ExtraValues, format!("stop {stop_id}")));
     }
@@ -209,7 +211,8 @@ fn push_calls(
         if row.arrival.or(row.departure).is_none() {
             report.note(FILE, row.line.into(), &what(row), Reason::Interpolated);
         }
-        let (boarding, alighting) = (row.boarding, row.alighting);
+        let boarding = row.boarding;
+        let alighting = row.alighting;
         calls.push(Call { stop: row.stop, arrival, departure, boarding, alighting });
     }
     Ok(())
@@ -223,9 +226,11 @@ fn order_times(
     rows: &mut [CallRow],
     mut note: impl FnMut(&CallRow, Reason),
 ) -> Result<(), CallRow> {
-    let (mut latest, mut behind) = (0, None);
+    let mut latest = 0;
+    let mut behind = None;
     for row in rows {
-        let (written, mut correction) = (*row, None);
+        let written = *row;
+        let mut correction = None;
         for time in [&mut row.arrival, &mut row.departure].into_iter().flatten() {
             let can_wrap = *time < DAY_S;
             while latest - *time > MAX_BACKSTEP_S {

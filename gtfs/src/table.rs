@@ -62,7 +62,8 @@ impl<'a> Fields<'a> {
 pub(super) fn check_sizes(source: &mut Source) -> Result<(), GtfsError> {
     for file in FILES {
         let Some(input) = source.read(file)? else { continue };
-        let (mut reader, max_lines) = (Reader::new(input), max_lines(file));
+        let mut reader = Reader::new(input);
+        let max_lines = max_lines(file);
         for line in 1.. {
             if reader.next_line().map_err(unreadable(file, line))?.is_none() {
                 break;
@@ -89,9 +90,12 @@ pub(super) fn for_each_row(
         report.empty.push(file);
         return Ok(());
     };
-    let (mut record, mut rows, width) = (Record::default(), 0, header.names.filled());
+    let mut record = Record::default();
+    let mut rows = 0;
+    let width = header.names.filled();
     // Some publishers leave out blank fields at the end of a row.
-    let (mut shortest, mut last_is_shortest) = (width, false);
+    let mut shortest = width;
+    let mut last_is_shortest = false;
     let mut has_values = vec![false; width];
     loop {
         let next = reader.next_record(&mut record, header.delimiter, header.names.len());

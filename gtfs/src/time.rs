@@ -34,7 +34,8 @@ fn parse_clock(text: &str) -> Option<i32> {
         let digits = (1..=3).contains(&part.len()) && part.bytes().all(|b| b.is_ascii_digit());
         if digits { part.parse::<i32>().ok() } else { None }
     });
-    let (hours, minutes) = (parts.next()??, parts.next()??);
+    let hours = parts.next()??;
+    let minutes = parts.next()??;
     let seconds = parts.next().unwrap_or(Some(0))?;
     if parts.next().is_some() || hours > MAX_HOURS || minutes > 59 || seconds > 59 {
         return None;
@@ -59,7 +60,9 @@ pub(super) fn parse_date(text: &str) -> Option<Date> {
         return None;
     }
     let part = |range: std::ops::Range<usize>| text.get(range)?.parse::<i16>().ok();
-    let (year, month, day) = (part(0..4)?, part(4..6)?, part(6..8)?);
+    let year = part(0..4)?;
+    let month = part(4..6)?;
+    let day = part(6..8)?;
     Date::new(year, i8::try_from(month).ok()?, i8::try_from(day).ok()?).ok()
 }
 

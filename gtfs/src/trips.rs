@@ -51,15 +51,14 @@ impl Stops {
         let unnamed = name.is_empty();
         let name = if unnamed { id } else { name };
         let name = display_name(name, MAX_STOP_NAME_BYTES).into();
-        let (station, platform, location, time_zone) = Default::default();
         self.list.push(Stop {
             id: id.into(),
             name,
             unnamed,
-            station,
-            platform,
-            location,
-            time_zone,
+            station: Default::default(),
+            platform: Default::default(),
+            location: Default::default(),
+            time_zone: Default::default(),
         });
         Some(index)
     }
@@ -137,7 +136,8 @@ pub(super) fn read_stops(source: &mut Source, report: &mut Report) -> Result<Sto
         Optional("stop_lon"),
     ];
     const FILE: &str = "stops.txt";
-    let (mut stops, mut children) = (Stops::default(), Vec::new());
+    let mut stops = Stops::default();
+    let mut children = Vec::new();
     for_each_row(source, FILE, &COLUMNS, report, |fields, report| {
         let id = fields.get(0);
         if id.is_empty() {
@@ -146,7 +146,9 @@ pub(super) fn read_stops(source: &mut Source, report: &mut Report) -> Result<Sto
         let Some(index) = stops.add(&id, &fields.get(1)) else {
             return report.skip(FILE, fields.line, &format!("stop {id}"), Reason::DuplicateId);
         };
-        let (zone, parent, platform) = (fields.get(3), fields.get(4), fields.get(5));
+        let zone = fields.get(3);
+        let parent = fields.get(4);
+        let platform = fields.get(5);
         if !zone.is_empty() && !fields.shifted {
             match time_zones::get(&zone) {
                 Ok(zone) => stops.list[index as usize].time_zone = Some(zone),
@@ -198,9 +200,12 @@ pub(super) fn read_routes(
         Optional("agency_id"),
     ];
     const FILE: &str = "routes.txt";
-    let (mut ids, mut routes) = (Ids::default(), Vec::new());
+    let mut ids = Ids::default();
+    let mut routes = Vec::new();
     for_each_row(source, FILE, &COLUMNS, report, |fields, report| {
-        let (id, short, long) = (fields.get(0), fields.get(1), fields.get(2));
+        let id = fields.get(0);
+        let short = fields.get(1);
+        let long = fields.get(2);
         if id.is_empty() {
             report.skip(FILE, fields.line, "route_id", Reason::MissingField);
         } else if ids.insert(&id).is_none() {
@@ -232,12 +237,14 @@ pub(super) fn read_trips(
         Optional("trip_headsign"),
     ];
     const FILE: &str = "trips.txt";
-    let (mut ids, mut trips) = (Ids::default(), Vec::<TripRow>::new());
+    let mut ids = Ids::default();
+    let mut trips = Vec::<TripRow>::new();
     let runs =
         Vec::from_iter(services.rows.iter().map(|own| own.count(&(Date::MIN..Date::MAX)) > 0));
     let mut used = vec![false; runs.len()];
     for_each_row(source, FILE, &COLUMNS, report, |fields, report| {
-        let (id, line) = (fields.get(0), fields.line);
+        let id = fields.get(0);
+        let line = fields.line;
         report.lost_ids |= id.is_empty() || fields.shifted;
         if id.is_empty() {
             return report.skip(FILE, line, "trip_id", Reason::MissingField);

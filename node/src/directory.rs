@@ -136,7 +136,8 @@ impl Directory {
             ));
         }
         if offered.placements.len() != self.shard_count as usize {
-            let (theirs, ours) = (offered.placements.len(), self.shard_count);
+            let theirs = offered.placements.len();
+            let ours = self.shard_count;
             return Err(format!("the cluster has {theirs} shards, but cluster.shards is {ours}"));
         }
         self.map.send_if_modified(|known| {

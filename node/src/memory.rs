@@ -85,7 +85,8 @@ mod tests {
 
     #[test]
     fn the_lowest_limit_of_either_cgroup_version_applies() {
-        let (gib, unlimited) = ("1073741824", "9223372036854771712");
+        let gib = "1073741824";
+        let unlimited = "9223372036854771712";
         assert_eq!(limit_mib("0::/", &[("memory.max", gib)]), Some(1024));
         assert_eq!(limit_mib("0::/", &[("memory.max", "max"), ("memory.high", gib)]), Some(1024));
         let nested = [("a/b:c/memory.max", "max"), ("a/memory.max", gib)];

@@ -52,7 +52,9 @@ fn leads_to_lists(field: &FieldDescriptor) -> bool {
 }
 
 fn shape_of(field: &FieldDescriptor) -> String {
-    let (number, name, packed) = (field.number(), field.name(), field.is_packed());
+    let number = field.number();
+    let name = field.name();
+    let packed = field.is_packed();
     let element_bytes = if field.is_list() { element_bytes(field) } else { "0".to_owned() };
     let inside = match field.kind() {
         Kind::Message(inside) if leads_to_lists(field) => format!("Some(&{})", inside.name()),

@@ -177,7 +177,8 @@ mod tests {
 
     #[test]
     fn the_largest_error_fits_in_8_kib_of_trailers() {
-        let (name, long) = ("é".repeat(16), "é".repeat(10_000));
+        let name = "é".repeat(16);
+        let long = "é".repeat(10_000);
         let legs = Some(Legs { from: 1_023, to: 1_024 });
         let endpoint = "http://[ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff]:65535".into();
         let problem = Problem {

@@ -47,7 +47,8 @@ fn score(shard: ShardId, node: NodeId) -> u64 {
 /// Jump consistent hash (Lamping and Veach, "A Fast, Minimal Memory, Consistent Hash Algorithm",
 /// 2014).
 fn jump_hash(mut key: u64, buckets: u32) -> u32 {
-    let (mut bucket, mut next) = (0_i64, 0_i64);
+    let mut bucket = 0_i64;
+    let mut next = 0_i64;
     while next < i64::from(buckets) {
         bucket = next;
         key = key.wrapping_mul(2_862_933_555_777_941_757).wrapping_add(1);
@@ -85,7 +86,8 @@ mod tests {
     fn growing_by_one_shard_moves_trips_only_to_the_new_one() {
         let mut moved = 0;
         for n in 0..20_000 {
-            let (before, after) = (shard_of(&trip(n), 8), shard_of(&trip(n), 9));
+            let before = shard_of(&trip(n), 8);
+            let after = shard_of(&trip(n), 9);
             if before != after {
                 assert_eq!(after, ShardId::new(8));
                 moved += 1;

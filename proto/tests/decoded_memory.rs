@@ -109,7 +109,8 @@ fn decoding_allocation_is_bounded() {
 
     // Fields of OpenTripRequest: 4 the layout, 5 stops; of a layout: 2 zones, 3 rows; of a row: 2
     // places.
-    let (row, place) = (size_of::<pb::Row>(), size_of::<pb::Place>());
+    let row = size_of::<pb::Row>();
+    let place = size_of::<pb::Place>();
     let row_of_one = field(3, &field(2, b""));
     let in_one_row = (MAX_DECODED_LIST_BYTES - row) / place;
     for case in [
@@ -163,7 +164,8 @@ fn decoding_allocation_is_bounded() {
     ));
     bounded::<pb::HoldRequest>(("packed", elements(vec![1], &[5]), numbers, "seat_numbers"));
 
-    let (entry, record) = (size_of::<Bytes>(), size_of::<pb::SnapshotRecord>());
+    let entry = size_of::<Bytes>();
+    let record = size_of::<pb::SnapshotRecord>();
     bounded::<pb::ReplicateRequest>((
         "entries",
         elements(field(6, b""), &[]),

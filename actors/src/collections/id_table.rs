@@ -94,8 +94,8 @@ impl IdTable {
                 break;
             }
             // A cell must not move before its home position.
-            let (from_home, from_gap) =
-                (self.distance(self.home(cell.hash), at), self.distance(gap, at));
+            let from_home = self.distance(self.home(cell.hash), at);
+            let from_gap = self.distance(gap, at);
             if from_home >= from_gap {
                 self.cells[gap] = cell;
                 gap = at;
@@ -179,7 +179,8 @@ mod tests {
     #[test]
     fn it_finds_what_is_there_and_nothing_else() {
         for hashes in [3, 40, 5_000] {
-            let (mut table, mut model) = (IdTable::default(), BTreeMap::new());
+            let mut table = IdTable::default();
+            let mut model = BTreeMap::new();
             let mut state = 7_u64;
             for number in 0..4_000_u32 {
                 state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);

@@ -120,7 +120,8 @@ impl<T, const N: usize> From<Vec<T>> for InlineVec<T, N> {
 impl<T, const N: usize> FromIterator<T> for InlineVec<T, N> {
     #[inline]
     fn from_iter<I: IntoIterator<Item = T>>(items: I) -> Self {
-        let (mut list, items) = (Self::new(), items.into_iter());
+        let mut list = Self::new();
+        let items = items.into_iter();
         if items.size_hint().0 > Self::INLINE {
             return Self(Storage::Heap(Box::new(items.collect())));
         }
@@ -152,7 +153,8 @@ mod tests {
 
     #[test]
     fn it_matches_a_vec_below_and_above_its_inline_capacity() {
-        let (mut list, mut model) = (InlineVec::<u32, 5>::new(), Vec::new());
+        let mut list = InlineVec::<u32, 5>::new();
+        let mut model = Vec::new();
         for item in 0..300 {
             assert_eq!(*list, *model);
             let unsized_copy = model.iter().copied().filter(|_| true).collect();

@@ -126,7 +126,9 @@ impl Groups {
     /// Ends every lease. A group that has read all changes moves past the newest gap.
     pub(crate) fn revoke_all(&mut self, epoch: u64, gaps: &Gaps) {
         for group in self.0.values_mut() {
-            (group.offset, group.epoch, group.lease_until_ms) = (gaps.pass(group.offset), epoch, 0);
+            group.offset = gaps.pass(group.offset);
+            group.epoch = epoch;
+            group.lease_until_ms = 0;
             group.consumer.clear();
         }
     }

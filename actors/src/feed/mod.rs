@@ -46,7 +46,8 @@ pub fn record_feed<T>(
     map: &mut SeatMap,
     work: impl FnOnce(&mut SeatMap) -> T,
 ) -> (T, Vec<FeedChange>) {
-    let (mut journal, old_layout) = (Journal::with_feed(1), map.trip().layout.clone());
+    let mut journal = Journal::with_feed(1);
+    let old_layout = map.trip().layout.clone();
     map.hand_over_changes(journal.for_trip(trip.as_str()));
     let result = map.with_journal(&mut journal, work);
     let layouts = [old_layout, map.trip().layout.clone()];

@@ -98,7 +98,8 @@ impl Feed {
     }
 
     fn open_at(&mut self, number: u64) {
-        (self.open, self.open_bytes) = (number..number, 0);
+        self.open = number..number;
+        self.open_bytes = 0;
         self.journal.unpin_before(number);
     }
 
@@ -118,7 +119,8 @@ impl Feed {
 
     /// Continues at `offset`, after the restored pages.
     pub(crate) fn resume(&mut self, offset: u64, complete_after: Timestamp) {
-        (self.header, self.complete_after) = (PageHeader::new(offset), complete_after);
+        self.header = PageHeader::new(offset);
+        self.complete_after = complete_after;
     }
 
     /// Drops the pages that end before `before`, and the oldest beyond `max_bytes`.
@@ -232,7 +234,8 @@ impl Feed {
         if self.open.is_empty() {
             return;
         }
-        let (content, next) = (self.encode_open(), PageHeader::new(self.end_offset()));
+        let content = self.encode_open();
+        let next = PageHeader::new(self.end_offset());
         self.pages.push(std::mem::replace(&mut self.header, next), content);
         self.open_at(self.open.end);
     }

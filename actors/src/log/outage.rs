@@ -139,7 +139,8 @@ mod tests {
         outage.retention_at(100);
         for (round, start) in (1_000_000..).step_by(45).take(100).enumerate() {
             // A gap of 25 seconds, and then 20 in which the shard answers.
-            let (after_gap, end) = (outage.retention_at(start), start + 20);
+            let after_gap = outage.retention_at(start);
+            let end = start + 20;
             assert!(start - after_gap >= 25, "{round}");
             let lag = end - outage.retention_at(end);
             assert!(lag > 0 && (round < 3 || lag <= 6 * 25), "{round}: {lag}");

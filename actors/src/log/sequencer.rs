@@ -178,7 +178,8 @@ impl Sequencer {
         if !self.version.has(gate::ENTRY_SETTINGS) {
             return self.version.into();
         }
-        let (version, idempotency_window_ms) = (self.version, self.idempotency_window_ms);
+        let version = self.version;
+        let idempotency_window_ms = self.idempotency_window_ms;
         // An expired hold is kept for its trip's payment window.
         let kept_ms = idempotency_window_ms.max(DEFAULT_PAYMENT_WINDOW_MS);
         let lag_for_ms = version.has(gate::RETENTION_LAG).then_some(kept_ms);
@@ -237,8 +238,10 @@ impl Sequencer {
             false => self.waiting_bytes.saturating_sub(entry.bytes()),
         };
         let Stamp { at, micros: proposed_at_micros } = stamp();
-        (self.last_commands, self.last_bytes) = (entry.commands(), entry.bytes());
-        let (proposal, proposed) = (self.next_id(), Proposed { waiters, proposed_at_micros });
+        self.last_commands = entry.commands();
+        self.last_bytes = entry.bytes();
+        let proposal = self.next_id();
+        let proposed = Proposed { waiters, proposed_at_micros };
         self.in_flight.push_back(InFlight { proposal, arrival, proposed, bytes: entry.bytes() });
         entry.history = self.history.next(at);
         Some((proposal, entry.seal(at, proposal, self.settings(at))))
@@ -402,7 +405,8 @@ mod tests {
     fn no_entry_exceeds_the_limit_of_the_log() {
         let mut sequencer = Sequencer::new(1);
         sequencer.raise_version(ClusterVersion::LATEST);
-        (sequencer.history.wanted, sequencer.idempotency_window_ms) = (u64::MAX, u64::MAX);
+        sequencer.history.wanted = u64::MAX;
+        sequencer.idempotency_window_ms = u64::MAX;
         sequencer.max_payload_bytes = FRAMING_BYTES + 10;
         assert_eq!(push(&mut sequencer, 0, true), Err(Failure::TooLarge));
         for limit in 150..400 {

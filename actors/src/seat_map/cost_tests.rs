@@ -61,7 +61,8 @@ fn different_parties_share_the_passes_over_the_seats() {
 #[test]
 fn a_restored_trip_searches_once() {
     let mut venue = couples(1000, 1000);
-    let (state, layout) = (codec::encode_state(&venue.map), venue.map.trip().layout.clone());
+    let state = codec::encode_state(&venue.map);
+    let layout = venue.map.trip().layout.clone();
     venue.map = codec::decode_state(&state, &|_| Some(layout.clone())).unwrap();
     venue.map.configure(ClusterVersion::LATEST.into());
     assert!(release_steps(&mut venue) < 4000);
@@ -168,7 +169,8 @@ fn a_batch_beyond_the_search_limit_of_the_selection_rules_is_refused() {
 
 #[test]
 fn parties_that_wait_for_a_class_do_not_visit_each_leg() {
-    let (mut venue, rides) = (Venue::new(hall(100, 100, 1), 64), journeys(64));
+    let mut venue = Venue::new(hall(100, 100, 1), 64);
+    let rides = journeys(64);
     for name in ["saver", "flex"] {
         venue.ok(class(name, 1, |_| ()));
     }
@@ -204,7 +206,8 @@ fn a_swap_beyond_the_search_limit_still_seats_every_party() {
     for row in 0..500 {
         venue.ok(hold(&names([2 * row, 2 * row + 1])));
     }
-    let (mut unlimited, swap) = (venue.clone(), vehicle(renamed(hall(1000, 1, 1))));
+    let mut unlimited = venue.clone();
+    let swap = vehicle(renamed(hall(1000, 1, 1)));
     unlimited.map.configure(ClusterVersion::V3.into());
     assert!(2 * steps(&mut venue, swap.clone()) < steps(&mut unlimited, swap));
     assert_eq!(venue.map.view().leg(0).held, 1000);
@@ -261,14 +264,16 @@ fn a_rollback_restores_a_full_idempotency_log_in_place() {
         let mut parts = vec![reacquire(expired)];
         parts.extend((0..60).map(|seat| release(venue.ok(hold(&names([seat]))))));
         parts.extend([CommandBody::CloseSales, hold("s0")]);
-        let (batch, before, untouched) =
-            (venue.batch(parts), venue.map.clone(), address(&venue.map));
+        let batch = venue.batch(parts);
+        let before = venue.map.clone();
+        let untouched = address(&venue.map);
 
         assert!(matches!(venue.run(batch), Err(Refusal::InBatch { place: 62, .. })));
         invariants::check(&venue.map).unwrap();
         assert_eq!(address(&venue.map), untouched);
         assert_eq!(venue.map.view().live(), before.view().live());
-        let (old, new) = (before.registry.idempotency(), venue.map.registry.idempotency());
+        let old = before.registry.idempotency();
+        let new = venue.map.registry.idempotency();
         assert!(new.len() == old.len() + 1 && new.iter().take(old.len()).eq(old.iter()));
         venue.ok(reacquire(expired));
         venue.ok(hold("s100"));

@@ -141,7 +141,8 @@ impl Shard {
                 adapt(&mut command.body, self.sequencer.version(), &request.trip);
             }
         }
-        let (mut waiters, mut commands) = (waiters.into_iter(), Vec::new());
+        let mut waiters = waiters.into_iter();
+        let mut commands = Vec::new();
         for window in requests.chunks(PREFETCH_WINDOW) {
             let numbers = find_trips(&self.directory, window.iter().map(|it| it.trip.as_str()));
             commands.resize_with(window.len(), CommandRef::default);
@@ -164,7 +165,8 @@ impl Shard {
         } else {
             self.precheck(context, incoming)
         };
-        let (trip, kind) = (&request.trip, command.body.kind() as usize);
+        let trip = &request.trip;
+        let kind = command.body.kind() as usize;
         if context.traced {
             self.trace_admit(trip, command, decision.code());
         }
@@ -205,7 +207,8 @@ impl Shard {
     /// `may_answer`: a leader that may have been deposed must go through the log.
     fn precheck(&mut self, context: &AdmitContext<'_>, incoming: Incoming<'_>) -> Decision {
         let Incoming { request, command, number } = incoming;
-        let (now, may_answer) = (context.now, context.may_answer);
+        let now = context.now;
+        let may_answer = context.may_answer;
         let redirect =
             || Decision::Answer(Answer::Failed(Failure::NotLeader { leader: None }).into());
         // A deletion may have been recorded by the shard rather than the trip.
@@ -221,7 +224,8 @@ impl Shard {
             }
             return propose_if_decodable(request);
         };
-        let (tick, settings) = (self.tick, self.read_settings(self.sequencer.version()));
+        let tick = self.tick;
+        let settings = self.read_settings(self.sequencer.version());
         let trip = match self.directory.activate(number) {
             Ok(Some(trip)) => trip,
             Ok(None) => return Decision::Answer(Answer::Failed(Failure::Fenced).into()),
@@ -308,7 +312,8 @@ impl Shard {
     pub(super) fn attach(&mut self, log: Arc<dyn raft::ShardLog>) {
         hook!(super::planted::forget_log_time(self));
         self.log = Some(log);
-        (self.clock_synced_term, self.clock_set_term) = (0, None);
+        self.clock_synced_term = 0;
+        self.clock_set_term = None;
         self.follow_peers(false);
     }
 
@@ -354,7 +359,8 @@ fn adapt(body: &mut CommandBody, version: ClusterVersion, trip: &TripId) {
         && !version.has(gate::KEPT_SELECTION_RULES)
     {
         // Older nodes ignore both, so callers need not know the cluster version.
-        (update.may_omit_selection_rules, update.keep_seats) = (false, None);
+        update.may_omit_selection_rules = false;
+        update.keep_seats = None;
     }
     if !version.has(gate::BUNDLE_LINKS) {
         body.replace_bundle_links(None);

@@ -91,8 +91,10 @@ impl Shard {
             traced: spans::is_followed(),
         };
         let mut waiters = proposed.unwrap_or_default().waiters.into_iter();
-        let (mut slot, removed) = (0, self.directory.removed.len());
-        let (history, mut commands) = (reader.history, Lookahead::new(reader, at));
+        let mut slot = 0;
+        let removed = self.directory.removed.len();
+        let history = reader.history;
+        let mut commands = Lookahead::new(reader, at);
         while let Some(Upcoming { trip, number, command, .. }) = commands.next(&self.directory)? {
             let position = history.position(entry.index, slot);
             slot += 1;
@@ -117,13 +119,15 @@ impl Shard {
             self.apply_group_commands(index, entry);
         }
         let mut spill = self.directory.spill.lock();
-        (spill.now, spill.is_replaying) = (entry.settings.retention_time(entry.at), is_covered);
+        spill.now = entry.settings.retention_time(entry.at);
+        spill.is_replaying = is_covered;
         is_covered
     }
 
     /// Moves the changes of the last command to the feed.
     fn emit_changes(&mut self, context: EntryContext, number: u32) {
-        let (cell, changes) = (&self.directory.cells()[number as usize], self.feed.pending());
+        let cell = &self.directory.cells()[number as usize];
+        let changes = self.feed.pending();
         if changes == 0 {
             return;
         }

@@ -71,7 +71,8 @@ impl Shard {
 
     /// Spawns a task that notifies the shard of leader changes and of the timeout.
     fn spawn_leader_watch(&self) -> Option<AbortHandle> {
-        let (log, actor) = (self.log.clone()?, self.myself.clone());
+        let log = self.log.clone()?;
+        let actor = self.myself.clone();
         let watch = async move {
             loop {
                 // Subscribe before checking, so that no change is missed.

@@ -57,7 +57,8 @@ impl CommandBatch {
         resent: bool,
         wanted_until_ms: u64,
     ) {
-        let (body, start) = (&command.body, self.bytes.len());
+        let body = &command.body;
+        let start = self.bytes.len();
         let depends_on_shard =
             matches!(body.op, OpRef::Open(_) | OpRef::Manage(_)) || body.needs_bundle_links();
         let payload = if depends_on_shard || command.check_readable().is_err() {

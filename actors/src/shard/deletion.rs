@@ -89,7 +89,8 @@ pub(super) fn record(
         spill.insert(retired_key(trip), position.packed(), until, &ids.encode_to_vec());
     }
     if let Some(&Manage::Delete { archive, force }) = command.body.manage() {
-        let (key, until) = (key(trip, command), at.plus_ms(settings.idempotency_window_ms));
+        let key = key(trip, command);
+        let until = at.plus_ms(settings.idempotency_window_ms);
         let tombstone = Tombstone { position: position.packed(), receipt, archive, force };
         spill.insert(key, position.packed(), until, &tombstone.encode_to_vec());
     }

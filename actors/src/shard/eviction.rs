@@ -56,7 +56,8 @@ pub(super) struct Eviction {
 
 impl Eviction {
     pub(super) fn new(limit: usize) -> Self {
-        let (before, pause_until) = (Timestamp::default(), Timestamp::default());
+        let before = Timestamp::default();
+        let pause_until = Timestamp::default();
         Self { limit, before, since: None, next: 0, pause_until }
     }
 
@@ -89,7 +90,8 @@ impl Eviction {
                 self.advance_cutoff(since.plus_ms(may.min(all / 4)));
             }
         }
-        (self.next, self.pause_until) = (0, now.plus_ms(FORGET_PAUSE_MS));
+        self.next = 0;
+        self.pause_until = now.plus_ms(FORGET_PAUSE_MS);
     }
 }
 
@@ -120,7 +122,8 @@ impl Shard {
 
     /// Runs one eviction step if the trips' records exceed their share of the limit.
     pub(super) fn evict(&mut self) {
-        let (now, limit) = (self.now(), self.eviction.limit);
+        let now = self.now();
+        let limit = self.eviction.limit;
         let (share, min_age_ms) = match self.version.has(gate::IDEMPOTENCY_WINDOW) {
             true => (limit.saturating_sub(self.directory.spill.lock().usage().index_bytes) / 2, 0),
             false => (limit, MIN_REMEMBER_MS),
@@ -130,7 +133,8 @@ impl Shard {
         }
         let first = self.eviction.next;
         let trips = self.directory.cells().len();
-        let (mut commands, mut bytes) = (0, 0);
+        let mut commands = 0;
+        let mut bytes = 0;
         for number in first..trips.min(first + FORGET_STEP_TRIPS) {
             self.eviction.next = number + 1;
             if let Some(remembered) = self.evict_from(number) {

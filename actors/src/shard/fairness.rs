@@ -65,7 +65,8 @@ impl LoadSampler {
                 let hot = self.evaluate(tenants);
                 self.samples.clear();
                 if hot != *self.hot {
-                    (self.hot, has_changed) = (Arc::new(hot), true);
+                    self.hot = Arc::new(hot);
+                    has_changed = true;
                 }
             }
         }
@@ -76,7 +77,8 @@ impl LoadSampler {
     /// A hot trip does not count towards its tenant, whose other trips are not to blame.
     fn evaluate(&mut self, tenants: &Tenants) -> HotSet {
         self.samples.sort_unstable();
-        let (mut trips, mut by_tenant) = (Vec::new(), BTreeMap::<usize, usize>::new());
+        let mut trips = Vec::new();
+        let mut by_tenant = BTreeMap::<usize, usize>::new();
         for same in self.samples.chunk_by(|a, b| a == b) {
             if same.len() >= HOT_SAMPLES {
                 trips.push(same[0].clone());

@@ -87,8 +87,8 @@ impl ShardHandle {
         supervisor: ActorCell,
     ) -> Result<Self, SpawnErr> {
         let signals = Arc::<Signals>::default();
-        let (mailbox, read_limiter) =
-            (Arc::new(Mailbox::default()), Arc::new(ReadLimiter::default()));
+        let mailbox = Arc::new(Mailbox::default());
+        let read_limiter = Arc::new(ReadLimiter::default());
         let ticks = settings.passivate_after.as_millis() / u128::from(TICK_MS);
         let args = ShardArgs {
             shard: settings.shard,

@@ -88,8 +88,10 @@ impl<'a> Lookahead<'a> {
             return Ok(());
         };
         let one = place.get_or_insert_default();
-        (one.trip, one.hash) = (trip, directory.prefetch(trip));
-        (one.number, one.has_links) = (None, false);
+        one.trip = trip;
+        one.hash = directory.prefetch(trip);
+        one.number = None;
+        one.has_links = false;
         codec::read_command(bytes, &|digest| directory.layouts.get(digest), &mut one.command)
             .map_err(|bad| bad.to_string())
     }

@@ -121,7 +121,8 @@ impl Machine for ShardMachine {
         &self,
         mut writer: SnapshotWriter,
     ) -> Result<SnapshotWriter, MachineFailed> {
-        let (mut from, max_records) = (0, self.step_records);
+        let mut from = 0;
+        let max_records = self.step_records;
         loop {
             let step =
                 self.call(|reply| ShardMessage::TakeRecords { from, max_records, reply }).await?;

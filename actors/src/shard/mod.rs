@@ -408,7 +408,8 @@ impl Shard {
             ShardMessage::Read(read, permit) => self.enqueue_read(read, permit),
             ShardMessage::ReadStep => self.read_step(),
             ShardMessage::SetHistory(id, after) => {
-                (self.sequencer.history.wanted, self.sequencer.history.after) = (id, after);
+                self.sequencer.history.wanted = id;
+                self.sequencer.history.after = after;
             }
             ShardMessage::SetTimeBack(to, reply) => drop(reply.send(self.set_time_back(to))),
             ShardMessage::SetTenants(tenants) => self.tenants.set(tenants),
@@ -495,7 +496,8 @@ impl Shard {
         if let Some(Ok(entry)) = newest.as_deref().map(EntryReader::new) {
             self.clock.observe(entry.at, false);
             self.sequencer.raise_version(entry.version);
-            (at, gaps) = (entry.at, GapTotals::of(&entry.settings));
+            at = entry.at;
+            gaps = GapTotals::of(&entry.settings);
             history = history.max(entry.history);
         }
         self.sequencer.history.last = (history, at);

@@ -22,7 +22,8 @@ pub(super) fn find_trips<'a>(
     directory: &Directory,
     names: impl Iterator<Item = &'a str> + Clone,
 ) -> Numbers {
-    let (mut hashes, mut numbers) = ([0; PREFETCH_WINDOW], [None; PREFETCH_WINDOW]);
+    let mut hashes = [0; PREFETCH_WINDOW];
+    let mut numbers = [None; PREFETCH_WINDOW];
     for (name, hash) in names.clone().zip(&mut hashes) {
         *hash = directory.prefetch(name);
     }

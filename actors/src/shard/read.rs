@@ -33,7 +33,8 @@ impl Shard {
         let Some(number) = self.directory.find(trip.as_str()) else {
             return query.run(Err(ReadFailure::NotFound));
         };
-        let (tick, settings) = (self.tick, self.read_settings(self.version));
+        let tick = self.tick;
+        let settings = self.read_settings(self.version);
         match self.directory.activate(number) {
             Ok(Some(trip)) => {
                 trip.touched_at_tick = tick;

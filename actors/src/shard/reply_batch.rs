@@ -77,8 +77,8 @@ mod tests {
 
     #[test]
     fn each_sink_gets_its_own_answers_in_their_order_and_once() {
-        let (mut replies, [a, b]) =
-            (ReplyBatch::default(), [(); 2].map(|()| Arc::<Calls>::default()));
+        let mut replies = ReplyBatch::default();
+        let [a, b] = [(); 2].map(|()| Arc::<Calls>::default());
         (0..).zip([&a, &a, &b, &a, &b, &b]).for_each(|(tag, sink)| put(&mut replies, sink, tag));
         replies.send();
         replies.send();
@@ -89,7 +89,8 @@ mod tests {
 
     #[test]
     fn a_reply_with_a_status_keeps_its_place() {
-        let (mut replies, sink) = (ReplyBatch::default(), Arc::<Calls>::default());
+        let mut replies = ReplyBatch::default();
+        let sink = Arc::<Calls>::default();
         for tag in 0..5 {
             let answer = (Answer::Failed(of(tag)), (tag == 2).then(Box::default));
             replies.put(Waiter { sink: sink.clone(), tag }, answer);
@@ -100,7 +101,8 @@ mod tests {
 
     #[test]
     fn a_full_batch_is_sent_automatically() {
-        let (mut replies, sink) = (ReplyBatch::default(), Arc::<Calls>::default());
+        let mut replies = ReplyBatch::default();
+        let sink = Arc::<Calls>::default();
         let tags: Vec<u32> = (0..).take(MAX_BATCHED_REPLIES + 1).collect();
         tags.iter().for_each(|&tag| put(&mut replies, &sink, tag));
         assert_eq!(*sink.0.lock(), [&tags[..MAX_BATCHED_REPLIES]]);

@@ -82,7 +82,8 @@ pub(super) fn read(view: SnapshotView) -> Result<Restored, MachineFailed> {
                         restored.trips.push((id, RestoredTrip::Passive(passive)));
                     }
                     TripRecord::Map { map, .. } => {
-                        let (map, earlier) = (map.to_vec(), Parts::new());
+                        let map = map.to_vec();
+                        let earlier = Parts::new();
                         busy.insert(id, ActiveRecord { map, pages, earlier });
                     }
                 }

@@ -140,7 +140,8 @@ impl Member {
     fn update(&mut self, backlog: Backlog, has_answered: bool, proposal: Option<Proposal>) -> bool {
         self.reported = backlog;
         let shared = &self.scheduler.shared;
-        let (mut state, now) = (shared.state.lock(), Instant::now());
+        let mut state = shared.state.lock();
+        let now = Instant::now();
         if let Some(commit_time) = self.commit_time.take() {
             state.rounds.committed(commit_time);
         }
@@ -226,7 +227,8 @@ impl Shared {
 
 impl Proposal {
     fn send(&self) -> impl Future<Output = ()> {
-        let (id, actor) = (self.id, self.actor.clone());
+        let id = self.id;
+        let actor = self.actor.clone();
         let failed = move |error| {
             // The actor may have stopped.
             let _ = actor.cast(ShardMessage::ProposalFailed { proposal: id, error });

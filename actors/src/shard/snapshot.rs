@@ -136,7 +136,8 @@ impl Shard {
                 }
                 let page = |page| (page, codec::encode_page(trip.map(), page));
                 let pages = write.into_iter().map(page).collect();
-                let (key, value) = (record::trip_key(id), record::encode_trip(trip.map()));
+                let key = record::trip_key(id);
+                let value = record::encode_trip(trip.map());
                 records.push(Changed::new(key, value).with_pages(kept, pages));
                 hook!(super::planted::skip_trip(number, records));
                 records.extend(remove.map(|page| Changed::removal(record::page_key(id, page))));

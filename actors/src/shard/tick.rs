@@ -61,7 +61,8 @@ impl Shard {
     /// revisited.
     pub(super) fn propose_upkeep(&mut self, number: usize, body: CommandBody) {
         let command = Command { id: upkeep_id(), body };
-        let (trip, now_ms) = (&self.directory.cells()[number].id, self.clock.monotonic_ms());
+        let trip = &self.directory.cells()[number].id;
+        let now_ms = self.clock.monotonic_ms();
         let bytes = codec::encode_command(&command, Layouts::ByDigest);
         let timing = QueueTiming { now_ms, max_wait_ms: 0 };
         let _ = self.sequencer.push(timing, trip, &bytes, command.body.min_version(), None);
@@ -77,7 +78,8 @@ impl Shard {
     }
 
     fn catch_watchers_up(&mut self) {
-        let (directory, journal) = (&mut self.directory, &mut self.feed.journal);
+        let directory = &mut self.directory;
+        let journal = &mut self.feed.journal;
         self.watched.retain(|&number| match &mut directory.cell_mut(number).slot {
             Slot::Active(trip) => {
                 trip.send_to_watchers(journal);

@@ -58,7 +58,8 @@ impl Shard {
     }
 
     pub(super) fn set_time_back(&mut self, to: Timestamp) -> Result<(), String> {
-        let (from, outage_ms) = (self.applied.at, self.applied.gaps.outage_ms);
+        let from = self.applied.at;
+        let outage_ms = self.applied.gaps.outage_ms;
         if self.log.is_some() {
             return Err("log time cannot be set back while the replica runs".to_owned());
         }
@@ -79,7 +80,8 @@ impl Shard {
             let has = Load::of(trip.map());
             self.directory.load_changed(had, has);
         }
-        (self.applied.at, self.applied.gaps.retention_lag) = (to, RetentionLag::default());
+        self.applied.at = to;
+        self.applied.gaps.retention_lag = RetentionLag::default();
         self.feed.skip_to(self.feed.end_offset(), to);
         self.directory.spill.lock().clear(to);
         Ok(())

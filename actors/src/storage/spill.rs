@@ -112,7 +112,8 @@ impl SharedSpill {
         if log.is_replaying {
             return;
         }
-        let (id_high, id_low) = ((id >> 64) as u64, id as u64);
+        let id_high = (id >> 64) as u64;
+        let id_low = id as u64;
         let entry = Entry {
             scope,
             id_high,
@@ -314,7 +315,8 @@ impl Queue {
         snapshots: &ShardSnapshots,
         mut found: impl FnMut(Entry),
     ) -> Result<(), String> {
-        let ((hash, tag), sealed) = (hash(key), self.pages.numbers());
+        let (hash, tag) = hash(key);
+        let sealed = self.pages.numbers();
         for table in &self.tables {
             for (_, page) in table.cells.iter_hash(hash).filter(|cell| cell.0 == tag) {
                 let entries = match table.first_page + u64::from(*page) {

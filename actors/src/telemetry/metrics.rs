@@ -238,7 +238,8 @@ mod tests {
 
     #[test]
     fn commands_that_share_a_label_are_one_series() {
-        let (mut metrics, answer) = (ShardMetrics::default(), Answer::Failed(Failure::Stopped));
+        let mut metrics = ShardMetrics::default();
+        let answer = Answer::Failed(Failure::Stopped);
         for kind in [CommandKind::SetClass as usize, CommandKind::SetClasses as usize, UNKNOWN] {
             metrics.answered(kind, &answer);
         }

@@ -36,7 +36,9 @@ pub(crate) fn log_propose(shard: ShardId, trip: &str, hold: HoldId, commands: us
 /// `own`: this replica has proposed the entry, and answers.
 #[cold]
 pub(crate) fn shard_apply(shard: ShardId, at: LogPosition, trip: &str, hold: HoldId, own: bool) {
-    let (shard, index, slot) = (shard.get(), at.index().get(), at.slot());
+    let shard = shard.get();
+    let index = at.index().get();
+    let slot = at.slot();
     let _ = trace_span!(target: TARGET, SHARD_APPLY, %hold, %trip, shard, index, slot, own);
 }
 

@@ -72,7 +72,9 @@ mod tests {
             now in 0..12u64,
             at_most in 1..8usize,
         ) {
-            let (mut expiry, mut registered, mut made) = (Expiry::default(), [None; 40], Vec::new());
+            let mut expiry = Expiry::default();
+            let mut registered = [None; 40];
+            let mut made = Vec::new();
             for (trip, ms) in registrations {
                 let deadline = Timestamp::from_unix_ms(ms);
                 if made.iter().all(|&(at, other)| other != trip || deadline < at) {

@@ -146,7 +146,8 @@ impl Trip {
         }
         self.recorded = Recorded::No;
         self.map.configure(settings);
-        let (faulty, is_long) = (self.faulty, visits_all(command) && is_large(&self.map));
+        let faulty = self.faulty;
+        let is_long = visits_all(command) && is_large(&self.map);
         self.map.with_journal(journal, |map| {
             guarded(|| {
                 assert!(!faulty, "a fault was injected");

@@ -254,7 +254,8 @@ fn deprecated_grant_matches_apply_after_an_expiry() {
     let at = Timestamp::from_unix_ms(5);
     let mut map = SeatMap::open(at, pos(1), CommandId::from(hold_id(100)), &open()).unwrap();
     map.apply(at, pos(2), &hold(1, &[0, 2])).unwrap();
-    let (due, mut the_long_way) = (map.next_deadline().unwrap(), map.clone());
+    let due = map.next_deadline().unwrap();
+    let mut the_long_way = map.clone();
     the_long_way.apply(due, pos(3), &hold(2, &[2])).unwrap();
     let bytes = encode_command(&hold(2, &[2]), Layouts::ByDigest);
     assert!(map.grant(due, pos(3), &codec::LoggedHold::find(&bytes).unwrap().read().unwrap()));

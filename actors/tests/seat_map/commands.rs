@@ -55,7 +55,8 @@ pub(crate) fn hold_on(places: &str, from: u16, to: u16) -> CommandBody {
 }
 
 pub(crate) fn hold_for(name: &str, places: &str, legs: Span, ttl_ms: u64) -> CommandBody {
-    let (buyer, zone) = (buyer(name), floor());
+    let buyer = buyer(name);
+    let zone = floor();
     match places.parse() {
         Ok(quantity) => {
             CommandBody::HoldQuantity(HoldQuantity { buyer, zone, quantity, legs, ttl_ms })
@@ -172,10 +173,12 @@ pub(crate) fn rules(set: impl FnOnce(&mut Rules, &mut TripPolicy)) -> CommandBod
 /// Sets the channel `agent` to seats, or to a quota such as `floor=4`, for the first hour.
 pub(crate) fn channel(places: &str) -> CommandBody {
     let mut channel = Channel::default();
-    (channel.name, channel.release_at_ms) = ("agent".into(), HOUR_MS);
+    channel.name = "agent".into();
+    channel.release_at_ms = HOUR_MS;
     match places.split_once('=') {
         Some((zone, quota)) => {
-            (channel.zone, channel.quota) = (zone.into(), quota.parse().unwrap())
+            channel.zone = zone.into();
+            channel.quota = quota.parse().unwrap();
         }
         None => channel.seats = places.split_whitespace().map(String::from).collect(),
     }
@@ -193,7 +196,8 @@ pub(crate) fn without_id(body: CommandBody) -> Command {
 /// Sets a limit for all zones and legs, unless `set` changes that.
 pub(crate) fn class(name: &str, limit: u32, set: impl FnOnce(&mut ClassUpdate)) -> CommandBody {
     let mut update = ClassUpdate::default();
-    (update.name, update.limit) = (name.into(), Some(limit));
+    update.name = name.into();
+    update.limit = Some(limit);
     set(&mut update);
     Manage::SetClass(update).into()
 }
@@ -212,7 +216,10 @@ pub(crate) fn split(quantity: u32) -> CommandBody {
 }
 
 pub(crate) fn selection_rules() -> CommandBody {
-    rules(|_, policy| (policy.whole_units, policy.no_single_gaps) = (true, true))
+    rules(|_, policy| {
+        policy.whole_units = true;
+        policy.no_single_gaps = true;
+    })
 }
 
 pub(crate) fn vehicle_with_units(spec: LayoutSpec, units: Vec<u32>) -> CommandBody {

@@ -61,10 +61,18 @@ struct Snapshot {
 
 impl World {
     fn new(seed: u64) -> Self {
-        let (id, pos) = (CommandId::from_u128(1).unwrap(), LogPosition::new(LogIndex::new(1), 0));
+        let id = CommandId::from_u128(1).unwrap();
+        let pos = LogPosition::new(LogIndex::new(1), 0);
         let map = SeatMap::open(Timestamp::default(), pos, id, &open()).unwrap();
-        let (holds, kept, store) = (Vec::new(), KeptPages::default(), BTreeMap::new());
-        let (index, now_ms, chance, writing, rewritten, revived) = (1, 0, seed, None, 0, 0);
+        let holds = Vec::new();
+        let kept = KeptPages::default();
+        let store = BTreeMap::new();
+        let index = 1;
+        let now_ms = 0;
+        let chance = seed;
+        let writing = None;
+        let rewritten = 0;
+        let revived = 0;
         Self { map, index, now_ms, chance, holds, kept, store, writing, rewritten, revived }
     }
 
@@ -107,7 +115,8 @@ impl World {
     fn begin_snapshot(&mut self) {
         let PagesToWrite { keep, write, remove } = self.kept.take(&mut self.map);
         let pages = write.into_iter().map(|page| (page, encode_page(&self.map, page))).collect();
-        let (head, digest) = (encode_head(&self.map), self.map.digest());
+        let head = encode_head(&self.map);
+        let digest = self.map.digest();
         self.writing = Some(Snapshot { head, digest, pages, kept: keep, removed: remove });
     }
 
@@ -154,7 +163,8 @@ impl World {
 
 #[test]
 fn a_trip_comes_back_from_its_pages_whatever_was_done_between_snapshots() {
-    let (mut rewritten, mut forgotten) = (0, 0);
+    let mut rewritten = 0;
+    let mut forgotten = 0;
     for seed in 1..=8 {
         let mut world = World::new(seed);
         for _ in 0..6_000 {
@@ -188,7 +198,8 @@ fn a_page_that_is_not_what_was_sealed_is_refused() {
     }
     world.begin_snapshot();
     world.end_snapshot().unwrap();
-    let (head, layout) = (encode_head(&world.map), world.map.trip().layout.clone());
+    let head = encode_head(&world.map);
+    let layout = world.map.trip().layout.clone();
     let read = |store: &BTreeMap<u64, Vec<u8>>| {
         let mut page = |number| store.get(&number).cloned();
         decode_state_with(&head, &|_| Some(layout.clone()), &mut page)

@@ -66,8 +66,8 @@ fn check_units(plan: &UpdatePreview<'_>, old: HoldIn<'_>, new: HoldIn<'_>) {
     let [was, is] = [old, new].map(|HoldIn { map, hold }| {
         let unit =
             |seat: &SeatNo| map.layout().units().get(seat.index()).filter(|&&unit| unit != 0);
-        let (own, all) =
-            (hold.places.seats(), (0..map.layout().seats().len() as u32).map(SeatNo::new));
+        let own = hold.places.seats();
+        let all = (0..map.layout().seats().len() as u32).map(SeatNo::new);
         let rest = all.filter(|seat| {
             !own.contains(seat)
                 && unit(seat).is_some()
@@ -94,7 +94,8 @@ fn check_channels(plan: &UpdatePreview<'_>, before: &SeatMap, after: &SeatMap) {
     let planned = before.channels().filter_map(|(old, _)| {
         let mut new = old.clone();
         if let Some(one) = plan.allocations.iter().find(|one| one.channel == old.name) {
-            (new.seats, new.zone) = (one.new_seats.clone(), one.new_zone.clone());
+            new.seats = one.new_seats.clone();
+            new.zone = one.new_zone.clone();
             new.quota = one.new_places - one.new_seats.len() as u32;
         }
         (new.quota > 0 || !new.seats.is_empty()).then_some(new)

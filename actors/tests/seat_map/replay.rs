@@ -74,7 +74,8 @@ impl Workload {
     }
 
     fn places(&mut self) -> String {
-        let (first, count) = (self.below(self.seats), self.pick(&[1, 1, 2, 4, 80]));
+        let first = self.below(self.seats);
+        let count = self.pick(&[1, 1, 2, 4, 80]);
         names((first..self.seats).step_by(self.pick(&[1, 2])).take(count))
     }
 
@@ -139,9 +140,10 @@ impl Workload {
 /// The digest of the final state, which includes the outcome of every command.
 fn replay(seed: u64, version: ClusterVersion) -> u64 {
     let mut work = Workload { state: seed, seats: 0, legs: 0, ids: vec![id(2)] };
-    (work.seats, work.legs) =
-        (work.pick(&[16, 40, 40, 150, 150, 2500]), work.pick(&[1, 3, 7, 150]));
-    let ((spec, ranks), store) = (work.layout(), Arc::<Store>::default());
+    work.seats = work.pick(&[16, 40, 40, 150, 150, 2500]);
+    work.legs = work.pick(&[1, 3, 7, 150]);
+    let (spec, ranks) = work.layout();
+    let store = Arc::<Store>::default();
     let mut venue = Venue::ranked(spec, ranks, work.legs);
     for step in 0..500 {
         venue.now = venue.now.plus_ms(work.below(20_000).into());

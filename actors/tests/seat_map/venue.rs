@@ -68,7 +68,8 @@ pub(crate) fn nth_channel(number: u32, places: &str) -> CommandBody {
 
 /// Makes a waiting party a couple that must sit side by side.
 pub(crate) fn couple(join: &mut Join) {
-    (join.request.quantity, join.request.adjacent) = (2, Adjacent::Required);
+    join.request.quantity = 2;
+    join.request.adjacent = Adjacent::Required;
 }
 
 /// A trip with a clock and a source of ids and log positions.
@@ -145,8 +146,8 @@ impl Venue {
 
 /// 1,000 seats, and waiting parties that differ in size, legs, attributes and channel.
 pub(crate) fn mixed_waitlist(legs: u16, count: usize) -> Venue {
-    let (mut venue, journeys) =
-        (Venue::new(hall(1000, 100, 1), legs).leave_singles(), journeys(legs));
+    let mut venue = Venue::new(hall(1000, 100, 1), legs).leave_singles();
+    let journeys = journeys(legs);
     for number in 0..limits::MAX_CHANNELS as u32 {
         venue.ok(nth_channel(number, "z0=5"));
     }

@@ -103,7 +103,8 @@ async fn a_gap_does_not_use_up_the_payment_window_of_an_expired_hold() {
     .await;
     rig.time.0.fetch_add(GAP_MS, Ordering::SeqCst);
     pass(&rig, WINDOW_MS + 60_000).await;
-    let (hold, late) = (CommandId::from_u128(1).unwrap().into(), Some(LatePolicy::Reacquire));
+    let hold = CommandId::from_u128(1).unwrap().into();
+    let late = Some(LatePolicy::Reacquire);
     let confirm = CommandBody::Confirm(Confirm { hold, fence: None, late });
     assert_eq!(rig.ask(2, confirm).await.code(), "OK");
 }

@@ -81,7 +81,8 @@ async fn a_new_leader_goes_on_from_stamps_that_it_has_not_applied() {
 /// A deposed leader's pending commands can still reach the log if it wins the next election.
 #[tokio::test]
 async fn a_candidate_goes_on_from_them_too() {
-    let (rig, old) = (Rig::new(DEADLINE).await, Rig::new(DEADLINE).await);
+    let rig = Rig::new(DEADLINE).await;
+    let old = Rig::new(DEADLINE).await;
     old.time.0.store(167, Ordering::SeqCst);
     let late = expiry(&old.hold(2, "1B").await);
     rig.log.newest.lock().clone_from(&old.log.newest.lock());

@@ -18,7 +18,9 @@ fn arena() -> Open {
 /// If the command kept the only worker, the other shard could answer only between its few steps.
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn another_shard_answers_during_a_vehicle_swap() {
-    let (busy, other, open) = (Rig::new(DEADLINE).await, Rig::new(DEADLINE).await, arena());
+    let busy = Rig::new(DEADLINE).await;
+    let other = Rig::new(DEADLINE).await;
+    let open = arena();
     busy.log.version.store(5, std::sync::atomic::Ordering::SeqCst);
     let mut spec = open.layout.spec().clone();
     spec.seats.reverse();
@@ -28,7 +30,8 @@ async fn another_shard_answers_during_a_vehicle_swap() {
 
     let mut swaps = (2..).zip(layouts.into_iter().cycle());
     testkit::until("the other shard answers meanwhile", async || {
-        let ((id, layout), is_done) = (swaps.next().unwrap(), Cell::new(false));
+        let (id, layout) = swaps.next().unwrap();
+        let is_done = Cell::new(false);
         let mut update = Box::<Update>::default();
         update.layout = Some(layout);
         let swap = async {

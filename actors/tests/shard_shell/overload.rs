@@ -41,7 +41,8 @@ async fn reads_are_shed_before_holds_and_holds_before_checkouts() {
     let rig = Rig::new(DEADLINE).await;
     let both = || [("a", hold_of("1A")), ("a", release(7))];
     // An admitted command is refused, because there is no such trip.
-    let (admitted, shed) = ("TRIP_NOT_FOUND", "OVERLOADED");
+    let admitted = "TRIP_NOT_FOUND";
+    let shed = "OVERLOADED";
     assert_eq!(probe(&rig, 0, both()).await, (vec![admitted, admitted], true));
     assert_eq!(probe(&rig, MAX_WAIT_READS_MS, both()).await, (vec![admitted, admitted], false));
     assert_eq!(probe(&rig, MAX_WAIT_MS, both()).await, (vec![shed, admitted], false));
@@ -52,7 +53,8 @@ async fn a_hot_trip_or_tenant_is_shed_before_the_others() {
     let rig = Rig::new(DEADLINE).await;
     rig.handle.set_tenants([TenantLimits::new("a:", 0), TenantLimits::new("b:", 0)].into());
     let holds = || ["a:0", "a:other", "b:0"].map(|trip| (trip, hold_of("1A")));
-    let (admitted, shed) = ("TRIP_NOT_FOUND", "OVERLOADED");
+    let admitted = "TRIP_NOT_FOUND";
+    let shed = "OVERLOADED";
     for (trips, expected) in [(1, [shed, admitted, admitted]), (50, [shed, shed, admitted])] {
         for batch in 0..150 {
             let commands = (1..=17).map(|id| (id, hold_of("1A")));

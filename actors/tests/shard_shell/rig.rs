@@ -248,7 +248,8 @@ impl Rig {
             let (sender, answer) = oneshot::channel();
             let sink = Arc::new(One(parking_lot::Mutex::new(Some(sender))));
             let command = Command { id: CommandId::from_u128(id).unwrap(), body };
-            let (trip, waiter) = (TripId::new(trip).unwrap(), Waiter { sink, tag: 0 });
+            let trip = TripId::new(trip).unwrap();
+            let waiter = Waiter { sink, tag: 0 };
             (CommandRequest { trip, command, waiter, resent: false, wanted_until_ms }, answer)
         };
         let (requests, answers): (_, Vec<_>) = commands.into_iter().map(ask).unzip();
@@ -263,7 +264,8 @@ impl Rig {
 
     /// Writes a snapshot of the shard.
     pub(crate) async fn snapshot(&self) {
-        let (machine, writer) = (self.handle.machine(), self.snapshots.begin().await.unwrap());
+        let machine = self.handle.machine();
+        let writer = self.snapshots.begin().await.unwrap();
         let writer = machine.write_snapshot(writer).await.unwrap();
         writer.commit(Manifest::default()).await.unwrap();
         machine.snapshot_done(true);

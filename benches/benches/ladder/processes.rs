@@ -44,7 +44,8 @@ impl Processes {
     fn some(&mut self, count: u64) -> (u64, Duration) {
         let Some((lane, requests)) = &mut self.selling else { return (0, Duration::ZERO) };
         let requests: Vec<_> = requests.take(BATCH.min(count as usize)).collect();
-        let (mut answers, begun) = (Vec::new(), Instant::now());
+        let mut answers = Vec::new();
+        let begun = Instant::now();
         for (token, ask) in (0..).zip(&requests) {
             lane.ask(ask, token);
         }

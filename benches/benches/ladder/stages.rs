@@ -112,7 +112,8 @@ impl ShardLog for MemoryLog {
     }
 
     fn leadership(&self) -> Leadership {
-        let (leader, term) = (Some(1), 1);
+        let leader = Some(1);
+        let term = 1;
         Leadership {
             leader,
             term,
@@ -342,7 +343,8 @@ impl Stage for Sequencer {
     fn run(&mut self, commands: Vec<(TripId, Command)>) -> Duration {
         let Self { runtime, leader, log } = self;
         runtime.block_on(async {
-            let (answers, count) = (Arc::<Answers>::default(), commands.len() as u64);
+            let answers = Arc::<Answers>::default();
+            let count = commands.len() as u64;
             let requests = requests(commands, &answers);
             let begun = Instant::now();
             leader.handle.admit(requests);
@@ -436,7 +438,8 @@ impl Stage for Replicas {
     fn run(&mut self, commands: Vec<(TripId, Command)>) -> Duration {
         let Self { runtime, nodes } = self;
         runtime.block_on(async {
-            let (answers, count) = (Arc::<Answers>::default(), commands.len() as u64);
+            let answers = Arc::<Answers>::default();
+            let count = commands.len() as u64;
             let requests = requests(commands, &answers);
             let begun = Instant::now();
             nodes[0].handle.admit(requests);

@@ -82,7 +82,8 @@ impl Work {
     }
 
     fn hold(&mut self, number: u32) -> (TripId, Command) {
-        let (trip, seat) = (number % TRIPS, number / TRIPS);
+        let trip = number % TRIPS;
+        let seat = number / TRIPS;
         let id = self.id();
         self.held.push((trip, id));
         let hold = Hold {

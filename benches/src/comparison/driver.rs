@@ -92,7 +92,8 @@ impl Target {
             return Err(io::Error::other("the driver's first line is not \"ready\""));
         }
 
-        let (servers, client) = (self.processes(), Vec::from_iter(child.id()));
+        let servers = self.processes();
+        let client = Vec::from_iter(child.id());
         let from_s = unix_s() + load.warmup.as_secs_f64();
         let usage = || (cost::of_trees(&servers), cost::of_trees(&client), CpuTicks::now());
         let before = usage();
@@ -161,7 +162,8 @@ impl Target {
 }
 
 async fn read_line(output: &mut BufReader<ChildStdout>, timeout: Duration) -> io::Result<String> {
-    let (mut output, mut line) = (output.take(MAX_LINE_BYTES), String::new());
+    let mut output = output.take(MAX_LINE_BYTES);
+    let mut line = String::new();
     let read = tokio::time::timeout(timeout, output.read_line(&mut line)).await;
     match read.map_err(|_| io::Error::other("the driver did not respond in time"))?? {
         0 => Err(io::Error::other("the driver exited without a result")),

@@ -205,7 +205,8 @@ impl Target {
 
     /// Connects `count` lanes and runs the load.
     async fn connect_and_measure(&self, count: u32, driver: &LoadDriver) -> io::Result<Pass> {
-        let (workload, depth) = (&driver.workload, driver.depth);
+        let workload = &driver.workload;
+        let depth = driver.depth;
         match &self.running {
             Running::Seatgrid(seatgrid, Caller::Sdk) => {
                 self.measure(driver, seatgrid.sdk_lanes(count, depth).await?).await
@@ -254,7 +255,8 @@ impl Target {
         let requests = driver.generators(lanes.len() as u32);
         let upkeep_before = self.upkeep(driver).await?;
         let from_unix_s = unix_s() + driver.warmup.as_secs_f64();
-        let (server, client) = (cost::of_trees(&processes), cost::own());
+        let server = cost::of_trees(&processes);
+        let client = cost::own();
         let before = CpuTicks::now();
         let sampler = driver.slice.map(|slice| {
             let intervals = std::iter::once(driver.warmup + slice).chain(std::iter::repeat(slice));

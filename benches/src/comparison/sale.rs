@@ -72,8 +72,9 @@ impl Sale {
     ) -> io::Result<SaleTrial> {
         let buyers = Buyers::prepare(seller, self.inventory).await?;
         let before = upkeep().await?;
-        let (server, client, ticks) =
-            (cost::of_trees(&self.processes), cost::own(), CpuTicks::now());
+        let server = cost::of_trees(&self.processes);
+        let client = cost::own();
+        let ticks = CpuTicks::now();
         let ended_early = Notify::new();
         let selling = async {
             let trial = tokio::spawn(buyers.arrive(self.rate, self.duration)).await?;
@@ -83,7 +84,8 @@ impl Sale {
             io::Result::Ok(trial)
         };
         let snapshots = async {
-            let (start, mut failed) = (Instant::now(), 0);
+            let start = Instant::now();
+            let mut failed = 0;
             for (at, server) in snapshot_schedule(self.duration) {
                 if timeout_at(start + at, ended_early.notified()).await.is_ok() {
                     break;

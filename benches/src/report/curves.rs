@@ -102,7 +102,8 @@ fn curves<'a>(rows: &[&'a Row]) -> Vec<Curve<'a>> {
 fn legend(html: &mut String, styles: &Styles<'_>, section: &Section<'_>, curves: &[Curve<'_>]) {
     html.push_str("<ul class=legend>\n");
     for curve in curves {
-        let (class, shape) = (styles.class(curve.series), styles.shape(curve.series));
+        let class = styles.class(curve.series);
+        let shape = styles.shape(curve.series);
         let drawn = |peak: &&Row| curve.rows.iter().any(|row| std::ptr::eq(*row, *peak));
         let peak = section.peak(curve.series).filter(drawn);
         let peak = match peak {
@@ -174,14 +175,17 @@ fn put_curve(
     let place = |row: &Row| (x(x_axis, throughput(row).median), y(y_axis, latency(row, panel)));
     put!(svg, "<g class=\"{}\">\n<path class=line d=\"", styles.class(curve.series));
     for (number, row) in curve.line.iter().enumerate() {
-        let (verb, (x, y)) = (if number == 0 { 'M' } else { 'L' }, place(row));
+        let verb = if number == 0 { 'M' } else { 'L' };
+        let (x, y) = place(row);
         put!(svg, "{verb}{x:.1} {y:.1}");
     }
     svg.push_str("\" />\n");
     let peak = section.peak(curve.series);
     for row in curve.rows.iter().copied() {
-        let (per_second, at) = (throughput(row), place(row));
-        let (from, to) = (x(x_axis, per_second.least), x(x_axis, per_second.most));
+        let per_second = throughput(row);
+        let at = place(row);
+        let from = x(x_axis, per_second.least);
+        let to = x(x_axis, per_second.most);
         put!(svg, "<path class=ends d=\"M{from:.1} {:.1}H{to:.1}\" />", at.1);
         if peak.is_some_and(|peak| std::ptr::eq(peak, row)) {
             put!(svg, "<circle class=peak cx={:.1} cy={:.1} r=8 />", at.0, at.1);
@@ -260,7 +264,8 @@ mod tests {
 
     #[test]
     fn all_points_lie_within_the_view_box() {
-        let (results, html) = (example(), drawn(&example()));
+        let results = example();
+        let html = drawn(&example());
         let shown = results.rows.iter().filter(|row| Role::of(&row.system) != Role::Ceiling);
         assert_eq!(lies_within(&html), shown.count() * PANELS.len() * 2);
         let box_of = format!("viewBox=\"0 0 {} {}\"", SIZE.0, SIZE.1);
@@ -282,7 +287,8 @@ mod tests {
 
     #[test]
     fn a_line_goes_through_the_fastest_row_of_each_load() {
-        let (four, one) = (row("a", 4, &[40.0]), row("a", 1, &[10.0]));
+        let four = row("a", 4, &[40.0]);
+        let one = row("a", 1, &[10.0]);
         let mut wide = row("a", 2, &[70.0]);
         wide.load.lanes = 2;
         let rows = [&four, &one, &wide];

@@ -178,7 +178,8 @@ mod tests {
             let mut row = row("Seatgrid", 1, &[100.0]);
             row.size = Some(Size { trips, seats: 50 });
             let granted = 50;
-            let (empty_bytes, server_bytes) = (1_000_000, opened_bytes + 12_000);
+            let empty_bytes = 1_000_000;
+            let server_bytes = opened_bytes + 12_000;
             let trial = row.turns[0].clone();
             row.turns = vec![Trial { granted, empty_bytes, opened_bytes, server_bytes, ..trial }];
             results.record(row);
@@ -194,7 +195,8 @@ mod tests {
         for (trips, asked_bytes) in [(10, 5_000), (20, 0)] {
             let mut row = row("Seatgrid", 1, &[100.0]);
             row.size = Some(Size { trips, seats: 50 });
-            let (empty_bytes, opened_bytes) = (1_000, 9_000);
+            let empty_bytes = 1_000;
+            let opened_bytes = 9_000;
             row.turns[0] = Trial { asked_bytes, empty_bytes, opened_bytes, ..row.turns[0].clone() };
             results.record(row);
         }

@@ -65,7 +65,8 @@ fn put_section(text: &mut String, section: &Section<'_>) {
 }
 
 fn put_table(text: &mut String, table: &Table) {
-    let (mut names, mut rule) = (String::from("|"), String::from("|"));
+    let mut names = String::from("|");
+    let mut rule = String::from("|");
     for column in &table.columns {
         put!(names, " {} |", column.name);
         rule.push_str(if column.is_number { "---:|" } else { "---|" });

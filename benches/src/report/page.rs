@@ -49,7 +49,8 @@ fn head(html: &mut String, results: &Results, sections: &[Section<'_>]) {
             1 => "Measured".to_owned(),
             runs => format!("{runs} runs, the last"),
         };
-        let (date, machine) = (Esc(&run.date), Esc(&run.machine));
+        let date = Esc(&run.date);
+        let machine = Esc(&run.machine);
         put!(
             html,
             "<p>{what} {date} on {machine}. All systems in a run use the same machine.</p>\n"
@@ -67,7 +68,8 @@ fn glossary(html: &mut String) {
 }
 
 fn put_section(html: &mut String, styles: &Styles<'_>, number: usize, section: &Section<'_>) {
-    let (title, about) = (Esc(text::title(section)), text::about(section));
+    let title = Esc(text::title(section));
+    let about = text::about(section);
     put!(html, "<section id=s{number}>\n<h2>{title}</h2>\n<p>{about}</p>\n");
     if let Some(ceiling) = text::ceiling(section) {
         put!(html, "<p>{} Null servers are omitted from the charts.</p>\n", Esc(ceiling));

@@ -33,7 +33,8 @@ impl Linear {
     }
 
     pub(super) fn marks(&self) -> impl Iterator<Item = f64> {
-        let (step, count) = (self.step, (self.to / self.step).round() as u32);
+        let step = self.step;
+        let count = (self.to / self.step).round() as u32;
         (0..=count).map(move |mark| f64::from(mark) * step)
     }
 }

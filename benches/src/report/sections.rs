@@ -224,8 +224,10 @@ mod tests {
         results.record(row("Postgres", 64, &[2.0]));
         results.record(row("null server", 64, &[9_000.0]));
         let sections = sections(&results);
-        let (ours, other) = (sections[0].ours(), sections[0].best_other(true));
-        let (ours, other) = (ours.expect("it was measured"), other.expect("it was measured"));
+        let ours = sections[0].ours();
+        let other = sections[0].best_other(true);
+        let ours = ours.expect("it was measured");
+        let other = other.expect("it was measured");
         assert_eq!((ours.outstanding(), other.system.as_str()), (64, "Redis"));
         let ratio = ratio(ours, other).expect("it answered");
         let expected = Spread { least: 100.0 / 50.0, median: 90.0 / 40.0, most: 110.0 / 45.0 };
@@ -280,13 +282,15 @@ mod tests {
 
     #[test]
     fn zero_throughput_has_no_ratio() {
-        let (ours, empty) = (row("Seatgrid", 1, &[5.0]), row("Redis", 1, &[0.0]));
+        let ours = row("Seatgrid", 1, &[5.0]);
+        let empty = row("Redis", 1, &[0.0]);
         assert_eq!(ratio(&ours, &empty), None);
     }
 
     #[test]
     fn ratios_pair_trials_of_the_same_round() {
-        let (ours, mut other) = (row("Seatgrid", 1, &[60.0, 10.0]), row("Redis", 1, &[2.0, 1.0]));
+        let ours = row("Seatgrid", 1, &[60.0, 10.0]);
+        let mut other = row("Redis", 1, &[2.0, 1.0]);
         // Its first trial failed.
         other.turns.remove(0);
         let ratio = ratio(&ours, &other).expect("they had the second round together");

@@ -64,7 +64,8 @@ pub(super) fn rates() -> Vec<Cell<'static>> {
 /// The share of holds that were granted.
 fn granted_share(row: &Row) -> String {
     let sum = |of: fn(&Trial) -> u64| row.turns.iter().map(of).sum::<u64>() as f64;
-    let (held, taken) = (sum(|trial| trial.held), sum(|trial| trial.taken));
+    let held = sum(|trial| trial.held);
+    let taken = sum(|trial| trial.taken);
     if held + taken > 0.0 { percent(held / (held + taken)) } else { "–".to_owned() }
 }
 
@@ -140,7 +141,8 @@ pub(super) fn labelled_table(
 
 /// Compares each series' peak with Seatgrid's highest. `None` if there are no peaks.
 pub(super) fn peaks(section: &Section<'_>) -> Option<Table> {
-    let (peaks, ours) = (section.peaks(), section.ours());
+    let peaks = section.peaks();
+    let ours = section.ours();
     let mut cells = identity();
     cells.extend(rates());
     if ours.is_some() && peaks.iter().any(|row| !is_ours(&row.system)) {

@@ -122,7 +122,8 @@ pub(super) fn about(section: &Section<'_>) -> String {
         _ => "A trip has several legs, and a hold takes its seats on some of them. ",
     };
     let turns = || section.closed.iter().chain(&section.open).map(|row| row.turns.len());
-    let (least, most) = (turns().min().unwrap_or(0), turns().max().unwrap_or(0));
+    let least = turns().min().unwrap_or(0);
+    let most = turns().max().unwrap_or(0);
     let turns = match (least, most) {
         (1, 1) => "One trial per load.".to_owned(),
         _ if least == most => format!("{least} trials per load."),

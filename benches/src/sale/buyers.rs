@@ -69,8 +69,10 @@ impl<S: Seller> Buyers<S> {
         let tick = Arc::new(Notify::new());
         let _ticker = Ticker::start(vec![Arc::clone(&tick)], rate);
         let mut now = Instant::now();
-        let (end, mut arrivals) = (now + duration, Arrivals::new(now, rate, 1));
-        let (mut rng, mut waiting) = (SmallRng::seed_from_u64(2), JoinSet::new());
+        let end = now + duration;
+        let mut arrivals = Arrivals::new(now, rate, 1);
+        let mut rng = SmallRng::seed_from_u64(2);
+        let mut waiting = JoinSet::new();
         let mut trial = SaleTrial { rate, ..SaleTrial::default() };
         while now < end && !trial.overloaded {
             tick.notified().await;

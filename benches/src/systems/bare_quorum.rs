@@ -81,7 +81,9 @@ pub fn serve_forever(port: u16, follower: Option<SocketAddr>) -> io::Result<()> 
 
 fn serve(mut client: TcpStream, mut follower: Option<TcpStream>, log: &mut Log) -> io::Result<()> {
     follower.iter().chain([&client]).try_for_each(|stream| stream.set_nodelay(true))?;
-    let (mut inbox, mut filled, mut replies) = (vec![0; BLOCK_BYTES], 0, Vec::new());
+    let mut inbox = vec![0; BLOCK_BYTES];
+    let mut filled = 0;
+    let mut replies = Vec::new();
     loop {
         match client.read(&mut inbox[filled..])? {
             0 => return Ok(()),

@@ -31,7 +31,8 @@ impl Link {
             return Ok(Self { address: server, is_closed: None });
         }
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
-        let (address, is_closed) = (listener.local_addr()?, Arc::new(AtomicBool::new(false)));
+        let address = listener.local_addr()?;
+        let is_closed = Arc::new(AtomicBool::new(false));
         let stops = Arc::clone(&is_closed);
         spawn(move || {
             for client in listener.incoming().take_while(|_| !stops.load(Ordering::Relaxed)) {
@@ -102,7 +103,8 @@ pub fn measure_round_trip(added: Duration) -> io::Result<Duration> {
     let (mut far, _) = server.accept()?;
     let mut times = Vec::new();
     for _ in 0..PROBES {
-        let (sent_at, mut byte) = (Instant::now(), [0]);
+        let sent_at = Instant::now();
+        let mut byte = [0];
         near.write_all(&byte)?;
         far.read_exact(&mut byte)?;
         far.write_all(&byte)?;

@@ -94,18 +94,21 @@ impl Etcd {
         let ports = (0..MEMBERS).map(|_| Ports::take(&PORTS)).collect::<io::Result<Vec<_>>>();
         let ports = ports.map_err(failed)?;
         let of_all = |offset| ports.iter().map(move |ports| ports.address(offset));
-        let (addresses, peers): (Vec<_>, Vec<_>) =
-            (of_all(PORTS[0]).collect(), of_all(PORTS[1]).collect());
+        let addresses: Vec<_> = of_all(PORTS[0]).collect();
+        let peers: Vec<_> = of_all(PORTS[1]).collect();
         let links = peers.iter().map(|peer| Link::to(*peer, round_trip));
         let links = links.collect::<io::Result<Vec<_>>>().map_err(failed)?;
         let named = links.iter().map(Link::address).enumerate();
         let cluster: Vec<String> =
             named.map(|(number, peer)| format!("m{number}=http://{peer}")).collect();
-        let (mut servers, mut folders) = (Vec::new(), Vec::new());
+        let mut servers = Vec::new();
+        let mut folders = Vec::new();
         for (number, ports) in ports.into_iter().enumerate() {
             let folder = tempfile::tempdir().map_err(failed)?;
-            let (address, peer) = (addresses[number], peers[number]);
-            let (client_url, peer_url) = (format!("http://{address}"), format!("http://{peer}"));
+            let address = addresses[number];
+            let peer = peers[number];
+            let client_url = format!("http://{address}");
+            let peer_url = format!("http://{peer}");
             let mut command = Command::new(&program);
             command.args(["--name", &format!("m{number}"), "--data-dir", "data"]);
             command.args(["--listen-client-urls", &client_url]);
@@ -225,7 +228,9 @@ pub struct EtcdLane {
 
 impl Lane for EtcdLane {
     fn ask(&mut self, ask: &SeatRequest, token: u32) {
-        let (channel, lease, ask) = (self.channel.clone(), self.lease, *ask);
+        let channel = self.channel.clone();
+        let lease = self.lease;
+        let ask = *ask;
         self.in_flight.push(Box::pin(async move {
             let answer = match ask.step {
                 Step::Hold => hold(&channel, lease, &ask).await,
@@ -336,7 +341,8 @@ where
         let grpc = Grpc::new(channel.clone());
         let mut grpc = grpc.max_decoding_message_size(MAX_ANSWER_BYTES);
         grpc.ready().await.map_err(|error| Status::from_error(error.into()))?;
-        let (method, codec) = (PathAndQuery::from_static(method), ProstCodec::<Q, A>::default());
+        let method = PathAndQuery::from_static(method);
+        let codec = ProstCodec::<Q, A>::default();
         Ok(grpc.unary(Request::new(request), method, codec).await?.into_inner())
     };
     let timely = tokio::time::timeout(REQUEST_TIMEOUT, answered).await;

@@ -75,7 +75,9 @@ pub async fn serve(listener: TcpListener) -> io::Result<()> {
 /// Serves one connection, with one write per read.
 async fn answer(mut stream: TcpStream) -> io::Result<()> {
     stream.set_nodelay(true)?;
-    let (mut inbox, mut filled, mut out) = (vec![0; INBOX_BYTES], 0, Vec::new());
+    let mut inbox = vec![0; INBOX_BYTES];
+    let mut filled = 0;
+    let mut out = Vec::new();
     loop {
         match stream.read(&mut inbox[filled..]).await? {
             0 => return Ok(()),
@@ -125,7 +127,8 @@ pub(super) async fn start(
     program: &Path,
     options: &[&str],
 ) -> io::Result<(Server, SocketAddr, TempDir)> {
-    let (folder, ports) = (tempfile::tempdir()?, Ports::take(&[0])?);
+    let folder = tempfile::tempdir()?;
+    let ports = Ports::take(&[0])?;
     let address = ports.address(0);
     let mut command = Command::new(program);
     command.args([SUBCOMMAND, "--port", &address.port().to_string()]).args(options);

@@ -65,7 +65,8 @@ impl Postgres {
     }
 
     async fn try_start(programs: &Path, synchronous: bool) -> io::Result<Self> {
-        let (folder, ports) = (tempfile::tempdir()?, Ports::take(&[0])?);
+        let folder = tempfile::tempdir()?;
+        let ports = Ports::take(&[0])?;
         let address = ports.address(0);
         let user = unprivileged_user()?;
         if let Some((user, group)) = user {
@@ -120,7 +121,9 @@ impl Postgres {
     /// # Errors
     /// When the connection breaks.
     pub async fn fill(&self, workload: &Workload) -> io::Result<()> {
-        let (trips, seats, legs) = (workload.trips, workload.seats, workload.legs);
+        let trips = workload.trips;
+        let seats = workload.seats;
+        let legs = workload.legs;
         let client = self.connect().await?;
         // A realistic single-leg schema has no leg column.
         let [column, key, value, rows] = match legs {
@@ -268,8 +271,9 @@ pub struct PostgresLane {
 
 impl Lane for PostgresLane {
     fn ask(&mut self, ask: &SeatRequest, token: u32) {
-        let (client, statements, ask) =
-            (Arc::clone(&self.client), Arc::clone(&self.statements), *ask);
+        let client = Arc::clone(&self.client);
+        let statements = Arc::clone(&self.statements);
+        let ask = *ask;
         self.in_flight.push(Box::pin(async move {
             let outcome = match (ask.step, statements.way) {
                 (Step::Hold, SqlStrategy::OneStatement) => {

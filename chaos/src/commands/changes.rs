@@ -14,7 +14,8 @@ impl fmt::Display for Changes<'_> {
         let Report { fired, leaders, history, .. } = self.0;
         let mut lines: Vec<(u64, String)> = Vec::new();
         for fired in fired {
-            let (fault, nodes) = (fired.step.fault, &fired.nodes);
+            let fault = fired.step.fault;
+            let nodes = &fired.nodes;
             if let Some(at_ms) = fired.fired_ms {
                 lines.push((at_ms * 1_000, format!("{fault} on nodes {nodes:?} started")));
                 lines.push((fired.ended_ms * 1_000, format!("{fault} on nodes {nodes:?} ended")));
@@ -26,7 +27,8 @@ impl fmt::Display for Changes<'_> {
         }
         let acknowledged = |call: &&Call| call.outcome == Outcome::Ok && !call.again;
         for call in history.calls().iter().filter(acknowledged) {
-            let (trip, hold) = (history.trip(call.trip), history.hold(call.hold));
+            let trip = history.trip(call.trip);
+            let hold = history.hold(call.hold);
             let what = match call.kind {
                 Kind::Hold => "held",
                 Kind::Confirm => "sold",

@@ -109,7 +109,8 @@ pub(crate) fn run(args: &Args) -> ExitCode {
         return ExitCode::from(exit::USAGE);
     }
     let mutants = if args.mutants.is_empty() { Bug::all().collect() } else { args.mutants.clone() };
-    let (next, bar) = (AtomicUsize::new(0), progress::bar(mutants.len() as u64, "mutants"));
+    let next = AtomicUsize::new(0);
+    let bar = progress::bar(mutants.len() as u64, "mutants");
     let work = || {
         let mut done = Vec::new();
         while let Some(&mutant) = mutants.get(next.fetch_add(1, Ordering::Relaxed)) {
@@ -158,9 +159,11 @@ fn test_mutant(bug: Bug, args: &Args) -> MutantResult {
 }
 
 fn first_violation(bug: Bug, reports: impl IntoIterator<Item = Report>) -> MutantResult {
-    let (mut seeds, mut simulated_ms) = (0, 0);
+    let mut seeds = 0;
+    let mut simulated_ms = 0;
     for report in reports {
-        (seeds, simulated_ms) = (seeds + 1, simulated_ms + report.simulated_ms);
+        seeds = seeds + 1;
+        simulated_ms = simulated_ms + report.simulated_ms;
         let found_by: Vec<_> = report.violations_by_invariant.into_keys().collect();
         if !found_by.is_empty() {
             return MutantResult::of(bug, found_by, Some(report.seed), seeds, simulated_ms);
@@ -190,7 +193,8 @@ impl fmt::Display for Summary {
             let found_by = if found_by.is_empty() { "none".into() } else { found_by.join(", ") };
             writeln!(f, "{mutant:<30} {seed:>7} {seeds:>5} {simulated_s:>8.0} s  {found_by}")?;
         }
-        let (found, all) = (self.hunts.len() - self.not_found.len(), self.hunts.len());
+        let found = self.hunts.len() - self.not_found.len();
+        let all = self.hunts.len();
         writeln!(f, "\nverdict: {found} of {all} found")
     }
 }

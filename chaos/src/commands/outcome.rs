@@ -106,7 +106,8 @@ impl Outcome {
             program.as_ref().map_or(String::new(), |path| format!(" --{name} {}", path.display()))
         };
         let programs = given("binary", &self.binary) + &given("other-binary", &self.other_binary);
-        let (plan, attach) = (self.plan.display(), &self.attach);
+        let plan = self.plan.display();
+        let attach = &self.attach;
         format!("seatgrid-chaos run --plan {plan} --seed {seed}{programs}{attach}")
     }
 
@@ -155,18 +156,22 @@ impl fmt::Display for Outcome {
         let ms = |value: Option<f64>| value.map_or("-".to_owned(), |ms| format!("{ms:.0}"));
         for (fault, spread) in &self.failover_ms {
             let Spread { count, never, p50, p99, max } = spread;
-            let (p50, p99, max) = (ms(*p50), ms(*p99), ms(*max));
+            let p50 = ms(*p50);
+            let p99 = ms(*p99);
+            let max = ms(*max);
             writeln!(
                 f,
                 "failover          {fault}: p50 {p50} ms, p99 {p99} ms, max {max} ms over \
                  {count} shards, {never} not recovered"
             )?;
         }
-        let (acknowledged, lost) = (self.confirms_acknowledged, self.confirms_lost);
+        let acknowledged = self.confirms_acknowledged;
+        let lost = self.confirms_lost;
         writeln!(f, "confirms          {acknowledged} acknowledged, {lost} lost")?;
         let count = |verdict| self.runs.iter().filter(|run| run.report.verdict == verdict).count();
         let verdict = self.verdict();
-        let (of, all) = (count(verdict), self.runs.len());
+        let of = count(verdict);
+        let all = self.runs.len();
         writeln!(f, "{:<18}{of} of {all} runs", name(verdict))?;
         let first = self.runs.iter().find(|run| run.report.verdict == verdict);
         if let Some(run) = first {
@@ -181,7 +186,8 @@ fn write_run(f: &mut fmt::Formatter<'_>, run: &Run) -> fmt::Result {
     writeln!(f, "\nseed {}:", report.seed)?;
     for fired in &report.fired {
         let nodes: Vec<String> = fired.nodes.iter().map(u64::to_string).collect();
-        let (step, nodes) = (&fired.step, nodes.join(","));
+        let step = &fired.step;
+        let nodes = nodes.join(",");
         let shards = fired.moments.len();
         match fired.fired_ms {
             Some(at) => writeln!(

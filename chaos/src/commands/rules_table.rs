@@ -9,7 +9,8 @@ pub(super) fn rules_table(rules: &[RuleReport]) -> String {
     table.load_style(presets::NOTHING).set_content_arrangement(ContentArrangement::Dynamic);
     table.set_header(["RULE", "VERDICT", "CHECKED", "NOT CHECKED", "UNIT", "REASON"]);
     for rule in rules {
-        let (checked, not_checked) = (rule.checked.to_string(), rule.not_checked.to_string());
+        let checked = rule.checked.to_string();
+        let not_checked = rule.not_checked.to_string();
         table.add_row([rule.rule, verdict(rule), &checked, &not_checked, rule.unit, rule.why_not]);
     }
     for column in [2, 3] {

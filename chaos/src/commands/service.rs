@@ -180,7 +180,8 @@ impl fmt::Display for Outcome {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let report = &self.report;
         for fired in &report.fired {
-            let (at, title) = (fired.began_ms as f64 / 1e3, title(fired.phase, fired.seed));
+            let at = fired.began_ms as f64 / 1e3;
+            let title = title(fired.phase, fired.seed);
             writeln!(f, "  {at:>7.1} {title:<25}{}", describe(fired))?;
         }
         report.skipped.iter().try_for_each(|what| writeln!(f, "  skipped {what}"))?;

@@ -192,7 +192,8 @@ fn simulate_all(
 ) -> (Verdict, Option<Shown>) {
     #[expect(clippy::disallowed_methods, reason = "measures wall-clock time")]
     let began = std::time::Instant::now();
-    let (next, bar) = (AtomicU64::new(0), progress::bar(seeds, "seeds"));
+    let next = AtomicU64::new(0);
+    let bar = progress::bar(seeds, "seeds");
     let mode = if args.trace { RunMode::Printed } else { RunMode::Whole };
     let shown: Mutex<Option<Shown>> = Mutex::new(None);
     let is_shown = args.report.is_some() || args.history.is_some();
@@ -265,12 +266,14 @@ fn save_shrunk(plan: &Plan) {
 
 /// A shrunk plan as TOML, with its violations as comments.
 fn text_of(small: &Shrunk) -> String {
-    let (events, buyers) = (small.plan.events.len(), small.plan.buyers.len());
+    let events = small.plan.events.len();
+    let buyers = small.plan.buyers.len();
     let simulations = small.simulations;
     let mut text =
         format!("# {events} events and {buyers} buyers, after {simulations} simulations.\n");
     for violation in &small.report.violations {
-        let (ms, invariant) = (violation.at_ms, violation.invariant);
+        let ms = violation.at_ms;
+        let invariant = violation.invariant;
         text += &format!("# {}.{:03} {invariant}: {}\n", ms / 1_000, ms % 1_000, violation.what);
     }
     text + "# REPRODUCE WITH: seatgrid-chaos sim --plan THIS-FILE\n" + &small.plan.to_toml()

@@ -54,7 +54,9 @@ struct Verified {
 }
 
 pub(crate) fn run(args: &Args) -> ExitCode {
-    let (mut files, mut bad, mut shown) = (Vec::<Verified>::new(), false, None);
+    let mut files = Vec::<Verified>::new();
+    let mut bad = false;
+    let mut shown = None;
     for file in &args.files {
         say(&format!("{}: reading", file.display()));
         let began = now();

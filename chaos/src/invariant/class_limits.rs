@@ -59,17 +59,22 @@ fn set(classes: &mut Classes, update: &ClassUpdate, map: &SeatMap) {
         return;
     }
     let class = classes.entry(update.name.clone()).or_default();
-    (class.name, class.zone) = (update.name.clone(), update.zone.clone());
+    class.name = update.name.clone();
+    class.zone = update.zone.clone();
     match (update.limit, update.from_stop..update.to_stop) {
         (None, _) => {}
-        (limit, legs) if legs.is_empty() => (class.limit, class.leg_limits) = (limit, [].into()),
+        (limit, legs) if legs.is_empty() => {
+            class.limit = limit;
+            class.leg_limits = [].into();
+        }
         (Some(limit), legs) => class.leg_limits.extend(legs.map(|leg| (leg, limit))),
     }
     class.leg_limits.retain(|_, limit| Some(*limit) != class.limit);
     match (update.closed, update.from_stop..update.to_stop) {
         (None, _) => {}
         (Some(closed), legs) if legs.is_empty() => {
-            (class.closed, class.closed_legs) = (closed, vec![])
+            class.closed = closed;
+            class.closed_legs = vec![];
         }
         (Some(true), legs) => class.closed_legs.extend(legs.filter(|_| !class.closed)),
         (Some(false), legs) => {
@@ -120,13 +125,15 @@ fn check(classes: &Classes, map: &SeatMap, grant: &FeedChange) -> Result<(), Str
     let mut nest = Vec::from_iter(classes.values().filter(shares));
     nest.sort_by_key(|class| class.rank);
     for leg in legs.from()..legs.to() {
-        let (mut limit, mut sold) = (0, 0);
+        let mut limit = 0;
+        let mut sold = 0;
         for class in &nest {
             let own_limit = class.leg_limits.get(&leg.into()).copied().or(class.limit);
             limit += u64::from(own_limit.unwrap_or(u32::MAX));
             sold += u64::from(count(map, class, leg));
             if class.rank >= own.rank && sold > limit {
-                let (name, of) = (&own.name, &class.name);
+                let name = &own.name;
+                let of = &class.name;
                 return Err(format!(
                     "a grant in {name} puts {of} at {sold} of {limit} on leg {leg}"
                 ));
@@ -138,7 +145,8 @@ fn check(classes: &Classes, map: &SeatMap, grant: &FeedChange) -> Result<(), Str
 
 /// The places that a class has held or booked on a leg.
 fn count(map: &SeatMap, class: &FareClass, leg: u16) -> u32 {
-    let (view, layout) = (map.view(), map.layout());
+    let view = map.view();
+    let layout = map.layout();
     let is_in_zone = |places: &Places| {
         let zone = match places {
             Places::Seats(seats) => layout.seats()[seats[0].index()].zone,

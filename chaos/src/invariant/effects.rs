@@ -92,7 +92,8 @@ fn hold_of(reply: &Reply) -> Option<HoldId> {
 }
 
 fn of_step(change: &Change) -> Option<Reply> {
-    let (hold, fence) = (change.hold?, change.pos.into());
+    let hold = change.hold?;
+    let fence = change.pos.into();
     Some(match change.kind {
         // A late pin takes the places again.
         ChangeKind::Held => Reply::Held(grant(change, NEVER)?),
@@ -113,6 +114,8 @@ fn of_returned(change: &Change) -> Option<[Reply; 2]> {
 
 /// The grant that a change of the kind `Held` reports.
 pub(super) fn grant(held: &Change, expires_at: Timestamp) -> Option<Grant> {
-    let (hold, legs, places) = (held.hold?, held.legs?, held.places.clone());
+    let hold = held.hold?;
+    let legs = held.legs?;
+    let places = held.places.clone();
     Some(Grant { hold, fence: held.pos.into(), expires_at, legs, places })
 }

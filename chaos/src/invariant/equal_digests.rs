@@ -47,7 +47,8 @@ impl Invariant for EqualDigests {
                 }
             }
             Event::AtRest { node, trip, map, replayed } if map.digest() != replayed.digest() => {
-                let (here, there) = (map.position(), replayed.position());
+                let here = map.position();
+                let there = replayed.position();
                 return Err(format!(
                     "node {node}, trip {}: state at {here} differs from the replay at {there}",
                     trip.as_str()

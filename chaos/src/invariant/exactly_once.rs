@@ -94,7 +94,8 @@ impl Invariant for ExactlyOnce {
                 if answered.command.is_some_and(|command| is_temporary(command, outcome)) {
                     return Ok(());
                 }
-                let (trip, id) = (answered.trip.as_str(), answered.id);
+                let trip = answered.trip.as_str();
+                let id = answered.id;
                 if !answered.first {
                     return Err(format!(
                         "trip {trip}: {id} returned {outcome:?}, but the id belongs to a \
@@ -123,8 +124,10 @@ mod tests {
     /// A paused, deposed leader replies after the trip has evicted the outcome.
     #[test]
     fn evicted_outcomes_are_valid_at_earlier_positions() {
-        let (mut fixture, mut once) = (Fixture::new(), ExactlyOnce::default());
-        let (asked, another) = (hold(2), hold(3));
+        let mut fixture = Fixture::new();
+        let mut once = ExactlyOnce::default();
+        let asked = hold(2);
+        let another = hold(3);
         let held = fixture.decide(&mut once, 2, &asked);
         let other = fixture.decide(&mut once, 3, &another);
         fixture.forget(&mut once, 5);

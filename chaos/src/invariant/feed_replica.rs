@@ -56,7 +56,8 @@ impl Invariant for FeedReplica {
         if self.is_equal(replica, map) {
             return Ok(());
         }
-        let (has, wanted) = (Vec::from_iter(replica.owners()), owners(map));
+        let has = Vec::from_iter(replica.owners());
+        let wanted = owners(map);
         Err(format!("trip {trip} at {position}: the consumer has {has:?}, but the log {wanted:?}"))
     }
 }

@@ -40,7 +40,9 @@ impl Fixture {
         index: u64,
         command: &Command,
     ) -> Outcome {
-        let (trip, at, position) = (&self.trip, at(index), position(index));
+        let trip = &self.trip;
+        let at = at(index);
+        let position = position(index);
         let outcome = self.map.apply(at, position, command);
         let event =
             Event::Decided { trip, at, position, command, outcome: &outcome, map: &self.map };
@@ -51,7 +53,9 @@ impl Fixture {
     /// Reports the eviction of all earlier outcomes.
     pub(super) fn forget(&self, invariant: &mut impl Invariant, index: u64) {
         let command = Command { id: id(99), body: CommandBody::Forget { before: at(index) } };
-        let (trip, at, position) = (&self.trip, at(index), position(index));
+        let trip = &self.trip;
+        let at = at(index);
+        let position = position(index);
         let outcome = &Ok(self.map.opened());
         let event =
             Event::Decided { trip, at, position, command: &command, outcome, map: &self.map };

@@ -90,7 +90,8 @@ impl Invariant for HoldLife {
             let deadline_ms = (sent_ms + ttl_ms).saturating_sub(TOLERANCE_MS);
             let due_ms = timeline.end_with_outages(applied_ms..deadline_ms);
             if expired && now_ms < due_ms && timeline.is_measurable(sent_ms..now_ms) {
-                let (lived_ms, outage_ms) = (now_ms - sent_ms, due_ms - deadline_ms);
+                let lived_ms = now_ms - sent_ms;
+                let outage_ms = due_ms - deadline_ms;
                 result = Err(format!(
                     "trip {trip} at {position}: hold {hold} of {ttl_ms} ms expired after \
                      {lived_ms} ms, with {outage_ms} ms of outage"

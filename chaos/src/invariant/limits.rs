@@ -47,7 +47,8 @@ fn check(rules: &Rules, live: &[HoldView]) -> Result<(), String> {
     let mut buyers: BTreeMap<&BuyerId, u32> = BTreeMap::new();
     // Blocked seats have no buyer.
     for hold in live.iter().filter(|hold| hold.state != HoldState::Blocked) {
-        let (id, places) = (hold.id, hold.places.count());
+        let id = hold.id;
+        let places = hold.places.count();
         if places > rules.max_seats_per_hold {
             let most = rules.max_seats_per_hold;
             return Err(format!("hold {id} has {places} places; the limit is {most}"));

@@ -419,7 +419,8 @@ impl InvariantChecker {
     #[must_use]
     pub fn rules(&self) -> Vec<RuleReport> {
         let rules = self.invariants.iter().map(|invariant| {
-            let (name, unit) = (invariant.name(), invariant.unit());
+            let name = invariant.name();
+            let unit = invariant.unit();
             RuleReport {
                 checked: self.seen.get(unit).copied().unwrap_or(0),
                 contradictions: self.counts.get(name).copied().unwrap_or(0),

@@ -24,7 +24,8 @@ impl Invariant for Names {
         let Event::Decided { trip, position, command, outcome, map, .. } = event else {
             return Ok(());
         };
-        let (required, present) = (command.body.conditions().if_names, map.trip().names_id());
+        let required = command.body.conditions().if_names;
+        let present = map.trip().names_id();
         let code = outcome.as_ref().err().and_then(Refusal::rejection_code);
         let is_wrong = match outcome {
             Ok(_) => required != 0 && required != present && !map.was_replayed(),

@@ -19,7 +19,8 @@ impl Offers {
         use ChangeKind::{Expired, Held, WaitlistDropped, WaitlistOffered};
         let Observation::Deciding { changes, .. } = *observation else { return };
         *self = Self::default();
-        let (mut previous, mut has_run) = (None, false);
+        let mut previous = None;
+        let mut has_run = false;
         for change in changes {
             match (previous.replace(change.kind), change.kind) {
                 (Some(WaitlistOffered), Held) if has_run => self.after.extend(grant(change)),

@@ -74,7 +74,8 @@ impl Invariant for OneAnswer {
         if is_retired || is_temporary(command, outcome) {
             return Ok(());
         }
-        let (trip, id) = (answered.trip, answered.id);
+        let trip = answered.trip;
+        let id = answered.id;
         let answers = self.answers.get(&(trip.clone(), id)).map_or(&[][..], Vec::as_slice);
         let of_this = || answers.iter().filter(|(body, ..)| *body == command.body);
         if of_this().any(|(_, at, known)| (at, known) == (position, outcome)) {
@@ -101,7 +102,8 @@ mod tests {
 
     #[test]
     fn replies_may_differ_only_after_eviction_and_the_window() {
-        let (mut fixture, mut one) = (Fixture::new(), OneAnswer::default());
+        let mut fixture = Fixture::new();
+        let mut one = OneAnswer::default();
         let asked = hold(2);
         let held = fixture.decide(&mut one, 2, &asked);
         let anew = fixture.decide(&mut one, 3, &hold(3));

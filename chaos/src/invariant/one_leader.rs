@@ -104,7 +104,8 @@ mod tests {
     }
 
     fn apply(one: &mut OneLeader, index: u64) {
-        let (shard, payload) = (ShardId::default(), &[][..]);
+        let shard = ShardId::default();
+        let payload = &[][..];
         one.look(&Event::Applied { node: 1, life: 1, shard, index, payload }).unwrap();
     }
 

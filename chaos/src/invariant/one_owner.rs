@@ -154,7 +154,8 @@ impl Ledger {
     fn look_up(&mut self, hold: HoldId, map: &SeatMap) -> Result<(), String> {
         match self.holds.get_mut(&hold).zip(map.view().hold(hold)) {
             Some((held, now)) if held.places.count() == now.places.count() => {
-                (held.places, held.legs) = (now.places, now.legs);
+                held.places = now.places;
+                held.legs = now.legs;
                 Ok(())
             }
             _ => Err(format!("an update changed the size of hold {hold}")),
@@ -169,7 +170,9 @@ impl Ledger {
     }
 
     fn grant(&mut self, grant: &Grant, sold: bool) -> Result<(), String> {
-        let (places, legs, deadline) = (grant.places.clone(), grant.legs, grant.expires_at);
+        let places = grant.places.clone();
+        let legs = grant.legs;
+        let deadline = grant.expires_at;
         self.holds.insert(grant.hold, Held { places, legs, deadline, sold, owns: false });
         self.take_again(grant.hold)
     }
@@ -178,7 +181,8 @@ impl Ledger {
         let unknown = || format!("hold {hold} was never granted");
         let held = self.holds.get_mut(&hold).ok_or_else(unknown)?;
         held.owns = true;
-        let (places, legs) = (held.places.clone(), held.legs);
+        let places = held.places.clone();
+        let legs = held.legs;
         for seat in places.seats() {
             for leg in legs.from()..legs.to() {
                 if let Some(other) = self.owners.insert((seat.get(), leg), hold) {
@@ -194,7 +198,8 @@ impl Ledger {
     fn give_back(&mut self, hold: HoldId) {
         let Some(held) = self.holds.get_mut(&hold) else { return };
         held.owns = false;
-        let (places, legs) = (held.places.clone(), held.legs);
+        let places = held.places.clone();
+        let legs = held.legs;
         for seat in places.seats() {
             for leg in legs.from()..legs.to() {
                 if self.owners.get(&(seat.get(), leg)) == Some(&hold) {

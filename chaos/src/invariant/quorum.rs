@@ -72,7 +72,8 @@ mod tests {
             quorum.look(&Event::Stands(&status)).unwrap();
         };
         let apply = |quorum: &mut Quorum, index| {
-            let (shard, payload) = (ShardId::default(), &[][..]);
+            let shard = ShardId::default();
+            let payload = &[][..];
             quorum.look(&Event::Applied { node: 1, life: 1, shard, index, payload })
         };
         reaches(&mut quorum, 1, 8);

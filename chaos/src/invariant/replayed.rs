@@ -59,7 +59,8 @@ impl Invariant for Replayed {
         else {
             return Ok(());
         };
-        let (scope, id) = (admission.id_scope, command.id);
+        let scope = admission.id_scope;
+        let id = command.id;
         let wrong = |why| Err(format!("{id} returned {outcome:?} with {status:?}, but {why}"));
         if !status.replayed {
             let is_old = position.index().get() <= admission.applied_index;
@@ -93,14 +94,17 @@ mod tests {
 
     #[test]
     fn wrong_flags_are_found() {
-        let (mut fixture, mut invariant, command) = (Fixture::new(), Replayed::default(), &hold(2));
+        let mut fixture = Fixture::new();
+        let mut invariant = Replayed::default();
+        let command = &hold(2);
         let outcome = &fixture.decide(&mut invariant, 2, command);
         let body = CommandBody::Release(Release { hold: command.id.into() });
         fixture.decide(&mut invariant, 3, &Command { id: id(3), body }).unwrap();
         let mut reply = |applied_index, copies, flags| {
             let admission =
                 Admission { applied_index, floor: position(applied_index), id_scope: 0 };
-            let (position, status) = (position(2), &mut ReplyStatus::default());
+            let position = position(2);
+            let status = &mut ReplyStatus::default();
             (status.replayed, status.superseded) = flags;
             invariant.observe(&Observation::Replied {
                 command,

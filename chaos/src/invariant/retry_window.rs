@@ -50,10 +50,11 @@ impl Invariant for RetryWindow {
         if !command.body.is_deduplicated() || map.decided_at() != *position {
             return Ok(());
         }
-        let (id, executed) = (command.id, self.executed.entry((*trip).clone()).or_default());
+        let id = command.id;
+        let executed = self.executed.entry((*trip).clone()).or_default();
         if let Some(first) = executed.get(&id) {
-            let (age_ms, hold) =
-                (at.ms_since(first.at), first.hold.and_then(|id| map.view().hold(id)));
+            let age_ms = at.ms_since(first.at);
+            let hold = first.hold.and_then(|id| map.view().hold(id));
             let stands = hold.is_some_and(|hold| hold.state == HoldState::Sold);
             if outcome.is_ok() && (age_ms < self.rules.window_ms() || stands) {
                 return Err(format!(

@@ -46,7 +46,8 @@ impl Invariant for SeasonSeats {
         let read = self.reads.remove(&grant.hold).filter(|(it, _)| *it == map.layout().digest());
         let Some((_, taken)) = read else { return Ok(()) };
         for seat in grant.places.seats() {
-            let (id, name) = (grant.hold, map.layout().seats()[seat.index()].name.to_string());
+            let id = grant.hold;
+            let name = map.layout().seats()[seat.index()].name.to_string();
             if taken.contains(&name) {
                 return Err(format!(
                     "trip {trip} at {position}: season {id} got taken seat {name}"

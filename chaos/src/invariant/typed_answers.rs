@@ -24,7 +24,8 @@ impl Invariant for TypedAnswers {
         match event {
             Event::Answered(answered) => match answered.answer {
                 Answer::Failed(failure @ (Failure::Fenced | Failure::TooLarge)) => {
-                    let (trip, id) = (answered.trip.as_str(), answered.id);
+                    let trip = answered.trip.as_str();
+                    let id = answered.id;
                     Err(format!("trip {trip}: {id} returned {}", failure.code()))
                 }
                 _ => Ok(()),

@@ -34,7 +34,8 @@ impl Invariant for Watch {
             WatchEvent::Snapshot(map)
                 if version.is_some_and(|version| version != map.version()) =>
             {
-                let (at, shown) = (map.position(), map.version());
+                let at = map.position();
+                let shown = map.version();
                 what(format!(
                     "watcher received version {shown} at {at}, but the log has {version:?}"
                 ))

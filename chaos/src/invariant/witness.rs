@@ -42,7 +42,8 @@ impl Invariant for Witness {
             _ => return Ok(()),
         };
         let Answer::Decided { outcome, position, .. } = answered.answer else { return Ok(()) };
-        let (trip, id) = (answered.trip.as_str(), answered.id);
+        let trip = answered.trip.as_str();
+        let id = answered.id;
         // A different command that reuses the id does not get the logged outcome.
         let of_another = matches!(outcome, Err(Refusal::IdReused));
         match (answered.decided.filter(|decided| *decided == outcome || !of_another), outcome) {
@@ -112,10 +113,9 @@ mod tests {
         let by_the_clock = refuse(&map, HOLD_CAP_MS);
         assert!(matches!(refused(&by_the_clock), Refusal::HoldExpired { .. }), "{by_the_clock:?}");
 
-        let (trip, answer) = (
-            trip_id(1),
-            Answer::Decided { outcome: Ok(map.opened()), position: position(9), layout: None },
-        );
+        let trip = trip_id(1);
+        let answer =
+            Answer::Decided { outcome: Ok(map.opened()), position: position(9), layout: None };
         let answered = Answered {
             trip: &trip,
             id: asked.id,

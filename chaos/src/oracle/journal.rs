@@ -134,7 +134,8 @@ impl Journal {
 
     /// History contradictions, followed by the calls related to the first violations.
     pub(super) fn contradictions(&self, violations: &[Violation]) -> Vec<Contradiction> {
-        let (mut found, mut commands) = (self.found.clone(), BTreeSet::new());
+        let mut found = self.found.clone();
+        let mut commands = BTreeSet::new();
         // Several invariants often report the same command.
         let first = violations.iter().filter(|violation| commands.insert(violation.command));
         found.extend(first.filter_map(|violation| self.about(violation)).take(MAX_KEPT));
@@ -143,7 +144,8 @@ impl Journal {
 
     /// The calls related to a violation, with one of their seats.
     fn about(&self, violation: &Violation) -> Option<Contradiction> {
-        let (history, command) = (&self.history, violation.command?);
+        let history = &self.history;
+        let command = violation.command?;
         let calls = || history.calls().iter();
         let own = calls().zip(&self.commands).filter(|(_, id)| **id == command);
         let own: Vec<&Call> = own.map(|(call, _)| call).collect();

@@ -113,7 +113,9 @@ impl Oracle {
     /// Creates an oracle that writes to `trace`.
     #[must_use]
     pub fn new(trace: Trace) -> Self {
-        let (shared, yes, violated) = (Arc::default(), Arc::default(), Arc::default());
+        let shared = Arc::default();
+        let yes = Arc::default();
+        let violated = Arc::default();
         Self { trace, shared, yes, snapshots: watch::Sender::new(0), violated }
     }
 
@@ -173,9 +175,13 @@ impl Oracle {
         let shared = &mut *self.shared.lock();
         *shared.answers.entry(answer.code()).or_default() += 1;
         let Asked { trip, command, resent, floor } = asked;
-        let (command, resent, floor) = (command.as_ref(), *resent, *floor);
+        let command = command.as_ref();
+        let resent = *resent;
+        let floor = *floor;
         let id = command.map_or(NO_COMMAND, |command| command.id);
-        let (decided, first, map) = (None, true, None);
+        let decided = None;
+        let first = true;
+        let map = None;
         let mut answered =
             Answered { trip, id, answer, floor, command, decided, first, resent, map };
         self.trace.line(format_args!("{id} on {} returned {}", trip.as_str(), answer.code()));

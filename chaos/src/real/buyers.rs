@@ -94,7 +94,8 @@ impl Buyers {
 
     /// Generates load for the plan's duration, then waits for all buyers to finish.
     pub async fn run(&self, plan: &Plan, seed: u64, history: &Arc<History>) {
-        let (mut rng, mut tasks) = (SeededRng::new(seed).fork("buyers"), JoinSet::new());
+        let mut rng = SeededRng::new(seed).fork("buyers");
+        let mut tasks = JoinSet::new();
         let room = Arc::new(Semaphore::new(usize::try_from(plan.buyers).unwrap_or(usize::MAX)));
         let mut arrivals =
             tokio::time::interval(Duration::from_micros(1_000_000 / plan.arrivals_per_s));
@@ -108,7 +109,8 @@ impl Buyers {
             while tasks.try_join_next().is_some() {}
             // Arrivals beyond the concurrency limit are dropped.
             if let Ok(place) = Arc::clone(&room).try_acquire_owned() {
-                let (buyers, rng) = (self.clone(), rng.fork("life"));
+                let buyers = self.clone();
+                let rng = rng.fork("life");
                 let history = Arc::clone(history);
                 tasks.spawn(async move {
                     buyers.purchase(&history, rng).await;
@@ -180,7 +182,8 @@ impl Buyers {
                 record.outcome = outcome(error);
                 record.code = error.code().as_str_name().to_owned();
                 if let Some(position) = error.refusal().and_then(|refusal| refusal.position) {
-                    (record.shard, record.position) = (position.shard.get(), position.log.packed());
+                    record.shard = position.shard.get();
+                    record.position = position.log.packed();
                 }
             }
             None => "LEFT".clone_into(&mut record.code),

@@ -84,7 +84,8 @@ pub(super) async fn check_with_deadlines(
     let deadlines = read_back(&client, entries(records), &mut found).await?;
     let judged = watchers.judge(&client, records).await;
     let (watched, wrong) = judged.map_err(|error| format!("cannot read a trip: {error}"))?;
-    (found.watched, found.watched_wrong) = (watched, wrong.len() as u64);
+    found.watched = watched;
+    found.watched_wrong = wrong.len() as u64;
     found.violations.extend(wrong);
     Ok((found, deadlines))
 }
@@ -101,7 +102,8 @@ async fn audit(
         .await
         .map_err(|error| format!("shard {shard} is unavailable: {error}"))?;
     let deadline = Instant::now() + SERVING_TIMEOUT;
-    let (mut digests, mut blocked) = (BTreeMap::new(), 0);
+    let mut digests = BTreeMap::new();
+    let mut blocked = 0;
     for id in cluster.ids() {
         let answer = loop {
             let why = match client.get_audit(cluster.direct(id), shard, index).await {
@@ -156,7 +158,8 @@ async fn read_back(
     let room = Arc::new(Semaphore::new(READERS));
     let mut reads = JoinSet::new();
     for entry in entries.into_iter().filter(|entry| entry.held) {
-        let (client, room) = (client.clone(), Arc::clone(&room));
+        let client = client.clone();
+        let room = Arc::clone(&room);
         reads.spawn(async move {
             let _place = room.acquire().await;
             let read = read(&client, &entry.trip, entry.hold).await;

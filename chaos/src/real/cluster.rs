@@ -207,7 +207,8 @@ impl Cluster {
         for endpoint in direct.values() {
             faults.list(endpoint).await.map_err(io::Error::other)?;
         }
-        let (processes, network) = (BTreeMap::new(), Network::straight(BTreeMap::new()));
+        let processes = BTreeMap::new();
+        let network = Network::straight(BTreeMap::new());
         let shards = topology.shard_count.into();
         Ok(Self { _ports: None, processes, network, shards, direct, inspector, operator, faults })
     }
@@ -255,7 +256,8 @@ impl Cluster {
     /// Status of each node that responds.
     pub async fn statuses(&self) -> BTreeMap<u64, pb::GetStatusResponse> {
         let ask = |(&id, endpoint): (&u64, &String)| {
-            let (inspector, endpoint) = (self.inspector.clone(), endpoint.clone());
+            let inspector = self.inspector.clone();
+            let endpoint = endpoint.clone();
             async move { (id, inspector.status(&endpoint).await) }
         };
         let answers = futures::future::join_all(self.direct.iter().map(ask)).await;
@@ -293,13 +295,16 @@ impl Cluster {
     pub async fn wait_until_led(&self) -> Result<(), String> {
         let deadline = Instant::now() + SERVING_TIMEOUT;
         loop {
-            let (statuses, leaders) = (self.statuses().await, self.leaders().await);
+            let statuses = self.statuses().await;
+            let leaders = self.leaders().await;
             if statuses.len() == self.direct.len() && leaders.len() as u64 == self.shards {
                 return Ok(());
             }
             if Instant::now() >= deadline {
-                let (up, led) = (statuses.len(), leaders.len());
-                let (nodes, shards) = (self.direct.len(), self.shards);
+                let up = statuses.len();
+                let led = leaders.len();
+                let nodes = self.direct.len();
+                let shards = self.shards;
                 return Err(format!(
                     "timed out after {SERVING_TIMEOUT:?}: {up} of {nodes} nodes respond and \
                      {led} of {shards} shards have a leader"
@@ -361,7 +366,8 @@ async fn connect<A: AsRef<str>>(
     endpoints: impl IntoIterator<Item = A> + Clone,
     deadline: Duration,
 ) -> io::Result<Client> {
-    let (options, began) = (Options::default().deadline(deadline), Instant::now());
+    let options = Options::default().deadline(deadline);
+    let began = Instant::now();
     loop {
         match Client::connect(endpoints.clone(), options.clone()).await {
             Err(error) if error.is_retryable() && began.elapsed() + deadline < SERVING_TIMEOUT => {

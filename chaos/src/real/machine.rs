@@ -32,7 +32,9 @@ impl Machine {
         dir: &Path,
         name: &str,
     ) -> io::Result<Self> {
-        let (mut data_dir, mut volume, mut clock) = (dir.join(name), None, None);
+        let mut data_dir = dir.join(name);
+        let mut volume = None;
+        let mut clock = None;
         if needs.contains(&Need::Volumes) {
             let mounted = Volume::create(dir.join(format!("{name}.ext4")), data_dir, disk_mib)?;
             data_dir = mounted.folder().join("data");
@@ -92,7 +94,8 @@ impl Machine {
 
     /// Environment variables for the node's process.
     pub(super) fn environment(&self) -> Vec<(&'static str, OsString)> {
-        let (clock, calls) = (self.clock.as_ref(), self.calls.as_ref());
+        let clock = self.clock.as_ref();
+        let calls = self.calls.as_ref();
         let libraries = clock.map(WallClock::library).into_iter();
         let libraries = libraries.chain(calls.iter().flat_map(|_| FailingCalls::libraries()));
         let libraries: Vec<&str> = libraries.collect();

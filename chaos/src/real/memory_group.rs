@@ -33,7 +33,8 @@ impl MemoryGroup {
     /// # Errors
     /// Without root or memory cgroups.
     pub fn create(name: &str) -> io::Result<Self> {
-        let (mut why, id) = (String::new(), std::process::id());
+        let mut why = String::new();
+        let id = std::process::id();
         for (root, limit) in ROOTS {
             let folder = Path::new(root).join(format!("seatgrid-chaos-{id}-{name}"));
             if let Err(error) = fs::create_dir(&folder) {

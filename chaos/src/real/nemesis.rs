@@ -250,7 +250,8 @@ impl Nemesis {
         fired: &mut Fired,
         why: &str,
     ) -> io::Result<Vec<String>> {
-        let (deadline, mut ends) = (Instant::now() + END_TIMEOUT, Vec::new());
+        let deadline = Instant::now() + END_TIMEOUT;
+        let mut ends = Vec::new();
         while processes.iter().any(|process| process.is_started()) {
             ends.extend(processes.iter_mut().filter_map(|process| process.ended()));
             if Instant::now() >= deadline {
@@ -345,7 +346,8 @@ impl Nemesis {
 
     async fn inject_api_fault(&self, fired: &mut Fired) -> io::Result<()> {
         let Some(order) = api_fault::order(&fired.step) else { return Ok(()) };
-        let (nodes, at_ms) = (fired.nodes.clone(), self.history.now_us() / 1_000);
+        let nodes = fired.nodes.clone();
+        let at_ms = self.history.now_us() / 1_000;
         let lasts = Duration::from_millis(fired.step.for_ms);
         let cluster = &self.cluster;
         let carried_out = nodes.iter().map(|&id| {
@@ -365,7 +367,8 @@ impl Nemesis {
     }
 
     async fn snapshot(&self, fired: &mut Fired) -> io::Result<()> {
-        let (at_ms, began) = (self.history.now_us() / 1_000, Instant::now());
+        let at_ms = self.history.now_us() / 1_000;
+        let began = Instant::now();
         let write = |&id: &u64| async move {
             let written = self.cluster.snapshot(id).await;
             (id, written, began.elapsed())

@@ -90,7 +90,9 @@ impl Network {
     /// A network of direct connections, which supports no faults.
     #[must_use]
     pub fn straight(routes: BTreeMap<Flow, SocketAddr>) -> Arc<Self> {
-        let (flows, links, active) = (BTreeMap::new(), BTreeMap::new(), Mutex::default());
+        let flows = BTreeMap::new();
+        let links = BTreeMap::new();
+        let active = Mutex::default();
         Arc::new(Self { addresses: routes, flows, links, active, _proxies: JoinSet::new() })
     }
 
@@ -105,7 +107,8 @@ impl Network {
                 flows.entry(flow).or_insert_with(|| watch::channel(Rule::default()).0);
             }
         }
-        let (mut addresses, mut links) = (BTreeMap::new(), BTreeMap::new());
+        let mut addresses = BTreeMap::new();
+        let mut links = BTreeMap::new();
         let mut proxies = JoinSet::new();
         for (&(from, to), &target) in routes {
             let listener = TcpListener::bind("127.0.0.1:0").await?;
@@ -217,7 +220,8 @@ async fn accept(listener: TcpListener, ends: Ends) {
 async fn carry(mut dialer: TcpStream, mut ends: Ends) {
     ends.reset.mark_unchanged();
     ends.silence.mark_unchanged();
-    let (mut target, mut reset) = (None, ends.reset.clone());
+    let mut target = None;
+    let mut reset = ends.reset.clone();
     tokio::select! {
         // An error on either side closes both sockets.
         _ = connect(&mut dialer, &mut target, ends) => {}
@@ -239,7 +243,8 @@ async fn connect(
     let target = target.insert(TcpStream::connect(ends.target).await?);
     dialer.set_nodelay(true)?;
     target.set_nodelay(true)?;
-    let ((dialer_in, dialer_out), (target_in, target_out)) = (dialer.split(), target.split());
+    let (dialer_in, dialer_out) = dialer.split();
+    let (target_in, target_out) = target.split();
     let there = pump(dialer_in, target_out, ends.there, ends.silence.clone());
     let back = pump(target_in, dialer_out, ends.back, ends.silence);
     tokio::try_join!(there, back).map(drop)

@@ -218,7 +218,8 @@ impl Process {
     /// # Errors
     /// If the process is not running.
     pub fn limit_memory(&self, limited: bool) -> io::Result<()> {
-        let (memory, process) = (self.machine.memory()?, self.pid()?);
+        let memory = self.machine.memory()?;
+        let process = self.pid()?;
         if limited { memory.take(process) } else { memory.let_go(process) }
     }
 

@@ -218,7 +218,8 @@ fn too_long(plan: &Plan, failover: &Failover) -> Option<String> {
 fn uncovered(plan: &Plan, fired: &[Fired], holds: u64) -> Vec<String> {
     let mut invalid = Vec::new();
     for missed in fired.iter().filter(|fired| plan.steps.contains(&fired.step)) {
-        let (step, why) = (&missed.step, missed.notes.join("; "));
+        let step = &missed.step;
+        let why = missed.notes.join("; ");
         if missed.fired_ms.is_none() {
             invalid.push(format!("{} at {} ms did not fire: {why}", step.fault, step.at_ms));
         } else if missed.holds_before < plan.min_holds_per_s {
@@ -229,11 +230,13 @@ fn uncovered(plan: &Plan, fired: &[Fired], holds: u64) -> Vec<String> {
         }
     }
     for broken in fired.iter().filter(|fired| fired.broken_off) {
-        let (step, why) = (&broken.step, broken.notes.join("; "));
+        let step = &broken.step;
+        let why = broken.notes.join("; ");
         invalid.push(format!("{} at {} ms was aborted: {why}", step.fault, step.at_ms));
     }
     // Random faults may overlap, so use the average load of the whole run.
-    let (seconds, floor) = (plan.duration_s, plan.min_holds_per_s);
+    let seconds = plan.duration_s;
+    let floor = plan.min_holds_per_s;
     if plan.random.is_some() && holds < floor * seconds {
         invalid.push(format!(
             "{holds} holds acknowledged in {seconds} s; {floor} per second required"
@@ -251,7 +254,8 @@ fn uncovered(plan: &Plan, fired: &[Fired], holds: u64) -> Vec<String> {
 fn count(records: &[Record]) -> BTreeMap<String, u64> {
     let mut counts = BTreeMap::new();
     for record in records {
-        let (kind, outcome) = (record.kind.name(), record.outcome.name());
+        let kind = record.kind.name();
+        let outcome = record.outcome.name();
         *counts.entry(format!("{kind} {outcome}")).or_default() += 1;
     }
     counts

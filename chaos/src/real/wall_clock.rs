@@ -54,7 +54,8 @@ impl WallClock {
     /// # Errors
     /// If the file cannot be written.
     pub fn jump(&self, ms: i64) -> io::Result<()> {
-        let (sign, ms) = (if ms < 0 { '-' } else { '+' }, ms.unsigned_abs());
+        let sign = if ms < 0 { '-' } else { '+' };
+        let ms = ms.unsigned_abs();
         self.tell(&format!("{sign}{}.{:03}", ms / 1_000, ms % 1_000))
     }
 

@@ -69,7 +69,8 @@ impl Received {
             }
             _ => self.wrong.push(format!("version {version} came after {}", self.version)),
         }
-        (self.version, self.position) = (version, position);
+        self.version = version;
+        self.position = position;
     }
 
     /// Whether the change was received or covered by a snapshot.
@@ -90,12 +91,14 @@ impl Watchers {
     /// # Errors
     /// If the cluster does not answer.
     pub async fn start(endpoints: &[String], trips: &[TripId]) -> Result<Self, Error> {
-        let (mut watched, mut following) = (Vec::new(), JoinSet::new());
+        let mut watched = Vec::new();
+        let mut following = JoinSet::new();
         for _ in 0..WATCHERS {
             let client = Client::connect(endpoints, Options::default()).await?;
             for trip in trips.iter().take(TRIPS) {
                 let received = Arc::new(Mutex::new(Received::default()));
-                let (mut watch, heard) = (client.watch(trip, 0), Arc::clone(&received));
+                let mut watch = client.watch(trip, 0);
+                let heard = Arc::clone(&received);
                 following.spawn(async move {
                     loop {
                         match watch.next().await {
@@ -120,7 +123,8 @@ impl Watchers {
         client: &Client,
         records: &[Record],
     ) -> Result<(u64, Vec<String>), Error> {
-        let (mut count, mut wrong) = (0, Vec::new());
+        let mut count = 0;
+        let mut wrong = Vec::new();
         let mut first: BTreeMap<&TripId, Received> = BTreeMap::new();
         for Watched { trip, received } in &self.watched {
             let newest = client.trip(trip, TripView::default()).await?.version;

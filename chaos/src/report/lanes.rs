@@ -36,7 +36,8 @@ pub(super) fn draw(html: &mut String, history: &History, contradiction: &Contrad
     lanes.retain(|lane| is_seen(lane, &axis));
     let seat =
         contradiction.seat.as_ref().map_or("this seat".to_owned(), |seat| format!("seat {seat}"));
-    let (mut svg, mut top) = (String::new(), 4.0);
+    let mut svg = String::new();
+    let mut top = 4.0;
     for lane in &lanes {
         top = draw_lane(&mut svg, &axis, history, contradiction, lane, top);
     }
@@ -126,7 +127,8 @@ fn draw_lane(
         .filter(|call| call.invoked_us <= axis.to_us && call.completed_us >= axis.from_us)
         .collect();
     // Stagger labels over rows to avoid overlaps.
-    let (mut ends, mut texts) = (Vec::<f64>::new(), String::new());
+    let mut ends = Vec::<f64>::new();
+    let mut texts = String::new();
     for call in &seen {
         let sign = if contradiction.lines.contains(&call.line) { "⚠ " } else { "" };
         let text =
@@ -144,7 +146,8 @@ fn draw_lane(
     let y = top + TEXT * ends.len().max(1) as f64;
     let hit = if lane.hit { " hit" } else { "" };
     if let Some((from_us, to_us)) = owned(lane) {
-        let (from, to) = (axis.x(from_us), axis.x(to_us.unwrap_or(axis.to_us)));
+        let from = axis.x(from_us);
+        let to = axis.x(to_us.unwrap_or(axis.to_us));
         let middle = y + BAR / 2.0;
         put!(
             svg,

@@ -29,7 +29,8 @@ pub(super) fn draw(html: &mut String, page: &Page<'_>) {
     }
     let buckets = Buckets::of(page.history);
     let axis = Axis { from_us: buckets.from_us, to_us: buckets.to_us() };
-    let (mut svg, mut top) = (String::new(), 4.0);
+    let mut svg = String::new();
+    let mut top = 4.0;
     let course = page.course;
     if let Some(course) = course {
         faults(&mut svg, &axis, course, &mut top);
@@ -43,7 +44,8 @@ pub(super) fn draw(html: &mut String, page: &Page<'_>) {
     for (from_us, to_us) in
         course.into_iter().filter(|course| course.has_few_faults()).flat_map(times)
     {
-        let (x, end) = (axis.x(from_us), axis.x(to_us));
+        let x = axis.x(from_us);
+        let end = axis.x(to_us);
         put!(
             shades,
             "<rect class=shade x={x:.1} y=0 width={:.1} height={height:.0} />",
@@ -115,8 +117,10 @@ fn faults(svg: &mut String, axis: &Axis, course: &ClusterEvents, top: &mut f64) 
         return kinds(svg, axis, struck, top);
     }
     for (fault, at_ms) in struck {
-        let (x, end) = (axis.x(at_ms * 1_000), axis.x(fault.until_ms.max(at_ms) * 1_000));
-        let (width, wanted) = ((end - x).max(3.0), 8.0 + LETTER * fault.met.len() as f64);
+        let x = axis.x(at_ms * 1_000);
+        let end = axis.x(fault.until_ms.max(at_ms) * 1_000);
+        let width = (end - x).max(3.0);
+        let wanted = 8.0 + LETTER * fault.met.len() as f64;
         // Within the bar, or else beside it.
         let (from, anchor) = match (width > wanted, end + wanted < WIDTH) {
             (true, _) => (x + 5.0, "start"),
@@ -152,7 +156,8 @@ fn kinds<'a>(
     for (kind, faults) in rows {
         name(svg, *top + 14.0, kind);
         for (fault, at_ms) in faults {
-            let (x, end) = (axis.x(at_ms * 1_000), axis.x(fault.until_ms.max(at_ms) * 1_000));
+            let x = axis.x(at_ms * 1_000);
+            let end = axis.x(fault.until_ms.max(at_ms) * 1_000);
             put!(
                 svg,
                 "<rect class=fault x={x:.1} y={:.0} width={:.1} height={:.0}><title>{}</title></rect>",
@@ -194,12 +199,14 @@ fn leaders(svg: &mut String, axis: &Axis, course: &ClusterEvents, top: &mut f64)
             course.leaders.iter().filter(|led| led.shard == shard).collect();
         for (place, led) in own.iter().enumerate() {
             let until_us = own.get(place + 1).map_or(axis.to_us, |next| next.at_ms * 1_000);
-            let (x, end) = (axis.x(led.at_ms * 1_000), axis.x(until_us));
+            let x = axis.x(led.at_ms * 1_000);
+            let end = axis.x(until_us);
             let (class, label) = match led.node {
                 Some(node) => (format!("n{}", node % 7), format!("node {node}")),
                 None => ("none".to_owned(), "none".to_owned()),
             };
-            let (y, width) = (*top + 2.0, (end - x).max(1.0));
+            let y = *top + 2.0;
+            let width = (end - x).max(1.0);
             put!(
                 svg,
                 "<rect class={class} x={x:.1} y={y:.0} width={width:.1} \
@@ -219,12 +226,14 @@ fn leaders(svg: &mut String, axis: &Axis, course: &ClusterEvents, top: &mut f64)
 /// Calls per second, stacked by outcome.
 fn throughput(svg: &mut String, axis: &Axis, buckets: &Buckets, top: &mut f64) {
     *top += GAP / 2.0;
-    let (peak, bottom) = (buckets.peak(), *top + DIAGRAM);
+    let peak = buckets.peak();
+    let bottom = *top + DIAGRAM;
     name(svg, *top + 10.0, &format!("{peak:.0} calls/s"));
     name(svg, bottom, "0");
     for (place, bucket) in (0..).zip(&buckets.buckets) {
         let from_us = buckets.from_us + place * buckets.bucket_us;
-        let (x, end) = (axis.x(from_us), axis.x(from_us + buckets.bucket_us));
+        let x = axis.x(from_us);
+        let end = axis.x(from_us + buckets.bucket_us);
         let mut y = bottom;
         for (outcome, &count) in bucket.counts.iter().enumerate() {
             let height = buckets.per_second(count) / peak * DIAGRAM;
@@ -246,7 +255,8 @@ fn latency(svg: &mut String, axis: &Axis, buckets: &Buckets, top: &mut f64) {
     let longest = all().filter_map(|bucket| bucket.latency_ms(100)).fold(1.0, f64::max);
     let shortest =
         all().filter_map(|bucket| bucket.latency_ms(50)).fold(longest, f64::min).max(0.001);
-    let (low, high) = (shortest.log10().floor(), longest.log10().ceil());
+    let low = shortest.log10().floor();
+    let high = longest.log10().ceil();
     let high = if high > low { high } else { low + 1.0 };
     let bottom = *top + DIAGRAM;
     let y = |ms: f64| bottom - (ms.max(0.001).log10() - low) / (high - low) * DIAGRAM;

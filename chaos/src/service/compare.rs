@@ -190,7 +190,8 @@ impl Trip {
             };
             found.add(Rule::WrongRefund, &format!("{order}, but {why}"));
         }
-        let (paid, payable) = (self.in_state(State::Paid).count(), traffic.payable);
+        let paid = self.in_state(State::Paid).count();
+        let payable = traffic.payable;
         let (rule, cause) = match (traffic.has_repeat, traffic.has_decline) {
             (true, _) => (Rule::DuplicateOrder, "a request was repeated"),
             (false, true) => (Rule::TicketWithoutCharge, "a card was declined"),

@@ -217,7 +217,8 @@ fn command(key: &str, line: &Spanned<String>) -> Result<String, Invalid> {
 }
 
 fn fault_name(name: &Spanned<String>) -> Result<String, Invalid> {
-    let (found, known) = (name.get_ref(), Vec::from_iter(faults().map(|phase| phase.name)));
+    let found = name.get_ref();
+    let known = Vec::from_iter(faults().map(|phase| phase.name));
     if known.contains(&found.as_str()) {
         return Ok(found.clone());
     }

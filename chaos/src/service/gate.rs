@@ -26,7 +26,8 @@ impl Gates<'_> {
     pub(super) async fn add(&self, gate: Gate) -> Result<()> {
         let faults = &self.inventory.cluster.faults;
         for command in self.call.commands() {
-            let (trip_id, command) = (self.trip.to_string(), (*command).to_owned());
+            let trip_id = self.trip.to_string();
+            let command = (*command).to_owned();
             let scope = Some(pb::FaultScope { trip_id, command, ..Default::default() });
             let effect = Some(self.effect(gate));
             let order = pb::OrderFaultRequest { scope, effect, for_ms: GATE_MS };

@@ -48,8 +48,14 @@ impl Inventory {
         let client = Client::connect(cluster.endpoints(), options).await?;
         let probe = TripId::new("probe")?;
         client.open_trip(OpenTrip::with_wire_layout(&probe, trips::layout(1))).await?;
-        let (offset, changes, refusals) = Default::default();
-        Ok(Self { cluster, client, probe, offset, changes, refusals })
+        Ok(Self {
+            cluster,
+            client,
+            probe,
+            offset: Default::default(),
+            changes: Default::default(),
+            refusals: Default::default(),
+        })
     }
 
     /// Whether a command that changes nothing is committed promptly.

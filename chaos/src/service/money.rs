@@ -53,7 +53,8 @@ pub(super) fn check(orders: &[Order], payments: &[Payment], found: &mut Comparis
         }
         let account = Account::of(payments.iter().filter(|payment| payment.order.0 == *id));
         let paid = listed.iter().find(|order| order.state == State::Paid);
-        let (kept, price) = (account.charged - account.refunded, account.price());
+        let kept = account.charged - account.refunded;
+        let price = account.price();
         let rule = match paid {
             _ if kept < 0 => RefundedTwice,
             _ if kept > price => ChargedTwice,

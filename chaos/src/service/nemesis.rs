@@ -43,7 +43,8 @@ impl Player<'_> {
         action: Action,
         waves: &Waves,
     ) -> Result<Missed> {
-        let (inventory, trip) = (self.rig.inventory, &self.operator.trip.clone());
+        let inventory = self.rig.inventory;
+        let trip = &self.operator.trip.clone();
         let gates = Gates { inventory, trip, call, delay: self.rig.config.fault };
         let known = inventory.changes(trip).await?.len();
         gates.add(gate).await?;

@@ -47,7 +47,8 @@ impl<'a> Operator<'a> {
 
     /// Returns whether there was anything to change.
     pub(super) async fn apply(&self, change: Change) -> Result<bool> {
-        let (client, trip) = (&self.inventory.client, &self.trip);
+        let client = &self.inventory.client;
+        let trip = &self.trip;
         match change {
             Change::Expire => Ok(!self.expire().await?.is_empty()),
             Change::ExpireAndTake => self.expire_and_take().await,
@@ -88,7 +89,8 @@ impl<'a> Operator<'a> {
 
     /// Expires the trip's holds, and returns their seats.
     async fn expire(&self) -> Result<Vec<String>> {
-        let (inventory, trip) = (self.inventory, &self.trip);
+        let inventory = self.inventory;
+        let trip = &self.trip;
         let known = inventory.changes(trip).await?.len();
         let count = until(async || Ok(inventory.cluster.faults.expire_now(trip, None).await?));
         let count = count.await? as usize;

@@ -28,11 +28,13 @@ impl<'a> Owners<'a> {
         let Some(change) = &record.change else { return };
         let Ok(id) = HoldId::from_slice(&change.hold_id) else { return };
         let at = self.0.iter().position(|owner| owner.id == id).unwrap_or_else(|| {
-            let (buyer, state) = (change.buyer_id.as_str(), change.state());
+            let buyer = change.buyer_id.as_str();
+            let state = change.state();
             self.0.push(Owner { id, buyer, state, seats: BTreeSet::new() });
             self.0.len() - 1
         });
-        let (owner, names) = (&mut self.0[at], record.seat_names.iter().map(String::as_str));
+        let owner = &mut self.0[at];
+        let names = record.seat_names.iter().map(String::as_str);
         match change.state() {
             SeatState::Free => names.for_each(|name| _ = owner.seats.remove(name)),
             SeatState::Unspecified => {}

@@ -77,12 +77,14 @@ pub(super) struct Player<'a> {
 pub(super) type Ended = (&'static str, Output);
 
 pub(super) async fn play(rig: Rig<'_>, script: &Script) -> Result<Trial> {
-    let (began_ms, inventory) = (rig.journal.now_ms(), rig.inventory);
+    let began_ms = rig.journal.now_ms();
+    let inventory = rig.inventory;
     let mut player = Player::open(rig, script).await?;
     // A retry for a fixed seat under a new id shows only as a refusal.
     let before =
         if script.counts_collisions() { Some(inventory.collisions().await?) } else { None };
-    let (mut missed, mut taken) = (None, Vec::new());
+    let mut missed = None;
+    let mut taken = Vec::new();
     for step in &script.steps {
         let why = Box::pin(player.take(*step)).await?;
         taken.push(Taken { step: *step, missed: why.clone() });
@@ -110,7 +112,6 @@ pub(super) async fn play(rig: Rig<'_>, script: &Script) -> Result<Trial> {
         steps: taken.iter().map(Taken::to_string).collect(),
         purchases: traffic.requests.len(),
     };
-    let (comparison, timeline, is_busy) = Default::default();
     let script = script.clone();
     Ok(Trial {
         script,
@@ -120,9 +121,9 @@ pub(super) async fn play(rig: Rig<'_>, script: &Script) -> Result<Trial> {
         fired,
         met,
         has_collided,
-        comparison,
-        timeline,
-        is_busy,
+        comparison: Default::default(),
+        timeline: Default::default(),
+        is_busy: Default::default(),
     })
 }
 
@@ -136,8 +137,14 @@ impl<'a> Player<'a> {
             trips.push(second.clone());
             operator = Operator::open(rig.inventory, second).await?;
         }
-        let (traffic, met) = Default::default();
-        Ok(Self { rig, script, trips, operator, traffic, met })
+        Ok(Self {
+            rig,
+            script,
+            trips,
+            operator,
+            traffic: Default::default(),
+            met: Default::default(),
+        })
     }
 
     async fn take(&mut self, step: Step) -> Result<Missed> {

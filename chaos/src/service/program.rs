@@ -51,11 +51,20 @@ struct Running {
 
 impl<'a> Program<'a> {
     pub(super) fn new(config: &'a Config, endpoints: &[String], dir: &Path) -> Result<Self> {
-        let (data, log) = (std::path::absolute(dir.join("service"))?, dir.join("service.log"));
+        let data = std::path::absolute(dir.join("service"))?;
+        let log = dir.join("service.log");
         std::fs::create_dir(&data)?;
-        let (endpoints, port) = (endpoints.join(","), Ports::claim(1)?);
-        let (running, listing) = Default::default();
-        Ok(Self { config, endpoints, data, log, running, port, listing })
+        let endpoints = endpoints.join(",");
+        let port = Ports::claim(1)?;
+        Ok(Self {
+            config,
+            endpoints,
+            data,
+            log,
+            running: Default::default(),
+            port,
+            listing: Default::default(),
+        })
     }
 
     fn command(&self, line: &str) -> Command {

@@ -70,8 +70,13 @@ pub(super) struct Record<'a> {
 
 impl<'a> Record<'a> {
     pub(super) fn new(config: &'a Config) -> Self {
-        let (trials, seeds, refusals) = Default::default();
-        Self { config, trials, seeds, refusals, lacks_window: false }
+        Self {
+            config,
+            trials: Default::default(),
+            seeds: Default::default(),
+            refusals: Default::default(),
+            lacks_window: false,
+        }
     }
 
     /// Why a phase does not apply, if it does not.

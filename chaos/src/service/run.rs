@@ -112,7 +112,8 @@ impl Driver<'_, '_> {
     }
 
     async fn play(&mut self, scripts: &[Script], at_once: usize) -> Result<()> {
-        let (rig, say) = (self.rig, self.say);
+        let rig = self.rig;
+        let say = self.say;
         let one = async |script: &Script| {
             say(&script.label);
             let trial = Box::pin(play(rig, script)).await;

@@ -77,7 +77,8 @@ pub(super) async fn settle(rig: Rig<'_>, trials: &mut [Trial]) -> Result<()> {
 }
 
 async fn poll(rig: Rig<'_>, all: &mut [Watched<'_>], now: Duration) -> Result<()> {
-    let (orders, payments) = (rig.program.orders().await?, rig.program.payments().await?);
+    let orders = rig.program.orders().await?;
+    let payments = rig.program.payments().await?;
     rig.inventory.read_feed().await?;
     let is_slow = !rig.inventory.is_responsive().await;
     for Watched { trial, seen, changed_at } in all {
@@ -88,7 +89,8 @@ async fn poll(rig: Rig<'_>, all: &mut [Watched<'_>], now: Duration) -> Result<()
         };
         if snapshot != *seen {
             trial.comparison = compare_script(&trial.trips, &snapshot, &trial.traffic);
-            (*seen, *changed_at) = (snapshot, now);
+            *seen = snapshot;
+            *changed_at = now;
         } else if is_slow && !trial.comparison.is_settled() {
             *changed_at = now;
         }
@@ -107,7 +109,8 @@ impl Trial {
             comparison.mismatches.retain(|(rule, _)| *rule == Rule::RetryUnderNewId);
         }
         if self.is_busy || comparison.is_pending || !comparison.mismatches.is_empty() {
-            let (journal, trip) = (rig.journal, &self.trips[0]);
+            let journal = rig.journal;
+            let trip = &self.trips[0];
             seen.orders.iter().for_each(|order| journal.note(trip, "orders", &order.to_string()));
             for payment in seen.payments.iter().flatten() {
                 journal.note(trip, "payments", &payment.to_string());

@@ -47,7 +47,8 @@ impl Drop for Group {
 pub(super) async fn output(mut command: Command, timeout: Duration) -> Result<Output> {
     command.stdout(Stdio::piped()).stderr(Stdio::piped());
     let (group, mut child) = Group::spawn(command).context("cannot start it")?;
-    let (stdout, stderr) = (read(child.stdout.take()), read(child.stderr.take()));
+    let stdout = read(child.stdout.take());
+    let stderr = read(child.stderr.take());
     let exit = async {
         let status = child.wait().await?;
         drop(group);
@@ -60,7 +61,8 @@ pub(super) async fn output(mut command: Command, timeout: Duration) -> Result<Ou
 }
 
 async fn read(pipe: Option<impl AsyncRead + Unpin>) -> Result<Vec<u8>> {
-    let (mut bytes, limit) = (Vec::new(), MAX_OUTPUT_MIB << 20);
+    let mut bytes = Vec::new();
+    let limit = MAX_OUTPUT_MIB << 20;
     pipe.context("it has no pipe")?.take(limit + 1).read_to_end(&mut bytes).await?;
     ensure!(bytes.len() as u64 <= limit, "it printed more than {MAX_OUTPUT_MIB} MiB");
     Ok(bytes)

@@ -103,7 +103,8 @@ impl Api {
         key: &str,
         body: &Value,
     ) -> Result<Value> {
-        let (invoked_ms, route) = (self.clock.now_ms(), format!("{method} {path}"));
+        let invoked_ms = self.clock.now_ms();
+        let route = format!("{method} {path}");
         let request = self.request(caller, method, path).header("idempotency-key", key).json(body);
         let response = self.exchange(request).await;
         let (outcome, result) = match &response {
@@ -118,8 +119,10 @@ impl Api {
             Some("cancel") => Kind::Cancel,
             _ => Kind::Other,
         };
-        let (time, completed_ms) = (jiff::Timestamp::now().to_string(), self.clock.now_ms());
-        let (edge, request) = (self.url.clone(), format!("{route} {body}"));
+        let time = jiff::Timestamp::now().to_string();
+        let completed_ms = self.clock.now_ms();
+        let edge = self.url.clone();
+        let request = format!("{route} {body}");
         let call = Call { time, edge, request, kind, outcome, invoked_ms, completed_ms, result };
         self.journal.lock().calls.push(call);
         response.context(route)
@@ -138,7 +141,8 @@ impl Api {
 
     async fn exchange(&self, request: reqwest::RequestBuilder) -> Result<Value> {
         let response = request.send().await?;
-        let (status, url) = (response.status().as_u16(), response.url().clone());
+        let status = response.status().as_u16();
+        let url = response.url().clone();
         let mut body: Value = response.json().await?;
         let typed = if status == 500 { Err(anyhow!("{url}: 500 {body}")) } else { Ok(()) };
         self.findings.check(Rule::Answers, typed);

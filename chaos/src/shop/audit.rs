@@ -17,7 +17,8 @@ type Checks = Vec<(Rule, Result<()>)>;
 
 /// Jobs need time, so only what is still wrong after the timeout is a violation.
 pub(super) async fn run(shop: &Shop<'_>) -> Result<()> {
-    let (findings, mut checks) = (&shop.system.findings, Checks::new());
+    let findings = &shop.system.findings;
+    let mut checks = Checks::new();
     let settled = until(async || {
         checks.clear();
         let issues = staff::resolve_payment_issues(shop, false).await;
@@ -41,12 +42,14 @@ pub(super) async fn run(shop: &Shop<'_>) -> Result<()> {
 }
 
 fn evaluate(shop: &Shop<'_>, now: &Observation) -> Checks {
-    let (mut checks, journal) = (Checks::new(), shop.system.journal.lock());
+    let mut checks = Checks::new();
+    let journal = shop.system.journal.lock();
     seats_are_sold_once(now, &mut checks);
     paid_bookings_stay(&journal, now, &mut checks);
     for sale in now.confirmed() {
-        let (booking, tickets, hold) =
-            (&sale.booking, &sale.tickets, now.holds.get(&sale.booking.id));
+        let booking = &sale.booking;
+        let tickets = &sale.tickets;
+        let hold = now.holds.get(&sale.booking.id);
         let agreed = journal.paid.get(&booking.id).map_or(booking, |paid| &paid.booking);
         let mail = now.mail.find(&booking.id).with_context(|| format!("no e-mail for {booking:?}"));
         checks.extend([
@@ -89,7 +92,8 @@ fn seats_are_sold_once(now: &Observation, checks: &mut Checks) {
 
 fn paid_bookings_stay(journal: &Journal, now: &Observation, checks: &mut Checks) {
     for (id, paid) in &journal.paid {
-        let (was, is) = (&paid.booking, now.booking(id));
+        let was = &paid.booking;
+        let is = now.booking(id);
         let kept = is.filter(|is| {
             is.paid_places() >= journal.places_due(was)
                 && is.seats.iter().all(|seat| was.seats.contains(seat))

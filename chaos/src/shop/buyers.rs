@@ -32,7 +32,8 @@ pub(super) async fn run(shop: &Shop<'_>, buyer: Session<'_>, pause_ms: u64, mut 
 async fn shop_for_places(shop: &Shop<'_>, buyer: Session<'_>, rng: &mut SeededRng) -> Result<()> {
     let shows = Vec::from_iter(shop.shows.lock().iter().rev().take(POPULAR_TRIPS).cloned());
     let show = rng.pick(&shows).context("no trip is on sale")?;
-    let (size, row) = (rng.between(1, 2) as usize, rng.between(1, ROWS));
+    let size = rng.between(1, 2) as usize;
+    let row = rng.between(1, ROWS);
     let (from, to) = [(0, 2), (0, 2), (0, 1), (1, 2)][rng.below(4) as usize];
     let passengers = &["adult", "child"][..size];
     let mut request =
@@ -101,19 +102,22 @@ pub(super) async fn buy(buyer: Session<'_>, request: Value) -> Result<Paid> {
 /// Returns the id of the intent.
 async fn submit_card(buyer: Session<'_>, booking: &Booking, accepted: bool) -> Result<String> {
     let payment = buyer.post("payments", json!({"booking_id": booking.id})).await?;
-    let (system, intent) = (buyer.system, text(&payment, "transaction_id")?);
+    let system = buyer.system;
+    let intent = text(&payment, "transaction_id")?;
     system.journal.lock().intents.entry(intent.clone()).or_insert(system.clock.now_ms());
     system.provider.state.lock().account.charge(&intent, accepted);
     Ok(intent)
 }
 
 pub(super) async fn pay(buyer: Session<'_>, booking: &Booking) -> Result<Paid> {
-    let (journal, id) = (&buyer.system.journal, &booking.id);
+    let journal = &buyer.system.journal;
+    let id = &booking.id;
     let intent = submit_card(buyer, booking, true).await?;
     let confirmed = buyer.post(&format!("bookings/{id}/confirm"), json!({})).await?;
     let booking: Booking = serde_json::from_value(confirmed)?;
     ensure!(booking.is_confirmed(), "the paid booking is {}", booking.status);
-    let (buyer_id, at_ms) = (buyer.caller.id.clone(), buyer.system.clock.now_ms());
+    let buyer_id = buyer.caller.id.clone();
+    let at_ms = buyer.system.clock.now_ms();
     let paid = Paid { buyer_id, booking, intent, tickets: Vec::new(), at_ms };
     journal.lock().paid.insert(id.clone(), paid.clone());
     let tickets = tickets(buyer, id).await?;

@@ -25,7 +25,8 @@ impl Edge {
         database_url: &str,
         provider_url: &str,
     ) -> Result<Self> {
-        let (config, listen) = (format!("edge-{number}.toml"), api.url.replace("http://", ""));
+        let config = format!("edge-{number}.toml");
+        let listen = api.url.replace("http://", "");
         let settings = format!(
             "{}listen = '{listen}'\ndatabase_url = '{database_url}'\n\
              stripe.api_url = '{provider_url}'\nstripe.webhook_secret = '{WEBHOOK_SECRET}'\n",

@@ -64,8 +64,11 @@ impl<'a> Nemesis<'a> {
 
     /// Returns once the shop sells again.
     pub(super) async fn run(mut self, fired: &mut Vec<Fired>) -> Result<()> {
-        let (shop, step, first) = (self.shop, self.step, fired.len());
-        let (clock, findings) = (shop.system.clock, &shop.system.findings);
+        let shop = self.shop;
+        let step = self.step;
+        let first = fired.len();
+        let clock = shop.system.clock;
+        let findings = &shop.system.findings;
         for &fault in &step.faults {
             self.prepare(fault)
                 .await
@@ -79,7 +82,8 @@ impl<'a> Nemesis<'a> {
         // Faults that need traffic begin before those that stop it.
         for &fault in step.faults.iter().rev() {
             self.begin(fault).await.with_context(|| format!("{} did not fire", fault.name()))?;
-            let (target, fired_ms) = (self.target(fault), clock.now_ms());
+            let target = self.target(fault);
+            let fired_ms = clock.now_ms();
             fired.push(Fired { fault, target, fired_ms, ended_ms: None, recovered_ms: None });
         }
         if !step.loses_data() {
@@ -149,7 +153,8 @@ impl<'a> Nemesis<'a> {
     async fn begin(&mut self, fault: Fault) -> Result<()> {
         use Fault::*;
         let system = self.shop.system;
-        let (cluster, postgres) = (&system.cluster, system.database.postgres());
+        let cluster = &system.cluster;
+        let postgres = system.database.postgres();
         match fault {
             KillNode | KillEdge | KillConsumer | KillArchiver => self.process(fault).kill().await?,
             FreezeNode | FreezeEdge | FreezeConsumer | FreezeArchiver => {
@@ -161,7 +166,8 @@ impl<'a> Nemesis<'a> {
                 cluster.kill(MEMBERS.chain(JOINERS)).await?
             }
             SilentCommit | LostCommitReply => {
-                let (proxy, marker) = (&postgres?.proxies[self.edge], self.shop.prober.id.clone());
+                let proxy = &postgres?.proxies[self.edge];
+                let marker = self.shop.prober.id.clone();
                 proxy.set(database::Mode::SilentCommit {
                     marker,
                     delivered: fault == LostCommitReply,
@@ -189,7 +195,8 @@ impl<'a> Nemesis<'a> {
     async fn end(&self, fault: Fault) -> Result<()> {
         use Fault::*;
         let system = self.shop.system;
-        let (cluster, postgres) = (&system.cluster, system.database.postgres());
+        let cluster = &system.cluster;
+        let postgres = system.database.postgres();
         match fault {
             KillNode => cluster.start([self.node])?,
             KillMajority => cluster.start(others(self.node))?,
@@ -251,7 +258,8 @@ impl<'a> Nemesis<'a> {
 
     /// The refund fails only after the shop has recorded its success.
     async fn fail_refund(&self) -> Result<()> {
-        let (buyer, paid) = (self.shop.prober(), recovery::buy_seat(self.shop).await?);
+        let buyer = self.shop.prober();
+        let paid = recovery::buy_seat(self.shop).await?;
         until(async || buyers::cancel(buyer, &paid.booking).await).await?;
         let refunded = until(async || {
             let order = buyer.get(&format!("orders/{}", paid.booking.id)).await?;

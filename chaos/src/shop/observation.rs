@@ -32,7 +32,8 @@ pub(super) struct Observation {
 
 impl Observation {
     pub(super) async fn read(shop: &Shop<'_>) -> Result<Self> {
-        let (system, mut now) = (shop.system, Self::default());
+        let system = shop.system;
+        let mut now = Self::default();
         let events = system.provider.undelivered_events();
         ensure!(events == 0, "no edge has acknowledged {events} events of the provider");
         for buyer in shop.buyers.iter().chain([&shop.prober]) {
@@ -74,7 +75,8 @@ impl Observation {
     }
 
     async fn read_money(&mut self, shop: &Shop<'_>) -> Result<()> {
-        let (system, mut orders) = (shop.system, BTreeMap::new());
+        let system = shop.system;
+        let mut orders = BTreeMap::new();
         let mut lost = system.journal.lock().lost_intents.clone();
         self.ledgers = system.provider.state.lock().account.ledgers(&[].into());
         for id in self.ledgers.keys().filter(|id| self.sales.contains_key(*id)) {

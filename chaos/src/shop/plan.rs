@@ -85,7 +85,8 @@ impl Plan {
     /// The listed steps, followed by the seed's random ones.
     #[must_use]
     pub fn schedule(&self, seed: u64) -> Vec<Step> {
-        let (mut steps, mut rng) = (self.steps.clone(), SeededRng::new(seed).fork("steps"));
+        let mut steps = self.steps.clone();
+        let mut rng = SeededRng::new(seed).fork("steps");
         // Drawing without replacement covers all kinds in few steps.
         let mut unused: Vec<Fault> = Vec::new();
         for _ in 0..self.random_steps {

@@ -35,7 +35,8 @@ impl Outage {
 
 /// Probes until dropped.
 pub(super) async fn run(shop: &Shop<'_>, edge: &Edge) {
-    let (mut outage, clock) = (Outage::default(), shop.system.clock);
+    let mut outage = Outage::default();
+    let clock = shop.system.clock;
     loop {
         tokio::time::sleep(INTERVAL).await;
         let _running = shop.load.read().await;

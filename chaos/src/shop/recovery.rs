@@ -27,7 +27,8 @@ impl Step {
 
 /// Each edge must either sell or stop being ready.
 pub(super) async fn check_during(shop: &Shop<'_>, step: &Step, target_edge: usize) -> Result<()> {
-    let (system, findings) = (shop.system, &shop.system.findings);
+    let system = shop.system;
+    let findings = &shop.system.findings;
     let checks = system.edges.iter().enumerate().map(async |(index, edge)| {
         if step.any(Fault::stops_all_edges)
             || index == target_edge && step.any(Fault::stops_one_edge)
@@ -126,7 +127,8 @@ async fn sell_every_trip(shop: &Shop<'_>) -> Result<()> {
 
 /// Checks all state. It follows each loss of data, because a later restore could hide a mistake.
 pub(super) async fn check_state(shop: &Shop<'_>, step: &Step) -> Result<()> {
-    let (system, findings) = (shop.system, &shop.system.findings);
+    let system = shop.system;
+    let findings = &shop.system.findings;
     let _paused = shop.load.write().await;
     if step.any(Fault::changes_history) {
         findings.require(Rule::Archive, system.archiver.check_refusal().await)?;

@@ -105,7 +105,8 @@ impl Findings {
         report.checked += 1;
         if let Err(error) = &result {
             report.contradictions += 1;
-            let (at_ms, text) = (self.clock.now_ms(), format!("{error:#}"));
+            let at_ms = self.clock.now_ms();
+            let text = format!("{error:#}");
             self.violations.lock().push(Violation { rule: report.rule, at_ms, text });
         }
         result.ok()

@@ -103,7 +103,8 @@ pub async fn run(
         opened = async { system.start().await?; Shop::open(&system, plan.buyers).await } => opened,
     };
     let shop = opened.context("the shop did not start")?;
-    let (mut rng, mut fired) = (SeededRng::new(seed), Vec::new());
+    let mut rng = SeededRng::new(seed);
+    let mut fired = Vec::new();
     let ended = tokio::select! {
         biased;
         error = system.unexpected_exit() => Err(error.context(Recorded)),
@@ -119,7 +120,8 @@ pub async fn run(
 }
 
 async fn load(shop: &Shop<'_>, plan: &Plan, mut rng: SeededRng) {
-    let (system, staff) = (shop.system, staff::run(shop, rng.fork("staff")));
+    let system = shop.system;
+    let staff = staff::run(shop, rng.fork("staff"));
     let buyer = |buyer| buyers::run(shop, system.session(buyer), plan.pause_ms, rng.fork("buyer"));
     tokio::join!(
         staff,
@@ -185,14 +187,16 @@ fn report(
     skipped: Vec<Fault>,
     invalid: Option<String>,
 ) -> Report {
-    let (journal, mut calls) = (system.journal.lock(), BTreeMap::new());
+    let journal = system.journal.lock();
+    let mut calls = BTreeMap::new();
     for call in &journal.calls {
         *calls.entry(format!("{} {}", call.kind.name(), call.outcome.name())).or_default() += 1;
     }
     let mut rules = system.findings.rules.lock().clone();
     if journal.excused > 0 {
         let durable = &mut rules[Rule::Durable as usize];
-        (durable.not_checked, durable.why_not) = (journal.excused, "newer than a database backup");
+        durable.not_checked = journal.excused;
+        durable.why_not = "newer than a database backup";
     }
     let violations = system.findings.violations.lock().clone();
     let verdict = match (violations.is_empty(), &invalid) {

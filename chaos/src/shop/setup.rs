@@ -122,6 +122,7 @@ async fn account(system: &System, name: &str, role: &str) -> Result<Caller> {
     system.cluster.seatgrid.run(&format!("user create {email} {options}")).await?;
     let login = json!({"email": email, "password": PASSWORD});
     let session = system.session(&Caller::default()).post("auth/login", login).await?;
-    let (id, token) = (text(&session["user"], "id")?, text(&session, "access_token")?);
+    let id = text(&session["user"], "id")?;
+    let token = text(&session, "access_token")?;
     Ok(Caller { id, token: Some(token), organisation: None })
 }

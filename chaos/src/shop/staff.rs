@@ -96,7 +96,8 @@ async fn save_schedule(shop: &Shop<'_>) -> Result<()> {
 /// Saves the schedule, and waits until its trips are up to date.
 pub(super) async fn apply_schedule(shop: &Shop<'_>) -> Result<()> {
     let timetable = shop.timetable.lock().await;
-    let (staff, path) = (shop.staff(), &timetable.path);
+    let staff = shop.staff();
+    let path = &timetable.path;
     until(async || staff.put(path, timetable.schedule.clone()).await).await?;
     until(async || {
         let saved = staff.get(path).await?;

@@ -51,7 +51,8 @@ impl System {
         let program = options.binary.canonicalize();
         let program =
             program.with_context(|| format!("cannot run {}", options.binary.display()))?;
-        let (clock, journal) = (Clock::start(), Arc::default());
+        let clock = Clock::start();
+        let journal = Arc::default();
         let findings = Arc::new(Findings::new(clock));
         let seatgrid = Seatgrid {
             program,
@@ -65,7 +66,8 @@ impl System {
         let database = Database::create(directory, options.sqlite).await?;
         let provider = Provider::start().await?;
         std::fs::create_dir(directory.join("mail"))?;
-        let (urls, mut edges) = (database.urls(), Vec::new());
+        let urls = database.urls();
+        let mut edges = Vec::new();
         let ports = Ports::claim(urls.len() as u16)?;
         let http = reqwest::Client::builder().no_proxy().tls_certs_only([]).build()?;
         for (url, port) in urls.iter().zip(ports.all()) {
@@ -180,7 +182,8 @@ impl<'a> Session<'a> {
         attempts: usize,
     ) -> Result<Value> {
         let first = self.next_number();
-        let (key, mut number) = (format!("request-{first}"), first);
+        let key = format!("request-{first}");
+        let mut number = first;
         loop {
             let result =
                 self.api(number).write(self.caller, method.clone(), path, &key, &body).await;

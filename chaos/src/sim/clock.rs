@@ -45,7 +45,9 @@ impl NodeClock {
     pub fn run_at(&self, rate: u64) {
         let now = self.monotonic_micros();
         let mut state = self.state.lock();
-        (state.monotonic_us, state.at_us, state.rate) = (now, self.timeline.now_us(), rate);
+        state.monotonic_us = now;
+        state.at_us = self.timeline.now_us();
+        state.rate = rate;
     }
 
     /// Restores the normal rate and keeps the accumulated offset.

@@ -171,7 +171,8 @@ impl Cluster {
 
     /// Counts partitioned leaders for coverage, by whether they still reach a majority.
     pub fn notice_cut_leaders(&self) {
-        let (world, network) = (&self.world, &self.world.network);
+        let world = &self.world;
+        let network = &self.world.network;
         for leader in (0..world.shards as usize).filter_map(|shard| self.leader(shard)) {
             let apart = |node| network.is_cut(leader, node) || network.is_cut(node, leader);
             let cut_off = (1..=world.nodes).filter(|node| *node != leader && apart(*node)).count();

@@ -52,7 +52,8 @@ impl DiskLatency {
     pub fn recover(&self) {
         {
             let mut state = self.state.lock();
-            (state.flush_ms, state.hangs) = (HEALTHY_FLUSH_MS, false);
+            state.flush_ms = HEALTHY_FLUSH_MS;
+            state.hangs = false;
         }
         self.changed.notify_waiters();
     }

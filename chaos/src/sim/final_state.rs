@@ -34,7 +34,8 @@ pub(super) async fn check(
     for trip in trips {
         let map = read_when_caught_up(world, handle, &trip).await;
         let map = map.map_err(|why| format!("cannot read trip {trip}: {why:?}"))?;
-        let (at, digest) = (map.position(), map.digest());
+        let at = map.position();
+        let digest = map.digest();
         world.trace.line(format_args!("node {node} {trip} at {at}: {digest:016x}"));
         world.oracle.at_rest(node, shard, &trip, &map);
         if archives && map.archive_at().is_some() {

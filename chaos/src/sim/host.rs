@@ -111,7 +111,8 @@ impl Host {
         }
         if let Some((life, mut endpoint)) = world.network.at(*node) {
             let (handles, replicas): (Vec<_>, Vec<_>) = self.shards.values().cloned().unzip();
-            (endpoint.shards, endpoint.replicas) = (handles.into(), replicas.into());
+            endpoint.shards = handles.into();
+            endpoint.replicas = replicas.into();
             world.network.listen(*node, life, endpoint);
         }
         Ok(())

@@ -46,7 +46,8 @@ impl Launcher {
             remember_bytes: world.storage.remember_bytes,
         };
         let retention = world.variant.retention(*number);
-        let (scheduler, supervisor) = (self.scheduler.clone(), self.supervisor.clone());
+        let scheduler = self.scheduler.clone();
+        let supervisor = self.supervisor.clone();
         let handle = ShardHandle::spawn_in(scheduler, settings, retention, supervisor).await;
         let handle = handle.expect("the supervisor runs as long as the process");
         if let Some(history) = world.variant.history {
@@ -76,7 +77,8 @@ impl Launcher {
                     + (1 << u32::BITS),
             })
         };
-        let (group, machines) = (handles[0].shard().get(), handles.iter().map(machine).collect());
+        let group = handles[0].shard().get();
+        let machines = handles.iter().map(machine).collect();
         let origin = match group {
             _ if is_forked => ReplicaOrigin::Forked,
             1.. if world.variant.has_shared_log => ReplicaOrigin::Joining,
@@ -90,7 +92,9 @@ impl Launcher {
 
     /// Spawns the tasks that report a replica's failure and trace its leadership.
     pub(super) fn monitor(&self, replica: &Replica<Witness>, tasks: &mut JoinSet<()>) {
-        let (watched, exits, shard) = (replica.clone(), self.exits.clone(), replica.group());
+        let watched = replica.clone();
+        let exits = self.exits.clone();
+        let shard = replica.group();
         tasks.spawn(async move {
             exits.tell(&format!("shard {shard} stopped: {}", watched.failed().await));
         });
@@ -115,7 +119,8 @@ async fn trace_leadership(world: World, node: u64, life: u64, replica: Replica<W
         let now = replica.leadership();
         world.look_at((node, life), &replica);
         if (now.leader, now.term, now.leads) != (before.leader, before.term, before.leads) {
-            let (leader, term) = (now.leader.unwrap_or(0), now.term);
+            let leader = now.leader.unwrap_or(0);
+            let term = now.term;
             let line = format_args!("node {node} shard {shard}: {leader} leads in term {term}");
             world.trace.line(line);
             world.oracle.believes(node, shard, now.leads);

@@ -97,7 +97,8 @@ impl World {
     ) -> (Self, mpsc::Receiver<(u64, u64, String)>) {
         let (exits, told) = mpsc::channel(EXITS_QUEUED);
         let Plan { nodes, shards, storage, .. } = *plan;
-        let (timing, variant) = (Timing::of(plan), Variant::of(plan));
+        let timing = Timing::of(plan);
+        let variant = Variant::of(plan);
         let placement = Placement::new(
             variant.has_moves,
             (1..shards).filter(|_| variant.has_shared_log).collect(),
@@ -194,7 +195,8 @@ impl Hardware {
 
     /// Replaces the disks by empty ones.
     pub fn replace_disks(&mut self) {
-        (self.disk, self.trees) = (MemDisk::new(), MemSnapshots::new());
+        self.disk = MemDisk::new();
+        self.trees = MemSnapshots::new();
     }
 
     /// The files of the write-ahead log that hold records.
@@ -253,7 +255,8 @@ impl Process {
         number: u64,
     ) -> Result<Self, OpenError> {
         let node = hardware.node;
-        let (life, gate) = (Incarnation::begin(), Gate::new());
+        let life = Incarnation::begin();
+        let gate = Gate::new();
         let transport = SimTransport::new(world, node, life.clone());
         let (raft, recovery) = RaftNode::open_simulated(
             config(world, node, hardware.timing.for_process(number)),
@@ -264,15 +267,18 @@ impl Process {
         let raft = raft.with_supported_version(world.variant.version(world.trace.now_ms()).get());
         let clock = Arc::clone(&hardware.clock);
         let raft = raft.with_wall_clock(move || clock.wall_ms());
-        let (records, torn) = (recovery.records, recovery.torn_bytes);
+        let records = recovery.records;
+        let torn = recovery.torn_bytes;
         world.trace.line(format_args!("node {node} starts: {records} records, {torn} bytes torn"));
         if let Some(why) = &recovery.damage {
             world.trace.line(format_args!("node {node} quarantined its log: {why}"));
         }
         let mut tasks = JoinSet::new();
-        let (spindle, wal) = (Arc::clone(&hardware.spindle), raft.wal().clone());
+        let spindle = Arc::clone(&hardware.spindle);
+        let wal = raft.wal().clone();
         tasks.spawn(gate.guard(async move { spindle.drive(wal).await }));
-        let (spun, oracle) = (gate.clone(), world.oracle.clone());
+        let spun = gate.clone();
+        let oracle = world.oracle.clone();
         tasks.spawn(async move {
             spun.spun().await;
             oracle.stuck(&format!("node {node}: livelock, tasks keep waking each other"));
@@ -362,7 +368,8 @@ impl Process {
         if world.variant.replaces_replicas()
             && let Some((_, endpoint)) = world.network.at(node)
         {
-            let (handles, replicas) = (endpoint.shards.iter(), endpoint.replicas.iter());
+            let handles = endpoint.shards.iter();
+            let replicas = endpoint.replicas.iter();
             self.shards = handles.cloned().zip(replicas.cloned()).collect();
         }
     }
@@ -399,7 +406,8 @@ async fn start_shards(
     rng: &mut SeededRng,
     tasks: &mut JoinSet<()>,
 ) -> Result<Vec<(ShardHandle, Replica<Witness>)>, OpenError> {
-    let (wal, mut host) = (launcher.raft.wal(), Host::new(launcher.clone(), rng.fork("host")));
+    let wal = launcher.raft.wal();
+    let mut host = Host::new(launcher.clone(), rng.fork("host"));
     // A replica that joins or forks waits for the disk. The nemesis waits for the start, so it
     // could not heal a hung disk meanwhile.
     let flush = async {
@@ -451,7 +459,8 @@ fn found_preferred(
         {
             continue;
         }
-        let (replica, peers) = (replica.clone(), voters.clone());
+        let replica = replica.clone();
+        let peers = voters.clone();
         tasks.spawn(async move {
             while !replica.may_vote() {
                 tokio::time::sleep(FOUND_AFTER).await;

@@ -105,7 +105,9 @@ impl Placement {
         if !status.committed {
             return Ok(());
         }
-        let (mut state, index, voters) = (self.lock(), status.log_index, &status.voter_sets);
+        let mut state = self.lock();
+        let index = status.log_index;
+        let voters = &status.voter_sets;
         let first = state.committed.entry((shard, index)).or_insert_with(|| voters.clone());
         if first == voters {
             return Ok(());
@@ -117,7 +119,8 @@ impl Placement {
 impl World {
     /// Starts moving a shard's group, unless it is splitting. This replaces any unfinished move.
     pub(super) fn begin_move(&self, shard: u32, next: Move) {
-        let (shards, mut state) = (self.placement.range_of(shard), self.placement.lock());
+        let shards = self.placement.range_of(shard);
+        let mut state = self.placement.lock();
         if state.splitting.range(shards.clone()).next().is_none() {
             self.trace.line(format_args!("MOVE shard {} to {:?}", shards.start, next.voters));
             state.moves.insert(shards.start, next);
@@ -126,7 +129,8 @@ impl World {
 
     /// Starts splitting a group before `shard`, unless it is moving.
     pub(super) fn begin_split(&self, shard: u32) {
-        let (group, mut state) = (self.placement.range_of(shard).start, self.placement.lock());
+        let group = self.placement.range_of(shard).start;
+        let mut state = self.placement.lock();
         if group != shard && state.moves.get(&group).is_none_or(|it| it.is_done) {
             self.trace.line(format_args!("SPLIT at shard {shard}"));
             state.splitting.insert(shard);

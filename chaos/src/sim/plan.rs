@@ -250,7 +250,8 @@ impl Plan {
         ];
         let beyond = bounds.into_iter().find(|(_, value, allowed)| !allowed.contains(value));
         if let Some((name, value, allowed)) = beyond {
-            let (least, most) = (allowed.start(), allowed.end());
+            let least = allowed.start();
+            let most = allowed.end();
             return Err(format!("{name} is {value}; expected {least} to {most}"));
         }
         if !segment.is_multiple_of(SECTOR_BYTES as u64) {
@@ -289,7 +290,8 @@ impl Storage {
 
 /// Generates a schedule from `faults`, including bursts within a few milliseconds.
 fn events(rng: &mut SeededRng, faults: &[Fault], gap: u64, faults_ms: u64) -> Vec<Event> {
-    let (mut at_ms, mut events) = (0, Vec::new());
+    let mut at_ms = 0;
+    let mut events = Vec::new();
     while at_ms < faults_ms {
         let Some(&fault) = rng.pick(faults) else { break };
         events.push(Event { at_ms, fault, draw: rng.draw() >> (u64::BITS - DRAW_BITS) });
@@ -353,7 +355,8 @@ mod tests {
 
     #[test]
     fn a_shorter_plan_is_the_beginning_of_a_longer_one() {
-        let (short, long) = (Plan::lasting(5, 10_000), Plan::lasting(5, 60_000));
+        let short = Plan::lasting(5, 10_000);
+        let long = Plan::lasting(5, 60_000);
         assert!(long.events.starts_with(&short.events));
         assert!(short.events.iter().all(|event| event.at_ms < 10_000));
     }

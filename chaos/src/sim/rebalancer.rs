@@ -20,7 +20,8 @@ pub(super) struct Rebalancer {
 
 impl Rebalancer {
     pub(super) async fn run(self) {
-        let (Self { world, replica }, group) = (&self, self.replica.group());
+        let Self { world, replica } = &self;
+        let group = self.replica.group();
         loop {
             tokio::time::sleep(STEP_INTERVAL).await;
             if let Err(what) = world.placement.check(group, &replica.membership()) {
@@ -43,7 +44,8 @@ impl Rebalancer {
     }
 
     async fn step(&self, wanted: &Move) {
-        let (world, shard) = (&self.world, self.replica.group());
+        let world = &self.world;
+        let shard = self.replica.group();
         let version = world.oracle.version(ShardId::new(shard)).get();
         let target = MembershipTarget::new(wanted.voters.clone(), version);
         match self.replica.step_membership(&target).await {
@@ -54,7 +56,8 @@ impl Rebalancer {
             }
             Ok(MembershipStep::Changed) => {
                 let membership = self.replica.membership();
-                let (voters, learners) = (&membership.voter_sets, &membership.learners);
+                let voters = &membership.voter_sets;
+                let learners = &membership.learners;
                 world.trace.line(format_args!("shard {shard}: {voters:?}, learners {learners:?}"));
                 if membership.is_joint() {
                     tokio::time::sleep(wanted.joint_pause).await;

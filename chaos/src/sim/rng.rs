@@ -63,7 +63,8 @@ mod tests {
     fn streams_of_one_seed_repeat_and_differ_from_each_other() {
         let streams = || {
             let mut all = SeededRng::new(3);
-            let (mut network, mut disk) = (all.fork("network"), all.fork("disk"));
+            let mut network = all.fork("network");
+            let mut disk = all.fork("disk");
             [network.draw(), network.below(10), disk.draw(), disk.between(5, 9)]
         };
         assert_eq!(streams(), streams());

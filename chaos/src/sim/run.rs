@@ -96,7 +96,8 @@ pub(super) fn simulate_with(
     scenario: Option<Scenario>,
     plant: impl FnOnce() + Send + 'static,
 ) -> (Report, Recording) {
-    let (seed, plan) = (plan.seed, plan.clone());
+    let seed = plan.seed;
+    let plan = plan.clone();
     let work = move || {
         raft::runtime::simulate(seed);
         raft::mutant::plant(plan.mutant);
@@ -152,7 +153,8 @@ async fn run(
     let (trace_hash, trace_lines) = trace.digest();
     let census = network.census();
     let (violations, violations_by_invariant) = oracle.verdict();
-    let (buyers, audits) = (simulation.tally.lock().clone(), *simulation.audits.lock());
+    let buyers = simulation.tally.lock().clone();
+    let audits = *simulation.audits.lock();
     // Break the reference cycle between the network and its nodes.
     (1..=simulation.plan.nodes).for_each(|node| network.gone(node));
     let report = Report {
@@ -292,7 +294,8 @@ impl Simulation {
         let mut service = || start_service(&self.world, self.rng.fork("service"));
         let services: [_; SERVICES] = std::array::from_fn(|_| service());
         for (number, persona) in (0..).zip(self.plan.buyers.clone()) {
-            let (rng, copied) = (self.rng.fork("buyer"), self.plan.copied);
+            let rng = self.rng.fork("buyer");
+            let copied = self.plan.copied;
             let service = Arc::clone(&services[number as usize % SERVICES]);
             let client = Client::new(service, self.world.clone(), rng, copied);
             let habits = (self.plan.trips, self.plan.pause_ms);
@@ -303,7 +306,8 @@ impl Simulation {
     }
 
     fn start_other_clients(&mut self) {
-        let (world, open) = (&self.world, Arc::clone(&self.open));
+        let world = &self.world;
+        let open = Arc::clone(&self.open);
         let open = move || open.load(Ordering::Relaxed);
         let mut rng = SeededRng::new(self.plan.seed).fork("back office");
         let service = start_service(world, rng.fork("service"));
@@ -407,7 +411,8 @@ impl Simulation {
 
     /// Sometimes kills a minority of nodes permanently, if the rest form an intact quorum.
     fn kill_minority(&mut self) -> Vec<u64> {
-        let (nodes, first) = (self.plan.nodes, self.rng.between(1, self.plan.nodes));
+        let nodes = self.plan.nodes;
+        let first = self.rng.between(1, self.plan.nodes);
         if self.plan.events.is_empty() || !self.rng.per_mille(300) {
             return Vec::new();
         }

@@ -75,7 +75,8 @@ impl<S: Fn(&Plan) -> Report> Search<S> {
             self.best.simulations += 1;
             let report = (self.simulate)(&plan);
             if report.violations_by_invariant.contains_key(self.violated) {
-                (self.best.plan, self.best.report) = (plan, report);
+                self.best.plan = plan;
+                self.best.report = report;
                 return true;
             }
         }

@@ -23,7 +23,8 @@ impl Timing {
     /// The defaults of `cluster.toml`.
     pub(super) fn production() -> Self {
         let raft = node::config::Raft::default();
-        let (min, max) = (raft.election_timeout_min_ms, raft.election_timeout_max_ms);
+        let min = raft.election_timeout_min_ms;
+        let max = raft.election_timeout_max_ms;
         let election_ms = (min.into_inner(), max.into_inner());
         Self { heartbeat_ms: raft.heartbeat_ms.into_inner(), election_ms, variation: None }
     }
@@ -37,7 +38,8 @@ impl Timing {
     /// The timing of one process incarnation: up to four times as long if it varies.
     pub(super) fn for_process(self, number: u64) -> Self {
         let Some(seed) = self.variation else { return self };
-        let (factor, (min, max)) = (SeededRng::new(seed ^ number).between(1, 4), self.election_ms);
+        let factor = SeededRng::new(seed ^ number).between(1, 4);
+        let (min, max) = self.election_ms;
         let election_ms = (min * factor, max * factor);
         Self { heartbeat_ms: self.heartbeat_ms * factor, election_ms, variation: None }
     }

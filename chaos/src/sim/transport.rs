@@ -140,7 +140,8 @@ impl SimTransport {
     /// The transport of a process.
     #[must_use]
     pub fn new(world: &World, node: u64, life: Incarnation) -> Self {
-        let (network, oracle) = (Arc::clone(&world.network), world.oracle.clone());
+        let network = Arc::clone(&world.network);
+        let oracle = world.oracle.clone();
         Self { network, oracle, node, life }
     }
 
@@ -149,7 +150,9 @@ impl SimTransport {
         &self,
         addr: &str,
     ) -> impl Future<Output = Result<(Route, Handler), LinkError>> + use<> {
-        let (network, from, life) = (Arc::clone(&self.network), self.node, self.life.clone());
+        let network = Arc::clone(&self.network);
+        let from = self.node;
+        let life = self.life.clone();
         let to = node_at(addr);
         async move {
             let to = to?;
@@ -192,7 +195,9 @@ impl SimTransport {
         T: Send + 'static,
         F: Future<Output = Result<T, LinkError>> + Send + 'static,
     {
-        let (network, from, life) = (Arc::clone(&self.network), self.node, self.life.clone());
+        let network = Arc::clone(&self.network);
+        let from = self.node;
+        let life = self.life.clone();
         let to = node_at(addr);
         Box::pin(async move {
             let to = to?;
@@ -206,7 +211,8 @@ impl SimTransport {
                 network.awake(to).await;
                 let (theirs, endpoint) = network.at(to).ok_or_else(|| error("refused"))?;
                 for later in copies {
-                    let (again, theirs) = (work(Arc::clone(&endpoint.peers)), theirs.clone());
+                    let again = work(Arc::clone(&endpoint.peers));
+                    let theirs = theirs.clone();
                     tokio::spawn(async move {
                         tokio::time::sleep_until(later).await;
                         if theirs.goes_on() {
@@ -304,12 +310,14 @@ impl Transport for SimTransport {
         addr: &str,
         parts: mpsc::Receiver<pb::InstallSnapshotRequest>,
     ) -> BoxFuture<'static, Result<pb::InstallSnapshotResponse, LinkError>> {
-        let (connected, oracle) = (self.connect(addr), self.oracle.clone());
+        let connected = self.connect(addr);
+        let oracle = self.oracle.clone();
         Box::pin(async move {
             let (way, handler) = connected.await?;
             let back = way.back();
             let broken = back.clone();
-            let (told, to) = (oracle.clone(), way.to);
+            let told = oracle.clone();
+            let to = way.to;
             let parts = way.carry(ReceiverStream::new(parts)).inspect(move |part| {
                 if part.as_ref().is_ok_and(is_last) {
                     told.snapshot_comes(to);

@@ -114,7 +114,8 @@ impl Variant {
 
     /// The retention settings of one process incarnation.
     pub(super) fn retention(self, process: u64) -> Retention {
-        let (mut rng, mut retention) = (self.rng(process, "retention"), Retention::default());
+        let mut rng = self.rng(process, "retention");
+        let mut retention = Retention::default();
         retention.idempotency_window_ms = rng.between(MIN_REMEMBER_MS, MAX_WINDOW_MS);
         if self.has_short_feed {
             retention.feed_ms = rng.between(5_000, 90_000);

@@ -307,7 +307,8 @@ impl Names {
         let number = self.ends.len() as u32;
         self.text.push_str(name);
         self.ends.push(self.text.len());
-        let (text, ends) = (&self.text, &self.ends);
+        let text = &self.text;
+        let ends = &self.ends;
         let hash_of = |number: &u32| {
             let place = *number as usize;
             let from = place.checked_sub(1).map_or(0, |before| ends[before]);

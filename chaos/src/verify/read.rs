@@ -85,8 +85,10 @@ pub fn read(path: &Path, from: impl BufRead) -> Result<History, Vec<BadLine>> {
 fn read_up_to(most_bytes: u64, path: &Path, from: impl BufRead) -> Result<History, Vec<BadLine>> {
     // One byte past the limit tells a history that is too long from one that just fits.
     let mut from = from.take(most_bytes + 1);
-    let (mut history, mut bad) = (History::default(), Vec::new());
-    let (mut bytes, mut number) = (Vec::new(), 0);
+    let mut history = History::default();
+    let mut bad = Vec::new();
+    let mut bytes = Vec::new();
+    let mut number = 0;
     loop {
         number += 1;
         let taken = match next_line(&mut from, &mut bytes) {

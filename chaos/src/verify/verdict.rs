@@ -117,7 +117,8 @@ impl Findings {
 impl Verdict {
     /// Sums up what the rules found.
     pub(super) fn of(history: &super::History, all: Vec<Findings>) -> Self {
-        let (mut rules, mut contradictions) = (Vec::new(), Vec::new());
+        let mut rules = Vec::new();
+        let mut contradictions = Vec::new();
         for Findings { report, found } in all {
             rules.push(report);
             contradictions.extend(found);

@@ -207,7 +207,8 @@ impl Buyer {
             let Some(&give) = grant.places.seats().first() else { break };
             let take = SeatNo::new(self.client.rng().below(u64::from(SEATS)) as u32);
             let list = |seat: SeatNo| Seats::Numbers(SeatList::from([seat].as_slice()));
-            let (give, take) = (list(give), list(take));
+            let give = list(give);
+            let take = list(take);
             let body = Swap { hold: grant.hold, fence: Some(grant.fence), give, take };
             if let Some(Reply::Swapped(next)) = self.call(trip, CommandBody::Swap(body)).await {
                 grant = next;
@@ -238,7 +239,8 @@ impl Buyer {
 
     async fn hold_for(&mut self, trip: &TripId, most: u64, ttl_ms: u64) -> Option<Grant> {
         let quantity = self.client.rng().between(1, most) as u32;
-        let (buyer, legs) = (self.name.clone(), self.legs());
+        let buyer = self.name.clone();
+        let legs = self.legs();
         let body = match self.client.rng().below(4) {
             0 => return self.hold_seats(trip, most, ttl_ms).await,
             1 => CommandBody::HoldQuantity(HoldQuantity {

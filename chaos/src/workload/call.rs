@@ -73,7 +73,8 @@ impl Client {
 
     /// Another caller of the same service.
     pub(crate) fn fork(&mut self) -> Self {
-        let (service, rng) = (Arc::clone(&self.service), self.rng.fork("fork"));
+        let service = Arc::clone(&self.service);
+        let rng = self.rng.fork("fork");
         Self::new(service, self.world.clone(), rng, self.copied)
     }
 
@@ -108,9 +109,11 @@ impl Client {
     where
         F: Future<Output = Result<T, Failure>> + Send,
     {
-        let (work, world) = (&work, &self.world);
+        let work = &work;
+        let world = &self.world;
         let send = |attempt: Attempt<SimNode>| {
-            let (node, forward) = (attempt.node.number, attempt.forward);
+            let node = attempt.node.number;
+            let forward = attempt.forward;
             let reply = async move { unary(world, node, forward, shard, work).await.flatten() };
             SimNode::await_reply(attempt, reply)
         };

@@ -70,8 +70,10 @@ impl Consumer {
     }
 
     async fn catch_up(&mut self) {
-        let (oracle, shard) = (self.client.world().oracle.clone(), self.shard);
-        let (mut offset, end) = (self.progress.lock().delivered, oracle.feed_end(shard));
+        let oracle = self.client.world().oracle.clone();
+        let shard = self.shard;
+        let mut offset = self.progress.lock().delivered;
+        let end = oracle.feed_end(shard);
         let mut idle_reads = 0;
         while offset < end {
             let next = self.read(offset, usize::MAX).await;
@@ -87,7 +89,8 @@ impl Consumer {
 
     /// Reads one batch and returns the next offset.
     async fn read(&mut self, from: u64, max: usize) -> u64 {
-        let (node, shard) = (self.client.leader_or_any(self.shard), self.shard);
+        let node = self.client.leader_or_any(self.shard);
+        let shard = self.shard;
         let world = self.client.world();
         let read =
             |handle: ShardHandle| async move { handle.read_feed(Cursor::Offset(from), max).await };
@@ -143,9 +146,13 @@ impl Consumer {
     ) -> Option<Group> {
         let mut command = GroupCommand::default();
         command.set_action(action);
-        (command.group, command.consumer) = (group.to_owned(), self.name.to_owned());
-        (command.epoch, command.offset, command.lease_ms) = (epoch, offset, LEASE_MS);
-        let (command, shard) = (&command, self.shard.get());
+        command.group = group.to_owned();
+        command.consumer = self.name.to_owned();
+        command.epoch = epoch;
+        command.offset = offset;
+        command.lease_ms = LEASE_MS;
+        let command = &command;
+        let shard = self.shard.get();
         let update = |handle: ShardHandle| async move {
             match handle.update_group(command.clone()).await {
                 Err(GroupError::Failed(failure)) => {

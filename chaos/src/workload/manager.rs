@@ -191,9 +191,12 @@ impl Manager {
     }
 
     fn hold(&mut self) -> CommandBody {
-        let (buyer, legs, ttl_ms) = (self.buyer(), Span::Whole, TTL_MIN_MS + self.below(4_000));
+        let buyer = self.buyer();
+        let legs = Span::Whole;
+        let ttl_ms = TTL_MIN_MS + self.below(4_000);
         let body = if self.below(3) == 0 {
-            let (zone, quantity) = (ZoneRef::Number(STANDING), 1 + self.below(3) as u32);
+            let zone = ZoneRef::Number(STANDING);
+            let quantity = 1 + self.below(3) as u32;
             CommandBody::HoldQuantity(HoldQuantity { buyer, zone, quantity, legs, ttl_ms })
         } else {
             let seats = Seats::Names(self.seats().into_iter().map(Into::into).collect());
@@ -205,7 +208,8 @@ impl Manager {
         }
         let mut stops = Conditions::default();
         if self.below(3) == 0 {
-            (stops.from_stop, stops.to_stop) = (format!("id {}", self.below(3)), "stop 3".into());
+            stops.from_stop = format!("id {}", self.below(3));
+            stops.to_stop = "stop 3".into();
         }
         let body = body.with_options(options).and_then(|body| body.with_conditions(stops));
         body.expect("a hold with short names")
@@ -219,7 +223,8 @@ impl Manager {
     }
 
     fn update(&mut self, trip: &TripId) -> Update {
-        let (mut update, mut stops) = (Update::default(), coach(0).stops.into_vec());
+        let mut update = Update::default();
+        let mut stops = coach(0).stops.into_vec();
         update.force = self.below(2) == 0;
         match self.below(10) {
             0 => update.title = Some(format!("service {}", self.below(100)).into()),
@@ -237,7 +242,8 @@ impl Manager {
             4 => {
                 stops[1].name = "renamed".into();
                 stops.insert(0, stops[2].clone());
-                (update.stops, update.stop_details) = (Some(stops.into()), stop_ids());
+                update.stops = Some(stops.into());
+                update.stop_details = stop_ids();
                 update.stop_details.insert(0, update.stop_details[2].clone());
             }
             5 => {
@@ -261,7 +267,10 @@ impl Manager {
             // A channel without places is removed.
             0 => return channel,
             1 | 2 => channel.seats = self.seats(),
-            _ => (channel.zone, channel.quota) = ("standing".to_owned(), 1 + self.below(6) as u32),
+            _ => {
+                channel.zone = "standing".to_owned();
+                channel.quota = 1 + self.below(6) as u32;
+            }
         }
         channel.release_at_ms =
             self.last_deadline(trip).map_or(0, |at| at.as_unix_ms() + self.below(20_000));
@@ -275,7 +284,9 @@ impl Manager {
 
     /// One seat, or two in a row.
     fn seats(&mut self) -> Vec<String> {
-        let (row, first, count) = (1 + self.below(ROWS), self.below(4), 1 + self.below(2));
+        let row = 1 + self.below(ROWS);
+        let first = self.below(4);
+        let count = 1 + self.below(2);
         ('A'..='D')
             .skip(first as usize)
             .take(count as usize)

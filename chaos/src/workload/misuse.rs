@@ -32,7 +32,8 @@ impl Buyer {
 
     /// Reuses a hold's id for a different seat.
     async fn use_an_id_twice(&mut self, trip: &TripId) {
-        let (id, body) = (self.client.new_id(), self.seat(0));
+        let id = self.client.new_id();
+        let body = self.seat(0);
         let called = self.client.call_with(trip, Command { id, body }).await;
         self.count(called);
         let body = self.seat(1);

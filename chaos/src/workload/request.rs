@@ -105,8 +105,10 @@ impl Request {
             return;
         };
         let handle = shown.shards[self.shard.get() as usize].clone();
-        let (trip, resent) = (self.asked.trip.clone(), self.resent);
-        let (left, clock) = (until.saturating_duration_since(Instant::now()), &shown.clock);
+        let trip = self.asked.trip.clone();
+        let resent = self.resent;
+        let left = until.saturating_duration_since(Instant::now());
+        let clock = &shown.clock;
         let wanted_until_ms = clock.monotonic_ms() + left.as_millis() as u64;
         let admission = self.world.oracle.admitted(self.shard, &trip, command.id);
         let sink = Arc::new(Reply { request: self, life, admission });
@@ -128,8 +130,10 @@ impl Request {
             node = via;
         }
         for at in world.network.send(node, CLIENTS) {
-            let (oracle, asked) = (world.oracle.clone(), Arc::clone(&self.asked));
-            let (decision, answers) = (decision.clone(), self.answers.clone());
+            let oracle = world.oracle.clone();
+            let asked = Arc::clone(&self.asked);
+            let decision = decision.clone();
+            let answers = self.answers.clone();
             tokio::spawn(async move {
                 tokio::time::sleep_until(at).await;
                 oracle.answered(shard, &asked, &decision.0);

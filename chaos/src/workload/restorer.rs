@@ -84,7 +84,8 @@ impl Restorer {
     }
 
     async fn changes(&self, trip: &TripId, mut offset: u64) -> Option<TripChanges> {
-        let (mut changes, mut end) = (TripChanges::default(), None);
+        let mut changes = TripChanges::default();
+        let mut end = None;
         while end.is_none_or(|end| offset < end) {
             let read = |handle: ShardHandle| async move {
                 Ok(handle.read_feed(Cursor::Offset(offset), usize::MAX).await)
@@ -92,7 +93,8 @@ impl Restorer {
             let batch = self.0.on_leader(self.0.shard(trip), read).await?.ok()?;
             let own = batch.changes.into_iter().filter(|change| change.trip == *trip);
             changes.add(&export_changes(own)).expect("the changes were just encoded");
-            (offset, end) = (batch.next_offset, end.or(Some(batch.end_offset)));
+            offset = batch.next_offset;
+            end = end.or(Some(batch.end_offset));
         }
         Some(changes)
     }

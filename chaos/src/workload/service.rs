@@ -72,7 +72,8 @@ impl Member for SimNode {
 impl SimNode {
     /// The cluster as the node knows it, if it answers.
     async fn look(&self) -> Option<GetTopologyResponse> {
-        let (network, number) = (&self.world.network, self.number);
+        let network = &self.world.network;
+        let number = self.number;
         let &there = network.send(CLIENTS, number).first()?;
         tokio::time::sleep_until(there).await;
         tokio::time::timeout(KEEP_ALIVE, network.awake(number)).await.ok()?;
@@ -107,8 +108,8 @@ impl SimNode {
         attempt: Attempt<Self>,
         reply: impl Future<Output = Result<T, Failure>> + Send + 'a,
     ) -> Progress<'a, T> {
-        let (node, replies) =
-            (Arc::clone(&attempt.node), attempt.node.replies.load(Ordering::Relaxed));
+        let node = Arc::clone(&attempt.node);
+        let replies = attempt.node.replies.load(Ordering::Relaxed);
         let mut reply = Box::pin(async move {
             let result = reply.await;
             if matches!(result, Err(Failure::Lost(_))) {

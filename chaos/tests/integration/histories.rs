@@ -85,7 +85,8 @@ pub(crate) fn valid(seed: u64, shape: Shape) -> Vec<Call> {
     let mut rng = SeededRng::new(seed);
     let trips = vec![0; shape.trips as usize];
     let mut cluster = Cluster { holds: Vec::new(), log: [0; 2], trips, clock_ms: EPOCH_MS };
-    let (mut flights, mut history) = (Vec::new(), Vec::new());
+    let mut flights = Vec::new();
+    let mut history = Vec::new();
     for _ in 0..shape.clients {
         begin(&mut rng, shape, (0, None), &mut flights, &mut history);
     }
@@ -128,7 +129,8 @@ fn begin(
         }
         told.outcome = Outcome::Unknown;
         history.push(told.clone());
-        (free_us, last) = (told.completed_us, Some(told));
+        free_us = told.completed_us;
+        last = Some(told);
     }
 }
 
@@ -159,7 +161,8 @@ fn next(rng: &mut SeededRng, shape: Shape, last: Option<&Call>) -> Call {
     }
     let from = rng.below(shape.legs) as u16;
     let to = rng.between(u64::from(from) + 1, shape.legs) as u16;
-    let (trip, hold) = (rng.below(shape.trips), format!("h{:x}", rng.draw()));
+    let trip = rng.below(shape.trips);
+    let hold = format!("h{:x}", rng.draw());
     let ttl_ms = rng.between(20, 200);
     Call { ttl_ms, ..blank(Kind::Hold, trip.to_string(), hold, seats, (from, to)) }
 }
@@ -189,13 +192,15 @@ fn blank(kind: Kind, trip: String, hold: String, seats: Vec<u32>, legs: (u16, u1
 impl Cluster {
     /// A call takes effect, or is answered from what the cluster knows.
     fn decide(&mut self, told: &mut Call, rng: &mut SeededRng) {
-        let (shard, trip) = (told.shard as usize, told.trip.parse::<usize>().unwrap());
+        let shard = told.shard as usize;
+        let trip = told.trip.parse::<usize>().unwrap();
         let position = self.log[shard] + 1;
         let known = self.holds.iter().position(|hold| hold.request.hold == told.hold);
         let wrote = match (told.kind, known) {
             (Kind::Hold, Some(known)) => {
                 let hold = &self.holds[known];
-                (told.outcome, told.fence) = (Outcome::Ok, hold.fence);
+                told.outcome = Outcome::Ok;
+                told.fence = hold.fence;
                 told.expires_at_ms = hold.first_ends_ms;
                 false
             }
@@ -222,7 +227,9 @@ impl Cluster {
             return false;
         }
         let ends_ms = now_ms + told.ttl_ms;
-        (told.outcome, told.fence, told.expires_at_ms) = (Outcome::Ok, position, ends_ms);
+        told.outcome = Outcome::Ok;
+        told.fence = position;
+        told.expires_at_ms = ends_ms;
         self.holds.push(Hold {
             request: told.clone(),
             fence: position,
@@ -244,7 +251,9 @@ impl Cluster {
         match (told.kind, hold.state) {
             (Kind::Confirm, _) if told.again && hold.confirmed.is_some() => {
                 let (fence, reacquired) = hold.confirmed.unwrap();
-                (told.outcome, told.fence, told.reacquired) = (Outcome::Ok, fence, reacquired);
+                told.outcome = Outcome::Ok;
+                told.fence = fence;
+                told.reacquired = reacquired;
                 return false;
             }
             (Kind::Release, State::Released) | (Kind::Cancel, State::Cancelled) if told.again => {
@@ -253,11 +262,13 @@ impl Cluster {
             }
             (Kind::Confirm, State::Held) if alive => {
                 hold.state = State::Booked;
-                (told.fence, hold.confirmed) = (hold.fence, Some((hold.fence, false)));
+                told.fence = hold.fence;
+                hold.confirmed = Some((hold.fence, false));
             }
             (Kind::Confirm, State::Held) if !others_have => {
                 hold.state = State::Booked;
-                (told.fence, told.reacquired) = (position, true);
+                told.fence = position;
+                told.reacquired = true;
                 hold.confirmed = Some((position, true));
             }
             (Kind::Confirm, State::Held) => told.code = "HOLD_LOST",
@@ -313,7 +324,8 @@ pub(crate) fn history(calls: &[Call], with: With) -> History {
     let mut history = History::new(true);
     for (number, told) in (1..).zip(calls) {
         let only = |wanted: bool, value: u64| if wanted { value } else { 0 };
-        let (positions, times) = (with == With::Positions, with != With::Answers);
+        let positions = with == With::Positions;
+        let times = with != With::Answers;
         history.add(
             number,
             &Line {

@@ -44,7 +44,8 @@ fn killing_and_draining_the_leader_loses_nothing() {
                 [[step]]\nat_ms = 6000\nfault = \"stop\"\nfor_ms = 500\n";
     std::fs::write(&plan, text).unwrap();
     let page = folder.path().join("page.html");
-    let (plan, report) = (plan.to_str().unwrap(), page.to_str().unwrap());
+    let plan = plan.to_str().unwrap();
+    let report = page.to_str().unwrap();
     let output = until_conclusive(&["run", "--plan", plan, "--report", report, "--output", "json"]);
     assert_eq!(output.status.code(), Some(0), "{}", said(&output));
     let outcome: Value = serde_json::from_slice(&output.stdout).unwrap();

@@ -29,7 +29,8 @@ fn seeds_pass_with_repeatable_and_distinct_traces() {
     let mut traces = BTreeSet::new();
     for seed in sample::cases(3).map(|n| 1_000 + n as u64) {
         let plan = Plan::lasting(seed, SHORT_MS);
-        let (first, second) = (assert_passes(&plan), simulate(&plan, RunMode::Whole));
+        let first = assert_passes(&plan);
+        let second = simulate(&plan, RunMode::Whole);
         assert_eq!(first.trace_hash, second.trace_hash, "seed {seed}");
         assert!(first.trace_lines > 100, "seed {seed} traced {} lines", first.trace_lines);
         assert!(traces.insert(first.trace_hash), "seed {seed} repeats another seed's trace");

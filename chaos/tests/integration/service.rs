@@ -21,7 +21,9 @@ fn feed(script: &str) -> Vec<FeedChange> {
             "in" => (ChangeKind::SwappedIn, SeatState::Sold),
             _ => panic!("{text}"),
         };
-        let (hold_id, kind, state) = (hold.repeat(16).into(), kind.into(), state.into());
+        let hold_id = hold.repeat(16).into();
+        let kind = kind.into();
+        let state = state.into();
         FeedChange {
             trip_id: "t".into(),
             seat_names: vec![seat.into()],
@@ -48,7 +50,8 @@ fn findings(trip: &str, changes: &str, orders: &str) -> Vec<Rule> {
 #[test]
 fn each_mismatch_gets_its_finding() {
     use Rule::*;
-    let (sold, moved) = ("held a 1, sold a 1", "held a 1, sold a 1, out a 1, in a B1");
+    let sold = "held a 1, sold a 1";
+    let moved = "held a 1, sold a 1, out a 1, in a B1";
     let cases: &[(&str, &str, &[Rule])] = &[
         (sold, "paid 1", &[]),
         (sold, "refunded, paid 1", &[]),

@@ -11,7 +11,8 @@ fn chaos(arguments: &[&str]) -> (i32, String) {
 
 /// Runs `sim` and returns the exit code, trace hash, HTML report and history path.
 fn shown(folder: &tempfile::TempDir, arguments: &[&str]) -> (i32, String, String, PathBuf) {
-    let (page, calls) = (folder.path().join("page.html"), folder.path().join("calls.jsonl"));
+    let page = folder.path().join("page.html");
+    let calls = folder.path().join("calls.jsonl");
     let files = ["--report", page.to_str().unwrap(), "--history", calls.to_str().unwrap()];
     let (code, said) = chaos(&[&["sim"], arguments, &files].concat());
     (code, trace(&said), std::fs::read_to_string(page).unwrap(), calls)

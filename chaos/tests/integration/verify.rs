@@ -85,10 +85,11 @@ fn falsify(calls: &mut [Call], what: &str, rng: &mut SeededRng) -> bool {
             }
             "a released hold is confirmed" if is(Kind::Release, Outcome::Ok) && !told.again => {
                 let mut confirm = told.clone();
-                (confirm.kind, confirm.position) = (Kind::Confirm, told.position + 1);
+                confirm.kind = Kind::Confirm;
+                confirm.position = told.position + 1;
                 confirm.fence = granted.iter().find(|g| g.hold == told.hold).map_or(0, |g| g.fence);
-                (confirm.invoked_us, confirm.completed_us) =
-                    (told.completed_us + 1, told.completed_us + 2);
+                confirm.invoked_us = told.completed_us + 1;
+                confirm.completed_us = told.completed_us + 2;
                 confirm
             }
             "a lost hold" if is(Kind::Confirm, Outcome::Ok) => {

@@ -19,7 +19,9 @@ fn contradictions(text: &str) -> Vec<String> {
 fn line(call: &str) -> String {
     let mut words = call.split_whitespace();
     let mut word = || words.next().unwrap();
-    let (what, hold, time) = (word(), word(), word());
+    let what = word();
+    let hold = word();
+    let time = word();
     let (kind, outcome, code) = match what.split('!').collect::<Vec<_>>()[..] {
         [what, code] => (what.trim_end_matches('?'), "refused", code),
         _ if what.ends_with('?') => (what.trim_end_matches('?'), "unknown", ""),
@@ -145,7 +147,8 @@ fn a_cancelled_booking_is_free() {
 
 #[test]
 fn later_calls_stand_behind_earlier_answers() {
-    let (a, b) = (granted("a", "10-20", 10, 5_000), granted("b", "30-40", 9, 5_000));
+    let a = granted("a", "10-20", 10, 5_000);
+    let b = granted("b", "30-40", 9, 5_000);
     let elsewhere = b.replace("\"position\"", "\"seats\":[5] \"position\"");
     wrong(&(a.clone() + &elsewhere), &["real_time: trip t, shard 0: line 3 was sent after line 2"]);
     // At the same time either may come first.

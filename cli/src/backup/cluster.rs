@@ -25,7 +25,8 @@ pub(super) struct Cluster {
 
 impl Cluster {
     pub(super) async fn connect(context: &Context) -> Result<Self, Failure> {
-        let (client, started) = (context.client().await?, Instant::now());
+        let client = context.client().await?;
+        let started = Instant::now();
         loop {
             match Self::pin(&client).await {
                 Err(error) if error.is_history_changed() && started.elapsed() < context.timeout => {

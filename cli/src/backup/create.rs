@@ -49,8 +49,10 @@ pub(super) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
         store = store.child(&jiff::Timestamp::now().strftime("%Y%m%dT%H%M%S%.3fZ").to_string());
     }
     let objects = Objects::with_new_id(store, key.as_ref())?;
-    let (client, Objects { store, cipher, .. }) = (&cluster.client, &objects);
-    let (cluster_id, location) = (client.cluster_id(), escape::inline(&store.location));
+    let client = &cluster.client;
+    let Objects { store, cipher, .. } = &objects;
+    let cluster_id = client.cluster_id();
+    let location = escape::inline(&store.location);
     let taken = |what: &str| {
         Failure::with_exit(Exit::Refused, format!("{location} already has {what}"))
             .hint("choose another destination, or use --timestamped")

@@ -41,7 +41,8 @@ impl Exporter<'_> {
         &self,
         context: &Context,
     ) -> Result<(Vec<ShardManifest>, Option<Vec<u8>>), Failure> {
-        let (mut shards, mut pause) = (Vec::new(), Duration::ZERO);
+        let mut shards = Vec::new();
+        let mut pause = Duration::ZERO;
         for shard in 0..self.client.shard_count() {
             tokio::time::sleep(pause).await;
             let started = Instant::now();
@@ -77,7 +78,8 @@ impl Exporter<'_> {
         copy: &mut ShardManifest,
         end: &pb::ExportHeader,
     ) -> Result<bool, BackupError> {
-        let (mut log, mut progressed_at) = (Vec::new(), Instant::now());
+        let mut log = Vec::new();
+        let mut progressed_at = Instant::now();
         while copy.last_index < end.last_index {
             let next = copy.last_index + 1;
             let mut entries = self.client.read_log(ShardId::new(copy.shard), next).await?.entries;
@@ -89,7 +91,8 @@ impl Exporter<'_> {
             let Some(last) = entries.last().filter(|_| entries[0].index == next) else {
                 return Ok(false);
             };
-            (copy.last_index, copy.last_time_ms) = (last.index, last.time_ms);
+            copy.last_index = last.index;
+            copy.last_time_ms = last.time_ms;
             let chunk = pb::BackupChunk { entries, records: Vec::new() }.encode_to_vec();
             let mib = Duration::from_secs(chunk.len() as u64) / (1 << 20);
             tokio::time::sleep(mib.checked_div(self.max_rate).unwrap_or_default()).await;
@@ -99,7 +102,9 @@ impl Exporter<'_> {
             }
             progressed_at = Instant::now();
         }
-        (copy.digest, copy.trips, copy.fenced_trips) = (end.digest, end.trips, end.fenced_trips);
+        copy.digest = end.digest;
+        copy.trips = end.trips;
+        copy.fenced_trips = end.fenced_trips;
         Ok(true)
     }
 
@@ -184,10 +189,14 @@ impl Exporter<'_> {
         };
         let pb::ExportHeader { snapshot_index, last_index, digest, trips, fenced_trips } =
             *export.header();
-        (copy.snapshot_index, copy.last_index) = (snapshot_index, last_index);
-        (copy.digest, copy.trips, copy.fenced_trips) = (digest, trips, fenced_trips);
+        copy.snapshot_index = snapshot_index;
+        copy.last_index = last_index;
+        copy.digest = digest;
+        copy.trips = trips;
+        copy.fenced_trips = fenced_trips;
         // Concatenated chunks decode as one.
-        let (mut log, mut records) = (Vec::new(), Vec::new());
+        let mut log = Vec::new();
+        let mut records = Vec::new();
         loop {
             let chunk = export.next().await?;
             if let Some(chunk) = &chunk {

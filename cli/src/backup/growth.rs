@@ -34,7 +34,8 @@ pub(super) async fn await_end(
         if was_renewed {
             return Err(refusal(backup, archive).await?);
         }
-        (lease, was_renewed) = (renewed, true);
+        lease = renewed;
+        was_renewed = true;
     }
     if lease.duration_ms > MAX_WAIT.as_millis() as u64 && !remaining(lease).is_zero() {
         output.warn(

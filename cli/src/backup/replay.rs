@@ -54,7 +54,8 @@ impl ReplayPlan {
         if let Target::Time(time_ms) = target
             && time_ms < backup.time_ms()
         {
-            let (time, earliest) = (time_text(time_ms), time_text(backup.time_ms()));
+            let time = time_text(time_ms);
+            let earliest = time_text(backup.time_ms());
             let message = format!("cannot restore to {time}: the backup is from {earliest}");
             return Err(refused(message).hint("use an earlier backup"));
         }
@@ -132,7 +133,8 @@ impl ReplayPlan {
         if let Some(&time_ms) = earlier.last() {
             let copy = self.archive.metadata(time_ms).await?;
             if metadata_index(&copy) > metadata_index(&metadata) {
-                (metadata, exact_until_ms) = (copy.into(), time_ms);
+                metadata = copy.into();
+                exact_until_ms = time_ms;
             }
         }
         let mut lacks_changes = false;

@@ -59,10 +59,12 @@ pub(crate) struct Args {
 }
 
 pub(super) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
-    let (config, options) = (read_config(&args.config)?, read_options(&args.config)?);
+    let config = read_config(&args.config)?;
+    let options = read_options(&args.config)?;
     let key = args.key.read()?;
     let backup = Backup::open(args.store.open(&args.source).await?, key.as_ref()).await?;
-    let (shards, configured) = (backup.manifest.shards.len(), *config.cluster.shards.get_ref());
+    let shards = backup.manifest.shards.len();
+    let configured = *config.cluster.shards.get_ref();
     if shards != configured as usize {
         let message =
             format!("the backup has {shards} shards, but the configuration has {configured}");
@@ -142,7 +144,9 @@ async fn restore_shard(
     if let Some(unix_ms) = back_to_ms {
         replay.set_time_back(unix_ms).await?;
     }
-    let (index, time_ms, trips) = (replay.last().index, replay.time_ms(), replay.trips().await);
+    let index = replay.last().index;
+    let time_ms = replay.time_ms();
+    let trips = replay.trips().await;
     replay.finish(backup.objects.cipher.id()).await?;
     Ok(RestoredShard {
         shard,

@@ -66,7 +66,8 @@ impl From<&pb::GetAuditResponse> for Counts {
 /// Audits all shards sequentially.
 pub(crate) async fn audit(client: &Client, wait: Duration) -> Result<Vec<ShardAudit>, Error> {
     let mut health = Health::read(client, client.options().deadline).await?;
-    let (mut audits, mut skipped) = (Vec::new(), Skipped::new());
+    let mut audits = Vec::new();
+    let mut skipped = Skipped::new();
     let mut progress = Progress::new(health.topology.shards.len(), wait);
     while let Some(shard) = health.topology.shards.get(audits.len()) {
         // Every further shard without a leader would take another timeout.
@@ -125,7 +126,8 @@ async fn audit_shard(
         }
     };
     progress.begin(shard.shard);
-    let (mut answers, mut unchecked) = (Vec::new(), Vec::new());
+    let mut answers = Vec::new();
+    let mut unchecked = Vec::new();
     if shard.voters.is_empty() {
         unchecked.push("the members were not known yet; run the check again".to_owned());
     }
@@ -180,7 +182,8 @@ async fn wait_for_audit(
 fn compare(shard: u32, index: u64, answers: &[(u64, pb::GetAuditResponse)]) -> ShardAudit {
     let mut audit = ShardAudit { shard, index, replicas: answers.len(), ..ShardAudit::default() };
     if let Some((_, first)) = answers.first() {
-        (audit.digest, audit.counts) = (first.digest, Counts::from(first));
+        audit.digest = first.digest;
+        audit.counts = Counts::from(first);
     }
     audit.violations = node::audit::violations(answers);
     audit

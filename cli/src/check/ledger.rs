@@ -47,7 +47,8 @@ pub(crate) struct Ledger {
 
 impl Ledger {
     pub(crate) fn read(path: &Path) -> Result<Self, Failure> {
-        let (mut ledger, mut bad) = (Self::default(), 0_u64);
+        let mut ledger = Self::default();
+        let mut bad = 0_u64;
         ledger::read(path, |line| bad += u64::from(!ledger.add(line)))?;
         if bad > 0 {
             let message = format!("{}: {bad} lines have no valid hold id", path.display());
@@ -128,7 +129,8 @@ impl Ledger {
 
     /// Whether `later`, which was granted after `sold`, should have been refused.
     fn conflicts(&self, sold: usize, later: usize) -> bool {
-        let (sold, later) = (&self.holds[sold], &self.holds[later]);
+        let sold = &self.holds[sold];
+        let later = &self.holds[later];
         if !overlap(sold.legs, later.legs) || later.held_at == 0 {
             return false;
         }

@@ -78,7 +78,8 @@ pub(crate) async fn verify(
         ..LedgerAudit::default()
     };
     for (sold, later) in ledger.double_sales() {
-        let (sold, later) = (&ledger.holds[sold], &ledger.holds[later]);
+        let sold = &ledger.holds[sold];
+        let later = &ledger.holds[later];
         audit.violation(format!(
             "trip {}: hold {} was granted seats already sold to hold {}",
             ledger.trips[sold.trip as usize], later.hold, sold.hold
@@ -105,7 +106,8 @@ async fn check_seats(
         while readers.len() < READERS
             && let Some(trip) = trips.next()
         {
-            let (client, name) = (client.clone(), ledger.trips[trip as usize].clone());
+            let client = client.clone();
+            let name = ledger.trips[trip as usize].clone();
             readers.spawn(async move {
                 let id = TripId::new(&name).map_err(Error::from);
                 let read = match id {
@@ -168,7 +170,8 @@ async fn check_holds(
         while readers.len() < READERS
             && let Some(hold) = holds.next()
         {
-            let (client, name) = (client.clone(), ledger.trips[hold.trip as usize].clone());
+            let client = client.clone();
+            let name = ledger.trips[hold.trip as usize].clone();
             readers.spawn(async move {
                 let found = match TripId::new(&name) {
                     Ok(trip) => client

@@ -76,7 +76,8 @@ pub(crate) async fn run(context: &Context, command: AuditCommand) -> Result<(), 
 }
 
 async fn verify(context: &Context, client: &Client, anchors: &[String]) -> Result<Report, Failure> {
-    let (mut report, nodes) = (Report::default(), &node_problem::topology(client).await?.nodes);
+    let mut report = Report::default();
+    let nodes = &node_problem::topology(client).await?.nodes;
     let mut missing = Vec::from_iter(anchors.iter().map(|hash| hash.to_ascii_lowercase()));
     let read = |log| async move { (log, Copies::read(context, client, log, nodes).await) };
     for (log, copies) in join_all([Log::Cluster, Log::Trips].map(read)).await {
@@ -87,7 +88,8 @@ async fn verify(context: &Context, client: &Client, anchors: &[String]) -> Resul
         for (node_id, entries) in entries {
             let mut problem = node::audit_chain::verify(&entries).err().map(|it| it.to_string());
             for entry in entries {
-                let (sequence, hash) = (entry.sequence, hex::encode(&entry.hash));
+                let sequence = entry.sequence;
+                let hash = hex::encode(&entry.hash);
                 missing.retain(|anchor| *anchor != hash);
                 let (first, by) = hashes.entry(sequence).or_insert_with(|| (hash.clone(), node_id));
                 if *first != hash {
@@ -98,7 +100,8 @@ async fn verify(context: &Context, client: &Client, anchors: &[String]) -> Resul
             let name = log.name();
             report.problems.extend(problem.map(|why| format!("{name} log, node {node_id}: {why}")));
         }
-        let (entries, head) = (hashes.len(), hashes.pop_last().map(|(_, (hash, _))| hash));
+        let entries = hashes.len();
+        let head = hashes.pop_last().map(|(_, (hash, _))| hash);
         report.logs.push(Summary { log, entries, head });
     }
     let gone = |hash| format!("no retained entry has the hash {hash}");
@@ -126,7 +129,8 @@ impl Copies {
         let end = |entries: &[pb::AuditLogEntry]| entries.last().map_or(0, |entry| entry.sequence);
         let results = join_all(nodes.iter().map(&read)).await;
         let newest = results.iter().flatten().map(|entries| end(entries)).max().unwrap_or(0);
-        let (mut copies, mut behind) = (Self::default(), Vec::new());
+        let mut copies = Self::default();
+        let mut behind = Vec::new();
         for (node, result) in nodes.iter().zip(results) {
             match result {
                 Ok(entries) => {
@@ -215,7 +219,8 @@ struct Row {
 
 impl From<pb::AuditLogEntry> for Row {
     fn from(entry: pb::AuditLogEntry) -> Self {
-        let (previous_hash, hash) = (hex::encode(&entry.previous_hash), hex::encode(&entry.hash));
+        let previous_hash = hex::encode(&entry.previous_hash);
+        let hash = hex::encode(&entry.hash);
         let pb::AuditLogEntry {
             sequence, time_ms, node_id, actor, action, detail, outcome, ..
         } = entry;
@@ -237,7 +242,8 @@ impl Show for Entries {
     fn text(&self) -> String {
         let mut table = table(["ENTRY", "TIME", "ACTION", "OUTCOME", "DETAIL", "BY"]);
         for Row { sequence, time_ms, actor, action, detail, outcome, .. } in &self.entries {
-            let (sequence, time) = (sequence.to_string(), unix_ms_text(*time_ms));
+            let sequence = sequence.to_string();
+            let time = unix_ms_text(*time_ms);
             table.add_row([&sequence, &time, action, outcome, detail, actor]);
         }
         table_text(&table)

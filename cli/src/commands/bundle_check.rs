@@ -46,7 +46,8 @@ struct Partial {
 
 impl Show for Report {
     fn text(&self) -> String {
-        let (checked, count) = (self.checked, self.partial.len());
+        let checked = self.checked;
+        let count = self.partial.len();
         let summary = format!("checked {checked} confirmed bundle(s); {count} confirmed in part");
         if self.partial.is_empty() {
             return summary;

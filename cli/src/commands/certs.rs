@@ -283,7 +283,8 @@ impl Show for Listing {
         let mut table = table(["FILE", "KIND", "EXPIRES", "TENANT", "HOSTS OR ROLES"]);
         for row in &self.certificates {
             let all = row.hosts.iter().map(String::as_str).chain(row.roles.iter().copied());
-            let (tenant, all) = (row.tenant.as_deref().unwrap_or("-"), Vec::from_iter(all));
+            let tenant = row.tenant.as_deref().unwrap_or("-");
+            let all = Vec::from_iter(all);
             table.add_row([row.file.as_str(), row.kind, &row.expires_at, tenant, &all.join(",")]);
         }
         table_text(&table)

@@ -295,9 +295,12 @@ pub(crate) async fn run(context: &Context, command: ClassCommand) -> Result<(), 
         }
         ClassCommand::Set(args) => {
             let mut set = request(args.entry).unlimited(args.unlimited);
-            (set.limit, set.legs) = (args.limit, args.legs);
-            (set.rank, set.nested) = (args.rank, args.nested);
-            (set.opens_at, set.closes_at) = (args.opens_at, args.closes_at);
+            set.limit = args.limit;
+            set.legs = args.legs;
+            set.rank = args.rank;
+            set.nested = args.nested;
+            set.opens_at = args.opens_at;
+            set.closes_at = args.closes_at;
             ("class set", set)
         }
         ClassCommand::Remove(entry) => {

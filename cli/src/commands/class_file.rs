@@ -69,9 +69,14 @@ impl ClassFile {
     pub(crate) fn request(&self, trip: &TripId) -> SetClasses {
         let change = |it: &Change| {
             let mut set = SetClass::new(trip, &it.name).zone(&it.zone).unlimited(it.unlimited);
-            (set.limit, set.legs, set.rank, set.nested) = (it.limit, it.legs, it.rank, it.nested);
-            (set.opens_at, set.closes_at) = (it.opens_at, it.closes_at);
-            (set.closed, set.remove) = (it.closed, it.remove);
+            set.limit = it.limit;
+            set.legs = it.legs;
+            set.rank = it.rank;
+            set.nested = it.nested;
+            set.opens_at = it.opens_at;
+            set.closes_at = it.closes_at;
+            set.closed = it.closed;
+            set.remove = it.remove;
             set
         };
         SetClasses::new(trip, self.0.iter().map(change))

@@ -306,7 +306,8 @@ impl Shard {
         // A lagging replica may not know of a split yet.
         self.group = self.group.max(replica.group);
         if replica.role == "leader" {
-            (self.trips, self.live_holds) = (replica.trips, replica.live_holds);
+            self.trips = replica.trips;
+            self.live_holds = replica.live_holds;
         }
         self.replicas.push(Replica {
             node,

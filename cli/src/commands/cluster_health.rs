@@ -133,7 +133,8 @@ impl Report {
 impl Show for Report {
     fn text(&self) -> String {
         let Self { status, nodes, nodes_up, shards, shards_with_leader, .. } = self;
-        let (at, cluster) = (unix_ms_text(self.checked_at_ms), escape::inline(&self.cluster));
+        let at = unix_ms_text(self.checked_at_ms);
+        let cluster = escape::inline(&self.cluster);
         let mut text = format!(
             "{at} cluster {cluster}: {status} ({nodes_up}/{nodes} nodes up, \
              {shards_with_leader}/{shards} shards with a leader)"

@@ -53,7 +53,8 @@ struct NodeRow {
 }
 
 pub(super) fn run(context: &Context, args: &Args) -> Result<(), Failure> {
-    let (path, certs_dir) = (args.dir.join("cluster.toml"), args.dir.join("certs"));
+    let path = args.dir.join("cluster.toml");
+    let certs_dir = args.dir.join("certs");
     if path.exists() {
         let failure = Failure::usage(format!("{} already exists", path.display()));
         return Err(
@@ -68,17 +69,20 @@ pub(super) fn run(context: &Context, args: &Args) -> Result<(), Failure> {
     let hosts = Vec::from_iter((1..).zip(hosts.into_iter().map(|host| vec![host])));
     certs::init(&certs_dir, &hosts, certs::DEFAULT_DAYS)?;
     std::fs::write(&path, text).map_err(|e| Failure::new(format!("{}: {e}", path.display())))?;
-    let (config, certs) = (path.display().to_string(), certs_dir.display().to_string());
+    let config = path.display().to_string();
+    let certs = certs_dir.display().to_string();
     context.print(&Written { config, certs, nodes })
 }
 
 fn config_text(args: &Args, hosts: &[String]) -> (String, Vec<NodeRow>) {
-    let (name, shards) = (toml::Value::from(args.name.as_str()), args.shards);
+    let name = toml::Value::from(args.name.as_str());
+    let shards = args.shards;
     let mut text = format!("[cluster]\nid = {name}\nshards = {shards}\n");
     let mut nodes = Vec::new();
     for (at, host) in hosts.iter().enumerate() {
         let earlier = hosts[..at].iter().filter(|other| *other == host).count();
-        let (node, port) = (at as u64 + 1, usize::from(args.port) + earlier);
+        let node = at as u64 + 1;
+        let port = usize::from(args.port) + earlier;
         let host = if host.contains(':') { format!("[{host}]") } else { host.clone() };
         text += &format!("\n[[cluster.nodes]]\nid = {node}\n");
         for (key, offset) in [("client", 0), ("peer", 100), ("admin", 200)] {

@@ -119,7 +119,8 @@ struct Truncated {
 
 impl Report {
     fn new(salvage: &Salvage, to: Option<PathBuf>) -> Self {
-        let (shards, metadata) = (&salvage.shards, &salvage.metadata);
+        let shards = &salvage.shards;
+        let metadata = &salvage.metadata;
         let parts = Vec::from_iter(shards.parts.iter().chain(&metadata.parts).map(Part::from));
         let mut groups = Vec::from_iter(shards.groups.iter().map(Group::from));
         let metadata = metadata.groups.iter().filter(|_| !metadata.parts.is_empty());
@@ -194,7 +195,8 @@ impl Group {
 
 impl Show for Report {
     fn text(&self) -> String {
-        let (mut parts, mut details) = (table(["PART", "USE", "VERIFIED", "STATE"]), String::new());
+        let mut parts = table(["PART", "USE", "VERIFIED", "STATE"]);
+        let mut details = String::new();
         for Part { path, kind, in_use, verified, damage } in &self.parts {
             let unit = if *kind == "log" { "entries" } else { "generations" };
             let used = if *in_use { "in use" } else { "set aside" };

@@ -58,7 +58,8 @@ pub(super) struct SeatView {
 
 impl From<pb::SeatInfo> for SeatView {
     fn from(seat: pb::SeatInfo) -> Self {
-        let (state, attributes) = (seat_state_text(seat.state()), attribute_names(seat.attributes));
+        let state = seat_state_text(seat.state());
+        let attributes = attribute_names(seat.attributes);
         let pb::SeatInfo { number, name, zone, deck, row, place, rank, unit, .. } = seat;
         let unit = (unit > 0).then_some(unit);
         Self { number, name, zone, state, deck, row, place, rank, unit, attributes }

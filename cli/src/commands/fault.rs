@@ -119,7 +119,8 @@ impl From<OrderArgs> for pb::OrderFaultRequest {
 
 /// Uses the faults token if there is one, and otherwise a credential with the role `chaos`.
 async fn connect(context: &Context, token_file: &Path) -> Result<(Client, Faults), Failure> {
-    let (mut context, has_credential) = (context.clone(), context.connection.has_credential());
+    let has_credential = context.connection.has_credential();
+    let mut context = context.clone();
     let token = match std::fs::read_to_string(token_file) {
         Ok(token) => Some(token),
         Err(error) if has_credential && error.kind() == std::io::ErrorKind::NotFound => None,
@@ -200,7 +201,8 @@ async fn on_each<T>(
     call: impl AsyncFn(&str) -> Result<T, Error>,
 ) -> Result<(Vec<T>, Vec<NodeProblem>), Failure> {
     let results = join_all(nodes.iter().map(|node| call(&node.endpoint))).await;
-    let (mut values, mut problems) = (Vec::new(), Vec::new());
+    let mut values = Vec::new();
+    let mut problems = Vec::new();
     for (node, result) in nodes.iter().zip(results) {
         match result {
             Ok(value) => values.push(value),

@@ -95,7 +95,9 @@ impl Wanted {
     }
 
     pub(super) fn into_hold(self, trip: &TripId, legs: Option<Legs>) -> HoldWith {
-        let (zone, adjacent, ttl) = (self.zone.unwrap_or_default(), self.adjacent, self.ttl);
+        let zone = self.zone.unwrap_or_default();
+        let adjacent = self.adjacent;
+        let ttl = self.ttl;
         let hold: HoldWith = if let Some(quantity) = self.best {
             HoldBest { zone, adjacent, legs, ttl, ..HoldBest::new(trip, quantity) }.into()
         } else if let Some(quantity) = self.quantity {

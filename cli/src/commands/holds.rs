@@ -221,14 +221,17 @@ pub(super) fn holds_text(holds: &[HoldView]) -> String {
         table(["TRIP", "HOLD", "STATE", "PLACES", "LEGS", "BUYER", "REFERENCE", "CLASS", "NOTE"]);
     for view in holds {
         let HoldView { trip, hold, state, buyer, reference, fare_class, .. } = view;
-        let (places, legs, note) = (view.places(), view.legs(), view.note());
+        let places = view.places();
+        let legs = view.legs();
+        let note = view.note();
         table.add_row([trip, hold, state, &places, &legs, buyer, reference, fare_class, &note]);
     }
     table_text(&table)
 }
 
 pub(crate) async fn list(context: &Context, args: ListArgs) -> Result<(), Failure> {
-    let (limit, wanted) = (args.limit as usize, args.limit.saturating_add(1));
+    let limit = args.limit as usize;
+    let wanted = args.limit.saturating_add(1);
     let request = pb::ListHoldsRequest {
         trip_id: optional(args.trip),
         trip_prefix: args.prefix.unwrap_or_default(),

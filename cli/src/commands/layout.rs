@@ -59,7 +59,8 @@ impl Show for Summary {
 impl Show for Lint {
     fn text(&self) -> String {
         let lines = self.layouts.iter().map(|layout| {
-            let (seats, standing) = (layout.seats, layout.general_admission);
+            let seats = layout.seats;
+            let standing = layout.general_admission;
             let units =
                 if layout.units > 0 { format!(", {} units", layout.units) } else { "".into() };
             let counts = format!("{seats} seats, {standing} general-admission places{units}");

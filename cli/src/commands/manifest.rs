@@ -63,7 +63,8 @@ impl Show for ManifestView {
         ]);
         for Entry { booking, origin: from, destination: to, label_text, .. } in &self.bookings {
             let HoldView { buyer, reference, channel, hold, fare_class, .. } = booking;
-            let (mut places, note) = (booking.places(), booking.note());
+            let mut places = booking.places();
+            let note = booking.note();
             if !label_text.is_empty() {
                 places = format!("{places} ({label_text})");
             }
@@ -81,14 +82,15 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     if args.csv {
         return line(&escape::lines(manifest.to_csv().trim_end()));
     }
-    let (mut bookings, mut places) = (Vec::new(), 0);
+    let mut bookings = Vec::new();
+    let mut places = 0;
     for booking in &manifest.bookings {
         let [origin, destination] = manifest.stops_of(booking).map(str::to_owned);
         places += booking.seats.len().max(booking.quantity as usize);
         let mut view = HoldView::from(booking.clone());
         view.changes = seat_changes(&booking.segments, &manifest.trip.stops);
-        let (seat_labels, label_text) =
-            (manifest.seat_labels(&booking.seats), manifest.label_text(booking));
+        let seat_labels = manifest.seat_labels(&booking.seats);
+        let label_text = manifest.label_text(booking);
         bookings.push(Entry { booking: view, origin, destination, seat_labels, label_text });
     }
     context.print(&ManifestView {

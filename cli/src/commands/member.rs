@@ -200,7 +200,8 @@ async fn report_drain(
     };
     let Verdict { ok_to_stop, blockers, .. } = &verdict;
     let mut result = json!(member);
-    (result["ok_to_stop"], result["blockers"]) = (json!(ok_to_stop), json!(blockers));
+    result["ok_to_stop"] = json!(ok_to_stop);
+    result["blockers"] = json!(blockers);
     context.output.done(&member.summary(), &result)?;
     context.output.status(&match ok_to_stop {
         true => format!("node {id} is ok to stop"),

@@ -69,7 +69,8 @@ impl<'a> Members<'a> {
             let Some(member) = member.filter(|it| !matches!(it.state(), Joining | Removed)) else {
                 continue;
             };
-            let (node_id, endpoint) = (member.node_id, member.client);
+            let node_id = member.node_id;
+            let endpoint = member.client;
             let node = known.iter().find(|node| node.node_id == node_id).cloned();
             let node = node.unwrap_or(pb::NodeInfo { node_id, endpoint });
             // Either sign alone may come from the network.

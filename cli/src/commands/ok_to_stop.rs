@@ -39,7 +39,8 @@ pub(super) struct Verdict {
 }
 
 pub(super) async fn run(context: &Context, client: &Client, args: Args) -> Result<(), Failure> {
-    let (started, mut shown) = (Instant::now(), String::new());
+    let started = Instant::now();
+    let mut shown = String::new();
     let nodes = BTreeSet::from_iter(args.ids);
     let verdict = loop {
         let checked = check(context, client, &nodes).await;
@@ -68,7 +69,8 @@ pub(super) async fn check(
     client: &Client,
     nodes: &BTreeSet<u64>,
 ) -> Result<Verdict, Failure> {
-    let (started, timeout) = (Instant::now(), context.timeout.min(CHECK_TIME));
+    let started = Instant::now();
+    let timeout = context.timeout.min(CHECK_TIME);
     let mut health = Health::probe(client, timeout).await?;
     if let Some(node) = nodes.iter().find(|node| !health.statuses.contains_key(node)) {
         let unknown = Failure::usage(format!("node {node} is not a member"));

@@ -116,7 +116,8 @@ pub(super) struct Outcome {
 
 impl Outcome {
     pub(super) fn new(done: &'static str, position: Position, status: Status) -> Self {
-        let (shard, position) = (position.shard.get(), position.log.packed());
+        let shard = position.shard.get();
+        let position = position.log.packed();
         Self { done, shard, position, status, ..Self::default() }
     }
 

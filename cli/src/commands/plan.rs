@@ -230,7 +230,8 @@ impl UpdatePreview {
     fn move_table(&self) -> Table {
         let mut table = table(["HOLD", "STATE", "BUYER", "BEFORE", "AFTER"]);
         for one in &self.moves {
-            let (hold, after) = (&one.hold, one.after());
+            let hold = &one.hold;
+            let after = one.after();
             table.add_row([&hold.name(), &hold.state, &hold.buyer, &one.before(), &after]);
         }
         table

@@ -165,7 +165,8 @@ async fn follow_until(
     }
     let bar = progress(0, "{bar:30} {pos}/{len} moves  {elapsed}  {wide_msg}");
     let mut steps = Progress::new(wait.give_up_after, BLOCKED_TIMEOUT.max(context.timeout));
-    let (mut total, mut has_explained_delay) = (0, false);
+    let mut total = 0;
+    let mut has_explained_delay = false;
     let finished = loop {
         let status = match client.rebalance_status(pb::GetRebalanceRequest::default()).await {
             Ok(status) => status,

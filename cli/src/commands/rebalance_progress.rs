@@ -53,9 +53,12 @@ impl Progress {
         client: &Client,
         status: &pb::GetRebalanceResponse,
     ) -> Result<(), Failure> {
-        let (work, now) = (Work::of(status), Instant::now());
+        let work = Work::of(status);
+        let now = Instant::now();
         if work != self.work {
-            (self.work, self.changed_at, self.zone_wait) = (work, now, None);
+            self.work = work;
+            self.changed_at = now;
+            self.zone_wait = None;
         }
         let delay_ms = status.leader_transfers.iter().map(|it| it.zone_delay_ms).max().unwrap_or(0);
         if self.awaits_zone && delay_ms > 0 {

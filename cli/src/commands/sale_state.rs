@@ -132,7 +132,8 @@ impl Show for RulesView {
             ..0 => format!("{offset:#} before"),
             1.. => format!("{offset:#} after"),
         };
-        let (kinds, archive) = (self.entitlements.join(", "), length(self.archive_after_ms));
+        let kinds = self.entitlements.join(", ");
+        let archive = length(self.archive_after_ms);
         let rules = [
             (self.max_per_buyer > 0, format!("at most {} per buyer", self.max_per_buyer)),
             (self.close_at_departure, format!("stops close {when} departure")),

@@ -49,7 +49,8 @@ impl Show for Report {
             table.add_row([&part.hold, &part.buyer, &part.reference, &part.places(), message]);
         }
         let next = "remove the causes and run this command again, or sell them other places";
-        let (table, count) = (table_text(&table), unserved.len());
+        let table = table_text(&table);
+        let count = unserved.len();
         format!("{table}\n\n{summary}\n{count} ticket(s) could not be served: {next}")
     }
 }

@@ -97,7 +97,8 @@ impl Show for Explained {
         } else {
             String::new()
         };
-        let (owners, story) = (table_text(&owners), table_text(&story));
+        let owners = table_text(&owners);
+        let story = table_text(&story);
         format!("{title}\n\n{owners}\n\n{story}{forgotten}")
     }
 }
@@ -126,7 +127,8 @@ mod tests {
     fn stored_control_characters_are_escaped() {
         let stored = || "\x1b[2J\n".to_owned();
         let owners = vec![pb::SeatOwner { reason: stored(), ..Default::default() }.into()];
-        let (seat, zone) = (stored(), stored());
+        let seat = stored();
+        let zone = stored();
         let text = Explained { seat, zone, owners, story: vec![], story_from_version: 0 }.text();
         assert_eq!(text.matches(r"\u{1b}[2J\n").count(), 3, "{text}");
     }

@@ -154,7 +154,8 @@ impl Show for TripDetails {
 
 pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     let view = TripView { seats: args.seats, legs: args.legs, stale: args.stale };
-    let (client, as_of_ms) = (context.client().await?, args.as_of.map(value::unix_ms));
+    let client = context.client().await?;
+    let as_of_ms = args.as_of.map(value::unix_ms);
     let now_ms = clock::now_ms(&client).await;
     if as_of_ms.is_some_and(|ms| ms > now_ms) {
         return Err(Failure::usage("--as-of: the time is in the future"));

@@ -24,7 +24,9 @@ pub(super) async fn run(context: &Context, client: &Client) -> Result<(), Failur
         Vec::from_iter(nodes.iter().map(|node| Writer { context, client, node, bar: &bar }));
     let results = join_all(writers.iter().map(Writer::run)).await;
     bar.finish_and_clear();
-    let (mut replicas, mut problems, mut warnings) = (0, Vec::new(), Vec::new());
+    let mut replicas = 0;
+    let mut problems = Vec::new();
+    let mut warnings = Vec::new();
     for (&pb::NodeInfo { node_id: node, .. }, result) in nodes.iter().zip(results) {
         match result {
             Ok(written) => {
@@ -73,7 +75,8 @@ impl Writer<'_> {
 
     /// Retries an unavailable node until the timeout, because it may still be starting.
     async fn write(&self, before: &[pb::ReplicaStatus]) -> Result<Vec<pb::ReplicaStatus>, Error> {
-        let (deadline, mut is_first) = (Instant::now() + self.context.timeout, true);
+        let deadline = Instant::now() + self.context.timeout;
+        let mut is_first = true;
         loop {
             match self.client.snapshot_now(&self.node.endpoint).await {
                 Err(Error::Unavailable { .. }) if Instant::now() + POLL_INTERVAL < deadline => {

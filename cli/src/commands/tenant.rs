@@ -122,7 +122,8 @@ pub(crate) async fn run(context: &Context, command: TenantCommand) -> Result<(),
             context.print(&Row::from(tenant))
         }
         TenantCommand::Update { name, limits, wait } => {
-            let (rate, Limits { max_trips, max_idempotency_records, .. }) = (limits.rate(), limits);
+            let rate = limits.rate();
+            let Limits { max_trips, max_idempotency_records, .. } = limits;
             let request =
                 pb::UpdateTenantRequest { name, rate, max_trips, max_idempotency_records };
             let members = Members::read(context, &client).await?;
@@ -141,8 +142,8 @@ pub(crate) async fn run(context: &Context, command: TenantCommand) -> Result<(),
             let unknown = || Failure::with_exit(Exit::NotFound, "there is no such tenant");
             let mut row = Row::from(tenant.ok_or_else(unknown)?);
             let usage = client.usage(&row.prefix).await?;
-            (row.trips, row.idempotency_records) =
-                (Some(usage.trips), Some(usage.idempotency_records));
+            row.trips = Some(usage.trips);
+            row.idempotency_records = Some(usage.idempotency_records);
             context.print(&row)
         }
         TenantCommand::Delete { name, wait } => {
@@ -175,7 +176,9 @@ struct Row {
 impl From<pb::Tenant> for Row {
     fn from(tenant: pb::Tenant) -> Self {
         let pb::Tenant { name, prefix, rate, max_trips, max_idempotency_records } = tenant;
-        let (rate, trips, idempotency_records) = (rate.into(), None, None);
+        let rate = rate.into();
+        let trips = None;
+        let idempotency_records = None;
         Self { name, prefix, rate, max_trips, max_idempotency_records, trips, idempotency_records }
     }
 }

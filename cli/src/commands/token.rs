@@ -83,7 +83,8 @@ pub(crate) async fn run(context: &Context, command: TokenCommand) -> Result<(), 
             let (token, secret) = create(context, &client, request).await?;
             members.announce(Change::NewToken { id: &token.id }).await;
             let row = Row::from(token);
-            let (id, until) = (&row.id, &row.expires_at);
+            let id = &row.id;
+            let until = &row.expires_at;
             let status = format!("token {id} is valid until {until}; it cannot be shown again");
             context.output.status(&status);
             context.print(&Created { row, token: secret })

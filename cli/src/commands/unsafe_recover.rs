@@ -205,7 +205,8 @@ impl Show for Report {
             text += "\nA shard that no survivor stores needs a backup, or --sole-voter on one node \
                      to start it empty.";
         }
-        let (node, lost) = (self.node, ids(&self.lost));
+        let node = self.node;
+        let lost = ids(&self.lost);
         if groups().all(|group| matches!(group.action, Action::NotStored | Action::HasQuorum)) {
             return text + &format!("\nNo replica on node {node} needs recovery without {lost}.");
         }

@@ -124,7 +124,8 @@ pub(crate) async fn update(context: &Context, args: UpdateArgs) -> Result<(), Fa
 pub(crate) async fn swap_vehicle(context: &Context, args: SwapArgs) -> Result<(), Failure> {
     let document = super::layout::load(context, &args.layout)?;
     let sends_geometry = document.geometry.is_some() && !args.target.dry_run;
-    let (layout, trip) = (Some(document.to_wire()), args.target.trip.clone());
+    let layout = Some(document.to_wire());
+    let trip = args.target.trip.clone();
     let mapping = |(old_zone, new_zone)| pb::ZoneMapping { old_zone, new_zone };
     let zone_mapping = args.map_zone.into_iter().map(mapping).collect();
     let update =

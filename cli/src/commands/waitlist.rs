@@ -191,7 +191,8 @@ pub(crate) async fn run(context: &Context, command: WaitlistCommand) -> Result<(
     let client = context.client().await?;
     match command {
         WaitlistCommand::Join(args) => {
-            let (trip, request) = (args.trip.clone(), request(*args));
+            let trip = args.trip.clone();
+            let request = request(*args);
             let (joined, _) = send(&client, Some(request.hold.id.into()), request).await?;
             show(context, &client, &trip, joined.hold).await
         }

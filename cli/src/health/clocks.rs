@@ -30,7 +30,8 @@ impl Health {
         let nearest = medians(&clocks).min_by_key(|it| it.unix_ms.abs_diff(self.local_ms))?;
         let offset_ms = nearest.unix_ms.abs_diff(self.local_ms);
         let direction = if nearest.unix_ms > self.local_ms { "ahead of" } else { "behind" };
-        let (by, archiving) = (human(offset_ms), self.archiving());
+        let by = human(offset_ms);
+        let archiving = self.archiving();
         let problem = format!("the nodes' clocks are {by} {direction} this machine's{archiving}");
         let hint = "if this machine's clock is right, correct the nodes' now; see \"Clocks\" in \
                     docs/OPERATIONS.md";

@@ -104,7 +104,8 @@ mod tests {
     fn a_replica_of_an_earlier_history_does_not_count() {
         let health = health(|nodes| {
             [0, 1, 3].into_iter().for_each(|at| nodes[at].history = 7);
-            (nodes[2].replicas[0].term, nodes[2].replicas[0].voters) = (99, vec![3]);
+            nodes[2].replicas[0].term = 99;
+            nodes[2].replicas[0].voters = vec![3];
         });
         assert_eq!(
             messages(&health),

@@ -122,7 +122,8 @@ impl Finding {
             | Kind::DiskFull => Severity::Error,
             _ => Severity::Warning,
         };
-        let (nodes, shards) = (Vec::new(), Vec::new());
+        let nodes = Vec::new();
+        let shards = Vec::new();
         Self { kind, severity, nodes, shards, message, hint: hint.to_owned() }
     }
 
@@ -193,7 +194,8 @@ impl Health {
         let hint = "confirm with `seatgrid check`; if one replica differs, stop its node, keep its \
                     data directory for a bug report and start it with an empty one";
         let finding = |alarm: &pb::AuditAlarm| {
-            let (since, found) = (unix_ms_text(alarm.since_ms), alarm.violations.join("; "));
+            let since = unix_ms_text(alarm.since_ms);
+            let found = alarm.violations.join("; ");
             let problem = format!("audit alarm since {since}: {found}");
             Finding::of_shards(Kind::AuditAlarm, vec![alarm.shard.into()], &problem, hint)
         };
@@ -233,7 +235,8 @@ impl Health {
             Some(format!("node {node} {why}"))
         };
         let idle: Vec<String> = shard.voters.iter().filter_map(why_idle).collect();
-        let (working, wanted) = (shard.voters.len() - idle.len(), self.replication_factor);
+        let working = shard.voters.len() - idle.len();
+        let wanted = self.replication_factor;
         (shard.leader != 0 && !idle.is_empty() && working < wanted).then(|| Diagnosis {
             problem: format!(
                 "under-replicated: {working} of {wanted} replicas; {}",
@@ -410,7 +413,8 @@ pub(super) mod tests {
 
     #[test]
     fn a_stuck_bundle_is_named_with_the_trip_that_it_waits_for() {
-        let (trip_id, waits_for_trip_id) = ("out".to_owned(), "back".to_owned());
+        let trip_id = "out".to_owned();
+        let waits_for_trip_id = "back".to_owned();
         let stuck = pb::StuckBundles {
             count: 2,
             trip_id,
@@ -445,7 +449,8 @@ pub(super) mod tests {
             ]
         );
         let rebuilding = health(|nodes| {
-            (nodes[2].replicas[0].catching_up, nodes[2].replicas[0].applied_index) = (true, 10);
+            nodes[2].replicas[0].catching_up = true;
+            nodes[2].replicas[0].applied_index = 10;
         });
         assert_eq!(
             messages(&rebuilding),
@@ -489,7 +494,8 @@ pub(super) mod tests {
             vec![pb::AuditAlarm { shard: 0, index, since_ms: 0, violations: vec![what.into()] }]
         };
         let alarmed = health(|nodes| {
-            (nodes[0].audit_alarms, nodes[1].audit_alarms) = (alarm(5, "old"), alarm(8, "new"));
+            nodes[0].audit_alarms = alarm(5, "old");
+            nodes[1].audit_alarms = alarm(8, "new");
         });
         assert_eq!(messages(&alarmed), ["shard 0: audit alarm since 1970-01-01T00:00:00Z: new"]);
     }

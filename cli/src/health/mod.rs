@@ -72,7 +72,8 @@ impl Health {
 
     async fn query(client: &Client, timeout: Duration, probes: bool) -> Result<Self, Error> {
         let topology = client.node_topology().await?;
-        let (mut calls, started) = (JoinSet::new(), Instant::now());
+        let mut calls = JoinSet::new();
+        let started = Instant::now();
         let local_ms = crate::value::unix_ms(jiff::Timestamp::now());
         for pb::NodeInfo { node_id, endpoint } in topology.nodes.clone() {
             let client = client.clone();
@@ -85,7 +86,8 @@ impl Health {
                 (node_id, status.unwrap_or_else(timed_out), started.elapsed())
             });
         }
-        let (mut statuses, mut clocks) = (Statuses::new(), BTreeMap::new());
+        let mut statuses = Statuses::new();
+        let mut clocks = BTreeMap::new();
         for (node, status, elapsed) in calls.join_all().await {
             // A node that rejects the credential is not down.
             if let Err(error @ Error::Invalid(_)) = status {
@@ -108,7 +110,9 @@ impl Health {
         let history = statuses.values().flatten().map(|it| it.history).max().unwrap_or(0);
         // The terms, voters and leaders of an earlier history say nothing about this one.
         for status in statuses.values_mut().flatten().filter(|it| it.history != history) {
-            (status.replicas, status.metadata, status.quorum) = (Vec::new(), None, None);
+            status.replicas = Vec::new();
+            status.metadata = None;
+            status.quorum = None;
         }
         let mut by_shard: BTreeMap<u32, Vec<&pb::ReplicaStatus>> = BTreeMap::new();
         for replica in statuses.values().flatten().flat_map(|status| &status.replicas) {
@@ -123,7 +127,8 @@ impl Health {
                     shard.voters.clone_from(&replica.voters);
                 }
                 if replica.has_live_leader.unwrap_or(replica.role == "leader") {
-                    (shard.leader, shard.term) = (replica.leader, replica.term);
+                    shard.leader = replica.leader;
+                    shard.term = replica.term;
                 }
             }
         }
@@ -162,7 +167,8 @@ impl Health {
 
     /// Explains why `shard` has fewer voters than the replication factor.
     pub(crate) fn under_replication(&self, shard: &pb::ShardInfo) -> Option<Diagnosis> {
-        let (voters, wanted) = (shard.voters.len(), self.replication_factor);
+        let voters = shard.voters.len();
+        let wanted = self.replication_factor;
         if voters == 0 || voters >= wanted {
             return None;
         }
@@ -223,7 +229,8 @@ impl Health {
     ) -> Diagnosis {
         let (down, up): (Vec<u64>, Vec<u64>) = voters.iter().partition(|&&id| self.is_down(id));
         let empty = Vec::from_iter(up.iter().copied().filter(|&id| is_empty(id)));
-        let (voters, up) = (voters.len(), up.len());
+        let voters = voters.len();
+        let up = up.len();
         let (why, hint) = if voters == 0 {
             let hint = "start and connect all configured nodes";
             ("no responding node is a member yet".to_owned(), hint.to_owned())

@@ -41,12 +41,14 @@ impl Health {
             }
         };
         let mut findings = Vec::new();
-        let (at_ms, max) = (newest(|it| it.last_backup_at_ms), limits.max_backup_age);
+        let at_ms = newest(|it| it.last_backup_at_ms);
+        let max = limits.max_backup_age;
         if let Some(problem) = too_old("backup", at_ms, max, MAX_BACKUP_AGE) {
             let hint = "run `seatgrid backup create`, and check the job that schedules it";
             findings.push(Finding::new(Kind::BackupAge, problem, hint));
         }
-        let (at_ms, max) = (newest(|it| it.last_archive_at_ms), limits.max_archive_age);
+        let at_ms = newest(|it| it.last_archive_at_ms);
+        let max = limits.max_archive_age;
         if let Some(problem) = too_old("archive update", at_ms, max, MAX_ARCHIVE_AGE) {
             let hint = "start `seatgrid backup archive --follow` or read its log; if the archive \
                         is retired, run `seatgrid backup forget-archives`";
@@ -108,7 +110,8 @@ impl Health {
 /// `None` for a resource of a later release.
 fn low_resource(usage: &pb::ResourceUse, nodes: Vec<u64>) -> Option<Finding> {
     let pb::ResourceUse { name, used, limit, .. } = usage;
-    let (on, shard) = (list("node", &nodes), usage.shard.unwrap_or(0));
+    let on = list("node", &nodes);
+    let shard = usage.shard.unwrap_or(0);
     let size = format!("{} of {}", HumanBytes(*used), HumanBytes(*limit));
     let (kind, problem, hint) = match usage.resource() {
         pb::Resource::Unspecified => return None,
@@ -187,7 +190,8 @@ pub(super) fn disk_space(node: u64, status: &pb::GetStatusResponse) -> Option<Fi
 }
 
 pub(super) fn open_files(node: u64, status: &pb::GetStatusResponse) -> Option<Finding> {
-    let (open, limit) = (status.open_files, status.open_files_limit);
+    let open = status.open_files;
+    let limit = status.open_files_limit;
     let problem = format!("{open} files are open, and clients are refused from {limit} on");
     let hint = "look for a client that leaks connections, or raise the limit of open files";
     health::has_few_files_left(status)
@@ -237,7 +241,8 @@ mod tests {
     fn an_expired_certificate_is_an_error_and_an_expiring_one_a_warning() {
         let health = health(|nodes| {
             nodes[0].wall_clock_ms = 2 * DAY_MS;
-            (nodes[0].certificate_expires_at_ms, nodes[0].ca_expires_at_ms) = (9 * DAY_MS, DAY_MS);
+            nodes[0].certificate_expires_at_ms = 9 * DAY_MS;
+            nodes[0].ca_expires_at_ms = DAY_MS;
             nodes[1].certificate_expires_at_ms = 15 * DAY_MS;
         });
         assert_eq!(health.findings(LIMITS)[0].severity, Severity::Error);
@@ -261,8 +266,11 @@ mod tests {
                     ..Default::default()
                 };
                 let [first, second] = used.map(|used| vec![usage(used)]);
-                health(|nodes| (nodes[0].resources, nodes[1].resources) = (first, second))
-                    .findings(LIMITS)
+                health(|nodes| {
+                    nodes[0].resources = first;
+                    nodes[1].resources = second;
+                })
+                .findings(LIMITS)
             };
             assert_eq!(findings([79, 0]), []);
             let [found] = &findings([80, 100])[..] else { panic!("{resource:?}") };
@@ -280,10 +288,12 @@ mod tests {
                 nodes[1].last_archive_at_ms = day * DAY_MS;
             });
             let mut limits = LIMITS;
-            (limits.max_backup_age, limits.max_archive_age) = (max, max);
+            limits.max_backup_age = max;
+            limits.max_archive_age = max;
             Vec::from_iter(health.findings(limits).iter().map(|finding| finding.kind))
         };
-        let (both, week) = ([Kind::BackupAge, Kind::ArchiveAge], Some(Duration::from_hours(168)));
+        let both = [Kind::BackupAge, Kind::ArchiveAge];
+        let week = Some(Duration::from_hours(168));
         assert_eq!([kinds(0, week), kinds(1, None)], [both, both]);
         assert_eq!(kinds(2, None), [Kind::ArchiveAge]);
         assert_eq!([kinds(0, None), kinds(1, week), kinds(1, Some(Duration::ZERO))].concat(), []);

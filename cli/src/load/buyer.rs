@@ -80,8 +80,13 @@ impl Buyer {
         hold.hold_id = id.clone();
         hold.seat_numbers[0] = place.seat;
         hold.legs = place.legs.map(|(from, to)| Legs { from: from.into(), to: to.into() });
-        (self.stage, self.place, self.shard, self.id) = (Stage::Hold, place, trip.shard, id);
-        (self.intended, self.maybe_done, self.fence) = (intended, false, 0);
+        self.stage = Stage::Hold;
+        self.place = place;
+        self.shard = trip.shard;
+        self.id = id;
+        self.intended = intended;
+        self.maybe_done = false;
+        self.fence = 0;
     }
 
     /// Moves from a granted hold to its confirm or release.
@@ -98,7 +103,9 @@ impl Buyer {
             }
             _ => unreachable!("only a confirm or release follows a hold"),
         }
-        (self.stage, self.intended, self.maybe_done) = (stage, now, false);
+        self.stage = stage;
+        self.intended = now;
+        self.maybe_done = false;
     }
 
     /// The current command.
@@ -129,8 +136,8 @@ mod tests {
         let id = TripId::new("t1").unwrap();
         let trip = Trip { id, shard: ShardId::new(3), seats: 9, free: Vec::new(), legs: 2 };
         let mut buyer = Buyer::new("b1".into(), 5_000);
-        let (place, hold_id) =
-            (Place { trip: 0, seat: 4, legs: Some((0, 1)) }, IdGenerator::default().next());
+        let place = Place { trip: 0, seat: 4, legs: Some((0, 1)) };
+        let hold_id = IdGenerator::default().next();
         buyer.begin(place, &trip, hold_id.clone(), Instant::now());
         let Command::Hold(hold) = &buyer.hold else { panic!("set in new") };
         assert_eq!((hold.hold_id.clone(), hold.seat_numbers[0]), (hold_id.clone(), 4));

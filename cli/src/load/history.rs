@@ -63,7 +63,8 @@ pub(crate) fn write(to: &mut LineBuffer, call: Call<'_>) {
     if let Some((from, to)) = buyer.place.legs {
         let _ = write!(text, ",\"legs\":[{from},{to}]");
     }
-    let (invoked_us, completed_us) = (invoked.as_micros(), completed.as_micros());
+    let invoked_us = invoked.as_micros();
+    let completed_us = completed.as_micros();
     let _ = write!(text, ",\"invoked_us\":{invoked_us},\"completed_us\":{completed_us}");
     if !code.is_empty() {
         let _ = write!(text, ",\"code\":\"{code}\"");

@@ -204,7 +204,8 @@ async fn read_trips(client: &Client, args: &Args) -> Result<Vec<Trip>, Failure> 
     }
     let found = client.list_trips(prefix, args.max_trips).await?;
     let mut names = found.into_iter().filter_map(|trip| TripId::new(&trip.trip_id).ok());
-    let (mut trips, pick) = (Vec::new(), args.pick());
+    let mut trips = Vec::new();
+    let pick = args.pick();
     let mut readers = JoinSet::new();
     loop {
         while readers.len() < READERS

@@ -217,7 +217,8 @@ mod tests {
 
     #[test]
     fn a_parked_seat_comes_back_when_its_time_has_come() {
-        let (trips, now) = (trips(&[1]), Instant::now());
+        let trips = trips(&[1]);
+        let now = Instant::now();
         let mut rng = SmallRng::seed_from_u64(7);
         let demand = Demand { pick: Pick::Fresh, legs: LegChoice::All, skew: Skew::Uniform };
         let mut pool = SeatPool::new(&trips, demand, Share { worker: 0, workers: 1 }, &mut rng);
@@ -229,7 +230,8 @@ mod tests {
 
     #[test]
     fn sold_out_is_when_nothing_comes_back_in_time() {
-        let (trips, now) = (trips(&[1]), Instant::now());
+        let trips = trips(&[1]);
+        let now = Instant::now();
         let mut rng = SmallRng::seed_from_u64(7);
         let demand = Demand { pick: Pick::Fresh, legs: LegChoice::All, skew: Skew::Uniform };
         let mut pool = SeatPool::new(&trips, demand, Share { worker: 0, workers: 1 }, &mut rng);
@@ -255,7 +257,8 @@ mod tests {
 
     #[test]
     fn a_few_trips_draw_most_buyers() {
-        let (zipf, mut rng) = (Zipf::new(1_000, 1.1), SmallRng::seed_from_u64(7));
+        let zipf = Zipf::new(1_000, 1.1);
+        let mut rng = SmallRng::seed_from_u64(7);
         let ranks: Vec<usize> = (0..10_000).map(|_| zipf.rank(&mut rng)).collect();
         let top = ranks.iter().filter(|&&rank| rank < 10).count();
         assert!((3_500..6_500).contains(&top), "{top}");

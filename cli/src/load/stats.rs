@@ -166,7 +166,8 @@ mod tests {
     #[test]
     fn workers_add_up() {
         let second = Duration::from_secs(1);
-        let (mut one, mut two) = (Stats::default(), Stats::default());
+        let mut one = Stats::default();
+        let mut two = Stats::default();
         one.answered(Kind::Held, Duration::from_micros(100), Duration::ZERO);
         two.answered(Kind::Held, Duration::from_micros(300), second);
         two.refused(Code::SeatTaken);

@@ -192,7 +192,8 @@ impl Worker {
             return self.failed(waiting, number, Failed { cause, after, maybe_done }, now);
         }
         let buyer = &self.buyers[number as usize];
-        let (stage, latency) = (buyer.stage, now.saturating_duration_since(buyer.intended));
+        let stage = buyer.stage;
+        let latency = now.saturating_duration_since(buyer.intended);
         let answer = completion.outcome.expect("lost commands are retryable");
         if let Some(code) = answer.refusal() {
             // The position requires decoding the whole refusal, and only the history needs it.
@@ -216,7 +217,8 @@ impl Worker {
             Reply::Held(held) => {
                 self.buyers[number as usize].fence = held.fence;
                 self.record_ledger(number, Op::Held, held.position, false);
-                let (fence, expires_at_ms) = (held.fence, held.expires_at_ms);
+                let fence = held.fence;
+                let expires_at_ms = held.expires_at_ms;
                 let ended = CallResult { position: held.position, fence, expires_at_ms, ..SUCCESS };
                 self.record_history(number, ended, now);
                 let next = self.next_stage();
@@ -230,7 +232,8 @@ impl Worker {
             Reply::Confirmed(confirmed) => {
                 self.buyers[number as usize].fence = confirmed.fence;
                 self.record_ledger(number, Op::Confirmed, confirmed.position, confirmed.reacquired);
-                let (fence, reacquired) = (confirmed.fence, confirmed.reacquired);
+                let fence = confirmed.fence;
+                let reacquired = confirmed.reacquired;
                 let ended =
                     CallResult { position: confirmed.position, fence, reacquired, ..SUCCESS };
                 self.record_history(number, ended, now);
@@ -280,7 +283,8 @@ impl Worker {
         };
         self.record_history(number, ended, now);
         let buyer = &self.buyers[number as usize];
-        let (stage, place) = (buyer.stage, buyer.place);
+        let stage = buyer.stage;
+        let place = buyer.place;
         if now >= self.state.measured_from {
             self.stats.refused(code);
         } else {
@@ -310,7 +314,8 @@ impl Worker {
             waiting.retries.push(Reverse((now + failed.after, number)));
             return;
         }
-        let (stage, maybe_done) = (buyer.stage, buyer.maybe_done);
+        let stage = buyer.stage;
+        let maybe_done = buyer.maybe_done;
         if maybe_done {
             self.stats.unknown += 1;
             let op = match stage {
@@ -367,7 +372,8 @@ impl Worker {
 
     fn record_history(&mut self, number: u32, ended: CallResult, now: Instant) {
         let Some(to) = &mut self.history else { return };
-        let (state, buyer) = (&self.state, &self.buyers[number as usize]);
+        let state = &self.state;
+        let buyer = &self.buyers[number as usize];
         history::write(
             to,
             Call {

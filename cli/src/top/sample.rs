@@ -151,7 +151,10 @@ impl Sample {
                         builder.add_rates(&mut row, then, now);
                     }
                 }
-                failed => (row.state, row.error) = ("down", failed.cloned().and_then(Result::err)),
+                failed => {
+                    row.state = "down";
+                    row.error = failed.cloned().and_then(Result::err);
+                }
             }
             builder.sample.nodes.push(row);
         }
@@ -163,15 +166,18 @@ impl Builder {
     fn add_state(&mut self, node: &mut NodeRow, now: &pb::GetActivityResponse) {
         let Some(status) = &now.status else { return };
         node.state = if status.draining { "draining" } else { "up" };
-        (node.replicas, node.resident_bytes) = (status.replicas.len(), status.resident_bytes);
+        node.replicas = status.replicas.len();
+        node.resident_bytes = status.resident_bytes;
         for replica in &status.replicas {
             let Some(shard) = self.sample.shards.get_mut(replica.shard as usize) else { continue };
             shard.replicas_up += 1;
             let leads = replica.role == "leader" && replica.has_live_leader != Some(false);
             node.leads += usize::from(leads);
             if replica.term > shard.term || replica.term == shard.term && shard.leader.is_none() {
-                (shard.leader, shard.term) = (leads.then_some(node.node), replica.term);
-                (shard.trips, shard.live_holds) = (replica.trips, replica.live_holds);
+                shard.leader = leads.then_some(node.node);
+                shard.term = replica.term;
+                shard.trips = replica.trips;
+                shard.live_holds = replica.live_holds;
             }
         }
         for activity in &now.shards {

@@ -48,7 +48,8 @@ pub(super) async fn run(sampler: Sampler) -> Result<(), Failure> {
     let mut samples = pin!(futures::stream::unfold(sampler, |mut sampler| async move {
         Some((sampler.next().await, sampler))
     }));
-    let (mut events, mut view) = (read_events(), View::default());
+    let mut events = read_events();
+    let mut view = View::default();
     loop {
         terminal.draw(|frame| view.draw(frame))?;
         tokio::select! {
@@ -98,7 +99,10 @@ impl View {
         match key.code {
             KeyCode::Char('c') if key.modifiers.contains(KeyModifiers::CONTROL) => return false,
             KeyCode::Char('q') | KeyCode::Esc => return false,
-            KeyCode::Char('s') => (self.busiest_first, self.scroll) = (!self.busiest_first, 0),
+            KeyCode::Char('s') => {
+                self.busiest_first = !self.busiest_first;
+                self.scroll = 0;
+            }
             KeyCode::Down | KeyCode::Char('j') => self.scroll += 1,
             KeyCode::Up | KeyCode::Char('k') => self.scroll = self.scroll.saturating_sub(1),
             KeyCode::PageDown => self.scroll += 10,
@@ -129,7 +133,8 @@ impl View {
         let node_table = table(" Nodes ", NODE_HEADER, sample.node_rows());
         frame.render_widget(node_table.column_spacing(spacing), nodes);
         let mut rows = sample.shard_rows(self.busiest_first);
-        let (count, visible) = (rows.len(), usize::from(shards.height).saturating_sub(TABLE_FRAME));
+        let count = rows.len();
+        let visible = usize::from(shards.height).saturating_sub(TABLE_FRAME);
         self.scroll = self.scroll.min(count.saturating_sub(visible));
         let title = format!(" Shards ({count}) ");
         frame.render_widget(table(&title, SHARD_HEADER, rows.split_off(self.scroll)), shards);

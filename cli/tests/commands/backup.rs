@@ -92,7 +92,8 @@ impl Site {
     fn gauge(&self, name: &str) -> f64 {
         let mut admin = TcpStream::connect(("127.0.0.1", self.scratch.ports.first + 200)).unwrap();
         admin.write_all(b"GET /metrics HTTP/1.0\r\n\r\n").unwrap();
-        let (mut text, prefix) = (String::new(), format!("seatgrid_{name} "));
+        let mut text = String::new();
+        let prefix = format!("seatgrid_{name} ");
         admin.read_to_string(&mut text).unwrap();
         text.lines().find_map(|line| line.strip_prefix(&prefix)).unwrap().parse().unwrap()
     }
@@ -199,7 +200,8 @@ fn a_backup_under_load_restores_into_another_cluster() {
 #[test]
 fn an_archive_restores_to_a_point_in_time() {
     let (old, old_nodes) = Site::source(&[1]);
-    let (copy, log) = (old.location("copy"), old.location("entries"));
+    let copy = old.location("copy");
+    let log = old.location("entries");
     let too_early = jiff::Timestamp::now();
     old.run("backup create copy");
     old.book("a", "1A");
@@ -338,7 +340,8 @@ fn an_encrypted_backup_needs_its_key_and_reveals_no_buyer() {
     assert!(!error.contains(&key[..8]));
 
     let new = Site::new("new", &[1]);
-    let (secret, key_file) = (old.location("secret"), old.location("key"));
+    let secret = old.location("secret");
+    let key_file = old.location("key");
     new.restore(1, &format!("{secret} --to latest --key-file {key_file}"));
     let _node = new.start(1);
     assert!(new.is_taken("a", "1A"));
@@ -347,7 +350,8 @@ fn an_encrypted_backup_needs_its_key_and_reveals_no_buyer() {
 #[test]
 fn with_more_nodes_than_replicas_a_missed_node_does_not_start_its_shard_empty() {
     let (old, old_nodes) = Site::source(&[1]);
-    let (expected, copy) = (old.digests(), old.location("copy"));
+    let expected = old.digests();
+    let copy = old.location("copy");
     old.run("backup create copy");
     drop(old_nodes);
 

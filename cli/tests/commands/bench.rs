@@ -21,7 +21,9 @@ fn json(output: &Output) -> Value {
 fn every_client_mode_is_measured_and_reported() {
     let folder = tempfile::tempdir().unwrap();
     let path = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();
-    let (save, markdown, page) = (path("all.json"), path("all.md"), path("all.html"));
+    let save = path("all.json");
+    let markdown = path("all.md");
+    let page = path("all.html");
     let kept = ["--save", &save, "--markdown", &markdown, "--report", &page];
     let work = ["bench", "--workload", "turnover", "--trips", "12", "--trip-seats", "64"];
     let how =
@@ -112,7 +114,8 @@ fn http_and_drivers_are_measured() {
 #[test]
 fn a_baseline_runs_the_nodes_of_its_own_row() {
     let folder = tempfile::tempdir().unwrap();
-    let (script, binary) = (folder.path().join("other"), env!("CARGO_BIN_EXE_seatgrid"));
+    let script = folder.path().join("other");
+    let binary = env!("CARGO_BIN_EXE_seatgrid");
     let baseline = format!("--baseline={}", script.display());
     let work = ["bench", "--systems=seatgrid", "--trips=20", "--shards=1", &baseline, "-ojson"];
     let words = [&work[..], &["--loads=2x2", "--rounds=1", "--duration=500ms"]].concat();

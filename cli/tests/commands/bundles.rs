@@ -50,7 +50,8 @@ async fn bundles_and_season_tickets_get_all_their_trips_or_none() {
         season show s | 3 | season list",
     );
 
-    let (client, id) = (&operator.client, new_hold_id());
+    let client = &operator.client;
+    let id = new_hold_id();
     let trips = ["a", "b"].map(|trip| TripId::new(trip).unwrap());
     let request = || HoldBundle::new(trips.iter().map(|trip| Hold::seats(trip, ["9A"]))).id(id);
     assert_eq!(client.hold_bundle(request()).await.unwrap().lead_trip_id, "b");
@@ -94,7 +95,8 @@ async fn season_tickets_gain_a_date_and_outlive_their_first() {
         bundle upgrade | 0 | 2 of 2",
     );
 
-    let (name, trip_id) = ("s".to_owned(), "playoff".to_owned());
+    let name = "s".to_owned();
+    let trip_id = "playoff".to_owned();
     let mut request = AddSeasonTripRequest { name, trip_id, page_size: 1, ..Default::default() };
     for (served, is_last) in [(0, false), (1, true)] {
         let page = operator.client.add_season_trip_page(request.clone()).await.unwrap();

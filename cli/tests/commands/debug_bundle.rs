@@ -52,7 +52,8 @@ fn a_bundle_has_no_secrets_or_personal_data_and_needs_no_running_node() {
     let line = line.replace("up.zip", "down.zip --timeout 200ms");
     assert!(error_of(&scratch, &line, 0).contains("missing: the cluster"));
 
-    let (up, down) = (unpack(&scratch, "up.zip"), unpack(&scratch, "down.zip"));
+    let up = unpack(&scratch, "up.zip");
+    let down = unpack(&scratch, "down.zip");
     for secret in ["planted", hold, &token[21..], key.lines().nth(1).unwrap()] {
         assert!(!up.contains(secret) && !down.contains(secret), "{secret}: {up}{down}");
     }

@@ -36,14 +36,16 @@ async fn classes_limit_holds_and_waitlist_offers() {
         class remove t Flex | 3
         feed tail --no-follow | 0 | class Saver",
     );
-    let (client, trip) = (&operator.client, TripId::new("t").unwrap());
+    let client = &operator.client;
+    let trip = TripId::new("t").unwrap();
     client.set_class(SetClass::new(&trip, "Flex").rank(9).limit(4)).await.unwrap();
     let version = client.set_class(SetClass::new(&trip, "Saver").limit(0)).await.unwrap().version;
     let error = client.hold(Hold::seats(&trip, ["8C"]).fare_class("Saver")).await.unwrap_err();
     assert_eq!(error.code(), Code::ClassClosed);
     assert_eq!(error.refusal().unwrap().next_class.as_deref(), Some("Flex"));
 
-    let (mut from_feed, mut from_snapshot) = (TripReplica::default(), TripReplica::default());
+    let mut from_feed = TripReplica::default();
+    let mut from_snapshot = TripReplica::default();
     let mut feed = client.tail_feed(FeedStart::Oldest).await.unwrap();
     while from_feed.version() < version {
         for change in &feed.next().await.unwrap().changes {
@@ -114,7 +116,8 @@ async fn classes_close_and_count_what_a_seller_can_hold() {
         trip availability t --class saver --seats | 0 | Standard 0 | seats none
         trip availability t --channel web | 4 | no channel web",
     );
-    let (client, trip) = (&operator.client, TripId::new("t").unwrap());
+    let client = &operator.client;
+    let trip = TripId::new("t").unwrap();
     let read = async || client.trip(&trip, Default::default()).await.unwrap().classes;
     let before = read().await;
     operator.script("class apply t ../classes.json --replace");
@@ -125,7 +128,8 @@ async fn classes_close_and_count_what_a_seller_can_hold() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_season_sells_the_zone_that_every_date_can_sell() {
-    let (operator, dir) = (Operator::start().await, tempfile::tempdir().unwrap());
+    let operator = Operator::start().await;
+    let dir = tempfile::tempdir().unwrap();
     let layout = dir.path().join("hall.json");
     let rows = r#"[{"row": 1, "pattern": "AB", "zone": "Stalls"},
         {"row": 2, "pattern": "ABCD", "zone": "Circle"}]"#;

@@ -48,8 +48,9 @@ impl Clock for SteppedClock {
 
 #[test]
 fn a_jump_of_all_clocks_is_reported_also_after_a_restart() {
-    let (runtime, scratch, mut cluster) =
-        (Runtime::new().unwrap(), Scratch::new(), Cluster::prepare(3));
+    let runtime = Runtime::new().unwrap();
+    let scratch = Scratch::new();
+    let mut cluster = Cluster::prepare(3);
     let clock = Arc::new(SteppedClock { system: SystemClock::start(), ahead_ms: 0.into() });
     cluster.clock = Some(clock.clone());
     runtime.block_on(async {
@@ -84,7 +85,8 @@ fn a_jump_of_all_clocks_is_reported_also_after_a_restart() {
 
 #[test]
 fn a_consumer_group_is_reported_before_it_misses_a_change() {
-    let (runtime, scratch) = (Runtime::new().unwrap(), Scratch::new());
+    let runtime = Runtime::new().unwrap();
+    let scratch = Scratch::new();
     let clock = Arc::new(SteppedClock { system: SystemClock::start(), ahead_ms: 0.into() });
     let mut cluster = Cluster::prepare(3);
     cluster.clock = Some(clock.clone());
@@ -125,7 +127,8 @@ fn wait_for_warning(scratch: &Scratch, [kind, name]: [&str; 2], expected: &str) 
 fn the_credentials_of_callers_are_reported_until_they_are_replaced() {
     let scratch = Scratch::new();
     let _node = start_secure_node(&scratch, "");
-    let (admin, kind) = (signed("certs/admin"), "credential_expiry");
+    let admin = signed("certs/admin");
+    let kind = "credential_expiry";
     let run = |line: &str| scratch.json(&format!("{line} {admin}"), 0);
     scratch.json(&format!("trip list {}", signed("certs/edge")), 0);
     wait_for_warning(&scratch, [kind, "certificate edge"], "certificate edge of a caller expires");

@@ -78,7 +78,8 @@ fn nodes_from_before_a_restore_stop_and_change_nothing() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn clients_that_outlive_a_restore_miss_nothing_silently() {
-    let (mut cluster, trip) = (start(1), TripId::new("t").unwrap());
+    let mut cluster = start(1);
+    let trip = TripId::new("t").unwrap();
     let client = connect(&cluster).await;
     let pinned = client.in_history(client.history().await.unwrap());
     let group = GroupOptions::new("g").lease(Duration::from_secs(600));
@@ -88,7 +89,8 @@ async fn clients_that_outlive_a_restore_miss_nothing_silently() {
     cluster.json("backup create copy");
     let _lost = pinned.hold(Hold::seats(&trip, ["2A"])).await.unwrap();
     hold(&cluster, "3A");
-    let (lost, mut watch) = (end_offset(&client).await, client.watch(&trip, 0));
+    let lost = end_offset(&client).await;
+    let mut watch = client.watch(&trip, 0);
     watch.next().await.unwrap();
 
     restore(&mut cluster, &[1], "");
@@ -122,7 +124,8 @@ async fn each_restore_of_one_backup_has_its_own_history_and_greater_fences() {
     let mut cluster = start(1);
     cluster.json("backup create copy");
     let client = connect(&cluster).await;
-    let (mut fence, mut history) = (hold(&cluster, "2A"), 0);
+    let mut fence = hold(&cluster, "2A");
+    let mut history = 0;
     for flags in ["", "", "--after-fence 4000000000000000"] {
         let lost = end_offset(&client).await;
         restore(&mut cluster, &[1], flags);
@@ -132,7 +135,8 @@ async fn each_restore_of_one_backup_has_its_own_history_and_greater_fences() {
         assert!(warns() && !warns());
         let now = client.history().await.unwrap();
         assert!(next > fence && now > history, "{next} after {fence}, {now} after {history}");
-        (fence, history) = (next, now);
+        fence = next;
+        history = now;
     }
     assert!((4_000_000_000_000_001..1 << 53).contains(&fence));
 
@@ -167,7 +171,8 @@ fn a_lagging_survivor_issues_no_fence_again_and_stops_the_lost_nodes() {
 
 #[test]
 fn two_survivors_agree_on_one_history() {
-    let (mut cluster, all) = (Processes::start(4, 1, "replication_factor = 4"), [1, 2, 3, 4]);
+    let mut cluster = Processes::start(4, 1, "replication_factor = 4");
+    let all = [1, 2, 3, 4];
     cluster.json("trip open t --layout coach.json");
     let earlier = hold(&cluster, "1A");
     cluster.json("check");

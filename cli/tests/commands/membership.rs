@@ -203,8 +203,8 @@ fn a_joined_node_survives_a_lost_disk_and_a_change_of_all_addresses() {
 
 #[test]
 fn an_upgraded_cluster_keeps_its_replicas_until_it_is_told_otherwise() {
-    let (mut cluster, all) =
-        (Processes::start_with(4, 2, "", "--max-cluster-version 2"), [1, 2, 3, 4]);
+    let mut cluster = Processes::start_with(4, 2, "", "--max-cluster-version 2");
+    let all = [1, 2, 3, 4];
     let hold = book(&cluster);
     for id in all {
         assert!(!cluster.path(&format!("data-{id}/metadata")).exists());
@@ -248,7 +248,8 @@ fn placement_follows_a_recovery_from_a_lost_quorum() {
 
 #[test]
 fn a_split_survives_a_node_that_missed_it_and_a_lost_disk() {
-    let (mut cluster, all) = (Processes::start(3, 4, ""), [1, 2, 3]);
+    let mut cluster = Processes::start(3, 4, "");
+    let all = [1, 2, 3];
     open_trips(&cluster, 4, 1);
     let hold = book(&cluster);
     assert_eq!(cluster.json("cluster rebalance")["groups"], json!([0]));

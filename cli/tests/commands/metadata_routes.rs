@@ -50,9 +50,11 @@ struct Balancer {
 
 impl Balancer {
     fn start() -> Self {
-        let (runtime, backend) = (Runtime::new().unwrap(), Arc::<Mutex<String>>::default());
+        let runtime = Runtime::new().unwrap();
+        let backend = Arc::<Mutex<String>>::default();
         let listener = runtime.block_on(TcpListener::bind("127.0.0.1:0")).unwrap();
-        let (address, current) = (listener.local_addr().unwrap(), Arc::clone(&backend));
+        let address = listener.local_addr().unwrap();
+        let current = Arc::clone(&backend);
         runtime.spawn(async move {
             while let Ok((mut client, _)) = listener.accept().await {
                 let backend = current.lock().unwrap().clone();

@@ -17,14 +17,16 @@ impl Proxied {
     /// The verdict for each set of nodes. The commands run concurrently.
     fn verdicts(&self, sets: &[Vec<u16>]) -> Vec<Value> {
         let ask = |(at, set): (usize, &Vec<u16>)| {
-            let (ids, name) = (Vec::from_iter(set.iter().map(u16::to_string)), format!("ask-{at}"));
+            let ids = Vec::from_iter(set.iter().map(u16::to_string));
+            let name = format!("ask-{at}");
             fs::write(self.cluster.path(&format!("{name}.log")), "").unwrap();
             let line = format!("member ok-to-stop {} -o json", ids.join(" "));
             (self.cluster.spawn(&line, &name), name)
         };
         let commands = Vec::from_iter(sets.iter().enumerate().map(ask));
         let verdicts = commands.into_iter().map(|(mut command, name)| {
-            let (code, text) = (command.exit_code(&name), self.cluster.log(&name));
+            let code = command.exit_code(&name);
+            let text = self.cluster.log(&name);
             let verdict: Value = serde_json::from_str(&text).unwrap_or_else(|_| panic!("{text}"));
             // On a starved machine, no node may respond in time.
             let expected = verdict["ok_to_stop"].as_bool().map_or(5, |ok| if ok { 0 } else { 4 });
@@ -96,8 +98,10 @@ fn a_drain_only_warns_about_a_node_that_is_needed() {
 #[test]
 fn every_shard_sells_without_the_nodes_that_are_ok_to_stop() {
     let number = |name, default| std::env::var(name).map_or(default, |it| it.parse().unwrap());
-    let (seed, rounds) = (number("SEED", 1), number("ROUNDS", 3));
-    let (mut rng, mut site) = (StdRng::seed_from_u64(seed), Proxied::start(5, 2));
+    let seed = number("SEED", 1);
+    let rounds = number("ROUNDS", 3);
+    let mut rng = StdRng::seed_from_u64(seed);
+    let mut site = Proxied::start(5, 2);
     let mut answers = [0; 2];
     for round in 1..=rounds {
         site.cluster.text("cluster rebalance", 0);
@@ -134,13 +138,16 @@ fn every_shard_sells_without_the_nodes_that_are_ok_to_stop() {
 
 /// Cuts links, and may kill, pause or wipe a node. Returns the cuts and a description.
 fn inject_faults(site: &mut Proxied, rng: &mut StdRng) -> (Vec<u64>, String) {
-    let (mut ids, mut cuts, mut text) = ([1, 2, 3, 4, 5], Vec::new(), String::new());
+    let mut ids = [1, 2, 3, 4, 5];
+    let mut cuts = Vec::new();
+    let mut text = String::new();
     for _ in 0..rng.random_range(1..=3) {
         ids.shuffle(rng);
         cuts.push(site.cut(ids[0], ids[1]));
         text += &format!("cut {} to {}, ", ids[0], ids[1]);
     }
-    let (id, fault) = (rng.random_range(1..=5), rng.random_range(0..5));
+    let id = rng.random_range(1..=5);
+    let fault = rng.random_range(0..5);
     match fault {
         0 => site.cluster.kill(id),
         1 => site.cluster.nodes[&id].pause(),

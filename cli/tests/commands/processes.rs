@@ -42,7 +42,8 @@ impl Processes {
         membership: &'static str,
         flags: &str,
     ) -> Self {
-        let (dir, ports) = (tempfile::tempdir().unwrap(), Ports::claim(30).unwrap());
+        let dir = tempfile::tempdir().unwrap();
+        let ports = Ports::claim(30).unwrap();
         let layout = concat!(env!("CARGO_MANIFEST_DIR"), "/../samples/layouts/coach-50.json");
         fs::copy(layout, dir.path().join("coach.json")).unwrap();
         let nodes = BTreeMap::new();

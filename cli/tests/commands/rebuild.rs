@@ -92,7 +92,8 @@ async fn replicas_equal_the_trip_on_every_leg_after_every_command() {
     operator.script(SEAT_SOLD_TWICE);
     let client = &operator.client;
     let mut watch = client.watch(&trip(), 0).with_owners();
-    let (mut replica, mut view) = (TripReplica::default(), SeatMapView::default());
+    let mut replica = TripReplica::default();
+    let mut view = SeatMapView::default();
     view.apply(&watch.next().await.unwrap()).unwrap();
     for line in LATER_CHANGES.lines() {
         operator.script(line);

@@ -74,7 +74,8 @@ async fn only_an_equal_id_makes_a_cancel_a_retry() {
 async fn the_sdk_refuses_a_superseded_result_but_can_return_it() {
     let operator = Operator::start().await;
     operator.cluster.open("t", 8).await;
-    let (client, trip) = (&operator.client, TripId::new("t").unwrap());
+    let client = &operator.client;
+    let trip = TripId::new("t").unwrap();
     let hold = Hold::seats(&trip, ["1A"]);
     let held = client.hold(hold.clone()).await.unwrap();
     client.release(&held).await.unwrap();
@@ -85,7 +86,8 @@ async fn the_sdk_refuses_a_superseded_result_but_can_return_it() {
         (held, Some(HoldState::Released), true)
     );
 
-    let (kept, ended) = (Hold::seats(&trip, ["2A"]), Hold::seats(&trip, ["2B"]));
+    let kept = Hold::seats(&trip, ["2A"]);
+    let ended = Hold::seats(&trip, ["2B"]);
     let batch = Batch::new(&trip)
         .hold(kept.clone())
         .hold(ended.clone())

@@ -43,7 +43,9 @@ async fn the_example_issues_a_ticket() {
 async fn members_share_the_shards_and_take_them_back() {
     let operator = Operator::start().await;
     let client = &operator.client;
-    let (first, second, _third) = (join(client).await, join(client).await, join(client).await);
+    let first = join(client).await;
+    let second = join(client).await;
+    let _third = join(client).await;
     wait_for_members(client, 3).await;
     first.close().await;
     drop(second);

@@ -80,7 +80,8 @@ async fn the_readme_examples_work_and_leave_seats_for_sale() {
     let mut blocks = readme.split("```sh\n").skip(1).map(|rest| rest.split_once("```").unwrap().0);
     // The test's own binary takes the place of the first block's build.
     assert!(blocks.next().unwrap().starts_with("cargo run -- dev  "));
-    let (dir, ports) = (tempfile::tempdir().unwrap(), DevPorts::claim());
+    let dir = tempfile::tempdir().unwrap();
+    let ports = DevPorts::claim();
     fs::create_dir_all(dir.path().join("target/debug")).unwrap();
     symlink(BINARY, dir.path().join("target/debug/seatgrid")).unwrap();
     symlink(concat!(env!("CARGO_MANIFEST_DIR"), "/../samples"), dir.path().join("samples"))
@@ -108,7 +109,8 @@ async fn the_readme_examples_work_and_leave_seats_for_sale() {
 
 #[tokio::test]
 async fn a_ticket_is_bought_survives_a_restart_and_is_refunded() {
-    let (dir, ports) = (tempfile::tempdir().unwrap(), DevPorts::claim());
+    let dir = tempfile::tempdir().unwrap();
+    let ports = DevPorts::claim();
     let dev = Dev::start(dir.path(), &ports);
     let account =
         json!({"email": "buyer@example.com", "password": "long enough", "full_name": "B"});

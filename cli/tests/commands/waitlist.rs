@@ -41,9 +41,11 @@ async fn freed_places_go_to_the_first_party_that_they_fit() {
 async fn a_channel_release_makes_offers_without_a_command_and_after_a_restart() {
     let mut operator = Operator::start().await;
     operator.script("trip open t --layout hall-1000.json\ntrip update t --capacity Standing=1");
-    let (client, trip) = (operator.client.clone(), TripId::new("t").unwrap());
+    let client = operator.client.clone();
+    let trip = TripId::new("t").unwrap();
     let channel = |release_at_ms| {
-        let (name, zone) = ("agent".into(), "Standing".into());
+        let name = "agent".into();
+        let zone = "Standing".into();
         let channel = pb::Channel { name, zone, quota: 1, release_at_ms, ..Default::default() };
         SetChannel::new(&trip, channel)
     };

@@ -53,7 +53,9 @@ pub(crate) fn hold(request: &Request) -> Result<Hold> {
 
 /// Opens a trip or creates a hold.
 pub(crate) async fn create(client: &Client, request: &Request) -> Result<Value> {
-    let (trip, id, quantity) = (request.trip()?, request.hold_id()?, request.quantity);
+    let trip = request.trip()?;
+    let id = request.hold_id()?;
+    let quantity = request.quantity;
     let hold: HoldWith = match request.op.as_str() {
         "open_trip" => {
             let open = with_id!(request, OpenTrip::with_wire_layout(&trip, layout(request)));
@@ -108,7 +110,8 @@ pub(crate) fn layout(request: &Request) -> pb::Layout {
 
 /// Changes a hold or booking, or passes the request on.
 pub(crate) async fn change(client: &Client, request: &Request) -> Result<Value> {
-    let (trip, hold) = (request.trip()?, request.hold_id()?);
+    let trip = request.trip()?;
+    let hold = request.hold_id()?;
     Ok(match request.op.as_str() {
         "extend" => {
             let extend =
@@ -154,7 +157,8 @@ pub(crate) async fn query(client: &Client, request: &Request) -> Result<Value> {
     Ok(match request.op.as_str() {
         "shard_of" => json!({ "shard": client.shard_of(&request.trip()?).get() }),
         "get_trip" => {
-            let (id, view) = (request.trip()?, TripView::with_seats());
+            let id = request.trip()?;
+            let view = TripView::with_seats();
             let trip = match request.after() {
                 Some(after) => client.trip_after(&id, view, after).await?,
                 None => client.trip(&id, view).await?,
@@ -171,7 +175,8 @@ pub(crate) async fn query(client: &Client, request: &Request) -> Result<Value> {
             })
         }
         "get_hold" => {
-            let (trip, id) = (request.trip()?, request.hold_id()?);
+            let trip = request.trip()?;
+            let id = request.hold_id()?;
             let hold = match request.after() {
                 Some(after) => client.get_hold_after(&trip, id, after).await?,
                 None => client.get_hold(&trip, id).await?,
@@ -190,7 +195,8 @@ pub(crate) async fn query(client: &Client, request: &Request) -> Result<Value> {
             let mapping = client.map_names(&request.trip()?, request.if_names).await?;
             let (from, to) = request.legs.unwrap_or_default();
             let legs = mapping.legs(Legs::new(from, to)?).map(|legs| [legs.from(), legs.to()]);
-            let (names_id, zone) = (names_json(mapping.names_id()), mapping.zone(&request.zone));
+            let names_id = names_json(mapping.names_id());
+            let zone = mapping.zone(&request.zone);
             json!({ "names_id": names_id, "legs": legs, "zone": zone })
         }
         "list_trips" => {

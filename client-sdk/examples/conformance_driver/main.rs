@@ -129,7 +129,8 @@ async fn main() -> std::result::Result<(), Box<dyn std::error::Error>> {
     let mut waiting = HashMap::<String, JoinHandle<()>>::new();
     while let Some(line) = lines.recv().await {
         let request: Request = serde_json::from_str(&line?)?;
-        let (name, waits) = (request.name.clone(), request.op.ends_with("_next"));
+        let name = request.name.clone();
+        let waits = request.op.ends_with("_next");
         if request.op.ends_with("_close")
             && let Some(next) = waiting.remove(&name)
         {

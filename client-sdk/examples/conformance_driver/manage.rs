@@ -12,7 +12,9 @@ use crate::protocol::{Request, Result, with_id};
 use crate::{calls, streams};
 
 pub(crate) async fn run(client: &Client, request: &Request) -> Result<Value> {
-    let (trip, hold, seats) = (request.trip()?, request.hold_id()?, request.seats.clone());
+    let trip = request.trip()?;
+    let hold = request.hold_id()?;
+    let seats = request.seats.clone();
     let names = request.if_names;
     Ok(match request.op.as_str() {
         "batch" => batch(client, request).await?,
@@ -42,7 +44,8 @@ pub(crate) async fn run(client: &Client, request: &Request) -> Result<Value> {
             json!({ "queue_position": joined.queue_position })
         }
         "reset_group" => {
-            let (shard, to) = (ShardId::new(request.shard), streams::start(request));
+            let shard = ShardId::new(request.shard);
+            let to = streams::start(request);
             json!({ "offset": client.reset_group(&request.group, shard, to).await?.offset })
         }
         _ => {
@@ -53,7 +56,8 @@ pub(crate) async fn run(client: &Client, request: &Request) -> Result<Value> {
 }
 
 async fn receipt(client: &Client, request: &Request) -> Result<pb::Receipt> {
-    let (trip, names) = (request.trip()?, request.if_names);
+    let trip = request.trip()?;
+    let names = request.if_names;
     Ok(match request.op.as_str() {
         "update_trip" => {
             let update =
@@ -65,7 +69,8 @@ async fn receipt(client: &Client, request: &Request) -> Result<pb::Receipt> {
         "cancel_trip" => client.cancel_trip(with_id!(request, CancelTrip::new(&trip))).await?,
         "delete_trip" => client.delete_trip(with_id!(request, DeleteTrip::new(&trip))).await?,
         "set_channel" => {
-            let (name, seats) = (request.channel.clone(), request.seats.clone());
+            let name = request.channel.clone();
+            let seats = request.seats.clone();
             let channel = pb::Channel { name, seats, ..Default::default() };
             client
                 .set_channel(with_id!(request, SetChannel::new(&trip, channel).if_names(names)))
@@ -73,7 +78,9 @@ async fn receipt(client: &Client, request: &Request) -> Result<pb::Receipt> {
         }
         "set_class" => {
             let mut set = with_id!(request, SetClass::new(&trip, &request.name));
-            (set.limit, set.rank, set.nested) = (request.limit, request.rank, request.nested);
+            set.limit = request.limit;
+            set.rank = request.rank;
+            set.nested = request.nested;
             client.set_class(set.if_names(names)).await?
         }
         "set_classes" => {

@@ -47,7 +47,8 @@ impl Driver {
         let name = &request.name;
         match action {
             "open" => {
-                let (client, trip) = (self.client(request)?, request.trip()?);
+                let client = self.client(request)?;
+                let trip = request.trip()?;
                 let mut watch =
                     client.resume_watch(&trip, request.incarnation, request.from_version);
                 if let Some(ms) = request.max_outage_ms {

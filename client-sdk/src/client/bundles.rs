@@ -78,7 +78,8 @@ impl Operation for HoldBundle {
     type Output = pb::Bundle;
 
     async fn run(self, client: &Client) -> Result<Outcome<pb::Bundle>, Error> {
-        let (lead, id) = (self.lead_trip(), Some(self.id.into()));
+        let lead = self.lead_trip();
+        let id = Some(self.id.into());
         let client = client.asking_final_refusal(self.final_refusal);
         held(call!(client, HoldBundle, hold_bundle, lead.as_ref(), id, self.into_request())?)
     }

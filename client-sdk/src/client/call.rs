@@ -64,7 +64,8 @@ pub(super) async fn send(mut attempt: Attempt<Node>, command: &Command) -> Progr
         return Progress::Done(received(&node, outcome));
     }
     let liveness = &pending.pipe().liveness;
-    let (was_suspect, is_silent) = (liveness.is_suspect(), liveness.check_silence(replies));
+    let was_suspect = liveness.is_suspect();
+    let is_silent = liveness.check_silence(replies);
     // One silence is one failure, however many commands it delays.
     if is_silent && !was_suspect {
         node.health.failure(Instant::now().into_std());

@@ -74,8 +74,8 @@ impl Client {
     /// Like [`Client::status`], and starts a write. A later status shows whether that hangs.
     #[doc(hidden)]
     pub async fn probing_status(&self, endpoint: &str) -> Result<pb::GetStatusResponse, Error> {
-        let (node, mut request) =
-            (self.node(endpoint)?, tonic::Request::new(pb::GetStatusRequest {}));
+        let node = self.node(endpoint)?;
+        let mut request = tonic::Request::new(pb::GetStatusRequest {});
         request.metadata_mut().insert(PROBE_DISK_KEY, 1.into());
         self.call_node(&node, cluster(&node).get_status(request)).await
     }

@@ -60,7 +60,8 @@ impl Client {
     /// Confirms a hold and returns its present places, which a vehicle swap may have changed.
     pub async fn book(&self, held: &Held) -> Result<Booked, Error> {
         let outcome = self.send(Confirm::from(held)).await?.check()?;
-        let (moved, places) = (outcome.moved(), outcome.places.map(|places| *places));
+        let moved = outcome.moved();
+        let places = outcome.places.map(|places| *places);
         let seats = places.as_ref().map_or(&held.seats, |places| &places.seats).clone();
         Ok(Booked { seats, moved, places, confirmed: outcome.value })
     }

@@ -47,7 +47,8 @@ impl Client {
     /// releases any seats it obtained. To try again, build a new request: the old id would fail
     /// with `HOLD_RELEASED`.
     pub async fn hold_guarded(&self, request: impl Into<HoldWith>) -> Result<HoldGuard, Error> {
-        let (client, request): (_, HoldWith) = (self.clone(), request.into());
+        let client = self.clone();
+        let request: HoldWith = request.into();
         // Always wait for the reply, because a release that overtook its hold would do nothing.
         let working = client.guarded.work();
         let open = client.guarded.open.add();
@@ -157,8 +158,9 @@ impl HoldGuard {
     /// ends.
     pub fn auto_extend(mut self, ttl: Duration) -> Self {
         self.stop_extending();
-        let (client, trip, hold) =
-            (self.client.clone(), self.held().trip.clone(), self.held().hold);
+        let client = self.client.clone();
+        let trip = self.held().trip.clone();
+        let hold = self.held().hold;
         self.extender = Some(self.runtime.spawn(async move {
             loop {
                 match client.extend(Extend::new(&trip, hold, ttl)).await {
@@ -209,7 +211,9 @@ impl Drop for HoldGuard {
 }
 
 fn release_later(runtime: &Handle, client: &Client, release: Release) {
-    let (client, hold, working) = (client.clone(), release.hold, client.guarded.work());
+    let client = client.clone();
+    let hold = release.hold;
+    let working = client.guarded.work();
     runtime.spawn(async move {
         let _working = working;
         if let Err(error) = client.release(release).await {

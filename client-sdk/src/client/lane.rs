@@ -108,7 +108,8 @@ impl Lane {
         token: u64,
     ) -> bool {
         let command = command.into();
-        let (topology, deadline) = (&self.shared.topology, self.deadlines.deadline());
+        let topology = &self.shared.topology;
+        let deadline = self.deadlines.deadline();
         let any;
         let (node, at) = match self.leaders.of(topology, shard) {
             Some(leader) => (leader, shard.get() as usize),

@@ -240,7 +240,8 @@ impl Operation for SetClass {
     async fn run(self, client: &Client) -> Result<Outcome<pb::Receipt>, Error> {
         // An older node would ignore the field, but refuses the other method.
         if self.closed.is_some() {
-            let (trip, id) = (self.trip.clone(), self.id);
+            let trip = self.trip.clone();
+            let id = self.id;
             return SetClasses::new(&trip, [self]).id(id).run(client).await;
         }
         let shard = client.shard_of(&self.trip);

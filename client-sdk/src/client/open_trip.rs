@@ -50,7 +50,8 @@ impl Operation for OpenTripWith {
     type Output = Opened;
 
     async fn run(self, client: &Client) -> Result<Outcome<Opened>, Error> {
-        let (shard, request) = (client.shard_of(&self.trip), self.request);
+        let shard = client.shard_of(&self.trip);
+        let request = self.request;
         if let Some(field) = selection_field(request.rules, request.layout.as_ref()) {
             client.require_support(&self.trip, field).await?;
         }
@@ -87,7 +88,8 @@ fn parts_of(mut request: pb::OpenTripRequest) -> Vec<pb::OpenTripStreamRequest> 
     let rows = layout.map(|layout| std::mem::take(&mut layout.rows)).unwrap_or_default();
     let part = |part| pb::OpenTripStreamRequest { part: Some(part) };
     let mut parts = vec![part(Part::Header(request))];
-    let (mut some, mut bytes) = (Vec::new(), 0);
+    let mut some = Vec::new();
+    let mut bytes = 0;
     for row in rows {
         let row_bytes = row.encoded_len();
         if bytes + row_bytes > PART_BYTES && !some.is_empty() {

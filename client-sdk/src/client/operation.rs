@@ -101,7 +101,9 @@ impl Operation for HoldWith {
     type Output = Held;
 
     async fn run(self, client: &Client) -> Result<Outcome<Held>, Error> {
-        let (trip, hold, seats) = (self.trip.clone(), self.id, self.seats());
+        let trip = self.trip.clone();
+        let hold = self.id;
+        let seats = self.seats();
         // A caller that resends a guarded hold takes it over.
         client.guarded.end_settling(hold);
         let span = spans::start_hold(|| client.shard_of(&trip), &trip, hold);

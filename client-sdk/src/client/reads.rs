@@ -248,7 +248,8 @@ impl Client {
         after: &str,
         limit: usize,
     ) -> Result<Vec<pb::TripSummary>, Error> {
-        let (topology, nodes) = (&self.shared.topology, self.shared.topology.nodes());
+        let topology = &self.shared.topology;
+        let nodes = self.shared.topology.nodes();
         // An address that leads to several nodes says nothing about the shards of the one it
         // reaches.
         let hosts = nodes.iter().filter(|node| !node.health.is_shared() && !node.health.is_open());

@@ -52,9 +52,11 @@ impl Client {
         name: &str,
         trip: &TripId,
     ) -> Result<pb::AddSeasonTripResponse, Error> {
-        let (name, trip_id) = (name.to_owned(), trip.to_string());
+        let name = name.to_owned();
+        let trip_id = trip.to_string();
         let mut request = pb::AddSeasonTripRequest { name, trip_id, ..Default::default() };
-        let (mut served, mut unserved) = (0, Vec::new());
+        let mut served = 0;
+        let mut unserved = Vec::new();
         loop {
             let mut page = self.add_season_trip_page(request.clone()).await?;
             served += page.served;
@@ -113,7 +115,8 @@ impl Client {
         endpoint: &str,
         name: &str,
     ) -> Result<Option<pb::Season>, Error> {
-        let (node, prefix) = (self.node(endpoint)?, name.to_owned());
+        let node = self.node(endpoint)?;
+        let prefix = name.to_owned();
         let request = pb::ListSeasonsRequest { prefix, page_size: 1, page_token: String::new() };
         let page = self.call_node(&node, seasons(node.channel()).list_seasons(request)).await?;
         Ok(page.seasons.into_iter().find(|season| season.name == name))

@@ -13,7 +13,9 @@ use crate::request::{HoldWith, Release, Request as _};
 const MAX_SETTLE: Duration = Duration::from_secs(600);
 
 pub(super) fn settle_later(client: &Client, request: HoldWith) {
-    let (client, hold, working) = (client.clone(), request.id, client.guarded.work());
+    let client = client.clone();
+    let hold = request.id;
+    let working = client.guarded.work();
     client.guarded.begin_settling(hold);
     tokio::spawn(async move {
         let _working = working;

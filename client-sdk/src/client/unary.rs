@@ -174,7 +174,8 @@ pub(super) fn attempt<'a, T: Send + 'a>(
         attempt;
     let connection = node.connection_since(reconnect_before.map(Instant::into_std));
     let replies = connection.liveness.replies();
-    let (channel, timeout) = (connection.channel.clone(), deadline - sent_at);
+    let channel = connection.channel.clone();
+    let timeout = deadline - sent_at;
     let response = send(Target { node: node.clone(), channel, timeout, forward, resent });
     let mut reply = Box::pin(receive(response, node.clone(), connection.clone(), forward));
     Box::pin(async move {

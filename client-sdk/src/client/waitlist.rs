@@ -106,7 +106,8 @@ impl Operation for JoinWaitlist {
         if let Some(field) = stop_field(&self.from_stop, &self.to_stop).or(class) {
             client.require_support(&self.hold.trip, field).await?;
         }
-        let (shard, hold) = (client.shard_of(&self.hold.trip), self.hold.id);
+        let shard = client.shard_of(&self.hold.trip);
+        let hold = self.hold.id;
         let client = client.asking_final_refusal(self.final_refusal);
         let reply = call!(
             client,

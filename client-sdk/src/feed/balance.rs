@@ -35,7 +35,8 @@ pub(super) fn plan(
     now_ms: u64,
 ) -> BalanceStep {
     let is_other = |state: &&pb::GroupState| state.lease_until_ms > now_ms && state.consumer != me;
-    let (mut members, mut free) = (BTreeSet::from([me]), Vec::new());
+    let mut members = BTreeSet::from([me]);
+    let mut free = Vec::new();
     for feed in feeds.iter().filter(|feed| !owned.contains(&ShardId::new(feed.shard))) {
         match find(feed, group).filter(is_other) {
             Some(state) => {
@@ -77,7 +78,8 @@ mod tests {
             lease_until_ms: if owner == '-' { 5 } else { 6 },
             ..Default::default()
         };
-        let (mut feeds, mut owned) = (Vec::new(), Vec::new());
+        let mut feeds = Vec::new();
+        let mut owned = Vec::new();
         for (shard, owner) in (0..).zip(owners.chars()) {
             feeds.push(pb::ShardFeed {
                 shard,

@@ -196,7 +196,8 @@ impl Member {
         let feeds = self.client.describe_feed().await?;
         self.shards.retain(|_, (task, _)| !task.is_finished());
         let owned = Vec::from_iter(self.shards.keys().copied());
-        let (group, now_ms) = (&self.options.group, coarse_unix_time().as_millis() as u64);
+        let group = &self.options.group;
+        let now_ms = coarse_unix_time().as_millis() as u64;
         let plan = plan(&feeds, group, &self.name, &owned, now_ms);
         for (shard, (_, hand_over)) in &self.shards {
             hand_over.send_replace(plan.release.contains(shard));
@@ -207,7 +208,8 @@ impl Member {
         for (&shard, claim) in plan.claim.iter().zip(&claims) {
             if let Ok(Some(state)) = claim {
                 self.check_requests.send_replace(());
-                let (client, options) = (self.client.clone(), self.options.clone());
+                let client = self.client.clone();
+                let options = self.options.clone();
                 let lease = Lease { client, options, shard, claimed: state.clone() };
                 let (hand_over, asked) = watch::channel(false);
                 let task = tokio::spawn(lease.serve(self.deliveries.clone(), asked));

@@ -213,7 +213,8 @@ impl Builder {
         }
         let mut focus = Vec::new();
         for mark in &self.marks {
-            let (mut unknown, mut unit_zone) = (Vec::new(), None);
+            let mut unknown = Vec::new();
+            let mut unit_zone = None;
             for name in &mark.seats {
                 let Some((position, seat)) = by_name.get_mut(&*canonical(name)) else {
                     unknown.push(name.clone());
@@ -245,7 +246,8 @@ impl Effect {
     /// Parses the number that precedes a list of ranked seats.
     pub(super) fn rank(text: &str, at: &Place) -> Result<Self, ParseError> {
         text.trim().parse().ok().filter(|rank| *rank > 0).map(Self::Rank).ok_or_else(|| {
-            let (found, allowed) = (format!("{text:?}"), "a rank from 1 to 65535");
+            let found = format!("{text:?}");
+            let allowed = "a rank from 1 to 65535";
             ParseError::new(at.clone(), Problem::WrongType { found, allowed })
         })
     }

@@ -22,19 +22,22 @@ impl Layout {
 
 /// Ranks every seat by its explicit rank, then by its distance from the midpoint of `focus`.
 pub(super) fn rank_seats(rows: &mut [Row], focus: &[Position]) {
-    let (mut focus_x, mut focus_y) = (0.0, 0.0);
+    let mut focus_x = 0.0;
+    let mut focus_y = 0.0;
     for &(row, place) in focus {
         focus_x += offset(place, rows[row].places.len());
         focus_y += row as f64;
     }
-    let (focus_x, focus_y) = (focus_x / focus.len() as f64, focus_y / focus.len() as f64);
+    let focus_x = focus_x / focus.len() as f64;
+    let focus_y = focus_y / focus.len() as f64;
 
     let mut seats = Vec::new();
     for (y, row) in rows.iter_mut().enumerate() {
         let width = row.places.len();
         for (place, seat) in row.places.iter_mut().enumerate() {
             let Some(seat) = seat else { continue };
-            let (dx, dy) = (offset(place, width) - focus_x, y as f64 - focus_y);
+            let dx = offset(place, width) - focus_x;
+            let dy = y as f64 - focus_y;
             // Non-negative floats sort like their bits.
             seats.push(((seat.rank() == 0, seat.rank(), (dx * dx + dy * dy).to_bits()), seat));
         }

@@ -120,7 +120,8 @@ impl GeometryBuilder {
         at: &Place,
     ) -> Result<(), ParseError> {
         let start = self.decks.last().map_or((0, 0), |deck| (deck.seats.end, deck.shapes.end));
-        let (seats, shapes) = (start.0..self.points.len(), start.1..self.shapes.len());
+        let seats = start.0..self.points.len();
+        let shapes = start.1..self.shapes.len();
         if seats.is_empty() && shapes.is_empty() {
             return Ok(());
         }
@@ -128,7 +129,8 @@ impl GeometryBuilder {
             check_count("decks", self.decks.len() + 1, MAX_SECTIONS, at)?;
         }
         let frame = Frame { at: geometry.at.unwrap_or_default(), degrees: geometry.rotate };
-        let (name, geometry) = (name.to_owned(), geometry.clone());
+        let name = name.to_owned();
+        let geometry = geometry.clone();
         self.decks.push(PlacedDeck { name, geometry, seats, shapes });
         self.move_deck(self.decks.len() - 1, frame);
         Ok(())

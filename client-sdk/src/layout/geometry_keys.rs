@@ -80,7 +80,8 @@ pub(super) fn point(value: &Cursor<'_>) -> Result<Point, ParseError> {
 pub(super) fn polygon(value: &Cursor<'_>) -> Result<Vec<Point>, ParseError> {
     let count = value.items()?.count();
     if !(3..=MAX_POLYGON_POINTS).contains(&count) {
-        let (found, max) = (count as i64, MAX_POLYGON_POINTS as i64);
+        let found = count as i64;
+        let max = MAX_POLYGON_POINTS as i64;
         return Err(value.error(Problem::OutOfRange { what: "points", found, min: 3, max }));
     }
     value.items()?.map(|item| point(&item)).collect()

@@ -12,13 +12,15 @@ const MAX_TIERS: usize = 4;
 /// `top`, where the first one begins.
 pub(crate) fn arrange(sizes: &[Point], gap: f64, top: Point) -> Vec<Point> {
     let total = |axis: usize| sizes.iter().map(|size| size[axis] + gap).sum::<f64>();
-    let (count, ratio) = (sizes.len(), total(0) / total(1));
+    let count = sizes.len();
+    let ratio = total(0) / total(1);
     let lines = if count <= MAX_TIERS && ratio > 1.0 {
         count
     } else {
         (count as f64 * ratio / ASPECT).sqrt().round() as usize
     };
-    let (mut corners, mut y) = (Vec::with_capacity(count), top[1]);
+    let mut corners = Vec::with_capacity(count);
+    let mut y = top[1];
     for line in sizes.chunks(count.div_ceil(lines.max(1)).max(1)) {
         let width = line.iter().map(|size| size[0] + gap).sum::<f64>() - gap;
         let mut x = top[0] - width / 2.0;

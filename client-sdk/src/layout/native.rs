@@ -118,7 +118,8 @@ fn read_marks(root: &Cursor<'_>, builder: &mut Builder) -> Result<(), ParseError
         for (number, unit) in (1..).zip(units.items()?) {
             let seats = unit.labels()?;
             if !(1..=MAX_UNIT_SEATS).contains(&seats.len()) {
-                let (found, max) = (seats.len() as i64, MAX_UNIT_SEATS as i64);
+                let found = seats.len() as i64;
+                let max = MAX_UNIT_SEATS as i64;
                 let what = "seats in the unit";
                 return Err(unit.error(Problem::OutOfRange { what, found, min: 1, max }));
             }
@@ -158,7 +159,8 @@ fn read_zone<'a>(
 
 fn read_decks(root: &Cursor<'_>, scope: &Scope, builder: &mut Builder) -> Result<(), ParseError> {
     let mut lists = DECKS.into_iter().filter_map(|(key, noun)| Some((key, noun, root.get(key)?)));
-    let (decks, second) = (lists.next(), lists.next());
+    let decks = lists.next();
+    let second = lists.next();
     match (decks, second, root.get("rows")) {
         (Some((first, ..)), Some((second, ..)), _) => {
             Err(root.error(Problem::Conflict(first, second)))

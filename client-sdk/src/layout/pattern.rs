@@ -45,7 +45,8 @@ fn push_word(word: &str, labels: &mut Vec<Option<String>>) -> Result<(), String>
     let number = |text: &str| {
         text.parse::<u32>().map_err(|_| format!("has {word:?}; a range is two numbers: 1..14"))
     };
-    let (from, to) = (number(from)?, number(to)?);
+    let from = number(from)?;
+    let to = number(to)?;
     bounded(labels.len() + from.abs_diff(to) as usize + 1)?;
     let numbers = from.min(to)..=from.max(to);
     let label = |number: u32| Some(number.to_string());

@@ -78,7 +78,8 @@ struct PretixPlan {
 impl PretixPlan {
     /// Counts the seat ids and declares the categories that have seats.
     fn survey(&mut self, root: &Cursor<'_>) -> Result<(), ParseError> {
-        let (mut used, mut seats) = (HashSet::new(), 0);
+        let mut used = HashSet::new();
+        let mut seats = 0;
         for zone in root.need("zones")?.items()? {
             for row in list(&zone, "rows")? {
                 for seat in row.need("seats")?.items()? {
@@ -111,7 +112,8 @@ impl PretixPlan {
         for (index, seat) in (1..).zip(row.need("seats")?.items()?) {
             let zone = self.zone(&seat)?;
             let position = seat.need("position")?;
-            let (x, y) = (position.need("x")?.number()?, position.need("y")?.number()?);
+            let x = position.need("x")?.number()?;
+            let y = position.need("y")?.number()?;
             let name = match usable_id(&seat)?.filter(|id| self.is_unique_id(id)) {
                 Some(id) => id,
                 None => {

@@ -57,7 +57,8 @@ fn along_main_axis(seats: &[Placed]) -> Vec<&Placed> {
 fn around_centre(seats: &[Placed]) -> Vec<&Placed> {
     let count = seats.len();
     let mean = |of: fn(&Placed) -> f64| seats.iter().map(of).sum::<f64>() / count as f64;
-    let (x, y) = (mean(|seat| seat.x), mean(|seat| seat.y));
+    let x = mean(|seat| seat.x);
+    let y = mean(|seat| seat.y);
     let mut order = sorted_by(seats, |seat| (seat.y - y).atan2(seat.x - x));
     let opening = |at: &usize| order[*at].distance(order[(at + count - 1) % count]);
     let start = (0..count).max_by(|a, b| opening(a).total_cmp(&opening(b)));

@@ -196,7 +196,8 @@ impl<'a> Deck<'a> {
                 row.places.push(None);
                 continue;
             }
-            let (mut zone, mut attributes) = (scope.zone, scope.attributes);
+            let mut zone = scope.zone;
+            let mut attributes = scope.attributes;
             let name = if matches!(item.node(), Node::Object(_)) {
                 item.only(SEAT_KEYS)?;
                 self.builder.geometry.note_keys(&item);
@@ -242,8 +243,10 @@ impl<'a> Deck<'a> {
         let geometry = &mut self.builder.geometry;
         let mut label = optional(at, "label", geometry_keys::label)?;
         if let Some(points) = line.table_top(geometry.seat_size.unwrap_or(DEFAULT_SEAT_SIZE)) {
-            let (kind, text) = (ShapeKind::Table, label.as_ref().unwrap_or(&name).clone());
-            let (color, deck) = (String::new(), Some(self.name.to_owned()));
+            let kind = ShapeKind::Table;
+            let text = label.as_ref().unwrap_or(&name).clone();
+            let color = String::new();
+            let deck = Some(self.name.to_owned());
             let table = Shape { kind, points, label: text, color, zone: None, deck };
             geometry.push_shape(table, &at.place())?;
             label.get_or_insert_with(|| default_label("Table", &name));
@@ -264,7 +267,8 @@ impl<'a> Deck<'a> {
             let allowed = "a `curve` whose circle is at least as long as the row";
             return Err(at.error(Problem::WrongType { found, allowed }));
         }
-        (self.block, self.previous) = (self.block.continued(), Some(line));
+        self.block = self.block.continued();
+        self.previous = Some(line);
         Ok(line)
     }
 

@@ -48,7 +48,8 @@ impl Drawing {
         let Some((word, rest)) = line.split_once(':') else {
             return self.read_row(line, at);
         };
-        let (word, rest) = (word.trim().to_ascii_lowercase(), rest.trim());
+        let word = word.trim().to_ascii_lowercase();
+        let rest = rest.trim();
         if let Some(rank) = word.strip_prefix("rank ") {
             return self.mark(rest, Effect::rank(rank, at)?, at);
         }
@@ -101,7 +102,8 @@ impl Drawing {
             return Err(ParseError::new(at.clone(), problem));
         };
         if !(1..=MAX_CAPACITY).contains(&capacity) {
-            let (found, max) = (i64::from(capacity), i64::from(MAX_CAPACITY));
+            let found = i64::from(capacity);
+            let max = i64::from(MAX_CAPACITY);
             let problem = Problem::OutOfRange { what: "capacity", found, min: 1, max };
             return Err(ParseError::new(at.clone(), problem));
         }
@@ -133,7 +135,8 @@ impl Drawing {
             if is_gap {
                 places.extend(word.chars().map(|_| None));
             } else if looks_like_a_list(word) {
-                let (found, allowed) = (format!("{word:?}"), "seat names separated by spaces");
+                let found = format!("{word:?}");
+                let allowed = "seat names separated by spaces";
                 return Err(ParseError::new(at.clone(), Problem::WrongType { found, allowed }));
             } else {
                 let attributes = Attributes::NONE;
@@ -159,7 +162,8 @@ fn read_derive(words: &str, at: &Place) -> Result<Attributes, ParseError> {
         .map(|word| match Attribute::from_name(&word.to_ascii_lowercase()) {
             Some(attribute @ (Attribute::Window | Attribute::Aisle)) => Ok(attribute),
             _ => {
-                let (found, allowed) = (format!("{word:?}"), "`window`, `aisle` or both");
+                let found = format!("{word:?}");
+                let allowed = "`window`, `aisle` or both";
                 Err(ParseError::new(at.clone(), Problem::WrongType { found, allowed }))
             }
         })

@@ -170,7 +170,8 @@ mod tests {
 
     #[test]
     fn each_lane_gets_its_own_answers() {
-        let (mut lanes, mut wake) = (Lanes::default(), Vec::new());
+        let mut lanes = Lanes::default();
+        let mut wake = Vec::new();
         let queues: [Arc<LaneQueue>; 3] = Default::default();
         let places = queues.each_ref().map(|queue| lanes.register(queue, 0));
         // Wrong and out-of-range hints are harmless.
@@ -190,7 +191,8 @@ mod tests {
 
     #[test]
     fn a_lane_is_woken_once_per_flush() {
-        let (mut lanes, mut wake) = (Lanes::default(), Vec::new());
+        let mut lanes = Lanes::default();
+        let mut wake = Vec::new();
         let queue = Arc::<LaneQueue>::default();
         let index = lanes.register(&queue, 0);
         lanes.register(&queue, index);
@@ -204,7 +206,8 @@ mod tests {
 
     #[test]
     fn a_dropped_lanes_index_is_reused_after_its_last_reply() {
-        let (mut lanes, mut wake) = (Lanes::default(), Vec::new());
+        let mut lanes = Lanes::default();
+        let mut wake = Vec::new();
         let gone = lanes.register(&Arc::default(), 0);
         let next = Arc::<LaneQueue>::default();
         let index = lanes.register(&next, gone);

@@ -248,7 +248,8 @@ impl Slots {
                 && let Waiter::Reminded(waker, last) = waiter
             {
                 wake.extend(waker.take());
-                (*deadline, *waiter) = (*last, Waiter::Task(None));
+                *deadline = *last;
+                *waiter = Waiter::Task(None);
             }
         }
         let failed = self.fail_if(|deadline| deadline <= now, || Err(Lost::TimedOut), wake);
@@ -302,7 +303,9 @@ mod tests {
 
     #[test]
     fn an_answer_reaches_its_caller_and_no_other() {
-        let (mut slots, mut wake, now) = (Slots::default(), Vec::new(), Instant::now());
+        let mut slots = Slots::default();
+        let mut wake = Vec::new();
+        let now = Instant::now();
         let a = slots.take(Waiter::Task(None), now).unwrap();
         let b = slots.take(Waiter::Task(None), now).unwrap();
         assert!(poll(&mut slots, a).is_pending());
@@ -314,7 +317,9 @@ mod tests {
 
     #[test]
     fn a_repeated_answer_is_dropped_even_when_the_slot_is_in_use_again() {
-        let (mut slots, mut wake, now) = (Slots::default(), Vec::new(), Instant::now());
+        let mut slots = Slots::default();
+        let mut wake = Vec::new();
+        let now = Instant::now();
         let first = slots.take(Waiter::Task(None), now).unwrap();
         slots.complete(first, reply, &mut wake);
         slots.complete(first, || Err(Lost::Broken), &mut wake);
@@ -327,7 +332,9 @@ mod tests {
 
     #[test]
     fn an_abandoned_slot_stays_taken_until_its_answer_comes() {
-        let (mut slots, mut wake, now) = (Slots::default(), Vec::new(), Instant::now());
+        let mut slots = Slots::default();
+        let mut wake = Vec::new();
+        let now = Instant::now();
         let tag = slots.take(Waiter::Task(None), now).unwrap();
         slots.abandon(tag);
         assert_eq!(slots.in_flight(), 1);
@@ -338,7 +345,9 @@ mod tests {
 
     #[test]
     fn only_what_is_overdue_times_out() {
-        let (mut slots, mut wake, now) = (Slots::default(), Vec::new(), Instant::now());
+        let mut slots = Slots::default();
+        let mut wake = Vec::new();
+        let now = Instant::now();
         let soon = slots.take(Waiter::Task(None), now).unwrap();
         let late = slots.take(Waiter::Task(None), now + Duration::from_secs(1)).unwrap();
         assert_eq!(slots.sweep(now, &mut wake), 1);
@@ -348,10 +357,13 @@ mod tests {
 
     #[test]
     fn a_reminder_leaves_the_command_open_until_its_deadline() {
-        let (mut slots, mut wake, now) = (Slots::default(), Vec::new(), Instant::now());
+        let mut slots = Slots::default();
+        let mut wake = Vec::new();
+        let now = Instant::now();
         let deadline = now + Duration::from_secs(5);
         let [answered, lost] = [(); 2].map(|()| slots.take(Waiter::Reminded(None, deadline), now));
-        let (answered, lost) = (answered.unwrap(), lost.unwrap());
+        let answered = answered.unwrap();
+        let lost = lost.unwrap();
         assert!(poll(&mut slots, answered).is_pending() && !slots.is_overdue(answered));
         assert_eq!((slots.sweep(now, &mut wake), wake.len()), (0, 1));
         assert!(poll(&mut slots, answered).is_pending() && slots.is_overdue(answered));
@@ -363,7 +375,9 @@ mod tests {
 
     #[test]
     fn a_slot_whose_answer_may_still_come_is_used_again_last() {
-        let (mut slots, mut wake, now) = (Slots::default(), Vec::new(), Instant::now());
+        let mut slots = Slots::default();
+        let mut wake = Vec::new();
+        let now = Instant::now();
         let lane = slots.lanes.register(&Arc::default(), 0);
         let overdue = slots.take(Waiter::Lane(lane, 1), now).unwrap();
         assert_eq!(slots.sweep(now, &mut wake), 1);
@@ -382,7 +396,8 @@ mod tests {
 
     #[test]
     fn tags_are_refused_when_every_slot_is_taken() {
-        let (mut slots, now) = (Slots::default(), Instant::now());
+        let mut slots = Slots::default();
+        let now = Instant::now();
         assert!((0..MAX_SLOTS).all(|_| slots.take(Waiter::Gone, now).is_some()));
         assert!(slots.take(Waiter::Gone, now).is_none());
         assert!(slots.take(Waiter::Gone, now).is_none());
@@ -390,7 +405,9 @@ mod tests {
 
     #[test]
     fn answers_of_a_lane_collect_with_their_tokens() {
-        let (mut slots, mut wake, now) = (Slots::default(), Vec::new(), Instant::now());
+        let mut slots = Slots::default();
+        let mut wake = Vec::new();
+        let now = Instant::now();
         let lane = Arc::new(LaneQueue::default());
         let tags: Vec<u32> = (0..3)
             .map(|token| {

@@ -243,7 +243,9 @@ mod tests {
         offered: u64,
         capacity: u64,
     ) -> (u64, u64) {
-        let (mut sent, mut done, mut queue) = (0, 0, 0);
+        let mut sent = 0;
+        let mut done = 0;
+        let mut queue = 0;
         for tick in 0..ms {
             let now = begin + Duration::from_millis(tick);
             let passed =
@@ -319,13 +321,17 @@ mod tests {
     /// commands per millisecond, queues for up to 250 ms, and stalls for 200 ms of every second.
     #[test]
     fn brief_stalls_do_not_lower_the_limit() {
-        let (begin, mut throttle) = (Instant::now(), Throttle::new(Instant::now()));
+        let begin = Instant::now();
+        let mut throttle = Throttle::new(Instant::now());
         // Queued commands by arrival time, and executed ones by reply time.
-        let (mut waiting, mut late) = (VecDeque::new(), VecDeque::new());
-        let (mut able, mut done) = (0, 0);
+        let mut waiting = VecDeque::new();
+        let mut late = VecDeque::new();
+        let mut able = 0;
+        let mut done = 0;
         for ms in 0..20_000_u64 {
             let now = begin + Duration::from_millis(ms);
-            let (mut answered, mut refused) = (Answered::default(), 0);
+            let mut answered = Answered::default();
+            let mut refused = 0;
             while let Some((_, is_hold)) = late.pop_front_if(|(at, _): &mut (u64, bool)| *at <= ms)
             {
                 answered.all += 1;

@@ -203,9 +203,11 @@ mod tests {
 
     #[test]
     fn a_release_decodes_on_the_fast_path() {
-        let (trip_id, hold_id) = ("trip-1".into(), vec![7; 16].into());
+        let trip_id = "trip-1".into();
+        let hold_id = vec![7; 16].into();
         let release = ReleaseRequest { trip_id, hold_id, command_id: vec![8; 16].into() };
-        let (command, borrowed) = (Command::Release(release.clone()), HoldEnd::from(&release));
+        let command = Command::Release(release.clone());
+        let borrowed = HoldEnd::from(&release);
         for sendable in [Sendable::from(&command), Sendable::from(&borrowed)] {
             let mut message = Vec::new();
             let envelope = Envelope { tag: 9, timeout_ms: 300, resent: true };

@@ -28,7 +28,9 @@ pub(super) fn plan<'a>(
         0 => DEFAULT_SEAT_SIZE as u32 * 100,
         size => size,
     };
-    let (sections, rows, shapes) = (Vec::new(), Vec::new(), Vec::new());
+    let sections = Vec::new();
+    let rows = Vec::new();
+    let shapes = Vec::new();
     let mut plan =
         Plan { seat_size, bounds: [0; 4], zones, sections, rows, seats: Vec::new(), shapes };
     let sections = add_seats(&mut plan, seats, geometry);
@@ -126,7 +128,9 @@ fn shape(shape: &pb::Shape, zones: &[Zone], sections: &HashMap<u32, usize>) -> O
         Some(zone) if shape.label.is_empty() => zones[zone].name.clone(),
         _ => shape.label.clone(),
     };
-    let (kind, points, color) = (shape.kind(), points(&shape.points), color(&shape.color));
+    let kind = shape.kind();
+    let points = points(&shape.points);
+    let color = color(&shape.color);
     (!points.is_empty()).then_some(Shape { kind, points, label, color, zone, section })
 }
 

@@ -81,7 +81,8 @@ fn arc(from: Point, to: Point, centres: &[Point], size: f64) -> Option<Vec<Point
     if chord / 2.0 * (half_angle / 2.0).tan() < size / 4.0 || half_angle > 0.95 * PI {
         return None;
     }
-    let (radius, offset) = (chord / 2.0 / half_angle.sin(), 0.5 / half_angle.tan());
+    let radius = chord / 2.0 / half_angle.sin();
+    let offset = 0.5 / half_angle.tan();
     let centre = [
         (from[0] + to[0]) / 2.0 + (to[1] - from[1]) * offset,
         (from[1] + to[1]) / 2.0 - (to[0] - from[0]) * offset,
@@ -104,7 +105,8 @@ fn arc(from: Point, to: Point, centres: &[Point], size: f64) -> Option<Vec<Point
 fn simplified(polygon: &[Point], tolerance: f64) -> Vec<Point> {
     let mut kept = vec![polygon[0]];
     for (index, point) in polygon.iter().enumerate().skip(1) {
-        let (last, next) = (kept[kept.len() - 1], polygon[(index + 1) % polygon.len()]);
+        let last = kept[kept.len() - 1];
+        let next = polygon[(index + 1) % polygon.len()];
         let chord = distance(last, next);
         let between = distance(last, *point) < chord && distance(*point, next) < chord;
         if !between || cross(last, next, *point).abs() > tolerance * chord {

@@ -57,7 +57,8 @@ impl Display for Svg<'_> {
             plan.sections.iter().try_for_each(|section| self.section_label(f, section, font))?;
         }
         for (index, (zone, [x, y])) in plan.zones.iter().zip(legend).enumerate() {
-            let (x, y) = (left + x, bottom + y);
+            let x = left + x;
+            let y = bottom + y;
             circle(f, [x, y], font / 2.0, self.color(index), &zone.name)?;
             writeln!(f, r#"<g text-anchor="start">"#)?;
             text(f, [x + font, y], font, INK, &zone.name)?;
@@ -79,7 +80,9 @@ impl Svg<'_> {
 
     /// The position of each zone's dot in lines of about `width`, and the size of the legend.
     fn legend(&self, width: f64, font: f64) -> (Vec<Point>, Point) {
-        let (mut dots, [mut x, mut y], mut widest) = (Vec::new(), [2.0 * font, 2.0 * font], 0.0);
+        let mut dots = Vec::new();
+        let [mut x, mut y] = [2.0 * font, 2.0 * font];
+        let mut widest = 0.0;
         for zone in &self.plan.zones {
             let length = (3.0 + characters(&zone.name) * CHARACTER_WIDTH) * font;
             if x + length > width && !dots.is_empty() {
@@ -113,7 +116,8 @@ impl Svg<'_> {
             ShapeKind::Unspecified => color.unwrap_or("#e2e8f0"),
         };
         let tinted = shape.kind == ShapeKind::Standing;
-        let (opacity, escaped) = (if tinted { 0.2 } else { 1.0 }, Escaped(fill));
+        let opacity = if tinted { 0.2 } else { 1.0 };
+        let escaped = Escaped(fill);
         let paint = format!(r#"fill="{escaped}" fill-opacity="{opacity}" stroke="{escaped}""#);
         self.polygon(f, &shape.points, &paint)?;
         let [width, height] = bounds.size();
@@ -124,7 +128,8 @@ impl Svg<'_> {
     /// Draws a row as zero-length lines with round ends, which render much faster than circles.
     fn dots(&self, f: &mut Formatter<'_>, row: &Row) -> fmt::Result {
         for seats in self.plan.seats[row.seats.clone()].chunk_by(|a, b| a.zone == b.zone) {
-            let (color, size) = (Escaped(self.color(seats[0].zone)), Units(self.size));
+            let color = Escaped(self.color(seats[0].zone));
+            let size = Units(self.size);
             write!(
                 f,
                 r#"<path stroke="{color}" stroke-width="{size}" stroke-linecap="round" d=""#
@@ -153,7 +158,8 @@ impl Svg<'_> {
             return Ok(());
         }
         // The label continues the row beyond its first seat.
-        let ([x, y], second) = (at(row.seats.start), at(row.seats.start + 1));
+        let [x, y] = at(row.seats.start);
+        let second = at(row.seats.start + 1);
         let step = 1.35 * self.size / (x - second[0]).hypot(y - second[1]).max(1.0);
         let point = [x + (x - second[0]) * step, y + (y - second[1]) * step];
         text(f, point, fitted(&row.label, self.size, 0.45 * self.size), "#64748b", &row.label)
@@ -161,7 +167,8 @@ impl Svg<'_> {
 
     fn section_label(&self, f: &mut Formatter<'_>, section: &Section, font: f64) -> fmt::Result {
         let Some(bounds) = bounds(&section.outline) else { return Ok(()) };
-        let ([x, y], [width, height]) = (centre(bounds), bounds.size());
+        let [x, y] = centre(bounds);
+        let [width, height] = bounds.size();
         if !self.is_overview() {
             let font = font.min(1.2 * self.size);
             let half = characters(&section.label) * CHARACTER_WIDTH * font / 2.0;
@@ -185,8 +192,8 @@ impl Svg<'_> {
 }
 
 fn circle(f: &mut Formatter<'_>, at: Point, radius: f64, fill: &str, title: &str) -> fmt::Result {
-    let ([x, y, r], [fill, title]) =
-        ([at[0], at[1], radius].map(Units), [fill, title].map(Escaped));
+    let [x, y, r] = [at[0], at[1], radius].map(Units);
+    let [fill, title] = [fill, title].map(Escaped);
     writeln!(
         f,
         r#"<circle cx="{x}" cy="{y}" r="{r}" fill="{fill}"><title>{title}</title></circle>"#

@@ -15,8 +15,14 @@ impl TripReplica {
             ChangeKind::Frozen => self.frozen = true,
             ChangeKind::Thawed => self.frozen = false,
             ChangeKind::Closed => self.closed = true,
-            ChangeKind::TripCancelled => (self.closed, self.cancelled) = (true, true),
-            _ if removes_trip(change) => (self.closed, self.removed) = (true, true),
+            ChangeKind::TripCancelled => {
+                self.closed = true;
+                self.cancelled = true;
+            }
+            _ if removes_trip(change) => {
+                self.closed = true;
+                self.removed = true;
+            }
             _ if change.seats.is_empty() && change.quantity == 0 => {}
             _ => {
                 let Some(state) = self.state_after(change) else { return };

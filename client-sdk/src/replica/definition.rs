@@ -66,7 +66,8 @@ impl TripReplica {
         self.title.clone_from(&new.title);
         self.stops.clone_from(&new.stops);
         self.source_key.clone_from(&new.source_key);
-        (self.incarnation, self.source) = (new.incarnation, new.source);
+        self.incarnation = new.incarnation;
+        self.source = new.source;
         self.rules = new.rules.unwrap_or_default();
         self.set_channels(&new.channels);
         self.set_classes(&new.classes);

@@ -238,7 +238,8 @@ impl TripReplica {
         let mut taken = vec![0; self.stops.len()];
         for owner in self.owners().filter(|owner| owner.zone == zone) {
             let own = owner.legs.unwrap_or(ALL_LEGS);
-            let (from, to) = (own.from.max(legs.from) as usize, own.to.min(legs.to) as usize);
+            let from = own.from.max(legs.from) as usize;
+            let to = own.to.min(legs.to) as usize;
             taken.iter_mut().take(to).skip(from).for_each(|count| *count += owner.quantity);
         }
         Some(capacity.saturating_sub(taken.into_iter().max().unwrap_or(0)))

@@ -86,7 +86,8 @@ impl HoldSeason {
     #[must_use]
     pub fn new(hold: impl Into<HoldWith>) -> Self {
         let hold = hold.into();
-        let (season, id) = (hold.trip.to_string(), hold.id);
+        let season = hold.trip.to_string();
+        let id = hold.id;
         let final_refusal = hold.final_refusal;
         Self::with_wire_places(season, hold.into_part()).id(id).final_refusal(final_refusal)
     }

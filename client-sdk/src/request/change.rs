@@ -251,7 +251,8 @@ impl Swap {
         give: impl IntoIterator<Item = impl Into<String>>,
         take: impl IntoIterator<Item = impl Into<String>>,
     ) -> Self {
-        let (give, take) = (strings(give), strings(take));
+        let give = strings(give);
+        let take = strings(take);
         Self { trip: trip.clone(), hold, id: new_command_id(), fence: None, give, take }
     }
 

@@ -53,7 +53,8 @@ impl JoinWaitlist {
     /// Names the stops, like [`HoldWith::between`](crate::HoldWith::between).
     #[must_use]
     pub fn between(mut self, from: impl Into<String>, to: impl Into<String>) -> Self {
-        (self.from_stop, self.to_stop) = (from.into(), to.into());
+        self.from_stop = from.into();
+        self.to_stop = to.into();
         self
     }
 

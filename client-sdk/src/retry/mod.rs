@@ -64,8 +64,10 @@ impl<N: Member> Shared<N> {
         let ratio = options.retry_ratio;
         let budget = RetryBudget::new(ratio, options.retries_per_second, options.retry_burst);
         let topology = Topology::new(endpoints, setting)?;
-        let (started, random) = (Instant::now(), Box::new(random));
-        let (unanswered, latency) = (Unanswered::default(), Latency::default());
+        let started = Instant::now();
+        let random = Box::new(random);
+        let unanswered = Unanswered::default();
+        let latency = Latency::default();
         Ok(Arc::new(Self { options, topology, unanswered, budget, latency, started, random }))
     }
 

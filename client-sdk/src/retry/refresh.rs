@@ -30,7 +30,8 @@ pub async fn keep_fresh<N: Member>(shared: Weak<Shared<N>>) {
             let mut waited = MIN_INTERVAL;
             while waited < pause {
                 let Some(strong) = shared.upgrade() else { return };
-                let (refresh, step) = (&strong.topology.refresh, Duration::from_secs(1));
+                let refresh = &strong.topology.refresh;
+                let step = Duration::from_secs(1);
                 if refresh.is_polling() || timeout(step, refresh.requested()).await.is_ok() {
                     return;
                 }

@@ -203,7 +203,9 @@ mod tests {
 
     #[test]
     fn only_unknown_outcomes_are_tracked() {
-        let (all, one, other) = (Unanswered::default(), command("one"), command("other"));
+        let all = Unanswered::default();
+        let one = command("one");
+        let other = command("other");
         drop(all.track(&one));
         assert!(!all.track(&one).is_retry(), "it was never sent");
         leave(&all, &one);
@@ -235,7 +237,8 @@ mod tests {
 
     #[test]
     fn old_entries_are_evicted() {
-        let (mut commands, begin) = (Commands::default(), Instant::now());
+        let mut commands = Commands::default();
+        let begin = Instant::now();
         commands.forget_old(begin);
         commands.add(1);
         commands.forget_old(begin + RETENTION);
@@ -246,7 +249,8 @@ mod tests {
 
     #[test]
     fn memory_is_bounded() {
-        let (mut commands, now) = (Commands::default(), Instant::now());
+        let mut commands = Commands::default();
+        let now = Instant::now();
         for key in 0..10 * MAX_YOUNG as u64 {
             commands.forget_old(now);
             commands.add(key);

@@ -69,7 +69,8 @@ impl<N> Shard<N> {
     fn set_leader(&mut self, leader: Option<&Arc<N>>, id: u64) -> bool {
         let moved = self.leader.as_ref().map(Arc::as_ptr) != leader.map(Arc::as_ptr)
             || self.leader_id != id;
-        (self.leader, self.leader_id) = (leader.cloned(), id);
+        self.leader = leader.cloned();
+        self.leader_id = id;
         self.moves += u64::from(moved);
         moved
     }
@@ -298,7 +299,8 @@ impl<N> Default for KnownLeaders<N> {
 impl<N: Member> KnownLeaders<N> {
     /// The shard's leader, if known.
     pub(crate) fn of(&mut self, topology: &Topology<N>, shard: ShardId) -> Option<&Arc<N>> {
-        let (version, at) = (topology.version.load(Ordering::Acquire), shard.get() as usize);
+        let version = topology.version.load(Ordering::Acquire);
+        let at = shard.get() as usize;
         if version != self.version {
             self.by_shard.clear();
             self.version = version;
@@ -438,7 +440,8 @@ mod tests {
     async fn an_unreachable_leader_is_avoided_through_a_node_that_has_answered() {
         let topology = Topology::new(&[endpoint(1)], Dialer::default()).unwrap();
         topology.merge(&view(&[(2, 5)])).unwrap();
-        let (nodes, now) = (topology.nodes(), tokio::time::Instant::now());
+        let nodes = topology.nodes();
+        let now = tokio::time::Instant::now();
         let route = |turn, avoids| {
             let route = topology.route(ShardId::new(0), turn, avoids, now);
             (route.node.endpoint.clone(), route.forward)

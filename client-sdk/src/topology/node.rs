@@ -66,7 +66,8 @@ pub(crate) struct Node {
 impl Node {
     /// Creates the connections, which open lazily on first use.
     pub(crate) fn new(endpoint: &str, dialer: &Dialer) -> Result<Self, Error> {
-        let (uri, options) = (dialer.uri(with_scheme(endpoint))?, &dialer.options);
+        let uri = dialer.uri(with_scheme(endpoint))?;
+        let options = &dialer.options;
         let target = Endpoint::from_shared(uri.clone())
             .map_err(|error| Error::invalid("endpoint", format!("{endpoint}: {error}")))?
             .connect_timeout(options.connect_timeout)
@@ -174,7 +175,8 @@ fn open_connection(dialer: &Dialer, target: &Endpoint) -> Arc<Connection> {
 }
 
 fn connection_on(dialer: &Dialer, transport: tonic::transport::Channel) -> Arc<Connection> {
-    let (channel, liveness) = (dialer.channel_on(transport.clone()), Liveness::default());
+    let channel = dialer.channel_on(transport.clone());
+    let liveness = Liveness::default();
     Arc::new(Connection { channel, liveness, opened_at: Instant::now(), transport })
 }
 

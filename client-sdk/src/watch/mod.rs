@@ -139,11 +139,15 @@ impl Watch {
                 // The first mark precedes a snapshot, and says nothing about the node's leader.
                 Received::Message(_) if stream.marks > 1 => self.note_served(),
                 Received::Message(_) => {}
-                Received::Moved => (self.stream, self.avoids_leader) = (None, false),
+                Received::Moved => {
+                    self.stream = None;
+                    self.avoids_leader = false;
+                }
                 Received::Silent => {
                     stream.connection.liveness.set_suspect();
                     self.outage_since.get_or_insert(Instant::now() - self.silence);
-                    (self.stream, self.avoids_leader) = (None, self.was_direct);
+                    self.stream = None;
+                    self.avoids_leader = self.was_direct;
                     self.silence = (self.silence * 2).min(MAX_SILENCE);
                 }
                 Received::Ended => self.lost(Duration::ZERO).await,
@@ -160,7 +164,8 @@ impl Watch {
 
     fn note_served(&mut self) {
         self.backoff.reset();
-        (self.silence, self.outage_since) = (SILENCE, None);
+        self.silence = SILENCE;
+        self.outage_since = None;
     }
 
     fn check_outage(&mut self) -> Result<(), Error> {
@@ -237,7 +242,10 @@ impl Watch {
     /// Takes the stream if it continues the watch's history. A later one needs a new snapshot.
     async fn accept(&mut self, history: u64, stream: OpenStream) {
         match history.cmp(self.history.get_or_insert(history)) {
-            Ordering::Equal => (self.stream, self.outage_since) = (Some(stream), None),
+            Ordering::Equal => {
+                self.stream = Some(stream);
+                self.outage_since = None;
+            }
             Ordering::Less => self.lost(Duration::ZERO).await,
             Ordering::Greater => {
                 self.history = Some(history);
@@ -267,7 +275,8 @@ impl Watch {
 
     /// Drops the stream and backs off. The next one takes the other route.
     async fn lost(&mut self, after: Duration) {
-        (self.stream, self.avoids_leader) = (None, self.was_direct);
+        self.stream = None;
+        self.avoids_leader = self.was_direct;
         self.client.shared.topology.refresh.request();
         sleep(after + self.backoff.next(rand::random())).await;
     }

@@ -73,7 +73,8 @@ impl OpenStream {
                 }
             }
         };
-        (self.heard_at, self.polling) = (Instant::now(), None);
+        self.heard_at = Instant::now();
+        self.polling = None;
         match message {
             Ok(Some(message)) => {
                 self.marks += u64::from(message.progress);

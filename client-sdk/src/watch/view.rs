@@ -101,7 +101,8 @@ impl SeatMapView {
             Event::Snapshot(trip) => {
                 self.names_id = trip.names_id;
                 let seats = self.replica.seats().map(|seat| {
-                    let (name, zone) = (seat.name.clone(), seat.zone.clone());
+                    let name = seat.name.clone();
+                    let zone = seat.zone.clone();
                     (seat.number, SeatView { name, zone, state: seat.state() })
                 });
                 self.seats = seats.collect();

@@ -215,7 +215,8 @@ impl State {
     async fn answer_unary(&self, command: pb::pipeline_command::Command) -> Result<Reply, Status> {
         self.alive()?;
         self.commands.fetch_add(1, Ordering::SeqCst);
-        let (mut cut, command) = (self.cut.subscribe(), Some(command));
+        let mut cut = self.cut.subscribe();
+        let command = Some(command);
         let command = PipelineCommand { command, ..Default::default() };
         let is_silent = self.silent.load(Ordering::SeqCst);
         let replies = if is_silent { Vec::new() } else { (self.answer)(&command) };

@@ -39,7 +39,8 @@ fn only_files_with_geometry_keys_or_decks_have_a_geometry() {
 #[test]
 fn a_request_to_open_a_trip_carries_the_geometry() {
     let text = file(r#""rows": {"pattern": "AB", "at": [5, 5]}"#);
-    let (document, trip) = (parse(&text), TripId::new("t").expect("a valid id"));
+    let document = parse(&text);
+    let trip = TripId::new("t").expect("a valid id");
     let open = OpenTrip::from_document(&trip, &document);
     assert_eq!(positions(&open.layout.geometry.expect("positions")), [[-750, 500], [1750, 500]]);
     assert_eq!(Layout::parse("x", &text).expect("a valid layout"), document.layout);

@@ -128,7 +128,8 @@ fn a_range_of_seats_is_expanded() {
 fn other_cells_with_several_seats_or_rows_are_refused() {
     let lists = ["1,2", "1 2", "1-4, 7-9", "A1-A12", "A/B", "A-f", "1 thru 12", "1-12 odd"];
     for cell in lists.into_iter().chain(["12-Jan", "1/12/2030", "01.12.2030", "01. Dez"]) {
-        let (seat, row) = (format!("row;seat\nA;{cell}"), format!("row;seat\n{cell};1"));
+        let seat = format!("row;seat\nA;{cell}");
+        let row = format!("row;seat\n{cell};1");
         assert!(refusal(seat).starts_with(&format!("x:2: seat {cell:?} looks like a list")));
         assert!(refusal(row).starts_with(&format!("x:2: row {cell:?} looks like several rows")));
     }
@@ -180,7 +181,8 @@ fn describe(document: &LayoutDocument) -> Value {
         text
     };
     let rows = layout.rows.iter().map(|row| Vec::from_iter(row.places.iter().map(place)).join(" "));
-    let (zones, rows) = (Vec::from_iter(zones), Vec::from_iter(rows));
+    let zones = Vec::from_iter(zones);
+    let rows = Vec::from_iter(rows);
     json!({"zones": zones, "rows": rows, "warnings": document.warnings})
 }
 

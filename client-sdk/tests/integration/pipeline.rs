@@ -117,10 +117,8 @@ async fn a_silent_attempt_is_made_again_with_the_same_id() {
 
 /// Starts two nodes with a stale topology that names the first as leader.
 async fn redirected(hint: bool) -> (Node, Node) {
-    let (one, two) = (
-        TcpListener::bind("127.0.0.1:0").await.unwrap(),
-        TcpListener::bind("127.0.0.1:0").await.unwrap(),
-    );
+    let one = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let two = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let endpoints =
         [&one, &two].map(|listener| format!("http://{}", listener.local_addr().unwrap()));
     let (tx, rx) = watch::channel(topology(&endpoints, &[1], 1));
@@ -158,10 +156,8 @@ async fn without_a_hint_the_topology_is_read_again() {
 #[tokio::test(start_paused = true)]
 async fn a_dead_leader_is_replaced_by_the_next() {
     clock::start();
-    let (one, two) = (
-        TcpListener::bind("127.0.0.1:0").await.unwrap(),
-        TcpListener::bind("127.0.0.1:0").await.unwrap(),
-    );
+    let one = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let two = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let endpoints =
         [&one, &two].map(|listener| format!("http://{}", listener.local_addr().unwrap()));
     let (tx, rx) = watch::channel(topology(&endpoints, &[1], 1));
@@ -283,7 +279,8 @@ async fn a_retry_after_cancellation_is_marked_resent() {
     node.set_silent(true);
     let release = Release::new(&trip(), new_hold_id());
     let call = tokio::spawn({
-        let (client, release) = (client.clone(), release.clone());
+        let client = client.clone();
+        let release = release.clone();
         async move { client.release(release).await }
     });
     until("the release", async || node.commands() == 1).await;
@@ -384,7 +381,8 @@ async fn a_lane_tells_what_to_send_again() {
         };
         lane.submit(shard, &Command::Hold(hold), token.into()).await;
     }
-    let (mut done, mut tokens) = (Vec::new(), HashSet::new());
+    let mut done = Vec::new();
+    let mut tokens = HashSet::new();
     while lane.in_flight() > 0 {
         lane.completed(&mut done).await;
         for completion in done.drain(..) {

@@ -32,9 +32,12 @@ fn contains(polygon: &[Point], [x, y]: Point) -> bool {
 fn assert_drawable(plan: &Plan) {
     let texts: HashSet<String> = (0..plan.seats.len()).map(|seat| plan.seat_text(seat)).collect();
     assert_eq!(texts.len(), plan.seats.len());
-    let ([left, top, right, bottom], mut cells) = (plan.bounds, HashSet::new());
+    let [left, top, right, bottom] = plan.bounds;
+    let mut cells = HashSet::new();
     for seat in &plan.seats {
-        let (x, y, name) = (seat.x, seat.y, &seat.name);
+        let x = seat.x;
+        let y = seat.y;
+        let name = &seat.name;
         assert!((left..right).contains(&x) && (top..bottom).contains(&y), "{name}");
         assert!(contains(&plan.sections[plan.rows[seat.row].section].outline, [x, y]), "{name}");
         assert!(cells.insert([x, y].map(|it| it.div_euclid(plan.seat_size as i32 / 2))), "{name}");
@@ -67,7 +70,8 @@ fn a_trip_has_the_plan_of_its_layout() {
                 ..Default::default()
             }),
         });
-        let (zones, seats) = (zones.collect(), layout_seats(&layout));
+        let zones = zones.collect();
+        let seats = layout_seats(&layout);
         let geometry = layout.geometry.clone();
         let trip = pb::GetTripResponse { zones, seats, geometry, ..Default::default() };
         assert_eq!(Plan::from_trip(&trip), Plan::from_layout(&layout));
@@ -77,7 +81,8 @@ fn a_trip_has_the_plan_of_its_layout() {
 #[test]
 fn the_decks_of_a_coach_stand_side_by_side_with_seats_in_columns() {
     let plan = sample("double-deck-coach.json").plan();
-    let (lower, upper) = (&plan.seats[0], &plan.seats[20]);
+    let lower = &plan.seats[0];
+    let upper = &plan.seats[20];
     assert!(lower.y == upper.y && lower.x < upper.x);
     assert_eq!(plan.seat_text(20), "Upper deck, row 1, seat A");
 
@@ -197,7 +202,8 @@ fn the_legend_keeps_a_line_of_space_below_the_plan() {
         let title = format!("<title>{}</title>", plan.zones[0].name);
         let dot = svg.lines().find(|line| line.contains(&title)).expect("the zone has a dot");
         let numbers = Vec::from_iter(dot.split('"').filter_map(|it| it.parse::<f64>().ok()));
-        let (y, radius) = (numbers[1], numbers[2]);
+        let y = numbers[1];
+        let radius = numbers[2];
         let space = y - radius - f64::from(plan.bounds[3]) / 100.0;
         assert!(space >= 2.0 * radius, "{name}: {dot}");
     }

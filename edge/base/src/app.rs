@@ -23,7 +23,8 @@ pub struct Services {
 
 impl Services {
     pub fn new(config: Config, store: Store, client: Client, manifest: Manifest) -> App {
-        let (cluster, shutdown) = (Cluster::new(client), CancellationToken::new());
+        let cluster = Cluster::new(client);
+        let shutdown = CancellationToken::new();
         Arc::new(Self { config, store, cluster, manifest, shutdown })
     }
 }

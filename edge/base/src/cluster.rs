@@ -71,8 +71,13 @@ pub struct Cluster {
 impl Cluster {
     pub fn new(client: Client) -> Self {
         let breakers = (0..client.shard_count()).map(|_| Breaker::new("the trip's shard"));
-        let (bound, gate, tenants) = Default::default();
-        Self { breakers: breakers.collect(), client, bound, gate, tenants }
+        Self {
+            breakers: breakers.collect(),
+            client,
+            bound: Default::default(),
+            gate: Default::default(),
+            tenants: Default::default(),
+        }
     }
 
     pub fn gate(&self) -> Arc<Gate> {

@@ -40,7 +40,8 @@ base::layer!(Services, identity::app::App);
 
 impl Services {
     pub fn new(below: identity::app::App) -> Result<App> {
-        let (config, store) = (&below.config, &below.store);
+        let config = &below.config;
+        let store = &below.store;
         Ok(Arc::new(Self {
             history: Monitor::default(),
             trips: TripCache::new(below.cluster.clone()),

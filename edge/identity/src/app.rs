@@ -33,7 +33,8 @@ base::layer!(Services, base::app::App);
 impl Services {
     pub async fn new(below: base::app::App, has_sms: fn(&Config, &str) -> bool) -> Result<App> {
         crate::orgs::personal::complete_migrated(&below).await?;
-        let (config, store) = (&below.config, &below.store);
+        let config = &below.config;
+        let store = &below.store;
         Ok(Arc::new(Self {
             auth: Authenticator::new(config, store).await?,
             tenants: Tenants::new(config)?,

@@ -102,7 +102,8 @@ async fn select(
     conditions.extend(filter.user_id.map(|id| format!("user_id = {}", parameter(id))));
     conditions.extend(filter.subject.map(|id| format!("subject = {}", parameter(id))));
     let by_id = conditions.len() > 1;
-    let (mut table, mut order) = ("audit_entries", "sequence DESC");
+    let mut table = "audit_entries";
+    let mut order = "sequence DESC";
     for (operator, time) in [(">=", filter.after), ("<", filter.before)] {
         if let Some(time) = time {
             let time = parameter(time.0.to_string());
@@ -141,7 +142,8 @@ async fn search(
     filter: AuditFilter,
     paging: Paging,
 ) -> Result<Page<AuditEntry>> {
-    let (store, mut labels) = (&app.store, Labels::new(app, tenant));
+    let store = &app.store;
+    let mut labels = Labels::new(app, tenant);
     let mut page = select(store, tenant, filter, paging).await?;
     let mut names: HashMap<String, Option<String>> = HashMap::new();
     for id in page.data.iter().filter_map(|entry| entry.user_id.as_ref()) {

@@ -56,7 +56,8 @@ fn waived_savings(order: &Value, id: &str) -> i64 {
 
 /// An exchange has replaced all of its tickets or none, and no ticket is replaced twice.
 fn exchanges_are_whole(order: &Value, bookings: &[Booking]) -> Result<()> {
-    let (mut replaced, mut old_total) = (BTreeSet::new(), 0);
+    let mut replaced = BTreeSet::new();
+    let mut old_total = 0;
     for booking in bookings {
         let Some(exchange) = &booking.exchange else { continue };
         let is_old = |ticket: &&Value| exchange.tickets.iter().any(|id| ticket["id"] == *id);

@@ -104,7 +104,8 @@ pub fn tickets_keep_their_price(
     tickets: &[Ticket],
     fares: &[Fare],
 ) -> Result<()> {
-    let (mut least, mut most) = (0, 0);
+    let mut least = 0;
+    let mut most = 0;
     for passenger in BTreeSet::from_iter(tickets.iter().map(|ticket| &ticket.passenger)) {
         // A season's surcharge can give one passenger type several prices. Each counts once per
         // place, and any of the places may have been given up.

@@ -25,7 +25,9 @@ impl Hold {
         let legs = hold.legs.context("a hold has no legs")?;
         let stop = |index: u32| stops.get(index as usize).context("a hold has an unknown stop");
         let last = hold.segments.last().and_then(|segment| segment.legs).unwrap_or(legs);
-        let (from, to, mut changes) = (stop(legs.from)?, stop(last.to)?, Vec::new());
+        let from = stop(legs.from)?;
+        let to = stop(last.to)?;
+        let mut changes = Vec::new();
         for segment in hold.segments.iter().skip(1) {
             let stop_name = stop(segment.legs.unwrap_or_default().from)?.name.clone();
             changes.push(SeatChange { stop_name, seats: segment.seats.clone() });
@@ -108,7 +110,8 @@ pub struct Limits {
 impl Limits {
     /// Checks one buyer's bookings at the organisation.
     pub fn check<'a>(self, bookings: impl Iterator<Item = &'a Booking>, now_ms: i64) -> Result<()> {
-        let (mut unpaid, mut today) = (0, 0);
+        let mut unpaid = 0;
+        let mut today = 0;
         for booking in bookings {
             // An exchange adds no tickets, but its unpaid places count like any others.
             let is_new = booking.exchange.is_none();

@@ -62,7 +62,8 @@ base::layer!(Services, gateway::app::App);
 
 impl Services {
     pub async fn new(below: gateway::app::App) -> Result<App> {
-        let (config, store) = (&below.config, &below.store);
+        let config = &below.config;
+        let store = &below.store;
         tickets::keys::ensure(store).await?;
         let shows = ShowCache::new(store.clone());
         let cache = shows.clone();

@@ -117,7 +117,9 @@ impl Follower<'_> {
 
     /// Synchronises the recent shows of the shard, and returns where to continue.
     async fn sync_all(&mut self) -> Result<FeedStart> {
-        let (app, now, offset) = (self.app, Time::now(), self.end_offset().await?);
+        let app = self.app;
+        let now = Time::now();
+        let offset = self.end_offset().await?;
         let mut trips = shows::recent_trips(&app.store).await?;
         trips.retain(|trip| app.cluster.client.shard_of(trip).get() == self.shard);
         self.outdated.extend(trips.iter().cloned());
@@ -134,7 +136,8 @@ impl Follower<'_> {
         if !self.outdated.is_empty() {
             return Ok(());
         }
-        let (next_offset, run) = (offset.cast_signed(), self.gate.run.clone());
+        let next_offset = offset.cast_signed();
+        let run = self.gate.run.clone();
         offsets::save(self.app, self.shard, Checkpoint { next_offset, run, followed_until }).await
     }
 

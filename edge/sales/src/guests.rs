@@ -118,7 +118,8 @@ async fn create_guest(
     State(app): State<App>,
     Json(body): Json<GuestRequest>,
 ) -> Result<Created<Session>> {
-    let (email, name) = (validate::email(&body.email)?, users::full_name(&body.full_name)?);
+    let email = validate::email(&body.email)?;
+    let name = users::full_name(&body.full_name)?;
     let show = app.shows.published(&body.show_id).await?;
     ensure_allowed(&app.store, &show.tenant_id).await?;
     let id = guests::id(&show.tenant_id, new_command_id());

@@ -140,7 +140,8 @@ impl Receipt {
     }
 
     fn add(&mut self, order: &Order, booking: &Booking, is_event: bool) {
-        let (ride, lines) = (&booking.ride, lines(order, booking));
+        let ride = &booking.ride;
+        let lines = lines(order, booking);
         self.total += order.ledger.sum(booking.id, None, Kind::is_charged);
         self.tax = self.seller.included_tax(self.total);
         let stops = format!("{} to {}", ride.origin.name, ride.destination.name);

@@ -270,7 +270,8 @@ async fn keep_wheelchair_places(
     call: Edit,
     Json(body): Json<WheelchairPlaces>,
 ) -> Result<Data<Empty>> {
-    let (present, bits) = (call.rules.entitlements, Entitlement::to_wire(Entitlement::WHEELCHAIR));
+    let present = call.rules.entitlements;
+    let bits = Entitlement::to_wire(Entitlement::WHEELCHAIR);
     let entitlements = if body.kept { present | bits } else { present & !bits };
     let rules = pb::SaleRules { entitlements, companion_needs_accessible: body.kept, ..call.rules };
     let update = pb::TripUpdate { rules: Some(rules), ..Default::default() };

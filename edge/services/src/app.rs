@@ -38,7 +38,8 @@ base::layer!(Services, sales::app::App);
 
 impl Services {
     pub fn new(below: sales::app::App) -> Result<App> {
-        let (config, store) = (&below.config, &below.store);
+        let config = &below.config;
+        let store = &below.store;
         crate::orders::sinks::check_kinds(config)?;
         let app = Arc::new(Self {
             search: Search::new(),

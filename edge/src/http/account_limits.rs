@@ -95,13 +95,15 @@ impl AccountLimits {
 
     /// Takes a token from every bucket, or from none.
     fn take(&self, limits: &[(Rate, String)]) -> Result<Attempt> {
-        let (mut buckets, now) = (self.buckets.lock(), Instant::now());
+        let mut buckets = self.buckets.lock();
+        let now = Instant::now();
         if buckets.len() + limits.len() > buckets.capacity() {
             buckets.retain(|_, full_at| *full_at > now);
             let live = buckets.len();
             buckets.reserve(live);
         }
-        let (mut taken, mut wait) = (Vec::new(), Duration::ZERO);
+        let mut taken = Vec::new();
+        let mut wait = Duration::ZERO;
         for (rate, key) in limits {
             let Rate { per_minute, burst } = rate.times(self.config.scale);
             let interval = Duration::from_secs(60) / per_minute.get();

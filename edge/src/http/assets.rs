@@ -97,7 +97,8 @@ fn serve(name: &str, request: &HeaderMap, caching: &'static str) -> Result<Respo
 /// every script has the same tokens afterwards.
 fn strip_comments(source: &str) -> String {
     let mut stripped = String::with_capacity(source.len());
-    let (mut in_comment, mut in_template) = (false, false);
+    let mut in_comment = false;
+    let mut in_template = false;
     for line in source.lines() {
         let trimmed = line.trim_start();
         let code = if in_template {

@@ -53,7 +53,8 @@ impl Drop for DetachOnDrop<'_> {
         if let Some(handler) = self.handler.take()
             && let Ok(runtime) = Handle::try_current()
         {
-            let (handler, running) = (handler.in_current_span(), self.detached.0.subscribe());
+            let handler = handler.in_current_span();
+            let running = self.detached.0.subscribe();
             runtime.spawn(async move {
                 let status = handler.await.status().as_u16();
                 tracing::debug!(status, "request finished without its client");

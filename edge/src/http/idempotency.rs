@@ -50,7 +50,8 @@ async fn run_once(
     let mut json: Value = serde_json::from_slice(&body).unwrap_or_else(|_| ids::hash(&body).into());
     json.sort_all_objects();
     let org = header(&parts.headers, orgs::HEADER).unwrap_or_default().to_owned();
-    let (store, lease) = (&app.store, app.config.http.timeout());
+    let store = &app.store;
+    let lease = app.config.http.timeout();
     let fingerprint = store.vault.index(&format!("{} {} {org} {json}", parts.method, parts.uri));
     let key = Key { store, id, user: &user.id, fingerprint, lease };
     if !key.claim().await? {

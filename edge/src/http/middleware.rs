@@ -51,7 +51,8 @@ pub(super) async fn handle(
     next: Next,
 ) -> Response {
     let started = Instant::now();
-    let (id, method) = (request_id(request.headers()), request.method().clone());
+    let id = request_id(request.headers());
+    let method = request.method().clone();
     let matched = request.extensions().get::<MatchedPath>().cloned();
     let route = matched.as_ref().map_or("unmatched", MatchedPath::as_str);
     let span = spans::request(&request, route, &id);
@@ -100,7 +101,8 @@ impl Gateway {
         if request.uri().path_and_query().is_some_and(|url| url.as_str().contains("%00")) {
             return Err(Error::invalid("url", "must not contain NUL characters"));
         }
-        let (app, settings) = (&self.app, &self.app.config.http);
+        let app = &self.app;
+        let settings = &self.app.config.http;
         let (mut parts, body) = request.into_parts();
         let address = self.proxies.client_address(peer, &parts.headers);
         if route.starts_with("/api/") || route.starts_with("/v1/") {
@@ -169,7 +171,8 @@ async fn buffer(body: Body, limit: usize) -> Result<Bytes> {
     if body.size_hint().lower() > limit as u64 {
         return Err(too_large());
     }
-    let (mut chunks, mut bytes) = (body.into_data_stream(), Vec::new());
+    let mut chunks = body.into_data_stream();
+    let mut bytes = Vec::new();
     while let Some(chunk) = chunks.next().await {
         bytes.extend_from_slice(&chunk.map_err(|error| Error::invalid("body", error))?);
         if bytes.len() > limit {

@@ -16,7 +16,8 @@ fn right_to_left_text_is_reordered_around_numbers_and_latin() {
 #[test]
 fn arabic_letters_take_their_joined_forms() {
     let ids = |text| shape(text).unwrap().remove(0).glyph_ids;
-    let (joined, alone) = (ids("ببب"), ids("ب")[0]);
+    let joined = ids("ببب");
+    let alone = ids("ب")[0];
     assert!(joined.len() == 3 && !joined.contains(&alone));
     assert!(joined[0] != joined[1] && joined[1] != joined[2]);
 }

@@ -5,7 +5,8 @@ use base::testing::Key;
 
 #[test]
 fn a_value_opens_only_unchanged_and_with_its_key() {
-    let (key, other) = (Key::new(&[1; 32]), Key::new(&[2; 32]));
+    let key = Key::new(&[1; 32]);
+    let other = Key::new(&[2; 32]);
     let sealed = key.seal("Zoë 李");
     assert_eq!(key.open(&sealed).as_deref(), Some("Zoë 李"));
     assert_ne!(sealed.0, key.seal("Zoë 李").0);

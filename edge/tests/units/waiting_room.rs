@@ -20,7 +20,8 @@ fn admission_stops_when_the_seats_are_promised() {
 #[test]
 fn the_rate_does_not_depend_on_the_number_of_rounds() {
     for (rate, step_ms) in [(1, 500), (90, 500), (90, 20), (6000, 750)] {
-        let (mut used_until_us, mut admitted) = (0, 0);
+        let mut used_until_us = 0;
+        let mut admitted = 0;
         for now in (0..=600_000).step_by(step_ms) {
             let allowance = Allowance::new(Some(rate), used_until_us, Time(now + 1));
             used_until_us = allowance.used_until_us(allowance.users as usize);

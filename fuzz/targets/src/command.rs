@@ -37,7 +37,8 @@ pub(crate) fn comes_back(command: &Command) {
 }
 
 fn apply(mut map: SeatMap, version: ClusterVersion, command: &Command) {
-    let (at, position) = (map.next_deadline().unwrap_or_default(), world::position(1_000));
+    let at = map.next_deadline().unwrap_or_default();
+    let position = world::position(1_000);
     let restored = decode_state(&encode_state(&map), &world::find);
     let mut restored = restored.expect("encoded state decodes");
     map.configure(version.into());

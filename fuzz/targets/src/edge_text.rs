@@ -30,7 +30,8 @@ pub fn run(bytes: &[u8]) {
         }
     }
     assert!(!fuzzing::stripe_signature("secret", text, bytes, 100));
-    let (proxy, client) = (IpAddr::from([10, 0, 0, 1]), IpAddr::from([192, 0, 2, 1]));
+    let proxy = IpAddr::from([10, 0, 0, 1]);
+    let client = IpAddr::from([192, 0, 2, 1]);
     fuzzing::forwarded_for(proxy, text);
     assert_eq!(fuzzing::forwarded_for(proxy, &format!("{text},{client}")), client);
     let _ = Config::parse(text, []);

@@ -11,7 +11,9 @@ use crate::Seed;
 
 /// Reads the input as a table, then as the value of one field.
 pub fn run(bytes: &[u8]) {
-    let (mut reader, mut record, mut previous) = (Reader::new(bytes), Record::default(), 0);
+    let mut reader = Reader::new(bytes);
+    let mut record = Record::default();
+    let mut previous = 0;
     while let Ok(Some(line)) = reader.next_record(&mut record, b',', 2) {
         assert!(line == previous + 1 && record.filled() <= record.len());
         previous = reader.line;

@@ -42,10 +42,15 @@ pub(crate) fn trip() -> SeatMap {
 /// A command of every kind, and a name for each.
 pub(crate) fn commands() -> Vec<(&'static str, Command)> {
     let part = |options: &mut HoldOptions| {
-        let (mark, trip) = (options.bundle.get_or_insert_default(), world::trip_id());
-        (mark.lead_trip, mark.trips) = (trip.as_str().into(), vec![trip.as_str().into()]);
+        let mark = options.bundle.get_or_insert_default();
+        let trip = world::trip_id();
+        mark.lead_trip = trip.as_str().into();
+        mark.trips = vec![trip.as_str().into()];
     };
-    let split = |new: &mut HoldOptions| (new.split_seats, new.cheapest_class) = (true, true);
+    let split = |new: &mut HoldOptions| {
+        new.split_seats = true;
+        new.cheapest_class = true;
+    };
     let abort = BundleAction::Abort { failure: vec![1], failed_to_confirm: true };
     let bodies = [
         ("update-selection", selection_rules()),
@@ -79,24 +84,35 @@ pub(crate) fn v5_steps() -> impl Iterator<Item = (&'static str, Command)> {
 }
 
 fn selection_rules() -> CommandBody {
-    let (mut update, mut policy) = (Box::<Update>::default(), TripPolicy::default());
-    (policy.whole_units, policy.no_single_gaps) = (true, true);
-    (update.layout, update.rules) = (Some(Arc::clone(&LAYOUT)), Some((Rules::default(), policy)));
+    let mut update = Box::<Update>::default();
+    let mut policy = TripPolicy::default();
+    policy.whole_units = true;
+    policy.no_single_gaps = true;
+    update.layout = Some(Arc::clone(&LAYOUT));
+    update.rules = Some((Rules::default(), policy));
     Manage::Update(update).into()
 }
 
 fn class() -> CommandBody {
     let mut class = ClassUpdate::default();
-    (class.name, class.zone, class.nested) = ("saver".into(), "main".into(), Some(true));
-    (class.limit, class.to_stop, class.closes_at_ms) = (Some(2), 1, Some(900_000));
+    class.name = "saver".into();
+    class.zone = "main".into();
+    class.nested = Some(true);
+    class.limit = Some(2);
+    class.to_stop = 1;
+    class.closes_at_ms = Some(900_000);
     Manage::SetClass(class).into()
 }
 
 fn classes() -> CommandBody {
-    let (mut all, mut class) = (ClassChanges::default(), ClassUpdate::default());
-    (class.name, class.closed, class.to_stop) = ("flex".into(), Some(true), 1);
+    let mut all = ClassChanges::default();
+    let mut class = ClassUpdate::default();
+    class.name = "flex".into();
+    class.closed = Some(true);
+    class.to_stop = 1;
     class.limit = Some(1);
-    (all.changes, all.replace) = (vec![class], true);
+    all.changes = vec![class];
+    all.replace = true;
     Manage::SetClasses(all).into()
 }
 

@@ -19,8 +19,10 @@ pub(crate) static LAYOUT: LazyLock<Arc<Layout>> = LazyLock::new(|| {
 });
 
 static TRIP: LazyLock<SeatMap> = LazyLock::new(|| {
-    let (mut map, mut settings) = (world::busy(), EntrySettings::from(ClusterVersion::V3));
-    (settings.outage_ms, settings.idempotency_window_ms) = (700, 60_000);
+    let mut map = world::busy();
+    let mut settings = EntrySettings::from(ClusterVersion::V3);
+    settings.outage_ms = 700;
+    settings.idempotency_window_ms = 60_000;
     map.configure(settings);
     let spill = CommandBody::Forget { before: map.clock() };
     for (number, body) in
@@ -41,12 +43,17 @@ pub(crate) fn trip() -> SeatMap {
 /// A command of every kind, and a name for each.
 pub(crate) fn commands() -> Vec<(&'static str, Command)> {
     let mut seats = Channel::default();
-    (seats.name, seats.seats, seats.release_at_ms) = ("office".into(), vec!["1A".into()], 9);
+    seats.name = "office".into();
+    seats.seats = vec!["1A".into()];
+    seats.release_at_ms = 9;
     let mut options = HoldOptions::default();
-    (options.channel, options.entitlements) = ("agent".into(), Attributes::KEPT.bits());
+    options.channel = "agent".into();
+    options.entitlements = Attributes::KEPT.bits();
     let hold = world::hold(world::names(&["1A"])).with_options(options);
-    let (mut stops, mut guard) = (Conditions::default(), TripGuard::default());
-    (stops.from_stop, guard.version) = ("first".into(), Some(7));
+    let mut stops = Conditions::default();
+    let mut guard = TripGuard::default();
+    stops.from_stop = "first".into();
+    guard.version = Some(7);
     let by_stop = world::hold(world::names(&["1A"])).with_conditions(stops);
     let details = TripDetails::new(stop_details(), "key".into());
     let bodies = [
@@ -72,15 +79,19 @@ pub(crate) fn commands() -> Vec<(&'static str, Command)> {
 
 fn policy() -> TripPolicy {
     let mut policy = TripPolicy::default();
-    (policy.close_at_departure, policy.close_offset_ms) = (true, 900_000);
-    (policy.entitlements, policy.companion_needs_accessible) = (Attributes::KEPT.bits(), true);
+    policy.close_at_departure = true;
+    policy.close_offset_ms = 900_000;
+    policy.entitlements = Attributes::KEPT.bits();
+    policy.companion_needs_accessible = true;
     policy.archive_after_ms = 50_000;
     policy
 }
 
 fn update(layout: &Arc<Layout>) -> CommandBody {
     let mut update = Box::<Update>::default();
-    (update.title, update.source, update.force) = (Some("Delayed".into()), Some(7), true);
+    update.title = Some("Delayed".into());
+    update.source = Some(7);
+    update.force = true;
     update.stops = Some(world::open().stops.clone());
     update.rules = Some((Rules::default(), policy()));
     update.capacities = vec![("floor".into(), 300)];
@@ -90,21 +101,27 @@ fn update(layout: &Arc<Layout>) -> CommandBody {
 
 fn stop_details() -> Vec<StopDetails> {
     let mut stop = StopDetails::default();
-    (stop.id, stop.station, stop.expected_departure_ms) = ("first".into(), "main".into(), 9_000);
+    stop.id = "first".into();
+    stop.station = "main".into();
+    stop.expected_departure_ms = 9_000;
     vec![stop]
 }
 
 fn update_details() -> CommandBody {
     let mut update = Box::<Update>::default();
-    (update.stops, update.stop_details) = (Some(world::open().stops.clone()), stop_details());
-    (update.layout, update.source_key) = (Some(Arc::clone(&LAYOUT)), Some("key".into()));
+    update.stops = Some(world::open().stops.clone());
+    update.stop_details = stop_details();
+    update.layout = Some(Arc::clone(&LAYOUT));
+    update.source_key = Some("key".into());
     update.zone_mapping.insert("floor".into(), "floor".into());
     Manage::Update(update).into()
 }
 
 fn quota() -> CommandBody {
     let mut channel = Channel::default();
-    (channel.name, channel.zone, channel.quota) = ("agent".into(), "floor".into(), 5);
+    channel.name = "agent".into();
+    channel.zone = "floor".into();
+    channel.quota = 5;
     Manage::SetChannel(channel).into()
 }
 

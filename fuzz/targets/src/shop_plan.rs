@@ -14,7 +14,8 @@ pub fn run(bytes: &[u8]) {
     let parse = |text: &str| Plan::parse(Path::new("plan.toml"), text);
     match parse(text) {
         Ok(plan) => {
-            let (steps, mut written) = (plan.schedule(7), String::from("proves = ''\n"));
+            let steps = plan.schedule(7);
+            let mut written = String::from("proves = ''\n");
             for step in &steps {
                 let names = Vec::from_iter(step.faults.iter().map(|fault| fault.name()));
                 written += &format!("[[step]]\nfaults = {names:?}\nfor_ms = {}\n", step.for_ms);

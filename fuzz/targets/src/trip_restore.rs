@@ -15,8 +15,10 @@ const NAMES: [&str; 5] =
     ["restore-open", "restore-rearrange", "restore-return", "restore-rejoin", "restore-finish"];
 
 static STEPS: LazyLock<Vec<Command>> = LazyLock::new(|| {
-    let (id, mut map) = (world::trip_id(), managed::trip());
-    let (backup, now) = (TripImport::copy(&map), map.clock());
+    let id = world::trip_id();
+    let mut map = managed::trip();
+    let backup = TripImport::copy(&map);
+    let now = map.clock();
     let delete = world::command(800, Manage::Delete { archive: false, force: true }.into());
     let (_, feed) = record_feed(&id, &mut map, |map| map.apply(now, world::position(800), &delete));
     let mut changes = TripChanges::default();

@@ -136,8 +136,11 @@ fn history() -> Vec<Vec<Op>> {
 fn framed(mut bytes: &[u8]) -> Vec<u8> {
     let mut batches: Vec<Vec<RawRecord<'_>>> = vec![Vec::new()];
     while bytes.len() >= 12 {
-        let (kind, slot, group) = (bytes.get_u8(), bytes.get_u8(), bytes.get_u8() & 3);
-        let (index, length) = (bytes.get_u64_le(), bytes.get_u8());
+        let kind = bytes.get_u8();
+        let slot = bytes.get_u8();
+        let group = bytes.get_u8() & 3;
+        let index = bytes.get_u64_le();
+        let length = bytes.get_u8();
         let payload = &bytes[..bytes.len().min(length.into())];
         bytes.advance(payload.len());
         let record =

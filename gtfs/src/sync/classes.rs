@@ -51,7 +51,8 @@ impl Import<'_> {
 /// Anticipates the node's checks, so that a sync does not shorten a trip and then fail to open the
 /// one that takes over.
 fn find_mistake(class: &SetClass, earlier: &[SetClass], layout: &pb::Layout) -> Option<String> {
-    let (SetClass { name, zone, .. }, [opens, closes]) = (class, window_ms(class));
+    let SetClass { name, zone, .. } = class;
+    let [opens, closes] = window_ms(class);
     let overlaps = |it: &SetClass| {
         it.name == *name && (it.zone == *zone || it.zone.is_empty() || zone.is_empty())
     };

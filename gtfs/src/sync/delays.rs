@@ -15,7 +15,8 @@ pub(super) fn restore_published_times(trips: &mut [OnSale], departures: &[Depart
         *delay_s = departure.start - start;
         let new = by_key.get(&*departure.key).filter(|it| it.start == departure.start);
         adopted.extend(new.filter(|_| *delay_s != 0).map(|new| (at, *new, departure.times)));
-        (departure.start, departure.times) = (start, times);
+        departure.start = start;
+        departure.times = times;
     }
     if adopted.is_empty() {
         return;
@@ -24,7 +25,9 @@ pub(super) fn restore_published_times(trips: &mut [OnSale], departures: &[Depart
     adopted.retain(|&(at, new, _)| !rivals.suggest_reused_id(at, new));
     for (at, new, times) in adopted {
         let OnSale { departure, delay_s, .. } = &mut trips[at];
-        (departure.start, departure.times, *delay_s) = (new.start, times, 0);
+        departure.start = new.start;
+        departure.times = times;
+        *delay_s = 0;
     }
 }
 

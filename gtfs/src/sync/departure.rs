@@ -87,7 +87,8 @@ impl Section<'_> {
             let of = |at: usize| (other.start + is.times[at] - self.start - was.times[at]).abs();
             of(0).min(of(1))
         };
-        let (mut rest, mut common) = (other.visits, Vec::new());
+        let mut rest = other.visits;
+        let mut common = Vec::new();
         for (index, was) in self.visits.iter().enumerate() {
             let is_near = |is: &Visit| same(was, is) && shift(was, is) <= window_s;
             if let Some(at) = rest.iter().position(is_near) {

@@ -44,7 +44,8 @@ impl Importer<'_> {
 
     /// Removes the departures that have no live trip, or depend on a trip outside the group.
     fn remove_blocked(&self, group: &mut Group<'_>) {
-        let (mut trips, mut dependents) = (HashMap::new(), HashMap::<_, Vec<_>>::new());
+        let mut trips = HashMap::new();
+        let mut dependents = HashMap::<_, Vec<_>>::new();
         for (&at, instance) in &*group {
             if let Some(Target::Existing(trip)) = self.survey.target(self.import, at, instance)
                 && !trip.cancelled

@@ -203,7 +203,8 @@ impl Outcome {
     }
 
     pub(super) fn leave_unreadable(&mut self, cause: &str) {
-        (self.status, self.details) = (Status::Unreadable, vec![cause.to_owned()]);
+        self.status = Status::Unreadable;
+        self.details = vec![cause.to_owned()];
     }
 
     pub(super) fn refuse(&mut self, refusal: Refusal) {
@@ -212,13 +213,15 @@ impl Outcome {
             Refusal::Outdated => Code::VersionMismatch,
             _ => Code::IdReused,
         };
-        let (code, message) = (meaning(code).name, refusal.to_string());
+        let code = meaning(code).name;
+        let message = refusal.to_string();
         self.error = Some(TripError { code, message, refusal: Some(refusal) });
     }
 
     pub(super) fn with_result(mut self, result: Result<(), client_sdk::Error>) -> Self {
         if let Err(error) = result {
-            let (code, message) = (meaning(error.code()).name, error.to_string());
+            let code = meaning(error.code()).name;
+            let message = error.to_string();
             self.error = Some(TripError { code, message, refusal: None });
         }
         self

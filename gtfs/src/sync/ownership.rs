@@ -72,7 +72,8 @@ impl<'a> Ownership<'a> {
     fn knows(&self, stop: &pb::Stop) -> bool {
         self.stop_names.contains(&normalized(&stop.name))
             || self.names_by_id.get(&stop.id).is_some_and(|name| {
-                let (old, new) = (stop.name.to_lowercase(), name.to_lowercase());
+                let old = stop.name.to_lowercase();
+                let new = name.to_lowercase();
                 old.contains(&new) || new.contains(&old)
             })
     }

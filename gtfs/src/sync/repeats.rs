@@ -13,7 +13,8 @@ use super::{Import, hash};
 pub(super) fn find(import: &Import<'_>, survey: &Survey) -> HashMap<usize, String> {
     let routes: HashMap<_, _> =
         import.feed.trips.iter().map(|trip| (&trip.route_id, &trip.route)).collect();
-    let (mut firsts, mut repeats) = (HashMap::<u64, String>::new(), HashMap::new());
+    let mut firsts = HashMap::<u64, String>::new();
+    let mut repeats = HashMap::new();
     for (index, instance) in import.instances(survey.margin).enumerate() {
         let id = match survey.target(import, index, &instance) {
             Some(Target::Existing(trip)) if trip.cancelled && !trip.withdrawn => continue,

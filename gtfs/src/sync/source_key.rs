@@ -36,7 +36,8 @@ pub(super) struct SourceKey {
 
 impl SourceKey {
     pub(super) fn new(feed: &Feed, instance: &TripInstance, stops: &[pb::Stop]) -> Self {
-        let (trip, route) = (instance.trip_key.clone(), source_tag(&instance.route_id));
+        let trip = instance.trip_key.clone();
+        let route = source_tag(&instance.route_id);
         let schedule = Some(Schedule::of(stops));
         let prefix = feed.key_prefix.len();
         let mut key =
@@ -68,7 +69,8 @@ impl SourceKey {
     /// The stored key, or what the trip's id says of it.
     pub(super) fn or_from_id(feed: &Feed, trip: &pb::GetTripResponse) -> Self {
         Self::of(trip).unwrap_or_else(|| {
-            let (trip, prefix) = (trip.trip_id.clone(), feed.key_prefix.len());
+            let trip = trip.trip_id.clone();
+            let prefix = feed.key_prefix.len();
             Self { trip, route: 0, prefix, schedule: None, withdrawn: false, stops: String::new() }
         })
     }

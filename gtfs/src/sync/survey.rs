@@ -185,7 +185,8 @@ impl Survey {
         if owner == Owner::OtherFeed {
             return;
         }
-        let (rules, totals) = (trip.rules.unwrap_or_default(), trip.totals.unwrap_or_default());
+        let rules = trip.rules.unwrap_or_default();
+        let totals = trip.totals.unwrap_or_default();
         let is_current =
             !trip.cancelled && trip.source == import.source && (import.rules)(rules) == rules;
         let definition = (is_current && !classes::are_pending(trip.rules)).then_some(definition);
@@ -271,7 +272,8 @@ impl Survey {
         index: usize,
         instance: &TripInstance,
     ) -> Option<Target<'_>> {
-        let (key, day) = (&instance.trip_key, instance.service_date);
+        let key = &instance.trip_key;
+        let day = instance.service_date;
         match self.matches.of_departures.get(index).unwrap_or(&Match::None) {
             Match::One(trip) => {
                 let trip = &self.trips[*trip];

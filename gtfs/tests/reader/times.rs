@@ -58,7 +58,8 @@ fn hours_go_on_past_midnight_and_past_a_hundred() {
 fn a_day_belongs_to_the_time_zone_of_the_agency() {
     let tokyo = trip_with("8:00:00", "9:00:00").with("agency.txt", "agency_timezone\nAsia/Tokyo\n");
     let utc = trip_with("8:00:00", "9:00:00").without("agency.txt");
-    let (in_tokyo, in_utc) = (ends_on(&tokyo, DAY), ends_on(&utc, DAY));
+    let in_tokyo = ends_on(&tokyo, DAY);
+    let in_utc = ends_on(&utc, DAY);
     assert_eq!(in_utc, (1_780_300_800, 1_780_304_400));
     assert_eq!(in_tokyo, (in_utc.0 - 9 * 3_600, in_utc.1 - 9 * 3_600));
 }
@@ -114,7 +115,8 @@ fn a_service_runs_on_its_weekdays_except_where_its_dates_say_otherwise() {
 fn a_shift_keeps_local_times_and_moves_the_day() {
     // From a winter day to a summer day: still 08:00, an hour earlier in UTC.
     let feed = trip_with("8:00:00", "10:00:00").read().expect("the feed is readable");
-    let (old, new) = (date(2026, 1, 10), date(2030, 7, 20));
+    let old = date(2026, 1, 10);
+    let new = date(2030, 7, 20);
     let shift = Shift::between(old, new);
     let trips: Vec<TripInstance> = feed.instances(old, 2, shift).collect();
     let keys: Vec<&str> = trips.iter().map(|trip| trip.trip_key.as_str()).collect();

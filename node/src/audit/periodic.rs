@@ -121,7 +121,8 @@ async fn compare(auditor: &Auditor, shard: ShardId, index: u64) {
     let results: Vec<_> = join_all(voters.iter().map(fetch)).await.into_iter().flatten().collect();
     let mut violations = super::violations(&results);
     violations.truncate(MAX_VIOLATIONS);
-    let (shard, now_ms) = (shard.get(), auditor.clock.wall_ms());
+    let shard = shard.get();
+    let now_ms = auditor.clock.wall_ms();
     let mut outcomes = auditor.outcomes.lock();
     outcomes.completed += 1;
     if !violations.is_empty() {

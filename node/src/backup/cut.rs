@@ -94,8 +94,10 @@ async fn attempt(taker: &CutTaker) -> Result<(Marks, Bytes), Problem> {
         taker.metadata.catch_up().await?;
         Ok::<_, Problem>(taker.metadata.export())
     };
-    let (metadata, resumed) = (paused.await, cut.step(CutStep::Resume).await);
-    let (metadata, mut marks) = (metadata?, Marks::new());
+    let metadata = paused.await;
+    let resumed = cut.step(CutStep::Resume).await;
+    let metadata = metadata?;
+    let mut marks = Marks::new();
     for (leader, result) in resumed {
         marks.extend(result?.marks.iter().map(|mark| (mark.shard, (leader, mark.index))));
     }

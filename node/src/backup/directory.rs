@@ -89,7 +89,8 @@ mod tests {
     #[test]
     fn only_an_empty_or_half_restored_directory_is_claimed() {
         let dir = tempfile::tempdir().unwrap();
-        let (dir, data) = (dir.path(), dir.path().join("data"));
+        let dir = dir.path();
+        let data = dir.join("data");
         fs::create_dir(dir.join(LOST_AND_FOUND)).unwrap();
         let first = ClaimedDirectory::claim(dir).unwrap();
         fs::write(&data, "half").unwrap();

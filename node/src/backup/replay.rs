@@ -258,7 +258,8 @@ impl Replay<'_> {
         let done = self.handle.set_time_back(Timestamp::from_unix_ms(unix_ms)).await;
         if self.time_ms > unix_ms {
             // The last entry is part of the seed that the nodes compare.
-            (self.time_ms, self.last.time_ms) = (unix_ms, unix_ms);
+            self.time_ms = unix_ms;
+            self.last.time_ms = unix_ms;
         }
         done.map_err(|why| failed(self.shard, why))
     }

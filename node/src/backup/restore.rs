@@ -141,7 +141,8 @@ impl Restore {
             Arc::new(RealDisk::new()),
             Arc::new(GrpcTransport::default()),
         )?;
-        let (mut retention, shares) = (options.retention.per_node(), shards.len().max(1));
+        let mut retention = options.retention.per_node();
+        let shares = shards.len().max(1);
         retention.feed_bytes /= shares;
         let identity = Identity {
             format: identity::FORMAT,
@@ -246,10 +247,12 @@ impl Restore {
         let mut id = Context::new(&SHA256);
         id.update(backup_id.as_bytes());
         id.update(if self.drill { b" drill" } else { b"" });
-        let (mut term, mut index) = (0, 0);
+        let mut term = 0;
+        let mut index = 0;
         for last in lasts {
             id.update(&last.encode_length_delimited_to_vec());
-            (term, index) = (last.term.max(term), last.index.max(index));
+            term = last.term.max(term);
+            index = last.index.max(index);
         }
         for (node, address) in &voters {
             id.update(format!("{node} {address}\n").as_bytes());

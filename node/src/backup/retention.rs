@@ -59,7 +59,8 @@ impl ArchiveRetention {
 
     /// The shards whose local log continues where a live archiver has stopped, ascending.
     pub(crate) fn unarchived_shards(&self) -> Vec<u32> {
-        let (records, now_ms) = (Records::read(&self.metadata.state()), self.now_ms());
+        let records = Records::read(&self.metadata.state());
+        let now_ms = self.now_ms();
         let continues = |Shard { replica, .. }: &Shard| {
             records.first_needed(replica.shard(), now_ms).is_some_and(|needed| {
                 let status = replica.status();
@@ -71,7 +72,8 @@ impl ArchiveRetention {
 
     /// How close the node is to the two limits at which it stops keeping the log for an archiver.
     pub(crate) fn resources(&self) -> impl Iterator<Item = pb::ResourceUse> + use<> {
-        let (records, now_ms) = (Records::read(&self.metadata.state()), self.now_ms());
+        let records = Records::read(&self.metadata.state());
+        let now_ms = self.now_ms();
         let log = records.first_needed(0, now_ms).map(|_| pb::ResourceUse {
             resource: pb::Resource::ArchiveRetention.into(),
             used: self.wal.stats().segments as u64,
@@ -83,7 +85,8 @@ impl ArchiveRetention {
 
     /// The log also has the earlier entries of shards that were split off.
     fn first_kept(&self, Shard { replica, .. }: &Shard) -> Option<u64> {
-        let (records, now_ms) = (Records::read(&self.metadata.state()), self.now_ms());
+        let records = Records::read(&self.metadata.state());
+        let now_ms = self.now_ms();
         let needed_for = |shard| {
             let last_index = replica.last_index_for(shard)?;
             records.first_needed(shard, now_ms).filter(|&index| index <= last_index)

@@ -79,7 +79,8 @@ pub(crate) fn server(
 impl BackupService {
     /// The local replica of a shard.
     fn shard(&self, number: u32) -> Result<Shard, Problem> {
-        let (shards, id) = (&self.sources.shards, self.sources.shards.id(number)?);
+        let shards = &self.sources.shards;
+        let id = self.sources.shards.id(number)?;
         shards.serving(id).map(|shard| Shard::clone(&shard)).ok_or_else(|| shards.not_here(id))
     }
 
@@ -101,7 +102,8 @@ impl BackupService {
             accepts_fragments: request.accepts_fragments,
             messages,
         };
-        let (closing, shard) = (closed(self.closing.clone()), request.shard);
+        let closing = closed(self.closing.clone());
+        let shard = request.shard;
         tokio::spawn(async move {
             let sent = tokio::select! {
                 sent = stream.send_all(export) => sent,
@@ -232,7 +234,8 @@ struct ExportStream {
 impl ExportStream {
     /// Returns the bytes sent. The pin is released on return.
     async fn send_all(&self, mut export: Export) -> Result<usize, Problem> {
-        let (last_index, wal_start) = (self.last_index, self.wal.stats().position);
+        let last_index = self.last_index;
+        let wal_start = self.wal.stats().position;
         let header = timeout(AUDIT_TIMEOUT, self.header(&mut export)).await;
         self.send(Part::Header(header.map_err(|_| unavailable("the audit timed out"))?)).await?;
         let mut total = 0;
@@ -342,7 +345,8 @@ mod tests {
         let records = vec![record(1), record(MAX_PEER_MESSAGE_BYTES / 7 + 1)];
         let chunks = fragments(pb::BackupChunk { records: records.clone(), entries: Vec::new() });
         assert!(chunks.iter().all(|chunk| chunk.encoded_len() < MAX_PEER_MESSAGE_BYTES));
-        let (sent, mut pending) = (chunks.into_iter().flat_map(|it| it.records), Vec::new());
+        let sent = chunks.into_iter().flat_map(|it| it.records);
+        let mut pending = Vec::new();
         assert!(sent.filter_map(|it| join_fragments(&mut pending, it)).eq(records));
     }
 }

@@ -35,7 +35,8 @@ pub(crate) struct Recovery {
 pub(crate) async fn run(recovery: Recovery, trips: impl Trips) {
     let mut polls = interval(POLL_INTERVAL);
     polls.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let (mut waiting, mut running) = (VecDeque::new(), FuturesUnordered::new());
+    let mut waiting = VecDeque::new();
+    let mut running = FuturesUnordered::new();
     // The parts that are waiting or running.
     let mut known = BTreeSet::<PartId>::new();
     loop {

@@ -68,8 +68,10 @@ impl SeasonStore {
         &self,
         request: &pb::ListSeasonsRequest,
     ) -> Result<pb::ListSeasonsResponse, Problem> {
-        let (state, size) = (self.state().await?, page_size(request.page_size));
-        let (prefix, after) = (key(&request.prefix), key(&request.page_token));
+        let state = self.state().await?;
+        let size = page_size(request.page_size);
+        let prefix = key(&request.prefix);
+        let after = key(&request.page_token);
         let stored = state.scan(&prefix).filter(|(key, _)| *key > after.as_str());
         let found = stored.take(size + 1).map(|(_, season)| decode(season));
         let found = found.collect::<Result<Vec<_>, _>>()?;
@@ -82,7 +84,8 @@ impl SeasonStore {
 
     /// Concurrent writes can exceed the limits slightly.
     pub(crate) async fn set(&self, season: &pb::Season) -> Result<(), Problem> {
-        let (key, value) = (key(&season.name), Bytes::from(season.encode_to_vec()));
+        let key = key(&season.name);
+        let value = Bytes::from(season.encode_to_vec());
         check_room(&*self.state().await?, &key, &value)?;
         self.write(Transaction::default().put(key, value)).await
     }
@@ -93,7 +96,8 @@ impl SeasonStore {
         mut season: pb::Season,
         trip: &str,
     ) -> Result<pb::Season, Problem> {
-        let (key, old) = (key(&season.name), Bytes::from(season.encode_to_vec()));
+        let key = key(&season.name);
+        let old = Bytes::from(season.encode_to_vec());
         season.trip_ids.push(trip.to_owned());
         check_trips(&season.trip_ids)?;
         let value = Bytes::from(season.encode_to_vec());

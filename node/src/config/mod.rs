@@ -233,7 +233,8 @@ impl Default for Raft {
 impl Raft {
     /// Lowers an unset minimum election timeout if the file sets a maximum at or below it.
     fn fit_default_minimum(&mut self) {
-        let (min, max) = (&mut self.election_timeout_min_ms, &self.election_timeout_max_ms);
+        let min = &mut self.election_timeout_min_ms;
+        let max = &self.election_timeout_max_ms;
         if min.span().is_empty() && min.get_ref() >= max.get_ref() {
             *min = plain(self.heartbeat_ms.get_ref().saturating_mul(3));
         }
@@ -370,7 +371,8 @@ impl Config {
             if range.contains(&found) {
                 return Ok(());
             }
-            let (min, max) = (range.start, range.end - 1);
+            let min = range.start;
+            let max = range.end - 1;
             Err((value.span(), format!("{name} must be between {min} and {max}, got {found}")))
         };
         let wide = |value: &Spanned<u32>| Spanned::new(value.span(), u64::from(*value.get_ref()));
@@ -393,7 +395,8 @@ impl Config {
     }
 
     fn check_timeouts(&self) -> Result<(), (Range<usize>, String)> {
-        let (heartbeat, min) = (&self.raft.heartbeat_ms, &self.raft.election_timeout_min_ms);
+        let heartbeat = &self.raft.heartbeat_ms;
+        let min = &self.raft.election_timeout_min_ms;
         let max = &self.raft.election_timeout_max_ms;
         if *min.get_ref() < 3 * heartbeat.get_ref() {
             let reason = format!(

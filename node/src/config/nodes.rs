@@ -247,7 +247,8 @@ mod tests {
     }
 
     fn parse(nodes: &[&str]) -> Result<BTreeMap<u64, NodeSpec>, String> {
-        let (path, text) = (Path::new("c.toml"), text(nodes));
+        let path = Path::new("c.toml");
+        let text = text(nodes);
         let config = Config::parse(path, &text).map_err(|error| error.to_string())?;
         StartOptions::parse(path, &text).unwrap().nodes(&config)
     }

@@ -100,7 +100,8 @@ impl Discovery {
         if stored > 0 && control.directory.map().placements.is_empty() {
             control.directory.require_groups(raft.local_groups().len() as u32);
         }
-        let (started, logged) = (Instant::now(), BTreeSet::new());
+        let started = Instant::now();
+        let logged = BTreeSet::new();
         let seeds = options.join.clone();
         let may_join = options.auto_join || !seeds.is_empty();
         let mut discovery = Self { control, group, seeds, may_join, stored, started, logged };
@@ -142,7 +143,8 @@ impl Discovery {
     /// Asks every known node, or else only the members that are down. Those learn this node's
     /// address from the request.
     async fn ask(&mut self, all: bool) -> Round {
-        let (directory, survey) = (Arc::clone(&self.control.directory), self.control.survey());
+        let directory = Arc::clone(&self.control.directory);
+        let survey = self.control.survey();
         let known = directory.map();
         let is_member = |id| map::is_adopted(&known) && map::is_present(map::state_of(&known, id));
         let mut nodes: Vec<(u64, String)> = directory.addresses().into_iter().collect();
@@ -204,7 +206,8 @@ impl Discovery {
         if !self.seeds.is_empty() || !directory.map().placements.is_empty() {
             return;
         }
-        let (nodes, factor) = (directory.configured.len(), self.control.options.replication_factor);
+        let nodes = directory.configured.len();
+        let factor = self.control.options.replication_factor;
         let is_complete = self.stored == directory.shard_count as usize;
         let may_be_member = self.stored > 0
             || !directory.announced(true).is_empty()
@@ -227,7 +230,8 @@ impl Discovery {
     /// `Some` if the metadata replica should start now, with whether its group exists.
     fn metadata_group_exists(&self, round: &Round) -> Option<bool> {
         let directory = &self.control.directory;
-        let (known, founders) = (directory.map(), directory.founders());
+        let known = directory.map();
+        let founders = directory.founders();
         if self.control.metadata.replica().is_some() || !founders.contains(&directory.id) {
             return None;
         }
@@ -242,7 +246,8 @@ impl Discovery {
 
     /// Whether the map lacks this node or its current addresses, and the node can correct that.
     fn needs_registration(&self) -> bool {
-        let (known, own) = (self.control.directory.map(), self.control.directory.own_member());
+        let known = self.control.directory.map();
+        let own = self.control.directory.own_member();
         map::is_adopted(&known)
             && map::member(&known, own.node_id).map_or(self.may_join, |member| {
                 member.state() != MemberState::Removed && !super::join::is_registered(member, &own)
@@ -253,7 +258,8 @@ impl Discovery {
         if !self.needs_registration() {
             return;
         }
-        let (directory, join) = (&self.control.directory, self.may_join);
+        let directory = &self.control.directory;
+        let join = self.may_join;
         let helpers = round.described.iter().filter(|(_, it)| it.has_metadata_group);
         let helper = helpers.map(|(id, _)| *id).max_by_key(|_| rand::random::<u32>());
         let registered = match helper.filter(|_| self.control.metadata.live_leader().is_none()) {
@@ -270,7 +276,8 @@ impl Discovery {
     /// Logs where the configuration file and a current map disagree.
     fn compare_configuration(&mut self) {
         let directory = Arc::clone(&self.control.directory);
-        let (known, survey) = (directory.map(), self.control.survey());
+        let known = directory.map();
+        let survey = self.control.survey();
         if !map::is_adopted(&known) || self.started.elapsed() < STARTUP_PERIOD {
             return;
         }

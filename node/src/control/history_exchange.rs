@@ -72,12 +72,15 @@ impl Exchange {
 
     async fn round(&mut self) -> Result<(), String> {
         self.ask().await;
-        let (directory, local) = (&self.control.directory, self.local());
+        let directory = &self.control.directory;
+        let local = self.local();
         let mut foreign = Vec::from_iter(directory.history.foreign());
         foreign.sort_unstable_by_key(|(_, history)| std::cmp::Reverse(history.id));
-        let (peers, mut replaced) = (directory.addresses(), 0);
+        let peers = directory.addresses();
+        let mut replaced = 0;
         for (peer, theirs) in foreign {
-            let (own, id) = (local.history.id, theirs.id);
+            let own = local.history.id;
+            let id = theirs.id;
             let outdated = |event| {
                 format!(
                     "this node's data predates {event} of the cluster: it has history {own}, but \
@@ -107,7 +110,8 @@ impl Exchange {
 
     /// Asks the peers that have no control link, which needs equal histories when it is opened.
     async fn ask(&mut self) {
-        let (directory, survey) = (&self.control.directory, self.control.survey());
+        let directory = &self.control.directory;
+        let survey = self.control.survey();
         let own = directory.history.own();
         let is_new = self.announced.replace(own.id) != Some(own.id);
         let foreign = directory.history.foreign();

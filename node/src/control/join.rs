@@ -162,7 +162,8 @@ pub(super) async fn register(
     client: Result<ControlClient<Channel>, String>,
     join: bool,
 ) -> Result<(), Problem> {
-    let (cluster_id, member) = (directory.peer_cluster_id(), Some(directory.own_member()));
+    let cluster_id = directory.peer_cluster_id();
+    let member = Some(directory.own_member());
     let mut client = client.map_err(|why| unavailable(&why))?;
     let call = client.register_node(pb::RegisterNodeRequest {
         cluster_id,

@@ -181,7 +181,8 @@ async fn serve(
     drop(server.cast(NodeServerMessage::SubscribeToEvents { id: String::new(), subscription }));
 
     // A task that dials returns its peer's id.
-    let (mut tasks, mut dialled) = (JoinSet::<Option<u64>>::new(), BTreeSet::new());
+    let mut tasks = JoinSet::<Option<u64>>::new();
+    let mut dialled = BTreeSet::new();
     let mut maps = control.directory.watch();
     loop {
         let members = maps.borrow_and_update().clone();
@@ -192,7 +193,8 @@ async fn serve(
         }
         tokio::select! {
             Some(stream) = accepted.recv() => {
-                let (control, server) = (Arc::clone(control), server.clone());
+                let control = Arc::clone(control);
+                let server = server.clone();
                 tasks.spawn(async move {
                     run_session(&control, &server, stream, true).await;
                     None
@@ -243,7 +245,8 @@ async fn run_session(
     stream: Stream,
     is_server: bool,
 ) {
-    let (peer, label) = (stream.peer, format!("{LABEL_PREFIX}{:016x}", rand::random::<u64>()));
+    let peer = stream.peer;
+    let label = format!("{LABEL_PREFIX}{:016x}", rand::random::<u64>());
     let (ours, theirs) = tokio::io::duplex(BUFFER_BYTES);
     let transport = Box::new(Pipe { io: theirs, label: label.clone() });
     drop(server.cast(NodeServerMessage::ConnectionOpenedExternal { stream: transport, is_server }));

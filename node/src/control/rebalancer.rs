@@ -26,7 +26,8 @@ const MAX_TRANSFERS: usize = 16;
 const TRANSFER_PAUSE: Duration = Duration::from_millis(500);
 
 pub(crate) async fn run(control: Arc<Control>) {
-    let (mut maps, mut rebalancer) = (control.directory.watch(), None);
+    let mut maps = control.directory.watch();
+    let mut rebalancer = None;
     loop {
         let known = maps.borrow_and_update().clone();
         if map::is_adopted(&known) && control.metadata.live_leader() == Some(control.directory.id) {
@@ -90,7 +91,8 @@ impl<'a> Rebalancer<'a> {
         let started = progress::start_moves(&mut next, &targets, &plan, max_moves);
         self.control.metadata.replace_map(known, next).await?;
         for shard in started {
-            let (from, to) = (&known.placements[shard as usize].voters, &targets[shard as usize]);
+            let from = &known.placements[shard as usize].voters;
+            let to = &targets[shard as usize];
             info!(shard, ?from, ?to, "moving a shard");
         }
         Ok(())
@@ -128,7 +130,8 @@ impl<'a> Rebalancer<'a> {
         let followers = self.control.metadata.replica().map(|it| it.membership().followers);
         let mut changed = Vec::new();
         for member in next.members.iter_mut().filter(|member| map::is_present(member.state())) {
-            let (id, now) = (member.node_id, Instant::now());
+            let id = member.node_id;
+            let now = Instant::now();
             let reports = survey.reports.contains_key(&id) || id == self.control.directory.id;
             let silence = followers.as_ref().and_then(|all| all.get(&id)?.last_contact);
             let last_seen = self.last_seen.entry(id).or_insert(now);
@@ -147,7 +150,8 @@ impl<'a> Rebalancer<'a> {
 
     /// Orders the running moves and splits, and the deletion of leftover replicas.
     fn order_moves(&self, known: &ClusterMap, plan: &RebalancePlan, survey: &Survey) {
-        let (links, leaders) = (&self.control.links, survey.leaders());
+        let links = &self.control.links;
+        let leaders = survey.leaders();
         let order = |shard, term| Order { shard, revision: known.revision, term, to: 0 };
         for planned in plan.moves.iter().filter(|planned| planned.running) {
             // A new voter must know of the move first, or it could obey an older order to delete.
@@ -191,7 +195,8 @@ impl<'a> Rebalancer<'a> {
         plan: &RebalancePlan,
         survey: &Survey,
     ) -> bool {
-        let (leaders, now) = (survey.leaders(), Instant::now());
+        let leaders = survey.leaders();
+        let now = Instant::now();
         let current: Vec<u64> = leaders.values().map(|(report, _)| report.node).collect();
         if current != self.leaders.0 {
             self.leaders = (current, now);

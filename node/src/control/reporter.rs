@@ -29,7 +29,8 @@ pub(crate) struct Reporter {
 
 pub(crate) async fn run(reporter: Reporter, mut host: HostHandle) {
     let control = &reporter.control;
-    let (mut totals, mut draining) = ((0, 0), reporter.draining.clone());
+    let mut totals = (0, 0);
+    let mut draining = reporter.draining.clone();
     loop {
         totals =
             tokio::time::timeout(COUNT_TIMEOUT, count(&reporter.shards)).await.unwrap_or(totals);
@@ -70,7 +71,8 @@ pub(crate) async fn run(reporter: Reporter, mut host: HostHandle) {
 
 /// The trips and the live holds of all local replicas.
 async fn count(shards: &ShardTable) -> (u64, u64) {
-    let (mut trips, mut live_holds) = (0, 0);
+    let mut trips = 0;
+    let mut live_holds = 0;
     for shard in shards.local() {
         let counts = shard.handle.count().await;
         trips += counts.trips as u64;
@@ -84,7 +86,8 @@ fn led(reporter: &Reporter, shard: &LocalShard) -> Option<LedShard> {
     if !leadership.leads || !shard.replica.has_live_leader() {
         return None;
     }
-    let (number, membership) = (shard.handle.shard().get(), shard.replica.membership());
+    let number = shard.handle.shard().get();
+    let membership = shard.replica.membership();
     // Without the lease, another leader may have changed the membership since.
     let is_final = leadership.may_answer && membership.committed && !membership.is_joint();
     Some(LedShard {

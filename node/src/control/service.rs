@@ -53,7 +53,8 @@ impl control_server::Control for ControlService {
         &self,
         request: Request<pb::DescribeClusterRequest>,
     ) -> Result<Response<pb::DescribeClusterResponse>, Status> {
-        let (caller, request) = (Sender::of(&request), request.into_inner());
+        let caller = Sender::of(&request);
+        let request = request.into_inner();
         let directory = &self.control.directory;
         let known = directory.map();
         let is_adopted = map::is_adopted(&known);
@@ -96,7 +97,8 @@ impl control_server::Control for ControlService {
         &self,
         request: Request<pb::RegisterNodeRequest>,
     ) -> Result<Response<pb::RegisterNodeResponse>, Status> {
-        let (caller, request) = (Sender::of(&request), request.into_inner());
+        let caller = Sender::of(&request);
+        let request = request.into_inner();
         self.check_cluster(&request.cluster_id)?;
         let member = request.member.unwrap_or_default();
         caller.check(member.node_id)?;

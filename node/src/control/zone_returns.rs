@@ -66,7 +66,8 @@ mod tests {
 
     /// The seconds at which group 0 returns, if `is_possible` says when it could.
     fn returns(seconds: u64, is_spreading: bool, is_possible: impl Fn(u64) -> bool) -> Vec<u64> {
-        let (mut returns, start) = (ZoneReturns::default(), Instant::now());
+        let mut returns = ZoneReturns::default();
+        let start = Instant::now();
         let returns_at = |&second: &u64| {
             let now = start + Duration::from_secs(second);
             returns.observe(is_possible(second).then_some(0).into_iter(), now);

@@ -107,7 +107,8 @@ mod tests {
     #[test]
     fn a_first_start_on_a_full_disk_does_not_block_the_next() {
         let dir = tempfile::tempdir().unwrap();
-        let (dir, staged) = (dir.path(), dir.path().join("IDENTITY.new"));
+        let dir = dir.path();
+        let staged = dir.join("IDENTITY.new");
         let mine = Identity { format: FORMAT, cluster_id: "c".into(), node_id: 1, shards: 8 };
         std::os::unix::fs::symlink("/dev/full", &staged).unwrap();
         assert!(mine.claim(dir).is_err() && !dir.join(FILE).exists());

@@ -175,7 +175,8 @@ impl AnswerSink for Late {
 
 impl Late {
     fn later(&self, deliver: impl FnOnce(&dyn AnswerSink) + Send + 'static) {
-        let (sink, by) = (Arc::clone(&self.sink), self.by);
+        let sink = Arc::clone(&self.sink);
+        let by = self.by;
         tokio::spawn(async move {
             tokio::time::sleep(by).await;
             deliver(&*sink);

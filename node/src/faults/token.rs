@@ -42,7 +42,8 @@ impl Token {
 
     /// Compares without revealing the position of the first mismatch through timing.
     pub(crate) fn is(&self, presented: &str) -> bool {
-        let (mine, theirs) = (&self.0, presented.as_bytes());
+        let mine = &self.0;
+        let theirs = presented.as_bytes();
         let differs = mine.iter().zip(theirs).fold(0, |differs, (a, b)| differs | (a ^ b));
         differs == 0 && mine.len() == theirs.len()
     }

@@ -80,7 +80,8 @@ impl Histories {
 
     /// The peers that recently reported another history.
     pub(crate) fn foreign(&self) -> BTreeMap<u64, History> {
-        let (own, mut reports) = (self.id(), self.reports.lock());
+        let own = self.id();
+        let mut reports = self.reports.lock();
         reports.retain(|_, (at, _)| at.elapsed() < REPORT_TTL);
         let all = reports.iter().map(|(&node, (_, history))| (node, history.clone()));
         all.filter(|(_, history)| history.id != own && history.waits_for == 0).collect()

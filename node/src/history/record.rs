@@ -52,7 +52,8 @@ pub(crate) fn restored(previous: u64, node: u64, first: u64) -> History {
 /// The history after an unsafe recovery. Each survivor chooses an id, and the greatest wins.
 pub(crate) fn recovered(own: &History, lost: &BTreeSet<u64>, cluster_uid: u64) -> History {
     let lost = lost.iter().map(|&node_id| LostNode { node_id, history: own.id }).collect();
-    let (id, restore_id) = (next_id(own.id), own.restore_id);
+    let id = next_id(own.id);
+    let restore_id = own.restore_id;
     merged(
         own,
         &History { id, restore_id, lost, cluster_uid, drill: own.drill, ..History::default() },
@@ -126,7 +127,8 @@ mod tests {
 
     #[test]
     fn only_restored_and_blank_nodes_join_a_restore() {
-        let (old, new) = (History::default(), restored(0, 1, 1));
+        let old = History::default();
+        let new = restored(0, 1, 1);
         let waiting = node(2, &restored(0, 2, 1));
         assert_eq!([1, 4].map(|peer| waiting.relation(peer, &new)), [Adopt, Ignore]);
         assert_eq!(waiting.relation(1, &recovered(&old, &[3].into(), 9)), Ignore);

@@ -114,7 +114,8 @@ fn missing(dir: &Path, parts: &[&Part]) -> Vec<String> {
 fn check_one_cluster(dirs: &[PathBuf], identities: &[Identity]) -> Result<(), RecoveryError> {
     let uid_of = |dir: &PathBuf| map_file::load(dir).map(|it| it.cluster_uid).filter(|&it| it != 0);
     let has_uids = dirs.iter().any(|dir| uid_of(dir).is_some());
-    let (mut first, mut first_uid) = (None, None);
+    let mut first = None;
+    let mut first_uid = None;
     for (n, (dir, identity)) in dirs.iter().zip(identities).enumerate() {
         let history = record::load(dir).map_err(RecoveryError::History)?.id;
         let own = (&identity.cluster_id, identity.shards, history);

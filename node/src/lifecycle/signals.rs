@@ -26,7 +26,8 @@ pub async fn shutdown_signal(until_stdin_ends: bool) {
 async fn stdin_ended(enabled: bool) {
     let (sender, ended) = oneshot::channel();
     let wait = move || {
-        let (mut stdin, mut byte) = (std::io::stdin(), [0]);
+        let mut stdin = std::io::stdin();
+        let mut byte = [0];
         while matches!(stdin.read(&mut byte), Ok(1..)) {}
         // The send fails only if the node is already stopping.
         let _ = sender.send(());

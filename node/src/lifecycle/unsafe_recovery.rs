@@ -119,8 +119,8 @@ impl UnsafeRecovery {
                  the nodes {members}"
             )));
         }
-        let (history, data_dir) =
-            (record::recovered(&own, &lost, map.cluster_uid), data_dir.into());
+        let history = record::recovered(&own, &lost, map.cluster_uid);
+        let data_dir = data_dir.into();
         Ok(Self { identity, shards, metadata, data_dir, history, lost, is_salvaged })
     }
 
@@ -198,7 +198,8 @@ impl Store {
         modes: &BTreeMap<u32, RecoveryMode>,
         is_salvaged: bool,
     ) -> Result<Self, RecoveryError> {
-        let (groups, transport) = (0..config.shards, Arc::new(GrpcTransport::default()));
+        let groups = 0..config.shards;
+        let transport = Arc::new(GrpcTransport::default());
         let raft = match RaftNode::open(config, Arc::new(RealDisk::new()), transport) {
             Err(OpenError::Wal(WalError::Locked { .. })) => return Err(RecoveryError::Running),
             opened => opened?.0,
@@ -206,7 +207,8 @@ impl Store {
         let mode = |group| modes.get(&group).copied().unwrap_or_default();
         for shards in raft.local_groups() {
             if shards.clone().any(|shard| mode(shard) != mode(shards.start)) {
-                let (first, last) = (shards.start, shards.end - 1);
+                let first = shards.start;
+                let last = shards.end - 1;
                 return Err(RecoveryError::Invalid(format!(
                     "shards {first} to {last} share a Raft log; list all of them or none"
                 )));

@@ -33,7 +33,8 @@ pub(crate) async fn run(metadata: Metadata, shards: ShardTable, factor: u32, dat
         }
         is_seeded = true;
         let Some(map) = missing_map(&metadata, &shards, factor) else { continue };
-        let (members, factor) = (map.members.len(), map.replication_factor);
+        let members = map.members.len();
+        let factor = map.replication_factor;
         if members > 1 && !(2..=members).contains(&(factor as usize)) {
             warn!(members, factor, "the replication factor is 1 or exceeds the number of members");
         }
@@ -74,6 +75,7 @@ fn first_map(mut map: ClusterMap, shards: &ShardTable, factor: u32) -> Option<Cl
     }
     let widths = map.placements.iter().map(|placement| placement.voters.len() as u32);
     let widest = widths.clone().max().filter(|_| widths.min() > Some(0))?;
-    let (revision, cluster_uid) = (1, rand::random::<u64>().max(1));
+    let revision = 1;
+    let cluster_uid = rand::random::<u64>().max(1);
     Some(ClusterMap { revision, cluster_uid, replication_factor: factor.max(widest), ..map })
 }

@@ -57,7 +57,8 @@ impl State {
 /// # Errors
 /// If an export is malformed.
 pub fn metadata_at(before: &[u8], after: &[u8], time_ms: u64) -> io::Result<(Vec<u8>, bool)> {
-    let (mut values, later) = (decode(before)?, decode(after)?);
+    let mut values = decode(before)?;
+    let later = decode(after)?;
     let mut times = BTreeMap::new();
     for (key, value) in &later {
         let Some(of_key) = key.strip_prefix(TIME_PREFIX) else { continue };
@@ -90,7 +91,8 @@ mod tests {
     fn each_change_between_two_exports_counts_from_its_own_time() {
         let put = |key, ms| Transaction::default().put(key, "v".into()).at(ms).encode_to_vec();
         let deletion = Transaction::default().delete("old").at(30).encode_to_vec();
-        let (before, after) = (put("old", 1), [put("a", 10), put("b", 20), deletion].concat());
+        let before = put("old", 1);
+        let after = [put("a", 10), put("b", 20), deletion].concat();
         for (time_ms, expected) in [(9, "old"), (10, "a old"), (29, "a b old"), (30, "a b")] {
             let (exported, has_more) = metadata_at(&before, &after, time_ms).unwrap();
             let keys = decode(&exported).unwrap().into_keys().filter(|key| is_tracked(key));

@@ -247,7 +247,8 @@ mod tests {
 
     #[test]
     fn a_change_applies_once_and_only_to_the_revision_it_was_made_for() {
-        let (mut state, old) = (State::default(), cluster(3));
+        let mut state = State::default();
+        let old = cluster(3);
         let adopt =
             |cookie: &str| Command::Adopt(Adopt { map: old.clone(), cookie: cookie.into() });
         state.apply(1, adopt("first")).unwrap();
@@ -267,7 +268,8 @@ mod tests {
 
     #[test]
     fn a_transaction_takes_effect_entirely_or_not_at_all() {
-        let (mut state, one) = (State::default(), Bytes::from_static(b"1"));
+        let mut state = State::default();
+        let one = Bytes::from_static(b"1");
         let create = Transaction::default().expect("a/1", None).put("a/1", one.clone());
         let create = create.put("a/2", one.clone()).put("b", one.clone());
         state.apply(1, Command::Transact(create.clone())).unwrap();

@@ -52,7 +52,8 @@ fn readiness(obstacle: Option<String>) -> (StatusCode, String) {
 /// Collects the metrics from their components at scrape time. Each scrape has its own recorder,
 /// because a shared one would keep the series of shards that have moved away.
 pub(super) async fn metrics_text(State(monitor): State<Arc<Monitor>>) -> String {
-    let (reading, traffic) = (monitor.reading().await, &monitor.traffic);
+    let reading = monitor.reading().await;
+    let traffic = &monitor.traffic;
     let targets = monitor.control.targets(&monitor.control.directory.map()).await;
     let recorder = PrometheusBuilder::new().build_recorder();
     metrics::with_local_recorder(&recorder, || {

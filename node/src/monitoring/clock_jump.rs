@@ -45,7 +45,8 @@ impl Jumps {
                 let unix_ms = expected_ms.min(latest_ms).max(earliest_ms);
                 let step_ms = unix_ms.wrapping_sub(expected_ms).cast_signed();
                 if step_ms.unsigned_abs() >= MIN_STEP_MS {
-                    (self.total_ms, self.stepped_at_ms) = (self.total_ms + step_ms, uptime_ms);
+                    self.total_ms = self.total_ms + step_ms;
+                    self.stepped_at_ms = uptime_ms;
                 }
                 self.last = Some(Reading { unix_ms, uptime_ms });
             }
@@ -69,7 +70,8 @@ fn machine_uptime_ms() -> Option<u64> {
 
 /// Never returns.
 pub(crate) async fn watch(monitor: Arc<Monitor>) {
-    let (mut jumps, has_uptime) = (Jumps::default(), machine_uptime_ms().is_some());
+    let mut jumps = Jumps::default();
+    let has_uptime = machine_uptime_ms().is_some();
     loop {
         let uptime_ms =
             if has_uptime { machine_uptime_ms() } else { Some(monitor.clock.monotonic_ms()) };
@@ -99,7 +101,8 @@ mod tests {
 
     #[test]
     fn a_jump_is_reported_for_an_hour_or_until_it_is_corrected() {
-        let (start, jump) = ([100, 100, 0], [901, 901, 1]);
+        let start = [100, 100, 0];
+        let jump = [901, 901, 1];
         assert_eq!(
             jumps(&[start, jump, [4_500, 4_500, 3_600], [4_501, 4_501, 3_601]]),
             [0, 800, 800, 0]

@@ -47,7 +47,9 @@ pub(super) fn largest(offsets_ms: impl Iterator<Item = i64>) -> i64 {
 pub(crate) async fn log_changes(shards: ShardTable, clock: Arc<dyn Clock>, metadata: Metadata) {
     let change =
         |state: &mut bool, now: bool| (std::mem::replace(state, now) != now).then_some(now);
-    let (mut is_stalled, mut is_clock_wrong, mut is_time_wrong) = (false, false, false);
+    let mut is_stalled = false;
+    let mut is_clock_wrong = false;
+    let mut is_time_wrong = false;
     loop {
         metadata.set_log_time(shards.now(&*clock).as_unix_ms());
         tokio::time::sleep(POLL_INTERVAL).await;

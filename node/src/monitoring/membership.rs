@@ -24,7 +24,8 @@ pub(crate) fn publish(control: &Control, targets: &[Vec<u64>]) {
     let history = &control.directory.history;
     // A peer is counted for 10 s after it reports another history id.
     put("seatgrid_foreign_history_peers", "Peers with another history.", history.foreign().len());
-    let (known, survey) = (control.directory.map(), control.survey());
+    let known = control.directory.map();
+    let survey = control.survey();
     // The states are `joining`, `active`, `draining` and `leaving`.
     describe_gauge!("seatgrid_members", "Members by state.");
     for (state, name) in STATES {

@@ -176,7 +176,8 @@ impl Reading {
 
     /// Appends the histograms in Prometheus text format.
     pub(crate) fn write_histograms(&self, traffic: &Traffic, text: &mut String) {
-        let (all, answer_micros) = (&self.totals.metrics, traffic.answer_micros());
+        let all = &self.totals.metrics;
+        let answer_micros = traffic.answer_micros();
         let answer = Description {
             // Latency is sampled once per unary call or pipeline message.
             name: "seatgrid_answer_seconds",

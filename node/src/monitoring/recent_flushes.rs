@@ -71,7 +71,8 @@ mod tests {
 
     #[test]
     fn only_the_window_counts() {
-        let (recent, mut stats) = (RecentFlushes::default(), WalStats::default());
+        let recent = RecentFlushes::default();
+        let mut stats = WalStats::default();
         flush(&mut stats, 1_000_000, 100);
         recent.push(stats.clone());
         flush(&mut stats, 10, 300_000);

@@ -58,7 +58,8 @@ pub(crate) struct Monitor {
 impl Monitor {
     /// This node's view of all shards. With `selected`, only what its own replicas of those know.
     pub(crate) fn topology(&self, selected: Option<Vec<ShardId>>) -> pb::GetTopologyResponse {
-        let (table, directory) = (&self.shards, &self.control.directory);
+        let table = &self.shards;
+        let directory = &self.control.directory;
         let node = |(&node_id, endpoint): (&u64, &String)| pb::NodeInfo {
             node_id,
             endpoint: endpoint.clone(),
@@ -82,7 +83,8 @@ impl Monitor {
         let [certificate_expires_at_ms, ca_expires_at_ms] = self.tls.expiries_ms();
         let resident_bytes = crate::memory::resident_bytes();
         let mut resources = self.node_resources(resident_bytes);
-        let (mut replicas, mut archiving_paused_ms) = (Vec::new(), 0);
+        let mut replicas = Vec::new();
+        let mut archiving_paused_ms = 0;
         let mut restoring_trip_ids = Vec::new();
         for shard in self.shards.local() {
             let (counts, metrics) = shard.measure().await.unwrap_or_default();
@@ -189,7 +191,8 @@ impl Monitor {
 
     /// Collects the values for a metrics scrape, skipping stopped shards.
     pub(super) async fn reading(&self) -> Reading {
-        let (mut shards, mut totals) = (Vec::new(), self.shards.removed_totals());
+        let mut shards = Vec::new();
+        let mut totals = self.shards.removed_totals();
         for shard in self.shards.local() {
             if let Some((counts, measures)) = shard.measure().await {
                 totals.add(&counts, &measures, shard.replica.status().snapshots_written);

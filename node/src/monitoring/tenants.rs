@@ -26,10 +26,13 @@ const COUNT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Never returns.
 pub(crate) async fn measure(monitor: Arc<Monitor>, peers: Arc<Peers>) {
-    let (shards, access) = (&monitor.shards, &monitor.readiness.access);
-    let (mut earlier_calls, mut earlier_at) = (BTreeMap::new(), Instant::now());
+    let shards = &monitor.shards;
+    let access = &monitor.readiness.access;
+    let mut earlier_calls = BTreeMap::new();
+    let mut earlier_at = Instant::now();
     loop {
-        let (tenants, started) = (access.enforced_tenants(), Instant::now());
+        let tenants = access.enforced_tenants();
+        let started = Instant::now();
         let mut resources = Resources::default();
         let calls =
             BTreeMap::from_iter(tenants.iter().map(|it| (it.settings.name.clone(), it.calls())));
@@ -43,7 +46,8 @@ pub(crate) async fn measure(monitor: Arc<Monitor>, peers: Arc<Peers>) {
                 ..of_tenant(tenant, Resource::TenantRate)
             });
         }
-        (earlier_calls, earlier_at) = (calls, started);
+        earlier_calls = calls;
+        earlier_at = started;
         if shards.live_leader(ShardId::new(0)) == Some(shards.node()) {
             for tenant in &tenants {
                 count(shards, &peers, tenant, &mut resources).await;

@@ -52,7 +52,8 @@ pub(super) async fn serve(
             accepted = listener.accept() => accepted,
             () = &mut stop => break,
         };
-        let ((group, spawner), open) = (TaskGroup::new(), open.clone());
+        let (group, spawner) = TaskGroup::new();
+        let open = open.clone();
         let served = serve_connection(stream, services.clone(), spawner.clone(), closing.clone());
         spawner.spawn(async move {
             served.await;
@@ -70,8 +71,10 @@ async fn serve_connection(
     group: Spawner,
     closing: watch::Receiver<bool>,
 ) {
-    let (socket, executor) = (Connection::new(stream), Executor::new(group));
-    let (info, next) = (socket.connect_info(), executor.clone());
+    let socket = Connection::new(stream);
+    let executor = Executor::new(group);
+    let info = socket.connect_info();
+    let next = executor.clone();
     let service = service_fn(move |mut request: Request<Incoming>| {
         let is_pipeline = request.uri().path() == PIPELINE_PATH;
         next.is_pipeline.store(is_pipeline, Ordering::Relaxed);

@@ -210,7 +210,8 @@ mod tests {
         let mut connection = connect(sink());
         let shared = Arc::new((Mutex::new(Vec::new()), Notify::new()));
         for _ in 0..answers {
-            let (open, shared) = (are_counted.then(|| call(&connection)), Arc::clone(&shared));
+            let open = are_counted.then(|| call(&connection));
+            let shared = Arc::clone(&shared);
             tokio::spawn(async move {
                 drop(open);
                 shared.0.lock().push(b'x');

@@ -129,7 +129,8 @@ impl TaskGroup {
     /// Polls the woken members, and those that they wake. Returns whether there were any.
     fn run_woken(&mut self, cx: &Context<'_>) -> bool {
         self.woken.task.register(cx.waker());
-        let (mut due, mut yielded) = (self.woken.take(RUNNING), 0);
+        let mut due = self.woken.take(RUNNING);
+        let mut yielded = 0;
         let has_work = due != 0;
         for _ in 0..MAX_PASSES {
             if due & SPAWNED != 0 {
@@ -161,7 +162,8 @@ impl TaskGroup {
 
     /// Makes the spawned futures members, and returns their bits.
     fn adopt_spawned(&mut self) -> u64 {
-        let (mut cx, mut bits) = (Context::from_waker(&self.spawned_waker), 0);
+        let mut cx = Context::from_waker(&self.spawned_waker);
+        let mut bits = 0;
         while let Poll::Ready(Some(work)) = self.spawned.poll_recv(&mut cx) {
             let free = self.members.iter().position(|member| member.work.is_none());
             let index = free.unwrap_or(self.members.len());
@@ -199,7 +201,8 @@ mod tests {
         group: TaskGroup,
         poll_for: Duration,
     ) -> (tokio::task::JoinHandle<()>, Arc<AtomicUsize>) {
-        let (polls, mut run) = (Arc::new(AtomicUsize::new(0)), group.run(poll_for).boxed());
+        let polls = Arc::new(AtomicUsize::new(0));
+        let mut run = group.run(poll_for).boxed();
         let counted = Arc::clone(&polls);
         let task = tokio::spawn(std::future::poll_fn(move |cx| {
             counted.fetch_add(1, Ordering::Relaxed);
@@ -211,7 +214,8 @@ mod tests {
     #[tokio::test]
     async fn streams_wake_themselves_and_others_within_one_poll() {
         let (group, spawner) = TaskGroup::new();
-        let ((ask, asked), (answer, answered)) = (oneshot::channel(), oneshot::channel());
+        let (ask, asked) = oneshot::channel();
+        let (answer, answered) = oneshot::channel();
         spawner.spawn(async move {
             ask.send(()).unwrap();
             answered.await.unwrap();
@@ -236,7 +240,8 @@ mod tests {
 
     #[tokio::test]
     async fn a_connection_that_wakes_itself_lets_other_tasks_run() {
-        let ((group, spawner), (done, mut is_done)) = (TaskGroup::new(), oneshot::channel());
+        let (group, spawner) = TaskGroup::new();
+        let (done, mut is_done) = oneshot::channel();
         let mut polls = 0;
         spawner.spawn(std::future::poll_fn(move |cx| {
             polls += 1;
@@ -279,7 +284,8 @@ mod tests {
 
     #[tokio::test]
     async fn a_panic_ends_only_its_member() {
-        let ((group, spawner), (done, is_done)) = (TaskGroup::new(), oneshot::channel());
+        let (group, spawner) = TaskGroup::new();
+        let (done, is_done) = oneshot::channel();
         spawner.spawn(async move { done.send(()).unwrap() });
         spawner.spawn(async { panic!("on purpose") });
         start(group, Duration::ZERO).0.await.unwrap();

@@ -83,7 +83,8 @@ impl Components {
             closing,
         } = opened;
         let wal = raft.wal().clone();
-        let (directory, metadata) = (&control.directory, &control.metadata);
+        let directory = &control.directory;
+        let metadata = &control.metadata;
         let shards = ShardTable::new(directory.id, directory.shard_count, directory.routing());
         let access = Access::start(&options.auth, metadata, &faults, &shards, tasks);
         let disk = Arc::new(DiskSpace::new(data_dir, config, &options.disk));
@@ -162,7 +163,8 @@ impl Components {
     /// Starts the tasks that watch the leaders, the log, the clocks, the replicas and the stores.
     pub(super) fn spawn_watchers(&self, options: &StartOptions, tasks: &mut JoinSet<()>) {
         let Self { shards, control, clock, monitor, backend, .. } = self;
-        let (flushes, metadata) = (Arc::clone(&monitor.recent_flushes), control.metadata.clone());
+        let flushes = Arc::clone(&monitor.recent_flushes);
+        let metadata = control.metadata.clone();
         tasks.spawn(leader_poll::run(Arc::clone(&backend.peers)));
         tasks.spawn(recent_flushes::sample(flushes, monitor.wal.clone()));
         tasks.spawn(conditions::log_changes(shards.clone(), Arc::clone(clock), metadata));

@@ -125,7 +125,8 @@ impl Node {
             prepare(config, id, data_dir, &options).await?;
         let mut raft_config = raft_config(config, id, data_dir, &directory.addresses());
         raft_config.cluster_id = directory.peer_cluster_id();
-        let (disk, transport) = (Arc::new(RealDisk::new()), directory.raft_transport(None));
+        let disk = Arc::new(RealDisk::new());
+        let transport = directory.raft_transport(None);
         let (raft, recovery) = RaftNode::open(raft_config.clone(), disk, transport)?;
         let version = options.max_cluster_version.unwrap_or(u32::MAX);
         let raft = raft.with_supported_version(version.clamp(1, ClusterVersion::LATEST.get()));
@@ -165,7 +166,8 @@ impl Node {
         };
         let mut tasks = JoinSet::new();
         let components = Components::new(config, &options, data_dir, opened, &mut tasks);
-        let (servers, supervisor) = (JoinSet::new(), supervisor.get_cell());
+        let servers = JoinSet::new();
+        let supervisor = supervisor.get_cell();
         let mut node = Self {
             id,
             components,
@@ -206,11 +208,12 @@ impl Node {
             group.resume().await?;
             self.tasks.spawn(group.maintain());
             let factor = options.membership.replication_factor;
-            let (metadata, shards) =
-                (components.control.metadata.clone(), components.shards.clone());
+            let metadata = components.control.metadata.clone();
+            let shards = components.shards.clone();
             self.tasks.spawn(adoption::run(metadata, shards, factor, data_dir.to_owned()));
         }
-        let (control, group) = (Arc::clone(&components.control), self.metadata.clone());
+        let control = Arc::clone(&components.control);
+        let group = self.metadata.clone();
         let discovery = Discovery::start(control, group, options, &self.raft).await;
         let (mut host, handle) = Host::new(Resources {
             directory: Arc::clone(&components.control.directory),
@@ -246,7 +249,8 @@ impl Node {
         self.tasks.spawn(snapshots::run(Arc::clone(&components.retention), after, schedule));
         components.spawn_bundle_recovery(&mut self.tasks);
 
-        let (services, closing) = (components.client_services(options)?, self.closing.subscribe());
+        let services = components.client_services(options)?;
+        let closing = self.closing.subscribe();
         let poll_for = Duration::from_micros(options.clients.poll_us.into());
         serve_clients(&mut self.servers, services, ports.client, poll_for, closing.clone())?;
         let routes = admin::router(Arc::clone(&components.monitor));
@@ -262,7 +266,8 @@ impl Node {
             .add_service(PeerService::server(self.raft.peers()))
             .add_service(ControlService::server(control, self.metadata.is_some()))
             .add_optional_service(self.metadata.as_ref().map(MetadataGroup::service));
-        let (on, closing) = (self.replication.handle(), self.closing.subscribe());
+        let on = self.replication.handle();
+        let closing = self.closing.subscribe();
         serve_peers(&mut self.servers, on, services, at, closing)
     }
 
@@ -358,8 +363,10 @@ mod tests {
             ("zone = 'a'", "zone"),
             ("peer_listen = '127.0.0.1:4'", "listen address"),
         ] {
-            let (path, text) = (Path::new("c.toml"), format!("{FILE}{more}"));
-            let (config, dir) = (Config::parse(path, &text).unwrap(), tempfile::tempdir().unwrap());
+            let path = Path::new("c.toml");
+            let text = format!("{FILE}{more}");
+            let config = Config::parse(path, &text).unwrap();
+            let dir = tempfile::tempdir().unwrap();
             let error = Node::start(&config, 1, dir.path()).await.err().unwrap().to_string();
             assert!(error.contains(named), "{error}");
             assert_eq!(config.check_options(&StartOptions::parse(path, &text).unwrap()), Ok(()));

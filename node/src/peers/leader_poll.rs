@@ -23,9 +23,11 @@ const POLL_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Polls the other nodes while there are shards that this node does not serve. Never returns.
 pub(crate) async fn run(peers: Arc<Peers>) {
-    let (table, cache) = (&peers.shards, peers.shards.cache());
+    let table = &peers.shards;
+    let cache = peers.shards.cache();
     // A node has one poll in flight at most, so one that hangs does not delay the others.
-    let (mut polls, mut in_flight) = (FuturesUnordered::new(), BTreeSet::new());
+    let mut polls = FuturesUnordered::new();
+    let mut in_flight = BTreeSet::new();
     loop {
         let routing = table.routing();
         peers.retain(&routing.endpoints);
@@ -63,7 +65,8 @@ async fn poll(peers: &Peers, peer: u64, shards: Vec<ShardId>) -> u64 {
         }
         Some(view)
     };
-    let (view, cache) = (view.await, peers.shards.cache());
+    let view = view.await;
+    let cache = peers.shards.cache();
     cache.set_reachable(peer, view.is_some());
     for info in view.into_iter().flat_map(|view| view.shards) {
         // Older nodes also report replicas that have not joined.

@@ -70,7 +70,8 @@ pub(crate) fn after_splits(map: &ClusterMap, splits: &[u32]) -> ClusterMap {
     let mut map = map.clone();
     for &shard in splits {
         let placement = &mut map.placements[shard as usize];
-        (placement.shares_log, placement.splitting) = (false, false);
+        placement.shares_log = false;
+        placement.splitting = false;
     }
     map
 }

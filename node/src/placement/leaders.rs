@@ -39,7 +39,8 @@ pub(crate) fn spread(shards: &[Led]) -> Vec<LeaderTransfer> {
     });
     let transfer = |(led, set): (&&Led, &Vec<usize>)| {
         let to = nodes[*set.first()?];
-        let (shard, from) = (led.shard, led.leader);
+        let shard = led.shard;
+        let from = led.leader;
         (to != from).then_some(LeaderTransfer { shard, from, to, zone_delay_ms: 0 })
     };
     shards.iter().zip(&assignment.sets).filter_map(transfer).collect()

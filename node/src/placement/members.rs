@@ -93,7 +93,8 @@ pub(crate) fn update(
         (Some(true), _) => member.set_state(MemberState::Draining),
         (Some(false), _) => {
             member.set_state(MemberState::Active);
-            (member.replaced_by, member.forced) = (0, false);
+            member.replaced_by = 0;
+            member.forced = false;
         }
     }
     map.spread_leaders |= request.draining.is_some();
@@ -116,7 +117,8 @@ pub(crate) fn remove(
         return Err(Problem::invalid("replacement", "a node cannot replace itself"));
     }
     if replacement != 0 && map::state_of(map, replacement) != MemberState::Active {
-        let (zone, weight) = (member.zone.clone(), member.weight);
+        let zone = member.zone.clone();
+        let weight = member.weight;
         let inherited = Member { node_id: replacement, zone, weight, ..Member::default() };
         add(map, &map::member(map, replacement).cloned().unwrap_or(inherited))?;
     }
@@ -228,7 +230,8 @@ fn store(map: &mut ClusterMap, member: Member) -> Result<(), Problem> {
     let owner =
         map::present(map).find(|other| other.peer == member.peer && other.replaced_by != id);
     if let Some(other) = owner.filter(|_| is_new) {
-        let (peer, other) = (&other.peer, other.node_id);
+        let peer = &other.peer;
+        let other = other.node_id;
         return Err(refused(format!(
             "{peer} is the peer address of node {other}; if node {id} takes its place, run \
              `seatgrid member replace {other} --with {id}` first"
@@ -276,7 +279,8 @@ mod tests {
 
     fn removal(nodes: u64, up: &[u64], node_id: u64, force: bool) -> Result<(), String> {
         let mut map = cluster(nodes);
-        let (survey, voters) = (survey(&map, up), Vec::from_iter(1..=nodes.min(3)));
+        let survey = survey(&map, up);
+        let voters = Vec::from_iter(1..=nodes.min(3));
         let request = pb::RemoveMemberRequest { node_id, replacement: 0, force };
         remove(&mut map, &request, &survey, &voters).map_err(|problem| problem.message)
     }

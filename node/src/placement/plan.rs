@@ -40,7 +40,8 @@ impl Policy<'_> {
 
     /// Why groups cannot be led in the leader zone, as none can if it is misspelt.
     pub(crate) fn zone_warning(&self, map: &ClusterMap) -> Option<String> {
-        let (zone, groups) = (self.leader_zone?, self.groups_outside_zone(map));
+        let zone = self.leader_zone?;
+        let groups = self.groups_outside_zone(map);
         let zones = BTreeSet::from_iter(map::present(map).map(|member| member.zone.as_str()));
         if !zones.contains(zone) {
             return Some(format!(
@@ -80,7 +81,9 @@ impl RebalancePlan {
         survey: &Survey,
         policy: Policy<'_>,
     ) -> Self {
-        let (leaders, mut plan, mut led) = (survey.leaders(), Self::default(), Vec::new());
+        let leaders = survey.leaders();
+        let mut plan = Self::default();
+        let mut led = Vec::new();
         plan.splits.extend(map.placements.iter().filter(|it| it.splitting).map(|it| it.shard));
         if policy.may_split {
             plan.splits.extend(groups::wanted_splits(map, survey));
@@ -88,8 +91,10 @@ impl RebalancePlan {
         }
         let awaits_archiver = leaders.values().any(|(_, led)| led.awaits_archiver);
         for placement in groups::heads(map) {
-            let (shard, shards) = (placement.shard, groups::range_of(map, placement.shard));
-            let (leader, target) = (leaders.get(&shard), &targets[shard as usize]);
+            let shard = placement.shard;
+            let shards = groups::range_of(map, placement.shard);
+            let leader = leaders.get(&shard);
+            let target = &targets[shard as usize];
             let will_split = plan.splits.iter().any(|at| shards.contains(at));
             let planned =
                 shard_move(placement, target, leader.map(|found| found.1), survey, awaits_archiver);
@@ -148,7 +153,8 @@ impl RebalancePlan {
             blockers.insert(why.to_owned());
         }
         for member in map.members.iter().filter(|member| member.state() == MemberState::Leaving) {
-            let (id, replacement) = (member.node_id, member.replaced_by);
+            let id = member.node_id;
+            let replacement = member.replaced_by;
             let holds = map.placements.iter().any(|placement| placement.voters.contains(&id));
             if map::state_of(map, replacement) == MemberState::Joining {
                 blockers.insert(format!("waiting for node {replacement} to connect"));
@@ -181,7 +187,8 @@ fn shard_move(
     survey: &Survey,
     awaits_archiver: bool,
 ) -> Option<ShardMove> {
-    let (from, running) = (&placement.voters, !placement.target.is_empty());
+    let from = &placement.voters;
+    let running = !placement.target.is_empty();
     let to = if running { &placement.target[..] } else { target };
     // A move to the same voters clears what an abandoned one left behind.
     let is_needed = to != from || leader.is_some_and(|led| led.transitional);
@@ -211,7 +218,9 @@ fn shard_move(
         ),
         Some(led) => (false, led.step.clone()),
     };
-    let (shard, from, to) = (placement.shard, from.clone(), to.to_vec());
+    let shard = placement.shard;
+    let from = from.clone();
+    let to = to.to_vec();
     Some(ShardMove { shard, from, to, running, blocked, detail })
 }
 

@@ -75,19 +75,21 @@ pub(crate) fn start_moves(
 ) -> Vec<u32> {
     let (running, waiting): (Vec<_>, Vec<_>) = plan.moves.iter().partition(|it| it.running);
     let redirected = running.iter().filter(|planned| {
-        let (placement, target) =
-            (&map.placements[planned.shard as usize], &targets[planned.shard as usize]);
+        let placement = &map.placements[planned.shard as usize];
+        let target = &targets[planned.shard as usize];
         !map::keeps_target(map, placement) && placement.target != *target && !target.is_empty()
     });
     let mut shards: Vec<u32> = redirected.map(|planned| planned.shard).collect();
-    let (mut all, mut active) = (running.len(), running.iter().filter(|it| !it.blocked).count());
+    let mut all = running.len();
+    let mut active = running.iter().filter(|it| !it.blocked).count();
     for planned in waiting.iter().filter(|planned| !planned.blocked && !map.paused) {
         let is_dead = |&id: &u64| map::member(map, id).is_some_and(|member| member.dead);
         let is_repair = planned.to.len() > planned.from.len() || planned.from.iter().any(is_dead);
         let occupied = if is_repair { active } else { all };
         if occupied < max_moves {
             shards.push(planned.shard);
-            (all, active) = (all + 1, active + 1);
+            all = all + 1;
+            active = active + 1;
         }
     }
     for shard in Vec::from_iter(shards.iter().flat_map(|&group| groups::range_of(map, group))) {
@@ -121,7 +123,8 @@ mod tests {
         let started = start(&mut map, &[1, 2, 3, 4]);
         assert_eq!((started.len(), start(&mut map, &[1, 2, 3, 4]).len()), (2, 0));
 
-        let (targets, mut leaderless) = (map::targets(&map), survey(&map, &[1, 2, 3, 4]));
+        let targets = map::targets(&map);
+        let mut leaderless = survey(&map, &[1, 2, 3, 4]);
         let leader = std::sync::Arc::make_mut(leaderless.reports.get_mut(&1).unwrap());
         leader.led.retain(|led| !started.contains(&led.shard));
         let plan = RebalancePlan::new(&map, &targets, &leaderless, Policy::DEFAULT);

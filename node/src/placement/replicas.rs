@@ -244,7 +244,8 @@ mod tests {
     #[test]
     fn a_replica_is_given_up_only_if_another_node_can_take_it() {
         let mut nodes = nodes(1..=3);
-        (nodes[1].role, nodes[2].role) = (Role::Retiring, Role::Dead);
+        nodes[1].role = Role::Retiring;
+        nodes[2].role = Role::Dead;
         assert_eq!(place(&nodes, 3, &[vec![1, 2, 3]]), [[1, 2, 3]]);
         nodes.push(Candidate { id: 4, ..nodes[0].clone() });
         assert_eq!(place(&nodes, 3, &[vec![1, 2, 3]]), [[1, 2, 4]]);

@@ -89,10 +89,12 @@ pub(crate) struct Host {
 
 impl Host {
     pub(crate) fn new(resources: Resources) -> (Self, HostHandle) {
-        let ((revision, seen), (orders, deletions)) =
-            (watch::channel(0), mpsc::channel(DELETIONS_QUEUED));
-        let (running, map) = (BTreeMap::new(), Arc::default());
-        let (scheduler, stored) = (ShardScheduler::start(), resources.raft.stored_groups());
+        let (revision, seen) = watch::channel(0);
+        let (orders, deletions) = mpsc::channel(DELETIONS_QUEUED);
+        let running = BTreeMap::new();
+        let map = Arc::default();
+        let scheduler = ShardScheduler::start();
+        let stored = resources.raft.stored_groups();
         let host = Self {
             resources,
             scheduler,
@@ -159,7 +161,8 @@ impl Host {
         self.follow_history();
 
         for shard in table.groups() {
-            let (replica, group) = (&shard.replica, shard.replica.group());
+            let replica = &shard.replica;
+            let group = shard.replica.group();
             if replica.is_provisional() && replica.shards() != groups::range_of(&known, group) {
                 self.stop(group).await;
             }

@@ -36,7 +36,8 @@ impl Schedule {
 
 /// Snapshots all shards every `after_bytes` of WAL, and any that asks in between. Never returns.
 pub(crate) async fn run(retention: Arc<ArchiveRetention>, after_bytes: u64, schedule: Schedule) {
-    let (shards, wal) = (&retention.shards, &retention.wal);
+    let shards = &retention.shards;
+    let wal = &retention.wal;
     let mut next = schedule.next(after_bytes, wal.stats().position);
     loop {
         tokio::time::sleep(POLL_INTERVAL).await;

@@ -142,7 +142,8 @@ impl Access {
 
     async fn token_claims(&self, secret: &str) -> Result<Claims, Problem> {
         if self.faults.authorize(Some(secret)).is_ok() {
-            let (name, roles) = ("faults token".into(), vec![Role::Chaos.name().into()]);
+            let name = "faults token".into();
+            let roles = vec![Role::Chaos.name().into()];
             return Ok(Claims { name, roles, ..Claims::default() });
         }
         let unknown = || self.unauthenticated("the token is unknown to this cluster");
@@ -154,7 +155,9 @@ impl Access {
         let stored = directory.tokens.get(id).ok_or_else(unknown)?;
         verify_slices_are_equal(&stored.hash, &registry::hash(secret)).map_err(|_| unknown())?;
         let token = stored.token.clone();
-        let (name, roles, tenant) = (token.name, token.roles, token.tenant);
+        let name = token.name;
+        let roles = token.roles;
+        let tenant = token.tenant;
         Ok(Claims { name, token_id: token.id, roles, tenant, ..Claims::default() })
     }
 
@@ -172,7 +175,8 @@ impl Access {
 
     /// Keeps the local shards informed of the tenants, and this node's part of their rates current.
     async fn share_limits(self: Arc<Self>, shards: ShardTable) {
-        let (mut changes, mut had_tenants) = (self.metadata.watch(), false);
+        let mut changes = self.metadata.watch();
+        let mut had_tenants = false;
         loop {
             let leads = shards.groups().iter().any(|it| it.replica.leadership().leads);
             let percent = self

@@ -64,7 +64,8 @@ pub fn verify(entries: &[AuditLogEntry]) -> Result<(), ChainError> {
 
 /// Makes `entry` the successor of `head`.
 pub(super) fn link(head: &AuditLogEntry, mut entry: AuditLogEntry) -> AuditLogEntry {
-    (entry.sequence, entry.previous_hash) = (head.sequence + 1, head.hash.clone());
+    entry.sequence = head.sequence + 1;
+    entry.previous_hash = head.hash.clone();
     entry.hash = hash(&entry);
     entry
 }

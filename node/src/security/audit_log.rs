@@ -85,7 +85,9 @@ impl AuditWriter {
         mut entry: AuditLogEntry,
         outcome: &str,
     ) -> Result<(), String> {
-        (entry.time_ms, entry.node_id, entry.outcome) = (unix_ms(), self.node_id, outcome.into());
+        entry.time_ms = unix_ms();
+        entry.node_id = self.node_id;
+        entry.outcome = outcome.into();
         entry.actor.truncate(entry.actor.floor_char_boundary(MAX_ACTOR_BYTES));
         entry.detail.truncate(entry.detail.floor_char_boundary(MAX_DETAIL_BYTES));
         let (written, result) = oneshot::channel();
@@ -125,7 +127,8 @@ async fn write_all(metadata: Metadata, mut queue: mpsc::Receiver<Queued>) {
         // A log collector then has a copy that the cluster cannot change.
         for (log, entry) in result.iter().flatten() {
             let AuditLogEntry { sequence, actor, action, detail, outcome, hash, .. } = entry;
-            let (log, hash) = (name(*log), hex::encode(hash));
+            let log = name(*log);
+            let hash = hex::encode(hash);
             info!(log, sequence, actor, action, detail, outcome, hash, "audit log entry");
         }
         let result = result.map(drop);
@@ -136,7 +139,8 @@ async fn write_all(metadata: Metadata, mut queue: mpsc::Receiver<Queued>) {
 
 /// The transaction that appends `batch`, and the resulting entries.
 fn extend(state: &State, batch: &[Queued]) -> (Transaction, Vec<(AuditLog, AuditLogEntry)>) {
-    let (mut transaction, mut linked) = (Transaction::default(), Vec::new());
+    let mut transaction = Transaction::default();
+    let mut linked = Vec::new();
     for log in [AuditLog::Cluster, AuditLog::Trips] {
         let head_key = format!("{HEADS}{}", name(log));
         let stored = state.get(&head_key).cloned();

@@ -77,7 +77,8 @@ impl Caller {
 
     /// Checks that the credential is still valid.
     pub(crate) fn grant(&self) -> Result<Grant<'_>, Problem> {
-        let (claims, directory) = (&self.claims, self.access.directory());
+        let claims = &self.claims;
+        let directory = self.access.directory();
         let rejected = |why: &str| Err(self.access.unauthenticated(format!("the {claims} {why}")));
         if !directory.is_loaded && claims.node.is_none() {
             return Err(not_loaded());
@@ -125,7 +126,8 @@ impl Caller {
         if self.permissions.meet(needs) {
             return Ok(());
         }
-        let (needs, claims) = (needs.requirement(), &self.claims);
+        let needs = needs.requirement();
+        let claims = &self.claims;
         Err(self.access.denied(format!("{what} needs {needs}; the caller is the {claims}")))
     }
 
@@ -170,7 +172,8 @@ impl Grant<'_> {
     pub(super) fn check_trip(&self, trip: &str) -> Result<(), Problem> {
         match self.tenant.as_ref().map(|tenant| &tenant.settings) {
             Some(tenant) if !trip.starts_with(&tenant.prefix) => {
-                let (name, prefix) = (&tenant.name, &tenant.prefix);
+                let name = &tenant.name;
+                let prefix = &tenant.prefix;
                 let why = format!("tenant {name} can only use trip ids that start with {prefix}");
                 Err(self.caller.access.denied(why))
             }

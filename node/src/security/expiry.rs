@@ -38,7 +38,8 @@ impl ExpiredTokens {
 impl Access {
     /// The tokens and those of the `certificates` that are not revoked, earliest expiry first.
     pub(crate) fn expiries(&self, mut certificates: Vec<Certificate>) -> Vec<CredentialExpiry> {
-        let (directory, now_ms) = (self.directory(), unix_ms());
+        let directory = self.directory();
+        let now_ms = unix_ms();
         let valid =
             || directory.tokens.values().map(|it| &it.token).filter(|it| it.revoked_at_ms == 0);
         let mut last_expiries = BTreeMap::new();

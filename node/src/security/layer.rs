@@ -117,8 +117,8 @@ async fn admit(
     mut request: Request<Body>,
 ) -> Result<Admitted, Status> {
     let info = request.extensions().get::<ClientInfo>();
-    let (certificate, headers) =
-        (info.and_then(|info| info.certificate.clone()), credentials(request.headers()));
+    let certificate = info.and_then(|info| info.certificate.clone());
+    let headers = credentials(request.headers());
     let caller = access.authenticate(&headers, certificate.as_deref()).await;
     let caller = Arc::new(caller.map_err(Problem::into_status)?);
     let Some(rule @ Rule { needs: Some(needs), .. }) = rule else {
@@ -162,8 +162,8 @@ async fn record(
     // `CallLimits` gives this status its message.
     let bytes = bytes.map_err(|_| Status::out_of_range("the request is too large"))?;
     *request.body_mut() = Body::new(axum::body::Body::from(bytes.clone()));
-    let (body, encoding) =
-        (axum::body::Body::from(bytes), is_gzip.then_some(CompressionEncoding::Gzip));
+    let body = axum::body::Body::from(bytes);
+    let encoding = is_gzip.then_some(CompressionEncoding::Gzip);
     let mut messages = Streaming::new_request(Undecoded, body, encoding, Some(MAX_REQUEST_BYTES));
     let detail = (audit.describe)(messages.message().await?.unwrap_or_default());
     let action = Action::new(
@@ -199,7 +199,8 @@ pub(crate) async fn guard_admin_port(
         "/healthz" | "/readyz" | "/readyz/node" | "/readyz/caught-up"
     );
     if access.is_enabled && !is_probe {
-        let (headers, certificate) = (credentials(request.headers()), client.certificate);
+        let headers = credentials(request.headers());
+        let certificate = client.certificate;
         if let Err(problem) = may_monitor(&access, &headers, certificate.as_deref()).await {
             let status = StatusCode::from_u16(meaning(problem.code()).http);
             let challenge = (problem.code() == Code::Unauthenticated)

@@ -54,7 +54,8 @@ impl RateLimiter {
         now_nanos: u64,
     ) -> Result<(), Duration> {
         self.calls.fetch_add(count, Ordering::Relaxed);
-        let (cost, latest) = (count * NANOS_PER_SECOND / rate, now_nanos + priority.burst_nanos());
+        let cost = count * NANOS_PER_SECOND / rate;
+        let latest = now_nanos + priority.burst_nanos();
         let charge = |busy: u64| (busy < latest).then(|| busy.max(now_nanos) + cost);
         let charged =
             self.busy_until_nanos.fetch_update(Ordering::Relaxed, Ordering::Relaxed, charge);

@@ -132,7 +132,8 @@ impl Access {
         let serial =
             serial.ok_or_else(|| Problem::invalid("serial", "must be hexadecimal bytes"))?;
         let zeros = serial[..serial.len() - 1].iter().take_while(|&&byte| byte == 0).count();
-        (record.serial, record.revoked_at_ms) = (hex::encode(&serial[zeros..]), unix_ms());
+        record.serial = hex::encode(&serial[zeros..]);
+        record.revoked_at_ms = unix_ms();
         record.name.truncate(record.name.floor_char_boundary(MAX_NAME_BYTES));
         self.update(|directory, mut transaction| {
             if let Some(known) = directory.revoked.get(&record.serial) {
@@ -252,7 +253,8 @@ fn new_token(request: pb::CreateTokenRequest) -> Result<pb::Token, Problem> {
     if ttl_ms > MAX_TTL_MS {
         return Err(Problem::invalid("ttl_ms", "must be at most 3,650 days"));
     }
-    let (id, created_at_ms) = (format!("{:016x}", rand::random::<u64>()), unix_ms());
+    let id = format!("{:016x}", rand::random::<u64>());
+    let created_at_ms = unix_ms();
     let expires_at_ms = created_at_ms + if ttl_ms == 0 { DEFAULT_TTL_MS } else { ttl_ms };
     Ok(pb::Token { id, name, roles, tenant, created_at_ms, expires_at_ms, revoked_at_ms: 0 })
 }

@@ -118,7 +118,8 @@ impl Bundles for BundlesService {
         &self,
         request: Request<pb::ExtendBundleRequest>,
     ) -> Reply<pb::ExtendBundleResponse> {
-        let (resent, r) = (is_resent(request.metadata()), request.into_inner());
+        let resent = is_resent(request.metadata());
+        let r = request.into_inner();
         let action = |id| Ok(Action::Change { command: bundle::extend(id, &r)?, resent });
         let done = self.act(&r.trip_id, &r.bundle_id, action).await;
         respond(done.map(|bundle| pb::ExtendBundleResponse { bundle }))
@@ -128,7 +129,8 @@ impl Bundles for BundlesService {
         &self,
         request: Request<pb::BeginBundlePaymentRequest>,
     ) -> Reply<pb::BeginBundlePaymentResponse> {
-        let (resent, r) = (is_resent(request.metadata()), request.into_inner());
+        let resent = is_resent(request.metadata());
+        let r = request.into_inner();
         let action = |id| Ok(Action::Change { command: bundle::begin_payment(id, &r)?, resent });
         let done = self.act(&r.trip_id, &r.bundle_id, action).await;
         respond(done.map(|bundle| pb::BeginBundlePaymentResponse { bundle }))

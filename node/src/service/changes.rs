@@ -44,7 +44,8 @@ impl ChangesService {
     }
 
     async fn watch_local(&self, request: pb::WatchRequest) -> Result<Events, Problem> {
-        let (table, trip) = (self.node.shards.clone(), wire::trip_id(&request.trip_id)?);
+        let table = self.node.shards.clone();
+        let trip = wire::trip_id(&request.trip_id)?;
         let shard = table.shard_of(&trip);
         let local = table.readable(shard)?;
         if local.is_cut_off() {
@@ -52,7 +53,8 @@ impl ChangesService {
         }
         let events = subscribe(&local.handle, &trip, &request).await;
         let events = events.map_err(|failure| table.read_problem(shard, failure))?;
-        let (node, marked) = (self.node.clone(), Arc::clone(&local));
+        let node = self.node.clone();
+        let marked = Arc::clone(&local);
         let events = events.map(move |it| encode(it, &trip, shard, request.owners, node.now()));
         let events = until_stale(events.boxed(), local, table);
         Ok(with_marks(events, request.progress_ms, move || marked.is_current()))
@@ -94,7 +96,8 @@ impl Changes for ChangesService {
 /// Ends `events` with an error once the replica is cut off or removed. A plain end would mean that
 /// the trip is gone.
 fn until_stale(mut events: Events, local: Arc<LocalShard>, table: ShardTable) -> Events {
-    let (shard, watched) = (local.handle.shard(), Arc::clone(&local));
+    let shard = local.handle.shard();
+    let watched = Arc::clone(&local);
     let mut cut_off = Box::pin(async move { watched.cut_off().await });
     let mut has_failed = false;
     let next = move |cx: &mut Context<'_>| {

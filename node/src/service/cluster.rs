@@ -42,7 +42,8 @@ impl ClusterService {
         &self,
         request: pb::TransferLeaderRequest,
     ) -> Result<pb::TransferLeaderResponse, Problem> {
-        let (table, id) = (&self.node.shards, ShardId::new(request.shard));
+        let table = &self.node.shards;
+        let id = ShardId::new(request.shard);
         let shard = table.readable(id)?;
         let status = shard.replica.status();
         if !status.leadership.leads {

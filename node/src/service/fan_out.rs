@@ -41,8 +41,11 @@ impl Forwarder {
         }
         // No single shard routes this call.
         let call = Call::new(CallKind::StaleRead, ShardId::new(0), &request);
-        let (message, retry_until) = (request.into_inner(), call.retry_until());
-        let (message, read_local, remote) = (&message, &read_local, &remote);
+        let message = request.into_inner();
+        let retry_until = call.retry_until();
+        let message = &message;
+        let read_local = &read_local;
+        let remote = &remote;
         let read = |(node, shards): (u64, Vec<ShardId>)| async move {
             let result = if node == self.node.shards.node() {
                 read_local(message.clone(), &shards).await
@@ -56,7 +59,8 @@ impl Forwarder {
             (node, shards, result)
         };
         let mut missing: Vec<ShardId> = table.ids().collect();
-        let (mut responses, mut tried) = (Vec::new(), BTreeSet::new());
+        let mut responses = Vec::new();
+        let mut tried = BTreeSet::new();
         while !missing.is_empty() {
             let plan = match self.plan(&missing, &tried) {
                 Ok(plan) => plan,
@@ -89,7 +93,8 @@ impl Forwarder {
         shards: &[ShardId],
         tried: &BTreeSet<(ShardId, u64)>,
     ) -> Result<BTreeMap<u64, Vec<ShardId>>, ShardId> {
-        let (table, mut plan) = (&self.node.shards, BTreeMap::<_, Vec<_>>::new());
+        let table = &self.node.shards;
+        let mut plan = BTreeMap::<_, Vec<_>>::new();
         for &shard in shards {
             let nodes = match table.serving(shard) {
                 Some(_) => vec![self.node.shards.node()],

@@ -117,7 +117,8 @@ impl Service for FaultsService {
     ) -> Result<Response<pb::ExpireNowResponse>, Status> {
         let token = request.metadata().get("authorization").cloned();
         let call = self.forwarder.call(CallKind::Command, &request.get_ref().trip_id, &request);
-        let (body, call) = (self.authorize(request)?, call?);
+        let body = self.authorize(request)?;
+        let call = call?;
         // The leader checks the token again, because it may have fault injection disabled.
         let remote = |to: Client, mut request: Request<pb::ExpireNowRequest>| {
             if let Some(token) = &token {
@@ -133,7 +134,8 @@ impl Service for FaultsService {
 async fn change_leaders(node: Backend, fault: u64) {
     let mut rotation = 0;
     while let Some(order) = node.faults.leaders_to_change(fault) {
-        let (shards, count) = (node.shards.groups(), node.shards.count());
+        let shards = node.shards.groups();
+        let count = node.shards.count();
         let is_target = |shard| targets_shard(&order, proto::ids::ShardId::new(shard), count);
         for shard in shards.iter().filter(|it| it.replica.shards().any(is_target)) {
             let leads = shard.replica.leadership().leads;

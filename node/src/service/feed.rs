@@ -117,7 +117,8 @@ impl FeedService {
         &self,
         request: pb::UpdateGroupRequest,
     ) -> Result<pb::UpdateGroupResponse, Problem> {
-        let (shard, cursor) = (ShardId::new(request.shard), feed::cursor(request.cursor));
+        let shard = ShardId::new(request.shard);
+        let cursor = feed::cursor(request.cursor);
         let mut command = feed::group_command(request).map_err(malformed)?;
         let local = self.node.shards.readable(shard)?;
         let shard = &local.handle;
@@ -140,9 +141,11 @@ impl FeedService {
         &self,
         local: Vec<Arc<LocalShard>>,
     ) -> Result<pb::DescribeFeedResponse, Problem> {
-        let (mut shards, prefix) = (Vec::new(), scope::group_prefix()?);
+        let mut shards = Vec::new();
+        let prefix = scope::group_prefix()?;
         for local in local {
-            let (info, shard) = (local.handle.feed_info().await, local.handle.shard());
+            let info = local.handle.feed_info().await;
+            let shard = local.handle.shard();
             let info = info.map_err(|failure| self.node.shards.read_problem(shard, failure))?;
             let mut info = feed::info(info, shard);
             info.groups =

@@ -127,9 +127,11 @@ impl Forwarder {
             let is_legacy = self.node.clients.legacy_codes && call.is_from_older_sdk();
             return local(message).await.map_err(|it| if is_legacy { downgrade(it) } else { it });
         }
-        let (table, retry_until) = (&self.node.shards, call.retry_until());
+        let table = &self.node.shards;
+        let retry_until = call.retry_until();
         // The nodes that have replied `NOT_LEADER` since the last pause, and the last one's hint.
-        let (mut tried, mut hinted) = (Vec::new(), None);
+        let mut tried = Vec::new();
+        let mut hinted = None;
         loop {
             let target = self.target(call, &tried, hinted.take());
             let result = match target {
@@ -293,7 +295,8 @@ impl Call {
             Ok(Err(status)) => status,
             Err(_) => return Err(deadline_exceeded()),
         };
-        let (problem, node) = (Problem::from_status(&status), leader.node_id);
+        let problem = Problem::from_status(&status);
+        let node = leader.node_id;
         Err(match problem.code() {
             // The client must not conclude that this node belongs to another cluster.
             _ if problem.other_cluster => {

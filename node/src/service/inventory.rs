@@ -197,7 +197,8 @@ async fn gather_trip(
     mut stream: Streaming<pb::OpenTripStreamRequest>,
 ) -> Result<(pb::OpenTripRequest, Vec<pb::OpenTripStreamRequest>), Status> {
     use pb::open_trip_stream_request::Part;
-    let (mut parts, mut received) = (TripParts::default(), Vec::new());
+    let mut parts = TripParts::default();
+    let mut received = Vec::new();
     while let Some(part) = stream.next().await.transpose()? {
         // Empty parts count towards no limit.
         if !matches!(&part.part, Some(Part::Rows(rows)) if rows.rows.is_empty()) {

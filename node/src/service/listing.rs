@@ -21,7 +21,8 @@ impl Backend {
         request: pb::ListTripsRequest,
         shards: &[Arc<LocalShard>],
     ) -> Result<pb::ListTripsResponse, Problem> {
-        let (size, mut trips) = (query::page_size(request.page_size), Vec::new());
+        let size = query::page_size(request.page_size);
+        let mut trips = Vec::new();
         for local in shards {
             let page =
                 local.handle.list(request.page_token.clone(), request.prefix.clone(), size + 1);
@@ -55,7 +56,8 @@ impl Backend {
         let unfinished =
             (!within.is_empty() && after.starts_with(&request.trip_prefix)).then_some(after);
         let trips = unfinished.into_iter().chain(listed.trips.iter().map(|trip| &*trip.trip_id));
-        let (mut page, mut bytes) = (pb::ListHoldsResponse::default(), 0);
+        let mut page = pb::ListHoldsResponse::default();
+        let mut bytes = 0;
         let size = query::page_size(request.page_size);
         for trip_id in trips {
             let one = pb::ListHoldsRequest {

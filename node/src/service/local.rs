@@ -30,12 +30,14 @@ impl Backend {
         routed: Routed,
         resent: bool,
     ) -> Result<(ShardId, Answered), Problem> {
-        let (arrived_at, routed) = (Instant::now(), routed.borrowed());
+        let arrived_at = Instant::now();
+        let routed = routed.borrowed();
         if let Some(caller) = scope::caller() {
             let grant = caller.grant()?;
             grant.check_command(&routed, resent)?;
             if let Some(tenant) = grant.trip_limit(&routed) {
-                let (node, trip) = (self.clone(), routed.trip.clone());
+                let node = self.clone();
+                let trip = routed.trip.clone();
                 // Boxed to keep the future of other commands small.
                 Box::pin(async move {
                     Forwarder::new(node).check_trip_limit(&tenant, &trip, resent).await
@@ -108,7 +110,8 @@ impl Backend {
     ) -> Result<pb::ExplainSeatResponse, Problem> {
         let trip = wire::trip_id(&request.trip_id)?;
         let local = self.shards.readable(self.shards.shard_of(&trip))?;
-        let (handle, id) = (&local.handle, trip.clone());
+        let handle = &local.handle;
+        let id = trip.clone();
         let read = |map: &SeatMap, _| Ok(TripState::of(id, map));
         let state =
             self.run_query(Ok(Query { trip, freshness: Freshness::Linearizable, read })).await?;

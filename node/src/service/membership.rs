@@ -39,7 +39,8 @@ impl MembershipService {
 
     /// Whether every member that is not known to be dead reports.
     fn has_all_reports(&self) -> bool {
-        let (known, survey) = (self.control.directory.map(), self.control.survey());
+        let known = self.control.directory.map();
+        let survey = self.control.survey();
         map::present(&known).all(|member| member.dead || survey.is_up(member.node_id))
     }
 }
@@ -50,8 +51,10 @@ impl Membership for MembershipService {
         &self,
         _request: Request<pb::ListMembersRequest>,
     ) -> Result<Response<pb::ListMembersResponse>, Status> {
-        let (known, survey) = (self.map()?, self.control.survey());
-        let (leaders, metadata_voters) = (survey.leaders(), self.control.metadata.voters());
+        let known = self.map()?;
+        let survey = self.control.survey();
+        let leaders = survey.leaders();
+        let metadata_voters = self.control.metadata.voters();
         let status = |member: &pb::Member| {
             let id = member.node_id;
             let report = survey.reports.get(&id);
@@ -99,7 +102,8 @@ impl Membership for MembershipService {
         &self,
         request: Request<pb::RemoveMemberRequest>,
     ) -> Result<Response<pb::RemoveMemberResponse>, Status> {
-        let (request, control) = (request.into_inner(), &self.control);
+        let request = request.into_inner();
+        let control = &self.control;
         let deadline = Instant::now() + REPORT_WAIT;
         while !self.has_all_reports() && Instant::now() < deadline {
             tokio::time::sleep(REPORT_POLL_INTERVAL).await;
@@ -114,7 +118,8 @@ impl Membership for MembershipService {
         &self,
         request: Request<pb::GetRebalanceRequest>,
     ) -> Result<Response<pb::GetRebalanceResponse>, Status> {
-        let (mut known, factor) = (self.map()?, request.into_inner().replication_factor);
+        let mut known = self.map()?;
+        let factor = request.into_inner().replication_factor;
         if factor != 0 {
             members::set_replication_factor(Arc::make_mut(&mut known), factor)
                 .map_err(Problem::into_status)?;

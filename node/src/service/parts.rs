@@ -130,7 +130,8 @@ impl Backend {
         request: pb::RunPartRequest,
         resent: bool,
     ) -> Result<pb::RunPartResponse, Problem> {
-        let (trip, id) = (wire::trip_id(&request.trip_id)?, bundle::bundle_id(&request.bundle_id)?);
+        let trip = wire::trip_id(&request.trip_id)?;
+        let id = bundle::bundle_id(&request.bundle_id)?;
         let _running = self.bundle_pause.parts.read().await;
         let command = match bundle::part_call(id, &request, resent)? {
             PartCall::Run { command, .. } => command,

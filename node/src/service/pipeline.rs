@@ -208,7 +208,8 @@ impl Reader {
     /// Like [`Self::admit`], for the commands that the caller may run.
     async fn admit_checked(&self, commands: Commands, guard: &Guard) -> Refused {
         let Guard { caller, forwarder } = guard;
-        let (grant, mut opens) = (caller.grant().map_err(Problem::into_status)?, Vec::new());
+        let grant = caller.grant().map_err(Problem::into_status)?;
+        let mut opens = Vec::new();
         let mut refused = self.admit(commands, |command, admission| {
             let envelope = command.envelope;
             if let Ok(routed) = command.routed {
@@ -265,7 +266,8 @@ impl Reader {
 
     /// A read keeps its window slot until the writer has room for its reply.
     fn start_reads(&self, reads: Vec<Read>) {
-        let (shards, writer) = (self.shards.clone(), self.refusals.clone());
+        let shards = self.shards.clone();
+        let writer = self.refusals.clone();
         let in_flight = Arc::clone(&self.in_flight);
         tokio::spawn(async move {
             let replies = pipeline_reads::replies(&shards, reads);
@@ -423,8 +425,9 @@ impl Writer {
 
 /// Writes replies into messages of at most [`MAX_REPLIES_PER_MESSAGE`].
 fn messages<T>(all: Vec<T>, mut put: impl FnMut(&mut ReplyWriter, T)) -> VecDeque<Replies> {
-    let (mut all, mut writer, mut messages) =
-        (all.into_iter(), ReplyWriter::default(), VecDeque::new());
+    let mut all = all.into_iter();
+    let mut writer = ReplyWriter::default();
+    let mut messages = VecDeque::new();
     while all.len() > 0 {
         writer.reserve(all.len().min(MAX_REPLIES_PER_MESSAGE));
         all.by_ref().take(MAX_REPLIES_PER_MESSAGE).for_each(|one| put(&mut writer, one));

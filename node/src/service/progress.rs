@@ -58,7 +58,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn marks_come_only_while_the_replica_is_current() {
-        let (is_current, start) = (Arc::new(AtomicBool::new(true)), Instant::now());
+        let is_current = Arc::new(AtomicBool::new(true));
+        let start = Instant::now();
         let read = Arc::clone(&is_current);
         let mut marks =
             with_marks(stream::pending().boxed(), 1, move || read.load(Ordering::Relaxed));

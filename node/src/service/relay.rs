@@ -99,7 +99,8 @@ impl Relay {
         let mut name = self.own;
         name.id = node;
         name.expect_in(&mut headers);
-        (head.headers, head.extensions) = (headers.into_headers(), Default::default());
+        head.headers = headers.into_headers();
+        head.extensions = Default::default();
         client.send(Request::from_parts(head, body)).await.map_err(|error| {
             let causes = std::iter::successors(Some(&error as &dyn Error), |&it| it.source());
             unreached(&causes.last().unwrap_or(&error).to_string())

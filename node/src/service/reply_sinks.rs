@@ -156,7 +156,8 @@ pub(super) fn encode(
             wire::reply(&reply, Origin { shard, position }, layout.as_deref(), status.as_deref())
         }
         Answer::Decided { outcome: Err(refusal), position, layout } => {
-            let (layout, origin) = (layout.as_deref(), Origin { shard, position });
+            let layout = layout.as_deref();
+            let origin = Origin { shard, position };
             let problem =
                 wire::decided_problem(&refusal, layout, origin, status.as_deref(), verbose);
             Reply::Problem(Box::new(problem))
@@ -261,16 +262,19 @@ mod tests {
     fn check(outcome: Result<seat_map::Reply, Refusal>, layout: Option<Arc<Layout>>) {
         let shards = ShardTable::new(1, 0, Default::default());
         let position = LogPosition::new(LogIndex::new(7), 3);
-        let (shard, answer) = (ShardId::new(2), Answer::Decided { outcome, position, layout });
+        let shard = ShardId::new(2);
+        let answer = Answer::Decided { outcome, position, layout };
         let statuses = (0..8).map(|bits| {
             let mut status = Box::<ReplyStatus>::default();
-            (status.replayed, status.superseded) = (bits & 1 != 0, bits & 2 != 0);
+            status.replayed = bits & 1 != 0;
+            status.superseded = bits & 2 != 0;
             status.state = Some(if bits & 4 != 0 { HoldState::Sold } else { HoldState::Held });
             status.fare_class = "saver".into();
             Some(status)
         });
         for answer in statuses.chain([None]).map(|status| (answer.clone(), status)) {
-            let (mut in_place, mut whole) = (ReplyWriter::default(), ReplyWriter::default());
+            let mut in_place = ReplyWriter::default();
+            let mut whole = ReplyWriter::default();
             let one =
                 Tagged { shard, tag: 300, attempt: Attempt::Unmarked, answer: answer.clone() };
             put(&mut in_place, &shards, false, one);

@@ -51,7 +51,8 @@ pub(crate) struct Handles {
 
 pub(crate) fn client_services(handles: Handles) -> Result<Services, StartError> {
     let Handles { backend, control, access, monitor, retention, backups, test_clock } = handles;
-    let (metadata, history) = (&control.metadata, &control.directory.history);
+    let metadata = &control.metadata;
+    let history = &control.directory.history;
     let reflection = || {
         tonic_reflection::server::Builder::configure()
             .register_encoded_file_descriptor_set(pb::DESCRIPTORS)
@@ -63,7 +64,8 @@ pub(crate) fn client_services(handles: Handles) -> Result<Services, StartError> 
     let faults = FaultsServer::new(FaultsService::new(backend.clone()));
     let health = HealthService::new(monitor.readiness.clone(), backend.closing.clone());
     let security = security::server(backend.clone(), Arc::clone(&access), metadata.clone());
-    let (node, peers) = (backend.shards.node(), Arc::clone(&backend.peers));
+    let node = backend.shards.node();
+    let peers = Arc::clone(&backend.peers);
     let store = SeasonStore::new(node, metadata.clone(), Arc::clone(&peers));
     let marked = Arc::clone(&backend.marked);
     let coordinators = Arc::new(Coordinators::new(backend.clone()));

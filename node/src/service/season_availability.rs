@@ -29,7 +29,8 @@ pub(super) async fn check_layouts(
     {
         Some(other) => {
             let has_same_names = hashes[models[0]].names == hashes[other].names;
-            let (model, other) = (&trips[models[0]], &trips[other]);
+            let model = &trips[models[0]];
+            let other = &trips[other];
             let mut why = format!("trips {model} and {other} have different seats or zones");
             if has_same_names {
                 why += ": a seat name has another section, row or number on each";
@@ -80,9 +81,10 @@ pub(super) async fn count(
     let pb::GetSeasonRequest { channel, entitlements, fare_class, cheapest_class, .. } = asked;
     let seller =
         pb::Seller { channel, entitlements, fare_class, cheapest_class, override_rules: false };
-    let (reader, only_on_sale) =
-        (Reader { leaders, seller, names: asked.seats }, asked.trip_ids.is_empty());
-    let (mut counted_trip_ids, mut counted) = (Vec::new(), Vec::new());
+    let reader = Reader { leaders, seller, names: asked.seats };
+    let only_on_sale = asked.trip_ids.is_empty();
+    let mut counted_trip_ids = Vec::new();
+    let mut counted = Vec::new();
     for (found, trip) in reader.each(&trips).await.into_iter().zip(trips) {
         match found {
             Ok(found) if only_on_sale && found.closed => {}
@@ -122,7 +124,8 @@ impl Reader<'_> {
         let mut layouts: HashSet<_> = all.iter().map(layout_key).collect();
         let names = self.names || layouts.len() > 1;
         for (trip, one) in trips.iter().zip(all) {
-            let (key, has_seats) = (layout_key(one), !one.unavailable.is_empty());
+            let key = layout_key(one);
+            let has_seats = !one.unavailable.is_empty();
             let is_missing = one.seat_zones.is_empty() || names && one.seat_names.is_empty();
             if layouts.remove(&key) && has_seats && is_missing {
                 *one = self.read(trip, true, names).await?;
@@ -141,7 +144,8 @@ impl Reader<'_> {
         seat_zones: bool,
         seat_names: bool,
     ) -> Result<Availability, Problem> {
-        let (channel, seller) = (self.seller.channel.clone(), Some(self.seller.clone()));
+        let channel = self.seller.channel.clone();
+        let seller = Some(self.seller.clone());
         let request = pb::GetAvailabilityRequest {
             trip_id: trip.into(),
             channel,

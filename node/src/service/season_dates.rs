@@ -58,7 +58,9 @@ pub(super) async fn add(
     let mut season = store.get(&request.name).await?;
     scope::admit_trips(&season.trip_ids, Priority::Command)?;
     if !season.trip_ids.contains(&request.trip_id) {
-        let (list, old, new) = (list.clone(), season.trip_ids.clone(), request.trip_id.clone());
+        let list = list.clone();
+        let old = season.trip_ids.clone();
+        let new = request.trip_id.clone();
         let check = |leaders: Arc<Leaders>| async move {
             check_not_closed(&leaders, &new).await?;
             let present = read_page(&leaders, old, list).await?.dates;
@@ -81,7 +83,8 @@ pub(super) async fn add(
     for chunk in tickets.chunks(CONCURRENT_TICKETS) {
         let mut joins = Vec::new();
         for ticket in chunk {
-            let ((id, trips), date) = (ticket.clone(), date.clone());
+            let (id, trips) = ticket.clone();
+            let date = date.clone();
             let work = move |leaders| join(leaders, id, trips, date);
             joins.push(coordinators.run(Priority::Command, work));
         }
@@ -145,7 +148,8 @@ async fn read_states(
     leaders: &Leaders,
     trips: &[String],
 ) -> Result<Vec<(String, DateState)>, Problem> {
-    let (mut reads, mut dates) = (Vec::new(), Vec::new());
+    let mut reads = Vec::new();
+    let mut dates = Vec::new();
     for trip in trips {
         let request = pb::GetAvailabilityRequest { trip_id: trip.clone(), ..Default::default() };
         reads.push(leaders.availability(request));
@@ -177,7 +181,8 @@ async fn read_page(
     trips: Vec<String>,
     list: pb::ListTicketsRequest,
 ) -> Result<Page, Problem> {
-    let (mut reads, mut page) = (Vec::new(), Page::default());
+    let mut reads = Vec::new();
+    let mut page = Page::default();
     for trip in &trips {
         reads.push(
             leaders.tickets(pb::ListTicketsRequest { trip_id: trip.clone(), ..list.clone() }),

@@ -44,7 +44,8 @@ pub(super) fn arrived(routed: &RoutedRef<'_>) -> Option<HoldId> {
 /// Emits the routing span.
 #[cold]
 pub(super) fn routed(hold: HoldId, routed: &RoutedRef<'_>, shard: ShardId) {
-    let (trip, shard) = (&routed.trip, shard.get());
+    let trip = &routed.trip;
+    let shard = shard.get();
     let _ = trace_span!(target: TARGET, SHARD_ROUTE, %hold, %trip, shard);
 }
 

@@ -63,8 +63,8 @@ impl TestClockService {
         &self,
         request: pb::AwaitExpiryRequest,
     ) -> Result<pb::AwaitExpiryResponse, Problem> {
-        let (table, until) =
-            (&self.forwarder.node.shards, Timestamp::from_unix_ms(request.until_ms));
+        let table = &self.forwarder.node.shards;
+        let until = Timestamp::from_unix_ms(request.until_ms);
         let id = table.id(request.shard)?;
         loop {
             let shard = table.readable(id)?;

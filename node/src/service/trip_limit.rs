@@ -71,7 +71,8 @@ impl Forwarder {
         known: &mut TripCount,
         resent: bool,
     ) -> Result<(), Problem> {
-        let (name, limit) = (&tenant.name, tenant.max_trips);
+        let name = &tenant.name;
+        let limit = tenant.max_trips;
         // Every shard's leader may be doing the same, and half of the room stays in reserve.
         let share =
             |count: u64| limit.saturating_sub(count) / u64::from(2 * self.node.shards.count());
@@ -99,7 +100,8 @@ impl Forwarder {
     }
 
     async fn exists(&self, trip: &TripId) -> Result<bool, Problem> {
-        let (table, shard) = (&self.node.shards, self.node.shards.shard_of(trip));
+        let table = &self.node.shards;
+        let shard = self.node.shards.shard_of(trip);
         match table.readable(shard)?.handle.read(trip.clone(), false, |_| ()).await {
             Ok(()) => Ok(true),
             Err(ReadFailure::NotFound) => Ok(false),

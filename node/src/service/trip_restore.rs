@@ -42,7 +42,8 @@ impl TripRestoreService {
         &self,
         request: pb::ExportTripRequest,
     ) -> Result<pb::ExportTripResponse, Problem> {
-        let (trip, token) = (trip_id(&request.trip_id)?, &request.page_token);
+        let trip = trip_id(&request.trip_id)?;
+        let token = &request.page_token;
         let after = (!token.is_empty()).then(|| HoldId::from_slice(token)).transpose();
         let after =
             after.map_err(|_| Problem::invalid("page_token", "it is not from this call"))?;
@@ -55,7 +56,8 @@ impl TripRestoreService {
         let read = move |map: &SeatMap, _| {
             let page = export_page(map, after);
             let next = page.next.map(|id| Bytes::copy_from_slice(id.as_bytes()));
-            let (page, next_page_token) = (page.bytes.into(), next.unwrap_or_default());
+            let page = page.bytes.into();
+            let next_page_token = next.unwrap_or_default();
             Ok(pb::ExportTripResponse { page, next_page_token })
         };
         self.node.run_query(Ok(Query { trip, freshness: Freshness::Linearizable, read })).await

@@ -18,7 +18,8 @@ impl ShardTable {
     /// The error for a call that needs a replica which this node does not have.
     pub(crate) fn not_here(&self, shard: ShardId) -> Problem {
         let problem = wire::not_leader(self.hint(shard, None));
-        let (node, leader) = (self.node(), &problem.message);
+        let node = self.node();
+        let leader = &problem.message;
         let message = format!("node {node} has no up-to-date replica of shard {shard}; {leader}");
         Problem { message, ..problem }
     }

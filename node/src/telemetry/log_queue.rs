@@ -96,7 +96,8 @@ mod tests {
     #[test]
     fn lines_are_dropped_and_counted_while_nobody_reads() {
         let (mut reader, pipe) = io::pipe().unwrap();
-        let (queue, lines) = (LogQueue::start(pipe).unwrap(), 3 * CAPACITY);
+        let queue = LogQueue::start(pipe).unwrap();
+        let lines = 3 * CAPACITY;
         (0..lines).for_each(|_| queue.writer().write_all(&[b'x'; 100]).unwrap());
         assert!(dropped() > 0 && !queue.flush(Duration::from_millis(10)));
         drop(queue);

@@ -48,7 +48,8 @@ pub fn start_queued_logging(
     // A descriptor of its own, so that a blocked write does not hold the lock of `stderr`.
     let stderr = || std::io::stderr().as_fd().try_clone_to_owned().map(File::from);
     let output = file.map_or_else(stderr, Ok)?;
-    let (is_terminal, queue) = (output.is_terminal(), LogQueue::start(output)?);
+    let is_terminal = output.is_terminal();
+    let queue = LogQueue::start(output)?;
     let shared = queue.clone();
     let writer = BoxMakeWriter::new(move || shared.writer());
     install(settings, lines(settings.log_format, writer, is_terminal), export);

@@ -53,7 +53,8 @@ pub fn log_line(line: &str) -> Option<String> {
     if message.is_none() && os_error.is_none() && matches!(level, None | Some("INFO")) {
         return None;
     }
-    let (time, level) = (timestamp(line).unwrap_or("-"), level.unwrap_or("-"));
+    let time = timestamp(line).unwrap_or("-");
+    let level = level.unwrap_or("-");
     let mut text = format!("{time} {level} {}", message.unwrap_or("[unknown message]"));
     for field in FIELDS {
         let value = number_after(line, &format!(" {field}="))

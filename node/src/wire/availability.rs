@@ -12,8 +12,10 @@ use super::{refusal_problem, trip_id, view};
 
 pub(super) fn options(seller: pb::Seller) -> Result<HoldOptions, Problem> {
     let mut options = HoldOptions::default();
-    (options.channel, options.entitlements) = (seller.channel, seller.entitlements);
-    (options.fare_class, options.cheapest_class) = (seller.fare_class, seller.cheapest_class);
+    options.channel = seller.channel;
+    options.entitlements = seller.entitlements;
+    options.fare_class = seller.fare_class;
+    options.cheapest_class = seller.cheapest_class;
     options.override_rules = seller.override_rules;
     options.validate().map_err(invalid_option)?;
     Ok(options)
@@ -38,10 +40,12 @@ pub(super) fn add_to_trip(
     span: Span,
     options: &HoldOptions,
 ) -> Result<(), Problem> {
-    let (legs, problem) = (view::resolve(map, span)?, |it| refusal_problem(&it, None, true));
+    let legs = view::resolve(map, span)?;
+    let problem = |it| refusal_problem(&it, None, true);
     let mut found = map.availability(at, legs, options).map_err(problem)?;
     trip.classes = view::classes(map.fare_classes_for(at, legs, options).map_err(problem)?);
-    let (layout, stop) = (map.layout(), |index: u16| &map.trip().stops[usize::from(index)]);
+    let layout = map.layout();
+    let stop = |index: u16| &map.trip().stops[usize::from(index)];
     if found.is_closed || !stop(legs.from()).boarding || !stop(legs.to()).alighting {
         found.by_zone.fill(0);
     }
@@ -103,7 +107,8 @@ pub(crate) fn response(
     request: &pb::GetAvailabilityRequest,
     found: Found,
 ) -> pb::GetAvailabilityResponse {
-    let (layout, hashes) = (&found.layout, found.layout.hashes());
+    let layout = &found.layout;
+    let hashes = found.layout.hashes();
     let (unavailable, by_zone, closed) =
         found.places.map(|it| (it.unavailable, it.by_zone, it.is_closed)).unwrap_or_default();
     let zones = (0..).map(ZoneNo::new).zip(layout.zones()).zip(by_zone);

@@ -131,7 +131,8 @@ pub(crate) fn late(r: &pb::ConfirmBundleRequest) -> Result<Option<LatePolicy>, P
 
 pub(crate) fn part_request(trip: &TripId, bundle: HoldId, call: Call) -> pb::RunPartRequest {
     let encode = |command: &Command| Bytes::from(encode_command(command, Layouts::ByDigest));
-    let (trip_id, bundle_id) = (trip.to_string(), Bytes::copy_from_slice(bundle.as_bytes()));
+    let trip_id = trip.to_string();
+    let bundle_id = Bytes::copy_from_slice(bundle.as_bytes());
     let read = pb::RunPartRequest { trip_id, bundle_id, ..Default::default() };
     match call {
         Call::Read => read,
@@ -231,7 +232,8 @@ pub(crate) fn read_part(
         response.granted_layout = Some(layout_hashes::of_layout(layout));
         response.swapped = map.is_swapped(bundle);
     }
-    let (cluster_version, transferred) = (map.cluster_version().get(), map.is_transferred(bundle));
+    let cluster_version = map.cluster_version().get();
+    let transferred = map.is_transferred(bundle);
     Ok(pb::RunPartResponse { hold, mark, cluster_version, transferred, ..response })
 }
 
@@ -251,7 +253,8 @@ pub fn dry_run_response(
 pub(crate) fn list_tickets(
     request: &pb::ListTicketsRequest,
 ) -> Result<Query<impl ReadFn<pb::ListTicketsResponse> + use<>>, Problem> {
-    let (mut filter, limit) = (HoldFilter::default(), page_size(request.limit));
+    let mut filter = HoldFilter::default();
+    let limit = page_size(request.limit);
     filter.season = Some(request.season.clone());
     filter.after = (!request.after.is_empty()).then(|| bundle_id(&request.after)).transpose()?;
     let read = move |map: &SeatMap, _| {

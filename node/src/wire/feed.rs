@@ -64,8 +64,10 @@ pub(crate) fn group_command(r: pb::UpdateGroupRequest) -> Result<GroupCommand, P
             return Err(Problem::invalid("action", "an action is required"));
         }
     });
-    (command.group, command.consumer) = (r.group, r.consumer);
-    (command.lease_ms, command.epoch) = (r.lease_ms, r.epoch);
+    command.group = r.group;
+    command.consumer = r.consumer;
+    command.lease_ms = r.lease_ms;
+    command.epoch = r.epoch;
     Ok(command)
 }
 

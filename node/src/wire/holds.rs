@@ -78,7 +78,8 @@ pub(super) fn describe(
 pub(super) fn places(status: &ReplyStatus) -> Option<Box<pb::HoldPlaces>> {
     let now = status.places.as_ref()?;
     let (zone, quantity) = quantity(&now.places, &now.layout);
-    let (seats, legs) = (seat_names(&now.places, &now.layout), Some(legs_out(now.legs)));
+    let seats = seat_names(&now.places, &now.layout);
+    let legs = Some(legs_out(now.legs));
     let segments = now.segments.iter().map(|one| segment(one, &now.layout)).collect();
     Some(Box::new(pb::HoldPlaces { seats, zone, quantity, legs, moved: now.moved, segments }))
 }
@@ -132,8 +133,9 @@ pub(crate) fn invalid_page_token() -> Problem {
 pub(crate) fn list(
     request: &pb::ListHoldsRequest,
 ) -> Result<Query<impl ReadFn<pb::ListHoldsResponse> + use<>>, Problem> {
-    let (trip, filter, size) =
-        (trip_id(&request.trip_id)?, filter(request)?, page_size(request.page_size));
+    let trip = trip_id(&request.trip_id)?;
+    let filter = filter(request)?;
+    let size = page_size(request.page_size);
     let id = trip.clone();
     let read = move |map: &SeatMap, shard| {
         let found = map.list_holds(&filter, size + 1);
@@ -153,7 +155,8 @@ pub(crate) fn list(
 pub(crate) fn list_blocks(
     request: &pb::ListBlocksRequest,
 ) -> Result<Query<impl ReadFn<pb::ListBlocksResponse> + use<>>, Problem> {
-    let (trip, size) = (trip_id(&request.trip_id)?, page_size(request.page_size));
+    let trip = trip_id(&request.trip_id)?;
+    let size = page_size(request.page_size);
     let mut filter = HoldFilter::default();
     filter.states = vec![HoldState::Blocked];
     if !request.page_token.is_empty() {

@@ -52,7 +52,8 @@ fn read_in_place(command: &[u8]) -> Option<(Envelope, RoutedRef<'_>)> {
         return Some((envelope, RoutedRef { trip, command: hold_end(&end).ok()? }));
     };
     let SeatHold { tag, timeout_ms, resent, .. } = hold;
-    let (trip, id) = (TripId::new(hold.trip_id).ok()?, CommandId::new(hold.hold_id).ok()?);
+    let trip = TripId::new(hold.trip_id).ok()?;
+    let id = CommandId::new(hold.hold_id).ok()?;
     let numbers = hold.seats().map(SeatNo::new).collect();
     let legs = hold.legs.map(|(from, to)| Legs { from, to });
     let mut body = seat_hold(hold.buyer_id, names, numbers, legs, hold.ttl_ms).ok()?;

@@ -27,7 +27,8 @@ const _: () = {
 /// Validates the request and builds the command body.
 pub(super) fn open(r: pb::OpenTripRequest) -> Result<CommandBody, Problem> {
     let details = TripDetails::new(stop_details(&r.stops)?, r.source_key);
-    let (title, stops) = (title(r.title)?, stops(r.stops)?);
+    let title = title(r.title)?;
+    let stops = stops(r.stops)?;
     let layout =
         layout(r.layout.ok_or_else(|| Problem::invalid("layout", "a layout is required"))?)?;
     let (rules, mut policy) = rules(r.rules.unwrap_or_default())?;

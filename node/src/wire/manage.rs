@@ -43,13 +43,18 @@ pub(crate) fn delete_trip(r: pb::DeleteTripRequest) -> Result<Routed, Problem> {
 pub(crate) fn set_channel(r: pb::SetChannelRequest) -> Result<Routed, Problem> {
     let wire = r.channel.ok_or_else(|| Problem::invalid("channel", "a channel is required"))?;
     let mut channel = Channel::default();
-    (channel.name, channel.seats, channel.zone) = (wire.name, wire.seats, wire.zone);
-    (channel.quota, channel.release_at_ms) = (wire.quota, wire.release_at_ms);
+    channel.name = wire.name;
+    channel.seats = wire.seats;
+    channel.zone = wire.zone;
+    channel.quota = wire.quota;
+    channel.release_at_ms = wire.release_at_ms;
     route_named(&r.trip_id, &r.command_id, Manage::SetChannel(channel), r.if_names)
 }
 
 pub(crate) fn set_class(r: pb::SetClassRequest) -> Result<Routed, Problem> {
-    let (trip, id, if_names) = (r.trip_id.clone(), r.command_id.clone(), r.if_names);
+    let trip = r.trip_id.clone();
+    let id = r.command_id.clone();
+    let if_names = r.if_names;
     route_named(&trip, &id, Manage::SetClass(class_update(r)?), if_names)
 }
 
@@ -77,12 +82,20 @@ pub(crate) fn set_classes(r: pb::SetClassesRequest) -> Result<Routed, Problem> {
 
 fn class_update(r: pb::SetClassRequest) -> Result<ClassUpdate, Problem> {
     legs(r.legs)?;
-    let (mut update, legs) = (ClassUpdate::default(), r.legs.unwrap_or_default());
-    (update.name, update.zone, update.remove) = (r.name, r.zone, r.remove);
-    (update.limit, update.unlimited) = (r.limit, r.unlimited);
-    (update.from_stop, update.to_stop) = (legs.from, legs.to);
-    (update.rank, update.nested, update.closed) = (r.rank, r.nested, r.closed);
-    (update.opens_at_ms, update.closes_at_ms) = (r.opens_at_ms, r.closes_at_ms);
+    let mut update = ClassUpdate::default();
+    let legs = r.legs.unwrap_or_default();
+    update.name = r.name;
+    update.zone = r.zone;
+    update.remove = r.remove;
+    update.limit = r.limit;
+    update.unlimited = r.unlimited;
+    update.from_stop = legs.from;
+    update.to_stop = legs.to;
+    update.rank = r.rank;
+    update.nested = r.nested;
+    update.closed = r.closed;
+    update.opens_at_ms = r.opens_at_ms;
+    update.closes_at_ms = r.closes_at_ms;
     update.validate().map_err(invalid_option)?;
     Ok(update)
 }

@@ -20,7 +20,8 @@ use super::{definition, manage, refusal_problem, trip_id};
 pub(crate) fn query(
     r: pb::PreviewUpdateRequest,
 ) -> Result<Query<impl ReadFn<pb::PreviewUpdateResponse>>, Problem> {
-    let (trip, update) = (trip_id(&r.trip_id)?, manage::update(r.update)?);
+    let trip = trip_id(&r.trip_id)?;
+    let update = manage::update(r.update)?;
     let skip: usize = match r.page_token.as_str() {
         "" => 0,
         token => token.parse().map_err(|_| holds::invalid_page_token())?,
@@ -44,7 +45,8 @@ fn page(
 ) -> pb::PreviewUpdateResponse {
     let unfit = plan.moves.partition_point(|one| one.to.is_err());
     let new_layout = &*plan.trip.layout;
-    let (labels, new_labels) = (SeatLabels::new(map.layout()), SeatLabels::new(new_layout));
+    let labels = SeatLabels::new(map.layout());
+    let new_labels = SeatLabels::new(new_layout);
     let lists = Lists { map, trip, shard, new_layout, labels, new_labels };
     pb::PreviewUpdateResponse {
         version: map.version(),
@@ -181,7 +183,8 @@ impl Pager {
         self.total += list.len();
         let items = list.into_iter().skip(skip).map_while(|item| {
             let message = (self.bytes <= PAGE_BYTES).then(|| convert(item))?;
-            (self.next, self.bytes) = (self.next + 1, self.bytes + message.encoded_len());
+            self.next = self.next + 1;
+            self.bytes = self.bytes + message.encoded_len();
             Some(message)
         });
         items.collect()
@@ -194,7 +197,8 @@ mod tests {
 
     #[test]
     fn pages_have_every_item_of_every_list_once() {
-        let (mut next, mut pages) = (0, Vec::new());
+        let mut next = 0;
+        let mut pages = Vec::new();
         while next < 7 {
             let mut pager = Pager { next, total: 0, bytes: 0 };
             let lists = [vec![1, 2, 3], vec![], vec![4, 5, 6, 7]]

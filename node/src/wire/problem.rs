@@ -73,13 +73,16 @@ pub(crate) fn refusal_problem(
             problem.fence = winners.first().map_or(0, |fence| fence.get());
         }
         Refusal::InsufficientStock { requested, available, .. } => {
-            (problem.requested, problem.available) = (u64::from(*requested), u64::from(*available));
+            problem.requested = u64::from(*requested);
+            problem.available = u64::from(*available);
         }
         Refusal::NotAdjacent { requested, longest } => {
-            (problem.requested, problem.available) = (u64::from(*requested), u64::from(*longest));
+            problem.requested = u64::from(*requested);
+            problem.available = u64::from(*longest);
         }
         Refusal::MaxPerHoldExceeded { requested, max } => {
-            (problem.requested, problem.available) = (u64::from(*requested), u64::from(*max));
+            problem.requested = u64::from(*requested);
+            problem.available = u64::from(*max);
         }
         Refusal::MaxPerBuyerExceeded { has, requested, max } => {
             problem.requested = u64::from(*requested);
@@ -114,8 +117,8 @@ fn rejected(problem: &mut Problem, rejection: &Rejection) {
     problem.retry_at_ms = rejection.retry_at_ms;
     problem.next_class.clone_from(&rejection.next_class);
     problem.alternatives.clone_from(&rejection.alternatives);
-    (problem.requested, problem.available) =
-        (rejection.requested.into(), rejection.available.into());
+    problem.requested = rejection.requested.into();
+    problem.available = rejection.available.into();
     if rejection.code() == RejectionCode::Pinned {
         problem.retry_after_ms = PINNED_RETRY_MS;
     }

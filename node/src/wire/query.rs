@@ -64,7 +64,8 @@ pub(crate) fn get_trip(
     request: pb::GetTripRequest,
     now: Timestamp,
 ) -> Result<Query<impl ReadFn<pb::GetTripResponse>>, Problem> {
-    let (trip, span) = (trip_id(&request.trip_id)?, legs(request.legs)?);
+    let trip = trip_id(&request.trip_id)?;
+    let span = legs(request.legs)?;
     let page = seat_page(&request)?;
     let id = trip.clone();
     let freshness = Freshness::of(request.mode(), request.min_position);
@@ -106,7 +107,8 @@ fn seat_page(request: &pb::GetTripRequest) -> Result<Range<u32>, Problem> {
 pub(crate) fn get_hold(
     request: &pb::GetHoldRequest,
 ) -> Result<Query<impl ReadFn<pb::GetHoldResponse> + use<>>, Problem> {
-    let (trip, hold) = (trip_id(&request.trip_id)?, hold_id(&request.hold_id)?);
+    let trip = trip_id(&request.trip_id)?;
+    let hold = hold_id(&request.hold_id)?;
     let id = trip.clone();
     let read = move |map: &SeatMap, shard| holds::get(map, &id, shard, hold);
     Ok(Query { trip, freshness: Freshness::of(request.mode(), request.min_position), read })
@@ -117,7 +119,8 @@ pub(crate) fn explain_seat(
     request: pb::ExplainSeatRequest,
     from_feed: Vec<Change>,
 ) -> Result<Query<impl ReadFn<pb::ExplainSeatResponse>>, Problem> {
-    let (trip, span) = (trip_id(&request.trip_id)?, legs(request.legs)?);
+    let trip = trip_id(&request.trip_id)?;
+    let span = legs(request.legs)?;
     let read = move |map: &SeatMap, shard| explain(map, shard, &request.seat, span, &from_feed);
     Ok(Query { trip, freshness: Freshness::Linearizable, read })
 }
@@ -126,7 +129,8 @@ pub(crate) fn explain_seat(
 pub(crate) fn map_names(
     request: &pb::MapNamesRequest,
 ) -> Result<Query<impl ReadFn<pb::MapNamesResponse> + use<>>, Problem> {
-    let (trip, earlier) = (trip_id(&request.trip_id)?, request.names_id);
+    let trip = trip_id(&request.trip_id)?;
+    let earlier = request.names_id;
     if earlier == 0 {
         return Err(Problem::invalid(
             "names_id",

@@ -262,7 +262,8 @@ pub(super) fn hold_quantity(r: pb::HoldQuantityRequest) -> Result<NewHold, Probl
 
 pub(super) fn stops(from: String, to: String) -> Conditions {
     let mut conditions = Conditions::default();
-    (conditions.from_stop, conditions.to_stop) = (from, to);
+    conditions.from_stop = from;
+    conditions.to_stop = to;
     conditions
 }
 
@@ -426,7 +427,8 @@ pub(crate) fn legs(wire: Option<pb::Legs>) -> Result<Span, Problem> {
             format!("from {from} to {to}: `from` must be smaller than `to`, both below 65536"),
         )
     };
-    let (from, to) = (u16::try_from(from), u16::try_from(to));
+    let from = u16::try_from(from);
+    let to = u16::try_from(to);
     let (Ok(from), Ok(to)) = (from, to) else { return Err(invalid()) };
     Ok(Span::Legs(Legs::new(from, to).map_err(|_| invalid())?))
 }

@@ -66,7 +66,8 @@ pub(crate) fn new_ticket(
         return Err(Problem::invalid("places", why));
     }
     let (ignored_trip, ignored_id) = ids_mut(&mut hold);
-    (*ignored_trip, *ignored_id) = Default::default();
+    *ignored_trip = Default::default();
+    *ignored_id = Default::default();
     let part = |trip: &String| {
         new_part(id, trip_id(trip)?, hold.clone()).map_err(|problem| within("places", problem))
     };

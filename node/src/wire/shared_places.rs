@@ -35,7 +35,8 @@ impl<'a> SharedPlaces<'a> {
     /// The first trip of each layout must have its `seat_zones` and, if there are several layouts,
     /// its `seat_names`. `None` if there are no trips.
     pub(crate) fn new(trips: &'a [Trip]) -> Option<Self> {
-        let (first, mut layouts) = (trips.first()?, BTreeMap::new());
+        let first = trips.first()?;
+        let mut layouts = BTreeMap::new();
         let mut labels = first.seat_labels.clone();
         labels.resize(first.seat_names.len(), 0);
         for trip in trips {
@@ -69,7 +70,8 @@ impl<'a> SharedPlaces<'a> {
     /// the cause. `shown` is the trip from which the caller has taken the zone's name.
     pub(crate) fn unavailable(&self, zone: Option<&str>, quantity: u32, shown: &Trip) -> Vec<u8> {
         let free_in_zone = |places| {
-            let (mut free, layout) = (self.free_seats(places), &self.layouts[&layout_key(shown)]);
+            let mut free = self.free_seats(places);
+            let layout = &self.layouts[&layout_key(shown)];
             if let Some(zone) = shown.zones.iter().position(|it| Some(it.zone.as_str()) == zone) {
                 for (is_free, own) in free.iter_mut().zip(&layout.seats) {
                     *is_free &= own.is_some_and(|own| layout.seat_zones[own] as usize == zone);
@@ -141,9 +143,11 @@ impl<'a> SharedPlaces<'a> {
             if (layout_key(trip), &trip.seat_units) == (layout_key(first), &first.seat_units) {
                 continue;
             }
-            let (mut matching, mut foreign) = (HashMap::new(), Vec::new());
+            let mut matching = HashMap::new();
+            let mut foreign = Vec::new();
             for (seat, own) in selected(layout, free) {
-                let (unit, on_first) = (trip.seat_units[own], first.seat_units.get(seat));
+                let unit = trip.seat_units[own];
+                let on_first = first.seat_units.get(seat);
                 if matches!(on_first, None | Some(0))
                     || *matching.entry(unit).or_insert(on_first) != on_first
                 {
@@ -180,7 +184,8 @@ impl<'a> SharedPlaces<'a> {
                         true => standing.get(&zone.zone).copied().unwrap_or_default(),
                         false => (zone.capacity, seats.sum()),
                     };
-                    (zone.capacity, zone.free) = (zone.capacity.min(capacity), zone.free.min(free));
+                    zone.capacity = zone.capacity.min(capacity);
+                    zone.free = zone.free.min(free);
                 }
             }
         }
@@ -230,14 +235,16 @@ mod tests {
 
     /// Each zone has one seat per letter, and a number of places. Capitals are unavailable.
     fn trip(zones: &[(&str, u32)]) -> Trip {
-        let (mut trip, mut unavailable) = (Trip::default(), 0);
+        let mut trip = Trip::default();
+        let mut unavailable = 0;
         for (zone, &(seats, free)) in (0..).zip(zones) {
             for seat in seats.chars() {
                 unavailable |= u8::from(seat.is_uppercase()) << trip.seat_names.len();
                 trip.seat_names.push(seat.to_lowercase().collect());
                 trip.seat_zones.push(zone);
             }
-            let (zone, capacity) = (zone.to_string(), seats.len() as u32);
+            let zone = zone.to_string();
+            let capacity = seats.len() as u32;
             trip.zones.push(pb::SeasonZone { zone, capacity, free, general_admission: false });
         }
         let layout = format!("{:?}", (&trip.seat_names, &trip.seat_zones));

@@ -50,7 +50,8 @@ pub(crate) fn trip_view(
     now: Option<Timestamp>,
 ) -> Result<pb::GetTripResponse, Problem> {
     let legs = resolve(map, span)?;
-    let (view, open) = (map.view(), map.trip());
+    let view = map.view();
+    let open = map.trip();
     let zones = zone_totals(map, legs);
     let sum = zones.iter().filter_map(|zone| zone.totals).fold(pb::Totals::default(), add);
     let has_more = !page.is_empty() && (page.end as usize) < open.layout.seats().len();
@@ -119,7 +120,8 @@ fn add(sum: pb::Totals, other: pb::Totals) -> pb::Totals {
 /// Counts each numbered seat once, by its most permanent state on any of the legs. General
 /// admission zones report their fullest leg.
 fn zone_totals(map: &SeatMap, legs: Legs) -> Vec<pb::ZoneTotals> {
-    let (layout, view) = (map.layout(), map.view());
+    let layout = map.layout();
+    let view = map.view();
     let zones = (0..).map(ZoneNo::new).zip(layout.zones());
     // On one leg the counters are exact, so the seats need no scan.
     let scanned = if legs.to() - legs.from() > 1 { layout.seats() } else { &[] };

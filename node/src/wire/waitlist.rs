@@ -28,9 +28,11 @@ pub(crate) fn join(r: pb::JoinWaitlistRequest) -> Result<Routed, Problem> {
     };
     let mut join = Join::new(hold_id(&r.hold_id)?, request);
     let options = &mut join.options;
-    (options.reference, options.channel, options.entitlements) =
-        (r.reference, r.channel, r.entitlements);
-    (options.fare_class, options.cheapest_class) = (r.fare_class, r.cheapest_class);
+    options.reference = r.reference;
+    options.channel = r.channel;
+    options.entitlements = r.entitlements;
+    options.fare_class = r.fare_class;
+    options.cheapest_class = r.cheapest_class;
     options.validate().map_err(invalid_option)?;
     join.conditions = stops(r.from_stop, r.to_stop);
     let id = derived_id::of_join(join.hold);
@@ -61,7 +63,8 @@ pub(crate) fn leave(r: &pb::LeaveWaitlistRequest) -> Result<Routed, Problem> {
 pub(crate) fn get(
     request: &pb::GetWaitlistEntryRequest,
 ) -> Result<Query<impl ReadFn<pb::GetWaitlistEntryResponse> + use<>>, Problem> {
-    let (trip, hold) = (trip_id(&request.trip_id)?, hold_id(&request.hold_id)?);
+    let trip = trip_id(&request.trip_id)?;
+    let hold = hold_id(&request.hold_id)?;
     let id = trip.clone();
     let read = move |map: &SeatMap, shard| {
         let status = match map.waitlist_entry(hold) {
@@ -79,7 +82,8 @@ pub(crate) fn get(
 pub(crate) fn list(
     request: &pb::ListWaitlistRequest,
 ) -> Result<Query<impl ReadFn<pb::ListWaitlistResponse> + use<>>, Problem> {
-    let (trip, buyer) = (trip_id(&request.trip_id)?, buyer_id(&request.buyer_id)?);
+    let trip = trip_id(&request.trip_id)?;
+    let buyer = buyer_id(&request.buyer_id)?;
     let first = LogPosition::from_packed(match request.page_token.as_str() {
         "" => 0,
         token => token.parse().map_err(|_| holds::invalid_page_token())?,

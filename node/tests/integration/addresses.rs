@@ -11,7 +11,8 @@ use testkit::DEADLINE;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_cluster_forms_by_name_and_advertises_no_wildcard() {
-    let (claimed, dir) = (Ports::claim(6).unwrap(), tempfile::tempdir().unwrap());
+    let claimed = Ports::claim(6).unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let [c1, p1, a1, c2, p2, a2] = claimed.all().collect::<Vec<u16>>()[..] else { unreachable!() };
     let text = format!(
         "[storage]\nsegment_mib = 1\n[cluster]\nid = 'names'\nshards = 1\n\
@@ -24,7 +25,8 @@ async fn a_cluster_forms_by_name_and_advertises_no_wildcard() {
     let config = Config::parse(path, &text).unwrap();
     let mut nodes = Vec::new();
     for id in 1..=2 {
-        let (data, options) = (dir.path().join(id.to_string()), StartOptions::parse(path, &text));
+        let data = dir.path().join(id.to_string());
+        let options = StartOptions::parse(path, &text);
         nodes.push(Node::start_with(&config, id, &data, options.unwrap()).await.unwrap());
     }
 

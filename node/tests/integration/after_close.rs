@@ -36,7 +36,9 @@ async fn a_closed_sale_grants_them_from_version_5_until_the_trip_is_cancelled() 
     let retried = rpc!(cluster, Inventory.hold, late(1, "1A")).unwrap();
     assert_eq!(retried, pb::HoldResponse { replayed: true, ..first });
     cluster.confirm(TRIP, 1).await.unwrap();
-    let (quantity, after_close, zone) = (1, true, "standing".into());
+    let quantity = 1;
+    let after_close = true;
+    let zone = "standing".into();
     let best = request!(HoldBestRequest { hold_id: id(2), quantity, after_close });
     let standing = request!(HoldQuantityRequest { hold_id: id(3), zone, quantity, after_close });
     // A pipeline has a separate decoder for plain holds by seat number.

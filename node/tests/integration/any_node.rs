@@ -78,7 +78,8 @@ async fn a_node_without_the_shard_answers_every_call() {
 
     let read = pb::ReadFeedRequest { shard: shard(), ..Default::default() };
     assert_eq!(rpc!(cluster, Feed.read_feed, read, via).unwrap().changes[0].trip_id, TRIP);
-    let (group, action) = ("g".to_owned(), GroupAction::Reset.into());
+    let group = "g".to_owned();
+    let action = GroupAction::Reset.into();
     let reset = pb::UpdateGroupRequest { shard: shard(), group, action, ..Default::default() };
     rpc!(cluster, Feed.update_group, reset, via).unwrap();
     let feeds = rpc!(cluster, Feed.describe_feed, pb::DescribeFeedRequest {}, via).unwrap().shards;
@@ -149,8 +150,8 @@ async fn listings_are_complete_or_fail_and_a_leaderless_shard_spares_the_node() 
     }
     for (node, page_size) in [(outsider, 2), (first, 3), (second, 100)] {
         until("every hold is listed once and in order", async || {
-            let (mut found, mut list) =
-                (Vec::new(), pb::ListHoldsRequest { page_size, ..Default::default() });
+            let mut found = Vec::new();
+            let mut list = pb::ListHoldsRequest { page_size, ..Default::default() };
             loop {
                 let page = rpc!(cluster, Management.list_holds, list, [node]).unwrap();
                 assert!(page.holds.len() <= page_size as usize);
@@ -173,10 +174,12 @@ async fn listings_are_complete_or_fail_and_a_leaderless_shard_spares_the_node() 
     let checked = health.check(HealthCheckRequest { service: "seatgrid.node".into() }).await;
     assert_eq!(checked.unwrap().get_ref().status(), ServingStatus::Serving);
     assert_eq!(rpc!(cluster, Inventory.get_trip, stale_read(), [outsider]).unwrap().trip_id, TRIP);
-    let (mut trips, mut list) = (0, pb::ListTripsRequest { page_size: 4, ..Default::default() });
+    let mut trips = 0;
+    let mut list = pb::ListTripsRequest { page_size: 4, ..Default::default() };
     while trips == 0 || !list.page_token.is_empty() {
         let page = rpc!(cluster, Inventory.list_trips, list, [outsider]).unwrap();
-        (trips, list.page_token) = (trips + page.trips.len(), page.next_page_token);
+        trips = trips + page.trips.len();
+        list.page_token = page.next_page_token;
     }
     assert_eq!(trips, 10);
 
@@ -193,7 +196,8 @@ async fn clients_follow_a_shard_away_from_their_only_endpoint() {
     let (mut cluster, [_, leaving, _]) = start("").await;
     let options = Options { topology_refresh: std::time::Duration::ZERO, ..Options::default() };
     let client = Client::connect([cluster.endpoint(leaving)], options.deadline(DEADLINE));
-    let (client, trip) = (client.await.unwrap(), TripId::new(TRIP).unwrap());
+    let client = client.await.unwrap();
+    let trip = TripId::new(TRIP).unwrap();
     // Until the node has applied the opening, it relays a watch, which then outlives its replica.
     let changes = ChangesClient::new(cluster.channel(leaving).await);
     let mut events = retry("the node's own replica has the trip", async || {

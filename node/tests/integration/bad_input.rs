@@ -22,14 +22,16 @@ fn hold(change: impl FnOnce(&mut pb::HoldRequest)) -> Wire {
 }
 
 fn confirm(change: impl FnOnce(&mut pb::ConfirmRequest)) -> Wire {
-    let (trip_id, hold_id) = ("trip".to_owned(), vec![5; 16].into());
+    let trip_id = "trip".to_owned();
+    let hold_id = vec![5; 16].into();
     let mut request = pb::ConfirmRequest { trip_id, hold_id, ..Default::default() };
     change(&mut request);
     Wire::Confirm(request)
 }
 
 fn release(change: impl FnOnce(&mut pb::ReleaseRequest)) -> Wire {
-    let (trip_id, hold_id) = ("trip".to_owned(), vec![5; 16].into());
+    let trip_id = "trip".to_owned();
+    let hold_id = vec![5; 16].into();
     let mut request = pb::ReleaseRequest { trip_id, hold_id, ..Default::default() };
     change(&mut request);
     Wire::Release(request)
@@ -42,7 +44,8 @@ fn open(change: impl FnOnce(&mut pb::OpenTripRequest)) -> Wire {
 }
 
 fn quantity(quantity: u32) -> Wire {
-    let (trip_id, zone) = ("trip".to_owned(), "standard".to_owned());
+    let trip_id = "trip".to_owned();
+    let zone = "standard".to_owned();
     let hold_id = vec![9; 16].into();
     Wire::HoldBest(pb::HoldBestRequest { trip_id, zone, hold_id, quantity, ..Default::default() })
 }

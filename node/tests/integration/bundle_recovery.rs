@@ -27,7 +27,8 @@ fn run_part(trip: &str, bundle: u128, body: CommandBody) -> pb::RunPartRequest {
 pub(crate) fn confirm_steps(trips: &[String], bundle: u128) -> Vec<pb::RunPartRequest> {
     let (lead, others) = trips.split_last().unwrap();
     let step = |trip: &String, action| {
-        let (hold, lead) = (HoldId::from_u128(bundle).unwrap(), TripId::new(lead).unwrap());
+        let hold = HoldId::from_u128(bundle).unwrap();
+        let lead = TripId::new(lead).unwrap();
         run_part(trip, bundle, Manage::Bundle(BundleStep::new(hold, lead, action)).into())
     };
     let pins = [lead].into_iter().chain(others).map(|trip| step(trip, BundleAction::Pin(None)));
@@ -69,7 +70,8 @@ async fn a_confirm_that_stops_after_any_step_is_completed() {
     }
     // A part that was released before its pin makes the recovery release the others.
     cluster.abandon_after(&trips, 7, 0).await;
-    let (trip_id, hold_id) = (trips[0].clone(), id(7));
+    let trip_id = trips[0].clone();
+    let hold_id = id(7);
     rpc!(cluster, Inventory.release, pb::ReleaseRequest { trip_id, hold_id, ..Default::default() })
         .unwrap();
     rpc!(cluster, Parts.run_part, confirm_steps(&trips, 7)[0]).unwrap();
@@ -100,7 +102,8 @@ async fn a_confirm_that_stops_after_any_step_is_completed() {
     assert_eq!(cluster.taken(&trips).await, [9; 3]);
 
     // A cancel that has reached only one part.
-    let (hold, lead) = (HoldId::from_u128(1).unwrap(), TripId::new(&trips[2]).unwrap());
+    let hold = HoldId::from_u128(1).unwrap();
+    let lead = TripId::new(&trips[2]).unwrap();
     let begin = BundleStep::new(hold, lead, BundleAction::Begin(IntentKind::Cancel.into()));
     rpc!(cluster, Parts.run_part, run_part(&trips[1], 1, Manage::Bundle(begin).into())).unwrap();
     cluster.settles(&trips, 1, HoldState::Cancelled).await;

@@ -51,7 +51,8 @@ impl Cluster {
     pub(crate) async fn with_trips(count: u32) -> (Self, Vec<String>) {
         let mut options = StartOptions::default();
         options.membership.groups = 3;
-        let (cluster, trips) = (Self::with_options("", options).await, spread_trips("t", count, 3));
+        let cluster = Self::with_options("", options).await;
+        let trips = spread_trips("t", count, 3);
         for trip in &trips {
             rpc!(cluster, Inventory.open_trip, coach(trip)).unwrap();
         }
@@ -99,7 +100,8 @@ async fn a_bundle_is_all_or_nothing() {
 async fn sells_and_cancels(cluster: &Cluster, trips: &[String]) {
     let mut request = bundle_of(1, trips, "1A");
     let best = pb::HoldBestRequest { trip_id: trips[1].clone(), quantity: 2, ..Default::default() };
-    let (trip_id, zone) = (trips[0].clone(), "standing".to_owned());
+    let trip_id = trips[0].clone();
+    let zone = "standing".to_owned();
     let standing = pb::HoldQuantityRequest { trip_id, zone, quantity: 3, ..Default::default() };
     request.parts[0].hold = Some(Hold::Quantity(standing));
     request.parts[1].hold = Some(Hold::Best(best));
@@ -148,7 +150,8 @@ async fn a_refusal_releases_the_rest(cluster: &Cluster, trips: &[String], first_
     let refusal = cluster.hold_bundle(&request).await.unwrap_err();
     assert_eq!((refusal.code(), &refusal.trip_id), (Code::SeatTaken, &trips[0]));
     assert_eq!(refusal.blocking[0].seat, "2A");
-    let (trip_id, hold_id) = (trips[0].clone(), id(single));
+    let trip_id = trips[0].clone();
+    let hold_id = id(single);
     rpc!(cluster, Inventory.release, pb::ReleaseRequest { trip_id, hold_id, ..Default::default() })
         .unwrap();
     let again = cluster.hold_bundle(&request).await.unwrap_err();
@@ -170,7 +173,8 @@ async fn a_refusal_by_a_later_lead_trip_is_final(cluster: &Cluster, trips: &[Str
     let request = bundle_of(31, trips, "3A");
     let refusal = cluster.hold_bundle(&request).await.unwrap_err();
     assert_eq!((refusal.code(), &refusal.trip_id), (Code::SeatTaken, lead));
-    let (trip_id, hold_id) = (lead.clone(), id(30));
+    let trip_id = lead.clone();
+    let hold_id = id(30);
     rpc!(cluster, Inventory.release, pb::ReleaseRequest { trip_id, hold_id, ..Default::default() })
         .unwrap();
     let again = cluster.hold_bundle(&request).await.unwrap_err();
@@ -180,7 +184,8 @@ async fn a_refusal_by_a_later_lead_trip_is_final(cluster: &Cluster, trips: &[Str
 
 async fn a_refused_payment_changes_no_hold(cluster: &Cluster, trips: &[String]) {
     let release = |trip: &String, hold| {
-        let (trip_id, hold_id) = (trip.clone(), id(hold));
+        let trip_id = trip.clone();
+        let hold_id = id(hold);
         pb::ReleaseRequest { trip_id, hold_id, ..Default::default() }
     };
     cluster.hold_bundle(&bundle_of(40, trips, "4A")).await.unwrap();
@@ -199,7 +204,8 @@ async fn a_refused_payment_changes_no_hold(cluster: &Cluster, trips: &[String]) 
     let pay = on_bundle!(BeginBundlePaymentRequest, trips[2], 41);
     let refusal = rpc!(cluster, Bundles.begin_bundle_payment, pay).unwrap_err();
     assert_eq!(refusal.code(), Code::HoldReleased);
-    let (trip_id, hold_id) = (trips[0].clone(), id(41));
+    let trip_id = trips[0].clone();
+    let hold_id = id(41);
     let get = pb::GetHoldRequest { trip_id, hold_id, ..Default::default() };
     assert_eq!(rpc!(cluster, Inventory.get_hold, get).unwrap().state(), HoldState::Held);
     rpc!(cluster, Inventory.release, release(&trips[0], 41)).unwrap();
@@ -208,8 +214,8 @@ async fn a_refused_payment_changes_no_hold(cluster: &Cluster, trips: &[String]) 
 async fn one_of_two_in_opposite_order_wins(cluster: &Cluster, trips: &[String]) {
     for row in 1..=10 {
         let seat = format!("{row}D");
-        let (forward, mut back) =
-            (bundle_of(200 + row, trips, &seat), bundle_of(300 + row, trips, &seat));
+        let forward = bundle_of(200 + row, trips, &seat);
+        let mut back = bundle_of(300 + row, trips, &seat);
         back.parts.reverse();
         let (first, second) =
             tokio::join!(async { rpc!(cluster, Bundles.hold_bundle, forward, [1]) }, async {

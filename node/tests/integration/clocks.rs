@@ -56,7 +56,8 @@ async fn sell(cluster: &Cluster) {
         stop.departure_ms = now_ms() + hour * HOUR_MS;
     }
     let rules = trip.rules.insert(pb::SaleRules::default());
-    (rules.sale_closes_at_ms, rules.archive_after_ms) = (now_ms() + 3 * HOUR_MS, 7 * DAY_MS);
+    rules.sale_closes_at_ms = now_ms() + 3 * HOUR_MS;
+    rules.archive_after_ms = 7 * DAY_MS;
     rpc!(cluster, Inventory.open_trip, trip).unwrap();
     cluster.book(1, &["1A"]).await;
     cluster.hold(TRIP, 2, "1B").await.unwrap();

@@ -23,7 +23,8 @@ fn proxy(peer: SocketAddr, is_cut: Arc<AtomicBool>) -> SocketAddr {
     let channel = Channel::from_shared(format!("http://{peer}")).unwrap().connect_lazy();
     let forward = tower::service_fn(move |request: Request<Body>| {
         let is_control = !request.uri().path().starts_with("/seatgrid.v1.Peer/");
-        let (is_refused, channel) = (is_control && is_cut.load(Ordering::Relaxed), channel.clone());
+        let is_refused = is_control && is_cut.load(Ordering::Relaxed);
+        let channel = channel.clone();
         async move {
             let response = if is_refused { None } else { channel.oneshot(request).await.ok() };
             Ok::<_, Infallible>(response.unwrap_or_else(|| Status::unavailable("cut").into_http()))

@@ -121,7 +121,8 @@ fn tear_the_next_batch(dir: &Path, segment: &Path) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_torn_end_of_the_log_is_cut_and_the_node_serves() {
     let mut cluster = cluster().await;
-    let (dir, segment) = (wal_dir(&cluster), last_segment(&cluster));
+    let dir = wal_dir(&cluster);
+    let segment = last_segment(&cluster);
     tear_the_next_batch(&dir, &segment);
     // Verify the damage on a copy, because opening the log repairs it.
     let copy = tempfile::tempdir().unwrap();

@@ -24,7 +24,9 @@ async fn a_replay_has_the_first_answer_and_the_present_state() {
 
     rpc!(cluster, Inventory.cancel, request!(CancelRequest { hold_id: id(1) })).unwrap();
     cluster.book(2, &["1A"]).await;
-    let (replayed, superseded, state) = (true, true, HoldState::Cancelled.into());
+    let replayed = true;
+    let superseded = true;
+    let state = HoldState::Cancelled.into();
     assert_eq!(
         cluster.confirm(TRIP, 1).await.unwrap(),
         pb::ConfirmResponse { replayed, superseded, state, ..confirmed }

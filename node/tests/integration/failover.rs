@@ -27,7 +27,8 @@ async fn trips_of_one_shard(cluster: &Cluster, count: usize) -> Vec<String> {
 async fn a_panic_in_one_trip_fences_it_alone_on_every_replica() {
     let cluster = Cluster::start().await;
     let trips = trips_of_one_shard(&cluster, 2).await;
-    let (broken, sound) = (trips[0].as_str(), trips[1].as_str());
+    let broken = trips[0].as_str();
+    let sound = trips[1].as_str();
     cluster.hold(broken, 1, "1A").await.unwrap();
     cluster.hold(sound, 2, "1A").await.unwrap();
     // Waits until the followers have applied the trips too.

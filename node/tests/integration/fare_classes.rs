@@ -16,7 +16,8 @@ use crate::support::Cluster;
 
 impl Cluster {
     async fn set_class(&self, name: &str, request: pb::SetClassRequest) -> Result<(), Problem> {
-        let (name, command_id) = (name.to_owned(), id(rand::random()));
+        let name = name.to_owned();
+        let command_id = id(rand::random());
         rpc!(self, Management.set_class, pb::SetClassRequest { name, command_id, ..request })
             .map(drop)
     }
@@ -85,7 +86,8 @@ async fn a_class_of_ten_sells_ten_seats_to_1000_buyers_through_a_failover() {
 
 async fn classes_reach_replies_reads_and_the_feed(cluster: &Cluster) {
     let of_seat = |hold: u128, seat: u32, class: &str| {
-        let (seat_numbers, fare_class) = (vec![seat], class.to_owned());
+        let seat_numbers = vec![seat];
+        let fare_class = class.to_owned();
         request!(HoldRequest { hold_id: id(hold), seat_numbers, fare_class })
     };
     let trip = cluster.trip(TRIP).await;
@@ -125,8 +127,8 @@ async fn classes_reach_replies_reads_and_the_feed(cluster: &Cluster) {
     assert_eq!(cluster.set_class("late", no_legs).await.unwrap_err().code(), Code::InvalidLegs);
 
     let shard = shard_of(&TripId::new(TRIP).unwrap(), 3).get();
-    let (read, leader) =
-        (pb::ReadFeedRequest { shard, ..Default::default() }, cluster.leader_of(TRIP).await);
+    let read = pb::ReadFeedRequest { shard, ..Default::default() };
+    let leader = cluster.leader_of(TRIP).await;
     let changes = rpc!(cluster, Feed.read_feed, read, [leader]).unwrap().changes;
     assert_eq!(changes.iter().filter(|change| change.fare_class == "flex").count(), 1);
     let definition = changes.into_iter().rev().find_map(|change| change.definition).unwrap();

@@ -80,7 +80,8 @@ async fn a_trip_is_shown_as_it_was_before_a_vehicle_swap() {
     cluster.book(1, &["9A", "9B"]).await;
     cluster.book_standing(2, 3).await;
     cluster.hold(TRIP, 3, "1A").await.unwrap();
-    let (then, as_of_ms) = (cluster.trip(TRIP).await, cluster.lookup(3).await.granted_at_ms);
+    let then = cluster.trip(TRIP).await;
+    let as_of_ms = cluster.lookup(3).await.granted_at_ms;
     until("a later time", async || now_ms() > as_of_ms + 10).await;
     cluster.confirm(TRIP, 3).await.unwrap();
     let update = Some(pb::TripUpdate {

@@ -38,7 +38,8 @@ fn hall(geometry: Option<pb::Geometry>) -> pb::OpenTripRequest {
 async fn wait_for_version_4(cluster: &Cluster) {
     for trip_id in spread_trips("other", 3, 3) {
         cluster.open(&trip_id, 4).await;
-        let (command_id, name) = (id(1), "any".to_owned());
+        let command_id = id(1);
+        let name = "any".to_owned();
         let class = pb::SetClassRequest { trip_id, command_id, name, ..Default::default() };
         rpc!(cluster, Management.set_class, class).unwrap();
     }

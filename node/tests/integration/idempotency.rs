@@ -164,13 +164,15 @@ fn asks() -> Vec<Ask> {
     say(|_, _| Ask::hold(hold_request(TRIP, 4, "1C")));
     say(|_, _| Ask::hold(hold_request(TRIP, 6, "none")));
     say(|trip_id, _| {
-        let (hold_id, buyer_id) = (id(7), "buyer-7".into());
+        let hold_id = id(7);
+        let buyer_id = "buyer-7".into();
         let request =
             pb::HoldBestRequest { trip_id, hold_id, buyer_id, quantity: 2, ..Default::default() };
         Ask::hold_best(request)
     });
     say(|trip_id, _| {
-        let (hold_id, buyer_id) = (id(8), "buyer-8".into());
+        let hold_id = id(8);
+        let buyer_id = "buyer-8".into();
         let request = pb::HoldQuantityRequest {
             trip_id,
             hold_id,

@@ -33,7 +33,9 @@ async fn a_vehicle_swap_applies_its_preview_and_survives_a_restart() {
         rpc!(cluster, Management.update_trip, swap).unwrap_err().code(),
         Code::BookingsAffected
     );
-    (swap.command_id, swap.force, swap.if_version) = (id(101), true, plan.version);
+    swap.command_id = id(101);
+    swap.force = true;
+    swap.if_version = plan.version;
     for node in 1..=3 {
         let receipt = rpc!(cluster, Management.update_trip, swap, [node]).unwrap().receipt.unwrap();
         assert_eq!((receipt.moved, receipt.ended, receipt.replayed), (1, 1, node > 1));
@@ -46,7 +48,8 @@ async fn a_vehicle_swap_applies_its_preview_and_survives_a_restart() {
 
     cluster.snapshot(&[1, 2]).await;
     cluster.restart(Duration::ZERO).await;
-    let (moved, dropped) = (cluster.lookup(2).await, cluster.lookup(3).await);
+    let moved = cluster.lookup(2).await;
+    let dropped = cluster.lookup(3).await;
     assert_eq!(
         (&moved.seats, moved.legs),
         (&plan.moves[1].new_seats, Some(pb::Legs { from: 1, to: 3 }))
@@ -116,10 +119,12 @@ async fn a_trip_closes_stop_by_stop_and_is_archived_after_arrival() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn channels_entitlements_and_transfers_are_enforced() {
     let cluster = Cluster::start().await;
-    let (mut trip, women_only) = (coach(TRIP), 1 << 5);
+    let mut trip = coach(TRIP);
+    let women_only = 1 << 5;
     trip.rules = Some(pb::SaleRules { entitlements: women_only, ..Default::default() });
     let places = &mut trip.layout.as_mut().unwrap().rows[0].places;
-    (places[0].attributes, places[0].seat) = (women_only, "\u{c9}1".into());
+    places[0].attributes = women_only;
+    places[0].seat = "\u{c9}1".into();
     rpc!(cluster, Inventory.open_trip, trip).unwrap();
     trip.layout.as_mut().unwrap().rows[1].places[0].seat = "E\u{301}1".into();
     assert_eq!(rpc!(cluster, Inventory.open_trip, trip).unwrap_err().code(), Code::DuplicateSeat);

@@ -61,7 +61,8 @@ async fn no_sdk_call_fails_during_a_rolling_restart() {
         cluster.open(&format!("trip-{buyer}"), 4).await;
     }
     cluster.audit().await;
-    let (progress, mut buyers) = (Arc::new(Progress::default()), JoinSet::new());
+    let progress = Arc::new(Progress::default());
+    let mut buyers = JoinSet::new();
     for buyer in 0..BUYERS {
         buyers.spawn(buy(client.clone(), buyer, Arc::clone(&progress)));
     }

@@ -23,7 +23,8 @@ fn get(name: &str) -> pb::GetSeasonRequest {
 
 pub(crate) fn best_ticket(name: &str, bundle: u128, quantity: u32) -> pb::HoldSeasonRequest {
     let hold = Some(Hold::Best(pb::HoldBestRequest { quantity, ..Default::default() }));
-    let (name, places) = (name.to_owned(), Some(pb::BundlePart { hold }));
+    let name = name.to_owned();
+    let places = Some(pb::BundlePart { hold });
     pb::HoldSeasonRequest { name, bundle_id: id(bundle), places, trip_ids: Vec::new() }
 }
 
@@ -77,7 +78,8 @@ async fn a_season_ticket_has_the_same_seats_on_every_date() {
         .await
         .unwrap();
 
-    let (trip_id, hold_id) = (trips[4].clone(), id(2));
+    let trip_id = trips[4].clone();
+    let hold_id = id(2);
     rpc!(cluster, Inventory.cancel, pb::CancelRequest { trip_id, hold_id, ..Default::default() })
         .unwrap();
     cluster.hold(&trips[4], 4, "10C").await.unwrap();
@@ -85,7 +87,8 @@ async fn a_season_ticket_has_the_same_seats_on_every_date() {
 
     cluster.restart(Duration::ZERO).await;
     assert_eq!(cluster.free_in_season().await, (Vec::new(), 6));
-    let (bundle, mut expected) = (cluster.bundle(&trips[4], 2).await, [HoldState::Confirmed; 20]);
+    let bundle = cluster.bundle(&trips[4], 2).await;
+    let mut expected = [HoldState::Confirmed; 20];
     expected[4] = HoldState::Cancelled;
     assert_eq!((bundle.state(), states(&bundle)), (HoldState::Confirmed, expected.to_vec()));
     dates_close_and_change(&cluster, &trips).await;
@@ -160,7 +163,8 @@ async fn a_retry_outlives_changes_of_the_season(cluster: &Cluster, trips: &[Stri
 }
 
 async fn dates_close_and_change(cluster: &Cluster, trips: &[String]) {
-    let (trip_id, action) = (trips[0].clone(), pb::SaleAction::Close.into());
+    let trip_id = trips[0].clone();
+    let action = pb::SaleAction::Close.into();
     rpc!(cluster, Inventory.set_sale, pb::SetSaleRequest { trip_id, command_id: id(50), action })
         .unwrap();
     let found = rpc!(cluster, Seasons.get_season, get(NAME)).unwrap();
@@ -179,7 +183,8 @@ async fn dates_close_and_change(cluster: &Cluster, trips: &[String]) {
     assert_eq!((held.parts.len(), &held.parts[0].seats), (19, &names(&["1A", "1B"])));
 
     let update = Some(pb::TripUpdate { layout: trip_of("any", 44).layout, ..Default::default() });
-    let (trip_id, command_id) = (trips[1].clone(), id(51));
+    let trip_id = trips[1].clone();
+    let command_id = id(51);
     let larger =
         pb::UpdateTripRequest { trip_id, command_id, update, force: true, ..Default::default() };
     rpc!(cluster, Management.update_trip, larger).unwrap();

@@ -68,7 +68,8 @@ async fn a_stalled_shard_does_not_stop_its_group() {
     let transport = Arc::new(raft::network::grpc::GrpcTransport::default());
     let (raft, _) =
         RaftNode::open(config, Arc::new(raft::disk::RealDisk::new()), transport).unwrap();
-    let (root, scheduler) = (Root::spawn(None, Root, ()).await.unwrap().0, ShardScheduler::start());
+    let root = Root::spawn(None, Root, ()).await.unwrap().0;
+    let scheduler = ShardScheduler::start();
     let spawn = async |shard| {
         let settings = ShardSettings {
             shard: ShardId::new(shard),
@@ -82,7 +83,8 @@ async fn a_stalled_shard_does_not_stop_its_group() {
             .await
             .unwrap()
     };
-    let (slow, fast) = (spawn(0).await, spawn(1).await);
+    let slow = spawn(0).await;
+    let fast = spawn(1).await;
     let machines = vec![Arc::new(slow.machine()), Arc::new(fast.machine())];
     let replica = raft.start_group(0, machines, ReplicaOrigin::Initial([1].into())).await.unwrap();
     slow.attach(Arc::new(replica.for_shard(0)));

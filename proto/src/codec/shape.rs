@@ -69,7 +69,8 @@ const MIN_ELEMENT_WIRE_BYTES: usize = 2;
 
 /// The largest element of any list, in bytes.
 const LARGEST_ELEMENT_BYTES: usize = {
-    let (mut largest, mut at) = (0, 0);
+    let mut largest = 0;
+    let mut at = 0;
     while at < ELEMENT_BYTES.len() {
         if ELEMENT_BYTES[at] > largest {
             largest = ELEMENT_BYTES[at];

@@ -208,7 +208,8 @@ mod tests {
     #[test]
     fn inline_and_heap_ids_sort_and_hash_like_str() {
         let texts = ["a", "b", "größe", &"a".repeat(23), &"a".repeat(24)];
-        let (id, hasher) = (|text| TripId::new(text).unwrap(), RandomState::new());
+        let id = |text| TripId::new(text).unwrap();
+        let hasher = RandomState::new();
         for a in texts {
             assert_eq!(hasher.hash_one(id(a)), hasher.hash_one(a));
             for b in texts {

@@ -125,7 +125,8 @@ mod tests {
 
     fn commands() -> Vec<PipelineCommand> {
         let confirm = |trip: &str, id_bytes, fence, late| {
-            let (hold_id, command_id) = (vec![9; 16].into(), vec![3; id_bytes].into());
+            let hold_id = vec![9; 16].into();
+            let command_id = vec![3; id_bytes].into();
             Command::Confirm(ConfirmRequest {
                 trip_id: trip.into(),
                 hold_id,
@@ -135,7 +136,8 @@ mod tests {
             })
         };
         let release = |trip: &str, id_bytes| {
-            let (hold_id, command_id) = (vec![9; 16].into(), vec![3; id_bytes].into());
+            let hold_id = vec![9; 16].into();
+            let command_id = vec![3; id_bytes].into();
             Command::Release(ReleaseRequest { trip_id: trip.into(), hold_id, command_id })
         };
         let commands = [

@@ -229,7 +229,9 @@ mod tests {
             ttl_ms: hold.ttl_ms,
             ..Default::default()
         };
-        let (tag, timeout_ms, resent) = (hold.tag, hold.timeout_ms, hold.resent);
+        let tag = hold.tag;
+        let timeout_ms = hold.timeout_ms;
+        let resent = hold.resent;
         PipelineCommand {
             tag,
             timeout_ms,

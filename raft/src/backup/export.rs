@@ -64,7 +64,8 @@ impl<M: Machine> Replica<M> {
     /// # Errors
     /// When the log cannot be read.
     pub fn read_applied(&self, from: u64) -> Result<pb::ReadLogResponse, ExportError> {
-        let (log, applied_index) = (self.entries(), self.status().applied_index);
+        let log = self.entries();
+        let applied_index = self.status().applied_index;
         let applied_index = applied_index.min(self.last_index_for(self.shard()).unwrap_or(0));
         // Entry 0 is the initial membership.
         Ok(pb::ReadLogResponse { entries: log.read(from.max(1), applied_index)?, applied_index })
@@ -141,7 +142,8 @@ impl ShardEntries {
             let Some((oldest, newest)) = self.wal.first_last(group) else { continue };
             let log = LogStore::new(self.wal.clone(), group);
             let Some(left_at) = self.last_index_in(group, &log)? else { continue };
-            let (first, last) = (first.max(oldest), last.min(newest).min(left_at));
+            let first = first.max(oldest);
+            let last = last.min(newest).min(left_at);
             if first <= last {
                 let end = (last + 1).min(first + CHUNK_ITEMS as u64);
                 let entries = log.read(first, end, CHUNK_BYTES)?;
@@ -163,7 +165,8 @@ impl ShardEntries {
 
     /// Other shards and memberships are left out, because a restored group has its own.
     fn to_wire(&self, group: GroupId, entry: Entry) -> Result<pb::BackupEntry, ExportError> {
-        let (index, term) = (entry.log_id.index, entry.log_id.leader_id.term);
+        let index = entry.log_id.index;
+        let term = entry.log_id.leader_id.term;
         let payload = payload_for(group, self.shard, entry)?.unwrap_or_default();
         Ok(pb::BackupEntry { index, term, payload, time_ms: 0 })
     }

@@ -46,7 +46,8 @@ async fn a_pinned_generation_outlives_newer_ones_until_its_pin_expires() {
 
 /// Commits an entry and writes a snapshot. Returns the snapshot's index.
 async fn advance<M: Machine>(replica: &Replica<M>) -> u64 {
-    let (before, payload) = (replica.status().applied_index, Bytes::from_static(&[1; 8]));
+    let before = replica.status().applied_index;
+    let payload = Bytes::from_static(&[1; 8]);
     replica.propose(replica.leadership().term, payload, Box::new(drop)).await.unwrap();
     wait_for(|| (replica.status().applied_index > before).then_some(())).await;
     replica.write_snapshot(Duration::from_secs(60)).await.unwrap()
@@ -65,7 +66,8 @@ async fn an_export_keeps_its_log_while_snapshots_go_on_unless_it_stalls() {
     let nodes = start_all(&MemTransport::default(), [1; 3], 3).await;
     let replica = &nodes[wait_for_leader(&nodes).await].1;
     let first = advance(replica).await;
-    let (mut export, mut stalled) = (replica.export(), replica.export());
+    let mut export = replica.export();
+    let mut stalled = replica.export();
     for step in 1..=3 {
         assert_eq!(advance(replica).await, first + step);
     }

@@ -85,8 +85,10 @@ impl<M: Machine> HeartbeatTicker<M> {
     }
 
     async fn run(self: Arc<Self>) {
-        let (config, started_at) = (&*self.config, Instant::now());
-        let (mut replicas, mut interval) = (Vec::new(), config.heartbeat);
+        let config = &*self.config;
+        let started_at = Instant::now();
+        let mut replicas = Vec::new();
+        let mut interval = config.heartbeat;
         let mut refreshed_at = started_at;
         loop {
             let since_last = started_at.elapsed().as_nanos() % interval.as_nanos();
@@ -137,7 +139,8 @@ impl<M: Machine> Ticked<M> {
         self.replica.follow_membership();
         self.replica.check_stall(tick.now - self.followed_at);
         self.replica.check_damage();
-        let (leadership, timeout) = (self.replica.leadership(), tick.config.election_timeout_max);
+        let leadership = self.replica.leadership();
+        let timeout = tick.config.election_timeout_max;
         let may_send =
             self.check_quorum.allows_heartbeats(&self.replica, leadership, timeout, tick.now);
         let is_fine = if leadership.leads {
@@ -169,7 +172,8 @@ impl<M: Machine> Ticked<M> {
 
     /// Queues a renewal for each follower, and runs a regular heartbeat if one is needed.
     fn lead(&mut self, Leadership { term, handing_over, .. }: Leadership, tick: &mut Tick<'_>) {
-        let (replica, grants) = (&self.replica, self.replica.grants());
+        let replica = &self.replica;
+        let grants = self.replica.grants();
         if let Some(timeout) = grants.shortest_timeout(term) {
             tick.interval = tick.interval.min(timeout / MIN_HEARTBEATS_PER_TIMEOUT);
         }

@@ -247,7 +247,8 @@ impl<M: Machine> Replica<M> {
     /// leader has failed.
     #[must_use]
     pub fn has_live_leader(&self) -> bool {
-        let (leadership, lately) = (self.leadership(), self.contact_timeout());
+        let leadership = self.leadership();
+        let lately = self.contact_timeout();
         match leadership.leads {
             true => is_confirmed(&self.inner.raft.metrics().borrow_watched(), lately),
             false => {

@@ -40,7 +40,8 @@ impl Inner {
     fn next_proposals(&self) -> Option<(u64, Vec<Part>, Vec<OnFailure>)> {
         let mut outbox = self.outbox.lock();
         let term = outbox.first()?.term;
-        let (limit, mut bytes) = (self.max_entry_bytes().min(MAX_SHARED_BYTES), 0);
+        let limit = self.max_entry_bytes().min(MAX_SHARED_BYTES);
+        let mut bytes = 0;
         let fitting = outbox.iter().enumerate().take_while(|&(at, next)| {
             bytes += next.part.payload.len() + PART_OVERHEAD_BYTES;
             // The positions of a shard's commands must differ, so it has one part per entry.
@@ -55,7 +56,8 @@ impl Inner {
     async fn send_proposals(&self) -> Result<(), Stopped> {
         let mut sent = Ok(());
         while let Some((term, parts, callbacks)) = self.next_proposals() {
-            let (entry, shards) = (SharedEntry { parts, split_at: None }, Arc::clone(&self.shards));
+            let entry = SharedEntry { parts, split_at: None };
+            let shards = Arc::clone(&self.shards);
             let write = self.raft.write(entry.to_payload(self.group));
             let done = OnComplete(Box::new(move |result: WriteResult| {
                 for (part, failed) in entry.parts.into_iter().zip(callbacks) {

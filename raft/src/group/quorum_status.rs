@@ -14,10 +14,13 @@ impl<M: Machine> Replica<M> {
     #[doc(hidden)]
     #[must_use]
     pub fn quorum_status(&self) -> pb::GroupStatus {
-        let (status, membership, shards) = (self.status(), self.membership(), self.shards());
+        let status = self.status();
+        let membership = self.membership();
+        let shards = self.shards();
         let others = membership.voters().into_iter().filter(|&id| id != self.node_id());
         let voter_sets = membership.voter_sets.iter().map(|set| set.iter().copied().collect());
-        let (seed, may_vote) = (self.log().seed(), self.may_vote());
+        let seed = self.log().seed();
+        let may_vote = self.may_vote();
         let stall = match self.stall() {
             Some(stall) => stall.to_string(),
             None if status.role == "stopped" => "the replica has stopped".to_owned(),

@@ -102,7 +102,8 @@ impl<M: Machine> Replica<M> {
     /// See [`SplitError`].
     pub async fn split(&self, at: u32) -> Result<(), SplitError> {
         let proposed = self.begin_split(at)?;
-        let ((reply, applied), inner) = (oneshot::channel(), Arc::downgrade(&self.inner));
+        let (reply, applied) = oneshot::channel();
+        let inner = Arc::downgrade(&self.inner);
         let done = OnComplete(Box::new(move |result: WriteResult| {
             // The entry was applied or was never appended, or else the term is over.
             if let Some(inner) = inner.upgrade() {

@@ -64,7 +64,8 @@ impl<M: Machine> Replica<M> {
     /// Measures whether the replica is stalled. Performs no I/O.
     #[must_use]
     pub fn stall(&self) -> Option<Stall> {
-        let (write_age, apply_age) = (self.inner.shards.wal.write_age(), self.apply_age());
+        let write_age = self.inner.shards.wal.write_age();
+        let apply_age = self.apply_age();
         let write = (write_age >= WRITE_LIMIT).then_some(Stall::Write(write_age));
         write.or((apply_age >= APPLY_LIMIT).then_some(Stall::Apply(apply_age)))
     }

@@ -59,7 +59,8 @@ impl GrantedLease {
 
     /// Extends the lease of `leader`. Returns false if that needs a regular heartbeat.
     pub(crate) fn renew(&self, leader: Vote) -> bool {
-        let (mut state, now) = (self.state.lock(), Instant::now());
+        let mut state = self.state.lock();
+        let now = Instant::now();
         match &mut state.grant {
             Some(grant)
                 if grant.leader == leader && grant.is_renewable && now < grant.expires_at =>
@@ -143,7 +144,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_heartbeat_that_overlaps_a_vote_grants_nothing() {
-        let (lease, before) = (GrantedLease::new(TIMEOUT), Instant::now());
+        let lease = GrantedLease::new(TIMEOUT);
+        let before = Instant::now();
         let vote = lease.admit(false);
         advance(MOMENT).await;
         lease.grant(leader(2), Instant::now());

@@ -85,7 +85,9 @@ impl LeaseGrants {
 
     /// Whether the leader of `vote` and the followers with valid grants form a quorum.
     pub(crate) fn has_quorum(&self, vote: Vote, membership: &Membership) -> bool {
-        let (grants, now, leader) = (self.grants.lock(), Instant::now(), vote.leader_id);
+        let grants = self.grants.lock();
+        let now = Instant::now();
+        let leader = vote.leader_id;
         let resumed_at = self.suspensions.lock().latest();
         let is_valid = |grant: &Grant| {
             grant.term == leader.term

@@ -56,7 +56,8 @@ mod tests {
 
     #[test]
     fn only_a_gain_of_the_wall_clock_is_a_suspension() {
-        let (mut suspensions, second) = (Suspensions::new(), Duration::from_secs(1));
+        let mut suspensions = Suspensions::new();
+        let second = Duration::from_secs(1);
         std::thread::sleep(5 * TOLERANCE);
         assert_eq!(suspensions.latest(), None);
         suspensions.lead += second;
@@ -69,7 +70,8 @@ mod tests {
 
     #[test]
     fn a_suspension_between_two_readings_is_noticed() {
-        let (mut suspensions, mut suspended_for) = (Suspensions::new(), Duration::ZERO);
+        let mut suspensions = Suspensions::new();
+        let mut suspended_for = Duration::ZERO;
         let noticed_at = suspensions.latest_by(|| {
             let reading = wall_clock() + suspended_for;
             // The monotonic clock still runs while the host stops and starts its devices.

@@ -64,7 +64,8 @@ pub(crate) fn encode_entry(entry: &Entry) -> Bytes {
 }
 
 pub(crate) fn decode_entry(index: u64, bytes: &Bytes) -> Result<Entry, CodecError> {
-    let (term, node) = (u64_at(bytes, 1, "entry")?, u64_at(bytes, 9, "entry")?);
+    let term = u64_at(bytes, 1, "entry")?;
+    let node = u64_at(bytes, 9, "entry")?;
     let payload = &bytes[ENTRY_HEADER_BYTES..];
     let payload = match bytes[0] {
         BLANK if payload.is_empty() => EntryPayload::Blank,
@@ -97,7 +98,8 @@ pub(crate) fn encode_vote(vote: &Vote) -> Bytes {
 }
 
 pub(crate) fn decode_vote(bytes: &[u8]) -> Result<Vote, CodecError> {
-    let (term, node) = (u64_at(bytes, 0, "vote")?, u64_at(bytes, 8, "vote")?);
+    let term = u64_at(bytes, 0, "vote")?;
+    let node = u64_at(bytes, 8, "vote")?;
     match bytes.get(16..) {
         Some([0]) => Ok(Vote::new(term, node)),
         Some([1]) => Ok(Vote::new_committed(term, node)),
@@ -134,7 +136,8 @@ pub(crate) fn log_id_from_wire(id: pb::LogId) -> LogId {
 }
 
 pub(crate) fn vote_to_wire(vote: &Vote) -> pb::RaftVote {
-    let (term, node_id) = (vote.leader_id.term, vote.leader_id.node_id);
+    let term = vote.leader_id.term;
+    let node_id = vote.leader_id.node_id;
     pb::RaftVote { term, node_id, committed: vote.committed }
 }
 

@@ -155,11 +155,13 @@ mod tests {
 
     #[test]
     fn a_log_that_has_everything_makes_up_for_lost_snapshots() {
-        let (disk, options) = (Arc::new(MemDisk::new()), Options::default());
+        let disk = Arc::new(MemDisk::new());
+        let options = Options::default();
         let (wal, _) = Wal::open(disk.clone(), Path::new("/wal"), options).unwrap();
         let store = SnapshotStore::in_memory(MemSnapshots::new(), disk, Path::new("/snapshots"));
         let writer = futures::executor::block_on(store.shard(1, |_| true).unwrap().begin());
-        let (last, membership) = (Some(pb::LogId::default()), Bytes::new());
+        let last = Some(pb::LogId::default());
+        let membership = Bytes::new();
         let manifest = Manifest { last, membership_at: None, membership };
         writer.unwrap().commit_blocking(manifest).unwrap();
         let snapshots = store.shard(1, |_| false).unwrap();

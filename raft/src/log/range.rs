@@ -43,7 +43,8 @@ pub(crate) fn write(wal: &Wal, range: &GroupRange) -> Option<Op> {
 /// Divides all shards into their local groups. A record inside a confirmed range was left by an
 /// interrupted split, and does not count.
 pub(crate) fn all(wal: &Wal, shards: u32) -> Vec<GroupRange> {
-    let (mut ranges, mut first) = (Vec::new(), 0);
+    let mut ranges = Vec::new();
+    let mut first = 0;
     while first < shards {
         let mut range = read(wal, first);
         range.end = range.end.clamp(first + 1, shards);

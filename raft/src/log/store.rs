@@ -346,7 +346,8 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         let begins = entries.peek().map_or(0, |e| e.log_id.index);
         let fresh = begins > 1 && self.wal.next_index(self.group).is_none_or(|next| next == 0);
         let begin = fresh.then(|| Op::PurgeTo { index: begins - 1 });
-        let (mut ops, mut bytes) = (Vec::from_iter(begin.into_iter().chain(mark)), 0);
+        let mut ops = Vec::from_iter(begin.into_iter().chain(mark));
+        let mut bytes = 0;
         for entry in entries {
             let data = codec::encode_entry(&entry);
             while self.wal.queued_bytes() + bytes + data.len() > APPEND_QUEUE_BYTES {

@@ -88,8 +88,16 @@ impl StateMachine {
     pub(crate) fn new<M: Machine>(machines: Vec<Arc<M>>, shards: Arc<GroupShards>) -> Self {
         let batches = vec![Batch::default(); machines.len()];
         let machines = machines.into_iter().map(|it| it as Arc<dyn ErasedMachine>).collect();
-        let (state, applying, forking_since) = Default::default();
-        Self { machines: Machines { machines, shards, state, applying, forking_since }, batches }
+        Self {
+            machines: Machines {
+                machines,
+                shards,
+                state: Default::default(),
+                applying: Default::default(),
+                forking_since: Default::default(),
+            },
+            batches,
+        }
     }
 
     /// Starts from the newest snapshots. `is_loaded` means that the machines have that state.
@@ -110,7 +118,8 @@ impl StateMachine {
 
     /// Adds a part to its shard's batch, unless the shard has left. Returns whether that is full.
     fn push(&mut self, log_id: LogId, Part { shard, payload }: Part) -> bool {
-        let (shards, ids) = (&self.machines.shards, self.machines.shards.ids());
+        let shards = &self.machines.shards;
+        let ids = self.machines.shards.ids();
         if !ids.contains(&shard) {
             return false;
         }
@@ -152,8 +161,10 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         let applying = Arc::clone(&self.machines.applying);
         while let Some(chunk) = chunks.next().await {
             let _applying = applying.lock().await;
-            let (mut responders, mut settles) = (Vec::new(), false);
-            let (mut applied, mut membership) = (None, None);
+            let mut responders = Vec::new();
+            let mut settles = false;
+            let mut applied = None;
+            let mut membership = None;
             for item in chunk {
                 let (entry, responder) = item?;
                 applied = Some(entry.log_id);

@@ -76,8 +76,8 @@ impl GroupShards {
 
     /// Replaces a provisional range with that of the peers. The WAL stores it before any entry.
     pub(crate) fn confirm(&self, range: GroupRange) {
-        let (range, stopping) =
-            (GroupRange { provisional: false, ..range }, self.stopping.borrow());
+        let range = GroupRange { provisional: false, ..range };
+        let stopping = self.stopping.borrow();
         if !*stopping {
             if let Some(op) = range::write(&self.wal, &range) {
                 self.log(self.first).queue(vec![op]);

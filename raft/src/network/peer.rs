@@ -62,7 +62,8 @@ impl<M: Machine> PeerHandler<M> {
         node_id: u64,
         settings: PeerSettings,
     ) -> Arc<Self> {
-        let (groups, closing) = (RwLock::default(), watch::Sender::new(false));
+        let groups = RwLock::default();
+        let closing = watch::Sender::new(false);
         Arc::new(Self {
             cluster_id: RwLock::new(cluster_id),
             node_id,

@@ -14,7 +14,8 @@ pub(super) fn vote_for_everybody(
     requested: pb::RaftVote,
 ) -> VoteResponse<TypeConfig> {
     if planted(Mutant::VotesForEverybody) {
-        (answer.vote, answer.vote_granted) = (codec::vote_from_wire(requested), true);
+        answer.vote = codec::vote_from_wire(requested);
+        answer.vote_granted = true;
     }
     answer
 }

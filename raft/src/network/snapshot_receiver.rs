@@ -18,7 +18,8 @@ pub(super) async fn stage<M: Machine>(
     mut parts: Inbound<pb::InstallSnapshotRequest>,
 ) -> Result<GroupSnapshot, LinkError> {
     let pb::SnapshotHeader { last, membership_at, membership, range, .. } = header;
-    let (shards, range) = (replica.group_shards(), range::or_single(replica.group(), range));
+    let shards = replica.group_shards();
+    let range = range::or_single(replica.group(), range);
     let is_known = |shard| range::last_index_for(&range, shard).is_some();
     if range.first != replica.group() || range.end <= range.first || !shards.ids().all(is_known) {
         return Err(LinkError("the snapshot is for other shards than the replica has".into()));
@@ -33,7 +34,8 @@ pub(super) async fn stage<M: Machine>(
     };
     let is_as_new =
         |own: &GroupSnapshot| own.manifest().last.map(|id| id.index) >= last.map(|id| id.index);
-    let (manifest, mut views) = (Manifest { last, membership_at, membership }, Vec::new());
+    let manifest = Manifest { last, membership_at, membership };
+    let mut views = Vec::new();
     for shard in range.first..range.end.min(shards.ids().end) {
         let mut writer = shards.slot(shard).snapshots.begin().await.map_err(failed)?;
         if let Some(own) = shards.snapshot().filter(is_as_new) {
@@ -75,7 +77,8 @@ mod tests {
             send_snapshot(pb::Envelope::default(), Vote::new(1, 1), snapshot, Arc::default());
         let parts = ReceiverStream::new(sent).skip(1);
         let parts = parts.inspect(|part| assert!(part.encoded_len() < MAX_PEER_MESSAGE_BYTES));
-        let (mut parts, mut writer) = (parts.map(Ok).boxed(), to.begin().await.unwrap());
+        let mut parts = parts.map(Ok).boxed();
+        let mut writer = to.begin().await.unwrap();
         receive_records(&mut parts, &mut writer, |e| LinkError(e.to_string())).await.unwrap();
         writer.commit(Manifest::default()).await.unwrap();
         for (key, value) in records {

@@ -103,7 +103,8 @@ impl<M: Machine> RaftNode<M> {
             Ok(snapshots)
         };
         let (node, recovery) = Self::assemble(config, disk, transport, Drive::Threads, snapshots)?;
-        let (dir, groups) = (&node.config.data_dir, node.groups_to_rebuild()?);
+        let dir = &node.config.data_dir;
+        let groups = node.groups_to_rebuild()?;
         node.release_finished_rebuilds()?;
         let keep = || {
             retained::keep(dir, &node.wal, &groups).and_then(|()| unopened::discard(&path, true))
@@ -159,7 +160,8 @@ impl<M: Machine> RaftNode<M> {
         transport: Arc<dyn Transport>,
         trees: MemSnapshots,
     ) -> Result<(Self, Recovery), OpenError> {
-        let (path, files) = (config.data_dir.join("snapshots"), Arc::clone(&disk));
+        let path = config.data_dir.join("snapshots");
+        let files = Arc::clone(&disk);
         let snapshots = |read: ReadAll<'_>| read(&SnapshotStore::in_memory(trees, files, &path));
         Self::assemble(config, disk, transport, Drive::ByHand, snapshots)
     }
@@ -171,7 +173,8 @@ impl<M: Machine> RaftNode<M> {
         drive: Drive,
         snapshots: impl FnOnce(ReadAll<'_>) -> Result<Vec<ShardSnapshots>, SnapshotError>,
     ) -> Result<(Self, Recovery), OpenError> {
-        let (started_at, dir) = (Instant::now(), &config.data_dir);
+        let started_at = Instant::now();
+        let dir = &config.data_dir;
         disk.create_dir_all(dir)
             .map_err(|source| OpenError::Directory { path: dir.clone(), source })?;
         let options = Options {
@@ -203,7 +206,8 @@ impl<M: Machine> RaftNode<M> {
         }
         let slot = |snapshots| GroupSlot { snapshots, lifecycle: tokio::sync::Mutex::default() };
         let groups = snapshots.into_iter().map(slot).collect();
-        let (cluster_id, settings) = (&config.cluster_id, PeerSettings::of(&config));
+        let cluster_id = &config.cluster_id;
+        let settings = PeerSettings::of(&config);
         let links =
             Links::with_settings(cluster_id.clone(), config.node_id, transport, settings.clone());
         let handler = PeerHandler::with_settings(cluster_id.clone(), config.node_id, settings);

@@ -172,7 +172,8 @@ impl<M: Machine> RaftNode<M> {
 
     /// The stored range of a group, after replacing a provisional one with `shards`.
     fn claim(&self, shards: Range<u32>) -> Result<GroupRange, OpenError> {
-        let (group, stored) = (shards.start, range::read(&self.wal, shards.start));
+        let group = shards.start;
+        let stored = range::read(&self.wal, shards.start);
         if stored.end == shards.end {
             return Ok(stored);
         }
@@ -223,11 +224,12 @@ impl<M: Machine> RaftNode<M> {
     }
 
     fn spawn_tasks(&self, replica: &Replica<M>, marker: RecoveryMarker) {
-        let (timing, timeout) =
-            (FailoverTiming::of(&self.config), self.config.election_timeout_max);
+        let timing = FailoverTiming::of(&self.config);
+        let timeout = self.config.election_timeout_max;
         tokio::spawn(enable_after_lease(replica.clone(), timing));
         if !replica.may_vote() {
-            let (dir, group) = (self.config.data_dir.clone(), replica.group());
+            let dir = self.config.data_dir.clone();
+            let group = replica.group();
             let recovery = recover(marker, replica.clone(), Arc::clone(&self.links), timeout);
             let has_copy =
                 !is_simulated() && retained::directories(&dir).is_ok_and(|it| !it.is_empty());
@@ -323,7 +325,8 @@ fn start_openraft(
     mut state_machine: StateMachine,
     is_loaded: bool,
 ) -> BoxFuture<'static, Result<Group, String>> {
-    let (network, log) = (parts.network.clone(), parts.network.log.clone());
+    let network = parts.network.clone();
+    let log = parts.network.log.clone();
     Box::pin(async move {
         let config = Arc::new(config.validate().map_err(|e| e.to_string())?);
         if let Some(last) = state_machine.open(is_loaded).await.map_err(|e| e.to_string())? {

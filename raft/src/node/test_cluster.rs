@@ -122,7 +122,8 @@ pub(crate) async fn start_on(
     disk: &MemDisk,
     version: u32,
 ) -> Member {
-    let (node_id, disk) = (config.node_id, Arc::new(disk.clone()));
+    let node_id = config.node_id;
+    let disk = Arc::new(disk.clone());
     let opened =
         RaftNode::open_simulated(config, disk, Arc::new(network.clone()), MemSnapshots::new());
     let node = opened.expect("a new node opens").0.with_supported_version(version);

@@ -60,7 +60,8 @@ async fn a_node_with_damaged_snapshots_starts_without_voting() {
 
     let node = open(dir.path());
     let may_vote = async |shard| {
-        let (machine, snapshots) = (Arc::new(Number::default()), node.snapshots(shard));
+        let machine = Arc::new(Number::default());
+        let snapshots = node.snapshots(shard);
         assert!(snapshots.current().is_none(), "the store is a new one");
         let replica = node.start(shard, machine, snapshots).await.expect("it starts");
         let may_vote = replica.may_vote();
@@ -74,10 +75,12 @@ async fn a_node_with_damaged_snapshots_starts_without_voting() {
 /// Starting empty would silently discard the only copy of the data.
 #[tokio::test]
 async fn a_shard_without_other_replicas_does_not_start_without_what_it_had() {
-    let (disk, trees) = (MemDisk::new(), MemSnapshots::new());
+    let disk = MemDisk::new();
+    let trees = MemSnapshots::new();
     let open = || {
         let config = RaftConfig { shards: 2, ..alone(Path::new("/node")) };
-        let (disk, away) = (Arc::new(disk.clone()), Arc::new(OfflineTransport::default()));
+        let disk = Arc::new(disk.clone());
+        let away = Arc::new(OfflineTransport::default());
         let opened = RaftNode::open_simulated(config, disk, away, trees.clone());
         opened.expect("the node opens").0
     };
@@ -90,7 +93,8 @@ async fn a_shard_without_other_replicas_does_not_start_without_what_it_had() {
     assert!(trees.damage(0), "a bit of the manifest has changed");
     for _ in 0..2 {
         let node = open();
-        let (machine, snapshots) = (Arc::new(Number::default()), node.snapshots(0));
+        let machine = Arc::new(Number::default());
+        let snapshots = node.snapshots(0);
         let refused = node.start(0, machine, snapshots).await.map(drop);
         assert!(matches!(refused, Err(OpenError::Lost { group: 0 })), "{refused:?}");
         assert_eq!(node.wal.first_last(0).map(|(first, _)| first), Some(11), "the log stays");
@@ -110,7 +114,8 @@ async fn a_restarted_replica_does_not_vote_until_the_lease_expires() {
     written.expect("the log is written");
     node.close();
 
-    let (node, began) = (open_on(&disk), Instant::now());
+    let node = open_on(&disk);
+    let began = Instant::now();
     tokio::spawn(drive(node.wal().clone()));
     let replica = node.start(0, Arc::default(), node.snapshots(0)).await.expect("it starts");
     assert_eq!(began.elapsed(), Duration::ZERO, "it follows at once");
@@ -164,7 +169,8 @@ async fn a_node_whose_log_was_damaged_does_not_take_its_shards_for_new_ones() {
 /// Opens a node with small segments on `disk`.
 fn open_on(disk: &MemDisk) -> RaftNode<Number> {
     let config = RaftConfig { wal_segment_bytes: 4_096, ..config(Path::new("/node")) };
-    let (disk, away) = (Arc::new(disk.clone()), Arc::new(OfflineTransport::default()));
+    let disk = Arc::new(disk.clone());
+    let away = Arc::new(OfflineTransport::default());
     let opened = RaftNode::open_simulated(config, disk, away, MemSnapshots::new());
     opened.expect("the node opens").0
 }

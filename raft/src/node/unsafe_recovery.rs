@@ -89,10 +89,13 @@ impl<M: Machine> RaftNode<M> {
         mode: RecoveryMode,
     ) -> Result<RecoveryPlan, OpenError> {
         self.slot(group)?;
-        let (shard, mut groups) = (group, self.local_groups().into_iter());
+        let shard = group;
+        let mut groups = self.local_groups().into_iter();
         let shards = groups.find(|it| it.contains(&shard)).expect("every shard is in a group");
-        let (group, stores) = (shards.start, self.stores(shards.clone())?);
-        let (node, log) = (self.config.node_id, LogStore::new(self.wal.clone(), group));
+        let group = shards.start;
+        let stores = self.stores(shards.clone())?;
+        let node = self.config.node_id;
+        let log = LogStore::new(self.wal.clone(), group);
         let stored = self.stored_state(group, &log, &stores).map_err(|e| unreadable(group, &e))?;
         let membership = stored.as_ref().map(|(_, membership)| membership);
         let (action, new_voters) = decide(node, membership, lost, mode);
@@ -117,9 +120,10 @@ impl<M: Machine> RaftNode<M> {
     /// # Errors
     /// When the group's replica has been started, or a store fails.
     pub fn apply_unsafe_recovery(&self, plan: &RecoveryPlan) -> Result<(), OpenError> {
-        let (group, node) = (plan.shards.start, self.config.node_id);
-        let (snapshots, marker) =
-            (&self.stores(plan.shards.clone())?, RecoveryMarker::of(&self.wal, group));
+        let group = plan.shards.start;
+        let node = self.config.node_id;
+        let snapshots = &self.stores(plan.shards.clone())?;
+        let marker = RecoveryMarker::of(&self.wal, group);
         if self.handler.replica(group).is_some() {
             return Err(OpenError::Group { group, why: "it is already running".to_owned() });
         }
@@ -131,7 +135,8 @@ impl<M: Machine> RaftNode<M> {
         };
         let (epoch, id, mut ops) = match (plan.action, &plan.stored) {
             (RecoveryAction::Force, Some((last, _))) => {
-                let (leader, index) = (last.leader_id, last.index);
+                let leader = last.leader_id;
+                let index = last.index;
                 let id = forced::id_after(*last);
                 let is_behind = log.last_log_id().map_err(|e| unreadable(group, &e))? < Some(*last);
                 // A crash came between installing a snapshot and purging the log.

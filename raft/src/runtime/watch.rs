@@ -167,7 +167,8 @@ mod tests {
         let (sender, receiver) = OrderedWatch::channel(0);
         let (told, mut order) = tokio::sync::mpsc::unbounded_channel();
         for watcher in 0..20 {
-            let (mut receiver, told) = (receiver.clone(), told.clone());
+            let mut receiver = receiver.clone();
+            let told = told.clone();
             tokio::spawn(async move {
                 while receiver.changed().await.is_ok() {
                     let _ = told.send(watcher);

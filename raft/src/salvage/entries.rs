@@ -71,11 +71,13 @@ impl Entries {
     /// with the newest end, as an election would.
     pub(super) fn sequence(&self, start: Option<LogId>) -> Vec<LogId> {
         let first = start.map_or(0, |id| id.index + 1);
-        let (mut reached, mut before) = (BTreeSet::from([start]), BTreeMap::new());
+        let mut reached = BTreeSet::from([start]);
+        let mut before = BTreeMap::new();
         for (&(index, leader), stored) in self.all.iter().filter(|((index, _), _)| *index >= first)
         {
             let same_leader = index.checked_sub(1).map(|index| LogId::new(leader, index));
-            let (id, after) = (LogId::new(leader, index), stored.after.or(same_leader));
+            let id = LogId::new(leader, index);
+            let after = stored.after.or(same_leader);
             if reached.contains(&after) {
                 reached.insert(Some(id));
                 before.insert(id, after);
@@ -109,7 +111,8 @@ mod tests {
 
     #[test]
     fn a_purge_names_the_predecessor_of_an_entry_that_was_written_before_it() {
-        let (mut entries, purged) = (Entries::default(), log_id(1, 1, 3));
+        let mut entries = Entries::default();
+        let purged = log_id(1, 1, 3);
         let entry = Entry { log_id: log_id(2, 1, 4), payload: EntryPayload::Blank };
         entries.add(&Op::Entry { index: 4, data: codec::encode_entry(&entry) });
         entries.add(&Op::Meta { slot: slot::PURGED, data: codec::encode_log_id(purged) });

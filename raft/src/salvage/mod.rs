@@ -119,7 +119,8 @@ impl Survey {
         records: Records,
     ) -> Result<Self, OpenError> {
         let (sources, parts) = Sources::read(dirs, shards, scratch, records)?;
-        let (mut groups, mut first) = (Vec::new(), 0);
+        let mut groups = Vec::new();
+        let mut first = 0;
         while first < shards {
             let mut range = sources.range(first);
             range.end = range.end.clamp(first + 1, shards);

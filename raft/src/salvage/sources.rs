@@ -61,12 +61,14 @@ impl Sources {
         scratch: &Path,
         records: Records,
     ) -> Result<(Self, Vec<Part>), OpenError> {
-        let (mut sources, mut parts) = (Self::default(), Vec::new());
+        let mut sources = Self::default();
+        let mut parts = Vec::new();
         for dir in dirs {
             sources.locks.extend(scan::lock(&dir.join("wal"))?);
             let retained = retained::directories(dir).map_err(unusable(dir))?;
             for place in retained.iter().chain([dir]) {
-                let (wal, is_current) = (place.join("wal"), place == dir);
+                let wal = place.join("wal");
+                let is_current = place == dir;
                 let logs = if wal.exists() { scan::logs(&wal) } else { Ok(Vec::new()) };
                 for log in logs.map_err(unusable(&wal))? {
                     let part = sources.read_log(&log);
@@ -76,7 +78,8 @@ impl Sources {
                     let copy = scratch.join(parts.len().to_string());
                     copy_path(&store, &copy).map_err(unusable(&copy))?;
                     let is_current = is_current && store.ends_with("snapshots");
-                    let (kind, damage) = (PartKind::Snapshots, Vec::new());
+                    let kind = PartKind::Snapshots;
+                    let damage = Vec::new();
                     let mut part = Part { path: store, kind, is_current, verified: 0, damage };
                     sources.read_store(&copy, shards, records, &mut part)?;
                     parts.push(part);
@@ -107,7 +110,8 @@ impl Sources {
         });
         self.entries.values_mut().for_each(Entries::interrupt);
         damage.append(&mut undecodable);
-        let (path, is_current) = (log.path.clone(), !log.is_quarantined);
+        let path = log.path.clone();
+        let is_current = !log.is_quarantined;
         Part { path, kind: PartKind::Log, is_current, verified, damage }
     }
 

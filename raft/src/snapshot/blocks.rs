@@ -260,7 +260,10 @@ impl Iterator for Iter {
                 return Some(Ok(pair));
             }
             match self.blocks.next_block(&self.next.take()?) {
-                Ok((pairs, next)) => (self.pairs, self.next) = (pairs.into_iter(), next),
+                Ok((pairs, next)) => {
+                    self.pairs = pairs.into_iter();
+                    self.next = next;
+                }
                 Err(error) => return Some(Err(error)),
             }
         }
@@ -303,7 +306,8 @@ struct Divided {
 
 /// Divides pairs into blocks of about the same size.
 fn divide<'a>(pairs: impl Iterator<Item = Entry<'a>>) -> Divided {
-    let (mut all, mut begins) = (Vec::new(), Vec::new());
+    let mut all = Vec::new();
+    let mut begins = Vec::new();
     for pair in pairs {
         begins.push((all.len(), pair.0));
         append(&mut all, pair);
@@ -411,7 +415,8 @@ mod tests {
                             let stays = expected.get(key) == Some(value);
                             prop_assert!(!stays || found.contains_key(key), "{key:?} is lost");
                         }
-                        (written, expected) = (found.clone(), found);
+                        written = found.clone();
+                        expected = found;
                     }
                 }
             }

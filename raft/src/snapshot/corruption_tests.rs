@@ -41,7 +41,8 @@ struct Sample {
 
 impl Sample {
     fn new() -> Self {
-        let (trees, disk) = (MemSnapshots::new(), MemDisk::new());
+        let trees = MemSnapshots::new();
+        let disk = MemDisk::new();
         let shard = shard_of(&trees, &disk);
         write(&shard, 10, &["a", "b", "ab", "long", "parts"], &[]);
         let before = records(&shard.current().unwrap());
@@ -59,7 +60,8 @@ impl Sample {
 
     /// Opens a store with item `at` replaced or removed.
     fn check(&self, at: usize, item: Option<Stored>, what: &str) -> ScanResult {
-        let (trees, disk) = (MemSnapshots::new(), MemDisk::new());
+        let trees = MemSnapshots::new();
+        let disk = MemDisk::new();
         let others = self.items.iter().enumerate().filter(|(n, _)| *n != at).map(|(_, item)| item);
         for (name, key, value) in others.chain(&item) {
             if name == FILE {
@@ -159,7 +161,8 @@ fn every_bit_flipped_leaves_a_generation_as_it_was_written_or_none() {
     let mut counted = [0; 3];
     for (at, (name, key, value)) in sample.items.iter().enumerate() {
         for bit in sample::cases((key.len() + value.len()) * 8) {
-            let (mut key, mut value) = (key.clone(), value.clone());
+            let mut key = key.clone();
+            let mut value = value.clone();
             match bit.checked_sub(key.len() * 8) {
                 None => key[bit / 8] ^= 1 << (bit % 8),
                 Some(bit) => value[bit / 8] ^= 1 << (bit % 8),

@@ -148,7 +148,8 @@ impl Heap {
             let mut files = self.files.lock();
             files.write_gathered()?;
             // Free the buffer; the next snapshot may not come soon.
-            (files.gathered, files.taken) = (Vec::new(), 0);
+            files.gathered = Vec::new();
+            files.taken = 0;
             std::mem::take(&mut files.unsynced)
         };
         if unsynced.is_empty() || planted(Mutant::ForgetsLongRecords) {

@@ -27,7 +27,8 @@ impl LegacyRecords {
             let first = map.scan_prefix([]).next().transpose()?;
             Ok(first.map(|_| map))
         };
-        let (single, parts) = (format!("records-{group}"), format!("records-{group}-parts"));
+        let single = format!("records-{group}");
+        let parts = format!("records-{group}-parts");
         Ok(Self { single: find(single)?, parts: find(parts)? })
     }
 
@@ -82,8 +83,8 @@ mod tests {
     /// Converts the records to the layout with one sled value each.
     fn separate(trees: &MemSnapshots) -> Map {
         let db = Db::Memory(trees.clone());
-        let (blocks, single) =
-            (db.open_map("blocks-1").unwrap(), db.open_map("records-1").unwrap());
+        let blocks = db.open_map("blocks-1").unwrap();
+        let single = db.open_map("records-1").unwrap();
         for pair in Blocks::open(blocks.clone()).unwrap().iter() {
             let (key, head) = pair.unwrap();
             single.insert(&key, head.to_vec()).unwrap();
@@ -94,8 +95,8 @@ mod tests {
 
     /// Converts a long record to the oldest, split layout.
     fn split(db: &Db, key: &[u8], stored: &[u8]) {
-        let (heads, parts) =
-            (db.open_map("records-1").unwrap(), db.open_map("records-1-parts").unwrap());
+        let heads = db.open_map("records-1").unwrap();
+        let parts = db.open_map("records-1-parts").unwrap();
         let (first, rest) = stored.split_at(PART_BYTES);
         let count = rest.len().div_ceil(PART_BYTES) as u32;
         heads.insert(key, [first, &count.to_le_bytes()].concat()).unwrap();
@@ -106,7 +107,8 @@ mod tests {
 
     #[test]
     fn legacy_records_are_migrated() {
-        let (trees, disk) = (MemSnapshots::new(), MemDisk::new());
+        let trees = MemSnapshots::new();
+        let disk = MemDisk::new();
         let open = || tests::store(&trees, &disk).shard(1, |_| true).unwrap();
         let long = "+".repeat(20_000);
         for in_parts in [false, true] {

@@ -82,7 +82,9 @@ impl MemSnapshots {
         let nth = choice.checked_rem(values as u64).unwrap_or(0) as usize;
         let mut pairs = state.seen.iter().flat_map(|(t, pairs)| pairs.iter().map(move |p| (t, p)));
         let Some((tree, (key, value))) = pairs.nth(nth) else { return false };
-        let (tree, key, mut bytes) = (tree.clone(), key.clone(), value.to_vec());
+        let tree = tree.clone();
+        let key = key.clone();
+        let mut bytes = value.to_vec();
         let bit = (choice >> 32) as usize % (bytes.len() * 8).max(1);
         if let Some(byte) = bytes.get_mut(bit / 8) {
             *byte ^= 1 << (bit % 8);

@@ -87,7 +87,8 @@ mod tests {
 
     /// Verifies and returns the records of the newest snapshot.
     fn check(shard: &ShardSnapshots) -> BTreeMap<String, String> {
-        let (mut found, mut parts) = (BTreeMap::new(), BTreeMap::new());
+        let mut found = BTreeMap::new();
+        let mut parts = BTreeMap::new();
         for item in shard.current().unwrap().records() {
             match item.unwrap() {
                 Item::Part(number, content) => drop(parts.insert(number, content)),
@@ -109,7 +110,8 @@ mod tests {
     /// Mixes long and short histories, rarely written trips, aborted snapshots and restarts.
     #[test]
     fn parts_are_written_once_and_leave_with_the_last_version_that_has_them() {
-        let (trees, disk) = (MemSnapshots::new(), MemDisk::new());
+        let trees = MemSnapshots::new();
+        let disk = MemDisk::new();
         let open = || tests::store(&trees, &disk).shard(1, |_| true).unwrap();
         let mut shard = open();
         let mut most = 0;
@@ -136,7 +138,8 @@ mod tests {
             most = most.max(disk.used());
         }
         assert_eq!(check(&shard).len(), 3);
-        let (needed, written) = (330 * PART_BYTES as u64, 2_400 * PART_BYTES as u64);
+        let needed = 330 * PART_BYTES as u64;
+        let written = 2_400 * PART_BYTES as u64;
         let room = 3 * needed + (24 << 20);
         assert!(most < room && room < written, "{most} bytes for {needed}, {written} were written");
     }
@@ -164,7 +167,8 @@ mod tests {
         let needed = shard.records.long().needed();
         let begin = || block_on(shard.begin()).unwrap();
 
-        let (mut writer, most) = (begin(), MAX_PARTS as u64);
+        let mut writer = begin();
+        let most = MAX_PARTS as u64;
         (0..most).for_each(|number| writer.put_parts(&[(number, "part")]).unwrap());
         let refused = writer.put_parts(&[(most, "part")]).unwrap_err();
         assert!(matches!(refused, SnapshotError::TooManyParts), "{refused}");

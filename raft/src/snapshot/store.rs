@@ -324,7 +324,8 @@ impl ShardSnapshots {
 
     /// Like [`ShardSnapshots::clear`], after the current writer and off the async runtime.
     pub(crate) async fn clear_exclusively(&self) -> Result<(), SnapshotError> {
-        let (write_lock, shard) = (Arc::clone(&self.writing).lock_owned().await, self.clone());
+        let write_lock = Arc::clone(&self.writing).lock_owned().await;
+        let shard = self.clone();
         let clear = crate::runtime::blocking(move || {
             let _write_lock = write_lock;
             shard.clear()
@@ -421,7 +422,8 @@ impl ShardSnapshots {
                 continue;
             };
             let last = manifest.last.map(|id| id.index);
-            let (manifest, digest) = (manifest.clone(), *digest);
+            let manifest = manifest.clone();
+            let digest = *digest;
             let candidate = Generation { number: *generation, manifest, digest };
             match SnapshotView::new(self.clone(), candidate.clone()).verify() {
                 Ok(found) if log_reaches(last) => {

@@ -159,7 +159,8 @@ fn nothing_is_left_of_keys_that_were_removed() {
         if n.is_multiple_of(7) {
             shard = store.shard(1, |_| true).unwrap();
         }
-        let (new, old) = (format!("page-{}", n + 1), format!("page-{}", n - 1));
+        let new = format!("page-{}", n + 1);
+        let old = format!("page-{}", n - 1);
         let before = shard.current().unwrap();
         let pages = records(&before);
         write(&shard, n, &[(&new, "a page"), ("trip", &n.to_string())], &[&old]);
@@ -224,7 +225,8 @@ fn generations_add_up_after_any_history() {
         let mut given_up = begin(&shard);
         given_up.put(format!("half-{}", n % 7).as_bytes(), b"1").unwrap();
         drop(given_up);
-        let (same, value) = (format!("key-{}", n % 3), n.to_string());
+        let same = format!("key-{}", n % 3);
+        let value = n.to_string();
         write(&shard, n, &[(&same, "1"), (&same, &value)], &[&format!("half-{}", n % 5)]);
         shard = store.shard(1, |_| true).unwrap();
         assert_eq!(shard.current().unwrap().manifest().last.unwrap().index, n);
@@ -285,7 +287,8 @@ fn a_view_says_when_its_files_have_gone() {
 /// Mixes frequently rewritten records with long-lived ones.
 #[test]
 fn files_of_long_records_do_not_pile_up() {
-    let (trees, disk) = (MemSnapshots::new(), MemDisk::new());
+    let trees = MemSnapshots::new();
+    let disk = MemDisk::new();
     let mut shard = store(&trees, &disk).shard(1, |_| true).unwrap();
     let value = |n: u64| n.to_string().repeat(200_000 / n.to_string().len());
     let mut expected = std::collections::BTreeMap::new();
@@ -377,7 +380,8 @@ fn a_store_that_the_system_does_not_open_stays_where_it_is() {
         write(&store.shard(1, |_| true).unwrap(), 10, &[("a", "1")], &[]);
     }
     // Opening a directory as a file gives an OS error, even for root.
-    let (db, kept) = (path.join("db"), dir.path().join("kept"));
+    let db = path.join("db");
+    let kept = dir.path().join("kept");
     std::fs::rename(&db, &kept).unwrap();
     std::fs::create_dir(&db).unwrap();
     let error = SnapshotStore::open(&path).unwrap_err();

@@ -302,7 +302,8 @@ mod tests {
 
     #[test]
     fn a_version_whose_value_has_gone_does_not_check() {
-        let (db, disk) = (Db::Memory(MemSnapshots::new()), MemDisk::new());
+        let db = Db::Memory(MemSnapshots::new());
+        let disk = MemDisk::new();
         let before = tree(&db, &disk);
         before.insert(b"key", &version(b"key", 5_000), None).unwrap();
         before.write().unwrap();

@@ -18,7 +18,8 @@ const PARTIAL: &str = "unopened.partial";
 
 /// Makes the copy, unless a start that has failed left one. Returns `false` for a new store.
 pub(super) fn save(store: &Path) -> io::Result<bool> {
-    let (copy, partial) = (store.join(COPY), store.join(PARTIAL));
+    let copy = store.join(COPY);
+    let partial = store.join(PARTIAL);
     if copy.try_exists()? {
         return Ok(true);
     }
@@ -49,7 +50,8 @@ pub(crate) fn discard(store: &Path, was_restored: bool) -> io::Result<()> {
     if was_restored {
         sync_files(store)?;
     }
-    let (copy, partial) = (store.join(COPY), store.join(PARTIAL));
+    let copy = store.join(COPY);
+    let partial = store.join(PARTIAL);
     if copy.try_exists()? {
         // A part of the copy must never pass for all of it.
         remove_path(&partial)?;

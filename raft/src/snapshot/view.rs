@@ -204,7 +204,8 @@ impl ViewIter {
 
     /// Checks the digest, once.
     fn end(&mut self) -> Option<<Self as Iterator>::Item> {
-        let (found, expected) = (self.found.digest, self.expected.take()?);
+        let found = self.found.digest;
+        let expected = self.expected.take()?;
         if expected.keys.is_none() || found == expected {
             return None;
         }
@@ -212,8 +213,10 @@ impl ViewIter {
     }
 
     fn incomplete(&self, expected: Digest) -> SnapshotError {
-        let (group, generation) = (self.shard.group, self.generation);
-        let (found, expected) = (self.found.digest.keys.unwrap_or(0), expected.keys.unwrap_or(0));
+        let group = self.shard.group;
+        let generation = self.generation;
+        let found = self.found.digest.keys.unwrap_or(0);
+        let expected = expected.keys.unwrap_or(0);
         SnapshotError::Incomplete { group, generation, expected, found }
     }
 }

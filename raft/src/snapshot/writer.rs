@@ -45,7 +45,8 @@ impl SnapshotWriter {
         generation: u64,
         write_lock: OwnedMutexGuard<()>,
     ) -> Self {
-        let (garbage, parts) = (Garbage::default(), Vec::new());
+        let garbage = Garbage::default();
+        let parts = Vec::new();
         Self { shard, generation, garbage, written: 0, parts, write_lock }
     }
 

@@ -214,7 +214,9 @@ impl PeerClient {
     /// Whether the follower has confirmed the same heartbeat and keeps renewing the lease.
     /// Otherwise notes that this one is sent.
     fn skips_heartbeat(&mut self, request: &AppendRequest) -> bool {
-        let (vote, prev, commit) = (request.vote, request.prev_log_id, request.leader_commit);
+        let vote = request.vote;
+        let prev = request.prev_log_id;
+        let commit = request.leader_commit;
         let skips = self.last_heartbeat == Some(Heartbeat { vote, prev, commit, is_matched: true })
             && self.grants.is_renewed(self.target, vote.leader_id.term, self.heartbeat);
         self.last_heartbeat = Some(Heartbeat { vote, prev, commit, is_matched: skips });
@@ -381,7 +383,8 @@ impl PeerClient {
         call: impl Future<Output = T>,
     ) -> Result<T, RpcError> {
         tokio::time::timeout(timeout, call).await.map_err(|_| {
-            let (id, target) = (self.envelope().from, self.target);
+            let id = self.envelope().from;
+            let target = self.target;
             RPCError::Timeout(Timeout { action, id, target, timeout })
         })
     }

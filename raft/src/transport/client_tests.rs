@@ -44,7 +44,8 @@ impl Transport for OfflineTransport {
         _: &str,
         frames: mpsc::Receiver<pb::ReplicateRequest>,
     ) -> BoxFuture<'static, Result<Inbound<pb::ReplicateResponse>, LinkError>> {
-        let (back_after, is_silent) = (self.back_after, self.is_silent);
+        let back_after = self.back_after;
+        let is_silent = self.is_silent;
         let (protocol, supported_cluster_version) = self.versions;
         Box::pin(async move {
             let Some(pause) = back_after else { return std::future::pending().await };
@@ -133,8 +134,10 @@ fn network(transport: OfflineTransport, quorum: Arc<ThriftyQuorum>) -> GroupNetw
     let opened = Wal::open(Arc::new(MemDisk::new()), Path::new("wal"), Options::default());
     let log = LogStore::new(opened.expect("a new log opens").0, 0);
     let grants = Arc::new(LeaseGrants::new(Duration::from_secs(1)));
-    let (ack_reuse_window, fence) = (Duration::ZERO, Arc::default());
-    let (granted_lease, heartbeat) = (Arc::new(GrantedLease::new(Duration::ZERO)), Duration::ZERO);
+    let ack_reuse_window = Duration::ZERO;
+    let fence = Arc::default();
+    let granted_lease = Arc::new(GrantedLease::new(Duration::ZERO));
+    let heartbeat = Duration::ZERO;
     GroupNetwork {
         links,
         group: 0,
@@ -187,9 +190,12 @@ async fn a_request_waits_for_a_peer_that_is_about_to_be_connected() {
 /// openraft would wait indefinitely, and send no further heartbeat meanwhile.
 #[tokio::test(start_paused = true)]
 async fn every_short_rpc_to_a_silent_peer_times_out() {
-    let (mut network, node) = (silent_network(), BasicNode::new("nowhere"));
+    let mut network = silent_network();
+    let node = BasicNode::new("nowhere");
     let mut client = network.new_heartbeat_client(2, &node).await;
-    let (vote, option, began) = (request().vote, RPCOption::new(TIMEOUT), Instant::now());
+    let vote = request().vote;
+    let option = RPCOption::new(TIMEOUT);
+    let began = Instant::now();
     assert!(client.append_entries(request(), option.clone()).await.is_err());
     assert_eq!(began.elapsed(), TIMEOUT);
     let transfer =
@@ -223,7 +229,8 @@ async fn one_of_two_followers_is_sent_small_entries_together() {
         let mut client = client_of(peer, Some(Duration::ZERO), Arc::clone(&quorum)).await;
         tokio::time::advance(TIMEOUT).await;
         [2, 3].into_iter().for_each(|peer| quorum.answered(peer, Duration::ZERO));
-        let (began, (tell, told)) = (Instant::now(), std::sync::mpsc::channel());
+        let began = Instant::now();
+        let (tell, told) = std::sync::mpsc::channel();
         let requests = (1..=2).map(move |index| {
             tell.send(began.elapsed()).unwrap();
             let payload = EntryPayload::Normal(bytes::Bytes::from(vec![0; 100]).into());

@@ -91,14 +91,15 @@ mod tests {
     fn request(vote: Vote, prev: u64, entries: u64, commit: u64) -> AppendRequest {
         let id = |index| log_id(1, 1, index);
         let entries = (prev + 1..=prev + entries).map(|index| Entry::new_blank(id(index)));
-        let (prev_log_id, leader_commit) = (Some(id(prev)), Some(id(commit)));
+        let prev_log_id = Some(id(prev));
+        let leader_commit = Some(id(commit));
         AppendRequest { vote, prev_log_id, entries: entries.collect(), leader_commit }
     }
 
     #[tokio::test(start_paused = true)]
     async fn only_commit_only_requests_are_delayed() {
-        let (mut piggyback, vote) =
-            (CommitPiggyback::new(Duration::MAX), Vote::new_committed(1, 1));
+        let mut piggyback = CommitPiggyback::new(Duration::MAX);
+        let vote = Vote::new_committed(1, 1);
         assert!(
             piggyback.pass(request(vote, 4, 0, 4), ZERO).is_some(),
             "it asks whether 4 is there"
@@ -123,7 +124,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn the_wait_follows_the_batching_delay_up_to_a_limit() {
-        let (vote, ms) = (Vote::new_committed(1, 1), Duration::from_millis);
+        let vote = Vote::new_committed(1, 1);
+        let ms = Duration::from_millis;
         for (limit, batch_delay, wait) in [(25, 2, 5), (25, 20, 20), (10, 20, 10), (3, 2, 3)] {
             let mut piggyback = CommitPiggyback::new(ms(limit));
             piggyback.pass(request(vote, 4, 1, 4), ms(batch_delay));
@@ -134,8 +136,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn entries_that_follow_closely_do_not_all_say_what_is_committed() {
-        let (mut piggyback, vote) =
-            (CommitPiggyback::new(Duration::MAX), Vote::new_committed(1, 1));
+        let mut piggyback = CommitPiggyback::new(Duration::MAX);
+        let vote = Vote::new_committed(1, 1);
         let mut told = |prev, entries, commit| {
             let passed = piggyback.pass(request(vote, prev, entries, commit), ZERO);
             passed.and_then(|passed| passed.leader_commit).map(|id| id.index)

@@ -29,7 +29,8 @@ impl EpochFence {
 
     /// Checks a request of `term`. Only a replica without data may enter a later epoch.
     pub(crate) fn admit(&self, term: u64, is_empty: impl Fn() -> bool) -> Result<(), LinkError> {
-        let (theirs, ours) = (epoch_of(term), self.epoch.load(Ordering::Acquire));
+        let theirs = epoch_of(term);
+        let ours = self.epoch.load(Ordering::Acquire);
         if theirs < ours {
             return Err(LinkError(STALE_EPOCH.to_owned()));
         }

@@ -33,7 +33,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_timer_that_is_set_goes_on() {
-        let (mut timer, start) = (LazyTimer::default(), Instant::now());
+        let mut timer = LazyTimer::default();
+        let start = Instant::now();
         let at = |ms| Some(start + Duration::from_millis(ms));
         let ms = Duration::from_millis;
         tokio::time::timeout(ms(2), timer.until(at(5))).await.expect_err("it is too early");

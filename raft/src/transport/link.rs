@@ -195,8 +195,8 @@ impl Link {
     pub(super) fn renew_leases(&self, envelope: pb::Envelope, renewals: Vec<Renewal>) {
         let mut connection = self.connection.lock();
         let Some(connection) = connection.as_mut().filter(|it| it.renews_leases) else { return };
-        let (session, sent_at) =
-            (self.next_session.fetch_add(1, Ordering::Relaxed), Instant::now());
+        let session = self.next_session.fetch_add(1, Ordering::Relaxed);
+        let sent_at = Instant::now();
         hook!(super::planted::trust_sent_renewals(self.peer, &renewals, sent_at));
         let to_wire = |it: &Renewal| pb::LeaseRenewal { group: it.group, term: it.term };
         let frame = pb::ReplicateRequest {

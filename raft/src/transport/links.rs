@@ -127,7 +127,8 @@ impl Links {
     }
 
     pub(crate) fn envelope(&self, to: u64, group: GroupId) -> pb::Envelope {
-        let (cluster_id, from) = (self.cluster_id.lock().clone(), self.node_id);
+        let cluster_id = self.cluster_id.lock().clone();
+        let from = self.node_id;
         let PeerSettings { shards, election_timeout_ms, .. } = self.settings;
         pb::Envelope {
             cluster_id,

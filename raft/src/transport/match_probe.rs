@@ -41,7 +41,8 @@ impl MatchProbe {
         if self.vote == Some(request.vote) {
             return None;
         }
-        (self.vote, self.known) = (Some(request.vote), None);
+        self.vote = Some(request.vote);
+        self.known = None;
         log.last_before(request.vote).filter(|last| last.index > reaches)
     }
 
@@ -77,7 +78,8 @@ mod tests {
     async fn log() -> LogStore {
         let opened = Wal::open(Arc::new(MemDisk::new()), Path::new("wal"), Options::default());
         let mut log = LogStore::new(opened.expect("a new log opens").0, 0);
-        let (old, new) = (0..10, 10..13);
+        let old = 0..10;
+        let new = 10..13;
         let old = old.map(|index| Entry::new_blank(log_id(1, 1, index)));
         let new = new.map(|index| Entry::new_blank(log_id(2, 2, index)));
         log.blocking_append(old.chain(new)).await.expect("entries are appended");
@@ -91,7 +93,8 @@ mod tests {
 
     #[tokio::test]
     async fn a_follower_is_asked_once_in_a_leadership_for_what_is_older() {
-        let (log, mut probe) = (log().await, MatchProbe::new(VALID_FOR));
+        let log = log().await;
+        let mut probe = MatchProbe::new(VALID_FOR);
         let vote = Vote::new_committed(2, 2);
         assert_eq!(probe.next_probe(&request(vote, 0..0), &log), None, "a heartbeat");
         assert_eq!(probe.next_probe(&request(vote, 4..6), &log), Some(log_id(1, 1, 9)));
@@ -104,7 +107,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn an_answer_stands_for_what_it_covers_and_not_for_long() {
-        let (log, mut probe) = (log().await, MatchProbe::new(VALID_FOR));
+        let log = log().await;
+        let mut probe = MatchProbe::new(VALID_FOR);
         let vote = Vote::new_committed(2, 2);
         let last = probe.next_probe(&request(vote, 4..6), &log).expect("it is asked");
         assert_eq!(probe.answer(&request(vote, 4..6)), None, "nothing is known yet");

@@ -22,7 +22,8 @@ pub(super) fn skip_election(
     if !planted(Mutant::LeadsOnAfterARestart) {
         return None;
     }
-    let (candidate, leader) = (request.vote.leader_id, request.last_log_id?.leader_id);
+    let candidate = request.vote.leader_id;
+    let leader = request.last_log_id?.leader_id;
     let has_led = (leader.term + 1, leader.node_id) == (candidate.term, candidate.node_id)
         && leader.term > 0
         && grants.shortest_timeout(leader.term).is_none();

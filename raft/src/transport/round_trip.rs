@@ -58,7 +58,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn only_sustained_slow_round_trips_cause_a_warning() {
-        let (mut monitor, mut warnings) = (RoundTripMonitor::default(), Vec::new());
+        let mut monitor = RoundTripMonitor::default();
+        let mut warnings = Vec::new();
         for (session, ms) in (0..).zip([[100, 900].repeat(10), vec![200; 20]].concat()) {
             monitor.heartbeat_sent(session);
             tokio::time::advance(Duration::from_millis(ms)).await;

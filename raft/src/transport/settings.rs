@@ -30,7 +30,8 @@ impl PeerSettings {
     }
 
     pub(crate) fn check_shards(&self, envelope: &pb::Envelope) -> Result<(), LinkError> {
-        let (pb::Envelope { from, to, shards, .. }, ours) = (envelope, self.shards);
+        let pb::Envelope { from, to, shards, .. } = envelope;
+        let ours = self.shards;
         if *shards == 0 || ours == 0 || *shards == ours {
             return Ok(());
         }

@@ -46,8 +46,8 @@ pub(crate) fn send_snapshot(
     let header = Part::Header(header(envelope, vote, &snapshot));
     let pins = Vec::from_iter(snapshot.views.into_iter().map(SnapshotView::pin));
     let shards = pins.iter().rev().map(|pin| pin.view().records()).collect();
-    let (mut all, renewed) =
-        (std::iter::once(header).chain(Parts { shards, oversized: None }), pins.clone());
+    let mut all = std::iter::once(header).chain(Parts { shards, oversized: None });
+    let renewed = pins.clone();
     tokio::spawn(async move {
         while let Ok((Some(part), rest)) = runtime::blocking(move || (all.next(), all)).await {
             all = rest;
@@ -82,7 +82,8 @@ impl Iterator for Parts {
 
     fn next(&mut self) -> Option<Part> {
         let records = self.shards.last_mut()?;
-        let (mut part, mut bytes) = (pb::SnapshotRecords::default(), 0);
+        let mut part = pb::SnapshotRecords::default();
+        let mut bytes = 0;
         let is_long = |rest: &&mut pb::SnapshotRecord| rest.value.len() > RECORD_FRAGMENT_BYTES;
         if let Some(rest) = self.oversized.as_mut().filter(is_long) {
             return Some(Part::Fragment(rest.value.split_to(RECORD_FRAGMENT_BYTES)));

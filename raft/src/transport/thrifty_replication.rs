@@ -217,7 +217,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn the_delay_follows_the_latency_unless_the_other_follower_is_faster() {
-        let (quorum, ms) = (ThriftyQuorum::of(0, &[2, 3]), Duration::from_millis);
+        let quorum = ThriftyQuorum::of(0, &[2, 3]);
+        let ms = Duration::from_millis;
         tokio::time::advance(Duration::from_secs(1)).await;
         let delay = |other| {
             quorum.delay_after(&request(1, 100), 3, ms(other)).map(|until| until - Instant::now())

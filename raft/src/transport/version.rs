@@ -36,7 +36,8 @@ impl NodeProtocol {
     /// Checks that this node can work with `peer`. The error names the node to upgrade, because
     /// both sides log it.
     pub(crate) fn check(self, peer: Self) -> Result<(), LinkError> {
-        let (ours, theirs) = (self.protocol, peer.protocol);
+        let ours = self.protocol;
+        let theirs = peer.protocol;
         require(peer.node, theirs.version.max(BASE_VERSION), ours.min_version)?;
         require(self.node, ours.version, theirs.min_version)
     }

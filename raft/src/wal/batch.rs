@@ -177,12 +177,14 @@ impl BatchBuffer {
         let head = bytes.as_ptr().align_offset(PAGE_BYTES);
         bytes.resize(head, 0);
         bytes.extend_from_slice(&self.bytes[self.head..]);
-        (self.bytes, self.head) = (bytes, head);
+        self.bytes = bytes;
+        self.head = head;
     }
 
     pub(super) fn clear(&mut self) {
         self.bytes.clear();
-        (self.head, self.records) = (0, 0);
+        self.head = 0;
+        self.records = 0;
     }
 }
 
@@ -195,7 +197,8 @@ const _: () = assert!(align_of::<Mark>() == PAGE_BYTES);
 
 /// Encodes the mark for this position.
 pub(super) fn mark(seed: u32, sequence: u64, number: u64, offset: u32) -> Mark {
-    let (body_bytes, records) = (0, 0);
+    let body_bytes = 0;
+    let records = 0;
     let body_crc = crc(seed, &[]);
     let kind = BatchKind::Mark;
     let header = BatchHeader { sequence, number, offset, body_bytes, records, body_crc, kind };

@@ -23,7 +23,8 @@ pub(super) fn write(
     owner: u64,
     layout: SegmentLayout,
 ) -> Result<(), WalError> {
-    let (path, draft) = (path(dir), dir.join("FORMAT.new"));
+    let path = path(dir);
+    let draft = dir.join("FORMAT.new");
     let text = text(FORMAT_VERSION, owner, layout);
     let file = disk.create(&draft).map_err(WalError::io("create", &draft))?;
     file.write_at(text.as_bytes(), 0).map_err(WalError::io("write", &draft))?;
@@ -94,7 +95,8 @@ mod tests {
 
     #[test]
     fn a_newer_version_with_unknown_fields_is_refused_without_quarantine() {
-        let (disk, dir) = (Arc::new(MemDisk::new()), Path::new("/wal"));
+        let disk = Arc::new(MemDisk::new());
+        let dir = Path::new("/wal");
         let options = Options {
             segment_bytes: 4096,
             drive: Drive::ByHand,

@@ -99,8 +99,8 @@ impl Wal {
         let scheduler = Arc::new(Scheduler::new(shared.clone(), writer));
         let mut thread = None;
         if options.drive == Drive::Threads {
-            let (builder, scheduler) =
-                (std::thread::Builder::new().name("wal".to_owned()), scheduler.clone());
+            let builder = std::thread::Builder::new().name("wal".to_owned());
+            let scheduler = scheduler.clone();
             let started = builder.spawn(move || scheduler.run());
             thread = Some(started.map_err(WalError::io("start a thread for", dir))?);
         }

@@ -113,7 +113,8 @@ impl Index {
             checkpoint += CHECKPOINT_GROUP_BYTES;
         }
         for op in ops {
-            let (bytes, limit) = (op.data_len(), layout.record_limit());
+            let bytes = op.data_len();
+            let limit = layout.record_limit();
             if bytes > limit {
                 return Err(Refusal::RecordTooLarge { bytes, limit });
             }
@@ -173,7 +174,8 @@ impl Index {
             let mut gone = 0..0;
             match op {
                 Op::Entry { data, .. } => {
-                    let (len, place) = (data.len() as u32, Location::default());
+                    let len = data.len() as u32;
+                    let place = Location::default();
                     group.slots.push_back(Slot { data: Some(data.clone()), len, serial, place });
                     self.cached_bytes += data.len();
                     self.cached += 1;

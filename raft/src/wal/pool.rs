@@ -48,10 +48,12 @@ impl Pool {
         layout: SegmentLayout,
         max_spares: usize,
     ) -> Result<Self, WalError> {
-        let (dir, spares) = (dir.to_path_buf(), Vec::new());
+        let dir = dir.to_path_buf();
+        let spares = Vec::new();
         // Without a background thread, the caller is always waiting.
         let urgent = Arc::new(AtomicBool::new(true));
-        let (next_spare, stuck) = (0, false);
+        let next_spare = 0;
+        let stuck = false;
         let mut pool =
             Self { disk, dir, owner, layout, max_spares, spares, next_spare, urgent, stuck };
         for number in names.iter().filter_map(|name| numbered(name, "spare-")) {

@@ -183,7 +183,8 @@ fn read_segment(
     let found = file.size().map_err(WalError::io("stat", &path))?;
     let expected = u64::from(layout.segment_bytes);
     if found != expected {
-        let (damage, offset) = (Damage::Length { expected, found }, found.min(expected));
+        let damage = Damage::Length { expected, found };
+        let offset = found.min(expected);
         return Err(WalError::Damaged { file: path, offset, damage });
     }
     bytes.resize(layout.segment_bytes as usize, 0);
@@ -193,7 +194,8 @@ fn read_segment(
 }
 
 fn missing_first(path: &Path, sequence: u64) -> WalError {
-    let (file, offset) = (PathBuf::from(path), SEGMENT_HEADER_BYTES as u64);
+    let file = PathBuf::from(path);
+    let offset = SEGMENT_HEADER_BYTES as u64;
     WalError::Damaged { file, offset, damage: Damage::MissingFirstBatch { sequence } }
 }
 

@@ -188,7 +188,8 @@ impl Replay {
                 noted.map_err(|refusal| damaged(Damage::OutOfOrder { group, refusal }))?;
                 let serial = self.index.apply(group, std::slice::from_ref(&op));
                 if record.kind == Kind::Entry {
-                    let (index, offset) = (record.index, offset as u32);
+                    let index = record.index;
+                    let offset = offset as u32;
                     let place = Flushed { group, index, serial, offset };
                     self.index.flushed(segment.sequence, &[place]);
                 }

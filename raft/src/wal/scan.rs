@@ -74,7 +74,8 @@ impl LogFiles {
     pub(crate) fn scan(&self, mut take: impl FnMut(Found)) -> Vec<String> {
         // Nodes record their id in the data directory, not in the log.
         let owner = Options::default().owner;
-        let (mut damage, mut next_batch) = (Vec::new(), None);
+        let mut damage = Vec::new();
+        let mut next_batch = None;
         let described = fs::read(format::path(&self.path));
         if !self.is_quarantined && described.is_ok_and(|bytes| format::parse(&bytes).is_none()) {
             damage.push("FORMAT is damaged".to_owned());
@@ -93,7 +94,8 @@ impl LogFiles {
             }
             for (header, records) in batches(&bytes, segment::seed(owner, sequence), sequence) {
                 if let Some(first) = next_batch.filter(|&next| next != header.number) {
-                    let (count, offset) = (header.number.abs_diff(first), header.offset);
+                    let count = header.number.abs_diff(first);
+                    let offset = header.offset;
                     let what = if count == 1 { "batch is" } else { "batches are" };
                     damage.push(format!("{count} {what} lost before offset {offset} of {name}"));
                     take(Found::Gap);

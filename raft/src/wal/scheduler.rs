@@ -74,7 +74,8 @@ impl Scheduler {
     pub(super) fn run(&self) {
         loop {
             let state = self.shared.state.lock();
-            let (closing, hosted) = (state.closing, state.hosted);
+            let closing = state.closing;
+            let hosted = state.hosted;
             drop(state);
             match hosted {
                 _ if closing => break,
@@ -124,7 +125,8 @@ impl Scheduler {
 
     /// Monitors the host until the log closes or the WAL thread must take over.
     fn watch_host(&self) {
-        let (mut seen, mut stuck) = (u64::MAX, 0);
+        let mut seen = u64::MAX;
+        let mut stuck = 0;
         loop {
             let mut state = self.shared.state.lock();
             if state.hosted && !state.closing {
@@ -137,7 +139,8 @@ impl Scheduler {
             let is_idle = state.queue.is_empty() && steps.is_multiple_of(2);
             drop(state);
             if steps != seen {
-                (seen, stuck) = (steps, 0);
+                seen = steps;
+                stuck = 0;
             } else if is_idle {
                 self.mark();
                 self.park(steps);
@@ -184,7 +187,8 @@ impl Scheduler {
     pub(super) fn host(&self, runtime: Arc<Runtime>, until: impl Future<Output = ()>) {
         *self.runtime.lock() = Arc::downgrade(&runtime);
         self.set_hosted(true);
-        let (mut until, mut slow) = (pin!(until), 0);
+        let mut until = pin!(until);
+        let mut slow = 0;
         let mut is_asked = || {
             runtime.block_on(async {
                 tokio::select! {

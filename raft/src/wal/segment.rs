@@ -112,7 +112,8 @@ pub(super) fn check_header(
         return Err(damaged(Damage::WrongSegment { expected: sequence, found: found_sequence }));
     }
     if found_bytes != segment_bytes {
-        let (expected, found) = (u64::from(segment_bytes), u64::from(found_bytes));
+        let expected = u64::from(segment_bytes);
+        let found = u64::from(found_bytes);
         return Err(damaged(Damage::Length { expected, found }));
     }
     Ok(())

@@ -101,7 +101,9 @@ impl Shared {
             parked: false,
             stats: WalStats::default(),
         };
-        let (wake, asked, queued_bytes) = (Condvar::new(), Notify::new(), AtomicUsize::new(0));
+        let wake = Condvar::new();
+        let asked = Notify::new();
+        let queued_bytes = AtomicUsize::new(0);
         let damage = DamageFlag::default();
         Self {
             state: Mutex::new(state),
@@ -156,7 +158,8 @@ impl Shared {
             drop(state);
             return done(Err(FlushFailed::Closed));
         }
-        let (queued, limit) = (self.queued_bytes(), self.max_queued_bytes);
+        let queued = self.queued_bytes();
+        let limit = self.max_queued_bytes;
         let applied = match &state.failure {
             Some(failure) => Err(FlushFailed::Stopped(failure.clone())),
             None if queued + bytes > limit && bytes > 0 => {
@@ -173,7 +176,9 @@ impl Shared {
         state.queued_at.get_or_insert_with(Instant::now);
         state.queue.push(Submission { group, work, first_serial, bytes, done });
         // The writer can be asleep only if the queue was empty.
-        let (wakes, hosted, parked) = (state.queue.len() == 1, state.hosted, state.parked);
+        let wakes = state.queue.len() == 1;
+        let hosted = state.hosted;
+        let parked = state.parked;
         drop(state);
         hook!(super::planted::report_before_flush(early));
         if wakes && hosted {

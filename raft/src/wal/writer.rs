@@ -221,7 +221,8 @@ impl Writer {
     /// Starts a segment with a checkpoint, so that older segments are needed only for their
     /// entries.
     fn begin_segment(&mut self) {
-        let (seed, batch) = (self.active.seed, &mut self.batch);
+        let seed = self.active.seed;
+        let batch = &mut self.batch;
         debug_assert!(batch.is_empty(), "the checkpoint is the first of its batch");
         self.disk_state.checkpoint(|record| {
             batch.push(seed, record);

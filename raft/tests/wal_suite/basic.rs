@@ -32,7 +32,8 @@ fn what_was_written_is_there_after_a_reopen() {
 #[test]
 fn a_log_that_is_opened_again_counts_on_from_where_it_ended() {
     let disk = MemDisk::new();
-    let (mut before, mut appended) = (0, 0);
+    let mut before = 0;
+    let mut appended = 0;
     for start in 0..100 {
         let (wal, _) = open(&disk, small()).unwrap();
         let at_start = wal.stats().position;

@@ -151,7 +151,8 @@ fn every_lost_or_misdirected_or_swapped_sector_is_refused_or_harmless() {
     let per_segment = bytes[0].len() / SECTOR;
     let zeros = vec![0; SECTOR];
     for to in 0..sectors.len() {
-        let (path, at) = (&segments[to / per_segment], to % per_segment * SECTOR);
+        let path = &segments[to / per_segment];
+        let at = to % per_segment * SECTOR;
         for from in sectors.iter().chain([&zeros]) {
             let disk = disk.fork();
             disk.damage(path, |bytes| bytes[at..at + SECTOR].copy_from_slice(from));
@@ -264,7 +265,8 @@ fn without_a_mark_the_last_batch_alone_may_be_cut() {
     let disk = disk.power_cut(PowerCut::KeepNothing);
     let path =
         files(&disk).into_iter().find(|path| path.to_str().unwrap().contains("seg-")).unwrap();
-    let (mut cut, mut refused) = (0, 0);
+    let mut cut = 0;
+    let mut refused = 0;
     for bit in sample::cases(4 * SECTOR * 8) {
         let disk = disk.fork();
         disk.damage(&path, |bytes| bytes[bit / 8] ^= 1 << (bit % 8));

@@ -145,7 +145,8 @@ fn every_bit_flipped_is_refused_or_cut_as_the_rule_says_or_says_nothing() {
     for path in files(&sample.disk) {
         let original = sample.disk.contents(&path).unwrap();
         for bit in sample::cases(original.len() * 8) {
-            let (byte, mask) = (bit / 8, 1 << (bit % 8));
+            let byte = bit / 8;
+            let mask = 1 << (bit % 8);
             let what = format!("{} byte {byte} bit {}", path.display(), bit % 8);
             sample.disk.damage(&path, |bytes| bytes[byte] ^= mask);
             let outcome = sample.outcome(&sample.disk, &what);

@@ -30,7 +30,8 @@ impl Hosted {
         let (wal, _) = open(disk, options).unwrap();
         let runtime = Arc::new(Builder::new_current_thread().enable_all().build().unwrap());
         let (ends, ended) = oneshot::channel::<()>();
-        let (on, hosts) = (runtime.handle().clone(), wal.clone());
+        let on = runtime.handle().clone();
+        let hosts = wal.clone();
         let run = move || hosts.host(runtime, async { drop(ended.await) });
         let thread = std::thread::Builder::new().name(HOST.to_owned()).spawn(run).unwrap();
         let hosted = Self { wal, on, ends, thread };

@@ -183,8 +183,10 @@ impl Trial {
         if everything {
             assert_eq!(found, self.submitted);
         }
-        (self.disk, self.wal) = (disk, wal);
-        (self.known, self.submitted) = (found.clone(), found);
+        self.disk = disk;
+        self.wal = wal;
+        self.known = found.clone();
+        self.submitted = found;
         self.told = Completions::default();
         self.changes.clear();
         self.submits = 0;

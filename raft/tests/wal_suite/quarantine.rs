@@ -82,7 +82,8 @@ fn a_sound_log_stays_and_another_nodes_is_refused() {
 
 #[test]
 fn a_power_cut_at_any_moment_leaves_no_log_that_forgets_its_past() {
-    let (disk, mut cuts) = (damaged(), 0);
+    let disk = damaged();
+    let mut cuts = 0;
     for after in 0.. {
         let disk = disk.fork();
         disk.inject(Fault::PowerOff { after });

@@ -58,7 +58,8 @@ fn a_bit_that_flips_on_disk_is_refused() {
 fn files_do_what_the_seam_promises() {
     let temp = tempfile::tempdir().unwrap();
     let disk = RealDisk::new();
-    let (a, b) = (temp.path().join("a"), temp.path().join("b"));
+    let a = temp.path().join("a");
+    let b = temp.path().join("b");
     let file: Arc<dyn DiskFile> = disk.create(&a).unwrap();
     let mut pieces = 0;
     file.fill_zero(300_000, &mut || pieces += 1).unwrap();

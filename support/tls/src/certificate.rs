@@ -69,7 +69,8 @@ impl Certificate {
         let malformed = |error: &dyn std::fmt::Display| format!("malformed certificate: {error}");
         let (_, parsed) = x509_parser::parse_x509_certificate(der).map_err(|e| malformed(&e))?;
         let names = parsed.subject_alternative_name().map_err(|e| malformed(&e))?;
-        let (mut uris, mut hosts) = (Vec::new(), Vec::new());
+        let mut uris = Vec::new();
+        let mut hosts = Vec::new();
         for name in names.iter().flat_map(|names| &names.value.general_names) {
             match name {
                 GeneralName::URI(uri) => uris.push(*uri),
@@ -97,7 +98,9 @@ fn ip(bytes: &[u8]) -> Option<IpAddr> {
 
 /// Rejects anything unclear: ignoring a misspelt tenant would grant access to all trips.
 fn identity(uris: &[&str]) -> Result<Identity, String> {
-    let (mut nodes, mut roles, mut tenants) = (Vec::new(), Vec::new(), Vec::new());
+    let mut nodes = Vec::new();
+    let mut roles = Vec::new();
+    let mut tenants = Vec::new();
     for uri in uris.iter().filter(|uri| uri.to_ascii_lowercase().starts_with("urn:seatgrid:")) {
         if let Some(id) = uri.strip_prefix(NODE_URN).and_then(|id| id.parse::<u64>().ok()) {
             nodes.push(id);

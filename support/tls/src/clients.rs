@@ -43,7 +43,8 @@ impl RecentClients {
 
     /// Leaves out a certificate without a connection once its renewal has been used after it.
     pub(crate) fn in_use(&self) -> Vec<Certificate> {
-        let (mut all, now) = (self.0.lock(), Instant::now());
+        let mut all = self.0.lock();
+        let now = Instant::now();
         for open in all.values_mut().filter(|it| Arc::strong_count(&it.certificate) > 1) {
             open.last_at = now;
         }

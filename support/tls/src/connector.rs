@@ -62,7 +62,8 @@ impl Connector {
         tcp.set_connect_timeout(endpoint.get_connect_timeout());
         let connector = self.clone();
         let connect = tower::service_fn(move |uri: Uri| {
-            let (connector, tcp) = (connector.clone(), tcp.clone());
+            let connector = connector.clone();
+            let tcp = tcp.clone();
             async move {
                 let socket = tcp.oneshot(uri.clone()).await?.into_inner();
                 let socket = connector.handshake(&uri, socket).await.map_err(|why| {
@@ -159,8 +160,8 @@ impl ChainOnly {
         intermediates: &[CertificateDer<'_>],
         now: UnixTime,
     ) -> Result<(), Error> {
-        let (leaf, algorithms) =
-            (ParsedCertificate::try_from(leaf)?, PROVIDER.signature_verification_algorithms.all);
+        let leaf = ParsedCertificate::try_from(leaf)?;
+        let algorithms = PROVIDER.signature_verification_algorithms.all;
         verify_server_cert_signed_by_trust_anchor(&leaf, &self.0, intermediates, now, algorithms)
     }
 }

@@ -15,7 +15,8 @@ impl HolderId {
     /// The holder of the certificate with this [serial number](crate::Certificate::serial).
     #[must_use]
     pub fn of_serial(serial: &str) -> Self {
-        let (mut bytes, mut id) = ([0; 20], [0; 8]);
+        let mut bytes = [0; 20];
+        let mut id = [0; 8];
         if hex::decode_to_slice(serial, &mut bytes).is_ok() && bytes.starts_with(MARKER) {
             id.copy_from_slice(&bytes[4..12]);
         } else {

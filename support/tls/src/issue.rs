@@ -103,7 +103,8 @@ impl Authority {
         check_hosts(hosts).map_err(|why| FileError::new(&path, why))?;
         let (ca, ca_key) = self.signer(CA_KEY_FILE)?;
         let sign = || {
-            let (key, mut params) = (KeyPair::generate()?, leaf(name, identity, hosts, expires)?);
+            let key = KeyPair::generate()?;
+            let mut params = leaf(name, identity, hosts, expires)?;
             let serial = holder.map(|holder| holder.renewal_serial(key.public_key_raw()));
             params.serial_number = serial.as_deref().map(rcgen::SerialNumber::from_slice);
             let signed = params.signed_by(&key, &Issuer::from_ca_cert_der(&ca, ca_key)?)?;

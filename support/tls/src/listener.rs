@@ -157,7 +157,8 @@ impl Listener {
     /// Without an acceptor, connections are plaintext.
     #[must_use]
     pub fn new(socket: TcpListener, acceptor: Option<Acceptor>) -> Self {
-        let (handshakes, started) = (JoinSet::new(), VecDeque::new());
+        let handshakes = JoinSet::new();
+        let started = VecDeque::new();
         Self { socket, acceptor, handshakes, started, admits: |_| true }
     }
 

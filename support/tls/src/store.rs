@@ -108,7 +108,8 @@ impl Contents {
     }
 
     fn parse(&self) -> Result<Material, FileError> {
-        let (mut roots, mut ca_expires_at_s) = (RootCertStore::empty(), None);
+        let mut roots = RootCertStore::empty();
+        let mut ca_expires_at_s = None;
         if let Some(file) = &self.ca {
             for der in file.certificates()? {
                 let parsed = Certificate::parse(&der).map_err(|why| file.error(why))?;
@@ -117,7 +118,8 @@ impl Contents {
                 roots.add(der).map_err(|why| file.error(why))?;
             }
         }
-        let (mut key, mut certificate) = (None, None);
+        let mut key = None;
+        let mut certificate = None;
         if let Some((cert_file, key_file)) = &self.own {
             let chain = cert_file.certificates()?;
             certificate = Some(Certificate::parse(&chain[0]).map_err(|why| cert_file.error(why))?);

@@ -21,7 +21,8 @@ pub fn stride() -> usize {
 
 /// One case from each block of [`stride`] cases in `0..count`.
 pub fn cases(count: usize) -> impl Iterator<Item = usize> {
-    let (stride, mut rng) = (stride(), SmallRng::seed_from_u64(number() << 32 | count as u64));
+    let stride = stride();
+    let mut rng = SmallRng::seed_from_u64(number() << 32 | count as u64);
     (0..count).step_by(stride).map(move |first| rng.random_range(first..count.min(first + stride)))
 }
 

@@ -118,7 +118,8 @@ impl LogClock {
             self.continue_from(Anchor { unix_ms, monotonic_ms });
         }
         if live {
-            (self.has_followed, self.stepped_ms) = (true, 0);
+            self.has_followed = true;
+            self.stepped_ms = 0;
         }
         self.newest = stamp;
     }
@@ -179,7 +180,8 @@ impl LogClock {
             if self.newest >= self.skipped.end {
                 self.skipped.start = self.now_with(self.advanced_ms);
             }
-            (self.advanced_ms, self.skipped.end) = (advanced_ms, self.now_with(advanced_ms));
+            self.advanced_ms = advanced_ms;
+            self.skipped.end = self.now_with(advanced_ms);
         }
         self.skipped.clone()
     }
@@ -228,7 +230,8 @@ impl LogClock {
 
     /// Issues a timestamp for an entry. Timestamps never decrease.
     pub(crate) fn stamp(&mut self) -> Timestamp {
-        (self.newest, self.has_stamped) = (self.now_with(self.advanced_ms), true);
+        self.newest = self.now_with(self.advanced_ms);
+        self.has_stamped = true;
         self.newest
     }
 

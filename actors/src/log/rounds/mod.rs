@@ -150,7 +150,8 @@ impl Rounds {
     /// Begins a round and returns the shards that take part.
     pub(crate) fn begin(&mut self, now: Instant) -> Vec<u64> {
         let overlaps = self.is_full() || self.overlap_due().is_some_and(|due| due <= now);
-        let (mut members, mut commands) = (Vec::new(), 0);
+        let mut members = Vec::new();
+        let mut commands = 0;
         for (&shard, slot) in &mut self.shards {
             let old = slot.totals();
             slot.took_part = old.waiting > 0 && (overlaps || old.in_flight == 0);
@@ -161,7 +162,8 @@ impl Rounds {
             }
             self.totals.replace(old, slot.totals());
         }
-        (self.changed_at, self.last_commands) = (now, commands);
+        self.changed_at = now;
+        self.last_commands = commands;
         self.peak_commands = commands.max(self.peak_commands * 15 / 16);
         self.overlap.began(now);
         self.closed_loop.began(self.totals.unanswered());

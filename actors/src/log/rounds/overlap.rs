@@ -78,7 +78,8 @@ struct WindowedMin {
 impl WindowedMin {
     fn record(&mut self, sample: Duration) {
         if self.samples == COMMIT_WINDOW {
-            (self.previous, self.samples) = (self.current, 0);
+            self.previous = self.current;
+            self.samples = 0;
         }
         self.current = if self.samples == 0 { sample } else { self.current.min(sample) };
         self.samples += 1;

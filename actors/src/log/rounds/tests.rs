@@ -20,7 +20,8 @@ struct Node {
 
 impl Node {
     fn new() -> Self {
-        let (now, cpu) = (Instant::now(), Arc::<Mutex<Duration>>::default());
+        let now = Instant::now();
+        let cpu = Arc::<Mutex<Duration>>::default();
         let used = Arc::clone(&cpu);
         let rounds = Rounds::new(Box::new(move || Some(*used.lock())), now);
         Self { rounds, shards: Default::default(), now, cpu }
@@ -40,7 +41,8 @@ impl Node {
 
     /// Admits a command every `gap` while nothing commits, and counts the rounds until `end`.
     fn rounds_within(&mut self, gap: Duration, end: Duration) -> usize {
-        let (end, mut rounds) = (self.now + end, 0);
+        let end = self.now + end;
+        let mut rounds = 0;
         while self.now < end {
             self.admit(0, 1);
             if self.wait() == Some(Duration::ZERO) {
@@ -201,7 +203,8 @@ fn only_a_lone_command_begins_its_own_round() {
 /// is the limit. Returns the size of each round and how long it waited after the previous one.
 fn closed_loop(callers: usize, think: Duration, rounds: usize) -> Vec<(usize, Duration)> {
     const COMMIT: Duration = Duration::from_millis(1);
-    let (mut node, mut thinking) = (Node::new(), callers / 2);
+    let mut node = Node::new();
+    let mut thinking = callers / 2;
     node.admit(0, callers - thinking);
     let run_round = |_| {
         let ended_at = node.now;
@@ -211,7 +214,8 @@ fn closed_loop(callers: usize, think: Duration, rounds: usize) -> Vec<(usize, Du
         }
         node.now = node.now.max(node.rounds.due().expect("commands wait"));
         node.rounds.begin(node.now);
-        let (size, waited) = (std::mem::take(&mut node.shards[0].waiting), node.now - ended_at);
+        let size = std::mem::take(&mut node.shards[0].waiting);
+        let waited = node.now - ended_at;
         node.shards[0].in_flight = size;
         node.report(0, true);
         node.admit(0, std::mem::replace(&mut thinking, size));

@@ -30,7 +30,8 @@ pub(super) fn apply(
         return Err(Refusal::InBatch { place: 0, refusal: Box::new(refusal) });
     }
     let savepoint = map.savepoint(affected(map, commands));
-    let (mut replayed, mut rule_work) = (Vec::new(), 0);
+    let mut replayed = Vec::new();
+    let mut rule_work = 0;
     let mut replies = Vec::with_capacity(commands.len());
     for (place, command) in (0..).zip(commands) {
         let mut outcome = map.run(ctx.at, ctx.pos, command);
@@ -64,7 +65,8 @@ pub(super) fn apply(
 
 /// The records that the commands can create, change or end.
 fn affected(map: &SeatMap, commands: &[CommandRef<'_>]) -> Vec<HoldId> {
-    let (mut ids, mut expires_all) = (Vec::new(), false);
+    let mut ids = Vec::new();
+    let mut expires_all = false;
     for CommandRef { id, body } in commands {
         ids.extend(segments::later_ids(map, body));
         if let OpRef::ExpireNow(expire) = &body.op {

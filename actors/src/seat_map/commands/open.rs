@@ -58,7 +58,9 @@ fn apply(
     let mut map = SeatMap::empty(Arc::clone(opening.open), id);
     map.policy = opening.policy;
     map.clock = at;
-    (map.position, map.opened_at, map.decided_at) = (pos, pos, pos);
+    map.position = pos;
+    map.opened_at = pos;
+    map.decided_at = pos;
     map.record_trip_change(at, pos, ChangeKind::Opened);
     map.trip_details = opening.details_or_default();
     Ok(map)

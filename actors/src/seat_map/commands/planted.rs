@@ -16,7 +16,8 @@ pub(super) fn apply_twice(
     if pos > map.position || !planted(Mutant::AppliesTwice) {
         return None;
     }
-    let (ctx, id) = (map.before_command(at, pos), command.id.into());
+    let ctx = map.before_command(at, pos);
+    let id = command.id.into();
     let outcome = if command.body.is_deduplicated() {
         map.to_canonical(&command.body, &mut None).and_then(|body| map.decide(ctx, id, body))
     } else {

@@ -36,7 +36,7 @@ pub(crate) struct NewChange<'a> {
 impl<'a> From<&'a Change> for NewChange<'a> {
     fn from(change: &'a Change) -> Self {
         let &Change { version, pos, at, kind, hold, ref buyer, legs, ref places } = change;
-        let (buyer, (before, owner, options, rare_fields)) = (buyer.borrowed(), Default::default());
+        let buyer = buyer.borrowed();
         Self {
             version,
             pos,
@@ -46,10 +46,10 @@ impl<'a> From<&'a Change> for NewChange<'a> {
             buyer,
             legs,
             places,
-            before,
-            owner,
-            options,
-            rare_fields,
+            before: Default::default(),
+            owner: Default::default(),
+            options: Default::default(),
+            rare_fields: Default::default(),
         }
     }
 }
@@ -240,7 +240,8 @@ impl StoredChange {
         prost::decode_length_delimiter(&mut bytes)?;
         let mut change = Self::default();
         while !bytes.is_empty() {
-            let ((tag, kind), context) = (decode_key(&mut bytes)?, DecodeContext::default());
+            let (tag, kind) = decode_key(&mut bytes)?;
+            let context = DecodeContext::default();
             match u64::from(tag) {
                 change::VERSION..=change::NUMBERS | change::QUANTITY | change::OWNER => {
                     change.merge_field(tag, kind, &mut bytes, context)?

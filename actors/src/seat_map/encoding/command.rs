@@ -129,9 +129,11 @@ pub(crate) fn get<'a>(
 ) -> Result<(), DecodeError> {
     *id = reader.command_id()?;
     let mut tag = reader.byte()?;
-    (body.options, body.conditions) = Default::default();
+    body.options = Default::default();
+    body.conditions = Default::default();
     if tag == tag::WITH_CONDITIONS {
-        (body.conditions, tag) = (Some(reader.message()?), reader.byte()?);
+        body.conditions = Some(reader.message()?);
+        tag = reader.byte()?;
     }
     let has_options = tag == tag::WITH_OPTIONS;
     if has_options {
@@ -249,9 +251,12 @@ pub(super) fn get_best(reader: &mut Reader<'_>) -> Result<HoldBest, DecodeError>
     let quantity = reader.small("quantity")?;
     let zone = if reader.flag("zone")? { Some(get_zone(reader)?) } else { None };
     let mut attributes = || reader.small("attributes").map(Attributes::from_bits);
-    let (required, wanted, avoided) = (attributes()?, attributes()?, attributes()?);
+    let required = attributes()?;
+    let wanted = attributes()?;
+    let avoided = attributes()?;
     let adjacent = if reader.flag("adjacent")? { Adjacent::Required } else { Adjacent::Preferred };
-    let (legs, ttl_ms) = (get_span(reader)?, reader.number()?);
+    let legs = get_span(reader)?;
+    let ttl_ms = reader.number()?;
     Ok(HoldBest { buyer, quantity, zone, required, wanted, avoided, adjacent, legs, ttl_ms })
 }
 

@@ -33,7 +33,8 @@ pub(crate) fn of(body: &BodyRef<'_>) -> u64 {
     hasher.options(base, options);
     if let Some(conditions) = conditions.as_deref() {
         let Conditions { from_stop, to_stop, fence, unavailable: _, if_names: _ } = conditions;
-        let (from_stop, to_stop) = (from_stop.clone(), to_stop.clone());
+        let from_stop = from_stop.clone();
+        let to_stop = to_stop.clone();
         let hashed = Conditions { from_stop, to_stop, fence: *fence, ..Conditions::default() };
         if !hashed.is_empty() {
             hasher.word(xxh3_64(&hashed.encode_to_vec()));
@@ -279,8 +280,10 @@ mod tests {
             CommandBody::Hold(Hold { buyer, seats: seats(numbers), legs, ttl_ms })
         };
         let quantity = |zone, quantity| {
-            let (buyer, zone) = (BuyerId::default(), ZoneRef::Number(ZoneNo::new(zone)));
-            let (legs, ttl_ms) = (span(0, 1), 1);
+            let buyer = BuyerId::default();
+            let zone = ZoneRef::Number(ZoneNo::new(zone));
+            let legs = span(0, 1);
+            let ttl_ms = 1;
             CommandBody::HoldQuantity(HoldQuantity { buyer, zone, quantity, legs, ttl_ms })
         };
         vec![
@@ -333,7 +336,8 @@ mod tests {
         let confirm = |fence, late| CommandBody::Confirm(Confirm { hold, fence, late });
         let cancel = |part| CommandBody::Cancel(Cancel { hold, part });
         let swap = |fence, give: &[u32], take: &[u32]| {
-            let (give, take) = (seats(give), seats(take));
+            let give = seats(give);
+            let take = seats(take);
             CommandBody::Swap(Swap { hold, fence, give, take })
         };
         let fence = Some(Fence::new(7));

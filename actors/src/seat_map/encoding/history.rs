@@ -83,7 +83,8 @@ pub(crate) fn find_outcome(history: &[u8], wanted: CommandId) -> Option<Finished
 /// Leaves out the confirm, because repeating it changes nothing.
 pub(crate) fn summarize(record: &Record) -> HistorySummary {
     use StoredOutcome::{Confirmed, Reacquired};
-    let (mut first_buyer, mut commands) = (None, Vec::new());
+    let mut first_buyer = None;
+    let mut commands = Vec::new();
     for item in items(record.history()) {
         match item {
             Item::BuyerReplaced(buyer) => _ = first_buyer.get_or_insert(buyer),

@@ -112,7 +112,8 @@ impl StoredStep {
             BundleAction::Suspend => (step::SUSPEND, Vec::new()),
             BundleAction::Join(part) => (step::JOIN, part.encode_to_vec()),
         };
-        let (bundle, lead_trip) = (bundle.as_bytes().to_vec(), lead_trip.as_str().to_owned());
+        let bundle = bundle.as_bytes().to_vec();
+        let lead_trip = lead_trip.as_str().to_owned();
         Self { bundle, lead_trip, action, argument }
     }
 

@@ -118,12 +118,14 @@ pub(super) fn get_rules(reader: &mut Reader<'_>) -> Result<Rules, DecodeError> {
 
 fn get_stop(reader: &mut Reader<'_>) -> Result<Stop, DecodeError> {
     let name = reader.text(MAX_STOP_NAME_BYTES, "stop name")?.into();
-    let (arrives_at, departs_at) = (reader.moment()?, reader.moment()?);
+    let arrives_at = reader.moment()?;
+    let departs_at = reader.moment()?;
     let flags = reader.byte()?;
     if flags & !(BOARDING | ALIGHTING) != 0 {
         return invalid("flags of a stop");
     }
-    let (boarding, alighting) = (flags & BOARDING != 0, flags & ALIGHTING != 0);
+    let boarding = flags & BOARDING != 0;
+    let alighting = flags & ALIGHTING != 0;
     Ok(Stop { name, arrives_at, departs_at, boarding, alighting })
 }
 
@@ -174,7 +176,8 @@ pub(crate) fn get_replaced(
     reader: &mut Reader<'_>,
     resolver: Resolver<'_>,
 ) -> Result<Replaced, DecodeError> {
-    let (open, policy) = (get(reader, resolver)?, reader.message()?);
+    let open = get(reader, resolver)?;
+    let policy = reader.message()?;
     if open.check().is_err() || resolver(open.layout.digest()).is_none() {
         return invalid("trip");
     }

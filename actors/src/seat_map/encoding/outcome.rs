@@ -319,7 +319,8 @@ fn get_refusal(reader: &mut Reader<'_>, outer: bool) -> Result<Refusal, DecodeEr
             Refusal::UnknownZone { zone: zone.into() }
         }
         refusal::WRONG_ZONE => {
-            let (zone, general_admission) = (reader.zone()?, reader.flag("zone kind")?);
+            let zone = reader.zone()?;
+            let general_admission = reader.flag("zone kind")?;
             Refusal::WrongZone { zone, general_admission }
         }
         refusal::DUPLICATE_SEAT => Refusal::DuplicateSeat { seat: reader.seat()? },
@@ -426,7 +427,8 @@ fn put_taken(out: &mut Vec<u8>, taken: &Taken) {
 fn get_taken(reader: &mut Reader<'_>) -> Result<Taken, DecodeError> {
     let count = reader.count(MAX_BLOCKING, "number of blocking seats")?;
     let blocking = (0..count).map(|_| {
-        let (seat, legs) = (reader.seat()?, reader.legs()?);
+        let seat = reader.seat()?;
+        let legs = reader.legs()?;
         let Some(&state) = CLASSES.get(usize::from(reader.byte()?)) else {
             return invalid("class");
         };

@@ -53,7 +53,8 @@ pub(super) fn get(
     reader: &mut Reader<'_>,
     resolver: Resolver<'_>,
 ) -> Result<RestoreStep, DecodeError> {
-    let (run, number) = (reader.number()?, reader.small("number of a step")?);
+    let run = reader.number()?;
+    let number = reader.small("number of a step")?;
     let action = match reader.byte()? {
         tag::OPEN => RestoreAction::Open {
             source: get_source(reader, resolver)?,
@@ -111,7 +112,8 @@ fn get_rearrangement(
     resolver: Resolver<'_>,
 ) -> Result<Rearrangement, DecodeError> {
     let get_end = |reader: &mut Reader<'_>| {
-        let (id, class) = (reader.hold()?, CLASSES.get(usize::from(reader.byte()?)));
+        let id = reader.hold()?;
+        let class = CLASSES.get(usize::from(reader.byte()?));
         class.map_or(invalid("class"), |&class| Ok((id, class)))
     };
     Ok(Rearrangement {
@@ -206,7 +208,8 @@ pub(crate) fn put_change(out: &mut Vec<u8>, one: &TripChange) {
 }
 
 pub(crate) fn get_change(reader: &mut Reader<'_>) -> Result<TripChange, DecodeError> {
-    let (version, pos) = (reader.number()?, LogPosition::from_packed(reader.number()?));
+    let version = reader.number()?;
+    let pos = LogPosition::from_packed(reader.number()?);
     let at = reader.timestamp()?;
     let kind = ChangeKind::from_number(reader.small("change")?).map_or(invalid("change"), Ok)?;
     let hold = get_list(reader, 1, |reader| reader.hold())?.pop();

@@ -90,7 +90,8 @@ impl BodyRef<'_> {
         if self.is_plain() {
             return base;
         }
-        let (options, conditions) = (self.options.to_hold_options(), self.conditions().clone());
+        let options = self.options.to_hold_options();
+        let conditions = self.conditions().clone();
         CommandBody::WithOptions(Box::new(WithOptions { base, options, conditions }))
     }
 }

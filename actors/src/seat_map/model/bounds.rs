@@ -167,7 +167,8 @@ pub(crate) fn check_seat_count(seats: &SeatsRef<'_>) -> Result<(), Refusal> {
         return Ok(());
     }
     let number = |n| u32::try_from(n).unwrap_or(u32::MAX);
-    let (quantity, max) = (number(count), number(MAX_SEATS_PER_COMMAND));
+    let quantity = number(count);
+    let max = number(MAX_SEATS_PER_COMMAND);
     Err(Refusal::InvalidQuantity { quantity, min: 1, max })
 }
 

@@ -164,9 +164,12 @@ pub struct JoiningPart {
 impl JoiningPart {
     /// A hold of the same places, without options.
     pub(crate) fn hold(&self) -> CommandBody {
-        let (buyer, legs, ttl_ms) = (BuyerId::new(&self.buyer).unwrap_or_default(), Span::Whole, 0);
+        let buyer = BuyerId::new(&self.buyer).unwrap_or_default();
+        let legs = Span::Whole;
+        let ttl_ms = 0;
         if self.seats.is_empty() {
-            let (zone, quantity) = (ZoneRef::Name(self.zone.as_str().into()), self.quantity);
+            let zone = ZoneRef::Name(self.zone.as_str().into());
+            let quantity = self.quantity;
             return CommandBody::HoldQuantity(HoldQuantity { buyer, zone, quantity, legs, ttl_ms });
         }
         let seats = Seats::Names(self.seats.iter().map(|name| name.as_str().into()).collect());

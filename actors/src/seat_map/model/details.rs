@@ -129,7 +129,8 @@ impl Route<'_> {
     }
 
     fn times(self, index: usize) -> (Option<Timestamp>, Option<Timestamp>) {
-        let (stop, details) = (&self.stops[index], self.details.stop(index));
+        let stop = &self.stops[index];
+        let details = self.details.stop(index);
         let expected = |ms| (ms > 0).then(|| Timestamp::from_unix_ms(ms));
         (
             expected(details.expected_arrival_ms).or(stop.arrives_at),

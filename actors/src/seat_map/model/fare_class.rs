@@ -168,7 +168,8 @@ pub struct ClassChanges {
 impl ClassChanges {
     /// Checks what does not depend on the trip.
     pub fn validate(&self) -> Result<(), InvalidOption> {
-        let (count, least) = (self.changes.len(), usize::from(!self.replace));
+        let count = self.changes.len();
+        let least = usize::from(!self.replace);
         if !(least..=MAX_CLASS_CHANGES).contains(&count) {
             let reason = format!("must have {least} to {MAX_CLASS_CHANGES} entries, not {count}");
             return Err(InvalidOption { field: "changes", reason });

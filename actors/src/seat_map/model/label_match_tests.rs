@@ -26,7 +26,8 @@ fn layout(rows: &[&str]) -> Layout {
         let mut places = Vec::new();
         for (number, name) in (1..).zip(parts[2].split(' ')) {
             places.push(Some(SeatNo::new(spec.seats.len() as u32)));
-            let (name, zone) = (name.into(), ZoneNo::new(zone.unwrap_or(0)));
+            let name = name.into();
+            let zone = ZoneNo::new(zone.unwrap_or(0));
             spec.seats.push(SeatSpec { name, zone, deck, attributes: Attributes::NONE });
             geometry.seat_labels.push(number.to_string());
             geometry.x.extend(x.map(|x| i32::from(x) + number));
@@ -102,7 +103,8 @@ fn repeated_labels_are_told_apart_by_their_position() {
 
 #[test]
 fn sections_are_divided_merged_and_renamed_in_a_chain() {
-    let (whole, parts) = (["Stalls/A/a b", "Stalls/B/c d"], ["Front/A/p q", "Rear/B/r s"]);
+    let whole = ["Stalls/A/a b", "Stalls/B/c d"];
+    let parts = ["Front/A/p q", "Rear/B/r s"];
     assert_eq!(found(&whole, &parts), "p q r s");
     assert_eq!(found(&parts, &whole), "a b c d");
     assert_eq!(found(&["Top/A/a b", "Circle/A/c"], &["Circle/A/p q", "Dress/A/r"]), "p q r");

@@ -142,7 +142,8 @@ impl Layout {
             .filter(|(_, seat)| !is_nfc(&seat.name))
             .map(|(number, seat)| (seat.name.nfc().collect(), number))
             .collect();
-        let (mut zones_by_name, mut zones_by_nfc) = (BTreeMap::new(), BTreeMap::new());
+        let mut zones_by_name = BTreeMap::new();
+        let mut zones_by_nfc = BTreeMap::new();
         for (number, zone) in (0..).map(ZoneNo::new).zip(&spec.zones) {
             zones_by_name.insert(zone.name.clone(), number);
             zones_by_nfc.entry(zone.name.nfc().collect()).or_insert(number);
@@ -198,7 +199,8 @@ impl Layout {
         let mut bytes = Vec::new();
         self.write_canonical(&mut bytes);
         self.digest = LayoutDigest(xxh3_128(&bytes).to_be_bytes());
-        (self.names_hash, self.hashes) = Default::default();
+        self.names_hash = Default::default();
+        self.hashes = Default::default();
         self
     }
 

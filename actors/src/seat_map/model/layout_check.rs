@@ -176,8 +176,10 @@ pub(crate) fn index_zones(
     let loose =
         (0..places.len() as u32).map(SeatNo::new).filter(|seat| places[seat.index()].is_none());
     for seat in spec.rows.iter().flatten().flatten().copied().chain(loose) {
-        let (spec, first) = (&spec.seats[seat.index()], places[seat.index()]);
-        let (best_rank, attributes) = (rank_cost(ranks, seat), spec.attributes);
+        let spec = &spec.seats[seat.index()];
+        let first = places[seat.index()];
+        let best_rank = rank_cost(ranks, seat);
+        let attributes = spec.attributes;
         let end = |of: &Segment| of.first.map(|at| Place { place: at.place + of.len, ..at });
         let segments = &mut zones[spec.zone.index()].segments;
         match segments.last_mut() {

@@ -255,7 +255,8 @@ impl Record {
     pub(crate) fn clear_history(&mut self) {
         self.version = 0;
         if let Some(extra) = &mut self.extra {
-            (extra.outage_ms, extra.history) = (0, Vec::new());
+            extra.outage_ms = 0;
+            extra.history = Vec::new();
         }
     }
 

@@ -215,7 +215,8 @@ impl Claim {
     pub(crate) fn of(record: &Record) -> Self {
         let mut options = record.options().map(|it| it.to_hold_options()).unwrap_or_default();
         if let Some(mark) = &mut options.bundle {
-            (mark.intents, mark.check_at_ms) = (Vec::new(), 0);
+            mark.intents = Vec::new();
+            mark.check_at_ms = 0;
         }
         Self {
             id: record.id,

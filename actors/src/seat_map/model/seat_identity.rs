@@ -29,7 +29,8 @@ pub(crate) fn renamed_seats(old: &Layout, new: &Layout) -> BTreeMap<SeatNo, Opti
     let namesake = |seat: SeatNo| new.find_seat(&old.seats()[seat.index()].name);
     let keeps_names = was.seats().all(|seat| namesake(seat).is_some());
     let reused = if keeps_names { BTreeSet::new() } else { reused_labels(&was, &is) };
-    let (mut old_kept, mut new_kept) = (BTreeSet::new(), BTreeSet::new());
+    let mut old_kept = BTreeSet::new();
+    let mut new_kept = BTreeSet::new();
     for seat in was.seats() {
         let Some(other) = namesake(seat) else { continue };
         let label = was.section_label(seat);
@@ -130,10 +131,12 @@ impl<'a> Labelled<'a> {
     fn sections(&self, kept: &BTreeSet<SeatNo>, other: &Layout) -> Vec<Section<'_>> {
         let zones = self.layout.zones().iter().map(|zone| &*zone.name);
         let zones = Vec::from_iter(zones.map(|name| other.zone_named(name).map(|_| name)));
-        let (mut sections, mut repeats) = (BTreeMap::<u8, Section<'_>>::new(), BTreeMap::new());
+        let mut sections = BTreeMap::<u8, Section<'_>>::new();
+        let mut repeats = BTreeMap::new();
         for (seat, spec) in self.seats().zip(self.layout.seats()) {
             let section = sections.entry(spec.deck).or_default();
-            let ([row, label], is_positional) = (self.labels(seat), self.is_positional(seat));
+            let [row, label] = self.labels(seat);
+            let is_positional = self.is_positional(seat);
             if kept.contains(&seat) {
                 section.has_kept_names = true;
             } else if is_positional || !label.is_empty() {
@@ -229,7 +232,8 @@ fn closest_pairs([old, new]: [Vec<Section<'_>>; 2]) -> Vec<(Section<'_>, Section
     }
     let scores: Vec<Vec<u64>> =
         old.iter().map(|from| new.iter().map(|to| from.similarity(to)).collect()).collect();
-    let (mut new, mut pairs) = (Vec::from_iter(new.into_iter().map(Some)), Vec::new());
+    let mut new = Vec::from_iter(new.into_iter().map(Some));
+    let mut pairs = Vec::new();
     for (index, from) in old.into_iter().enumerate() {
         let targets = highest(&scores[index]);
         let Some(&first) = targets.first() else { break };

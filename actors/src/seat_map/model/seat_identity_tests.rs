@@ -27,7 +27,8 @@ fn layout(rows: &[Row]) -> Layout {
         geometry.sections.push(pb::Section { label: label.into(), outline: Vec::new() });
         geometry.row_labels.push("A".into());
         for number in 1..=seats {
-            let (name, zone) = (format!("{prefix}-A-{number}").into(), ZoneNo::new(zone));
+            let name = format!("{prefix}-A-{number}").into();
+            let zone = ZoneNo::new(zone);
             spec.seats.push(SeatSpec { name, zone, deck, attributes: Attributes::default() });
             geometry.seat_labels.push(number.to_string());
         }
@@ -37,7 +38,8 @@ fn layout(rows: &[Row]) -> Layout {
 }
 
 fn renamed(old: &[Row], new: &[Row]) -> String {
-    let (old, new) = (layout(old), layout(new));
+    let old = layout(old);
+    let new = layout(new);
     let pairs = renamed_seats(&old, &new).into_iter().map(|(from, to)| {
         let to = to.map_or("gone", |to| &new.seats()[to.index()].name);
         format!("{} {to}", old.seats()[from.index()].name)

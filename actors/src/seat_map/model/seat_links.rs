@@ -50,7 +50,8 @@ impl Links {
         let is_unique = |[old, new]: &Candidates<'_>| old.len() == 1 && new.len() == 1;
         let shift = if all.iter().all(is_unique) { None } else { common_shift(all) };
         let position = |side: usize, seat: &Shown| {
-            let ([x, y], [dx, dy]) = (seat.at?, shift?);
+            let [x, y] = seat.at?;
+            let [dx, dy] = shift?;
             Some(if side == OLD { [x + dx, y + dy] } else { [x, y] })
         };
         for seats in all {
@@ -81,7 +82,8 @@ impl Links {
 /// The distance by which most seats have moved on the drawing, if there is one. Of equally common
 /// ones it is the shortest.
 fn common_shift(all: &[Candidates<'_>]) -> Option<[i64; 2]> {
-    let (mut votes, mut seats) = (BTreeMap::<[i64; 2], usize>::new(), 0);
+    let mut votes = BTreeMap::<[i64; 2], usize>::new();
+    let mut seats = 0;
     for [old, new] in all.iter().step_by(all.len().div_ceil(SAMPLE)) {
         seats += old.len().min(new.len()).min(SAMPLE);
         for [x, y] in old.iter().take(SAMPLE).filter_map(|seat| seat.at) {

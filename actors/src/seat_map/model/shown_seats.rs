@@ -66,9 +66,11 @@ impl Shown {
 
 /// The old and the new seats, in order of their numbers.
 pub(super) fn shown_seats(old: &Layout, new: &Layout) -> [Vec<Shown>; 2] {
-    let (layouts, mut labels) = ([old, new].map(Labelled::or_plain), Labels::default());
+    let layouts = [old, new].map(Labelled::or_plain);
+    let mut labels = Labels::default();
     layouts.each_ref().map(|side| {
-        let (layout, geometry) = (side.layout, &side.geometry);
+        let layout = side.layout;
+        let geometry = &side.geometry;
         let lasting = |name: &str| old.find_zone(name).and(new.find_zone(name));
         let zones = Vec::from_iter(layout.zones().iter().map(|zone| lasting(&zone.name)));
         let seats = side.seats().zip(layout.seats()).map(|(seat, spec)| {
@@ -119,7 +121,8 @@ impl<'a> Labels<'a> {
 
 /// `Block 02-00` becomes `Block 2-0`.
 pub(super) fn without_leading_zeros(text: &str) -> String {
-    let (mut result, mut letters) = (String::new(), text.chars().peekable());
+    let mut result = String::new();
+    let mut letters = text.chars().peekable();
     while let Some(letter) = letters.next() {
         let is_leading_zero = letter == '0'
             && !result.ends_with(|last: char| last.is_ascii_digit())

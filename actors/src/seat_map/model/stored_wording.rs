@@ -296,7 +296,8 @@ pub(crate) fn all_classes_closed(
     if available > 0 {
         text += &format!("; class {roomiest} has only {available} left");
     }
-    let (retry_at_ms, requested) = (opens_at_ms.unwrap_or(0), places.count());
+    let retry_at_ms = opens_at_ms.unwrap_or(0);
+    let requested = places.count();
     Rejection { retry_at_ms, requested, available, ..rejection(RejectionCode::ClassClosed, text) }
         .into()
 }

@@ -35,7 +35,8 @@ fn stored(refusal: Refusal) -> Rejection {
 /// `{id}` in a text stands for [`id`].
 fn assert_stored<const N: usize>(code: RejectionCode, cases: [(Refusal, &str); N]) {
     for (refusal, text) in cases {
-        let (rejection, text) = (stored(refusal), text.replace("{id}", &id().to_string()));
+        let rejection = stored(refusal);
+        let text = text.replace("{id}", &id().to_string());
         assert_eq!((rejection.code(), &rejection.message), (code, &text));
         assert_eq!(rejection.cause, None);
     }

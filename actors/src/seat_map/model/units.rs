@@ -43,7 +43,8 @@ impl Units {
             return Ok(Self::default());
         }
         let mut by_zone = BTreeMap::<ZoneNo, Vec<_>>::new();
-        let (mut all, mut of_seat) = (Vec::new(), vec![0..0; specs.len()]);
+        let mut all = Vec::new();
+        let mut of_seat = vec![0..0; specs.len()];
         for members in seats.values() {
             let range = all.len() as u32..(all.len() + members.len()) as u32;
             all.extend_from_slice(members);

@@ -27,7 +27,8 @@ impl SeatMap {
     ) {
         self.version += 1;
         self.publish_change(at, pos, kind, slot, &places);
-        let (record, version) = (self.registry.record(slot), self.version);
+        let record = self.registry.record(slot);
+        let version = self.version;
         // The grant is derived from the record, and extensions are unbounded in number.
         let is_history = match kind {
             ChangeKind::Held
@@ -55,7 +56,8 @@ impl SeatMap {
         places: &Places,
     ) {
         hook!(return super::planted::drop_change(self.version));
-        let (record, version) = (self.registry.record(slot), self.version);
+        let record = self.registry.record(slot);
+        let version = self.version;
         let may_return =
             matches!(kind, ChangeKind::Cancelled | ChangeKind::Unblocked | ChangeKind::Archived)
                 && places.count() == record.places.count()
@@ -125,8 +127,16 @@ impl SeatMap {
     /// Advances the version for a change without places.
     fn next_change(&mut self, at: Timestamp, pos: LogPosition, kind: ChangeKind) -> Change {
         self.version += 1;
-        let (hold, buyer, legs) = Default::default();
-        Change { version: self.version, pos, at, kind, hold, buyer, legs, places: Places::none() }
+        Change {
+            version: self.version,
+            pos,
+            at,
+            kind,
+            hold: Default::default(),
+            buyer: Default::default(),
+            legs: Default::default(),
+            places: Places::none(),
+        }
     }
 
     /// Writes a change. For the feed, an opening or update includes the definitions.

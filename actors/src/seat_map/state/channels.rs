@@ -148,8 +148,8 @@ impl ChannelState {
     /// Reserved places that it has not sold, on each leg from `from` on.
     pub(crate) fn unsold(&self, zone: ZoneNo, from: u16) -> impl Iterator<Item = u32> {
         let class = if self.seats.is_empty() { USED } else { OCCUPIED };
-        let (reserved, taken) =
-            (self.reserved[zone.index()], self.counters.starting_at(zone, from, class));
+        let reserved = self.reserved[zone.index()];
+        let taken = self.counters.starting_at(zone, from, class);
         taken.iter().map(move |&taken| reserved.saturating_sub(taken))
     }
 }

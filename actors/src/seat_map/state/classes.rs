@@ -57,7 +57,8 @@ impl Classes {
     #[inline]
     pub(super) fn count(&mut self, layout: &Layout, record: &Record, places: &Places, sign: i32) {
         let Some(list) = &mut self.0 else { return };
-        let (is_own, legs) = (is_named(record.fare_class()), record.legs);
+        let is_own = is_named(record.fare_class());
+        let legs = record.legs;
         for class in list.0.iter_mut().filter(|class| is_own(class)) {
             let change = sign * class.share_of(layout, places) as i32;
             for leg in &mut class.legs[legs.from().into()..legs.to().into()] {
@@ -72,12 +73,15 @@ impl Classes {
     /// of all cheaper ones exceed what those have sold together.
     pub(crate) fn remaining(&self, legs: Legs) -> ByClass<u32> {
         let mut remaining = ByClass::from_elem(u32::MAX, self.len());
-        let (classes, least) = (&**self, &mut remaining[..]);
+        let classes = &**self;
+        let least = &mut remaining[..];
         for leg in usize::from(legs.from())..usize::from(legs.to()) {
-            let (mut zone, mut nest) = (None, 0);
+            let mut zone = None;
+            let mut nest = 0;
             for (index, class) in classes.iter().enumerate() {
                 if class.zone != zone {
-                    (zone, nest) = (class.zone, 0);
+                    zone = class.zone;
+                    nest = 0;
                 }
                 let LegCount { limit, used } = class.legs[leg];
                 let mut left = i64::from(limit) - i64::from(used);
@@ -90,10 +94,12 @@ impl Classes {
                 }
             }
         }
-        let (mut zone, mut dearer) = (None, u32::MAX);
+        let mut zone = None;
+        let mut dearer = u32::MAX;
         for (index, class) in classes.iter().enumerate().rev() {
             if class.zone != zone {
-                (zone, dearer) = (class.zone, u32::MAX);
+                zone = class.zone;
+                dearer = u32::MAX;
             }
             if class.spec.nested {
                 dearer = dearer.min(least[index]);
@@ -200,7 +206,8 @@ impl SeatMap {
     /// because limits can change often.
     pub(in crate::seat_map) fn change_classes(&mut self, specs: Vec<FareClass>) {
         let mut old = self.classes.0.take().map_or_else(Vec::new, |list| list.0);
-        let (mut list, mut added) = (Vec::new(), Vec::new());
+        let mut list = Vec::new();
+        let mut added = Vec::new();
         // From the end, an unchanged entry is found and removed in one step.
         for spec in specs.into_iter().rev() {
             let is_same =

@@ -190,7 +190,8 @@ impl Deadlines {
     #[inline]
     fn set(&mut self, place: usize, at: Timestamp, slot: u32) {
         let node = &mut self.rows[place];
-        (node.at, node.slot) = (at, slot);
+        node.at = at;
+        node.slot = slot;
         self.rows[slot as usize].place = u32::try_from(place).expect("as many as holds");
     }
 }

@@ -95,7 +95,8 @@ pub(crate) struct Demand {
 impl Demand {
     pub(crate) fn insert(&mut self, entry: &WaitlistEntry) -> &mut Group {
         let key = *self.by_need.entry(Need::of(&entry.join)).or_insert_with_key(|need| {
-            let (need, ready) = (need.clone(), BTreeSet::new());
+            let need = need.clone();
+            let ready = BTreeSet::new();
             self.groups.insert(Group { need, shortage: None, ready, len: 0 })
         });
         let group = &mut self.groups[key];

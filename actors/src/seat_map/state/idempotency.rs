@@ -264,7 +264,9 @@ impl IdempotencyLog {
     /// Makes the following changes revertible.
     pub(super) fn begin_undo(&mut self) {
         let Self { len, since, bytes, .. } = *self;
-        let (changed, numbers, pages) = (self.changed.len(), self.numbers(), BTreeMap::new());
+        let changed = self.changed.len();
+        let numbers = self.numbers();
+        let pages = BTreeMap::new();
         self.undo = Some(Box::new(Undo { len, since, bytes, changed, numbers, pages }));
         self.save_page(self.pages.len().saturating_sub(1));
     }
@@ -289,7 +291,9 @@ impl IdempotencyLog {
             }
         }
         self.changed.truncate(undo.changed);
-        (self.len, self.since, self.bytes) = (undo.len, undo.since, undo.bytes);
+        self.len = undo.len;
+        self.since = undo.since;
+        self.bytes = undo.bytes;
         self.first_page = undo.numbers.start;
     }
 
@@ -396,7 +400,8 @@ impl Page {
     #[inline]
     fn append(&mut self, write: impl FnOnce(&mut Vec<u8>)) -> (u32, usize) {
         self.content.reserve(ROOM_BYTES);
-        let (begin, at) = (self.content.len(), self.written);
+        let begin = self.content.len();
+        let at = self.written;
         let entry = finished::put_entry(&mut self.content, write);
         self.digest = self.digest.wrapping_add(finished::digest(&self.content[entry..]));
         if self.retained == 0 {
@@ -413,7 +418,8 @@ impl Page {
     fn take_out(&mut self, at: u32) -> usize {
         let (_, _, entry) =
             self.walk().find(|(place, ..)| *place == at).expect("the entry is retained");
-        let (digest, bytes) = (finished::digest(entry.0), entry.0.len());
+        let digest = finished::digest(entry.0);
+        let bytes = entry.0.len();
         let first = self.walk().find(|(place, ..)| *place != at).map(|(_, begin, _)| begin);
         self.digest = self.digest.wrapping_sub(digest);
         self.begin = first.unwrap_or(self.content.len());
@@ -425,8 +431,10 @@ impl Page {
 
     /// Evicts leading entries while `is_over` is true. Returns their count and total size.
     fn forget_first(&mut self, mut is_over: impl FnMut(u32, Entry<'_>) -> bool) -> (usize, usize) {
-        let (mut retained, mut count, mut bytes, mut begin) =
-            (self.retained, 0, 0, self.content.len());
+        let mut retained = self.retained;
+        let mut count = 0;
+        let mut bytes = 0;
+        let mut begin = self.content.len();
         for (at, entry_begin, entry) in self.walk() {
             if !is_over(at, entry) {
                 begin = entry_begin;
@@ -443,7 +451,8 @@ impl Page {
                 left.wrapping_sub(finished::digest(entry.0))
             }),
         };
-        (self.retained, self.begin) = (retained, begin);
+        self.retained = retained;
+        self.begin = begin;
         self.left -= count as u32;
         self.make_room();
         (count, bytes)

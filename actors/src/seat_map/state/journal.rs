@@ -109,7 +109,8 @@ impl Journal {
             pages.close_page();
         }
         let Pages { open, oldest, limit, trip, .. } = pages;
-        let (number, start) = (open.end(), open.bytes.len());
+        let number = open.end();
+        let start = open.bytes.len();
         // A cloned trip still refers to a change in the journal of its original.
         let before = if before < number { before } else { NOWHERE };
         open.entries.push(Entry { before, at: change.at, start, decoded: OnceLock::new() });
@@ -220,7 +221,8 @@ impl Pages {
     /// Drops the pages that are no longer needed, and continues in one of them.
     #[cold]
     fn close_page(&mut self) {
-        let (mut next, mut bytes) = (Page::default(), 0);
+        let mut next = Page::default();
+        let mut bytes = 0;
         if self.pinned.is_some() {
             bytes = self.closed.iter().map(|page| page.bytes.len() as u64).sum();
         }
@@ -229,7 +231,8 @@ impl Pages {
                 && self.pinned.is_none_or(|pinned| page.end() <= pinned)
         }) {
             bytes = bytes.saturating_sub(page.bytes.len() as u64);
-            (self.oldest, next) = (self.oldest.max(page.end()), page);
+            self.oldest = self.oldest.max(page.end());
+            next = page;
         }
         next.first = self.open.end();
         next.entries.clear();
@@ -281,9 +284,17 @@ mod tests {
     }
 
     fn change(version: u64, seats: u32) -> Change {
-        let (pos, at, hold, buyer, legs) = Default::default();
         let places = Places::Seats((0..seats).map(SeatNo::new).collect());
-        Change { version, pos, at, kind: ChangeKind::Held, hold, buyer, legs, places }
+        Change {
+            version,
+            pos: Default::default(),
+            at: Default::default(),
+            kind: ChangeKind::Held,
+            hold: Default::default(),
+            buyer: Default::default(),
+            legs: Default::default(),
+            places,
+        }
     }
 
     proptest! {
@@ -296,7 +307,10 @@ mod tests {
         ) {
             let mut journal =
                 if has_feed { Journal::with_feed(limit) } else { Journal::new(limit) };
-            let (layout, mut list, mut oldest, mut pinned) = (layout(), Vec::new(), 0, 0);
+            let layout = layout();
+            let mut list = Vec::new();
+            let mut oldest = 0;
+            let mut pinned = 0;
             for (count, seats, ending) in commands {
                 let start = list.len() as u64;
                 for number in start..start + count {
@@ -317,7 +331,8 @@ mod tests {
                 assert!(list[oldest..].iter().rev().take(chain.len()).eq(chain.iter().copied()));
                 assert!(has_feed || chain.len() == list.len() - oldest);
                 if has_feed && ending == 1 {
-                    let (mut copied, mut expected) = (Vec::new(), Vec::new());
+                    let mut copied = Vec::new();
+                    let mut expected = Vec::new();
                     journal.copy_to(pinned..end, &mut copied);
                     for one in &list[pinned as usize..] {
                         change::put(&mut expected, "", &one.into(), &layout);
@@ -332,7 +347,9 @@ mod tests {
 
     #[test]
     fn large_changes_do_not_grow_a_feeds_journal_beyond_its_bytes() {
-        let (mut journal, layout, large) = (Journal::with_feed(1_000), layout(), change(1, 1_000));
+        let mut journal = Journal::with_feed(1_000);
+        let layout = layout();
+        let large = change(1, 1_000);
         for _ in 0..1_000 {
             let number = journal.push(NOWHERE, &(&large).into(), &layout);
             journal.unpin_before(number + 1);

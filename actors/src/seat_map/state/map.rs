@@ -120,7 +120,8 @@ impl SeatMap {
     /// Creates a trip with no holds or history.
     pub(in crate::seat_map) fn empty(open: Arc<Open>, opened_by: CommandId) -> Self {
         let legs = open.leg_count();
-        let (seats, zones) = (open.layout.seats().len(), open.layout.zones().len());
+        let seats = open.layout.seats().len();
+        let zones = open.layout.zones().len();
         Self {
             clock: Timestamp::default(),
             position: LogPosition::default(),

@@ -104,7 +104,8 @@ impl SeatMap {
     /// Marks places, which are free, as taken by a live record.
     pub(in crate::seat_map) fn take_places(&mut self, slot: u32, places: &Places) {
         let record = self.registry.record(slot);
-        let (legs, class) = (record.legs, live_class(record));
+        let legs = record.legs;
+        let class = live_class(record);
         if self.counts(record) {
             self.buyers.add(&record.buyer, places.count());
         }
@@ -126,7 +127,8 @@ impl SeatMap {
     /// Marks places of a live record as free.
     pub(in crate::seat_map) fn free_places(&mut self, slot: u32, places: &Places) {
         let record = self.registry.record(slot);
-        let (legs, class) = (record.legs, live_class(record));
+        let legs = record.legs;
+        let class = live_class(record);
         match places {
             Places::Seats(seats) => {
                 for &seat in seats {

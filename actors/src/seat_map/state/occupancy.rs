@@ -106,7 +106,8 @@ impl Occupancy {
     pub(crate) fn new(seats: usize, leg_count: u16) -> Self {
         let words_per_seat = leg_count.div_ceil(64);
         let seat_count = u32::try_from(seats).expect("seats are numbered in 32 bits");
-        let (seats, lists) = (Box::default(), Vec::new());
+        let seats = Box::default();
+        let lists = Vec::new();
         let index = (leg_count > MAX_UNINDEXED_LEGS).then(Box::default);
         Self { words_per_seat, leg_count, seat_count, free: NONE, seats, only: None, lists, index }
     }
@@ -321,10 +322,12 @@ impl Occupancy {
     fn locate(&self, seat: SeatNo, first: u32, leg: u16) -> (u32, u32) {
         let indexed =
             self.index.as_ref().and_then(|index| index.0.range((seat, 0)..(seat, leg)).next_back());
-        let (mut before, mut next) = (NONE, indexed.map_or(first, |(_, &cell)| cell));
+        let mut before = NONE;
+        let mut next = indexed.map_or(first, |(_, &cell)| cell);
         while next != NONE && self.lists[next as usize].claim.legs.from() < leg {
             step();
-            (before, next) = (next, self.lists[next as usize].next);
+            before = next;
+            next = self.lists[next as usize].next;
         }
         (before, next)
     }

@@ -43,7 +43,8 @@ fn a_free_run_ends_at_the_next_claim_and_at_the_last_stop() {
 /// The observable state of nine seats on some legs.
 fn seen(occupancy: &Occupancy, asked: Legs) -> impl PartialEq + std::fmt::Debug + use<> {
     let of_seat = |seat: u32| {
-        let (free, seat) = (occupancy.count_free(seat..9, asked), SeatNo::new(seat));
+        let free = occupancy.count_free(seat..9, asked);
+        let seat = SeatNo::new(seat);
         let run = occupancy.is_free(seat, asked).then(|| occupancy.free_run(seat, asked));
         let words: Vec<_> = occupancy.words_of(seat).collect();
         (free, run, words, occupancy.claims_on(seat).collect::<Vec<_>>())
@@ -54,7 +55,8 @@ fn seen(occupancy: &Occupancy, asked: Legs) -> impl PartialEq + std::fmt::Debug 
 #[test]
 fn a_trip_without_a_table_is_as_one_with_it() {
     for leg_count in [1, 5, 64, 130] {
-        let (mut new, whole) = (Occupancy::new(9, leg_count), legs(0, leg_count));
+        let mut new = Occupancy::new(9, leg_count);
+        let whole = legs(0, leg_count);
         let mut used = new.clone();
         let two = [0, 8].map(SeatNo::new);
         two.iter().for_each(|&seat| used.take(seat, whole, 3));

@@ -59,7 +59,8 @@ impl KeptPages {
     /// Starts a snapshot. Pages modified before [`KeptPages::settle`] go into the next one.
     pub fn take(&mut self, map: &mut SeatMap) -> PagesToWrite {
         self.settle(map, false);
-        let (sealed, kept) = (map.sealed_pages(), self.kept.clone());
+        let sealed = map.sealed_pages();
+        let kept = self.kept.clone();
         let (kept, remove) = if self.apart { (0..0, kept) } else { (kept, 0..0) };
         let keep = kept.start.max(sealed.start)..kept.end;
         let all_changed = map.registry.idempotency_mut().take_changed();
@@ -76,7 +77,10 @@ impl KeptPages {
     /// Commits or aborts the snapshot in progress, if any.
     pub fn settle(&mut self, map: &mut SeatMap, committed: bool) {
         match self.writing.take() {
-            Some((kept, _)) if committed => (self.kept, self.apart) = (kept, false),
+            Some((kept, _)) if committed => {
+                self.kept = kept;
+                self.apart = false;
+            }
             Some((_, changed)) => {
                 let idempotency = map.registry.idempotency_mut();
                 changed.into_iter().for_each(|page| idempotency.changes(page));

@@ -164,11 +164,14 @@ impl SeatMap {
             places: first.places,
         };
         let grant = (grant.version > 0).then_some(Item::Step(grant));
-        let (mut changes, mut buyer_from) = (Vec::new(), 0);
+        let mut changes = Vec::new();
+        let mut buyer_from = 0;
         for item in grant.into_iter().chain(history::items(record.history())) {
             match item {
                 Item::Step(Step { version, pos, at, kind, legs, places }) => {
-                    let (hold, buyer, legs) = (Some(id), record.buyer.clone(), Some(legs));
+                    let hold = Some(id);
+                    let buyer = record.buyer.clone();
+                    let legs = Some(legs);
                     changes.push(Change { version, pos, at, kind, hold, buyer, legs, places });
                 }
                 Item::BuyerReplaced(buyer) => {

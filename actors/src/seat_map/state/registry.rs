@@ -361,7 +361,8 @@ mod tests {
         for shift in [0, 32, 60, 64, 100] {
             let ids = (1..=1024_u128).map(|n| HoldId::from_u128(n << shift | 1 << 127));
             let hashes = ids.map(|id| hash(id.expect("it is not zero").into()));
-            let (mut places, mut tops) = ([0; 64], [0; 128]);
+            let mut places = [0; 64];
+            let mut tops = [0; 128];
             for hash in hashes {
                 places[hash as usize % 64] += 1;
                 tops[(hash >> 25) as usize] += 1;

@@ -87,7 +87,8 @@ impl SeatMap {
             }
             current.keep_first_grant();
             current.legs = self.current_legs(record.revision as usize, record.legs)?;
-            let (old, zones) = (&self.definition_of(record).layout, &self.zones_since(record));
+            let old = &self.definition_of(record).layout;
+            let zones = &self.zones_since(record);
             current.places =
                 LayoutMatch { old, new: self.layout(), zones, seats: SeatMatch::BY_NAME }
                     .places(&record.places)?;
@@ -99,7 +100,8 @@ impl SeatMap {
     /// Whether a generated name of the record was missing from that revision. If it exists again,
     /// it may belong to another seat.
     fn lacks_seat(&self, revision: &Revision, record: &Record) -> bool {
-        let (own, other) = (&self.definition_of(record).layout, &revision.definition.open.layout);
+        let own = &self.definition_of(record).layout;
+        let other = &revision.definition.open.layout;
         let mut names = record.places.seats().iter().map(|seat| &own.seats()[seat.index()].name);
         self.has(gate::SEATS_BY_LABEL)
             && own.geometry().is_some()
@@ -108,7 +110,8 @@ impl SeatMap {
 
     /// The current names of a finished record's zones.
     fn zones_since(&self, record: &Record) -> ZoneMapping {
-        let (layout, mut zones) = (&self.definition_of(record).layout, ZoneMapping::new());
+        let layout = &self.definition_of(record).layout;
+        let mut zones = ZoneMapping::new();
         for (zone, _) in by_zone(layout, &record.places) {
             zones.entry(layout.zones()[zone.index()].name.to_string()).or_insert_with_key(|name| {
                 let later = self.revisions[record.revision as usize..].iter();
@@ -127,7 +130,8 @@ impl SeatMap {
     /// Recomputes everything that is derived from the definition and the live records, with the
     /// fare classes as they apply to that definition.
     pub(in crate::seat_map) fn rebuild_indexes(&mut self, classes: Vec<FareClass>) {
-        let (channels, open) = (self.channel_specs(), &self.open);
+        let channels = self.channel_specs();
+        let open = &self.open;
         self.channels.edit(Vec::clear);
         self.classes = Classes::default();
         self.occupancy = Occupancy::new(open.layout.seats().len(), open.leg_count());

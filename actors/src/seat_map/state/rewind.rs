@@ -20,9 +20,13 @@ pub(crate) struct Rewind {
 impl Rewind {
     pub(crate) fn new(now: &SeatMap) -> Self {
         let mut map = SeatMap::empty(Arc::clone(&now.open), now.opened_by);
-        (map.frozen, map.closed, map.cancelled) = (now.frozen, now.closed, now.cancelled);
-        (map.policy, map.version, map.position, map.opened_at) =
-            (now.policy, now.version, now.position, now.opened_at);
+        map.frozen = now.frozen;
+        map.closed = now.closed;
+        map.cancelled = now.cancelled;
+        map.policy = now.policy;
+        map.version = now.version;
+        map.position = now.position;
+        map.opened_at = now.opened_at;
         map.trip_details = Arc::clone(&now.trip_details);
         map.settings.version = now.settings.version;
         let owners = now.registry.records().filter_map(|(_, record)| {
@@ -73,7 +77,8 @@ impl Rewind {
             *legs = Legs::new(old_stop(legs.from())?, old_stop(legs.to())?).ok()?;
             *places = old.layouts(&self.map.open).old_places(places)?;
         }
-        (self.map.policy, self.map.trip_details) = (old.policy, Arc::clone(&old.details));
+        self.map.policy = old.policy;
+        self.map.trip_details = Arc::clone(&old.details);
         self.map.redefine(Arc::clone(&old.open));
         self.map.rebuild_indexes(Vec::new());
         Some(())
@@ -82,8 +87,8 @@ impl Rewind {
     /// A state for display. Its records have no buyers, fences or deadlines.
     pub(crate) fn finish(self) -> SeatMap {
         let Self { mut map, owners } = self;
-        let (version, ctx) =
-            (map.version, ApplyContext { at: map.clock, pos: map.position, fingerprint: 0 });
+        let version = map.version;
+        let ctx = ApplyContext { at: map.clock, pos: map.position, fingerprint: 0 };
         for (&id, (class, legs, places)) in &owners {
             let state = match class {
                 Class::Held => HoldState::Held,

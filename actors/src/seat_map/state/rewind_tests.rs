@@ -51,7 +51,9 @@ fn body(map: &SeatMap, index: u64, kind: u8, n: u32) -> CommandBody {
     let seats = |from, count| Seats::Numbers((from..from + count).map(SeatNo::new).collect());
     let part = own.map_or(Part::Quantity(1), |seat| Part::Seats(seats(seat, 1)));
     let legs = Legs::new(n as u16 % 3, n as u16 % 5).map_or(Span::Whole, Span::Legs);
-    let (buyer, zone, ttl_ms) = (BuyerId::default(), ZoneRef::Name("floor".into()), 9_000);
+    let buyer = BuyerId::default();
+    let zone = ZoneRef::Name("floor".into());
+    let ttl_ms = 9_000;
     match kind {
         0..3 => CommandBody::Hold(Hold { buyer, seats: seats(n % 7, 2), legs, ttl_ms }),
         3 => CommandBody::HoldQuantity(HoldQuantity { buyer, zone, quantity: 2, legs, ttl_ms }),
@@ -74,7 +76,9 @@ fn body(map: &SeatMap, index: u64, kind: u8, n: u32) -> CommandBody {
         13 => Manage::Transfer(Transfer::new(hold, buyer)).into(),
         14 => {
             let Open { title, stops, layout, .. } = definition(n);
-            let (title, stops, layout) = (Some(title), Some(stops), Some(layout));
+            let title = Some(title);
+            let stops = Some(stops);
+            let layout = Some(layout);
             let update = Update { title, stops, layout, force: true, ..Update::default() };
             Manage::Update(Box::new(update)).into()
         }
@@ -115,7 +119,8 @@ fn check(steps: &[(u8, u32)], version: ClusterVersion) {
     let mut map = SeatMap::empty(Arc::new(definition(5)), id(1).into());
     map.configure(version.into());
     map.journal = Journal::with_feed(4);
-    let (mut states, mut layouts) = (Vec::new(), Vec::new());
+    let mut states = Vec::new();
+    let mut layouts = Vec::new();
     for (index, &(kind, n)) in (2..).zip(steps) {
         layouts.push(Arc::clone(&map.open.layout));
         states.push((map.version, shown(&map)));

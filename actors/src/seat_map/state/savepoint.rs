@@ -54,9 +54,11 @@ impl SeatMap {
         self.registry.undo_idempotency();
         saved.records.into_iter().for_each(|record| self.restore_record(record));
         self.journal.forget_from(saved.next_change);
-        (self.version, self.last_change) = (saved.version, saved.last_change);
-        (self.decided_at, self.frozen, self.closed) =
-            (saved.decided_at, saved.frozen, saved.closed);
+        self.version = saved.version;
+        self.last_change = saved.last_change;
+        self.decided_at = saved.decided_at;
+        self.frozen = saved.frozen;
+        self.closed = saved.closed;
         if let Some(waitlist) = &mut self.waitlist {
             waitlist.mark_scanned();
         }

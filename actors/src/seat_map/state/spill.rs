@@ -123,7 +123,8 @@ impl SeatMap {
         for slot in self.live_slots() {
             let record = self.registry.record_mut(slot);
             if record.granted_at.plus_ms(self.settings.idempotency_window_ms) > now {
-                (record.state, record.revision) = (HoldState::Cancelled, 0);
+                record.state = HoldState::Cancelled;
+                record.revision = 0;
                 record.clear_history();
                 self.registry.finish(slot, self.clock);
                 self.spill(Timestamp::default());
@@ -144,7 +145,8 @@ impl SeatMap {
     /// cannot act on it. Call this before [`SeatMap::spill_to`].
     pub fn inherit(&mut self, RetiredIds { scope, count, until_ms, .. }: RetiredIds) {
         let spill = &mut self.registry.spill;
-        (spill.inherited_scope, spill.count) = (Some(scope), count);
+        spill.inherited_scope = Some(scope);
+        spill.count = count;
         spill.until = Timestamp::from_unix_ms(until_ms);
     }
 

@@ -139,7 +139,8 @@ impl Waitlist {
     /// Moves later times back to `to`, and schedules a scan of every entry.
     pub(crate) fn set_time_back(&mut self, to: Timestamp) {
         self.entries.iter_mut().for_each(|entry| entry.joined_at = entry.joined_at.min(to));
-        (self.demand, self.wake_at) = (None, Some(to.plus_ms(1)));
+        self.demand = None;
+        self.wake_at = Some(to.plus_ms(1));
     }
 
     pub(crate) fn mark_scanned(&mut self) {
@@ -182,7 +183,8 @@ impl SeatMap {
     #[inline]
     pub(in crate::seat_map) fn schedule_waitlist_scan(&mut self) {
         if let Some(waitlist) = &mut self.waitlist {
-            (waitlist.needs_scan, waitlist.demand) = (true, None);
+            waitlist.needs_scan = true;
+            waitlist.demand = None;
         }
     }
 
@@ -218,7 +220,8 @@ impl SeatMap {
                 && entry.position <= self.position
                 && self.registry.find(entry.join.hold.into(), Timestamp::default()).is_none()
         };
-        let (Waitlist { positions, needs_scan, .. }, entries) = (waitlist, waitlist.entries());
+        let Waitlist { positions, needs_scan, .. } = waitlist;
+        let entries = waitlist.entries();
         (1..=MAX_WAITLIST_ENTRIES).contains(&entries.len())
             && positions.len() == entries.len()
             && !needs_scan

@@ -12,22 +12,29 @@ use crate::venue::commands::*;
 fn nested(limits: &[(&str, u32)]) -> Trip {
     let mut trip = Trip::new(rows(["A B C D E F", "G H I J K L/a"]));
     trip.settings.version = ClusterVersion::V5;
-    let entry =
-        |&(name, limit)| change(name, |it| (it.limit, it.nested) = (Some(limit), Some(true)));
+    let entry = |&(name, limit)| {
+        change(name, |it| {
+            it.limit = Some(limit);
+            it.nested = Some(true);
+        })
+    };
     trip.ok(several(limits.iter().map(entry)));
     trip
 }
 
 fn change(name: &str, set: impl FnOnce(&mut ClassUpdate)) -> ClassUpdate {
     let mut update = ClassUpdate::default();
-    (update.name, update.zone) = (name.into(), "main".into());
+    update.name = name.into();
+    update.zone = "main".into();
     set(&mut update);
     update
 }
 
 fn closure(name: &str, closed: bool, stops: Range<u32>) -> ClassUpdate {
     change(name, |it| {
-        (it.closed, it.from_stop, it.to_stop) = (Some(closed), stops.start, stops.end)
+        it.closed = Some(closed);
+        it.from_stop = stops.start;
+        it.to_stop = stops.end;
     })
 }
 
@@ -38,7 +45,8 @@ fn several(changes: impl IntoIterator<Item = ClassUpdate>) -> CommandBody {
 }
 
 fn available(trip: &Trip, set: impl FnOnce(&mut HoldOptions)) -> Vec<u32> {
-    let (map, mut options) = (&trip.map, HoldOptions::default());
+    let map = &trip.map;
+    let mut options = HoldOptions::default();
     set(&mut options);
     let classes = map.fare_classes_for(map.clock(), map.legs(), &options).unwrap();
     classes.iter().map(|class| class.available).collect()
@@ -97,7 +105,8 @@ fn a_class_counts_what_the_seller_can_hold() {
         trip.ok(in_class("saver", hold("K L")));
         assert_eq!(available(&trip, |_| ()), [0]);
     }
-    let (mut trip, accessible) = (nested(&[("flex", 20)]), Attributes::ACCESSIBLE.bits());
+    let mut trip = nested(&[("flex", 20)]);
+    let accessible = Attributes::ACCESSIBLE.bits();
     trip.ok(rules(|_, policy| policy.entitlements = accessible));
     assert_eq!(available(&trip, |_| ()), [11]);
     assert_eq!(available(&trip, |it| it.entitlements = accessible), [12]);

@@ -20,21 +20,30 @@ fn fixture() -> (Trip, Vec<(&'static str, Command)>) {
     let booking = trip.book(hold("A B"));
     trip.spill();
     let mut policy = TripPolicy::default();
-    (policy.close_at_departure, policy.close_offset_ms) = (true, -5);
-    (policy.entitlements, policy.companion_needs_accessible) = (8, true);
-    (policy.archive_after_ms, policy.source) = (9, 10);
+    policy.close_at_departure = true;
+    policy.close_offset_ms = -5;
+    policy.entitlements = 8;
+    policy.companion_needs_accessible = true;
+    policy.archive_after_ms = 9;
+    policy.source = 10;
     let mut transfer = Transfer::new(booking, buyer("bob"));
-    (transfer.fence, transfer.entitlements) = (Some(trip.get(booking).fence), Attributes::KEPT);
+    transfer.fence = Some(trip.get(booking).fence);
+    transfer.entitlements = Attributes::KEPT;
     let update = update(|update| {
-        (update.title, update.source) = (Some("U".into()), Some(11));
-        (update.stops, update.rename_stops) = (Some(stops("XYZ")), true);
+        update.title = Some("U".into());
+        update.source = Some(11);
+        update.stops = Some(stops("XYZ"));
+        update.rename_stops = true;
         update.rules = Some((Rules::default(), policy));
         update.capacities = vec![("floor".into(), 5)];
         update.layout = Some(Arc::new(Layout::ranked(rows(["C D E"]), vec![2]).unwrap()));
-        (update.force, update.if_version) = (true, Some(trip.map.version()));
+        update.force = true;
+        update.if_version = Some(trip.map.version());
     });
-    let options =
-        |options: &mut HoldOptions| (options.channel, options.entitlements) = ("agent".into(), 8);
+    let options = |options: &mut HoldOptions| {
+        options.channel = "agent".into();
+        options.entitlements = 8;
+    };
     let commands = [
         ("open", Manage::Open(trip.map.trip().clone(), policy).into()),
         ("update", update),
@@ -64,8 +73,10 @@ fn waitlist_fixture() -> (Trip, Vec<(&'static str, Command)>) {
     trip.book(hold("A B"));
     trip.now_ms = 7;
     let standing = join(1, |join| {
-        (join.request.zone, join.request.quantity) = (Some(ZoneRef::Name("floor".into())), 2);
-        (join.options.reference, join.options.channel) = ("order".into(), "agent".into());
+        join.request.zone = Some(ZoneRef::Name("floor".into()));
+        join.request.quantity = 2;
+        join.options.reference = "order".into();
+        join.options.channel = "agent".into();
     });
     let commands = [
         ("join", standing),
@@ -84,7 +95,9 @@ fn v4_fixture() -> (Trip, Vec<(&'static str, Command)>) {
     trip.reopen(false);
     let booking = trip.book(hold("2"));
     let mut stop = StopDetails::default();
-    (stop.platform, stop.expected_arrival_ms, stop.expected_departure_ms) = ("7".into(), 5, 6);
+    stop.platform = "7".into();
+    stop.expected_arrival_ms = 5;
+    stop.expected_departure_ms = 6;
     let details = TripDetails::new(vec![stop], "key".into());
     let swap = mapped(&vehicle(rows(["upper: A"])), "main", "upper");
     let commands = [

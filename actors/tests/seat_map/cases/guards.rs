@@ -8,7 +8,10 @@ use crate::venue::commands::*;
 
 pub(crate) fn as_planned(trip: &mut Trip, change: &CommandBody) -> CommandBody {
     let id = trip.preview(change).plan_id.unwrap();
-    edited(change, |update| (update.if_plan, update.force) = (Some(id), true))
+    edited(change, |update| {
+        update.if_plan = Some(id);
+        update.force = true;
+    })
 }
 
 pub(crate) fn fenced(cancel: CommandBody, hold: &HoldView) -> CommandBody {

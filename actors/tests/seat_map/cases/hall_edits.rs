@@ -16,7 +16,8 @@ const V6: ClusterVersion = ClusterVersion::V6;
 
 /// A hall in which the seat `xB4` has the labels `B` and `4`. The rows `K` and `L` are tables.
 fn hall(layout: &[&str]) -> CommandBody {
-    let (spec, mut geometry) = (rows(layout), pb::Geometry::default());
+    let spec = rows(layout);
+    let mut geometry = pb::Geometry::default();
     let labels = |seat: &SeatSpec| {
         let (row, number) = seat.name.trim_start_matches(char::is_lowercase).split_at(1);
         (row.to_owned(), number.to_owned())
@@ -103,7 +104,8 @@ fn a_party_without_a_replacement_frees_its_other_seats() {
 #[test]
 fn a_booking_comes_before_the_remaining_seat_of_a_hold() {
     let mut trip = show(V6, &["A1 A2 A3"]);
-    let (held, booking) = (trip.ok(hold("A1")), trip.book(hold("A2 A3")));
+    let held = trip.ok(hold("A1"));
+    let booking = trip.book(hold("A2 A3"));
     assert!(apply(&mut trip, &hall(&["A1 A2"])));
     assert_eq!((trip.get(held).state, &*trip.places(booking)), (HoldState::Released, "A1 A2"));
 }
@@ -134,7 +136,8 @@ fn a_companion_moves_only_with_its_wheelchair_place() {
 #[test]
 fn a_file_without_accessible_seats_moves_nobody() {
     let mut trip = show(V6, &["A1 A2 A3", "B1/a B2 B3/c"]);
-    let (booking, edit) = (trip.book(hold("B1 B3")), hall(&["A1 A2 A3", "B1 B2 B3"]));
+    let booking = trip.book(hold("B1 B3"));
+    let edit = hall(&["A1 A2 A3", "B1 B2 B3"]);
     let lost = trip.preview(&edit).moves[0].lost_attributes;
     assert_eq!(lost, Attributes::ACCESSIBLE | Attributes::COMPANION);
     assert!(!apply(&mut trip, &edit));

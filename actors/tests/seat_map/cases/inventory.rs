@@ -45,13 +45,30 @@ fn bad_class_updates_are_refused_with_their_cause() {
         (|new| new.name = "x".repeat(MAX_CLASS_NAME_BYTES + 1), "INVALID_ARGUMENT", "at most"),
         (|new| new.unlimited = true, "INVALID_ARGUMENT", "unlimited"),
         (|new| new.from_stop = 1, "INVALID_ARGUMENT", "must end after they begin"),
-        (|new| (new.to_stop, new.limit) = (1, None), "INVALID_ARGUMENT", "need a limit"),
+        (
+            |new| {
+                new.to_stop = 1;
+                new.limit = None;
+            },
+            "INVALID_ARGUMENT",
+            "need a limit",
+        ),
         (|new| new.to_stop = 3, "INVALID_LEGS", "ends at stop 2"),
         (|new| new.zone = "main".into(), "INVALID_ARGUMENT", "one limit for all zones"),
         (|new| new.name = "flex".into(), "INVALID_ARGUMENT", "name the zone"),
-        (|new| (new.name, new.remove) = ("none".into(), true), "UNKNOWN_CLASS", "no entry"),
         (
-            |new| (new.opens_at_ms, new.closes_at_ms) = (Some(5), Some(5)),
+            |new| {
+                new.name = "none".into();
+                new.remove = true;
+            },
+            "UNKNOWN_CLASS",
+            "no entry",
+        ),
+        (
+            |new| {
+                new.opens_at_ms = Some(5);
+                new.closes_at_ms = Some(5);
+            },
             "INVALID_ARGUMENT",
             "close before it opens",
         ),
@@ -168,7 +185,8 @@ fn a_split_booking_counts_once_for_its_buyer() {
 #[test]
 fn unsupported_combinations_get_a_typed_refusal() {
     let mut trip = alternating(2);
-    let (booking, part) = (trip.book(split(1)), trip.ok(with(hold("1"), as_part)));
+    let booking = trip.book(split(1));
+    let part = trip.ok(with(hold("1"), as_part));
     let mut batch = |body| CommandBody::Batch(vec![trip.command(body)]);
     for body in [
         batch(split(1)),
@@ -194,7 +212,13 @@ fn unsupported_combinations_get_a_typed_refusal() {
 fn contradictory_options_name_their_field() {
     type Edit = fn(&mut HoldOptions);
     let cases: [(Edit, &str); 4] = [
-        (|new| (new.fare_class, new.cheapest_class) = ("saver".into(), true), "cheapest_class"),
+        (
+            |new| {
+                new.fare_class = "saver".into();
+                new.cheapest_class = true;
+            },
+            "cheapest_class",
+        ),
         (|new| new.split_seats = true, "split_seats"),
         (|new| new.bundle = Some(Box::default()), "bundle"),
         (|new| new.bundle.get_or_insert_default().set_stage(BundleStage::Committed), "options"),
@@ -228,23 +252,34 @@ fn definitions(trip: &Trip) -> [(&'static str, CommandBody); 5] {
     let layout = Arc::new(layout.with_units(vec![0, 0, 300, 300]).unwrap());
     let open = Arc::new(Open { layout: layout.clone(), ..Open::clone(trip.map.trip()) });
     let saver = class("saver", 3, |new| {
-        (new.zone, new.from_stop, new.to_stop) = ("main".into(), 1, 2);
-        (new.rank, new.nested) = (Some(4), Some(true));
-        (new.opens_at_ms, new.closes_at_ms) = (Some(5), Some(HOUR_MS));
+        new.zone = "main".into();
+        new.from_stop = 1;
+        new.to_stop = 2;
+        new.rank = Some(4);
+        new.nested = Some(true);
+        new.opens_at_ms = Some(5);
+        new.closes_at_ms = Some(HOUR_MS);
     });
     [
         ("open-units", CommandBody::Open(open)),
         ("update-units", update(|update| update.layout = Some(layout))),
         ("update-selection", selection_rules()),
         ("class", saver),
-        ("class-unlimited", class("flex", 0, |new| (new.limit, new.unlimited) = (None, true))),
+        (
+            "class-unlimited",
+            class("flex", 0, |new| {
+                new.limit = None;
+                new.unlimited = true;
+            }),
+        ),
     ]
 }
 
 /// A trip with classes, units, a split booking and bundle parts, and the commands that made it.
 /// `encodings.rs` checks their bytes and that each needs cluster version 4.
 pub(crate) fn fixture() -> (Trip, Vec<(&'static str, Command)>) {
-    let (mut trip, mut commands) = (alternating(2), Vec::new());
+    let mut trip = alternating(2);
+    let mut commands = Vec::new();
     trip.now_ms = 7;
     let definitions = definitions(&trip);
     let mut run = |name, body| -> HoldId {
@@ -264,7 +299,9 @@ pub(crate) fn fixture() -> (Trip, Vec<(&'static str, Command)>) {
     let lead = with(hold("1"), |options| {
         as_part(options);
         let mark = options.bundle.get_or_insert_default();
-        (mark.request_hash, mark.trips, mark.follows_lead) = (9, vec!["lead".into()], true);
+        mark.request_hash = 9;
+        mark.trips = vec!["lead".into()];
+        mark.follows_lead = true;
     });
     let [lead, other] = [run("hold-lead", lead), run("hold-part", with(hold("1"), as_part))];
     run("pin", step(lead, BundleAction::Pin(Some(LatePolicy::Reacquire))));

@@ -36,7 +36,8 @@ fn with_geometry(trip: &Trip, geometry: &pb::Geometry) -> CommandBody {
 #[test]
 fn every_command_that_names_places_is_refused_after_a_stop_was_added() {
     let mut trip = trip();
-    let (booking, blocked) = (trip.book(hold("2A 2B")), trip.ok(block("2C")));
+    let booking = trip.book(hold("2A 2B"));
+    let blocked = trip.ok(block("2C"));
     let seen = id_of(&trip);
     trip.ok(route("Essen@1 A@2 B@3 C@4"));
     let bodies = [
@@ -53,7 +54,8 @@ fn every_command_that_names_places_is_refused_after_a_stop_was_added() {
         capacity(20),
     ];
     for body in bodies {
-        let (version, guarded) = (trip.map.version(), body.clone().if_names(seen).unwrap());
+        let version = trip.map.version();
+        let guarded = body.clone().if_names(seen).unwrap();
         assert_eq!(guarded.min_version(), ClusterVersion::V6);
         let mut command = trip.command(guarded);
         assert_eq!(trip.send(&command).unwrap_err().code(), "NAMES_CHANGED");

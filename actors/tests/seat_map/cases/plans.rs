@@ -54,8 +54,10 @@ pub(crate) fn apply(trip: &mut Trip, body: &CommandBody) -> bool {
     if force {
         trip.refuses(body.clone(), "BOOKINGS_AFFECTED");
     }
-    let (moved, ended) =
-        trip.manage(edited(body, |it| (it.force, it.if_plan) = (force, plan.plan_id)));
+    let (moved, ended) = trip.manage(edited(body, |it| {
+        it.force = force;
+        it.if_plan = plan.plan_id;
+    }));
     assert_eq!((moved + ended) as usize, plan.moves.len());
     assert_follows(&plan, &before, &trip.map);
     force
@@ -74,7 +76,10 @@ fn a_new_leg_gets_the_limit_of_the_one_that_it_replaces() {
     ] {
         let mut trip = trip(version, &["a"]);
         trip.ok(class("saver", 5, |_| ()));
-        trip.ok(class("saver", 0, |new| (new.from_stop, new.to_stop) = (leg, leg + 1)));
+        trip.ok(class("saver", 0, |new| {
+            new.from_stop = leg;
+            new.to_stop = leg + 1;
+        }));
         assert!(!apply(&mut trip, &route(names)));
         let saver = classes(&trip.map).remove(0);
         let limits = (0..trip.map.trip().leg_count()).filter_map(|leg| saver.limit_on(leg));
@@ -100,7 +105,13 @@ fn merging_zones_needs_force_if_a_limit_or_window_is_lost() {
     type Edit = fn(&mut ClassUpdate);
     let cases: [(Edit, bool); 3] = [
         (|_| (), false),
-        (|new| (new.limit, new.unlimited) = (None, true), true),
+        (
+            |new| {
+                new.limit = None;
+                new.unlimited = true;
+            },
+            true,
+        ),
         (|new| new.closes_at_ms = Some(HOUR_MS), true),
     ];
     for (edit, force) in cases {
@@ -116,7 +127,8 @@ fn merging_zones_needs_force_if_a_limit_or_window_is_lost() {
 
 #[test]
 fn owners_keep_the_seats_of_a_row_that_changes_its_zone() {
-    let (kept, moved) = (["b1 b2", "b4"], ["c1 c2", "c3"]);
+    let kept = ["b1 b2", "b4"];
+    let moved = ["c1 c2", "c3"];
     for (version, names, is_labelled, keep_seats, expected) in [
         (V5, "AB", true, None, kept),
         (V5, "ABC", false, Some(true), kept),
@@ -127,7 +139,8 @@ fn owners_keep_the_seats_of_a_row_that_changes_its_zone() {
     ] {
         let mut trip = trip(version, &["front: a1", "back: b1 b2 b3 b4", "back: c1 c2 c3"]);
         trip.ok(route(names));
-        let (booking, blocked) = (trip.book(hold("b1 b2")), trip.ok(block("b3")));
+        let booking = trip.book(hold("b1 b2"));
+        let blocked = trip.ok(block("b3"));
         trip.ok(channel("b4"));
         let spec = rows(["front: a1", "front: b1/a b2 b3 b4", "back: c1 c2 c3 c4"]);
         let seat_labels = spec.seats.iter().map(|seat| seat.name[1..].to_owned()).collect();
@@ -205,7 +218,8 @@ fn split_booking(version: ClusterVersion, names: &str) -> (Trip, HoldId) {
 
 #[test]
 fn a_split_booking_is_reseated_if_it_loses_the_stop_of_its_change() {
-    let (mut closed, mut removed) = (stops("ABC"), stops("ABC").into_vec());
+    let mut closed = stops("ABC");
+    let mut removed = stops("ABC").into_vec();
     closed[1].boarding = false;
     removed.remove(1);
     for new in [closed, removed.into()] {
@@ -242,7 +256,8 @@ fn a_split_booking_keeps_the_changes_that_it_still_needs() {
 fn segments_on_one_seat_are_joined_without_a_cancellation() {
     use ChangeKind::*;
     let (mut trip, booking) = split_booking(V5, "ABC");
-    let (swap, mut copy) = (trip.command(vehicle(rows(["s7"]))), trip.map.clone());
+    let swap = trip.command(vehicle(rows(["s7"])));
+    let mut copy = trip.map.clone();
     assert!(!apply(&mut trip, &swap.body));
     let HoldDetails { hold, segments, .. } = trip.map.hold_details(booking).unwrap();
     assert_eq!((hold.legs, segments), (legs(0, 2), Vec::new()));
@@ -256,7 +271,8 @@ fn segments_on_one_seat_are_joined_without_a_cancellation() {
 #[test]
 fn a_larger_layout_drops_waiting_parties_only_by_force() {
     let row = |row| (0..100).map(|seat| format!("{row}-{seat} ")).collect::<String>();
-    let (swap, room) = (vehicle(rows((0..200).map(row))), limits::MAX_WAITLIST_WORK / 20_004);
+    let swap = vehicle(rows((0..200).map(row)));
+    let room = limits::MAX_WAITLIST_WORK / 20_004;
     let mut trip = trip(V4, &["a"]);
     trip.book(hold("a"));
     for number in 0..room + 2 {
@@ -284,10 +300,8 @@ fn offers_and_parties_that_can_no_longer_be_served_are_listed() {
         update.rules.insert(Default::default()).0.max_seats_per_hold = 1;
     });
     let reasons = Vec::from_iter(trip.preview(&change).waitlist.iter().map(|one| one.drop_reason));
-    let (stop, rules) = (
-        "it can no longer board or alight at its stop",
-        "the sale rules no longer allow its request",
-    );
+    let stop = "it can no longer board or alight at its stop";
+    let rules = "the sale rules no longer allow its request";
     assert_eq!(reasons, [Some(stop), Some(rules), None]);
     assert!(!apply(&mut trip, &change));
 }
@@ -296,7 +310,8 @@ fn offers_and_parties_that_can_no_longer_be_served_are_listed() {
 /// Each is a zone whose name begins with `prefix`.
 fn sections(prefix: &str, sides: &[&str]) -> CommandBody {
     let row = |n: usize| format!("{prefix}{}: S{n}-A-1 S{n}-A-2 S{n}-A-3 S{n}-A-4", sides[n - 1]);
-    let (mut spec, mut geometry) = (rows((1..=sides.len()).map(row)), pb::Geometry::default());
+    let mut spec = rows((1..=sides.len()).map(row));
+    let mut geometry = pb::Geometry::default();
     for (index, seat) in (0_u8..).zip(&mut spec.seats) {
         seat.deck = index / 4;
         geometry.seat_labels.push((index % 4 + 1).to_string());

@@ -101,7 +101,8 @@ fn replay_does_not_see_entries_that_were_spilled_later() {
     let mut trip = Trip::coach();
     trip.ok(CommandBody::Thaw);
     trip.spill();
-    let (snapshot, command) = (trip.map.clone(), trip.command(CommandBody::Freeze));
+    let snapshot = trip.map.clone();
+    let command = trip.command(CommandBody::Freeze);
     trip.send(&command).unwrap();
     trip.spill();
     trip.map = snapshot;
@@ -114,7 +115,8 @@ fn bookings_and_blocks_keep_their_outcomes_and_history() {
     use ChangeKind::*;
     for (booked, blocked) in [(["4", "1"], ["4", "1"]), (["1A 1B", "1A"], ["3A 3B", "3A"])] {
         let mut trip = Trip::coach();
-        let (booking, block) = (trip.ok(hold(booked[0])), trip.ok(block(blocked[0])));
+        let booking = trip.ok(hold(booked[0]));
+        let block = trip.ok(block(blocked[0]));
         trip.ok(pay(booking, 0));
         let bodies = [confirm(booking), cancel(booking, booked[1]), unblock(block, blocked[1])];
         let commands = bodies.map(|body| trip.command(body));
@@ -256,7 +258,8 @@ fn histories_are_bounded_and_a_full_one_can_still_end() {
     trip.ok(capacity(1_000));
     let large = trip.command(hold(&seats));
     trip.send(&large).unwrap();
-    let (booking, block) = (large.id.into(), trip.ok(block("1000")));
+    let booking = large.id.into();
+    let block = trip.ok(block("1000"));
     trip.ok(confirm(booking));
     // Each command adds the list of all seats to a history.
     for _ in 0..140 {

@@ -12,7 +12,8 @@ fn a_stop_closes_at_its_departure_and_later_ones_stay_open() {
         for offset_ms in [0, -300_000, 60_000] {
             let mut trip = Trip::coach();
             trip.ok(rules(|_, policy| {
-                (policy.close_at_departure, policy.close_offset_ms) = (true, offset_ms)
+                policy.close_at_departure = true;
+                policy.close_offset_ms = offset_ms;
             }));
             trip.now_ms = HOUR_MS.saturating_add_signed(offset_ms) - 1;
             let in_time = trip.ok(hold("3A"));
@@ -37,7 +38,8 @@ fn an_outage_is_added_once_to_holds_and_payments() {
         let [held, paying, idle] =
             places.map(|places| trip.ok(hold_for("ann", places, Span::Whole, 5_000)));
         trip.ok(pay(paying, 5_000));
-        (trip.now_ms, trip.settings.outage_ms) = (7_000, 57_000);
+        trip.now_ms = 7_000;
+        trip.settings.outage_ms = 57_000;
         trip.ok(confirm(held));
         trip.ok(confirm(paying));
         assert_eq!(trip.get(idle).expires_at.as_unix_ms(), 12_000);
@@ -48,7 +50,8 @@ fn an_outage_is_added_once_to_holds_and_payments() {
 
 #[test]
 fn a_restricted_seat_needs_its_entitlement() {
-    let (mut trip, women) = (Trip::new(couchettes()), Attributes::WOMEN_ONLY);
+    let mut trip = Trip::new(couchettes());
+    let women = Attributes::WOMEN_ONLY;
     trip.ok(hold("305-1L1"));
     trip.ok(rules(|_, policy| policy.entitlements = women.bits()));
     trip.refuses(hold("303-1L1"), "NOT_ENTITLED");

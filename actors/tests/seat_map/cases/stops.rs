@@ -13,17 +13,22 @@ pub(crate) fn route(text: &str) -> CommandBody {
         let mut names = names.split('/').map(String::from);
         let [name, id, station] = [(); 3].map(|()| names.next().unwrap_or_default());
         let mut details = StopDetails::default();
-        (details.id, details.station) = (id, station);
+        details.id = id;
+        details.station = station;
         let departs_at = at(hour.parse().unwrap());
         (Stop { name: name.into(), departs_at, ..stops("A")[0].clone() }, details)
     };
     let (stops, details): (Vec<_>, _) = text.split(' ').map(parse).unzip();
-    update(|update| (update.stops, update.stop_details) = (Some(stops.into()), details))
+    update(|update| {
+        update.stops = Some(stops.into());
+        update.stop_details = details;
+    })
 }
 
 pub(crate) fn between(hold: CommandBody, from: &str, to: &str) -> CommandBody {
     let mut conditions = Conditions::default();
-    (conditions.from_stop, conditions.to_stop) = (from.into(), to.into());
+    conditions.from_stop = from.into();
+    conditions.to_stop = to.into();
     hold.with_conditions(conditions).unwrap()
 }
 
@@ -116,7 +121,8 @@ fn commands_with_stops_are_replayed_after_the_ids_have_changed() {
     let mut trip = trip_on("A/1@8 B/2@9 C/3@10");
     let part = trip.command(between(best(2, Attributes::NONE), "2", "3"));
     let waiting = join(1, |join| {
-        (join.request.quantity, join.conditions.from_stop) = (48, "2".into());
+        join.request.quantity = 48;
+        join.conditions.from_stop = "2".into();
     });
     let commands = [between(hold("3"), "1", "2"), CommandBody::Batch(vec![part]), waiting]
         .map(|body| trip.command(body));
@@ -132,7 +138,8 @@ fn commands_with_stops_are_replayed_after_the_ids_have_changed() {
 fn expected_times_are_listed_and_postpone_closing_and_archiving() {
     let mut trip = trip_on("A@1 B@2 C@3");
     trip.ok(rules(|_, policy| {
-        (policy.close_at_departure, policy.archive_after_ms) = (true, HOUR_MS)
+        policy.close_at_departure = true;
+        policy.archive_after_ms = HOUR_MS;
     }));
     let [_, late] = [(0, 1), (1, 2)].map(|(from, to)| trip.book(hold_on("1A", from, to)));
     let delay = edited(&route("A@1 B@2 C@3"), |update| {
@@ -189,7 +196,8 @@ fn a_plan_counts_the_waiting_parties_that_lose_their_stop() {
     let mut trip = trip_on("A@8 B@9 C@10");
     for (number, stop) in [(1, "A"), (2, "B")] {
         trip.ok(join(number, |join| {
-            (join.request.quantity, join.conditions.from_stop) = (50, stop.into())
+            join.request.quantity = 50;
+            join.conditions.from_stop = stop.into();
         }));
     }
     assert_eq!(trip.preview(&route("A@8 C@10")).waitlist_dropped, 1);

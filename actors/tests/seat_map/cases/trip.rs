@@ -39,7 +39,8 @@ impl Trip {
         let store = Arc::<Store>::default();
         let mut settings = EntrySettings::from(ClusterVersion::V3);
         settings.idempotency_window_ms = WINDOW_MS;
-        let (map, status) = (store.restored(&map.unwrap()), ReplyStatus::default());
+        let map = store.restored(&map.unwrap());
+        let status = ReplyStatus::default();
         Self { map, settings, now_ms: 0, store, status, changes: Vec::new(), counter: 1 }
     }
 

@@ -18,7 +18,8 @@ fn capacity_title_times_and_rules_change_with_bookings_kept() {
     trip.refuses(update(|update| update.if_version = Some(1)), "VERSION_MISMATCH");
     trip.ok(capacity(20));
     trip.ok(update(|update| {
-        (update.title, update.stops) = (Some("U".into()), Some(delayed.clone()))
+        update.title = Some("U".into());
+        update.stops = Some(delayed.clone());
     }));
     trip.ok(rules(|rules, _| rules.max_seats_per_buyer = 2));
     assert_eq!((&*trip.map.trip().title, &trip.map.trip().stops), ("U", &delayed));
@@ -37,12 +38,14 @@ fn bookings_follow_their_stops() {
     let route = |names| update(|update| update.stops = Some(stops(names)));
     for places in ["1A", "2"] {
         let mut trip = Trip::coach();
-        let (booking, block) = (trip.book(hold_on(places, 1, 2)), trip.ok(block("3A")));
+        let booking = trip.book(hold_on(places, 1, 2));
+        let block = trip.ok(block("3A"));
         trip.ok(route("ZABXC"));
         assert_eq!([booking, block].map(|id| trip.get(id).legs), [legs(2, 4), legs(0, 4)]);
         trip.refuses(route("ZAbXC"), "BOOKINGS_AFFECTED");
         trip.ok(update(|update| {
-            (update.stops, update.rename_stops) = (Some(stops("ZAbXC")), true)
+            update.stops = Some(stops("ZAbXC"));
+            update.rename_stops = true;
         }));
         assert_eq!(trip.manage(forced(&route("ZC"))), (0, 1));
         assert_eq!(trip.get(booking).state, HoldState::Cancelled);
@@ -62,7 +65,8 @@ fn a_vehicle_swap_keeps_zones_parties_and_accessible_seats() {
 #[test]
 fn a_booking_displaces_an_unpaid_hold() {
     let mut trip = Trip::new(rows(["A B"]));
-    let (unpaid, booking) = (trip.ok(hold("A")), trip.book(hold("B")));
+    let unpaid = trip.ok(hold("A"));
+    let booking = trip.book(hold("B"));
     assert_eq!(trip.manage(forced(&vehicle(rows(["A"])))), (1, 1));
     assert_eq!((trip.get(unpaid).state, &*trip.places(booking)), (HoldState::Released, "A"));
 }

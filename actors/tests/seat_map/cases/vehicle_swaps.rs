@@ -98,7 +98,8 @@ fn quotas_waiting_parties_and_expired_holds_follow_renamed_zones() {
     let expired = trip.ok(hold_for("ann", "A", Span::Whole, 1_000));
     trip.ok(channel("one=1"));
     trip.ok(join(1, |join| {
-        (join.request.zone, join.request.quantity) = (Some(ZoneRef::Name("one".into())), 3);
+        join.request.zone = Some(ZoneRef::Name("one".into()));
+        join.request.quantity = 3;
     }));
     trip.now_ms = 2_000;
     for layout in ["two: A B C", "three: C B A"] {

@@ -93,8 +93,10 @@ fn a_batch_is_served_as_a_whole() {
 fn added_capacity_is_offered() {
     let (mut trip, _) = sold_out();
     trip.book(hold("10"));
-    let standing =
-        trip.wait(1, |join| (join.request.zone, join.request.quantity) = (zone("floor"), 3));
+    let standing = trip.wait(1, |join| {
+        join.request.zone = zone("floor");
+        join.request.quantity = 3;
+    });
     let seated = trip.wait(2, |_| ());
     trip.manage(capacity(12));
     assert!(trip.is_waiting(standing));
@@ -111,8 +113,10 @@ fn an_update_renumbers_entries_and_drops_those_without_a_stop_or_zone() {
     let mut trip = Trip::new(rows(["first: F", "main: A"]));
     let booking = trip.book(hold("A"));
     trip.ok(block("F"));
-    let kept =
-        trip.wait(1, |join| (join.request.zone, join.request.ttl_ms) = (zone("main"), HOUR_MS));
+    let kept = trip.wait(1, |join| {
+        join.request.zone = zone("main");
+        join.request.ttl_ms = HOUR_MS;
+    });
     trip.wait(2, |join| join.request.legs = Span::Legs(legs(0, 1)));
     trip.wait(3, |join| join.request.zone = zone("first"));
     trip.ok(update(|update| update.stops = Some(stops("XAC"))));
@@ -198,7 +202,8 @@ fn entries_are_dropped_when_their_stop_or_the_sale_closes() {
     let (mut trip, _) = sold_out();
     trip.ok(rules(|rules, policy| {
         rules.sale_closes_at = Some(Timestamp::from_unix_ms(HOUR_MS + 5));
-        (policy.close_at_departure, policy.close_offset_ms) = (true, -5);
+        policy.close_at_departure = true;
+        policy.close_offset_ms = -5;
     }));
     trip.wait(1, |_| ());
     let later = trip.wait(2, |join| join.request.legs = Span::Legs(legs(1, 2)));

@@ -61,7 +61,8 @@ impl Sale<'_> {
 impl World {
     /// Checks one seller, which changes with the trip's version.
     pub(crate) fn check_availability(&self, map: &SeatMap, scene: &Scene, legs: Legs) {
-        let (mut options, turn) = (HoldOptions::default(), map.version() as usize);
+        let mut options = HoldOptions::default();
+        let turn = map.version() as usize;
         if turn.is_multiple_of(3) && map.channels().next().is_some() {
             options.channel = "agent".into();
         }
@@ -69,8 +70,8 @@ impl World {
             Some(entry) => options.fare_class.clone_from(&entry.name),
             None => options.cheapest_class = turn.is_multiple_of(2),
         }
-        let (sale, found) =
-            (scene.sale(&options, legs), map.availability(map.clock(), legs, &options).unwrap());
+        let sale = scene.sale(&options, legs);
+        let found = map.availability(map.clock(), legs, &options).unwrap();
         let statuses = map.fare_classes_for(map.clock(), legs, &options).unwrap();
         for (status, entry) in statuses.iter().zip(&scene.classes.0) {
             assert!(sale.is_count_of(entry, status.available), "{status:?} for {options:?}");
@@ -93,8 +94,8 @@ impl World {
                 && can_board
                 && !scene.policy.no_single_gaps
             {
-                let (seats, legs) =
-                    (Seats::Numbers(listed.into_iter().collect()), Span::Legs(legs));
+                let seats = Seats::Numbers(listed.into_iter().collect());
+                let legs = Span::Legs(legs);
                 let hold = CommandBody::Hold(Hold { buyer: buyer("ann"), seats, legs, ttl_ms: 0 });
                 let command = Command {
                     id: id(u64::MAX).into(),

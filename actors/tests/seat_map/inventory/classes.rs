@@ -51,12 +51,14 @@ pub(crate) struct Classes(pub(crate) Vec<Entry>);
 impl Classes {
     /// Applies an update that the seat map has accepted.
     pub(crate) fn set(&mut self, update: &ClassUpdate, leg_count: usize) {
-        let (name, zone) = (update.name.clone(), update.zone.clone());
+        let name = update.name.clone();
+        let zone = update.zone.clone();
         let dearest = self.0.iter().map(|entry| entry.rank + 1).max().unwrap_or(1);
         let rank = self.0.iter().find(|one| one.name == name).map_or(dearest, |one| one.rank);
         let index = self.0.iter().position(|one| one.name == name && one.zone == zone);
         let mut entry = index.map(|index| self.0.remove(index)).unwrap_or_else(|| {
-            let (window, by_leg) = (0..u64::MAX, vec![PLENTY; leg_count]);
+            let window = 0..u64::MAX;
+            let by_leg = vec![PLENTY; leg_count];
             Entry {
                 zone,
                 rank,
@@ -73,7 +75,10 @@ impl Classes {
             Some(limit) if update.to_stop > 0 => {
                 entry.by_leg[update.from_stop as usize..update.to_stop as usize].fill(limit);
             }
-            Some(limit) => (entry.limit, entry.by_leg) = (limit, vec![limit; leg_count]),
+            Some(limit) => {
+                entry.limit = limit;
+                entry.by_leg = vec![limit; leg_count];
+            }
             None => {}
         }
         match update.closed {
@@ -82,7 +87,10 @@ impl Classes {
                     .fill(closed);
                 entry.closed &= closed;
             }
-            Some(closed) => (entry.closed, entry.closed_by_leg) = (closed, vec![closed; leg_count]),
+            Some(closed) => {
+                entry.closed = closed;
+                entry.closed_by_leg = vec![closed; leg_count];
+            }
             None => {}
         }
         entry.rank = update.rank.unwrap_or(entry.rank);
@@ -100,10 +108,8 @@ impl Classes {
         let was = |stop: &Stop| old.iter().position(|other| other.name == stop.name);
         for entry in &mut self.0 {
             let limit = |leg: usize| {
-                let (from, to) = (
-                    new[..=leg].iter().rev().find_map(was).unwrap_or(0),
-                    new[leg + 1..].iter().find_map(was).unwrap_or(old.len() - 1),
-                );
+                let from = new[..=leg].iter().rev().find_map(was).unwrap_or(0);
+                let to = new[leg + 1..].iter().find_map(was).unwrap_or(old.len() - 1);
                 entry.by_leg[from..to].iter().copied().min()
             };
             entry.by_leg =

@@ -37,7 +37,8 @@ fn leg_counts() -> Vec<u16> {
 
 /// Rides between any two stops, until the busiest leg has this share of the seats in requests.
 fn rides(dice: &mut Dice, leg_count: u16, percent: u32) -> Vec<Legs> {
-    let (all, mut load) = (journeys(leg_count), vec![0; leg_count.into()]);
+    let all = journeys(leg_count);
+    let mut load = vec![0; leg_count.into()];
     let mut rides = Vec::new();
     while load.iter().all(|&requests| requests < SEATS * percent / 100) {
         let ride = dice.pick(&all).unwrap();
@@ -70,7 +71,8 @@ fn real_feed_split_seats_serve_more_rides() {
     let trips = leg_counts();
     println!("| Demand | Rides | Served | With split seats | Seat-legs | With | Split | Changes |");
     for percent in [100, 120, 150] {
-        let (mut dice, mut requested) = (Dice::new(1), 0);
+        let mut dice = Dice::new(1);
+        let mut requested = 0;
         let [mut whole, mut split] = <[Served; 2]>::default();
         for &leg_count in &trips {
             let rides = rides(&mut dice, leg_count, percent);

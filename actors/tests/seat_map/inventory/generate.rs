@@ -125,7 +125,8 @@ impl World {
     fn hold(&mut self, options: &mut HoldOptions) -> CommandBody {
         *options = self.sale_options();
         options.override_rules = self.dice.one_in(15);
-        let (kind, mut ride) = (self.dice.below(10), self.ride());
+        let kind = self.dice.below(10);
+        let mut ride = self.ride();
         options.split_seats = kind > 5;
         if options.split_seats && self.dice.one_in(2) {
             ride = self.scene.open.whole();
@@ -135,7 +136,8 @@ impl World {
         }
         if !options.split_seats && self.dice.one_in(5) {
             let mark = options.bundle.insert(Box::default());
-            (mark.lead_trip, mark.follows_lead) = ("lead".into(), self.dice.one_in(4));
+            mark.lead_trip = "lead".into();
+            mark.follows_lead = self.dice.one_in(4);
         }
         let party = self.party(ride);
         let HoldBest { buyer, quantity, legs, ttl_ms, .. } = party.clone();
@@ -194,13 +196,15 @@ impl World {
         let holds: Vec<_> = self.scene.records.values().map(|one| one.hold.clone()).collect();
         let HoldView { id: hold, places, legs, .. } = self.dice.pick(&holds)?;
         let give = places.seats().get(..1 + self.dice.below(places.count()) as usize)?;
-        let (take, give) = (self.seats(legs, give.len()), Seats::Numbers(give.into()));
+        let take = self.seats(legs, give.len());
+        let give = Seats::Numbers(give.into());
         options.override_rules = self.dice.one_in(10);
         CommandBody::Swap(Swap { hold, fence: None, give, take }).with_options(options.clone()).ok()
     }
 
     fn batch(&mut self) -> CommandBody {
-        let (ride, options) = (self.ride(), self.sale_options());
+        let ride = self.ride();
+        let options = self.sale_options();
         let hold = CommandBody::HoldBest(self.party(ride)).with_options(options).unwrap();
         let parts = [self.change(), hold];
         self.venue.batch(parts.into_iter().filter(|part| part.manage().is_none()))
@@ -228,9 +232,13 @@ impl World {
         if self.scene.waitlist.len() > 4 {
             return Manage::LeaveWaitlist(self.scene.waitlist[0].hold).into();
         }
-        let (ride, options) = (self.ride(), self.sale_options());
+        let ride = self.ride();
+        let options = self.sale_options();
         let request = self.party(ride);
-        join(self.options.len() as u64, |join| (join.request, join.options) = (request, options))
+        join(self.options.len() as u64, |join| {
+            join.request = request;
+            join.options = options;
+        })
     }
 
     fn set_class(&mut self) -> CommandBody {
@@ -244,7 +252,8 @@ impl World {
     }
 
     fn class_update(&mut self) -> ClassUpdate {
-        let (mut update, now_ms) = (ClassUpdate::default(), self.venue.now.as_unix_ms());
+        let mut update = ClassUpdate::default();
+        let now_ms = self.venue.now.as_unix_ms();
         update.name = self.dice.pick(&CLASSES).unwrap().into();
         let zone = self.zone();
         let is_shared = self.scene.entries(&update.name).next().map(|one| one.zone.is_empty());
@@ -256,11 +265,21 @@ impl World {
         match self.dice.below(16) {
             0..4 => {
                 let ride = self.ride();
-                (update.from_stop, update.to_stop) = (ride.from().into(), ride.to().into());
+                update.from_stop = ride.from().into();
+                update.to_stop = ride.to().into();
             }
-            4 => (update.limit, update.unlimited) = (None, true),
-            5 => (update.limit, update.rank) = (None, Some(self.dice.below(4))),
-            6 => (update.opens_at_ms, update.closes_at_ms) = (Some(now_ms + 2000), Some(0)),
+            4 => {
+                update.limit = None;
+                update.unlimited = true;
+            }
+            5 => {
+                update.limit = None;
+                update.rank = Some(self.dice.below(4));
+            }
+            6 => {
+                update.opens_at_ms = Some(now_ms + 2000);
+                update.closes_at_ms = Some(0);
+            }
             7 => update.closes_at_ms = Some(now_ms + 4000),
             8 => update.remove = true,
             _ => {}
@@ -270,7 +289,8 @@ impl World {
     }
 
     fn update(&mut self) -> CommandBody {
-        let (dice, old) = (&mut self.dice, &self.scene.open.layout);
+        let dice = &mut self.dice;
+        let old = &self.scene.open.layout;
         update(|update| {
             update.force = !dice.one_in(4);
             match dice.below(5) {
@@ -292,8 +312,8 @@ impl World {
                 _ => {
                     let (rules, policy) = update.rules.insert(Default::default());
                     rules.max_seats_per_buyer = dice.below(2) * 1000;
-                    (policy.whole_units, policy.no_single_gaps) =
-                        (!dice.one_in(3), !dice.one_in(3));
+                    policy.whole_units = !dice.one_in(3);
+                    policy.no_single_gaps = !dice.one_in(3);
                 }
             }
         })
@@ -304,7 +324,8 @@ impl World {
         let places = match self.dice.below(6) {
             0 => return CommandBody::Forget { before: Timestamp::MAX },
             1..4 => {
-                let (ride, note) = (self.ride(), Note::default());
+                let ride = self.ride();
+                let note = Note::default();
                 let stock = Stock::Seats(self.seats(ride, 1));
                 return CommandBody::Block(Block { stock, legs: Span::Legs(ride), note });
             }

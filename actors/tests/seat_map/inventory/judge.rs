@@ -38,12 +38,14 @@ fn target(body: &CommandBody) -> Option<HoldId> {
 
 impl World {
     pub(crate) fn judge(&self, command: &Command, outcome: &Outcome, [before, after]: [&Scene; 2]) {
-        let (options, result) = (&self.options_of(command), code(outcome));
+        let options = &self.options_of(command);
+        let result = code(outcome);
         let reached_rules = ["OK", "SELECTION_RULE", "CLASS_CLOSED"].contains(&result);
         let granted = after.records.get(&command.id.into());
         match command.body.base() {
             CommandBody::Hold(hold) if reached_rules => {
-                let (sale, seats) = (before.sale(options, ride(hold.legs)), numbers(&hold.seats));
+                let sale = before.sale(options, ride(hold.legs));
+                let seats = numbers(&hold.seats);
                 if self.judge_rules(sale, seats, outcome) {
                     self.judge_class(sale, &Places::Seats(seats.into()), outcome, granted);
                 } else {
@@ -81,7 +83,8 @@ impl World {
 
     /// Returns whether the rules accept the seats.
     fn judge_rules(&self, sale: Sale<'_>, seats: &[SeatNo], outcome: &Outcome) -> bool {
-        let (divides, gap) = (sale.divides_unit(seats), sale.leaves_avoidable_gap(seats));
+        let divides = sale.divides_unit(seats);
+        let gap = sale.leaves_avoidable_gap(seats);
         assert_eq!(code(outcome) == "SELECTION_RULE", divides || gap);
         self.note("rules: divided unit", divides);
         self.note("rules: single gap", gap && !divides);
@@ -133,7 +136,8 @@ impl World {
         outcome: &Outcome,
         new: Option<&Record>,
     ) {
-        let (scene, zones) = (sale.scene, &sale.scene.zones_of(places));
+        let scene = sale.scene;
+        let zones = &sale.scene.zones_of(places);
         let expected = scene.class_for(sale.options, sale.legs, zones).map(|(_, name)| name);
         assert_eq!(new.map(|record| record.options.fare_class.clone()), expected);
         if let Some(name) = expected {
@@ -200,7 +204,9 @@ impl World {
             assert_eq!(rejection(outcome).next_class, next);
             self.note("class: closed for best seats", true);
         } else if code(outcome) == "SELECTION_RULE" {
-            let (buyer, legs, ttl_ms) = (best.buyer.clone(), best.legs, best.ttl_ms);
+            let buyer = best.buyer.clone();
+            let legs = best.legs;
+            let ttl_ms = best.ttl_ms;
             self.try_alternatives(sale, outcome, |seats| {
                 let hold = CommandBody::Hold(Hold { buyer, seats, legs, ttl_ms });
                 with(hold, |new| new.channel.clone_from(&sale.options.channel))
@@ -210,9 +216,11 @@ impl World {
 
     fn judge_swap(&self, scene: &Scene, swap: &Swap, outcome: &Outcome) {
         let Record { hold, options: own, .. } = &scene.records[&swap.hold];
-        let (given, taken) = (numbers(&swap.give), numbers(&swap.take));
+        let given = numbers(&swap.give);
+        let taken = numbers(&swap.take);
         let kept = hold.places.seats().iter().copied().filter(|seat| !given.contains(seat));
-        let (kept, mut options) = (&kept.collect::<Vec<_>>(), HoldOptions::default());
+        let kept = &kept.collect::<Vec<_>>();
+        let mut options = HoldOptions::default();
         options.channel.clone_from(&own.channel);
         let sale = Sale { kept, given, ..scene.sale(&options, hold.legs) };
         if !self.judge_rules(sale, taken, outcome) {
@@ -233,7 +241,8 @@ impl World {
             return;
         };
         let later = first.segments.iter().skip(1).map(|segment| &self.known[&segment.hold]);
-        let (mut is_free, mut is_open) = (true, true);
+        let mut is_free = true;
+        let mut is_open = true;
         let class = &first.options.fare_class;
         let has_class = scene.entries(class).next().is_some();
         for Record { hold, options, zones, .. } in [first].into_iter().chain(later) {

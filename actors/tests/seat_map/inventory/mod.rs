@@ -95,7 +95,8 @@ fn run(seed: u64) -> Option<BTreeMap<String, u32>> {
 
 #[test]
 fn the_seat_map_agrees_with_brute_force() {
-    let (mut seen, mut failed) = (BTreeMap::<String, u32>::new(), Vec::new());
+    let mut seen = BTreeMap::<String, u32>::new();
+    let mut failed = Vec::new();
     let sample = testkit::sample::seeds(SEEDS, 20);
     // A sample can miss a rare situation, and then continues until it occurs.
     for seed in sample.start..sample.end + 4 * SEEDS {

@@ -128,7 +128,8 @@ impl Scene {
     /// What the channel still reserves in the zone on one leg.
     fn reserved(&self, zone: ZoneNo, leg: usize) -> u32 {
         let Some(channel) = &self.channel else { return 0 };
-        let (name, leg_only) = (self.zone_name(zone), legs(leg as u16, leg as u16 + 1));
+        let name = self.zone_name(zone);
+        let leg_only = legs(leg as u16, leg as u16 + 1);
         let quota = if channel.zone == name { channel.quota } else { 0 };
         let sold = self.on_leg(leg).filter(|record| !record.options.channel.is_empty());
         let sold: u32 = sold.filter_map(|record| record.zones.get(name)).sum();
@@ -147,8 +148,8 @@ impl Sale<'_> {
     /// Whether the counts of the zone leave the seller this many places on every leg.
     pub(crate) fn has_room(self, zone: ZoneNo, quantity: u32) -> bool {
         each_leg(self.legs).all(|leg| {
-            let (free, reserved) =
-                (self.scene.free_places(zone, leg), self.scene.reserved(zone, leg));
+            let free = self.scene.free_places(zone, leg);
+            let reserved = self.scene.reserved(zone, leg);
             match self.own_channel() {
                 Some(_) => quantity <= free.min(reserved),
                 None => quantity + reserved <= free,
@@ -271,7 +272,8 @@ impl Sale<'_> {
 
     /// Tries every set of stops at which the party could change seats.
     pub(crate) fn fewest_segments(self, zone: ZoneNo, best: &HoldBest) -> Option<usize> {
-        let (from, end) = (self.legs.from(), self.legs.to());
+        let from = self.legs.from();
+        let end = self.legs.to();
         let via = |to: u16| {
             let stop = &self.scene.open.stops[usize::from(to)];
             let first = Self { legs: legs(from, to), ..self };

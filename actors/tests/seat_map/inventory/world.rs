@@ -299,7 +299,8 @@ impl World {
     fn check_segments(&self, map: &SeatMap, before: &Scene, after: &Scene) {
         for (id, was) in before.records.iter().filter(|(_, one)| !one.segments.is_empty()) {
             let state = |id| map.view().hold(id).unwrap().state;
-            let (first, last) = (&was.segments[0], was.segments.last().unwrap());
+            let first = &was.segments[0];
+            let last = was.segments.last().unwrap();
             match after.records.get(&first.hold) {
                 // An update can join segments, but keeps the ends of the ride.
                 Some(is) => {

@@ -13,7 +13,8 @@ impl Model {
     /// The body with numbers for names and the trip's defaults.
     pub(crate) fn canonical(&self, body: &CommandBody) -> Result<CommandBody, Refusal> {
         let mut conditions = body.conditions().clone();
-        let (options, mut body) = (options_of(body), body.base().clone());
+        let options = options_of(body);
+        let mut body = body.base().clone();
         if let Some(span) = span_of(&mut body).filter(|_| !conditions.is_empty()) {
             *span = self.ride(&std::mem::take(&mut conditions), *span)?;
         }

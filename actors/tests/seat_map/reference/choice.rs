@@ -45,7 +45,8 @@ pub(crate) fn choose(
             });
         };
         assert!(*available < best.quantity);
-        let (requested, available) = (best.quantity, *available);
+        let requested = best.quantity;
+        let available = *available;
         return Err(Refusal::InsufficientStock { zone, requested, available });
     };
     if best.adjacent == Adjacent::Required {
@@ -168,7 +169,8 @@ fn fewest(model: &Model, best: &HoldBest, zone: ZoneNo, legs: Legs, quantity: us
         runs.extend(block.split(|seat| !suits.contains(seat)).map(<[SeatNo]>::len));
     }
     runs.sort_by(|a, b| b.cmp(a));
-    let (mut pieces, mut left) = (0, quantity);
+    let mut pieces = 0;
+    let mut left = quantity;
     for run in runs {
         if left > 0 {
             pieces += 1;

@@ -232,7 +232,8 @@ pub(crate) fn step() -> impl Strategy<Value = Step> {
     let instead = option::weighted(0.25, prop_oneof![5 => manage().prop_map_into(), 1 => spill]);
     let outage_ms = prop_oneof![9 => Just(0), 1 => 1..60_000_u64];
     // Unboxed, their value trees overflow the stack of a test thread in a debug build.
-    let (command, instead) = (command.boxed(), instead.boxed());
+    let command = command.boxed();
+    let instead = instead.boxed();
     let v3 = (instead, select(all_options().to_vec()), outage_ms);
     (after_ms, prop::bool::weighted(0.1), any::<(u32, bool)>(), command, v3).prop_map(
         |(after_ms, restart, (luck, without_id), drawn, (instead, options, outage_ms))| Step {

@@ -68,7 +68,8 @@ impl Consumer {
     }
 
     fn change_owner(&mut self, FeedChange { change, names, owner, .. }: &FeedChange) {
-        let (id, state) = (change.hold.unwrap(), owner.clone().unwrap());
+        let id = change.hold.unwrap();
+        let state = owner.clone().unwrap();
         let mut places =
             Vec::from_iter(names.iter().cycle().take(change.places.count() as usize).cloned());
         let old = self.owners.remove(&id);
@@ -87,9 +88,11 @@ impl Consumer {
             _ => {}
         }
         places.sort();
-        let (buyer, legs, note) =
-            (change.buyer.clone(), change.legs.unwrap(), *state.note.unwrap_or_default());
-        let (fence, expires_at) = (state.fence, state.expires_at);
+        let buyer = change.buyer.clone();
+        let legs = change.legs.unwrap();
+        let note = *state.note.unwrap_or_default();
+        let fence = state.fence;
+        let expires_at = state.expires_at;
         self.owners.insert(id, Owner { buyer, class, legs, places, fence, expires_at, note });
     }
 
@@ -102,8 +105,8 @@ impl Consumer {
     }
 
     pub(crate) fn assert_equals(&self, map: &SeatMap) {
-        let (view, Definition { open, policy, details, .. }) =
-            (map.view(), self.definition.as_ref().unwrap());
+        let view = map.view();
+        let Definition { open, policy, details, .. } = self.definition.as_ref().unwrap();
         assert_eq!((open, *policy, details), (&**map.trip(), map.policy(), map.trip_details()));
         assert_eq!(
             (self.version, self.frozen, self.closed, self.cancelled),
@@ -113,8 +116,8 @@ impl Consumer {
             self.channels,
             map.channels().map(|(one, _)| (one.name.clone(), one.clone())).collect()
         );
-        let (mut own, mut waiting) =
-            (self.waiting.clone(), Vec::from_iter(map.waitlist().iter().map(|one| one.join.hold)));
+        let mut own = self.waiting.clone();
+        let mut waiting = Vec::from_iter(map.waitlist().iter().map(|one| one.join.hold));
         // The feed does not say where a restore puts a party back.
         if map.restore_status().is_some() {
             own.sort_unstable();
@@ -123,8 +126,8 @@ impl Consumer {
         assert_eq!(own, waiting);
         let owner =
             |HoldView { id, buyer, state, legs, places, fence, expires_at, note, .. }| {
-                let (class, expires_at) =
-                    (state.class().unwrap(), state.can_expire().then_some(expires_at));
+                let class = state.class().unwrap();
+                let expires_at = state.can_expire().then_some(expires_at);
                 let places = names(map.layout(), &places);
                 (id, Owner { buyer, class, legs, places, fence, expires_at, note })
             };

@@ -87,7 +87,8 @@ pub(crate) fn fit(body: &mut CommandBody, luck: u32, map: &SeatMap, sent: &[Comm
                         take.push(seat);
                     }
                 });
-                (swap.give, swap.take) = (give, Seats::Numbers(take.into()));
+                swap.give = give;
+                swap.take = Seats::Numbers(take.into());
             }
         }
         _ => {}
@@ -96,7 +97,8 @@ pub(crate) fn fit(body: &mut CommandBody, luck: u32, map: &SeatMap, sent: &[Comm
 
 /// Adds a fence to a cancel. Names the stops of a hold, instead of its legs or as their guard.
 pub(crate) fn with_conditions(body: &CommandBody, luck: u32, map: &SeatMap) -> CommandBody {
-    let (mut base, mut conditions) = (body.base().clone(), Conditions::default());
+    let mut base = body.base().clone();
+    let mut conditions = Conditions::default();
     if let CommandBody::Cancel(cancel) = &base {
         let mut fence = Some(Fence::new(7));
         fit_fence(&mut fence, cancel.hold, luck, map);

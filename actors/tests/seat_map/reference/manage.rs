@@ -26,7 +26,8 @@ impl Model {
     }
 
     pub(crate) fn manage(&mut self, manage: &Manage) -> Outcome {
-        let (mut next, mut receipt) = (self.clone(), Receipt::default());
+        let mut next = self.clone();
+        let mut receipt = Receipt::default();
         match manage {
             Manage::Update(update) => receipt.moved = next.update(update)?,
             Manage::SetChannel(channel) => next.set_channel(channel)?,
@@ -48,7 +49,8 @@ impl Model {
     }
 
     fn cancel_trip(&mut self) {
-        (self.closed, self.cancelled) = (true, true);
+        self.closed = true;
+        self.cancelled = true;
         for at in 0..self.items.len() {
             self.revoke(at);
             self.items[at].lost = true;
@@ -76,7 +78,8 @@ impl Model {
         }
         self.check_entitled(item.id, &transfer.buyer, item.places.seats(), item.legs)?;
         let item = &mut self.items[at];
-        (item.buyer, item.fence) = (transfer.buyer.clone(), self.pos.into());
+        item.buyer = transfer.buyer.clone();
+        item.fence = self.pos.into();
         item.options.entitlements = transfer.entitlements.bits();
         Ok(())
     }
@@ -91,7 +94,8 @@ impl Model {
         for at in 0..self.items.len() {
             let mut item = self.items[at].clone();
             let legs = self.new_legs(&old, &item);
-            (item.legs, item.has_stops) = (legs.unwrap_or(item.legs), legs.is_some());
+            item.legs = legs.unwrap_or(item.legs);
+            item.has_stops = legs.is_some();
             match self.preview.get(&item.id).cloned() {
                 _ if item.state.class().is_none() => {}
                 None => item = self.renumbered(&item).expect("it keeps its names and stops"),
@@ -106,7 +110,8 @@ impl Model {
                             .into_iter()
                             .all(|(new, old)| new.0 == old.0 && (new.1 ^ old.1) & binding == 0);
                     assert!(item.state == HoldState::Blocked || alike && update.layout.is_some());
-                    (item.places, item.layout) = (places, layout);
+                    item.places = places;
+                    item.layout = layout;
                 }
                 Some(None) => unfit.push(at),
             }
@@ -168,7 +173,8 @@ impl Model {
             let name = &old.stops[usize::from(stop)].name;
             self.open.stops.iter().position(|stop| stop.name == *name).map(|at| at as u16)
         };
-        let (from, to) = (item.legs.from(), item.legs.to());
+        let from = item.legs.from();
+        let to = item.legs.to();
         match item.state {
             _ if !item.has_stops => None,
             HoldState::Blocked if item.legs == old.whole() => Some(self.open.whole()),
@@ -186,7 +192,8 @@ impl Model {
 
     /// The item with the same places in the current layout.
     pub(crate) fn renumbered(&self, item: &Item) -> Option<Item> {
-        let (old, layout) = (&item.layout, Arc::clone(&self.open.layout));
+        let old = &item.layout;
+        let layout = Arc::clone(&self.open.layout);
         let same = |&seat: &SeatNo| {
             let new = layout.seat_named(&old.seat(seat)?.name)?;
             (kinds(&layout, &[new]) == kinds(old, &[seat])).then_some(new)

@@ -17,7 +17,8 @@ pub(crate) fn all_options() -> [HoldOptions; 4] {
     let all = Attributes::KEPT.bits();
     [("", 0), ("", all), (CHANNELS[0], 0), (CHANNELS[1], all)].map(|(channel, entitlements)| {
         let mut options = HoldOptions::default();
-        (options.channel, options.entitlements) = (channel.into(), entitlements);
+        options.channel = channel.into();
+        options.entitlements = entitlements;
         options
     })
 }
@@ -47,7 +48,8 @@ pub(crate) fn manage() -> impl Strategy<Value = Manage> {
     let transfer =
         (id(), buyer(), fence(), entitlements).prop_map(|(hold, buyer, fence, entitlements)| {
             let mut transfer = Transfer::new(hold, buyer);
-            (transfer.fence, transfer.entitlements) = (fence, entitlements);
+            transfer.fence = fence;
+            transfer.entitlements = entitlements;
             Manage::Transfer(transfer)
         });
     prop_oneof![
@@ -65,9 +67,13 @@ fn channel() -> impl Strategy<Value = Manage> {
     let release = select(vec![0, 0, START_MS + 100_000]);
     (select(&CHANNELS[..]), seats, quota, release).prop_map(|(name, seats, quota, release)| {
         let mut channel = Channel::default();
-        (channel.name, channel.release_at_ms) = (name.into(), release);
+        channel.name = name.into();
+        channel.release_at_ms = release;
         match quota {
-            Some((zone, quota)) => (channel.zone, channel.quota) = (zone.into(), quota),
+            Some((zone, quota)) => {
+                channel.zone = zone.into();
+                channel.quota = quota;
+            }
             None => channel.seats = seats,
         }
         Manage::SetChannel(channel)
@@ -75,12 +81,16 @@ fn channel() -> impl Strategy<Value = Manage> {
 }
 
 fn update() -> impl Strategy<Value = Manage> {
-    let (stops, rules) = (option::weighted(0.3, stops()), option::weighted(0.4, rules()));
+    let stops = option::weighted(0.3, stops());
+    let rules = option::weighted(0.4, rules());
     let parts =
         (stops, rules, option::of(layout()), option::weighted(0.3, 0..7_u32), any::<bool>());
     parts.prop_map(|(stops, rules, layout, capacity, force)| {
         let mut update = Box::<Update>::default();
-        (update.stops, update.rules, update.layout, update.force) = (stops, rules, layout, force);
+        update.stops = stops;
+        update.rules = rules;
+        update.layout = layout;
+        update.force = force;
         update.capacities.extend(capacity.map(|capacity| ("floor".into(), capacity)));
         Manage::Update(update)
     })
@@ -104,7 +114,8 @@ fn rules() -> impl Strategy<Value = (Rules, TripPolicy)> {
     let flags = (prop::bool::weighted(0.1), any::<bool>(), any::<bool>());
     (setting(), 20_000..60_000_u64, flags).prop_map(|(setting, ttl_default_ms, flags)| {
         let mut policy = TripPolicy::default();
-        (policy.close_at_departure, policy.companion_needs_accessible) = (flags.0, flags.1);
+        policy.close_at_departure = flags.0;
+        policy.companion_needs_accessible = flags.1;
         policy.entitlements = if flags.2 { Attributes::KEPT.bits() } else { 0 };
         (Rules { ttl_default_ms, ..setting.open().rules }, policy)
     })

@@ -165,7 +165,8 @@ fn run(
     let opened_by = commands::command_id(0);
     let start = Timestamp::from_unix_ms(commands::START_MS);
     let mut map = SeatMap::open(start, first, opened_by, &open).unwrap();
-    let (store, mut settings) = (Arc::<Store>::default(), EntrySettings::default());
+    let store = Arc::<Store>::default();
+    let mut settings = EntrySettings::default();
     map.spill_to(store.clone());
     let mut twin = store.restored(&map);
     let mut model = Model::new(Arc::clone(&open));

@@ -84,7 +84,8 @@ impl Model {
 
     pub(crate) fn credit_outage(&mut self, ms: u64) {
         for item in self.items.iter_mut().filter(|item| item.state.can_expire()) {
-            (item.deadline, item.cap_from) = (item.deadline.plus_ms(ms), item.cap_from.plus_ms(ms));
+            item.deadline = item.deadline.plus_ms(ms);
+            item.cap_from = item.cap_from.plus_ms(ms);
         }
     }
 
@@ -100,7 +101,8 @@ impl Model {
         command: &Command,
         real: &Outcome,
     ) -> Outcome {
-        (self.at, self.pos) = (at, pos);
+        self.at = at;
+        self.pos = pos;
         self.remember(|finished| finished.plus_ms(REMEMBER_MS) > at);
         let mut expired = 0;
         for item in &mut self.items {
@@ -353,7 +355,8 @@ impl Model {
     }
 
     fn swap(&mut self, swap: &Swap) -> Outcome {
-        let (give, take) = (numbers(&swap.give), numbers(&swap.take));
+        let give = numbers(&swap.give);
+        let take = numbers(&swap.take);
         self.check_seats(&take)?;
         if give.is_empty() || give.len() != take.len() {
             let wanted = (give.len() as u32).max(1);

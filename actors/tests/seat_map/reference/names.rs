@@ -20,18 +20,22 @@ fn looks(open: &Open) -> String {
 pub(crate) fn run(setting: &Setting, steps: &[(Step, u64)]) {
     let version = ClusterVersion::V6;
     let position = |index| LogPosition::new(LogIndex::new(index), 3);
-    let (mut at, open) = (Timestamp::from_unix_ms(START_MS), Arc::new(setting.open()));
+    let mut at = Timestamp::from_unix_ms(START_MS);
+    let open = Arc::new(setting.open());
     let opened = || {
         let mut map = SeatMap::open(at, position(1), command_id(0), &open).unwrap();
         map.spill_to(Arc::<Store>::default());
         map.configure(version.into());
         map
     };
-    let (mut map, mut twin) = (opened(), opened());
-    let (mut definitions, mut sent) = (vec![open], Vec::new());
+    let mut map = opened();
+    let mut twin = opened();
+    let mut definitions = vec![open];
+    let mut sent = Vec::new();
     for (index, (step, bits)) in (2..).zip(steps) {
         at = at.plus_ms(step.after_ms % 3_000);
-        let (pos, mut plain) = (position(index), step.command(index, &map, &sent, version));
+        let pos = position(index);
+        let mut plain = step.command(index, &map, &sent, version);
         if let CommandBody::Manage(manage) = &mut plain.body
             && let Manage::Update(update) = &mut **manage
             && sent.iter().all(|earlier: &Command| earlier.id != plain.id)

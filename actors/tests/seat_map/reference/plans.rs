@@ -13,19 +13,22 @@ use crate::plan_check::{assert_follows, needs_force};
 use crate::store::Store;
 
 pub(crate) fn run(setting: &Setting, steps: &[(Step, u64)], version: ClusterVersion) {
-    let (mut at, position) =
-        (Timestamp::from_unix_ms(START_MS), |index| LogPosition::new(LogIndex::new(index), 3));
+    let mut at = Timestamp::from_unix_ms(START_MS);
+    let position = |index| LogPosition::new(LogIndex::new(index), 3);
     let mut map = SeatMap::open(at, position(1), command_id(0), &Arc::new(setting.open())).unwrap();
-    let (store, mut consumer, mut sent) =
-        (Arc::<Store>::default(), Consumer::default(), Vec::new());
+    let store = Arc::<Store>::default();
+    let mut consumer = Consumer::default();
+    let mut sent = Vec::new();
     map.configure(version.into());
     consume(&mut consumer, &mut map, |_| ());
     map.spill_to(store.clone());
     for (index, (step, bits)) in (2..).zip(steps) {
         // Short pauses leave more holds to be moved.
         at = at.plus_ms(step.after_ms % 3_000);
-        let (pos, mut command) = (position(index), step.command(index, &map, &sent, version));
-        let (before, mut plan) = (expired(&map, at, pos), None);
+        let pos = position(index);
+        let mut command = step.command(index, &map, &sent, version);
+        let before = expired(&map, at, pos);
+        let mut plan = None;
         if let CommandBody::Manage(manage) = &mut command.body
             && let Manage::Update(update) = &mut **manage
             && sent.iter().all(|earlier| earlier.id != command.id)
@@ -72,7 +75,8 @@ pub(crate) fn vary(update: &mut Update, old: &Layout, mut bits: u64) {
         }
         let kind = ZoneKind::GeneralAdmission { capacity: 3 };
         spec.zones.insert(3, ZoneSpec { name: "lawn".into(), kind });
-        let (from, to) = (&old.zones()[below(3)], &spec.zones[below(4)]);
+        let from = &old.zones()[below(3)];
+        let to = &spec.zones[below(4)];
         if (from.kind == ZoneKind::Numbered) == (to.kind == ZoneKind::Numbered) {
             update.zone_mapping.insert(from.name.to_string(), to.name.to_string());
         }
@@ -86,7 +90,10 @@ pub(crate) fn vary(update: &mut Update, old: &Layout, mut bits: u64) {
         details.id = stop.name.to_string();
         match below(8) {
             0 => stop.name = "renamed".into(),
-            1 => (stop.name, details.id) = ("stop 0".into(), String::new()),
+            1 => {
+                stop.name = "stop 0".into();
+                details.id = String::new();
+            }
             2 => details.expected_departure_ms = START_MS + 7,
             _ => {}
         }

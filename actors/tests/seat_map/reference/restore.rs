@@ -63,14 +63,21 @@ struct World {
 
 pub(crate) fn run(setting: &Setting, steps: &[(Step, u64)], story: &Story) {
     let rig = Rig::new(setting.open(), Timestamp::from_unix_ms(START_MS));
-    let (sent, revoked) = Default::default();
-    let mut world = World { rig, sent, revoked, undisturbed: None, is_disrupted: false };
+    let mut world = World {
+        rig,
+        sent: Default::default(),
+        revoked: Default::default(),
+        undisturbed: None,
+        is_disrupted: false,
+    };
     let (before, during) = steps.split_at(story.restore_at.min(steps.len()));
     let mut backup = world.rig.backup();
     for (index, step) in before.iter().enumerate() {
         if index == story.backup_at && world.rig.map.is_some() {
             backup = world.rig.backup();
-            (world.revoked, world.undisturbed, world.is_disrupted) = Default::default();
+            world.revoked = Default::default();
+            world.undisturbed = Default::default();
+            world.is_disrupted = Default::default();
         }
         if index == story.delete_at {
             world.send(Manage::Delete { archive: index % 2 == 0, force: true }.into());
@@ -122,7 +129,8 @@ impl World {
 
     fn apply(&mut self, command: &Command) -> Outcome {
         use Manage::{CancelTrip, CancelTripIf, Delete, Update};
-        let (before, places) = (self.bookings(), self.sold());
+        let before = self.bookings();
+        let places = self.sold();
         let outcome = self.rig.send(command);
         let after = self.bookings();
         let manage = command.body.manage();
@@ -147,8 +155,10 @@ impl World {
         let booking = |(id, hold): (HoldId, HoldView)| {
             let own = self.rig.map().hold_details(id).unwrap().options;
             let mut options = HoldOptions::default();
-            (options.channel, options.entitlements) = (own.channel.clone(), own.entitlements);
-            let (is_transferred, count) = (self.rig.map().is_transferred(id), hold.places.count());
+            options.channel = own.channel.clone();
+            options.entitlements = own.entitlements;
+            let is_transferred = self.rig.map().is_transferred(id);
+            let count = hold.places.count();
             let booking = Booking { buyer: hold.buyer, is_transferred, count, options };
             own.split_of().is_none().then_some((id, booking))
         };
@@ -157,7 +167,8 @@ impl World {
 
     fn restore(&mut self, backup: &SeatMap, during: &[(Step, u64)], story: &Story) {
         let choices = preferring(if story.prefers_later { Prefer::Later } else { Prefer::Earlier });
-        let (mut during, mut losses) = (during.iter(), BTreeSet::new());
+        let mut during = during.iter();
+        let mut losses = BTreeSet::new();
         let mut delayed = Vec::<Command>::new();
         let first_plan = self.rig.plan(backup, &choices).unwrap();
         for limit in story.crashes.iter().copied().chain([usize::MAX; 20]) {
@@ -189,12 +200,14 @@ impl World {
 
     /// Returns false if the step has become outdated.
     fn apply_step(&mut self, step: &Command, announced: &BTreeSet<HoldId>) -> bool {
-        let (before, floor) = (self.bookings(), self.rig.map.as_ref().map(SeatMap::position));
+        let before = self.bookings();
+        let floor = self.rig.map.as_ref().map(SeatMap::position);
         if let Err(refusal) = self.rig.send(step) {
             assert_eq!((refusal.code(), self.bookings()), ("VERSION_MISMATCH", before));
             return false;
         }
-        let (mut after, sold) = (self.bookings(), self.sold());
+        let mut after = self.bookings();
+        let sold = self.sold();
         for (id, booking) in before {
             match after.remove(&id) {
                 Some(kept) => assert_eq!(kept, booking),

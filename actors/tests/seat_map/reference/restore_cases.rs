@@ -56,13 +56,17 @@ fn a_deleted_trip_returns_as_it_was_just_before_the_deletion() {
     let mut rig = minibus();
     rig.ok(class("saver", 3, |_| ()));
     rig.ok(channel("floor=4"));
-    let (kept, cancelled) = (rig.book(in_class("saver", hold("1A"))), rig.book(hold("1B")));
-    let (standing, blocked) = (rig.book(by_agent(hold("3"))), rig.ok(block("2B")));
-    let (backup, fence) = (rig.backup(), rig.get(kept).fence);
+    let kept = rig.book(in_class("saver", hold("1A")));
+    let cancelled = rig.book(hold("1B"));
+    let standing = rig.book(by_agent(hold("3")));
+    let blocked = rig.ok(block("2B"));
+    let backup = rig.backup();
+    let fence = rig.get(kept).fence;
     rig.ok(cancel(cancelled, ""));
     rig.ok(cancel(standing, "1"));
     rig.ok(transfer(kept, "bob"));
-    let (newer, unpaid) = (rig.book(hold("1B")), rig.ok(hold("2A")));
+    let newer = rig.book(hold("1B"));
+    let unpaid = rig.ok(hold("2A"));
     rig.delete();
 
     let plan = rig.restore(&backup, Prefer::Earlier);
@@ -88,7 +92,8 @@ fn old_commands_and_fences_do_not_act_on_a_returned_booking() {
     rig.send(&first).unwrap();
     rig.ok(confirm(booking));
     rig.send(&partial).unwrap();
-    let (backup, mut old) = (rig.backup(), Conditions::default());
+    let backup = rig.backup();
+    let mut old = Conditions::default();
     old.fence = Some(rig.get(booking).fence.get());
     rig.delete();
     rig.restore(&backup, Prefer::Earlier);
@@ -103,13 +108,16 @@ fn a_forced_swap_is_undone_and_later_sales_and_cancellations_stay() {
     let first = rig.command(hold("1A"));
     rig.send(&first).unwrap();
     rig.ok(confirm(first.id.into()));
-    let (pair, backup) = (rig.book(hold("2A 2B")), rig.backup());
-    let (single, fence) = (HoldId::from(first.id), rig.get(pair).fence);
+    let pair = rig.book(hold("2A 2B"));
+    let backup = rig.backup();
+    let single = HoldId::from(first.id);
+    let fence = rig.get(pair).fence;
     let granted = rig.send(&first);
     rig.ok(forced(&vehicle(rows(["8A 8B"]))));
     assert_eq!([pair, single].map(|id| rig.places(id)), ["8A 8B", ""]);
     rig.ok(cancel(pair, "8B"));
-    let (later, standing) = (rig.book(hold("8B")), rig.book(hold("2")));
+    let later = rig.book(hold("8B"));
+    let standing = rig.book(hold("2"));
 
     let plan = rig.restore(&backup, Prefer::Earlier);
     let all = [pair, single, later, standing];
@@ -131,7 +139,8 @@ fn the_preferred_sale_keeps_a_contested_seat_unless_a_live_booking_would_end() {
     for (prefer, others, places, items) in cases {
         let mut rig = minibus();
         rig.book(hold(&format!("2A {others}")));
-        let (earlier, backup) = (rig.book(hold("1A")), rig.backup());
+        let earlier = rig.book(hold("1A"));
+        let backup = rig.backup();
         rig.reopen(rows(["1A 1B", "2A 2B"]));
         let later = rig.book(hold("1A"));
         let plan = rig.restore(&backup, prefer);
@@ -174,7 +183,8 @@ fn a_split_booking_returns_and_moves_back_as_a_whole() {
         let mut rig = Rig::new(definition(rows(["1A 1B"])), Timestamp::default());
         rig.book(hold_on("1A", 0, 1));
         rig.book(hold_on("1B", 1, 2));
-        let (booking, backup) = (rig.book(split(1)), rig.backup());
+        let booking = rig.book(split(1));
+        let backup = rig.backup();
         let segments = |rig: &Rig| rig.map().hold_details(booking).unwrap().segments;
         let before = segments(&rig);
         rig.ok(mistake);
@@ -193,8 +203,10 @@ fn a_part_of_a_bundle_returns_unless_its_bundle_has_ended_or_the_backup_lacks_it
         rig.ok(step(part, BundleAction::Confirm));
         part
     };
-    let (kept, ended) = (sell(&mut rig, "1A"), sell(&mut rig, "1B"));
-    let (backup, newer) = (rig.backup(), sell(&mut rig, "2A"));
+    let kept = sell(&mut rig, "1A");
+    let ended = sell(&mut rig, "1B");
+    let backup = rig.backup();
+    let newer = sell(&mut rig, "2A");
     rig.delete();
     let ledger = Ledger::new(&backup, &rig.changes, None).unwrap();
     let parts = ledger.revoked_parts().map(|part| (part.id, part.trips[0].to_string()));
@@ -212,10 +224,11 @@ fn a_part_of_a_bundle_returns_unless_its_bundle_has_ended_or_the_backup_lacks_it
 #[test]
 fn a_running_restore_allows_only_checkouts_and_refuses_a_step_that_they_have_outdated() {
     let mut rig = minibus();
-    let (booking, backup) = (rig.book(hold("1A 1B 2A")), rig.backup());
+    let booking = rig.book(hold("1A 1B 2A"));
+    let backup = rig.backup();
     rig.reopen(rows(["1A 1B", "2A 2B"]));
-    let (doomed, expiring) =
-        (rig.ok(hold("1A 1B")), rig.ok(hold_for("bob", "1", Span::Whole, 1000)));
+    let doomed = rig.ok(hold("1A 1B"));
+    let expiring = rig.ok(hold_for("bob", "1", Span::Whole, 1000));
     let (plan, steps) = rig.begin(&backup, &Choices::default());
     assert_eq!(item(&plan, doomed), (Ends, true, true));
     rig.now = rig.now.plus_ms(2_000);
@@ -266,7 +279,8 @@ fn a_sale_after_a_wanted_update_returns_and_undoing_that_update_is_a_loss() {
     let mut rig = minibus();
     let backup = rig.backup();
     rig.ok(vehicle(rows(["0A 1A 1B", "2A 2B"])));
-    let (existing, added) = (rig.book(hold("2A")), rig.book(hold("0A")));
+    let existing = rig.book(hold("2A"));
+    let added = rig.book(hold("0A"));
     let only_update = rig.plan(&backup, &Choices::default()).unwrap();
     assert_eq!(notes(&only_update), [("undoes the update of the layout", false)]);
     rig.delete();
@@ -285,7 +299,8 @@ fn later_sales_for_other_times_or_beyond_an_allocation_are_losses() {
     rig.ok(channel("2B"));
     rig.book(in_class("saver", hold("1A")));
     rig.ok(CommandBody::CloseSales);
-    let (backup, mut next_day) = (rig.backup(), definition(rows(["1A 1B", "2A 2B"])));
+    let backup = rig.backup();
+    let mut next_day = definition(rows(["1A 1B", "2A 2B"]));
     next_day.stops[0].departs_at = Some(Timestamp::from_unix_ms(HOUR_MS / 2));
     rig.delete();
     rig.ok(CommandBody::Open(next_day.into()));
@@ -306,7 +321,8 @@ fn a_removed_class_a_sold_quota_and_an_order_that_was_booked_again_are_losses() 
     let mut rig = minibus();
     let order = |seat| with(hold(seat), |options| options.reference = "o-1".into());
     rig.ok(channel("floor=6"));
-    let (first, backup) = (rig.book(order("1A")), rig.backup());
+    let first = rig.book(order("1A"));
+    let backup = rig.backup();
     rig.reopen(rows(["1A 1B", "2A 2B"]));
     rig.ok(class("saver", 1, |_| ()));
     rig.book(order("2A"));
@@ -320,7 +336,8 @@ fn a_removed_class_a_sold_quota_and_an_order_that_was_booked_again_are_losses() 
 #[test]
 fn a_preferred_hold_does_not_cost_a_booking_its_return() {
     let mut rig = minibus();
-    let (booking, backup) = (rig.book(hold("1A 1B 2A")), rig.backup());
+    let booking = rig.book(hold("1A 1B 2A"));
+    let backup = rig.backup();
     rig.reopen(rows(["1A 1B", "2A 2B"]));
     let cart = rig.ok(hold("1A 1B"));
     let plan = rig.restore(&backup, Prefer::Later);

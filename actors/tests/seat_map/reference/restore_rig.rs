@@ -29,8 +29,16 @@ pub(crate) struct Rig {
 
 impl Rig {
     pub(crate) fn new(open: Open, now: Timestamp) -> Self {
-        let (map, changes, retired, store, consumer) = Default::default();
-        let mut rig = Self { map, now, changes, checks: true, index: 1, retired, store, consumer };
+        let mut rig = Self {
+            map: Default::default(),
+            now,
+            changes: Default::default(),
+            checks: true,
+            index: 1,
+            retired: Default::default(),
+            store: Default::default(),
+            consumer: Default::default(),
+        };
         rig.ok(CommandBody::Open(Arc::new(open)));
         rig
     }
@@ -45,7 +53,8 @@ impl Rig {
 
     pub(crate) fn send(&mut self, command: &Command) -> Outcome {
         self.index += 1;
-        let (at, pos) = (self.now, LogPosition::new(LogIndex::new(self.index), 0));
+        let at = self.now;
+        let pos = LogPosition::new(LogIndex::new(self.index), 0);
         let Some(mut map) = self.map.take() else { return self.open(pos, command) };
         let twin = self.checks.then(|| self.store.restored(&map));
         let outcome = self.record(&mut map, |map| map.apply(at, pos, command));

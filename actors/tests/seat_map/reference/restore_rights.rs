@@ -20,7 +20,8 @@ fn sell_part(rig: &mut Rig, seat: &str) -> HoldId {
 fn a_retry_after_the_idempotency_window_does_not_run_again() {
     for archive in [false, true] {
         let mut rig = minibus();
-        let (standing, seated) = (rig.book(hold("5")), rig.book(hold("1A")));
+        let standing = rig.book(hold("5"));
+        let seated = rig.book(hold("1A"));
         let bodies = [cancel(standing, "1"), cancel(standing, "1"), transfer(seated, "bob")];
         let commands = bodies.map(|body| rig.command(body));
         rig.send(&commands[0]).unwrap();
@@ -80,7 +81,8 @@ fn a_returned_part_ends_if_its_bundle_was_cancelled_during_the_restore() {
 #[test]
 fn a_part_stays_ended_if_the_deletion_interrupted_the_cancellation_of_its_bundle() {
     let mut rig = minibus();
-    let (part, backup) = (sell_part(&mut rig, "1A"), rig.backup());
+    let part = sell_part(&mut rig, "1A");
+    let backup = rig.backup();
     rig.ok(step(part, BundleAction::Begin(IntentKind::Cancel.into())));
     rig.delete();
     assert_eq!(Vec::from_iter(rig.changes.cancelled_bundles()), [(part, rig.now)]);
@@ -90,7 +92,8 @@ fn a_part_stays_ended_if_the_deletion_interrupted_the_cancellation_of_its_bundle
 #[test]
 fn a_lost_booking_returns_once_the_operator_has_cancelled_the_later_one() {
     let mut rig = minibus();
-    let (earlier, backup) = (rig.book(hold("1A 1B 2A")), rig.backup());
+    let earlier = rig.book(hold("1A 1B 2A"));
+    let backup = rig.backup();
     rig.reopen(rows(["1A 1B", "2A 2B"]));
     let later = rig.book(hold("1A 1B"));
     rig.restore(&backup, Prefer::Earlier);
@@ -110,7 +113,8 @@ fn a_party_that_loses_its_table_gets_another_or_is_a_loss() {
             rig.ok(rules(|_, policy| policy.whole_units = true));
         };
         furnish(&mut rig);
-        let (earlier, other) = (rig.book(hold("K1 K2")), rig.book(hold(others)));
+        let earlier = rig.book(hold("K1 K2"));
+        let other = rig.book(hold(others));
         let backup = rig.backup();
         rig.reopen(rows(["1A"]));
         furnish(&mut rig);
@@ -202,7 +206,8 @@ fn a_sale_between_a_restore_and_the_next_mistake_is_an_earlier_one() {
 fn a_sale_under_a_raised_capacity_is_a_later_one() {
     for (prefer, expected) in [(Prefer::Earlier, ["10", ""]), (Prefer::Later, ["", "10"])] {
         let mut rig = minibus();
-        let (earlier, backup) = (rig.book(hold("10")), rig.backup());
+        let earlier = rig.book(hold("10"));
+        let backup = rig.backup();
         let mut larger = rows(["1A 1B", "2A 2B"]);
         larger.zones[1].kind = ZoneKind::GeneralAdmission { capacity: 40 };
         rig.ok(vehicle(larger));
@@ -215,7 +220,8 @@ fn a_sale_under_a_raised_capacity_is_a_later_one() {
 #[test]
 fn a_payment_that_has_begun_does_not_end_for_a_returning_booking() {
     let mut rig = minibus();
-    let (earlier, backup) = (rig.book(hold("10")), rig.backup());
+    let earlier = rig.book(hold("10"));
+    let backup = rig.backup();
     rig.reopen(rows(["1A 1B", "2A 2B"]));
     let paying = rig.ok(hold("1"));
     rig.ok(pay(paying, 60_000));
@@ -226,7 +232,8 @@ fn a_payment_that_has_begun_does_not_end_for_a_returning_booking() {
 #[test]
 fn a_part_that_was_transferred_back_was_spared_until_then() {
     let mut rig = minibus();
-    let (part, backup) = (sell_part(&mut rig, "1A"), rig.backup());
+    let part = sell_part(&mut rig, "1A");
+    let backup = rig.backup();
     rig.ok(transfer(part, "eve"));
     rig.now = rig.now.plus_ms(1_000);
     rig.ok(transfer(part, "ann"));
@@ -254,7 +261,8 @@ fn a_split_booking_that_was_joined_and_restored_returns_after_a_deletion() {
     let mut rig = minibus();
     rig.ok(vehicle(rows(["1A 1B"])));
     let others = [hold_on("1A", 0, 1), hold_on("1B", 1, 2)].map(|body| rig.book(body));
-    let (booking, backup) = (rig.book(split(1)), rig.backup());
+    let booking = rig.book(split(1));
+    let backup = rig.backup();
     let segments = |rig: &Rig| rig.map().hold_details(booking).unwrap().segments;
     let before = segments(&rig);
     rig.ok(forced(&update(|it| it.stops = Some(stops("AC")))));
@@ -275,7 +283,8 @@ fn a_booking_keeps_its_whole_ride_across_backups_with_other_segments() {
         rig.ok(vehicle(rows(["1A 1B"])));
         rig.book(hold_on("1A", 0, 1));
         rig.book(hold_on("1B", 1, 2));
-        let (booking, with_segments) = (rig.book(split(1)), rig.backup());
+        let booking = rig.book(split(1));
+        let with_segments = rig.backup();
         for names in ["AC", "ABC"] {
             rig.ok(forced(&update(|it| it.stops = Some(stops(names)))));
         }
@@ -292,7 +301,8 @@ fn a_booking_keeps_its_whole_ride_across_backups_with_other_segments() {
 #[test]
 fn a_restore_from_after_a_mistake_does_not_make_that_mistake_final() {
     let mut rig = minibus();
-    let (blocked, before) = (rig.ok(block("1A 2A")), rig.backup());
+    let blocked = rig.ok(block("1A 2A"));
+    let before = rig.backup();
     rig.ok(forced(&vehicle(rows(["1A 1B"]))));
     rig.ok(vehicle(rows(["1A 1B", "2A 2B"])));
     let after = rig.backup();

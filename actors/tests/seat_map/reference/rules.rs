@@ -12,7 +12,8 @@ impl Model {
     }
 
     pub(crate) fn check_free(&self, seats: &[SeatNo], legs: Legs) -> Result<(), Refusal> {
-        let (mut blocking, mut retry_at) = (InlineVec::new(), None);
+        let mut blocking = InlineVec::new();
+        let mut retry_at = None;
         for &seat in seats {
             for (owned, id, state) in self.owners(seat) {
                 if !owned.overlaps(legs) {

@@ -87,7 +87,8 @@ impl Model {
                 .hold_quantity(*hold, &HoldQuantity { buyer, zone, quantity, legs, ttl_ms });
         }
         let real = self.offers.get(hold).cloned().ok_or(Refusal::UnknownHold).map(|places| {
-            let (fence, expires_at) = (Fence::default(), Timestamp::default());
+            let fence = Fence::default();
+            let expires_at = Timestamp::default();
             Reply::Held(Grant { hold: *hold, fence, expires_at, legs: resolved(legs), places })
         });
         self.hold_best(*hold, request, &real)

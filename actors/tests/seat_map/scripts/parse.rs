@@ -16,7 +16,8 @@ pub(crate) struct Line<'a> {
 
 impl<'a> Line<'a> {
     pub(crate) fn new(text: &'a str) -> Self {
-        let (mut words, mut keys) = (Vec::new(), BTreeMap::new());
+        let mut words = Vec::new();
+        let mut keys = BTreeMap::new();
         for word in text.split_whitespace() {
             match word.split_once('=') {
                 Some((key, value)) => assert!(keys.insert(key, value).is_none(), "twice: {word}"),

@@ -163,7 +163,9 @@ impl Printer {
             if hold.buyer.is_anonymous() { String::new() } else { format!(" by {}", hold.buyer) };
         let class = hold.state.class().expect("a live hold takes its places for something");
         let places = self.places(&hold.places);
-        let (name, legs, at) = (self.name(hold.id), legs(hold.legs), fence(hold.fence));
+        let name = self.name(hold.id);
+        let legs = legs(hold.legs);
+        let at = fence(hold.fence);
         format!("{name} {class}{buyer}: {places} on {legs}, fence {at}{until}{note}\n")
     }
 

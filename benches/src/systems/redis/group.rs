@@ -32,7 +32,8 @@ impl Group {
     ) -> io::Result<Self> {
         let mut group = Self::default();
         for _ in 0..=replicas {
-            let (folder, ports) = (tempfile::tempdir()?, Ports::take(&[0])?);
+            let folder = tempfile::tempdir()?;
+            let ports = Ports::take(&[0])?;
             let address = ports.address(0);
             let mut command = Command::new(program);
             command.args(["--bind", "127.0.0.1", "--port", &address.port().to_string()]);

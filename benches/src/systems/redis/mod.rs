@@ -177,7 +177,8 @@ impl Redis {
     ) -> io::Result<RedisLane> {
         let wire = Wire::connect(self.group.primary()).await?;
         let scripts = self.scripts.clone();
-        let (pending, wait) = (VecDeque::new(), wait_for_replica);
+        let pending = VecDeque::new();
+        let wait = wait_for_replica;
         Ok(RedisLane { wire, scripts, asking, wait, pending, unconfirmed: Vec::new() })
     }
 }
@@ -232,7 +233,8 @@ impl Lane for RedisLane {
         let mut digits = [(); 3].map(|()| itoa::Buffer::new());
         let [count, buyer, ttl] = &mut digits;
         let count = count.format(keys.len()).as_bytes();
-        let (buyer, ttl) = (buyer.format(ask.buyer).as_bytes(), ttl.format(ask.ttl_s).as_bytes());
+        let buyer = buyer.format(ask.buyer).as_bytes();
+        let ttl = ttl.format(ask.ttl_s).as_bytes();
         let out = &mut self.wire.out;
         let mut run = |script: &[u8], arguments: &[&[u8]]| {
             let mut words: Vec<&[u8]> = vec![b"EVALSHA", script, count];
@@ -290,7 +292,8 @@ impl RedisLane {
             }
             return Ok(true);
         };
-        let (mut end, mut granted) = (0, Vec::new());
+        let mut end = 0;
+        let mut granted = Vec::new();
         let one_by_one = ask.step == Step::Hold && self.asking == RedisStrategy::SetNx;
         for _ in 0..if one_by_one { ask.places() } else { 1 } {
             let Some((value, after)) = self.wire.peek(end)? else { return Ok(false) };

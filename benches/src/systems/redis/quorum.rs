@@ -100,7 +100,8 @@ impl RedisQuorum {
     /// # Errors
     /// If connecting fails.
     pub async fn lanes(&self, count: u32) -> io::Result<Vec<impl Lane + use<>>> {
-        let (client, id_prefix) = (self.client().await?, rand::random());
+        let client = self.client().await?;
+        let id_prefix = rand::random();
         Ok((0..count).map(|_| QuorumLane::new(client.clone(), id_prefix)).collect())
     }
 

@@ -155,7 +155,8 @@ async fn answer_batch(wire: &mut Wire, batch: &mut Vec<Change>) -> io::Result<()
 /// with the offset from before their fsync, and their next report is the periodic one. After
 /// `WAIT`, the question arrives when the fsync is done.
 pub(super) fn request_durability(wire: &mut Wire, replicas: u8, timeout: Duration) {
-    let (replicas, timeout) = (replicas.to_string(), timeout.as_millis().to_string());
+    let replicas = replicas.to_string();
+    let timeout = timeout.as_millis().to_string();
     write_command(&mut wire.out, &[b"WAIT", replicas.as_bytes(), timeout.as_bytes()]);
     write_command(&mut wire.out, &[b"WAITAOF", b"1", replicas.as_bytes(), timeout.as_bytes()]);
 }
@@ -163,7 +164,8 @@ pub(super) fn request_durability(wire: &mut Wire, replicas: u8, timeout: Duratio
 /// Reads the replies to [`request_durability`]. A timeout shows only in their counts.
 pub(super) async fn is_durable(wire: &mut Wire, replicas: u8) -> io::Result<bool> {
     let _received = wire.reply().await?;
-    let (local, remote) = (wire.reply().await?, wire.reply().await?);
+    let local = wire.reply().await?;
+    let remote = wire.reply().await?;
     Ok(local == "1" && remote.parse().is_ok_and(|count: u8| count >= replicas))
 }
 
@@ -185,7 +187,8 @@ impl Lane for QuorumLane {
     fn ask(&mut self, ask: &SeatRequest, token: u32) {
         let id = u128::from(self.id_prefix.get()) << 64 | u128::from(ask.buyer);
         let order = Order { id: HoldId::from_u128(id).expect("the id is not zero"), ask: *ask };
-        let (client, action) = (self.client.clone(), Action::of(ask.step));
+        let client = self.client.clone();
+        let action = Action::of(ask.step);
         self.calls.push(async move { Ok((token, client.change(action, order).await?)) });
     }
 

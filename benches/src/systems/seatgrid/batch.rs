@@ -55,10 +55,12 @@ impl Lane for BatchLane {
         if !self.filling.as_ref().is_some_and(fits) {
             self.seal();
         }
-        let (commands, tokens) = (Vec::new(), Vec::new());
+        let commands = Vec::new();
+        let tokens = Vec::new();
         let since = Instant::now();
         let batch = self.filling.get_or_insert(Batch { trip, commands, tokens, since, wire: None });
-        let (tag, command) = (batch.tokens.len() as u32, Some(request.into_wire()));
+        let tag = batch.tokens.len() as u32;
+        let command = Some(request.into_wire());
         batch.commands.push(PipelineCommand { tag, command, ..Default::default() });
         batch.tokens.push(token);
     }

@@ -54,7 +54,8 @@ impl Launch {
 
     fn dev_command(self, program: &Path, ports: &Ports) -> Command {
         let Self { shards, reserve_mib, passivate_after_s, has_edge, .. } = self;
-        let (first, http) = (ports.address(0).port(), ports.address(HTTP_PORT));
+        let first = ports.address(0).port();
+        let http = ports.address(HTTP_PORT);
         let mut command = Command::new(program);
         command.args(["dev", "--no-samples", "--no-restart", "--dir", "data", "--port"]);
         command.arg(first.to_string()).args(["--shards", &shards.to_string()]);
@@ -75,7 +76,8 @@ impl Launch {
         let Self { shards, passivate_after_s, .. } = self;
         let nodes = [0, 1, 2].map(|node| {
             let [client, peer, admin] = [0, 100, 200].map(|offset| ports.address(offset + node));
-            let (id, via) = (node + 1, links[usize::from(node)].address());
+            let id = node + 1;
+            let via = links[usize::from(node)].address();
             format!(
                 "{{ id = {id}, client = '{client}', peer = '{peer}', peer_via = '{via}', \
                  admin = '{admin}' }}"

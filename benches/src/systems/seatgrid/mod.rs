@@ -92,8 +92,10 @@ impl Seatgrid {
     }
 
     async fn try_start(program: &Path, launch: Launch) -> io::Result<Self> {
-        let (folder, ports) = (tempfile::tempdir()?, Ports::take(&PORTS)?);
-        let (first, http) = (ports.address(0).port(), ports.address(HTTP_PORT));
+        let folder = tempfile::tempdir()?;
+        let ports = Ports::take(&PORTS)?;
+        let first = ports.address(0).port();
+        let http = ports.address(HTTP_PORT);
         let admins = [200, 201, 202].map(|offset| ports.address(offset));
         let (servers, _links) = launch.spawn(program, folder.path(), ports)?;
         let endpoints: Vec<String> =
@@ -144,7 +146,9 @@ impl Seatgrid {
         let layout = layout(workload.seats);
         let stops: Vec<String> = (0..=workload.legs).map(|stop| stop.to_string()).collect();
         let open = |number: u32| {
-            let (client, layout, stops) = (self.client.clone(), layout.clone(), stops.clone());
+            let client = self.client.clone();
+            let layout = layout.clone();
+            let stops = stops.clone();
             let trip = trip(self.epoch, number);
             async move {
                 let request = OpenTrip::with_wire_layout(&trip, layout).stop_names(stops);

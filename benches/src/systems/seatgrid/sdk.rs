@@ -32,7 +32,8 @@ impl SdkLane {
 
 impl Lane for SdkLane {
     fn ask(&mut self, ask: &SeatRequest, token: u32) {
-        let (client, trip) = (self.client.clone(), trip(self.epoch, ask.trip));
+        let client = self.client.clone();
+        let trip = trip(self.epoch, ask.trip);
         let id = &mut self.holds[token as usize];
         match ask.step {
             Step::Hold => {
@@ -73,7 +74,8 @@ impl Seller for SdkSeller {
     }
 
     async fn change(&self, action: Action, Order { id, ask }: Order) -> io::Result<Answer> {
-        let (client, trip) = (&self.client, trip(self.epoch, ask.trip));
+        let client = &self.client;
+        let trip = trip(self.epoch, ask.trip);
         Ok(match action {
             Action::Hold => {
                 answer(client.hold(Hold { id, ..hold(&trip, &ask) }).await, Answer::Held)

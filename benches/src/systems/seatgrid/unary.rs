@@ -43,7 +43,9 @@ impl UnaryLane {
         let known = leaders::known_by(endpoint).await?;
         let node = |endpoint: &String| leaders::connect(endpoint).map(InventoryClient::new);
         let nodes = known.nodes.iter().map(node).collect::<io::Result<_>>()?;
-        let (client, holds, in_flight) = (client.clone(), HashMap::new(), Calls::new());
+        let client = client.clone();
+        let holds = HashMap::new();
+        let in_flight = Calls::new();
         Ok(Self { client, nodes, leaders: known.leaders, epoch, holds, in_flight })
     }
 }

@@ -20,7 +20,8 @@ pub(in crate::commands) fn write_history(
         Judgement::Contradiction => (Tone::Bad, "CONTRADICTION"),
     };
     let Verdict { calls, holds, trips, .. } = verdict;
-    let (holds, trips) = (counted(*holds, "hold"), counted(*trips, "trip"));
+    let holds = counted(*holds, "hold");
+    let trips = counted(*trips, "trip");
     let about = format!("{} for {holds} on {trips}", counted(*calls, "recorded call"));
     let sentence = match verdict.judgement {
         Judgement::Consistent => {

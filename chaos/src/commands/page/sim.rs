@@ -110,7 +110,8 @@ fn facts(plan: &Plan, report: &Report, all: &Verdict) -> Vec<(&'static str, Stri
         facts.push(("planted bug", mutant.name().to_owned()));
     }
     if all.seeds > 1 {
-        let (seeds, bad) = (all.seeds, all.failed.len());
+        let seeds = all.seeds;
+        let bad = all.failed.len();
         let shown = if bad == 0 { "showing the first seed" } else { "showing the first failure" };
         facts.push(("seeds", format!("{seeds} simulated, {bad} failed; {shown}")));
     }

@@ -98,7 +98,8 @@ fn run_plan(args: &Args) -> Result<Verdict> {
     let plan = Plan::read(&args.plan).map_err(|error| anyhow!("{error}\n{hint}"))?;
     let beside = std::env::current_exe()?.with_file_name("seatgrid");
     let mut options = Options::new(args.binary.clone().unwrap_or(beside));
-    (options.mutant, options.sqlite) = (args.mutant, args.sqlite);
+    options.mutant = args.mutant;
+    options.sqlite = args.sqlite;
     let binary = &options.binary;
     ensure!(
         binary.is_file(),
@@ -126,7 +127,8 @@ fn run_plan(args: &Args) -> Result<Verdict> {
 }
 
 async fn repeat(args: &Args, plan: &Plan, options: &Options, outcome: &mut Outcome) -> Result<()> {
-    let (began, mut seed) = (Instant::now(), args.seed);
+    let began = Instant::now();
+    let mut seed = args.seed;
     let parent = args.keep.clone().unwrap_or_else(std::env::temp_dir);
     std::fs::create_dir_all(&parent).with_context(|| parent.display().to_string())?;
     loop {

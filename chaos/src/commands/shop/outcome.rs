@@ -75,7 +75,8 @@ impl fmt::Display for Outcome {
 
 impl fmt::Display for Run {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (report, seconds) = (&self.report, |ms: u64| ms as f64 / 1e3);
+        let report = &self.report;
+        let seconds = |ms: u64| ms as f64 / 1e3;
         writeln!(f, "seed {}: {}", report.seed, report.deployment)?;
         for fired in &report.fired {
             write!(

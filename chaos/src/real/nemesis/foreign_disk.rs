@@ -86,7 +86,8 @@ fn take_back(dir: &Path) -> io::Result<()> {
 fn copy(from: &Path, to: &Path) -> io::Result<()> {
     fs::create_dir_all(to)?;
     for entry in fs::read_dir(from)? {
-        let (path, to) = (entry?.path(), to.to_owned());
+        let path = entry?.path();
+        let to = to.to_owned();
         let to = to.join(path.file_name().unwrap_or_default());
         let copied = if path.is_dir() { copy(&path, &to) } else { fs::copy(&path, &to).map(drop) };
         match copied {
@@ -103,7 +104,8 @@ mod tests {
 
     #[test]
     fn a_node_has_its_own_data_again() {
-        let (mine, other) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let mine = tempfile::tempdir().unwrap();
+        let other = tempfile::tempdir().unwrap();
         for (dir, text) in [(&mine, "mine"), (&other, "other")] {
             fs::create_dir(dir.path().join("wal")).unwrap();
             fs::write(dir.path().join("wal/segment"), text).unwrap();

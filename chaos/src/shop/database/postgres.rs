@@ -45,7 +45,8 @@ impl Postgres {
             .prefix("seatgrid-postgres-")
             .permissions(Permissions::from_mode(0o700))
             .tempdir()?;
-        let (password, password_file) = (secret()?, home.path().join("password"));
+        let password = secret()?;
+        let password_file = home.path().join("password");
         std::fs::write(&password_file, &password)?;
         if geteuid().is_root() {
             for path in [home.path(), &password_file] {

@@ -35,7 +35,8 @@ pub(in crate::shop) struct Proxy {
 impl Proxy {
     pub(super) async fn start(target: SocketAddr) -> io::Result<Self> {
         let listener = TcpListener::bind("127.0.0.1:0").await?;
-        let (address, mode) = (listener.local_addr()?, watch::Sender::new(Mode::Forward));
+        let address = listener.local_addr()?;
+        let mode = watch::Sender::new(Mode::Forward);
         let _listener = JoinSet::from_iter([accept(listener, target, mode.clone())]);
         Ok(Self { address, mode, _listener })
     }
@@ -89,10 +90,11 @@ async fn forward(
     server: &mut TcpStream,
     mode: &watch::Sender<Mode>,
 ) -> io::Result<()> {
-    let ((mut from_client, mut to_client), (mut from_server, mut to_server)) =
-        (client.split(), server.split());
+    let (mut from_client, mut to_client) = client.split();
+    let (mut from_server, mut to_server) = server.split();
     let requests = async {
-        let (mut buffer, mut is_marked) = (vec![0; CHUNK_BYTES], false);
+        let mut buffer = vec![0; CHUNK_BYTES];
+        let mut is_marked = false;
         while let length @ 1.. = from_client.read(&mut buffer).await? {
             let chunk = &buffer[..length];
             let outcome = inspect(chunk, &mut is_marked, mode);

@@ -32,8 +32,8 @@ fn merge(object: &mut Value, fields: Value) {
 impl Account {
     fn new_object(&mut self, kind: &str, prefix: &str, mut fields: Value) -> Value {
         self.last_id += 1;
-        let (id, now_s) =
-            (format!("{prefix}_{:08}", self.last_id), jiff::Timestamp::now().as_second());
+        let id = format!("{prefix}_{:08}", self.last_id);
+        let now_s = jiff::Timestamp::now().as_second();
         merge(&mut fields, json!({"id": id, "object": kind, "created": now_s}));
         fields
     }

@@ -93,7 +93,8 @@ fn refund(account: &mut Account, params: &Params) -> Result<Value, Response> {
 }
 
 fn list(account: &Account, path: &str, params: &Params) -> Value {
-    let (intent, after) = (params.get(INTENT), params.get("starting_after"));
+    let intent = params.get(INTENT);
+    let after = params.get("starting_after");
     // Ids ascend.
     let mut objects = account.all(path.trim_end_matches('s')).filter(|object| {
         intent.is_none_or(|id| object[INTENT] == **id)

@@ -80,7 +80,8 @@ pub(super) struct Provider {
 impl Provider {
     pub(super) async fn start() -> Result<Self> {
         let listener = TcpListener::bind("127.0.0.1:0").await?;
-        let (url, state) = (format!("http://{}", listener.local_addr()?), Arc::default());
+        let url = format!("http://{}", listener.local_addr()?);
+        let state = Arc::default();
         let routes = Router::new().route("/v1/{*path}", axum::routing::any(handle));
         let server = axum::serve(listener, routes.with_state(Arc::clone(&state)));
         Ok(Self { url, state, _server: JoinSet::from_iter([server.into_future()]) })
@@ -92,7 +93,8 @@ impl Provider {
             let events = &mut state.account.events;
             *events = events.iter().rev().flat_map(|event| [event, event]).cloned().collect();
         }
-        (state.mode, state.requests) = (mode, 0);
+        state.mode = mode;
+        state.requests = 0;
     }
 
     /// Whether the present fault has affected a request or an event.
@@ -176,13 +178,15 @@ fn sign(payload: &str) -> String {
 /// Stripe's library.
 #[doc(hidden)]
 pub fn samples() -> Result<Vec<Value>> {
-    let (mut account, mut samples) = (Account::default(), Vec::new());
+    let mut account = Account::default();
+    let mut samples = Vec::new();
     let mut create = || {
         let intent = account.create_intent(1_500, "eur", json!({"seatgrid_booking_id": "b"}));
         samples.push(json!({"object": intent}));
         super::api::text(&intent, "id")
     };
-    let (paid, abandoned) = (create()?, create()?);
+    let paid = create()?;
+    let abandoned = create()?;
     account.charge(&paid, false);
     account.charge(&paid, true);
     api::execute(&mut account, "POST", &format!("payment_intents/{abandoned}/cancel"), &[].into());

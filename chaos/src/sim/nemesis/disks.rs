@@ -137,7 +137,8 @@ fn flip(bytes: &mut [u8], choice: u64, newest: usize) {
 /// fragment would be indistinguishable from stale data in a recycled segment.
 fn misdirect(bytes: &mut [u8], rng: &mut super::SeededRng) {
     let sectors = (written(bytes) / SECTOR_BYTES) as u64;
-    let (count, room) = (rng.between(1, 4), bytes.len() as u64 / SECTOR_BYTES as u64);
+    let count = rng.between(1, 4);
+    let room = bytes.len() as u64 / SECTOR_BYTES as u64;
     if sectors < count + 2 || room < count {
         return;
     }

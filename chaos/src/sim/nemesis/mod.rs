@@ -101,7 +101,8 @@ impl Nemesis {
         rng: SeededRng,
         events: Vec<Event>,
     ) -> Self {
-        let (schedule, fired) = (BTreeMap::new(), BTreeMap::new());
+        let schedule = BTreeMap::new();
+        let fired = BTreeMap::new();
         Self {
             cluster,
             exits,
@@ -175,7 +176,8 @@ impl Nemesis {
     /// Heals all faults and cancels pending ones. Nodes in `spared` are not restarted.
     pub fn rest(&mut self, spared: Vec<u64>) {
         self.schedule.clear();
-        (self.armed_power_cut, self.armed_install_failure) = (None, None);
+        self.armed_power_cut = None;
+        self.armed_install_failure = None;
         let trace = &self.cluster.world.trace;
         trace.line(format_args!("the faults stop; {:?} stays down", spared.first()));
         for node in spared.iter().skip(1) {
@@ -285,7 +287,8 @@ impl Nemesis {
         self.cluster.notice_repairs();
         let under_load = self.cluster.world.oracle.said_yes_within(LOAD_MS);
         let ms = self.rng.between(*FAULT_MS.start(), *FAULT_MS.end());
-        let (from_ms, first) = (self.cluster.world.trace.now_ms(), self.tasks);
+        let from_ms = self.cluster.world.trace.now_ms();
+        let first = self.tasks;
         if let Some(details) = self.inject(event.fault, ms).await {
             let name = event.fault.name();
             let fired = self.fired.entry(name).or_default();

@@ -53,11 +53,12 @@ pub(super) async fn damaged_snapshots(
 /// reads.
 pub(super) async fn clock_jump(nemesis: &mut Nemesis, mut script: Script) -> Result<(), String> {
     let (leader, _) = restart_all(nemesis, Timing::production()).await?;
-    let (mut open, mut policy) = (coach(1), TripPolicy::default());
+    let mut open = coach(1);
+    let mut policy = TripPolicy::default();
     let arrival_ms = nemesis.cluster.machines[&leader].clock.wall_ms() + DAY_MS;
     let last_stop = open.stops.last_mut().expect("a coach has stops");
-    (last_stop.arrives_at, policy.archive_after_ms) =
-        (Some(Timestamp::from_unix_ms(arrival_ms)), 1);
+    last_stop.arrives_at = Some(Timestamp::from_unix_ms(arrival_ms));
+    policy.archive_after_ms = 1;
     let trip = script
         .open_with(0, CommandBody::Manage(Manage::Open(Arc::new(open), policy).into()))
         .await?;
@@ -88,7 +89,8 @@ pub(super) async fn book_with_snapshots(
     script: &mut Script,
 ) -> Result<Vec<(TripId, Command)>, String> {
     restart_all(nemesis, Timing::production()).await?;
-    let (mut trips, mut bookings) = (Vec::new(), Vec::new());
+    let mut trips = Vec::new();
+    let mut bookings = Vec::new();
     for shard in 0..nemesis.cluster.world.shards {
         trips.push(script.open(shard).await?);
     }
@@ -111,7 +113,8 @@ pub(super) async fn write_snapshots(nemesis: &mut Nemesis) -> Result<(), String>
         let shards = cluster.running.values().flat_map(|process| &process.shards);
         Vec::from_iter(shards.map(|(_, replica)| replica.status()))
     };
-    let (wanted, mut retry_at) = (indexes(&steps.0.cluster), Instant::now());
+    let wanted = indexes(&steps.0.cluster);
+    let mut retry_at = Instant::now();
     let has_all = |cluster: &mut Cluster| {
         // A snapshot that is being written makes a replica ignore the request.
         if retry_at <= Instant::now() {

@@ -25,10 +25,12 @@ const STEP_DOWN: Duration = Duration::from_secs(3);
 
 pub(super) async fn wrong_clock(nemesis: &mut Nemesis, mut script: Script) -> Result<(), String> {
     let (leader, _) = restart_all(nemesis, Timing::production()).await?;
-    let (node, nodes) = (nemesis.cluster.within_minority(leader), nemesis.cluster.world.nodes);
+    let node = nemesis.cluster.within_minority(leader);
+    let nodes = nemesis.cluster.world.nodes;
     let all = Vec::from_iter((node..node + nodes).map(|n| (n - 1) % nodes + 1));
     let (majority, late) = all.split_at(all.len() / 2 + 1);
-    let (trip, mut steps) = (script.open(0).await?, Steps(nemesis));
+    let trip = script.open(0).await?;
+    let mut steps = Steps(nemesis);
     for offset_ms in OFFSETS_MS {
         steps.begin(&format!("the leader's clock steps by {offset_ms} ms"));
         sell_on(node, &mut steps, &mut script, &trip).await?;

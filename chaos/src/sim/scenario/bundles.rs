@@ -20,7 +20,8 @@ const PARTS: u64 = 3;
 const CONFIRM_CALLS: u64 = 2 * PARTS + 2;
 
 pub(super) async fn run(nemesis: &mut Nemesis, mut script: Script) -> Result<(), String> {
-    let (nodes, shards) = (nemesis.cluster.world.nodes, nemesis.cluster.world.shards);
+    let nodes = nemesis.cluster.world.nodes;
+    let shards = nemesis.cluster.world.shards;
     let timing = nemesis.cluster.machines[&1].timing;
     restart(nemesis, &Vec::from_iter(1..=nodes), timing).await?;
     wait_for_leaders(nemesis).await?;
@@ -30,9 +31,11 @@ pub(super) async fn run(nemesis: &mut Nemesis, mut script: Script) -> Result<(),
     let hold = CommandBody::HoldBest(best(BuyerId::default(), 1, Span::Whole, 0));
     for round in 0..2 * CONFIRM_CALLS {
         // The client either releases the bundle afterwards, or is gone as well.
-        let (calls, releases) = (round / 2, round % 2 == 0);
+        let calls = round / 2;
+        let releases = round % 2 == 0;
         let request = BundleRequest::new(client, &trips, &hold);
-        let (lead, id) = (request.lead_trip(), request.id);
+        let lead = request.lead_trip();
+        let id = request.id;
         Coordinator::new(client).stopping_after(round % PARTS).hold(&request, false).await;
         if Coordinator::new(client).hold(&request, true).await != Some(true) {
             return Err(format!("the retry of bundle {id} did not get free seats"));
@@ -57,7 +60,8 @@ async fn wait_for_leaders(nemesis: &mut Nemesis) -> Result<(), String> {
 
 /// Opens one trip for each part, on different shards if there are enough.
 async fn open_trips(script: &mut Script, shards: u32) -> Result<Vec<TripId>, String> {
-    let (mut trips, mut number) = (Vec::new(), 0);
+    let mut trips = Vec::new();
+    let mut number = 0;
     while trips.len() < PARTS as usize {
         number += 1;
         let trip = TripId::new(&format!("{PREFIX}step-{number}")).map_err(|why| why.to_string())?;
@@ -77,7 +81,8 @@ async fn race_for_a_seat(client: &mut Client, mut trips: Vec<TripId>) -> Result<
     let one = BundleRequest::new(client, &trips, &hold);
     trips.reverse();
     let other = BundleRequest::new(client, &trips, &hold);
-    let (first, second) = (Coordinator::new(client), Coordinator::new(client));
+    let first = Coordinator::new(client);
+    let second = Coordinator::new(client);
     match join(first.hold(&one, false), second.hold(&other, false)).await {
         (Some(first), Some(second)) if first != second => Ok(()),
         results => Err(format!("two bundles for one seat returned {results:?}")),

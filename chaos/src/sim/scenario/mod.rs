@@ -177,7 +177,8 @@ async fn wait_for_stable_leaders(
     failed: Option<u64>,
 ) -> Result<u64, String> {
     let started_at = Instant::now();
-    let (mut previous, mut since) = (None, started_at);
+    let mut previous = None;
+    let mut since = started_at;
     while since < started_at + ELECTION_DEADLINE {
         let cluster = &nemesis.cluster;
         let leader = |shard| cluster.leader(shard).filter(|&node| Some(node) != failed);
@@ -190,7 +191,10 @@ async fn wait_for_stable_leaders(
                     return Ok(nodes[0]);
                 }
             }
-            _ => (previous, since) = (leaders, Instant::now()),
+            _ => {
+                previous = leaders;
+                since = Instant::now();
+            }
         }
         nemesis.work_until(Instant::now() + POLL_INTERVAL).await;
     }

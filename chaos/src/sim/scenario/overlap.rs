@@ -120,7 +120,8 @@ async fn call_with_overlap(
     script: &mut Script,
     trip: &TripId,
 ) -> tokio::task::JoinHandle<()> {
-    let (mut client, trip) = (script.client.fork(), trip.clone());
+    let mut client = script.client.fork();
+    let trip = trip.clone();
     delay_requests(world, FIRST_DELAY_MS);
     let call = tokio::spawn(async move { drop(client.call(&trip, hold(HALF, TTL_MS)).await) });
     sleep(Duration::from_millis(1)).await;

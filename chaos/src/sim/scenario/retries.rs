@@ -81,7 +81,8 @@ struct Retries {
 impl Retries {
     async fn prepare(nemesis: &mut Nemesis, mut script: Script) -> Result<Self, String> {
         restart_all(nemesis, Timing::production()).await?;
-        let (trip, started_at) = (script.open(0).await?, Instant::now());
+        let trip = script.open(0).await?;
+        let started_at = Instant::now();
         let booking = script.execute(&trip, hold(4, TTL_DEFAULT_MS)).await?.id.into();
         script.execute(&trip, confirm(booking, LatePolicy::Refuse)).await?;
         let cancel = Cancel { hold: booking, part: Part::Quantity(1) };

@@ -112,7 +112,8 @@ impl Script {
 
 /// A hold of standing places.
 pub(super) fn hold(quantity: u32, ttl_ms: u64) -> CommandBody {
-    let (buyer, zone) = (BuyerId::default(), ZoneRef::Name("standing".into()));
+    let buyer = BuyerId::default();
+    let zone = ZoneRef::Name("standing".into());
     CommandBody::HoldQuantity(HoldQuantity { buyer, zone, quantity, legs: Span::Whole, ttl_ms })
 }
 

@@ -57,7 +57,8 @@ impl Splits<'_> {
             leader.step_membership(&target).await.map_err(|error| error.to_string())
         };
         step(&[1, 2]).await?;
-        let (membership, result) = (leader.membership(), leader.split(at).await);
+        let membership = leader.membership();
+        let result = leader.split(at).await;
         if result != Err(SplitError::Busy) {
             return Err(format!("a split under {:?} returned {result:?}", membership.voter_sets));
         }
@@ -117,7 +118,8 @@ impl Splits<'_> {
     /// snapshot. Node 1 then loses its disk, so the child exists only if node 2 has forked.
     async fn followers_get_the_parents_snapshot(&mut self) -> Result<(), String> {
         let (at, trip) = self.begin("followers get the parent's snapshot").await?;
-        let (world, leader) = (self.steps.0.cluster.world.clone(), self.replica(1)?);
+        let world = self.steps.0.cluster.world.clone();
+        let leader = self.replica(1)?;
         self.disconnect(3);
         let previous = self.snapshot(&leader).await?;
         world.placement.lock().stalled = Some(1);
@@ -157,7 +159,8 @@ impl Splits<'_> {
 
     async fn power_cut_during_the_fork(&mut self) -> Result<(), String> {
         let (at, trip) = self.begin("power cut during the fork").await?;
-        let (cluster, shard) = (&self.steps.0.cluster, self.replica(1)?.for_shard(at));
+        let cluster = &self.steps.0.cluster;
+        let shard = self.replica(1)?.for_shard(at);
         cluster.machines.values().for_each(|machine| machine.spindle.slow((20, 40)));
         cluster.world.begin_split(at);
         let generation = || shard.snapshots().current().map(|view| view.generation());

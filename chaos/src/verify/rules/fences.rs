@@ -20,7 +20,8 @@ pub(super) fn check(facts: &Facts<'_>) -> Findings {
         {
             findings.report.checked += 1;
             if first != second {
-                let (id, lines) = (history.hold(held.hold), (held.line, booked.line));
+                let id = history.hold(held.hold);
+                let lines = (held.line, booked.line);
                 let text = format!(
                     "hold {id} was granted with fence {first} (line {}) and confirmed with fence \
                      {second} (line {})",

@@ -25,8 +25,10 @@ pub(super) fn check(facts: &Facts<'_>) -> Findings {
         };
         findings.report.checked += 1;
         if let Some((why, other)) = wrong {
-            let (trip, id) = (facts.history.trip(call.trip), facts.history.hold(call.hold));
-            let (kind, line) = (call.kind.name(), call.line);
+            let trip = facts.history.trip(call.trip);
+            let id = facts.history.hold(call.hold);
+            let kind = call.kind.name();
+            let line = call.line;
             let answer = match call.outcome {
                 Outcome::Ok => "was acknowledged",
                 _ => "was refused",
@@ -58,8 +60,8 @@ fn check_success<'a>(facts: &Facts<'a>, summary: &HoldSummary, call: &Call) -> W
         }
         _ => {}
     }
-    let (released, confirmed) =
-        (summary.release.acknowledged(history), summary.confirm.acknowledged(history));
+    let released = summary.release.acknowledged(history);
+    let confirmed = summary.confirm.acknowledged(history);
     if call.kind == Kind::Confirm
         && let Some(released) = released
     {
@@ -125,8 +127,8 @@ fn check_refusal<'a>(facts: &Facts<'a>, summary: &HoldSummary, call: &Call) -> W
         }
         Reason::HoldExpired => {
             let held = summary.hold.acknowledged(history)?;
-            let (at_ms, ends_ms) =
-                (call.at_ms?.get(), summary.ends_at_least_ms(history, call.position?.get())?);
+            let at_ms = call.at_ms?.get();
+            let ends_ms = summary.ends_at_least_ms(history, call.position?.get())?;
             let why = format!(
                 "with {code}, {} ms before its deadline (line {})",
                 ends_ms.saturating_sub(at_ms),

@@ -87,7 +87,8 @@ fn claims(facts: &Facts<'_>, findings: &mut Findings) -> Vec<Claim> {
 
 /// Why a hold certainly still owned its seats when another was granted.
 fn why_owned(facts: &Facts<'_>, owner: &Claim, next: &Claim) -> Option<&'static str> {
-    let (history, summary) = (facts.history, &facts.summaries[owner.hold as usize]);
+    let history = facts.history;
+    let summary = &facts.summaries[owner.hold as usize];
     // A request takes effect after every position seen before it was sent.
     let before = |asked: Option<u64>| {
         asked.is_some_and(|us| {
@@ -120,7 +121,8 @@ fn contradiction(
     let seat = history.seat(next.seat);
     let leg = (owner.legs != Legs::ALL || next.legs != Legs::ALL).then_some(leg);
     let trip = history.trip(next.trip);
-    let (first, second) = (facts.name(owner.hold), facts.name(next.hold));
+    let first = facts.name(owner.hold);
+    let second = facts.name(next.hold);
     let id = history.hold(owner.hold);
     let next_id = history.hold(next.hold);
     let place = place(trip, &seat, leg);

@@ -97,7 +97,8 @@ fn claims(facts: &Facts<'_>) -> Vec<Claim> {
 
 /// Whether the hold may have owned its seats at or after `position` and so caused the refusal.
 fn may_own(facts: &Facts<'_>, claim: &Claim, refused: &Call, position: u64) -> bool {
-    let (history, summary) = (facts.history, &facts.summaries[claim.hold as usize]);
+    let history = facts.history;
+    let summary = &facts.summaries[claim.hold as usize];
     if summary.hold.asked_us.is_some_and(|us| us > refused.completed_us) {
         return false;
     }

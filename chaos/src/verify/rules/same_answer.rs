@@ -32,7 +32,8 @@ pub(super) fn check(facts: &Facts<'_>) -> Findings {
         };
         findings.report.checked += 1;
         if let Some(difference) = difference {
-            let (kind, id) = (call.kind.name(), facts.history.hold(call.hold));
+            let kind = call.kind.name();
+            let id = facts.history.hold(call.hold);
             let text = format!(
                 "trip {}: the {kind} of hold {id} was acknowledged on line {}, and on line {} \
                  {difference}",

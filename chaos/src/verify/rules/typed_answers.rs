@@ -12,8 +12,10 @@ pub(super) fn check(facts: &Facts<'_>) -> Findings {
     for call in facts.history.calls() {
         findings.report.checked += u64::from(call.outcome != Outcome::Unknown);
         if call.outcome == Outcome::Defect {
-            let (trip, id) = (facts.history.trip(call.trip), facts.history.hold(call.hold));
-            let (kind, line) = (call.kind.name(), call.line);
+            let trip = facts.history.trip(call.trip);
+            let id = facts.history.hold(call.hold);
+            let kind = call.kind.name();
+            let line = call.line;
             let text = format!(
                 "trip {trip}: the {kind} of hold {id} (line {line}) is valid but was rejected as \
                  invalid"

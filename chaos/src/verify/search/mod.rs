@@ -62,7 +62,8 @@ fn contradiction(
 ) -> Contradiction {
     let calls = facts.history.calls();
     let call = &calls[calls.partition_point(|call| call.line < line)];
-    let (history, blocked_by) = (facts.history, blocked_by.unwrap_or(call.hold));
+    let history = facts.history;
+    let blocked_by = blocked_by.unwrap_or(call.hold);
     let other = facts.summaries[blocked_by as usize].described_by(history);
     let other = other.filter(|_| blocked_by != call.hold);
     let shared = other.and_then(|other| call.legs.shared(other.legs).map(|leg| (other, leg)));
@@ -80,8 +81,10 @@ fn contradiction(
         (None, Kind::Hold) => "no earlier call can explain it".to_owned(),
         (None, _) => "the hold has lost its seats in every order".to_owned(),
     };
-    let (id, line) = (history.hold(call.hold), call.line);
-    let (kind, outcome) = (call.kind.name(), call.outcome.name());
+    let id = history.hold(call.hold);
+    let line = call.line;
+    let kind = call.kind.name();
+    let outcome = call.outcome.name();
     let text = format!(
         "{place}: no order of the calls explains line {line} ({kind} of {id}, outcome \
          {outcome}): {why}"

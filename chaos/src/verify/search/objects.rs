@@ -49,7 +49,8 @@ impl Objects {
         seats.sort_unstable();
         seats.dedup();
         let object_of = link(facts, &seats);
-        let (holds, refusals) = (Vec::new(), Vec::new());
+        let holds = Vec::new();
+        let refusals = Vec::new();
         let mut objects = Self { seats, object_of, holds, refusals, passed_over: 0 };
         for (hold, summary) in (0..).zip(&facts.summaries) {
             if let Some(call) = granted(facts, summary) {
@@ -213,7 +214,8 @@ fn op(action: Action, invoked_us: u64, call: &Call) -> Op {
 
 /// Adds a hold's operations to an object.
 fn add(facts: &Facts<'_>, object: &mut Object, hold: u32, seats: &[u32]) {
-    let (history, summary) = (facts.history, &facts.summaries[hold as usize]);
+    let history = facts.history;
+    let summary = &facts.summaries[hold as usize];
     let Some((call, asked_us)) = granted(facts, summary).zip(summary.hold.maybe_us) else { return };
     let own = wanted(facts, call, seats);
     let held = summary.hold.acknowledged(history);

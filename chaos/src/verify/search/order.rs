@@ -153,7 +153,8 @@ impl Search<'_> {
         uncertainty.may_be_booked |= unknown_effect.uncertainty.may_be_booked;
         uncertainty.may_be_cancelled |= unknown_effect.uncertainty.may_be_cancelled;
         uncertainty.may_be_another |= unknown_effect.uncertainty.may_be_another;
-        let (hold, uncertainty) = (unknown_effect.hold, *uncertainty);
+        let hold = unknown_effect.hold;
+        let uncertainty = *uncertainty;
         let all = std::mem::take(&mut self.configurations);
         self.configurations = all
             .into_iter()
@@ -194,7 +195,8 @@ impl Search<'_> {
         let mut left: Vec<Configuration> =
             std::mem::take(&mut self.configurations).into_iter().collect();
         let mut seen: BTreeSet<Configuration> = left.iter().cloned().collect();
-        let (mut after, mut blocked_by) = (BTreeSet::new(), None);
+        let mut after = BTreeSet::new();
+        let mut blocked_by = None;
         while let Some((done, state)) = left.pop() {
             if done & 1 << bit != 0 {
                 after.insert((done & !(1 << bit), state));

@@ -63,18 +63,21 @@ impl Bundler {
 
     /// Two or three dates in a random order.
     fn dates(&mut self) -> Vec<TripId> {
-        let (first, step) = (self.caller.below(DATES), 1 + self.caller.below(DATES - 1));
+        let first = self.caller.below(DATES);
+        let step = 1 + self.caller.below(DATES - 1);
         (0..2 + self.caller.below(2)).map(|nth| trip((first + nth * step) % DATES)).collect()
     }
 
     /// Each part has its own places, class and time to live.
     async fn buy_journey(&mut self) {
-        let (dates, hold) = (self.dates(), self.caller.hold(0));
+        let dates = self.dates();
+        let hold = self.caller.hold(0);
         let mut request = BundleRequest::new(&mut self.caller.0, &dates, &hold);
         for part in &mut request.parts {
             let ttl_ms = TTL_MIN_MS + self.caller.below(2_000);
             if self.caller.below(3) > 0 {
-                let (buyer, legs) = (self.caller.buyer(), self.caller.ride());
+                let buyer = self.caller.buyer();
+                let legs = self.caller.ride();
                 part.hold = CommandBody::HoldBest(best(buyer, 1, legs, ttl_ms));
             }
             part.options = self.caller.options(300);
@@ -83,7 +86,8 @@ impl Bundler {
     }
 
     async fn buy_season(&mut self) {
-        let (trips, mut dates) = (Vec::from_iter((0..DATES).map(trip)), Vec::new());
+        let trips = Vec::from_iter((0..DATES).map(trip));
+        let mut dates = Vec::new();
         for trip in &trips {
             let Some(date) = self.caller.0.query(trip, Date::of).await else { return };
             dates.push(date);
@@ -116,7 +120,8 @@ impl Bundler {
     /// Two bundles want the same seats in opposite trip order.
     async fn race_for_seats(&mut self) {
         let seats = Seats::Names(self.caller.seats().into_iter().map(Into::into).collect());
-        let (buyer, legs) = (self.caller.buyer(), self.caller.ride());
+        let buyer = self.caller.buyer();
+        let legs = self.caller.ride();
         let hold = CommandBody::Hold(Hold { buyer, seats, legs, ttl_ms: 2 * TTL_MIN_MS });
         let mut dates = self.dates();
         let one = BundleRequest::new(&mut self.caller.0, &dates, &hold);
@@ -131,7 +136,8 @@ impl Bundler {
     pub(super) async fn buy(&mut self, request: &BundleRequest) {
         let mut held = match self.caller.below(5) {
             0 => {
-                let (one, other) = (self.coordinator(), self.coordinator());
+                let one = self.coordinator();
+                let other = self.coordinator();
                 let (one, other) = join(one.hold(request, true), other.hold(request, true)).await;
                 one.or(other)
             }
@@ -152,7 +158,8 @@ impl Bundler {
 
     /// Extends the bundle, begins its payment, lets parts expire, or releases a single part.
     async fn prepare(&mut self, request: &BundleRequest) {
-        let (trip, hold) = (self.any_trip(request), request.id);
+        let trip = self.any_trip(request);
+        let hold = request.id;
         let body = match self.caller.below(8) {
             0 => CommandBody::Extend(Extend { hold, ttl_ms: 4 * TTL_MIN_MS }),
             1 => CommandBody::BeginPayment(BeginPayment { hold, window_ms: 0 }),
@@ -166,10 +173,13 @@ impl Bundler {
 
     /// Confirms the bundle, while or before another caller confirms or releases it.
     async fn settle(&mut self, request: &BundleRequest) {
-        let (id, trip, other_trip) = (request.id, self.any_trip(request), self.any_trip(request));
+        let id = request.id;
+        let trip = self.any_trip(request);
+        let other_trip = self.any_trip(request);
         let policies = [None, Some(LatePolicy::Refuse), Some(LatePolicy::Reacquire)];
         let [late, other_late] = [(); 2].map(|()| policies[self.caller.below(3) as usize]);
-        let (first, other) = (self.coordinator().confirm(trip, id, late), self.coordinator());
+        let first = self.coordinator().confirm(trip, id, late);
+        let other = self.coordinator();
         self.bought.push((Instant::now(), request.lead_trip().clone(), id));
         let release = CommandBody::Release(Release { hold: id });
         match self.caller.below(8) {

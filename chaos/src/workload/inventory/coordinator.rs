@@ -52,7 +52,8 @@ pub(crate) struct Coordinator {
 
 impl Coordinator {
     pub(crate) fn new(client: &mut Client) -> Self {
-        let (client, calls) = (Mutex::new(client.fork()), AtomicU64::new(0));
+        let client = Mutex::new(client.fork());
+        let calls = AtomicU64::new(0);
         Self { client, max_calls: u64::MAX, calls, max_delay_ms: 0 }
     }
 
@@ -135,7 +136,8 @@ impl Coordinator {
         is_confirmed: Option<bool>,
     ) -> Option<bool> {
         let client = self.client.lock();
-        let (world, code) = (client.world(), result.as_ref().map_err(|why| why.code()));
+        let world = client.world();
+        let code = result.as_ref().map_err(|why| why.code());
         let calls = self.calls.load(Ordering::Relaxed).min(self.max_calls);
         world.trace.line(format_args!("{request} of bundle {bundle}, {calls} calls: {code:?}"));
         if let Some(is_confirmed) = is_confirmed {
@@ -172,7 +174,8 @@ impl Trips for Coordinator {
                 (_, decision) => Some(decision.ok_or_else(unknown)?),
             };
         }
-        let (name, shard) = (trip.clone(), client.shard(trip));
+        let name = trip.clone();
+        let shard = client.shard(trip);
         let read = move |map: &SeatMap| {
             let answered = decision.as_ref().map(|(answer, status)| (answer, Some(&**status)));
             let part = part_response(map, &name, shard, bundle, answered)?;

@@ -105,10 +105,12 @@ struct Caller(Client);
 impl Caller {
     /// A hold of a random kind, without options.
     fn hold(&mut self, ttl_ms: u64) -> CommandBody {
-        let (buyer, legs) = (self.buyer(), self.ride());
+        let buyer = self.buyer();
+        let legs = self.ride();
         match self.below(6) {
             0 => {
-                let (zone, quantity) = (ZoneRef::Number(STANDING), 1 + self.below(3) as u32);
+                let zone = ZoneRef::Number(STANDING);
+                let quantity = 1 + self.below(3) as u32;
                 CommandBody::HoldQuantity(HoldQuantity { buyer, zone, quantity, legs, ttl_ms })
             }
             1 | 2 => {
@@ -139,7 +141,8 @@ impl Caller {
 
     /// One seat of a date, or sometimes a whole row.
     fn seats(&mut self) -> Vec<String> {
-        let (row, only) = (1 + self.below(ROWS), self.below(5));
+        let row = 1 + self.below(ROWS);
+        let only = self.below(5);
         let letters = (0..).zip('A'..='D').filter(|(index, _)| only == *index || only == 4);
         letters.map(|(_, letter)| format!("{row}{letter}")).collect()
     }

@@ -30,7 +30,8 @@ impl Caller {
             let classes = (0..CLASSES.len()).map(|index| Manage::SetClass(class(index)));
             let opening = Manage::Open(definition, policy(number == 1));
             for manage in Vec::from_iter([opening].into_iter().chain(classes)) {
-                let (trip, body) = (trip(number), CommandBody::from(manage));
+                let trip = trip(number);
+                let body = CommandBody::from(manage);
                 while !matches!(self.0.call(&trip, body.clone()).await, Called::Decided(_)) {
                     if !open() {
                         return false;
@@ -96,19 +97,25 @@ impl Caller {
             // A channel without places is removed.
             0 => {}
             1 => channel.seats = self.seats(),
-            _ => (channel.zone, channel.quota) = ("seats".to_owned(), 1 + self.below(3) as u32),
+            _ => {
+                channel.zone = "seats".to_owned();
+                channel.quota = 1 + self.below(3) as u32;
+            }
         }
         self.call(&trip(number), Manage::SetChannel(channel)).await;
     }
 
     /// Swaps the vehicle, changes the rules, or removes a stop for a moment.
     pub(super) async fn update(&mut self, number: u64) {
-        let (trip, definition, mut update) = (trip(number), coach(number), Update::default());
+        let trip = trip(number);
+        let definition = coach(number);
+        let mut update = Update::default();
         update.force = self.below(4) > 0;
         match self.below(5) {
             0 => update.rules = Some((definition.rules, policy(self.below(2) == 0))),
             1 | 2 => {
-                let (first, end) = (self.below(2) as u32, (ROWS - self.below(2)) as u32);
+                let first = self.below(2) as u32;
+                let end = (ROWS - self.below(2)) as u32;
                 let rows = if number == SHUTTLE { 2 * first..2 * first + 1 } else { first..end };
                 update.layout = Some(with_table(rows));
             }
@@ -127,17 +134,20 @@ impl Caller {
 
 /// Creates the class with this index in [`CLASSES`], or resets its limit.
 fn class(index: usize) -> ClassUpdate {
-    let (mut update, is_nested) = (ClassUpdate::default(), index > 0);
+    let mut update = ClassUpdate::default();
+    let is_nested = index > 0;
     update.name = CLASSES[index].to_owned();
     update.zone = if is_nested { "seats" } else { "" }.to_owned();
-    (update.limit, update.rank) = (Some(LIMITS[index]), Some(index as u32));
+    update.limit = Some(LIMITS[index]);
+    update.rank = Some(index as u32);
     update.nested = Some(is_nested);
     update
 }
 
 fn policy(no_single_gaps: bool) -> TripPolicy {
     let mut policy = TripPolicy::default();
-    (policy.whole_units, policy.no_single_gaps) = (true, no_single_gaps);
+    policy.whole_units = true;
+    policy.no_single_gaps = no_single_gaps;
     policy
 }
 

@@ -33,10 +33,12 @@ impl Caller {
     }
 
     async fn buy(&mut self, trip: &TripId) {
-        let (hold, mut options) = (self.hold(2 * TTL_MIN_MS), self.options(800));
+        let hold = self.hold(2 * TTL_MIN_MS);
+        let mut options = self.options(800);
         options.split_seats = matches!(hold, CommandBody::HoldBest(_));
         if self.below(12) == 0 {
-            (options.override_rules, options.reference) = (true, OVERRIDE.to_owned());
+            options.override_rules = true;
+            options.reference = OVERRIDE.to_owned();
         }
         let Some(grant) = self.grant(trip, hold, options).await else { return };
         if let Some(&give) = grant.places.seats().first() {
@@ -50,9 +52,12 @@ impl Caller {
 
     /// The places of the expired hold are still free, but another hold has used up its class.
     async fn confirm_after_a_rival(&mut self, trip: &TripId) {
-        let (buyer, zone, legs) = (self.buyer(), ZoneRef::Number(STANDING), self.ride());
+        let buyer = self.buyer();
+        let zone = ZoneRef::Number(STANDING);
+        let legs = self.ride();
         let request = HoldQuantity { buyer, zone, quantity: 2, legs, ttl_ms: TTL_MIN_MS };
-        let (hold, mut options) = (CommandBody::HoldQuantity(request), HoldOptions::default());
+        let hold = CommandBody::HoldQuantity(request);
+        let mut options = HoldOptions::default();
         options.fare_class = CLASSES[0].to_owned();
         let Some(first) = self.grant(trip, hold.clone(), options.clone()).await else { return };
         tokio::time::sleep(LATE).await;
@@ -84,7 +89,8 @@ impl Caller {
             self.call(&trip, CommandBody::Hold(hold)).await;
         }
         let request = best(self.buyer(), 1 + self.below(2) as u32, Span::Whole, TTL_MIN_MS);
-        let (hold, mut options) = (CommandBody::HoldBest(request), self.options(400));
+        let hold = CommandBody::HoldBest(request);
+        let mut options = self.options(400);
         options.split_seats = true;
         let Some(grant) = self.grant(&trip, hold, options).await else { return };
         if self.below(3) == 0 {

@@ -190,7 +190,8 @@ struct Round {
 impl Archiver<'_> {
     /// Returns only with an error.
     async fn follow(&mut self, args: &Args) -> Result<(), Failure> {
-        let (mut failing_since, mut lease) = (None, LeaseWriter::new(self.archive, args.interval));
+        let mut failing_since = None;
+        let mut lease = LeaseWriter::new(self.archive, args.interval);
         loop {
             let started = Instant::now();
             let mut round = self.round().await?;
@@ -276,7 +277,10 @@ impl Archiver<'_> {
         let shards = Vec::from_iter(self.shards.iter().map(ShardArchiver::range));
         if shards != self.progress.borrow().shards {
             let time_ms = reach_ms(self.shards.iter().map(|shard| shard.time_ms));
-            self.progress.send_modify(|it| (it.shards, it.time_ms) = (shards, time_ms));
+            self.progress.send_modify(|it| {
+                it.shards = shards;
+                it.time_ms = time_ms;
+            });
         }
     }
 
@@ -288,7 +292,8 @@ impl Archiver<'_> {
             total.bytes += work.bytes;
             total.gaps.extend(work.gaps);
         }
-        let (progress, location) = (self.progress.borrow(), &self.archive.objects.store.location);
+        let progress = self.progress.borrow();
+        let location = &self.archive.objects.store.location;
         Report {
             work: total,
             until_ms: progress.time_ms,
@@ -311,7 +316,8 @@ struct Report {
 
 impl Show for Report {
     fn text(&self) -> String {
-        let (size, until) = (size_text(self.work.bytes), time_text(self.until_ms));
+        let size = size_text(self.work.bytes);
+        let until = time_text(self.until_ms);
         format!("archived {} entries, {size}; the archive reaches {until}", self.work.entries)
     }
 }

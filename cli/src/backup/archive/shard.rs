@@ -56,7 +56,8 @@ impl<'a> ShardArchiver<'a> {
             Some(gap) => gap.last_index + 1,
             None => segments.first().map_or(0, |segment| segment.first),
         };
-        let (start_index, work) = (None, Work::default());
+        let start_index = None;
+        let work = Work::default();
         Ok(Self { client, archive, shard, last, time_ms, first_index, start_index, work })
     }
 
@@ -81,10 +82,12 @@ impl<'a> ShardArchiver<'a> {
             Some(index) => index,
             None => self.confirm_end().await?,
         };
-        let (mut pending, mut bytes) = (Vec::<pb::BackupEntry>::new(), 0);
+        let mut pending = Vec::<pb::BackupEntry>::new();
+        let mut bytes = 0;
         // The last archived entry is read again, to check that the log has the same history.
         let mut from = self.last.as_ref().map_or(1, |last| last.index);
-        let (mut goal, mut progressed_at) = (None, Instant::now());
+        let mut goal = None;
+        let mut progressed_at = Instant::now();
         loop {
             let log = self.client.read_log(ShardId::new(self.shard), from).await?;
             let goal = *goal.get_or_insert(log.applied_index.max(start_index));
@@ -112,7 +115,8 @@ impl<'a> ShardArchiver<'a> {
             if end >= goal {
                 return Ok(());
             }
-            (from, progressed_at) = (end + 1, Instant::now());
+            from = end + 1;
+            progressed_at = Instant::now();
         }
     }
 

@@ -118,7 +118,8 @@ impl<'a> LiveTrip<'a> {
     }
 
     async fn changes_since(&self, trip: &TripId, since: Timestamp) -> Result<TripChanges, Failure> {
-        let (shard, start) = (self.client.shard_of(trip), FeedStart::Time(since));
+        let shard = self.client.shard_of(trip);
+        let start = FeedStart::Time(since);
         let first =
             self.client.read_feed(shard, start, 1, Duration::ZERO).await.map_err(failure)?;
         let offset = first.changes.first().map_or(first.next_offset, |change| change.offset);
@@ -140,7 +141,8 @@ async fn read_changes(
     while end.is_none_or(|end| offset < end) {
         let page = client.export_trip_changes(trip, offset).await.map_err(failure)?;
         changes.add(&page.changes).map_err(undecodable)?;
-        (offset, end) = (page.next_offset, end.or(Some(page.end_offset)));
+        offset = page.next_offset;
+        end = end.or(Some(page.end_offset));
     }
     Ok(offset)
 }

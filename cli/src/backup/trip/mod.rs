@@ -151,7 +151,8 @@ impl Restore<'_> {
 
     /// Refuses a plan that needs a choice which the operator has not made, and prints it.
     fn check_consent(&self, plan: &RestorePlan) -> Result<(), Failure> {
-        let (args, report) = (self.args, self.report(plan));
+        let args = self.args;
+        let report = self.report(plan);
         // What remains of a partly applied plan has another id.
         let applied = self.unfinished.filter(|_| plan.only_returns()).map(|status| status.plan_id);
         let accepted = [Some(plan.id), applied];
@@ -200,7 +201,8 @@ impl Restore<'_> {
         run: RestoreRun,
         plan: &RestorePlan,
     ) -> Result<(), Failure> {
-        let (output, mut report) = (self.context.output, self.report(plan));
+        let output = self.context.output;
+        let mut report = self.report(plan);
         if output == Output::Table {
             self.context.print(&report)?;
         }

@@ -121,7 +121,8 @@ impl Report {
     pub(super) fn mark_cancelled(&mut self, part: HoldId) {
         let hold = part.to_string();
         for item in self.items.iter_mut().filter(|item| item.hold == hold) {
-            (item.action, item.to) = (ItemAction::StaysCancelled.name(), Vec::new());
+            item.action = ItemAction::StaysCancelled.name();
+            item.to = Vec::new();
         }
     }
 
@@ -165,7 +166,8 @@ impl Show for Report {
                 _ => item.reason.to_owned(),
             };
             let sold = if item.later { "later" } else { "earlier" };
-            let (from, to) = (item.from.join(" "), item.to.join(" "));
+            let from = item.from.join(" ");
+            let to = item.to.join(" ");
             rows.add_row([
                 item.action,
                 item.kind,

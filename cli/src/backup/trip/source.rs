@@ -69,7 +69,8 @@ impl Source {
 
 /// Positions, fences and feed offsets mean something only in one history of one cluster.
 async fn check_origin(cluster: &Cluster, backup: &Backup) -> Result<(), Failure> {
-    let (client, manifest) = (&cluster.client, &backup.manifest);
+    let client = &cluster.client;
+    let manifest = &backup.manifest;
     let refused = |message| Failure::with_exit(Exit::Refused, message);
     // A restore of the whole cluster also gives it a new identity.
     let uids = backup.cluster_uid().await?.zip(cluster.uid().await?);
@@ -83,7 +84,8 @@ async fn check_origin(cluster: &Cluster, backup: &Backup) -> Result<(), Failure>
         return Err(refused(message).hint("check --from and --endpoints"));
     }
     if manifest.history != cluster.history {
-        let (then, now) = (manifest.history, cluster.history);
+        let then = manifest.history;
+        let now = cluster.history;
         let message = format!("the backup is of history {then}, but the cluster is in {now}");
         return Err(refused(message).hint("use a backup from after its last restore or recovery"));
     }

@@ -198,7 +198,8 @@ impl SystemChoice {
         let mut subjects = Vec::new();
         for &round_trip in &args.round_trips {
             let mut setup = Setup::default();
-            (setup.workers, setup.round_trip) = (args.workers, round_trip);
+            setup.workers = args.workers;
+            setup.round_trip = round_trip;
             if self == Self::SeatgridPolling {
                 setup.poll_for = POLL_FOR;
             }
@@ -208,7 +209,8 @@ impl SystemChoice {
     }
 
     fn kinds(self, args: &Args) -> Vec<Kind> {
-        let (reserve_mib, passivate_after_s) = (args.reserve_mib, args.passivate_after_s);
+        let reserve_mib = args.reserve_mib;
+        let passivate_after_s = args.passivate_after_s;
         let seatgrid = |caller| {
             let system =
                 |&shards: &u32| System::Seatgrid { shards, reserve_mib, passivate_after_s, caller };
@@ -228,7 +230,8 @@ impl SystemChoice {
             Self::SeatgridUnary => seatgrid(Caller::Unary),
             Self::Redis => lua(Persistence::None, false),
             Self::RedisSetNx => {
-                let (asking, persistence) = (RedisStrategy::SetNx, Persistence::None);
+                let asking = RedisStrategy::SetNx;
+                let persistence = Persistence::None;
                 vec![System::Redis { asking, persistence, replica: false }]
             }
             Self::RedisEverysec => lua(Persistence::EverySecond, false),
@@ -282,7 +285,8 @@ impl Args {
         use clap::ValueEnum as _;
         let all = if self.sale { SALE_SYSTEMS } else { SystemChoice::value_variants() };
         let wanted = if self.systems.is_empty() { all } else { &self.systems };
-        let (own, sizes) = (self.workload(), self.sizes());
+        let own = self.workload();
+        let sizes = self.sizes();
         let mut cases = Vec::new();
         for which in wanted {
             let drivers = match which.uses_drivers() {
@@ -358,7 +362,8 @@ impl Args {
         if slices.is_some_and(|slices| slices > f64::from(MAX_SLICES)) {
             return Some(format!("--duration divided by --slice may be at most {MAX_SLICES}"));
         }
-        let (trips, seats) = (self.trips.len(), self.trip_seats.len());
+        let trips = self.trips.len();
+        let seats = self.trip_seats.len();
         if trips.min(seats) > 1 && trips != seats {
             return Some(format!(
                 "--trips has {trips} values but --trip-seats has {seats}; pass equally many, or a single value for either"

@@ -124,7 +124,8 @@ async fn run_trials(
     if trial_loads.is_empty() {
         return vec!["supports none of the given --loads".to_owned()];
     }
-    let (mut running, mut missing) = (None, Vec::new());
+    let mut running = None;
+    let mut missing = Vec::new();
     for (load, arrivals) in trial_loads {
         let mut target = match running.take() {
             Some(target) => target,
@@ -136,7 +137,9 @@ async fn run_trials(
                 }
             },
         };
-        let (slice, rest, seed) = (args.slice, args.rest, round.into());
+        let slice = args.slice;
+        let rest = args.rest;
+        let seed = round.into();
         let driver = LoadDriver::closed(*workload, load.depth, args.duration);
         let driver = LoadDriver { arrivals, rest, slice, seed, ..driver };
         let result = match case.driver {

@@ -37,7 +37,8 @@ struct Search {
 /// Runs all trials. The systems take turns, so that drift in machine speed affects them alike.
 pub(super) async fn measure(context: &Context, args: &Args) -> Result<Report, Failure> {
     let _awake = args.awake.then(|| disable_idle_states("--awake")).transpose()?;
-    let (run, cases) = (metadata::this_run(), args.cases());
+    let run = metadata::this_run();
+    let cases = args.cases();
     let mut systems: Vec<Search> = cases.iter().map(Search::new).collect();
     while systems.iter().any(|search| search.next_rate(args).is_some()) {
         for (case, search) in cases.iter().zip(&mut systems) {

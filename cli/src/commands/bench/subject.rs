@@ -77,7 +77,8 @@ impl Subject {
 
     /// The reason why it cannot run `workload`, if any.
     pub(super) fn unsupported_reason(self, workload: &Workload) -> Option<&'static str> {
-        let (system, is_delayed) = (self.system()?, !self.setup.round_trip.is_zero());
+        let system = self.system()?;
+        let is_delayed = !self.setup.round_trip.is_zero();
         match system {
             System::Seatgrid { caller: Caller::Http, .. } if is_delayed => {
                 Some("does not support --round-trip")

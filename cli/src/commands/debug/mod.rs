@@ -53,7 +53,8 @@ struct Bundle {
 
 pub(crate) async fn run(context: &Context, command: DebugCommand) -> Result<(), Failure> {
     let DebugCommand::Bundle(Args { file, config, log, limits }) = command;
-    let (mut bundle, now) = (Bundle::default(), jiff::Timestamp::now());
+    let mut bundle = Bundle::default();
+    let now = jiff::Timestamp::now();
     let unreadable = |path: &Path, error: io::Error| {
         Failure::usage(format!("cannot read {}: {error}", path.display()))
     };

@@ -34,8 +34,9 @@ impl Ephemeral {
             let failure = Failure::new(format!("cannot create a temporary directory: {error}"));
             failure.hint("set TMPDIR to a writable directory")
         })?;
-        (args.dir, args.port, args.port_stride) =
-            (dir.path().into(), ports.all().start, args.nodes);
+        args.dir = dir.path().into();
+        args.port = ports.all().start;
+        args.port_stride = args.nodes;
         Ok(Self { parent, _ports: ports, _dir: dir })
     }
 

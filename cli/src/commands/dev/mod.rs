@@ -133,8 +133,10 @@ pub(crate) async fn run(context: &Context, mut args: Args) -> Result<(), Failure
     let workers = (cores / usize::from(args.nodes)).max(1);
     let (stop, stopped) = tokio::sync::watch::channel(false);
     for id in 1..=args.nodes {
-        let (config, dir) = (config.clone(), args.dir.clone());
-        let (reserve_mib, clock_file) = (args.reserve_mib, args.clock_file());
+        let config = config.clone();
+        let dir = args.dir.clone();
+        let reserve_mib = args.reserve_mib;
+        let clock_file = args.clock_file();
         let runner = Runner { id, workers, reserve_mib, config, dir, clock_file };
         nodes.spawn(runner.keep_running(!args.no_restart, stopped.clone()));
     }

@@ -54,7 +54,8 @@ struct Group {
 
 impl From<Vec<pb::ShardFeed>> for Overview {
     fn from(feeds: Vec<pb::ShardFeed>) -> Self {
-        let (mut overview, now_ms) = (Self::default(), value::unix_ms(jiff::Timestamp::now()));
+        let mut overview = Self::default();
+        let now_ms = value::unix_ms(jiff::Timestamp::now());
         for pb::ShardFeed { shard, first_offset, end_offset, bytes, groups } in feeds {
             overview.shards.push(Shard { shard, first_offset, end_offset, bytes });
             overview.groups.extend(groups.into_iter().map(|state| Group {

@@ -136,10 +136,12 @@ pub(crate) async fn connect(context: &Context, config: &Config) -> Result<Client
     if !context.endpoints_given && !config.endpoints.is_empty() {
         context.endpoints.clone_from(&config.endpoints);
     }
-    let (given, file) = (&mut context.connection, config.cluster.clone());
+    let given = &mut context.connection;
+    let file = config.cluster.clone();
     given.tls_ca = given.tls_ca.take().or(file.ca_file);
     if !given.has_credential() {
-        (given.tls_cert, given.tls_key) = (file.cert_file, file.key_file);
+        given.tls_cert = file.cert_file;
+        given.tls_key = file.key_file;
         given.auth_token_file = file.token_file;
     }
     context.client().await

@@ -141,7 +141,8 @@ pub(crate) async fn run(context: &Context, command: ImportCommand) -> Result<(),
     import.previous = previous.as_ref();
     import.first_day = args.shift_to.unwrap_or(args.from);
     import.source = args.feed_id.as_deref().map_or(0, source_tag);
-    (import.force, import.rename_stops) = (args.force, args.rename_stops);
+    import.force = args.force;
+    import.rename_stops = args.rename_stops;
     import.rules = &rules;
     if let Some(path) = &args.classes {
         let any_trip = TripId::new("template").expect("the id is valid");
@@ -162,7 +163,8 @@ pub(crate) async fn run(context: &Context, command: ImportCommand) -> Result<(),
             context.print(&preview)?;
             return Err(Failure::silent(Exit::Refused));
         }
-        (import.mode, plan) = (Mode::Sync, Some(present));
+        import.mode = Mode::Sync;
+        plan = Some(present);
     }
     import.plan = plan.as_ref();
     let (summary, _, opened) = execute(&import, &client).await?;
@@ -186,9 +188,11 @@ async fn execute(
     import: &Import<'_>,
     client: &Client,
 ) -> Result<(Summary, Plan, Option<TripId>), Failure> {
-    let (mut summary, mut plan, mut opened) =
-        (Summary::new(import), Plan::default(), None::<TripId>);
-    let (started, found) = (Instant::now(), summary.found);
+    let mut summary = Summary::new(import);
+    let mut plan = Plan::default();
+    let mut opened = None::<TripId>;
+    let started = Instant::now();
+    let found = summary.found;
     let bar = progress(found, "{pos}/{len} trips  {per_sec}  {wide_bar} {eta}");
     let record = |outcome: gtfs::sync::Outcome| {
         if opened.is_none() && outcome.applied && matches!(outcome.status, Status::New) {

@@ -50,7 +50,8 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
         None => Checker::Online(online(context, &args)?),
     };
     let mut stdin = args.codes.is_empty().then(|| BufReader::new(tokio::io::stdin()));
-    let (mut given, trip) = (args.codes.into_iter(), args.trip.as_deref());
+    let mut given = args.codes.into_iter();
+    let trip = args.trip.as_deref();
     let mut all_admitted = None;
     while let Some(code) = match &mut stdin {
         Some(stdin) => next_code(stdin).await?,

@@ -108,7 +108,13 @@ fn each_fault_of_a_needed_voter_is_named_and_that_voter_can_be_stopped() {
     let faults: [(Fault<'_>, &str); 15] = [
         (&|it| drop(it.0.remove(&3)), "node 3 does not respond (refused)"),
         (&|it| it.node(3).quorum = None, "node 3 runs an older release"),
-        (&|it| (it.node(1).history, it.node(2).history) = (7, 7), "node 3 has data from before"),
+        (
+            &|it| {
+                it.node(1).history = 7;
+                it.node(2).history = 7;
+            },
+            "node 3 has data from before",
+        ),
         (&|it| it.node(3).draining = true, "node 3 is shutting down"),
         (&|it| it.node(3).missing_file = "wal".into(), "node 3 has lost a data file"),
         (&|it| it.node(3).disk = Some(full), "node 3 has a full disk"),
@@ -199,7 +205,10 @@ fn the_answer_matches_a_search_of_all_elections() {
         let mut rng = StdRng::seed_from_u64(seed);
         let nodes = rng.random_range(3..=6);
         let mut some = |p| Vec::from_iter((1..=nodes).filter(|_| rng.random_bool(p)));
-        let (stopped, faulty, old, new) = (some(0.15), some(0.1), some(0.85), some(0.7));
+        let stopped = some(0.15);
+        let faulty = some(0.1);
+        let old = some(0.85);
+        let new = some(0.7);
         let mut sets = if rng.random_bool(0.3) { vec![old, new] } else { vec![old] };
         sets.retain(|set| !set.is_empty());
         let pairs = (1..=nodes).flat_map(|a| (1..=nodes).map(move |b| (a, b)));

@@ -44,7 +44,8 @@ impl Running {
     }
 
     fn expect_exit(mut self, code: i32, expected: &str) {
-        let (found, output) = (self.process.exit_code(expected), self.output());
+        let found = self.process.exit_code(expected);
+        let output = self.output();
         assert!(found == Some(code) && output.contains(expected), "{found:?}: {output}");
         assert!(!output.contains("retry with the same id"), "{output}");
     }

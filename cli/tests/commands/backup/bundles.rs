@@ -27,7 +27,8 @@ fn partial(row: u128, trip: &str, unconfirmed: Value) -> Value {
 impl Site {
     /// Holds seat A of the row on all trips, under the row's number.
     fn hold_bundle(&self, row: u128, ttl: &str) {
-        let (trips, id) = (TRIPS.join(","), id(row));
+        let trips = TRIPS.join(",");
+        let id = id(row);
         self.run(&format!("bundle hold --trips {trips} {row}A --id {id} --ttl {ttl}"));
     }
 
@@ -82,7 +83,8 @@ fn classes_seasons_and_bundles_survive_and_partial_bundles_are_settled_or_report
     for (trip, row) in [("load-1", 5), ("load-2", 8)] {
         old.run(&format!("release {trip} {}", id(row)));
     }
-    let (expected, copy) = (old.classes_and_seasons(), old.location("copy"));
+    let expected = old.classes_and_seasons();
+    let copy = old.location("copy");
     old.run_steps(&[
         (2, 0, Pin(None)),
         (3, 2, Pin(None)),

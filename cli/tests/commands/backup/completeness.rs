@@ -14,7 +14,8 @@ fn an_archive_that_lacks_any_segment_is_incomplete() {
     for _ in 0..3 {
         site.run("backup archive copy");
     }
-    let (shard, aside) = (site.scratch.path("copy/log/shard-1"), site.scratch.path("aside"));
+    let shard = site.scratch.path("copy/log/shard-1");
+    let aside = site.scratch.path("aside");
     let mut segments = files(&shard);
     segments.sort();
     let check = |lost: &Path, expected: &str, restore_code: i32, state: &str| {

@@ -38,7 +38,8 @@ async fn buy(client: Client, trips: [TripId; 2], seat: String, ledger: Arc<Mutex
 
 /// Reads each trip by itself, so that the result does not depend on the bundle coordinator.
 async fn parts(site: &Site) -> BTreeMap<HoldId, Vec<HoldState>> {
-    let (client, mut bundles) = (site.client().await, BTreeMap::<_, Vec<_>>::new());
+    let client = site.client().await;
+    let mut bundles = BTreeMap::<_, Vec<_>>::new();
     let unexpected = [HoldState::Paying, HoldState::Released, HoldState::Expired];
     for trip in TRIPS {
         let mut holds = client.list_holds(pb::ListHoldsRequest {
@@ -61,7 +62,8 @@ fn no_bundle_is_restored_in_part() {
     let (old, _nodes) = Site::source(&[1, 2, 3]);
     assert_eq!(old.run("cluster split 1")["groups"], json!([0, 1]));
     old.run("cluster rebalance");
-    let (runtime, ledger) = (Runtime::new().unwrap(), Arc::new(Mutex::new(Ledger::new())));
+    let runtime = Runtime::new().unwrap();
+    let ledger = Arc::new(Mutex::new(Ledger::new()));
     let client = runtime.block_on(old.client());
     let trips = [0, 1].map(|shard| {
         let mut all = TRIPS.into_iter().map(|trip| TripId::new(trip).unwrap());
@@ -77,7 +79,8 @@ fn no_bundle_is_restored_in_part() {
         if number % 2 == 1 {
             old.run("cluster snapshot");
         }
-        let (acknowledged, new) = (ledger.lock().unwrap().clone(), Site::new("new", &[7]));
+        let acknowledged = ledger.lock().unwrap().clone();
+        let new = Site::new("new", &[7]);
         let backup = old.run(&format!("backup create {}", new.location("copy")));
         assert!(buyers.iter().all(|buyer| !buyer.is_finished()), "a request has failed");
 

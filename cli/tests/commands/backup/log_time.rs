@@ -31,10 +31,12 @@ impl Clock for FastClock {
 
 /// Runs the site's nodes in this process during `work`, all with a clock that is ahead.
 fn with_fast_clocks(site: &Site, work: impl FnOnce()) {
-    let (runtime, path) = (Runtime::new().unwrap(), site.scratch.path("cluster.toml"));
+    let runtime = Runtime::new().unwrap();
+    let path = site.scratch.path("cluster.toml");
     let config = Config::parse(&path, &fs::read_to_string(&path).unwrap()).unwrap();
     let nodes = Vec::from_iter(site.ids.iter().map(|&id| {
-        let (dir, options) = (site.scratch.path(&id.to_string()), StartOptions::default());
+        let dir = site.scratch.path(&id.to_string());
+        let options = StartOptions::default();
         let clock = Arc::new(FastClock(SystemClock::start()));
         runtime.block_on(Node::start_with_clock(&config, id.into(), &dir, options, clock)).unwrap()
     }));
@@ -96,8 +98,8 @@ fn log_time_that_is_ahead_is_reported_and_set_back_with_all_bookings() {
     assert!(old.warnings(&restore("after")).contains("log time is ahead"));
 
     for (backup, ids) in [("before", &[7][..]), ("after", &[7, 8, 9])] {
-        let (new, [copy, log]) =
-            (Site::new("new", ids), [backup, "entries"].map(|it| old.location(it)));
+        let new = Site::new("new", ids);
+        let [copy, log] = [backup, "entries"].map(|it| old.location(it));
         for &id in ids {
             new.restore(id, &format!("{copy} --archive {log} --to latest --set-time-back {now}"));
         }

@@ -48,7 +48,8 @@ fn the_newest_complete_backup_and_the_log_that_it_needs_stay() {
     old.book("a", "4A");
     assert_eq!(old.run("backup archive all/entries")["gaps"], json!([]));
     old.run("backup verify all/2 --archive all/entries");
-    let (new, all) = (Site::new("new", &[7]), old.location("all"));
+    let new = Site::new("new", &[7]);
+    let all = old.location("all");
     new.restore(7, &format!("{all}/2 --archive {all}/entries --to latest"));
     let _node = new.start(7);
     assert_eq!(new.digests(), old.digests());
@@ -60,7 +61,8 @@ fn a_separate_archive_is_pruned_without_a_key_unless_another_backup_may_need_it(
     let (site, _nodes) = Site::source(&[1]);
     site.run("backup keygen key");
     back_up_three_times(&site, "entries", "--key-file key");
-    let (prune, before) = ("backup prune all --keep 1 --archive entries", stored(&site, "entries"));
+    let prune = "backup prune all --keep 1 --archive entries";
+    let before = stored(&site, "entries");
     site.refuse("backup prune all --keep 1 --archive samples", 3, "no log archive");
 
     let [inside, outside] = ["all/1", "elsewhere"].map(|name| site.scratch.path(name));
@@ -113,7 +115,8 @@ fn a_truncated_backup_displaces_no_other_and_nothing_outside_the_prefix_is_remov
 
 #[test]
 fn clusters_with_the_same_id_are_pruned_apart_and_kept_without_an_identity() {
-    let ((live, _live), (staging, _staging)) = (Site::source(&[1]), Site::source(&[1]));
+    let (live, _live) = Site::source(&[1]);
+    let (staging, _staging) = Site::source(&[1]);
     let all = live.location("all");
     live.run("backup create all/live");
     live.book("a", "1A");

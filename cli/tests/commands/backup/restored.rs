@@ -36,7 +36,8 @@ fn a_drill_stays_marked_until_it_is_restored_without_the_flag() {
     drop(old_nodes);
 
     // All nodes need the flag.
-    let (drill, copy) = (Site::new("old", &[1, 2]), old.location("copy"));
+    let drill = Site::new("old", &[1, 2]);
+    let copy = old.location("copy");
     drill.restore(1, &format!("{copy} --drill"));
     drill.restore(2, &copy);
     let nodes = drill.start_all();

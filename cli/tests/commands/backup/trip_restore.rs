@@ -33,7 +33,8 @@ impl Site {
     /// Leaves a trip as a restore does that is killed after its first step.
     fn begin_restore(&self, trip: &str) {
         tokio::runtime::Runtime::new().unwrap().block_on(async {
-            let (client, trip) = (self.client().await, TripId::new(trip).unwrap());
+            let client = self.client().await;
+            let trip = TripId::new(trip).unwrap();
             let page = client.export_trip(&trip, Default::default()).await.unwrap().page;
             let present = TripImport::new(&page).unwrap().finish();
             let begin =
@@ -55,7 +56,8 @@ fn a_deleted_trip_returns_with_its_ids_and_the_sales_since_the_backup() {
     site.run("class set a saver --limit 2");
     site.run("channel set a agent 9A 9B");
     site.run("block a 5A");
-    let (kept, cancelled) = (site.book("a", "1A --class saver"), site.booking("a", "2A"));
+    let kept = site.book("a", "1A --class saver");
+    let cancelled = site.booking("a", "2A");
     let bundles = [3, 4].map(|row| HoldId::from_u128(row).unwrap().to_string());
     for (row, id) in (3..).zip(&bundles) {
         site.run(&format!("bundle hold --trips a,load-1 {row}A --id {id}"));
@@ -63,7 +65,8 @@ fn a_deleted_trip_returns_with_its_ids_and_the_sales_since_the_backup() {
     }
     site.run("backup create copy");
     site.run(&format!("cancel a {cancelled}"));
-    let (newer, before) = (site.booking("a", "2A"), site.run("trip show a"));
+    let newer = site.booking("a", "2A");
+    let before = site.run("trip show a");
     site.run("trip delete a --force");
     site.run(&format!("bundle cancel load-1 {}", bundles[1]));
     let other = site.booking("load-1", "7A");
@@ -138,7 +141,8 @@ fn only_the_cancellation_of_a_whole_bundle_keeps_its_part_from_returning() {
 #[test]
 fn a_bundle_that_is_cancelled_during_the_restore_keeps_only_its_transferred_part() {
     let site = Site::new("old", &[1]);
-    let (config, faults) = (site.scratch.path("cluster.toml"), "--token-file faults.token");
+    let config = site.scratch.path("cluster.toml");
+    let faults = "--token-file faults.token";
     let section = "[faults]\nenabled = true\ntoken_file = 'faults.token'\n";
     std::fs::write(&config, std::fs::read_to_string(&config).unwrap() + section).unwrap();
     std::fs::write(site.scratch.path("faults.token"), "0123456789abcdef").unwrap();
@@ -209,8 +213,10 @@ fn an_interrupted_restore_survives_the_loss_of_any_node_and_undoes_a_swap_from_t
     let (site, mut nodes) = Site::source(&[1, 2, 3]);
     site.run("backup create copy");
     site.run("trip update a --title Express");
-    let (moved, ended) = (site.booking("a", "12A 12B"), site.booking("a", "--best 20"));
-    let (seats, before) = (site.seats_of("a", &ended), jiff::Timestamp::now());
+    let moved = site.booking("a", "12A 12B");
+    let ended = site.booking("a", "--best 20");
+    let seats = site.seats_of("a", &ended);
+    let before = jiff::Timestamp::now();
     site.run(&format!("trip swap-vehicle a --layout {MINIBUS} --force"));
     let restore = format!("trip restore a --from copy --to {before:.3}");
     site.run("backup archive copy");

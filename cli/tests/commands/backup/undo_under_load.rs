@@ -133,7 +133,8 @@ fn swap_and_sell_on(site: &Site, seller: &mut Seller<'_>) {
 
 #[test]
 fn no_seat_is_sold_twice_and_no_booking_is_missing_that_the_plan_did_not_list() {
-    let ((site, _node), runtime) = (Site::source(&[1]), Runtime::new().unwrap());
+    let (site, _node) = Site::source(&[1]);
+    let runtime = Runtime::new().unwrap();
     let client = runtime.block_on(site.client());
     let mut sellers = TRIPS.map(|trip| Seller {
         runtime: &runtime,
@@ -142,7 +143,8 @@ fn no_seat_is_sold_twice_and_no_booking_is_missing_that_the_plan_did_not_list() 
         booked: BTreeMap::new(),
     });
     let [deleted, swapped, others @ ..] = &mut sellers;
-    let (is_done, sales) = (AtomicBool::new(false), AtomicUsize::new(0));
+    let is_done = AtomicBool::new(false);
+    let sales = AtomicUsize::new(0);
     thread::scope(|scope| {
         let _finish = Finish(&is_done);
         for other in others {

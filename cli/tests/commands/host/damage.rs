@@ -117,7 +117,8 @@ fn stores_that_sled_has_refused_on_all_nodes_are_salvaged_with_the_retained_logs
 #[test]
 fn what_sled_overwrites_at_a_start_is_kept() {
     let (mut hosts, _) = stopped_cluster(1);
-    let (store, db) = (hosts.data_dir(1).join("snapshots"), "db");
+    let store = hosts.data_dir(1).join("snapshots");
+    let db = "db";
     let mut bytes = fs::read(store.join(db)).unwrap();
     bytes[30] ^= 1;
     fs::write(store.join(db), &bytes).unwrap();

@@ -18,7 +18,8 @@ const DAY_S: i64 = 86_400;
 
 #[test]
 fn nodes_whose_files_are_deleted_stop_acknowledging_and_keep_running() {
-    let (mut hosts, mut bookings) = (Hosts::running(3, ""), Vec::new());
+    let mut hosts = Hosts::running(3, "");
+    let mut bookings = Vec::new();
     hosts.elect(1, "");
     fs::remove_dir_all(hosts.data_dir(1)).unwrap();
     until("health names the node", || hosts.health("").contains("missing_file"));
@@ -58,7 +59,8 @@ fn a_log_that_nobody_reads_blocks_neither_sales_nor_the_exit() {
 #[test]
 fn leaked_connections_leave_descriptors_for_a_snapshot() {
     let hosts = Hosts::running(1, "");
-    let (client, mut bookings) = (hosts.client(), Vec::new());
+    let client = hosts.client();
+    let mut bookings = Vec::new();
     hosts.runtime.block_on(book(&client, &mut bookings)).unwrap();
     let limit = Rlimit { current: Some(256), maximum: Some(256) };
     prlimit(Some(Pid::from_child(&hosts.nodes[&1].child)), Resource::Nofile, limit).unwrap();
@@ -81,7 +83,8 @@ fn leaked_connections_leave_descriptors_for_a_snapshot() {
 
 #[test]
 fn a_leader_that_was_suspended_answers_no_read_from_its_old_lease() {
-    let (hosts, mut bookings) = (Hosts::running(3, ""), Vec::new());
+    let hosts = Hosts::running(3, "");
+    let mut bookings = Vec::new();
     hosts.elect(1, "");
     hosts.book(&mut bookings);
     let (trip, hold) = &bookings[0];
@@ -89,7 +92,8 @@ fn a_leader_that_was_suspended_answers_no_read_from_its_old_lease() {
     let channel = hosts.runtime.block_on(Endpoint::new(url).unwrap().connect()).unwrap();
     let mut old_leader = InventoryClient::new(channel);
     let mut read = || {
-        let (trip_id, hold_id) = (trip.as_str().into(), hold.as_bytes().to_vec().into());
+        let trip_id = trip.as_str().into();
+        let hold_id = hold.as_bytes().to_vec().into();
         let mut request =
             tonic::Request::new(pb::GetHoldRequest { trip_id, hold_id, ..Default::default() });
         request.set_timeout(Duration::from_secs(1));
@@ -121,7 +125,8 @@ fn a_leader_with_a_wrong_clock_checks_credentials_by_the_time_of_the_majority() 
     let mut hosts = Hosts::new(3, SECURE);
     hosts.text("certs init", 0);
     hosts.start_all();
-    let (ca, admin) = ("--tls-ca certs/ca.crt", "--tls-ca certs/ca.crt --tls-cert certs/admin.crt");
+    let ca = "--tls-ca certs/ca.crt";
+    let admin = "--tls-ca certs/ca.crt --tls-cert certs/admin.crt";
     hosts.open_trips(admin);
     let token = hosts.json(&format!("token create shop --role booking --ttl 7d {admin}"), 0);
     fs::write(hosts.path("token"), token["token"].as_str().unwrap()).unwrap();

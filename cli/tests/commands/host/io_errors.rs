@@ -235,7 +235,8 @@ async fn open_trips(client: &Client) -> Result<(), Error> {
 }
 
 fn sweep(phase: Phase) {
-    let (mut sweep, mut cases) = (Sweep::new(phase), Vec::new());
+    let mut sweep = Sweep::new(phase);
+    let mut cases = Vec::new();
     let is_exhaustive = sample::stride() == 1;
     let first = sample::seeds(1, FAULTS.len() as u64).start as usize + phase as usize;
     // Counting the calls of a kind takes a run, so a sample has only one kind.

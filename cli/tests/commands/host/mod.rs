@@ -60,10 +60,12 @@ struct Hosts {
 impl Hosts {
     /// `settings` are added to the configuration file.
     fn new(count: u16, settings: &str) -> Self {
-        let (dir, ports) = (tempfile::tempdir().unwrap(), Ports::claim(3 * count).unwrap());
+        let dir = tempfile::tempdir().unwrap();
+        let ports = Ports::claim(3 * count).unwrap();
         let runtime =
             tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build();
-        let (nodes, preload) = (BTreeMap::new(), Preload::new(dir.path()));
+        let nodes = BTreeMap::new();
+        let preload = Preload::new(dir.path());
         let hosts = Self { nodes, count, preload, runtime: runtime.unwrap(), dir, ports };
         let members = (1..=count).map(|id| (id, [0, 1, 2].map(|n| hosts.port(id) + n)));
         let cluster = testkit::cluster_section("test", SHARDS, members);

@@ -313,7 +313,8 @@ fn start_behind_proxies(hosts: &mut Hosts) -> Arc<Network> {
         let members = (1..=3).map(|id| (id, [0, 1, 2].map(|n| hosts.port(id) + n)));
         let mut text = testkit::cluster_section("test", SHARDS, members);
         for (&(from, to), peer) in routes.iter().filter(|(flow, _)| flow.0 == u64::from(id)) {
-            let (line, via) = (format!("peer = '{peer}'\n"), network.address(from, to).unwrap());
+            let line = format!("peer = '{peer}'\n");
+            let via = network.address(from, to).unwrap();
             text = text.replace(&line, &format!("{line}peer_via = '{via}'\n"));
         }
         fs::write(hosts.path(&format!("{id}.toml")), text + SETTINGS + SECURE + FAULTS).unwrap();

@@ -33,7 +33,8 @@ pub(super) struct Preload {
 impl Preload {
     /// Compiles the library into `dir`.
     pub(super) fn new(dir: &Path) -> Self {
-        let (library, control) = (dir.join("preload.so"), dir.join("preload.control"));
+        let library = dir.join("preload.so");
+        let control = dir.join("preload.control");
         let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/commands/host/preload.c");
         let mut cc = Command::new("cc");
         cc.args(["-shared", "-fPIC", "-Wall", "-Werror", source, "-ldl", "-o"]).arg(&library);

@@ -98,7 +98,8 @@ fn the_limit_of_the_last_leg_follows_another_terminus_and_is_listed() {
 #[test]
 fn a_withdrawn_trip_is_not_reopened_without_its_classes() {
     let cluster = Cluster::start();
-    let (option, evening) = (cluster.template(SAVER), "u R A@20:00 D@23:00");
+    let option = cluster.template(SAVER);
+    let evening = "u R A@20:00 D@23:00";
     let both = network(&format!("{THROUGH}; {evening}"));
     cluster.sync(&both, option, 0);
     cluster.sync(&network(evening), "", 0);

@@ -40,7 +40,8 @@ fn a_plan_is_applied_as_previewed_or_not_at_all() {
         format!("--force --plan {}", preview["plan_id"].as_str().unwrap())
     };
     let [retimed, ended] = [FIRST, NOON].map(|trip| {
-        let (outdated, hold) = (plan(), cluster.book(trip, "1A"));
+        let outdated = plan();
+        let hold = cluster.book(trip, "1A");
         assert!(cluster.sync(&files, &outdated, 4).to_string().contains(&hold));
         hold
     });

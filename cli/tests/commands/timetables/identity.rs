@@ -159,7 +159,8 @@ fn ids_do_not_outweigh_much_closer_departures() {
 #[test]
 fn trips_that_the_operator_has_delayed_keep_their_departures() {
     let cluster = Cluster::start();
-    let (planned, adopted) = ("t=8:00 u=8:45 v=9:30", "x=8:45 y=9:30 z=9:30");
+    let planned = "t=8:00 u=8:45 v=9:30";
+    let adopted = "x=8:45 y=9:30 z=9:30";
     cluster.sync(&timetable(planned), "", 0);
     for (trips, expected) in
         [(planned, planned), ("x=8:00 y=8:45 z=9:30", planned), (adopted, "t=8:45 u=9:30 v=9:30")]

@@ -121,7 +121,8 @@ fn long_stop_names_and_layouts_beyond_the_message_limit_are_imported() {
 
 #[test]
 fn unused_columns_are_named_in_both_formats() {
-    let (cluster, files) = (Cluster::start(), feed().edit("trips.txt", "headsign", "headsing"));
+    let cluster = Cluster::start();
+    let files = feed().edit("trips.txt", "headsign", "headsing");
     let result = cluster.import(&files, "--dry-run", 0);
     assert_eq!(result["unused_columns"], json!({"trips.txt": ["trip_headsing"]}));
     let text = cluster.text(&files, "--dry-run", 0);

@@ -66,7 +66,8 @@ fn a_code_or_id_at_another_place_and_an_ambiguous_position_move_no_booking() {
 fn a_trip_without_stored_locations_takes_them_from_the_previous_feed_or_the_next_sync() {
     let (cluster, _) = booked(&located(OLD, "a,Aach,,,\nb,Bad Berg,,,\nc,Celle,,,"));
     assert!(!cluster.trip(FIRST).source_key.contains("stops"));
-    let (old, new) = (located(OLD, STOPS), renumbered(NEW, "Kurhaus,B1,48.2,8.2"));
+    let old = located(OLD, STOPS);
+    let new = renumbered(NEW, "Kurhaus,B1,48.2,8.2");
     let ended = |options: &str| {
         let preview = cluster.sync(&new, &format!("--dry-run {options}"), 0);
         preview["trips"][0]["bookings"].as_array().unwrap().len()

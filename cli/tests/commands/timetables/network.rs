@@ -12,9 +12,11 @@ pub(crate) fn network(trips: &str) -> Files {
     let mut files = feed()
         .with("trips.txt", "trip_id,route_id,service_id\n")
         .with("stop_times.txt", "trip_id,departure_time,stop_id,stop_sequence\n");
-    let (mut routes, mut stops) = (BTreeSet::new(), BTreeSet::new());
+    let mut routes = BTreeSet::new();
+    let mut stops = BTreeSet::new();
     for mut words in trips.split(';').map(str::split_whitespace) {
-        let (trip, route) = (words.next().unwrap(), words.next().unwrap());
+        let trip = words.next().unwrap();
+        let route = words.next().unwrap();
         routes.insert(format!("{route},{route}\n"));
         files = files.plus("trips.txt", &format!("{trip},{route},daily\n"));
         for (index, (stop, time)) in words.map(|it| it.split_once('@').unwrap()).enumerate() {

@@ -22,7 +22,8 @@ const DAYS: &str = "--from 2019-04-03 --days 2 --shift-to 2090-06-01";
 #[ignore = "needs third-party feeds; see CONTRIBUTING.md"]
 fn real_feed_bookings_keep_their_stations_and_times_or_are_listed() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(FEED);
-    let (tables, cluster) = (Tables::read(&path), Cluster::start());
+    let tables = Tables::read(&path);
+    let cluster = Cluster::start();
     let seeds =
         std::env::var("SEATGRID_GTFS_SEEDS").map_or(Mutation::ALL.len(), |it| it.parse().unwrap());
     for seed in 0..seeds {
@@ -32,7 +33,9 @@ fn real_feed_bookings_keep_their_stations_and_times_or_are_listed() {
 
 fn check(cluster: &Cluster, mut tables: Tables, seed: usize) {
     let rng = &mut StdRng::seed_from_u64(seed as u64);
-    let (prefix, tagged, force) = (format!("s{seed}-"), rng.random(), rng.random());
+    let prefix = format!("s{seed}-");
+    let tagged = rng.random();
+    let force = rng.random();
     let mutations = choose_mutations(seed, rng);
     let has = |mutation| mutations.contains(&mutation);
     // An untagged trip belongs to a feed only while that has most of its stops.
@@ -59,7 +62,8 @@ fn check(cluster: &Cluster, mut tables: Tables, seed: usize) {
         assert!(matches!(output.status.code(), Some(0 | 4)), "{output:?}");
         (output.status.success(), serde_json::from_slice::<Value>(&output.stdout).unwrap())
     };
-    let ((succeeded, result), after) = (sync(), state());
+    let (succeeded, result) = sync();
+    let after = state();
     let replaces = has(Mutation::SplitTrips) || has(Mutation::ReplaceTermini);
     let removes = replaces || has(Mutation::RemoveTrips) || has(Mutation::RemoveStops);
     assert!(
@@ -67,7 +71,8 @@ fn check(cluster: &Cluster, mut tables: Tables, seed: usize) {
         "{}",
         result["examples"]
     );
-    let (ended, retimed) = (listed(&result, "bookings"), listed(&result, "retimed"));
+    let ended = listed(&result, "bookings");
+    let retimed = listed(&result, "retimed");
     assert!(ended.is_empty() || removes && force, "{ended:?}");
     assert!(retimed.is_empty() || has(Mutation::Retime), "{retimed:?}");
     for (hold, old) in &before.rides {
@@ -184,7 +189,8 @@ struct Ride {
 
 impl State {
     async fn read(client: &Client, prefix: &str) -> Self {
-        let (mut versions, mut rides) = (BTreeMap::new(), BTreeMap::new());
+        let mut versions = BTreeMap::new();
+        let mut rides = BTreeMap::new();
         let mut legs = BTreeMap::<_, BTreeMap<_, _>>::new();
         for trip in trips(client, prefix).await {
             for (leg, limit) in saver_limits(&trip) {

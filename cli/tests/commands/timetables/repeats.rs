@@ -61,7 +61,8 @@ fn a_trip_stays_if_its_rows_get_the_id_of_another() {
 
 #[test]
 fn a_departure_under_two_ids_is_reported_until_one_is_cancelled() {
-    let (cluster, copy) = (Cluster::start(), "u@2090-06-01");
+    let cluster = Cluster::start();
+    let copy = "u@2090-06-01";
     cluster.sync(&timetable("t=8:00"), "", 0);
     cluster.book(FIRST, "1A");
     let files = timetable("t=8:00 u=8:00")

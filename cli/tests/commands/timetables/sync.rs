@@ -68,7 +68,8 @@ fn with_trip(files: Files, id: &str) -> Files {
 fn a_delay_and_an_added_stop_keep_bookings_and_a_cancellation_reports_them() {
     let cluster = Cluster::start();
     cluster.import(&feed(), "--days 3 --max-per-hold 2", 0);
-    let (kept, ended) = (cluster.book(FIRST, "1A --legs 1..2"), cluster.book(SECOND, "1A"));
+    let kept = cluster.book(FIRST, "1A --legs 1..2");
+    let ended = cluster.book(SECOND, "1A");
     let edited = without_second_day(feed()).plus("stops.txt", "d,Dorf\n").edit(
         "stop_times.txt",
         "10:00:00,10:00:00,c,3",
@@ -116,7 +117,8 @@ fn trips_of_other_feeds_are_never_touched() {
     let sync = |files: &Files, options: &str, code| {
         statuses(&cluster.import(files, &format!("--sync --days 1 {options}"), code))
     };
-    let (both, removed) = (with_trip(feed(), "u"), "u@2090-06-01");
+    let both = with_trip(feed(), "u");
+    let removed = "u@2090-06-01";
     sync(&both, "", 0);
     assert_eq!(sync(&feed(), "", 0), json!([[removed, "unclaimed"]]));
     assert_eq!(

@@ -101,7 +101,8 @@ pub(super) fn seats(cell: &str, at: &Place) -> Result<Vec<String>, ParseError> {
 }
 
 pub(super) fn bad_cell(what: &'static str, cell: &str, why: &str, at: &Place) -> ParseError {
-    let (found, why) = (cell.chars().take(80).collect(), why.to_owned());
+    let found = cell.chars().take(80).collect();
+    let why = why.to_owned();
     ParseError::new(at.clone(), Problem::BadName { what, found, why })
 }
 
@@ -116,7 +117,8 @@ struct Range {
 impl Range {
     fn parse(cell: &str) -> Option<Self> {
         let (from, to) = RANGE_SEPARATORS.iter().find_map(|it| cell.split_once(*it))?;
-        let (from, to) = (from.trim_end_matches(' '), to.trim_start_matches(' '));
+        let from = from.trim_end_matches(' ');
+        let to = to.trim_start_matches(' ');
         if let (Some(first), Some(last)) = (range_end(from), range_end(to)) {
             let lowest = if first <= last { from } else { to };
             return Some(Self { first, last, width: Some(lowest.len()) });

@@ -68,7 +68,8 @@ pub(super) struct Header<'a> {
 impl<'a> Header<'a> {
     /// Looks for a line with the headings of a row and a seat.
     pub(super) fn find(text: &'a str) -> Option<Self> {
-        let (mut offset, mut above) = (0, Vec::new());
+        let mut offset = 0;
+        let mut above = Vec::new();
         for (number, line) in (1..).zip(text.split_inclusive('\n')) {
             let table = &text[offset..];
             offset += line.len();
@@ -132,9 +133,17 @@ impl<'a> Header<'a> {
         let is = |column: usize, names| is_among(names, &keyword(&self.headings[column]));
         let section = self.section.filter(|it| is(*it, SECTION));
         let zone = self.zone.filter(|it| is(*it, LEGACY_ZONE));
-        let (last_seat, capacity, rank, attributes) = Default::default();
         let release = Release::V0_2;
-        Self { section, zone, last_seat, capacity, rank, attributes, release, ..self }
+        Self {
+            section,
+            zone,
+            last_seat: Default::default(),
+            capacity: Default::default(),
+            rank: Default::default(),
+            attributes: Default::default(),
+            release,
+            ..self
+        }
     }
 
     /// The title is the first cell above the header. Excel reads `sep=;` as the delimiter.

@@ -104,7 +104,8 @@ impl<'r> Cells<'_, 'r> {
     }
 
     fn into_line(mut self) -> Result<Option<Line<'r>>, ParseError> {
-        let (header, at) = (self.header, &Place::Line(self.line));
+        let header = self.header;
+        let at = &Place::Line(self.line);
         let [row, seat] = [header.row, header.seat].map(|it| self.get(it));
         let [section, zone, capacity] =
             [header.section, header.zone, header.capacity].map(|it| self.get(it));
@@ -166,7 +167,8 @@ impl<'r> Cells<'_, 'r> {
             self.warn(&format!("{} is read as a gap, not as a seat", quoted(seat)));
             return Ok(Content::Gap);
         }
-        let (header, labels) = (self.header, self.labels(seat, at)?);
+        let header = self.header;
+        let labels = self.labels(seat, at)?;
         if header.zone.is_some() && self.get(header.zone).is_empty() {
             self.warn("the zone is empty and is read as \"Standard\"; fill in merged cells");
         }
@@ -178,7 +180,8 @@ impl<'r> Cells<'_, 'r> {
         if labels.len() > 1 && header.attributes.iter().any(is_one) {
             self.warn("a 1 marks every seat of the range; it is not read as a count");
         }
-        let (mut attributes, rank) = (self.attributes(), self.get(header.rank));
+        let mut attributes = self.attributes();
+        let rank = self.get(header.rank);
         attributes.rank = number(rank).and_then(|it| it.try_into().ok()).unwrap_or(0);
         if attributes.rank == 0 {
             self.warn_unused(header.rank, rank);
@@ -191,7 +194,8 @@ impl<'r> Cells<'_, 'r> {
     }
 
     fn labels(&mut self, seat: &str, at: &Place) -> Result<Vec<String>, ParseError> {
-        let (header, last) = (self.header, self.get(self.header.last_seat));
+        let header = self.header;
+        let last = self.get(self.header.last_seat);
         if !last.is_empty() && last != seat {
             let range = format!("{seat}-{last}");
             if cells::is_range(&range) {

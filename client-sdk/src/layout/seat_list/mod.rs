@@ -59,7 +59,8 @@ fn read_table(header: &Header<'_>, max_seats: usize) -> Result<LayoutDocument, P
     for &line in &header.unused_lines {
         warnings.add(line, "text above the headings is not used");
     }
-    let (mut records, mut reader) = (Records::new(header), LineReader::new(header));
+    let mut records = Records::new(header);
+    let mut reader = LineReader::new(header);
     let mut sections = Sections::new(Builder::new(max_seats));
     let mut totals = Totals::default();
     while let Some((number, record)) = records.read()? {

@@ -87,7 +87,8 @@ impl Sections {
     ) -> Result<(), ParseError> {
         let name = [zone, section].into_iter().find(|it| !it.is_empty()).unwrap_or("Standing");
         if !section.is_empty() && folded(section) != folded(name) {
-            let (section, name) = (quoted(section), quoted(name));
+            let section = quoted(section);
+            let name = quoted(name);
             warnings.add(number, &format!("the standing area {section} is sold as {name}"));
         }
         let (index, (_, area)) = self.standing.entry(folded(name), name);
@@ -141,7 +142,8 @@ impl Sections {
         let mut builder = self.builder;
         builder.geometry.source = Source::Import;
         for (name, (capacity, line)) in self.standing.groups {
-            let (key, at) = (folded(&name), &Place::Line(line));
+            let key = folded(&name);
+            let at = &Place::Line(line);
             // The line may be the total of those seats.
             if self.zones.contains_key(&key) || self.sections.index.contains_key(&key) {
                 let why = "also has numbered seats; give it a zone with another name";
@@ -180,7 +182,8 @@ fn push_row(
     if let Some(message) = order::arrange(&mut seats) {
         warnings.add(line, message);
     }
-    let (mut places, mut labels) = (Vec::new(), Vec::new());
+    let mut places = Vec::new();
+    let mut labels = Vec::new();
     for Listed { seat, label, gap_follows, .. } in seats {
         places.push(Some(seat));
         places.extend(gap_follows.then_some(None));
@@ -203,7 +206,8 @@ fn warn_of_spellings<'a>(
         let key = folded(name).trim_start_matches('0').trim_end_matches('.').to_owned();
         let first = *spellings.entry(key).or_insert(name);
         if first != name {
-            let (name, first) = (quoted(name), quoted(first));
+            let name = quoted(name);
+            let first = quoted(first);
             warnings.add(line, &format!("{name} and {first} are sold as two different {noun}s"));
         }
     }

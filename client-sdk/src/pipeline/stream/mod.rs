@@ -249,7 +249,8 @@ impl Pipe {
     ) -> Result<(), DecodeError> {
         self.liveness.heard();
         let mut read = [const { (0, None) }; REPLY_BATCH_SIZE];
-        let (mut count, mut done) = (0, Ok(()));
+        let mut count = 0;
+        let mut done = Ok(());
         for reply in replies.pieces() {
             let (tag, answer) = &mut read[count % REPLY_BATCH_SIZE];
             match reply.and_then(|reply| read_reply_into(reply, answer)) {
@@ -273,7 +274,8 @@ impl Pipe {
 
     /// Completes a batch of commands, updates the throttle and collects the wakers.
     fn complete_batch(&self, replies: &mut [(u32, Option<Answer>)], wake: &mut Vec<Waker>) {
-        let (mut answered, mut refused) = (Answered::default(), 0);
+        let mut answered = Answered::default();
+        let mut refused = 0;
         let mut state = self.state.lock();
         for (tag, answer) in replies {
             let (is_hold, is_done) = match &*answer {

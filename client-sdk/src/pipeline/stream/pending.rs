@@ -38,7 +38,8 @@ impl Pending {
     fn poll_slot(&mut self, cx: &mut Context<'_>) -> (Poll<Outcome>, bool) {
         let tag = self.tag.expect("a future is not polled after it has returned");
         let mut state = self.pipe.state.lock();
-        let (polled, is_overdue) = (state.slots.poll(tag, cx), state.slots.is_overdue(tag));
+        let polled = state.slots.poll(tag, cx);
+        let is_overdue = state.slots.is_overdue(tag);
         drop(state);
         if polled.is_ready() {
             self.tag = None;

@@ -39,7 +39,8 @@ impl Paging {
         order: &str,
         bind: impl Fn(Statement) -> Statement,
     ) -> Result<Page<T>> {
-        let (Self { page, per_page }, offset) = (self, self.offset()?);
+        let Self { page, per_page } = self;
+        let offset = self.offset()?;
         let limit = offset + COUNTED_ROWS;
         let count =
             format!("SELECT COUNT(*) FROM (SELECT 1 FROM {source} LIMIT {limit}) AS counted");

@@ -19,7 +19,8 @@ pub(super) struct Lease {
 
 impl sqlx::FromRow<'_, AnyRow> for Lease {
     fn from_row(row: &AnyRow) -> sqlx::Result<Self> {
-        let (token, payload) = (columns::get(row, "lease")?, columns::get(row, "payload")?);
+        let token = columns::get(row, "lease")?;
+        let payload = columns::get(row, "payload")?;
         Ok(Self { job: Job::from_row(row)?, token, payload })
     }
 }
@@ -52,7 +53,8 @@ impl Lease {
             "UPDATE jobs SET attempts = attempts + 1, run_at = $4, lease = $5, rerun_at = NULL
             WHERE {is_due} RETURNING *"
         );
-        let (now, token) = (Time::now(), ids::new());
+        let now = Time::now();
+        let token = ids::new();
         let update =
             sql!(AssertSqlSafe(update), kind, tenant, due_at, now.plus_ms(lease_ms), token);
         update.bind(&(limit as i64)).all(&store.batched).await

@@ -20,7 +20,8 @@ pub trait Payload: Serialize + DeserializeOwned + Send + 'static {
 
     /// A job that is due now. Workers serve the `tenant`s in turn.
     fn job(&self, tenant: &str) -> NewJob {
-        let (subject, payload) = (self.subject(), json!(self));
+        let subject = self.subject();
+        let payload = json!(self);
         NewJob {
             id: ids::new(),
             tenant: tenant.to_owned(),

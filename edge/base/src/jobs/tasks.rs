@@ -107,7 +107,8 @@ impl<A: Clone + Send + Sync + 'static> Tasks<'_, A> {
     ) where
         F: Future<Output = Result<()>> + Send + 'static,
     {
-        let (app, shutdown) = (self.app.clone(), self.runner.app.shutdown.clone());
+        let app = self.app.clone();
+        let shutdown = self.runner.app.shutdown.clone();
         let repeat = async move {
             loop {
                 let run = task(app.clone()).boxed();

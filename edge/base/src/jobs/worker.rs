@@ -75,7 +75,8 @@ pub(super) async fn dispatch(app: App, workers: Vec<Arc<Worker>>) {
 
 /// Each round starts a job of every tenant that has one due, and divides spare slots among them.
 pub(super) async fn work(app: App, worker: Arc<Worker>, find_trace: FindTrace) {
-    let (kind, policy) = (worker.kind, worker.policy);
+    let kind = worker.kind;
+    let policy = worker.policy;
     let slots = Arc::new(Semaphore::new(policy.in_flight as usize));
     let mut shares = HashMap::<String, Arc<Semaphore>>::new();
     let quota = policy.per_second.map(|rate| Quota::per_second(rate).allow_burst(NonZeroU32::MIN));
@@ -112,7 +113,8 @@ pub(super) async fn work(app: App, worker: Arc<Worker>, find_trace: FindTrace) {
             for (lease, permit) in iter::zip(taken.inspect_err(failed).unwrap_or_default(), permits)
             {
                 worker.due.notify_one();
-                let (app, worker) = (app.clone(), worker.clone());
+                let app = app.clone();
+                let worker = worker.clone();
                 tokio::spawn(async move {
                     run(&app, &worker, &lease, find_trace).await;
                     drop(permit);
@@ -140,7 +142,9 @@ fn lease_ms(app: &App, is_renewed: bool) -> u64 {
 }
 
 async fn attempt(app: &App, worker: &Worker, lease: &Lease) -> Result<()> {
-    let (settings, job, long) = (&app.config.saga, &lease.job, worker.policy.long);
+    let settings = &app.config.saga;
+    let job = &lease.job;
+    let long = worker.policy.long;
     let step_timeout = Duration::from_millis(settings.step_timeout_ms.get().into());
     let result = tokio::select! {
         result = (worker.run)(lease) => result,
@@ -149,7 +153,8 @@ async fn attempt(app: &App, worker: &Worker, lease: &Lease) -> Result<()> {
         () = app.shutdown.cancelled(), if long => Ok(Progress::RunAt(Time::now())),
     };
     spans::record_failure(&result);
-    let (store, now) = (&app.store, Time::now());
+    let store = &app.store;
+    let now = Time::now();
     match result {
         Ok(Progress::Done) => lease.complete(store).await,
         Ok(Progress::RunAt(at)) => lease.reschedule(store, JobState::Pending, at, None).await,

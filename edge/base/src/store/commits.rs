@@ -88,7 +88,8 @@ impl<'a> CommitSlot<'a> {
 
     fn submit(self, writes: Writes) -> futures::future::BoxFuture<'a, Result<bool>> {
         Box::pin(async move {
-            let (Self(mut slot, commits), writes) = (self, Arc::new(writes));
+            let Self(mut slot, commits) = self;
+            let writes = Arc::new(writes);
             loop {
                 match slot.write(writes.clone()).await? {
                     Outcome::Deferred => slot = commits.group.slot()?,
@@ -155,7 +156,8 @@ impl Writer {
         lock_timeout: Duration,
         batch: &[Arc<Writes>],
     ) -> Result<Vec<Outcome>> {
-        let (mut outcomes, mut left) = (vec![Outcome::Deferred; batch.len()], disjoint(batch));
+        let mut outcomes = vec![Outcome::Deferred; batch.len()];
+        let mut left = disjoint(batch);
         left.iter().for_each(|&at| outcomes[at] = Outcome::Unmet);
         while !left.is_empty() {
             let all = self.merge(left.iter().map(|&at| &*batch[at]));
@@ -183,7 +185,8 @@ impl Writer {
 
 /// The requests that share no row with an earlier one, in the order in which all processes lock.
 fn disjoint(batch: &[Arc<Writes>]) -> Vec<usize> {
-    let (mut taken, mut chosen) = (HashSet::new(), Vec::with_capacity(batch.len()));
+    let mut taken = HashSet::new();
+    let mut chosen = Vec::with_capacity(batch.len());
     for (at, writes) in batch.iter().enumerate() {
         if !writes.keys().any(|key| taken.contains(&key)) {
             taken.extend(writes.keys());

@@ -50,7 +50,8 @@ pub struct Slot<'a, W: BatchWrite> {
 impl<W: BatchWrite> GroupCommit<W> {
     pub fn spawn(writer: W) -> Self {
         let (queue, receiver) = mpsc::channel(MAX_QUEUED);
-        let (writer, progress) = (Arc::new(writer), Arc::new(Progress::default()));
+        let writer = Arc::new(writer);
+        let progress = Arc::new(Progress::default());
         tokio::spawn(write_batches(writer.clone(), progress.clone(), receiver));
         Self { queue, writer, progress }
     }

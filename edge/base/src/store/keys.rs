@@ -56,7 +56,8 @@ fn key_file(file: &Path, generate: bool) -> io::Result<Option<String>> {
         read => return read.map(Some),
     }
     // The key must be durable before anything is encrypted with it.
-    let (key, partial) = (ids::secret(), file.with_added_extension("tmp"));
+    let key = ids::secret();
+    let partial = file.with_added_extension("tmp");
     let mut output =
         fs::File::options().write(true).create(true).truncate(true).mode(0o600).open(&partial)?;
     writeln!(output, "{key}")?;

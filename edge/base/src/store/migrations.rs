@@ -61,7 +61,8 @@ impl Parameter for Checksum {
 
 /// Applies all pending migrations or none. If there are none, it takes no lock.
 pub(super) async fn run(pool: &Pool, migrations: Migrations<'_>) -> Result<()> {
-    let (settings, started) = (pool.settings(), Instant::now());
+    let settings = pool.settings();
+    let started = Instant::now();
     let applied = count_applied(&mut pool.acquire().await?, migrations.all).await?;
     if applied >= migrations.all.len() {
         return ensure_compatible(pool).await;
@@ -173,7 +174,8 @@ async fn ensure_no_other_release(pool: &Pool) -> Result<()> {
             AND application_name NOT LIKE $1 || $2 || ' %'
             AND (application_name LIKE $1 || '%' OR application_name =
                 (SELECT reset_val FROM pg_settings WHERE name = 'application_name'))";
-    let (settings, started) = (pool.settings(), Instant::now());
+    let settings = pool.settings();
+    let started = Instant::now();
     loop {
         let select = sql!(select, APPLICATION, settings.migrations.to_string());
         let Some((session,)) = select.optional::<(String,)>(pool).await? else { return Ok(()) };

@@ -75,7 +75,8 @@ impl Store {
     /// Connects and migrates. A missing SQLite file is created.
     pub async fn open(config: &Config, migrations: Migrations<'_>) -> Result<Self> {
         sqlx::any::install_default_drivers();
-        let (file, timeouts) = (sqlite_file(config)?, config.database.timeouts());
+        let file = sqlite_file(config)?;
+        let timeouts = config.database.timeouts();
         let options = config.database_url.expose_secret().parse::<AnyConnectOptions>();
         let options = options.map_err(|error| invalid_url(error.to_string()))?;
         let is_sqlite = file.is_some();
@@ -100,7 +101,8 @@ impl Store {
         })?;
         Box::pin(migrations::run(&writer, migrations)).await?;
         let vault = Arc::new(Vault::load(config, &writer).await?);
-        let (job_polls, new_jobs) = (Arc::default(), watch::Sender::new(()));
+        let job_polls = Arc::default();
+        let new_jobs = watch::Sender::new(());
         let batched = Batched::new(writer.clone());
         // On SQLite, priority would leave all other writers one turn per batch.
         let first = if is_sqlite { &writer } else { &priority_writer };
@@ -209,7 +211,8 @@ async fn connect(pool: &Pool) -> Result<()> {
 async fn prepare(file: &Path, limit: Duration) -> Result<fs::File> {
     let failed = |error: io::Error| invalid_url(format!("{}: {error}", file.display()));
     create_private(file).map_err(failed)?;
-    let (path, started) = (file.with_added_extension("lock"), Instant::now());
+    let path = file.with_added_extension("lock");
+    let started = Instant::now();
     let lock = fs::File::create(&path).map_err(failed)?;
     loop {
         match lock.try_lock() {

@@ -50,7 +50,8 @@ impl Pool {
     pub(super) fn new(settings: Settings, size: u32) -> Self {
         let idle = Mutex::new(Idle { sessions: Vec::new(), valid_from: Instant::now() });
         let slots = Arc::new(Semaphore::new(size as usize));
-        let (abandoned_slots, refusal) = (Semaphore::new(size as usize - 1), OnceLock::new());
+        let abandoned_slots = Semaphore::new(size as usize - 1);
+        let refusal = OnceLock::new();
         let shared = Arc::new(Shared { settings, slots, abandoned_slots, idle, refusal });
         Self { shared, write_slots: Arc::default() }
     }
@@ -240,7 +241,8 @@ impl Drop for Connection {
             return self.pool.put_back(session);
         }
         let Ok(runtime) = Handle::try_current() else { return };
-        let (pool, in_transaction) = (self.pool.clone(), self.in_transaction);
+        let pool = self.pool.clone();
+        let in_transaction = self.in_transaction;
         runtime.spawn(async move {
             let limit = pool.settings().timeouts.reply;
             if matches!(timeout(limit, reset(&mut session, in_transaction)).await, Ok(Ok(()))) {

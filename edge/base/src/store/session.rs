@@ -42,7 +42,8 @@ pub(super) struct Session {
 impl Session {
     /// The caller sets the deadline.
     pub(super) async fn open(settings: &Settings) -> Result<Self> {
-        let (raw, opened_at) = (settings.options.connect().await?, Instant::now());
+        let raw = settings.options.connect().await?;
+        let opened_at = Instant::now();
         let mut session = Self {
             raw,
             opened_at,
@@ -59,7 +60,8 @@ impl Session {
         } else {
             let output = Statement::script(postgres_setup(settings)).send(&mut session.raw).await?;
             let (read_only, pid) = output.last::<(String, i64)>()?;
-            (session.is_read_only, session.pid) = (read_only == "on", Some(pid));
+            session.is_read_only = read_only == "on";
+            session.pid = Some(pid);
         }
         Ok(session)
     }

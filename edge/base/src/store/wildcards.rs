@@ -9,7 +9,8 @@ pub(super) fn expand(text: &str, columns: fn() -> Vec<&'static str>) -> Option<S
     let mut wildcards = positions(text).peekable();
     wildcards.peek()?;
     let columns = Some(columns()).filter(|columns| !columns.is_empty())?;
-    let (mut expanded, mut copied) = (String::new(), 0);
+    let mut expanded = String::new();
+    let mut copied = 0;
     for at in wildcards {
         // In `users.*`, the text already has the table for the first column.
         let name = text[..at].trim_end_matches(|c: char| c.is_alphanumeric() || "_.".contains(c));
@@ -31,7 +32,8 @@ pub(super) fn has_fixed_columns(text: &str) -> bool {
 /// The wildcards outside parentheses and strings, up to the end of the query or subquery.
 fn positions(text: &str) -> impl Iterator<Item = usize> {
     let scanned = if text.contains('*') { text } else { "" };
-    let (mut depth, mut is_quoted) = (0_i32, false);
+    let mut depth = 0_i32;
+    let mut is_quoted = false;
     let stars = scanned.bytes().enumerate().map_while(move |(at, byte)| {
         match byte {
             b'\'' => is_quoted = !is_quoted,

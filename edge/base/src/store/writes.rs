@@ -71,7 +71,8 @@ impl Write {
         let names = fields.iter().map(|field| field.0);
         let stored = Vec::from_iter(names.filter(|name| !name.starts_with(TEST_PREFIX)));
         let set = Vec::from_iter(stored.iter().skip(1).map(|it| format!("{it} = given.{it}")));
-        let (table, set) = (self.table, set.join(", "));
+        let table = self.table;
+        let set = set.join(", ");
         let insert = format!(
             "INSERT INTO {table} ({{columns}}) SELECT {{columns}} FROM {{rows}} WHERE TRUE"
         );
@@ -228,12 +229,14 @@ impl Writes {
 
 /// Selects the number of rows of each write. Reading those in turn also runs the writes in turn.
 fn as_one_statement(texts: &[&str]) -> String {
-    let (mut writes, mut counts) = (Vec::new(), Vec::new());
+    let mut writes = Vec::new();
+    let mut counts = Vec::new();
     for (text, n) in texts.iter().zip(1..) {
         writes.push(format!("w{n} AS ({} RETURNING 1)", text.replace('?', &format!("${n}"))));
         counts.push(format!("(SELECT COUNT(*) FROM w{n})"));
     }
-    let (writes, counts) = (writes.join(", "), counts.join(", "));
+    let writes = writes.join(", ");
+    let counts = counts.join(", ");
     format!("WITH {writes} SELECT CAST(json_build_array({counts}) AS TEXT)")
 }
 

@@ -17,7 +17,8 @@ const MAX_LEASE_MS: u64 = 10_000;
 
 /// Runs `work` for as long as the lease can be renewed. `None` if another process has the lease.
 pub async fn with<T>(app: &App, work: impl Future<Output = Result<T>>) -> Result<Option<T>> {
-    let (token, taken_at) = (ids::new(), Instant::now());
+    let token = ids::new();
+    let taken_at = Instant::now();
     let take = "UPDATE cluster_history SET lease = $1, lease_until = $2 WHERE lease_until < $3";
     let take = sql!(take, token, Time::now().plus_ms(lease_ms(app)), Time::now());
     if take.execute(&app.store.writer).await? == 0 {
@@ -41,7 +42,8 @@ async fn keep(app: &App, token: &str, mut renewed_at: Instant) -> Result<Infalli
         let renew = async {
             sleep(duration / 4).await;
             let update = "UPDATE cluster_history SET lease_until = $2 WHERE lease = $1";
-            let (now, until) = (Instant::now(), Time::now().plus_ms(lease_ms(app)));
+            let now = Instant::now();
+            let until = Time::now().plus_ms(lease_ms(app));
             let renewed = sql!(update, token, until).execute(&app.store.writer).await?;
             if renewed == 1 { Ok(now) } else { Err(lost()) }
         };

@@ -139,7 +139,8 @@ pub async fn preview(app: &App) -> Result<Option<String>> {
 async fn begin(app: &App, stored: &Stored, history: u64, cause: &str) -> Result<()> {
     let update = "UPDATE cluster_history SET run = $2, history = $3,
         changed_at = CASE WHEN history = $3 THEN changed_at ELSE $4 END WHERE run = $1";
-    let (run, mut tx) = (ids::new(), app.store.begin().await?);
+    let run = ids::new();
+    let mut tx = app.store.begin().await?;
     let update = sql!(update, stored.run, run, history.cast_signed(), Time::now());
     if update.execute(&mut *tx).await? == 0 {
         return Ok(());

@@ -89,13 +89,15 @@ async fn get_trip_availability(
     Query(ride): Query<RideQuery>,
     Query(seller): Query<SellerQuery>,
 ) -> Result<Data<SellerAvailability>> {
-    let (id, seller): (TripId, _) = (trip.parse()?, seller.into_wire()?);
+    let id: TripId = trip.parse()?;
+    let seller = seller.into_wire()?;
     let view =
         TripView { seats: ride.seats, legs: legs(ride.from_stop, ride.to_stop)?, stale: false };
     let trip = app.cluster.call(&id, |client| client.trip_for(&id, view, seller)).await?;
     let pb::Availability { zones, seats } = trip.availability.unwrap_or_default();
     let zones = zones.into_iter().map(|it| SellerZone { name: it.zone, available: it.available });
     let classes = trip.classes.iter().map(ClassAvailability::from).collect();
-    let (version, names_id) = (trip.version, NamesId::from_wire(trip.names_id));
+    let version = trip.version;
+    let names_id = NamesId::from_wire(trip.names_id);
     Ok(SellerAvailability { version, names_id, zones: zones.collect(), classes, seats }.into())
 }

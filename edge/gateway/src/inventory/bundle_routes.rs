@@ -117,7 +117,8 @@ impl FromRequestParts<App> for BundleCall {
     async fn from_request_parts(parts: &mut Parts, app: &App) -> Result<Self> {
         let Booker(api_key) = Booker::from_request_parts(parts, app).await?;
         let Path((trip, bundle)) = Path::<(String, String)>::from_request_parts(parts, app).await?;
-        let (trip, bundle) = (trip.parse()?, bundle.parse()?);
+        let trip = trip.parse()?;
+        let bundle = bundle.parse()?;
         let key = IdempotencyKey::from_request_parts(parts, app).await?;
         let command_id = key.command_id(&api_key.id).unwrap_or_else(new_command_id);
         let (_, trips) = read(app, &api_key, &trip, bundle).await?;

@@ -85,7 +85,8 @@ struct BundlePart {
 impl Bundle {
     /// Fails, with the bundle as details, if the command promises places and the bundle has ended.
     pub(super) fn current(outcome: client_sdk::Outcome<pb::Bundle>) -> Result<Self> {
-        let (state, bundle) = (outcome.value.state(), Self::from(outcome.value));
+        let state = outcome.value.state();
+        let bundle = Self::from(outcome.value);
         if outcome.superseded {
             return Err(with_result(superseded_error("bundle", state), &bundle));
         }
@@ -121,7 +122,9 @@ pub(super) struct HeldBundle {
 impl HeldBundle {
     /// Fails, with the bundle as details, if it is superseded.
     pub(super) fn outcome(held: client_sdk::Outcome<pb::Bundle>) -> Result<Outcome<Self>> {
-        let (replayed, superseded, state) = (held.replayed, held.superseded, held.value.state());
+        let replayed = held.replayed;
+        let superseded = held.superseded;
+        let state = held.value.state();
         let held = Self { bundle: held.value.into(), replayed, superseded };
         if superseded {
             return Err(with_result(superseded_error("bundle", state), &held));

@@ -231,7 +231,8 @@ impl TripCache {
     ) -> Result<Arc<CachedTrip>> {
         let writes =
             matches!(viewer, Viewer::Seller).then(|| self.writes(trip).load(Ordering::SeqCst));
-        let (legs, viewer) = (query.legs()?, viewer.clone());
+        let legs = query.legs()?;
+        let viewer = viewer.clone();
         let mut key = Key { trip: trip.clone(), legs, detail, viewer, writes, newer_than: None };
         let called = Instant::now();
         // Callers that find the same read too old share its successor. A read that started after
@@ -254,8 +255,15 @@ impl TripCache {
             Viewer::Seller => self.reader.read(id, view).await?,
             Viewer::Buyer(access) => general_sale::read_for(&self.reader, id, view, access).await?,
         };
-        let (json, labelled, availability, seating) = Default::default();
-        Ok(Arc::new(CachedTrip { trip, seats, started, json, labelled, availability, seating }))
+        Ok(Arc::new(CachedTrip {
+            trip,
+            seats,
+            started,
+            json: Default::default(),
+            labelled: Default::default(),
+            availability: Default::default(),
+            seating: Default::default(),
+        }))
     }
 
     /// The totals from a read that starts after this call. Concurrent callers share one.

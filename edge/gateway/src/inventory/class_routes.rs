@@ -80,14 +80,18 @@ struct TripClassRequest {
 impl TripClassRequest {
     fn into_change(self, trip: &TripId, name: String) -> Result<SetClass> {
         let mut set = SetClass::new(trip, name).zone(self.zone.unwrap_or_default());
-        (set.limit, set.unlimited) = (self.limit.flatten(), self.limit == Some(None));
+        set.limit = self.limit.flatten();
+        set.unlimited = self.limit == Some(None);
         set.legs = legs(self.from_stop, self.to_stop)?;
         if set.legs.is_some() && set.limit.is_none() && (set.unlimited || self.closed.is_none()) {
             return Err(Error::invalid("limit", "must be a number if stops are given"));
         }
         let bound = |time| Timestamp::from_unix_ms(Time::to_wire(time));
-        (set.opens_at, set.closes_at) = (self.opens_at.map(bound), self.closes_at.map(bound));
-        (set.rank, set.nested, set.closed) = (self.rank, self.nested, self.closed);
+        set.opens_at = self.opens_at.map(bound);
+        set.closes_at = self.closes_at.map(bound);
+        set.rank = self.rank;
+        set.nested = self.nested;
+        set.closed = self.closed;
         Ok(set.if_names(NamesId::to_wire(self.if_names)))
     }
 }

@@ -199,6 +199,7 @@ async fn run_batch(call: Call, Json(body): Json<BatchRequest>) -> Result<Outcome
         let command = Some(call.authorize(action, Some(id)).await?);
         commands.push(pb::PipelineCommand { tag, command, ..Default::default() });
     }
-    let (trip_id, command_id) = (call.trip.to_string(), wire_id(batch_id));
+    let trip_id = call.trip.to_string();
+    let command_id = wire_id(batch_id);
     call.send(Command::Batch(pb::BatchRequest { trip_id, command_id, commands })).await
 }

@@ -136,7 +136,8 @@ impl PartRequest {
 impl CancelHoldRequest {
     fn into_wire(self, trip_id: String, hold_id: Bytes, command_id: Bytes) -> Result<Command> {
         let (seats, quantity) = wire_part(self.seats, self.quantity)?;
-        let (fence, if_names) = (self.fence.unwrap_or(0), NamesId::to_wire(self.if_names));
+        let fence = self.fence.unwrap_or(0);
+        let if_names = NamesId::to_wire(self.if_names);
         Ok(Command::Cancel(pb::CancelRequest {
             trip_id,
             hold_id,
@@ -242,7 +243,8 @@ impl Action {
                 body.into_command(trip, chosen(id)?, standing)?
             }
             Self::Extend { id, body } => {
-                let (hold_id, ttl_ms) = (target(id)?, body.and_then(|b| b.ttl_ms).unwrap_or(0));
+                let hold_id = target(id)?;
+                let ttl_ms = body.and_then(|b| b.ttl_ms).unwrap_or(0);
                 Command::Extend(pb::ExtendRequest { trip_id, hold_id, command_id, ttl_ms })
             }
             Self::BeginPayment { id, body } => Command::BeginPayment(pb::BeginPaymentRequest {
@@ -252,8 +254,10 @@ impl Action {
                 window_ms: body.and_then(|body| body.window_ms).unwrap_or(0),
             }),
             Self::Confirm { id, body } => {
-                let (hold_id, body) = (target(id)?, body.unwrap_or_default());
-                let (fence, late) = (body.fence.unwrap_or(0), LatePolicy::to_wire(body.late));
+                let hold_id = target(id)?;
+                let body = body.unwrap_or_default();
+                let fence = body.fence.unwrap_or(0);
+                let late = LatePolicy::to_wire(body.late);
                 Command::Confirm(pb::ConfirmRequest { trip_id, hold_id, command_id, fence, late })
             }
             Self::Release { id, .. } => {

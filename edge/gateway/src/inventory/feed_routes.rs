@@ -161,7 +161,8 @@ async fn read_feed(
     let limit = validate::number("limit", query.limit.unwrap_or(1000), 1..=10_000)?;
     let wait_ms = validate::number("wait_ms", query.wait_ms.unwrap_or(0), 0..=30_000)?;
     let wait = Duration::from_millis(wait_ms.into()).min(app.config.http.timeout() / 2);
-    let (id, start) = (shard_id(&app, shard)?, cursor("start", query.start)?);
+    let id = shard_id(&app, shard)?;
+    let start = cursor("start", query.start)?;
     let read = app.cluster.client.read_feed(id, start, limit, wait).await?;
     let prefix = key.trip_prefix();
     let own = read.changes.into_iter().filter(|record| record.trip_id.starts_with(&prefix));
@@ -177,7 +178,8 @@ struct GroupPath {
 
 impl GroupPath {
     fn request(self, action: GroupAction, at: FeedStart) -> pb::UpdateGroupRequest {
-        let (Self { shard, group }, cursor) = (self, Some(at.into()));
+        let Self { shard, group } = self;
+        let cursor = Some(at.into());
         pb::UpdateGroupRequest { shard, group, action: action.into(), cursor, ..Default::default() }
     }
 }

@@ -55,7 +55,8 @@ pub(super) async fn read_for(
     view: TripView,
     access: &Access,
 ) -> Result<(pb::GetTripResponse, Seats)> {
-    let (cluster, (mut trip, mut seats)) = (&reader.cluster, reader.read(id, view).await?);
+    let cluster = &reader.cluster;
+    let (mut trip, mut seats) = reader.read(id, view).await?;
     let restricts_seats = trip.rules.is_some_and(|rules| rules.entitlements != 0)
         || trip.channels.iter().any(|channel| !channel.seats.is_empty());
     if restricts_seats && !view.seats {

@@ -37,7 +37,8 @@ async fn get_hold(
     _: Reader,
     Path((trip_id, hold)): Path<(String, String)>,
 ) -> Result<Data<Hold>> {
-    let (trip, id) = (trip_id.parse()?, hold.parse()?);
+    let trip = trip_id.parse()?;
+    let id = hold.parse()?;
     let hold = app.cluster.call(&trip, |client| client.get_hold(&trip, id)).await?;
     // Older nodes do not name the trip.
     let hold = pb::GetHoldResponse { trip_id, ..hold };

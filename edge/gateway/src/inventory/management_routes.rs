@@ -83,7 +83,8 @@ impl Management {
             self.app.cluster.call(&self.trip, command).await?;
         self.app.trips.record_update(&self.trip).await;
         if !replayed {
-            (details["moved"], details["ended"]) = (moved.into(), ended.into());
+            details["moved"] = moved.into();
+            details["ended"] = ended.into();
             record(&self.app, &self.api_key, action, &self.trip, details).await;
         }
         Ok(Outcome::new(replayed, TripReceipt { replayed, version, moved, ended, warning: None }))

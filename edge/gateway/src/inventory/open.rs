@@ -148,7 +148,9 @@ async fn open_trip(
         Some(org) => plans::with_trip(&app, org, &trip, open).await?,
         None => open.await?,
     };
-    let (places, legs, replayed) = (opened.value.places, opened.value.legs, opened.replayed);
+    let places = opened.value.places;
+    let legs = opened.value.legs;
+    let replayed = opened.replayed;
     let warning = geometry_warning(&app, &trip, document.geometry.is_some()).await;
     let warning = with_file_warnings(warning, &document.warnings);
     let opened = OpenedTrip { trip_id: body.trip_id, places, legs, replayed, warning };

@@ -55,7 +55,8 @@ async fn list_trips(
     Query(filter): Query<TripFilter>,
 ) -> Result<Data<Vec<TripSummary>>> {
     let limit = validate::number("limit", filter.limit.unwrap_or(100), 1..=1000)?;
-    let (prefix, after) = (filter.prefix.unwrap_or_default(), filter.after.unwrap_or_default());
+    let prefix = filter.prefix.unwrap_or_default();
+    let after = filter.after.unwrap_or_default();
     let Some(prefix) = key.narrow(prefix) else { return Ok(Vec::new().into()) };
     let client = app.cluster.client_of(&key.tenant_id);
     let trips = client.list_trips_after(&prefix, &after, limit as usize).await?;
@@ -167,7 +168,8 @@ async fn explain_seat(
     Path((trip, seat)): Path<(String, String)>,
     Query(query): Query<ReadQuery>,
 ) -> Result<Data<SeatHistory>> {
-    let (trip, legs) = (trip.parse()?, query.legs()?);
+    let trip = trip.parse()?;
+    let legs = query.legs()?;
     let found = app.cluster.call(&trip, |client| client.explain_seat(&trip, &seat, legs)).await?;
     let owner = |owner: &pb::SeatOwner| SeatOwner {
         stops: owner.legs.into(),

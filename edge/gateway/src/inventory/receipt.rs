@@ -142,7 +142,8 @@ impl Receipt {
                 receipt.expires_at = Time::from_wire(reply.pinned_until_ms);
             }
             (_, Reply::Confirmed(reply)) => {
-                (receipt.fence, receipt.reacquired) = (Some(reply.fence), Some(reply.reacquired));
+                receipt.fence = Some(reply.fence);
+                receipt.reacquired = Some(reply.reacquired);
             }
             (_, Reply::Swapped(reply)) => receipt.fence = Some(reply.fence),
             (_, Reply::Cancelled(reply)) => receipt.left = Some(reply.left),

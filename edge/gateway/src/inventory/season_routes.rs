@@ -291,7 +291,8 @@ async fn add_season_trip(
     let old = Target::existing(&app, &key, name.clone()).await?;
     app.auth.credentials.ensure_trip_active(&trips[0])?;
     ensure_not_in_shop(&app, &name).await?;
-    let (trip_id, page_token) = (body.trip_id, body.page_token.unwrap_or_default());
+    let trip_id = body.trip_id;
+    let page_token = body.page_token.unwrap_or_default();
     let is_first_page = page_token.is_empty();
     let request = pb::AddSeasonTripRequest { name, trip_id, page_token, page_size: 0 };
     let scope = old.scope(&trips);

@@ -75,7 +75,8 @@ pub(super) fn layout(seats: &[pb::SeatInfo]) -> Vec<LayoutSeat> {
 pub(super) fn layout_id(seats: &[pb::SeatInfo]) -> String {
     let mut hasher = Xxh3::new();
     for seat in seats {
-        let (name, zone) = (seat.name.len() as u32, seat.zone.len() as u32);
+        let name = seat.name.len() as u32;
+        let zone = seat.zone.len() as u32;
         let row = seat.row.unwrap_or(u32::MAX);
         let numbers = [name, zone, seat.deck, row, seat.place, seat.rank, seat.attributes];
         hasher.update(numbers.map(u32::to_le_bytes).as_flattened());

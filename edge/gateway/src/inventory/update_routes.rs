@@ -130,7 +130,8 @@ async fn update_trip(
     call: Management,
     Json(body): Json<UpdateRequest>,
 ) -> Result<Outcome<TripReceipt>> {
-    let (force, version) = (body.force, body.if_version.unwrap_or(0));
+    let force = body.force;
+    let version = body.if_version.unwrap_or(0);
     let plan = body.if_plan.as_deref().map_or(Ok(0), plan::parse_id)?;
     let names = NamesId::to_wire(body.if_names);
     let (change, warnings) = body.into_wire(&call).await?;

@@ -203,7 +203,8 @@ async fn get_trip_waitlist_entry(
     _: Reader,
     Path((trip_id, hold)): Path<(String, String)>,
 ) -> Result<Data<TripWaitlistStatus>> {
-    let (trip, id) = (trip_id.parse()?, hold.parse()?);
+    let trip = trip_id.parse()?;
+    let id = hold.parse()?;
     let status = app.cluster.call(&trip, |client| client.waitlist_status(&trip, id)).await?;
     let (waiting, offer) = match status {
         WaitlistStatus::Waiting(entry) => (Some(entry.into()), None),

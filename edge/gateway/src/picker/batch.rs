@@ -55,11 +55,13 @@ impl<'a> Batch<'a> {
         edit: &'a Edit,
         fingerprint: &'a str,
     ) -> Result<Self> {
-        let (id, terms) = (&edit.trip, &cart.token.terms);
+        let id = &edit.trip;
+        let terms = &cart.token.terms;
         // The terms may have been replaced since the request arrived.
         terms.index_of(id.as_str())?;
         let trip = cart.token.trip(id.as_str())?;
-        let (rules, names_id) = (trip.rules.unwrap_or_default(), NamesId::from_wire(trip.names_id));
+        let rules = trip.rules.unwrap_or_default();
+        let names_id = NamesId::from_wire(trip.names_id);
         NamesId::check(edit.if_names, names_id)?;
         let mut legs = None;
         let on_trip = cart.holds.iter().filter(|it| it.is_held() && it.hold.trip_id == id.as_str());
@@ -81,8 +83,16 @@ impl<'a> Batch<'a> {
             }
         };
         check_offer(terms, edit, &directory)?;
-        let (commands, holds, places) = Default::default();
-        let mut batch = Self { edit, fingerprint, names_id, directory, commands, holds, places };
+        let holds = Default::default();
+        let mut batch = Self {
+            edit,
+            fingerprint,
+            names_id,
+            directory,
+            commands: Default::default(),
+            holds,
+            places: Default::default(),
+        };
         batch.remove(&trip, &held, &removed);
         // Not beyond the token, so that removing and adding a place cannot outlast it.
         let ttl_ms = rules.default_hold_ttl_ms.min(ms_until(cart.token.row.expires_at));
@@ -160,7 +170,8 @@ impl<'a> Batch<'a> {
             self.hold(request, &vec![ticket_type.clone(); *quantity as usize], false)?;
         }
         for part in standing {
-            let (zone, quantity) = (Some(part.zone.clone()), Some(part.quantity));
+            let zone = Some(part.zone.clone());
+            let quantity = Some(part.quantity);
             self.hold(HoldRequest { zone, quantity, ..common() }, &part.ticket_types, true)?;
         }
         Ok(())
@@ -210,7 +221,8 @@ impl<'a> Batch<'a> {
             let commands = Vec::from_iter((0..).zip(commands).map(|(tag, command)| {
                 pb::PipelineCommand { tag, command: Some(command.clone()), ..Default::default() }
             }));
-            let (trip_id, command_id) = (trip.to_string(), wire_id(new_command_id()));
+            let trip_id = trip.to_string();
+            let command_id = wire_id(new_command_id());
             let batch = Command::Batch(pb::BatchRequest { trip_id, command_id, commands });
             let sent = app.cluster.call(trip, |client| client.execute_outcome(trip, &batch)).await;
             sent.map_err(without_batch)?;
@@ -278,7 +290,8 @@ fn can_merge(a: &pb::GetHoldResponse, b: &pb::GetHoldResponse) -> bool {
 /// Holds places with the class and the deadline that they have. They are the buyer's already, so
 /// the command is exempt from the buyer limit and the end of the sale, where that is possible.
 fn hold_again(trip: &pb::GetTripResponse, id: HoldId, places: &[Kept<'_>]) -> Command {
-    let (old, rules) = (places[0].0.hold.clone(), trip.rules.unwrap_or_default());
+    let old = places[0].0.hold.clone();
+    let rules = trip.rules.unwrap_or_default();
     let deadline = places.iter().map(|(hold, _)| hold.hold.expires_at_ms).min().unwrap_or(0);
     let left_ms = Time::from_wire(deadline).map_or(0, ms_until);
     let has_selection_rules = !old.seats.is_empty() && (rules.whole_units || rules.no_single_gaps);

@@ -169,7 +169,8 @@ impl Contents {
         for hold in &live {
             by_trip.entry(&hold.trip_id).or_default().push(hold);
         }
-        let (mut trips, mut trip_versions) = (BTreeMap::new(), Vec::new());
+        let mut trips = BTreeMap::new();
+        let mut trip_versions = Vec::new();
         for (trip, holds) in by_trip {
             let (names, version) = match read_names(app, token, &holds, layouts).await {
                 Err(error) if error.status() == 404 => return Ok(None),

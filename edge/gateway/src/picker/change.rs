@@ -62,7 +62,8 @@ impl Change {
         token: Token,
         action: &Action,
     ) -> Result<(PickerSession, bool)> {
-        let (mut token, started) = (token, Instant::now());
+        let mut token = token;
+        let started = Instant::now();
         let replayed = loop {
             self.claims.check(&token)?;
             if self.was_applied(app, &token, action).await? {
@@ -125,9 +126,11 @@ impl Change {
     }
 
     async fn try_edit(&self, app: &App, cart: &Cart, edit: &Edit) -> Result<bool> {
-        let (token, batch) = (&cart.token, Batch::new(app, cart, edit, &self.fingerprint).await?);
+        let token = &cart.token;
+        let batch = Batch::new(app, cart, edit, &self.fingerprint).await?;
         let lifetime = MAX_LOCK_DELAY + app.cluster.client.options().deadline + LOCK_MARGIN;
-        let (started, until) = (Instant::now(), Time::now().plus_ms(lifetime.as_millis() as u64));
+        let started = Instant::now();
+        let until = Time::now().plus_ms(lifetime.as_millis() as u64);
         let (holds, places) = batch.with_cart(cart);
         if !token.lock(app, &self.fingerprint, until, holds, places).await? {
             return Ok(false);

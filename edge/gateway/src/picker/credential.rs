@@ -56,7 +56,8 @@ fn verify<'a>(app: &App, headers: &'a HeaderMap) -> Option<(&'a str, Claims)> {
     let (claims, given) = bearer(headers)?.rsplit_once('.')?;
     let mut parts = claims.strip_prefix(PREFIX)?.split('.');
     verify_slices_are_equal(signature(app, claims).as_bytes(), given.as_bytes()).ok()?;
-    let (id, expires_at) = (parts.next()?, Time(parts.next()?.parse().ok()?));
+    let id = parts.next()?;
+    let expires_at = Time(parts.next()?.parse().ok()?);
     let generation = parts.next().map_or(Some(0), |text| text.parse().ok())?;
     (!expires_at.has_passed()).then_some((id, Claims { expires_at, generation }))
 }

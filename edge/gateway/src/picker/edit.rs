@@ -112,15 +112,18 @@ pub(super) struct Standing {
 impl Edit {
     fn new(terms: &Terms, trip: &str, from: Option<u16>, to: Option<u16>) -> Result<Self> {
         terms.index_of(trip)?;
-        let (trip, legs) = (trip.parse()?, legs(from, to)?);
-        let (seats, standing) = (Vec::new(), Vec::new());
+        let trip = trip.parse()?;
+        let legs = legs(from, to)?;
+        let seats = Vec::new();
+        let standing = Vec::new();
         Ok(Self { trip, if_names: None, legs, remove: None, seats, best: None, standing })
     }
 
     pub(super) fn of_selection(terms: &Terms, trip: &str, body: Selection) -> Result<Self> {
         let mut edit = Self::new(terms, trip, body.from_stop, body.to_stop)?;
         edit.seats = body.seats.into_iter().map(|seat| (seat, None)).collect();
-        (edit.best, edit.if_names) = (body.best, body.if_names);
+        edit.best = body.best;
+        edit.if_names = body.if_names;
         for PickerStanding { zone, quantity } in body.standing {
             edit.push_zone("standing", Standing { zone, quantity, ticket_types: Vec::new() })?;
         }
@@ -132,7 +135,9 @@ impl Edit {
         if body.remove.len() > MAX_SELECTED_PLACES as usize {
             return Err(Error::invalid("remove", format!("at most {MAX_SELECTED_PLACES} places")));
         }
-        (edit.remove, edit.best, edit.if_names) = (Some(body.remove), body.best, body.if_names);
+        edit.remove = Some(body.remove);
+        edit.best = body.best;
+        edit.if_names = body.if_names;
         for PickerNewPlace { seat, zone, ticket_type } in body.add {
             match (seat, zone) {
                 (Some(seat), None) => edit.seats.push((seat, ticket_type)),

@@ -34,7 +34,8 @@ pub(super) async fn seat_map(
     if let Some(legs) = query.legs()? {
         query = query.with_legs(present_legs(app, token, &id, legs, names_id).await?);
     }
-    let (query, viewer) = (token.terms.permit(trip_id, query)?.1, token.terms.viewer(trip_id));
+    let query = token.terms.permit(trip_id, query)?.1;
+    let viewer = token.terms.viewer(trip_id);
     let uses_names =
         query.legs()?.is_some() || token.written.trip(trip_id).is_some_and(PickerTrip::names_zones);
     let present = token.trip(trip_id)?;

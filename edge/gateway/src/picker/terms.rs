@@ -178,7 +178,8 @@ impl Terms {
         }
         let query = match (trip.ride(), query.legs()?) {
             (Some(own), Some(asked)) if own != asked => {
-                let (from, to) = (own.from(), own.to());
+                let from = own.from();
+                let to = own.to();
                 let message = format!("on {trip_id}, the token is only for stops {from} to {to}");
                 return Err(Code::FORBIDDEN.error(message));
             }

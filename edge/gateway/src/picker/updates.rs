@@ -132,7 +132,8 @@ struct Translation<'a> {
 
 impl<'a> Translation<'a> {
     fn apply(&self, read: &pb::GetTripResponse) -> PickerTrip {
-        let (old, mut outdated) = (self.old, Outdated::default());
+        let old = self.old;
+        let mut outdated = Outdated::default();
         let mut sources = BTreeMap::<&str, Vec<&str>>::new();
         for (was, is) in &self.mapping.zones {
             sources.entry(is).or_default().push(was);

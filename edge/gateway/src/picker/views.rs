@@ -50,8 +50,10 @@ impl PickerOutdated {
     fn of_trip(cart: &Cart, trip: &PickerTrip) -> Option<Self> {
         let places = cart.places().filter(|it| it.outdated && it.trip_id == trip.trip_id);
         let places = Vec::from_iter(places.map(|place| place.id.clone()));
-        let (ride, zones) = (trip.outdated.ride, trip.outdated.zones.clone());
-        let (trip_id, names_id) = (trip.trip_id.clone(), trip.names_id);
+        let ride = trip.outdated.ride;
+        let zones = trip.outdated.zones.clone();
+        let trip_id = trip.trip_id.clone();
+        let names_id = trip.names_id;
         let is_outdated = ride || !zones.is_empty() || !places.is_empty();
         is_outdated.then_some(Self { trip_id, names_id, ride, zones, places })
     }
@@ -200,7 +202,8 @@ impl PickerToken {
             let hold = Hold::from(hold.clone()).with_labels(|seats| directory.labels(seats));
             PickerTokenHold { hold, places_by_zone }
         };
-        let (terms, row) = (&cart.token.terms, &cart.token.row);
+        let terms = &cart.token.terms;
+        let row = &cart.token.row;
         Self {
             id: row.id.clone(),
             buyer_id: terms.buyer_id.clone(),

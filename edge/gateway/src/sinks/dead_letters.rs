@@ -42,14 +42,16 @@ impl DeadLetters {
             (sink, id, shard, feed_offset, trip_id, kind, body, error, failed_at)
             VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9) ON CONFLICT DO NOTHING";
         let Message { id, feed_offset, trip_id, kind, body } = message;
-        let (error, now) = (error.to_string(), Time::now());
+        let error = error.to_string();
+        let now = Time::now();
         let upsert =
             sql!(upsert, self.sink, id, shard, feed_offset, trip_id, kind, body, error, now);
         upsert.execute(&self.store.writer).await.map(drop)
     }
 
     pub(super) async fn list(&self, paging: Paging) -> Result<Page<DeadLetter>> {
-        let (source, order) = ("dead_letters WHERE sink = $1", "shard, feed_offset");
+        let source = "dead_letters WHERE sink = $1";
+        let order = "shard, feed_offset";
         paging.select(&self.store, source, order, |select| select.bind(&self.sink)).await
     }
 

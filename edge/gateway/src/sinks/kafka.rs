@@ -51,7 +51,8 @@ impl Kafka {
 
     pub(super) async fn deliver(&self, messages: &[Message], attempts: &Attempts) {
         for mut round in rounds(messages) {
-            let (mut operation, count) = (attempts.begin(), round.len());
+            let mut operation = attempts.begin();
+            let count = round.len();
             while let Err(error) = self.attempt(&mut round).await {
                 operation.failed(&error);
                 operation.back_off(Duration::ZERO).await;
@@ -103,7 +104,8 @@ impl Kafka {
 
     fn security(&self) -> AuthConfig {
         let auth = self.config.login.as_ref().map_or_else(AuthConfig::plaintext, |login| {
-            let (username, password) = (&login.username, login.password.expose_secret());
+            let username = &login.username;
+            let password = login.password.expose_secret();
             match self.config.mechanism {
                 Mechanism::Plain => AuthConfig::sasl_plain(username, password),
                 Mechanism::ScramSha256 => AuthConfig::sasl_scram_sha256(username, password),

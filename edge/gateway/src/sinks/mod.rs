@@ -174,7 +174,8 @@ impl Sink {
             let Err(undelivered) = webhook.post(message).await else {
                 return self.attempts.delivered(1);
             };
-            let (class, error) = (undelivered.failure.class, Error::from(undelivered.failure));
+            let class = undelivered.failure.class;
+            let error = Error::from(undelivered.failure);
             operation.failed(&error);
             if undelivered.is_gone {
                 self.attempts.until_ok(|| self.pause.begin()).await;

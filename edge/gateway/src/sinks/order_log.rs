@@ -95,12 +95,14 @@ impl Consumer<'_> {
                 (sink, position, end_position, lease, lease_until) VALUES ($1, $2, $3, $4, $5)
             ON CONFLICT (sink) DO UPDATE SET end_position = $3, lease = $4, lease_until = $5
             WHERE stored.lease = $4 OR stored.lease_until < $6 RETURNING position";
-        let (Sink { name, config, .. }, (purged, end)) = (self.sink, self.log.bounds().await?);
+        let Sink { name, config, .. } = self.sink;
+        let (purged, end) = self.log.bounds().await?;
         let start = match config.start {
             Start::Oldest => purged,
             Start::End => end,
         };
-        let (now, lease_ms) = (Time::now(), config.lease_ms.into());
+        let now = Time::now();
+        let lease_ms = config.lease_ms.into();
         let upsert = sql!(upsert, name, start, end, self.token, now.plus_ms(lease_ms), now);
         Ok(upsert.optional::<(i64,)>(&self.store.writer).await?.map(|(position,)| position))
     }

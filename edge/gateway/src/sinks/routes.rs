@@ -112,7 +112,8 @@ async fn discard_dead_letter(
 ) -> Result<Data<DeadLetterCount>> {
     let count = find(&app, &sink)?.dead_letters.remove(&id).await?;
     if count > 0 {
-        let (actor, details) = (Actor::user(PLATFORM, &admin.id), json!({"sink": sink}));
+        let actor = Actor::user(PLATFORM, &admin.id);
+        let details = json!({"sink": sink});
         audit::submit(&app.store, actor, "dead_letter.discard", &id, details).await?;
     }
     Ok(DeadLetterCount { count }.into())

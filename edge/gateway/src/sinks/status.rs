@@ -50,8 +50,11 @@ pub(super) async fn read(app: &App) -> Result<Vec<SinkStatus>> {
 }
 
 async fn status(app: &App, sink: &Sink, shards: &[pb::ShardFeed]) -> Result<SinkStatus> {
-    let (name, error) = (sink.group(), sink.attempts.error());
-    let (mut lag, mut leased, mut expired_shards) = (0, 0, Vec::new());
+    let name = sink.group();
+    let error = sink.attempts.error();
+    let mut lag = 0;
+    let mut leased = 0;
+    let mut expired_shards = Vec::new();
     if sink.sends_orders()
         && let Some(cursor) = Cursor::read(&app.store, sink).await?
     {

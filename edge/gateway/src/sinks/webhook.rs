@@ -51,7 +51,8 @@ impl Webhook {
             let reason = "must list secrets of the form whsec_ and 24 to 64 bytes in base64";
             Error::invalid("webhook.secrets", reason)
         })?;
-        let (client, peer) = (http_client::for_peer()?, Peer::new(outside::WEBHOOK, timeout_ms));
+        let client = http_client::for_peer()?;
+        let peer = Peer::new(outside::WEBHOOK, timeout_ms);
         Ok(Self { client, peer, url, keys, max_retries: config.max_retries })
     }
 
@@ -59,7 +60,8 @@ impl Webhook {
     pub(super) async fn post(&self, message: &Message) -> Result<(), Undelivered> {
         let request = self.client.post(self.url.clone());
         let request = sign(request, &self.keys, &message.id, message.body.clone());
-        let (mut is_gone, mut retry_after) = (false, Duration::ZERO);
+        let mut is_gone = false;
+        let mut retry_after = Duration::ZERO;
         let call = async {
             let response = request.send().await?;
             let status = response.status();

@@ -88,7 +88,9 @@ pub async fn run(app: &App, sale: &dyn Sale) -> Result<()> {
 
 /// `None` if the room has been removed.
 async fn advance(app: &App, sale: &dyn Sale, queue: &Queue) -> Result<Option<Serving>> {
-    let (store, show_id, reservations) = (&app.store, &queue.show_id, sale.reservations());
+    let store = &app.store;
+    let show_id = &queue.show_id;
+    let reservations = sale.reservations();
     // Unused passes are read before the stock: a reservation in between is then counted twice
     // rather than not at all.
     let unused = AssertSqlSafe(format!(
@@ -175,7 +177,8 @@ impl Stock {
             Err(error) if error.is(pb::Code::TripNotFound) => return Ok(Self::CLOSED),
             trip => trip?,
         };
-        let (rules, legs) = (trip.rules.unwrap_or_default(), trip.stops.len().max(2) as u16 - 1);
+        let rules = trip.rules.unwrap_or_default();
+        let legs = trip.stops.len().max(2) as u16 - 1;
         if trip.closed
             || incarnation.is_some_and(|known| known != trip.incarnation.cast_signed())
             || Time::from_wire(rules.sale_closes_at_ms).is_some_and(Time::has_passed)

@@ -85,7 +85,8 @@ impl BatchWrite for Writer {
         let mut tx = self.0.begin_first().await?;
         let mut tail = lock_queue(&mut tx, room).await?;
         let mut placed = users_with_place(&mut tx, room, batch).await?;
-        let (mut writes, mut outcomes) = (Writes::default(), Vec::with_capacity(batch.len()));
+        let mut writes = Writes::default();
+        let mut outcomes = Vec::with_capacity(batch.len());
         for Arrival { room, buyer, quantity } in batch {
             outcomes.push(if !room.has(tail.incarnation) {
                 Arrived::OtherTrip

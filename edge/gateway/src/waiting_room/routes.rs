@@ -80,7 +80,8 @@ async fn put_trip_waiting_room(
     Path(trip): Path<String>,
     Json(body): Json<TripWaitingRoomSettings>,
 ) -> Result<Data<TripWaitingRoom>> {
-    let (trip, rate): (TripId, _) = (trip.parse()?, body.admit_per_minute);
+    let trip: TripId = trip.parse()?;
+    let rate = body.admit_per_minute;
     validate::number("admit_per_minute", rate.unwrap_or(1), 1..=u32::MAX)?;
     let incarnation = app.trips.current(&trip).await?.incarnation.cast_signed();
     let upsert = "INSERT INTO queues
@@ -137,7 +138,8 @@ async fn join_trip_queue(
     validate::buyer_id(&body.buyer_id)?;
     let quantity = body.quantity.unwrap_or(1);
     validate::number("quantity", quantity, 1..=MAX_SELECTED_PLACES)?;
-    let (trip, buyer) = (trip.parse()?, trips::buyer_key(&app, &body.buyer_id));
+    let trip = trip.parse()?;
+    let buyer = trips::buyer_key(&app, &body.buyer_id);
     admission::check_quantity(quantity, admission::rules(&app, &trip).await.max_seats_per_buyer)?;
     let room = async || trips::room(&app, &trip, &trips::get(&app, &trip).await?).await;
     Ok(queue::join(&app, room().await?, room(), &buyer, quantity).await?.into())

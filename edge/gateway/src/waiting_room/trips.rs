@@ -94,7 +94,8 @@ impl Position {
         tokens: &str,
     ) -> Result<Option<Self>> {
         let Some(queue) = find(app, &trip).await? else { return Ok(None) };
-        let (room, buyer) = (room(app, &trip, &queue).await?, buyer_key(app, buyer_id));
+        let room = room(app, &trip, &queue).await?;
+        let buyer = buyer_key(app, buyer_id);
         let mut tokens = tokens.split(',').take(MAX_POSITIONS);
         let ticket = tokens.find_map(|token| queue::verify(app, &room.id, &buyer, token.trim()));
         let Some(ticket) = ticket else {

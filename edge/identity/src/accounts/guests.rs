@@ -74,7 +74,8 @@ async fn insert(
     let insert = "INSERT INTO users (id, login, full_name, email, email_index, role, created_at,
             guest_expires_at, shares_limits)
         VALUES ($1, $1, $2, $3, $4, 'user', $5, $6, $7) ON CONFLICT DO NOTHING";
-    let (vault, now) = (&store.vault, Time::now());
+    let vault = &store.vault;
+    let now = Time::now();
     let (email, index) = email.map(|email| (vault.seal(email), vault.index(email))).unzip();
     let insert = sql!(insert, id, vault.seal(name), email, index, now, now.plus_s(KEPT_UNUSED_S));
     insert.bind(&shares_limits).execute(&store.writer).await.map(drop)

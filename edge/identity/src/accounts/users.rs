@@ -151,14 +151,17 @@ async fn insert(
     verified_at: Option<Time>,
 ) -> Result<User> {
     let email = validate::email(profile.email)?;
-    let (name, phone) = (full_name(profile.full_name)?, validate::phone(profile.phone)?);
+    let name = full_name(profile.full_name)?;
+    let phone = validate::phone(profile.phone)?;
     let hash = password.into_hash().await?;
     let insert = "INSERT INTO users
         (id, login, email_index, email, password_hash, full_name, phone, role, created_at,
             email_verified_at)
         VALUES ($1, $2, $2, $3, $4, $5, $6, $7, $8, $9) ON CONFLICT DO NOTHING RETURNING *";
     let vault = &store.vault;
-    let (index, email, name) = (vault.index(&email), vault.seal(&email), vault.seal(&name));
+    let index = vault.index(&email);
+    let email = vault.seal(&email);
+    let name = vault.seal(&name);
     let phone = phone.map(|phone| vault.seal(&phone));
     let insert = sql!(
         insert,
@@ -183,9 +186,11 @@ pub(crate) async fn insert_for_rehearsal(
     count: usize,
 ) -> Result<Vec<String>> {
     static INSERT: Write = Write::new(Step::Plain, "users", "{insert}");
-    let (users, mut writes) = (Vec::from_iter((0..count).map(|_| ids::new())), Writes::default());
+    let users = Vec::from_iter((0..count).map(|_| ids::new()));
+    let mut writes = Writes::default();
     for id in &users {
-        let (name, now) = (store.vault.seal("Rehearsal buyer"), Time::now());
+        let name = store.vault.seal("Rehearsal buyer");
+        let now = Time::now();
         writes.add(
             &INSERT,
             fields!(id = id, login = id, full_name = name, role = Role::User, created_at = now),

@@ -67,7 +67,8 @@ pub(super) async fn record(tx: &mut Transaction, entry: &Entry) -> Result<()> {
     let insert = "INSERT INTO audit_origins
         (id, tenant_id, user_id, client_address, user_agent, expires_at)
         VALUES ($1, $2, $3, $4, $5, $6)";
-    let (Stored { client_address, user_agent }, until) = (origin, Time::now().plus_s(RETENTION_S));
+    let Stored { client_address, user_agent } = origin;
+    let until = Time::now().plus_s(RETENTION_S);
     let insert = sql!(insert, id(entry), entry.tenant_id, user, client_address, user_agent, until);
     insert.execute(&mut **tx).await.map(drop)
 }

@@ -118,7 +118,8 @@ pub(crate) async fn insert(
     scope: Scope,
 ) -> Result<NewApiKey> {
     let name = validate::line("name", name, 1..=100)?;
-    let (id, key) = (ids::new(), format!("{PREFIX}{}", ids::secret()));
+    let id = ids::new();
+    let key = format!("{PREFIX}{}", ids::secret());
     let insert = "INSERT INTO api_keys (id, tenant_id, hash, name, scope, created_at)
         VALUES ($1, $2, $3, $4, $5, $6)";
     sql!(insert, id, tenant, ids::hash(&key), name, scope, Time::now()).execute(&mut **tx).await?;

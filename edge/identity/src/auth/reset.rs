@@ -20,7 +20,8 @@ const TTL_S: u32 = 3600;
 /// The token is invalid if `email` is no longer the user's address.
 #[base::boxed]
 pub async fn issue(store: &Store, user: &str, email: &str) -> Result<String> {
-    let (token, mut tx) = (ids::secret(), store.begin().await?);
+    let token = ids::secret();
+    let mut tx = store.begin().await?;
     if users::read_locked(store, &mut tx, user).await?.email.as_deref() == Some(email) {
         let insert = "INSERT INTO reset_tokens (hash, user_id, expires_at) VALUES ($1, $2, $3)";
         sql!(insert, ids::hash(&token), user, Time::now().plus_s(TTL_S)).execute(&mut *tx).await?;
@@ -37,7 +38,8 @@ pub(super) async fn revoke_all(tx: &mut Transaction, user: &str) -> Result<Vec<(
 /// Sets the password, and invalidates the user's sessions and other reset tokens. The token came
 /// by e-mail, so it verifies the address too.
 pub(super) async fn redeem(store: &Store, token: &str, password: String) -> Result<()> {
-    let (token, hash) = (ids::hash(token), Password::Plain(password).into_hash().await?);
+    let token = ids::hash(token);
+    let hash = Password::Plain(password).into_hash().await?;
     let select = "SELECT user_id FROM reset_tokens WHERE hash = $1 AND expires_at > $2";
     let owner = sql!(select, token, Time::now()).optional::<(String,)>(&store.reader).await?;
     let (user,) = owner.ok_or_else(spent_link)?;

@@ -39,7 +39,8 @@ pub struct Session {
 
 pub(super) async fn verify(credentials: &Credentials, token: &str) -> Result<Principal> {
     let claims = credentials.verify::<Access>(token).await?;
-    let (Access { sid, role, order }, expires_at) = (claims.custom, Time::from_unix_s(claims.exp));
+    let Access { sid, role, order } = claims.custom;
+    let expires_at = Time::from_unix_s(claims.exp);
     Ok(Principal { id: claims.sub, role, order, session: sid, expires_at })
 }
 
@@ -112,7 +113,8 @@ async fn issue(
     order: Option<String>,
 ) -> Result<Session> {
     let user = user.decrypt(&app.store)?;
-    let (now, expires_in) = (Time::now(), app.config.auth.access_ttl_s.get());
+    let now = Time::now();
+    let expires_in = app.config.auth.access_ttl_s.get();
     let access_until = now.plus_s(expires_in);
     let refresh_until = now.plus_s(app.config.auth.refresh_ttl_s.get());
     let refresh_token = ids::secret();

@@ -87,7 +87,8 @@ impl Key<'_> {
     ) -> Result<()> {
         self.add_subjects(&serde_json::from_str(body).unwrap_or_default(), &mut subjects);
         subjects.remove(self.user);
-        let (body, until) = (self.store.vault.seal(body), Time::now().plus_s(RETENTION_S));
+        let body = self.store.vault.seal(body);
+        let until = Time::now().plus_s(RETENTION_S);
         let mut writes = Writes::of(
             &SAVE,
             fields!(self: id; status = status, body = body, rights = rights, expires_at = until),

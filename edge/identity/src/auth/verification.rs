@@ -22,7 +22,8 @@ const TTL_S: u32 = 86_400;
 
 /// Called when the message is sent, so that the outbox never holds a usable token.
 pub async fn issue(store: &Store, user: &str, recipient: &str) -> Result<String> {
-    let (token, index) = (ids::secret(), store.vault.index(recipient));
+    let token = ids::secret();
+    let index = store.vault.index(recipient);
     let insert = "INSERT INTO verification_tokens (hash, user_id, recipient_index, expires_at)
         VALUES ($1, $2, $3, $4)";
     let insert = sql!(insert, ids::hash(&token), user, index, Time::now().plus_s(TTL_S));

@@ -85,9 +85,13 @@ async fn invite(
     Json(InviteRequest { email, role }): Json<InviteRequest>,
 ) -> Result<Created<Invitation>> {
     ensure_may_assign(&staff, role)?;
-    let (org, vault, email) = (&staff.org, &app.store.vault, validate::email(&email)?);
+    let org = &staff.org;
+    let vault = &app.store.vault;
+    let email = validate::email(&email)?;
     let inviter = users::get(&app.store, &staff.user.id).await?;
-    let (id, token, index) = (ids::new(), ids::secret(), vault.index(&email));
+    let id = ids::new();
+    let token = ids::secret();
+    let index = vault.index(&email);
     let expires_at = Time::now().plus_s(TTL_S);
 
     let mut tx = app.store.begin().await?;
@@ -108,7 +112,8 @@ async fn invite(
         (id, tenant_id, token_hash, email, email_index, role, invited_by, expires_at, emailed)
         VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9)";
     let emailed = sends_email(&app.config);
-    let (hash, sealed) = (ids::hash(&token), vault.seal(&email));
+    let hash = ids::hash(&token);
+    let sealed = vault.seal(&email);
     sql!(insert, id, org.id, hash, sealed, index, role, inviter.id, expires_at, i64::from(emailed))
         .execute(&mut *tx)
         .await?;
@@ -207,7 +212,8 @@ async fn accept_invitation(
     if !staff::add(&mut tx, &org.id, &user.id, role).await? {
         return Err(Code::CONFLICT.error("you are on this organisation's staff already"));
     }
-    let (actor, details) = (Actor::user(&org.id, &user.id), json!({"role": role}));
+    let actor = Actor::user(&org.id, &user.id);
+    let details = json!({"role": role});
     audit::record(&mut tx, actor, "invitation.accept", &id, details).await?;
     tx.commit().await?;
     Ok(Membership::new(org, role).into())

@@ -44,7 +44,8 @@ async fn create_org_key(
     staff: Staff<can::Settings>,
     Json(body): Json<OrgKeyRequest>,
 ) -> Result<Created<NewApiKey>> {
-    let (org, mut tx) = (&staff.org.id, app.store.begin().await?);
+    let org = &staff.org.id;
+    let mut tx = app.store.begin().await?;
     super::lock(&mut tx, org).await?;
     if api_keys::of_org(&mut *tx, org).await?.len() >= MAX_KEYS {
         let message = format!("an organisation can have {MAX_KEYS} API keys; revoke one first");

@@ -86,7 +86,8 @@ pub fn lists() -> [List; 2] {
 
 /// The organisation, with the details that were in force. They always have a `legal_name`.
 pub fn take(lists: &mut Lists) -> Result<Option<(Seller, Org)>> {
-    let (org, former) = (lists.take::<Org>()?.pop(), lists.take::<Former>()?.pop());
+    let org = lists.take::<Org>()?.pop();
+    let former = lists.take::<Former>()?.pop();
     Ok(org.map(|org| (former.map_or_else(|| Seller::of(&org), |it| it.seller), org)))
 }
 

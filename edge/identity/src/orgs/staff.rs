@@ -53,7 +53,8 @@ async fn list_staff(
     let vault = &app.store.vault;
     let members =
         records.into_iter().map(|Record { user_id, full_name, email, role, created_at }| {
-            let (full_name, email) = (vault.open(&full_name)?, vault.open_optional(email)?);
+            let full_name = vault.open(&full_name)?;
+            let email = vault.open_optional(email)?;
             Ok(StaffMember { user_id, full_name, email, role, created_at })
         });
     Ok(members.collect::<Result<Vec<_>>>()?.into())

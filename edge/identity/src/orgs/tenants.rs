@@ -88,8 +88,12 @@ impl Tenants {
         };
         let mut ops = Ops { credentials, token: String::new().into(), client: None };
         ops.read_token(config)?;
-        let (is_rejected, connected) = Default::default();
-        Ok(Some(Self { tls: tls()?, ops: Mutex::new(ops), is_rejected, connected }))
+        Ok(Some(Self {
+            tls: tls()?,
+            ops: Mutex::new(ops),
+            is_rejected: Default::default(),
+            connected: Default::default(),
+        }))
     }
 
     /// Whether the cluster has rejected the `ops` credential since it last worked.
@@ -193,7 +197,8 @@ pub(super) async fn sync_now(app: &App, org: &Org) {
 
 /// Whether the cluster has trips or a tenant that a new organisation with this id would take over.
 pub(super) async fn is_in_use(app: &App, org: &Org) -> Result<bool> {
-    let (name, prefix) = (name(&org.id), org.trip_prefix());
+    let name = name(&org.id);
+    let prefix = org.trip_prefix();
     if let Some(tenants) = &app.tenants {
         let (_, all) = tenants.list(app).await?;
         let overlaps = |other: &str| other.starts_with(&prefix) || prefix.starts_with(other);
@@ -228,7 +233,9 @@ async fn apply_plan(
     let plan = plans::of(app, org)?;
     // In the cluster, 0 means no limit.
     let [rate, trips] = [plan.rate, plan.trips].map(|limit| limit.map_or(0, |n| n.max(1)));
-    let (name, prefix, max_trips) = (name(&org.id), org.trip_prefix(), u64::from(trips));
+    let name = name(&org.id);
+    let prefix = org.trip_prefix();
+    let max_trips = u64::from(trips);
     let applied = match present {
         None => {
             let tenant = pb::Tenant { name, prefix, rate, max_trips, ..Default::default() };
@@ -239,7 +246,8 @@ async fn apply_plan(
         }
         Some(tenant) if (tenant.rate, tenant.max_trips) == (rate, max_trips) => return Ok(()),
         Some(_) => {
-            let (rate, max_trips) = (Some(rate), Some(max_trips));
+            let rate = Some(rate);
+            let max_trips = Some(max_trips);
             let update = pb::UpdateTenantRequest { name, rate, max_trips, ..Default::default() };
             ops.update_tenant(update).await
         }

@@ -27,7 +27,8 @@ impl<'a> Claim<'a> {
             VALUES ($1, $2, $3, $4,
                 (SELECT COALESCE(MAX(sequence), 0) + 1 FROM trip_claims WHERE tenant_id = $2))
             RETURNING sequence";
-        let (id, mut tx) = (ids::new(), store.begin().await?);
+        let id = ids::new();
+        let mut tx = store.begin().await?;
         suspension::lock_active(&mut tx, org).await?;
         let insert = sql!(insert, id, org, trips, Time::now().plus_s(LIFETIME_S));
         let sequence = insert.count(&mut *tx).await?;

@@ -43,13 +43,15 @@ impl Column {
         store: &Store,
         plaintext: impl Fn(&Sealed) -> Result<String>,
     ) -> Result<usize> {
-        let (Self { table, key, name }, outdated) = (self, self.outdated());
+        let Self { table, key, name } = self;
+        let outdated = self.outdated();
         let select = format!(
             "SELECT {key}, {name} FROM {outdated} AND {key} > $2 ORDER BY {key} LIMIT {BATCH_ROWS}"
         );
         // A value that has changed since it was read is left alone.
         let update = format!("UPDATE {table} SET {name} = $3 WHERE {key} = $1 AND {name} = $2");
-        let (mut after, mut count) = (String::new(), 0);
+        let mut after = String::new();
+        let mut count = 0;
         loop {
             let batch = sql!(AssertSqlSafe(select.clone()), store.vault.current_prefix(), after);
             let batch: Vec<(String, String)> = batch.slow().all(&store.reader).await?;
@@ -93,7 +95,8 @@ pub async fn encrypt_existing(store: &Store, manifest: &Manifest) -> Result<()> 
 /// Moves everything to the current key, if there are others. The generated key is then dropped, so
 /// a build that cannot rewrite every column leaves the rotation to the shop.
 pub(super) async fn rotate(app: App) -> Result<()> {
-    let (store, vault) = (&app.store, &app.store.vault);
+    let store = &app.store;
+    let vault = &app.store.vault;
     let task = format!("key rotation {}", vault.current_id());
     if !vault.has_former_keys()
         || !app.manifest.covers(store).await?

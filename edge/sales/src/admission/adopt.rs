@@ -48,7 +48,8 @@ pub async fn reservation(
         let admitted = gate::admit(app, user_id, &items, Access::Waitlist).await?;
         let quote = items[0].quote(app, true).await?;
         let quote = items[0].granted(app, quote, &hold.fare_class).await?;
-        let (seats, expires_at_ms) = (hold.seats.clone(), hold.expires_at_ms);
+        let seats = hold.seats.clone();
+        let expires_at_ms = hold.expires_at_ms;
         let grant = Grant { id, fence: hold.fence, seats, segments: Vec::new(), expires_at_ms };
         let mut booking = grant.into_booking(&app.config, user_id, &items[0], quote);
         label_seats(app, &items[0], &mut booking).await;

@@ -122,7 +122,8 @@ async fn item(app: &App, booking: &Booking, amendment: &Amendment) -> Result<Ite
     if item.show.terms.currency != booking.currency {
         return Err(bookings::departed());
     }
-    (item.reserved, item.ttl_ms) = (booking.quantity, Some(amendment.ttl_ms));
+    item.reserved = booking.quantity;
+    item.ttl_ms = Some(amendment.ttl_ms);
     Ok(item)
 }
 
@@ -164,7 +165,8 @@ pub(crate) async fn complete(app: &App, booking: &Booking) -> Result<Option<Erro
 /// The second id is for a hold without a fare class, if the first got one without a discount.
 async fn send(app: &App, booking: &Booking, pending: &Amendment, ids: [HoldId; 2]) -> Result<()> {
     let item = item(app, booking, pending).await?;
-    let (quote, user) = (item.quote(app, false).await?, &booking.user_id);
+    let quote = item.quote(app, false).await?;
+    let user = &booking.user_id;
     replace(app, &item, user, [booking.hold(), ids[0]], &quote).await?;
     if quote.asks_for_cheapest_class()
         && let Some(hold) = app.cluster.find_hold(&item.show.trip_id, ids[0]).await?
@@ -183,7 +185,8 @@ async fn replace(
     [old, new]: [HoldId; 2],
     quote: &Quote,
 ) -> Result<()> {
-    let (trip, name) = (&item.show.trip_id, new.to_string());
+    let trip = &item.show.trip_id;
+    let name = new.to_string();
     let wire = |id: HoldId| Bytes::copy_from_slice(id.as_bytes());
     let command_id = |part| wire(base::ids::derive(&[part, &name]).into());
     let release = Command::Release(pb::ReleaseRequest {
@@ -197,7 +200,8 @@ async fn replace(
         command: Some(command),
         ..Default::default()
     }));
-    let (trip_id, command_id) = (trip.to_string(), command_id("batch"));
+    let trip_id = trip.to_string();
+    let command_id = command_id("batch");
     let batch = Command::Batch(pb::BatchRequest { trip_id, command_id, commands });
     let outcome = app.cluster.call(trip, |client| client.execute_outcome(trip, &batch)).await;
     if outcome.as_ref().is_err_and(names::is_changed) {
@@ -232,7 +236,8 @@ async fn record_hold(
     {
         let Booking { seats, zone, quantity, fares, amount, fare_class, ride, .. } = priced.clone();
         new = Booking { seats, zone, quantity, fares, amount, fare_class, ride, ..new };
-        (new.wheelchair, new.expires_at) = (priced.wheelchair, priced.expires_at);
+        new.wheelchair = priced.wheelchair;
+        new.expires_at = priced.expires_at;
     }
     locked.amend(new, 0).await?;
     if let Err(error) = &priced {
@@ -258,7 +263,8 @@ async fn price(
     // The fares are in the order in which the buyer named the seats.
     let named = &item.request.seats;
     let seats = if named.is_empty() { hold.seats } else { named.clone() };
-    let (fence, expires_at_ms) = (hold.fence, hold.expires_at_ms);
+    let fence = hold.fence;
+    let expires_at_ms = hold.expires_at_ms;
     let grant = Grant { id: old.id, fence, seats, segments: Vec::new(), expires_at_ms };
     let mut booking = grant.into_booking(&app.config, &old.user_id, &item, quote);
     label_seats(app, &item, &mut booking).await;

@@ -65,7 +65,8 @@ pub(super) async fn hold(
             expires_at_ms: held.value.expires_at_ms,
         };
         let booking = grant.into_booking(&app.config, user, item, quote);
-        let (journey_id, hold_id) = (Some(ids.order()), Some(ids.bundle()));
+        let journey_id = Some(ids.order());
+        let hold_id = Some(ids.bundle());
         bookings.push(Booking { journey_id, hold_id, ..booking });
     }
     if bookings.len() != items.len() {
@@ -98,7 +99,8 @@ async fn send(
     items: &[Item],
     mut parts: Vec<Hold>,
 ) -> Result<Outcome<pb::Bundle>> {
-    let (trips, wrap) = (trips(items), |hold| pb::BundlePart { hold: Some(hold) });
+    let trips = trips(items);
+    let wrap = |hold| pb::BundlePart { hold: Some(hold) };
     let Some(date) = &items[0].season else {
         let hold = HoldBundle::with_wire_parts(parts.into_iter().map(wrap).collect());
         return app.cluster.call_on_all(&trips, |client| client.send(hold.id(id))).await;

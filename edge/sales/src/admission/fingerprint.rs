@@ -58,7 +58,8 @@ fn hash<'a, T: Serialize>(
     let parts = items.iter().zip(zones).map(|(Item { show, legs, request, .. }, zone)| {
         let mut seats = Vec::from_iter(&request.seats);
         seats.sort_unstable();
-        let (from, to) = (legs.from(), legs.to());
+        let from = legs.from();
+        let to = legs.to();
         (&show.id, seats, zone, request.quantity, from, to, passengers(request))
     });
     xxhash_rust::xxh3::xxh3_64(to_json(&Vec::from_iter(parts)).as_bytes()).cast_signed()

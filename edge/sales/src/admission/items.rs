@@ -231,7 +231,8 @@ impl Item {
 
     /// Asks for no class if only those without a discount have room. That saves a second hold.
     pub(super) async fn skip_full_fare_classes(&self, app: &App, quote: &mut Quote) {
-        let (trip, prices) = (&self.show.trip_id, &self.show.class_prices);
+        let trip = &self.show.trip_id;
+        let prices = &self.show.class_prices;
         let Some(fare) = quote.class_below.filter(|&fare| !prices.are_all_below(fare)) else {
             return;
         };
@@ -317,7 +318,8 @@ impl Item {
     }
 
     pub fn command(&self, app: &App, user: &str, id: HoldId, quote: &Quote) -> Result<Command> {
-        let (terms, ttl_ms) = (&self.show.terms, self.ttl_ms.or(app.config.checkout.hold_ttl_ms));
+        let terms = &self.show.terms;
+        let ttl_ms = self.ttl_ms.or(app.config.checkout.hold_ttl_ms);
         let mut hold = HoldRequest {
             zone: self.request.quantity.and_then(|_| quote.zone.clone()),
             seats: self.request.seats.clone(),

@@ -28,7 +28,8 @@ const DAY_S: u32 = 86_400;
 /// Whether the buyer could reserve the order's places now, without a pass and for no more money.
 #[base::boxed]
 pub(crate) async fn readmit(app: &App, order: &Order) -> Result<bool> {
-    let (first, show) = (order.first(), app.shows.get(&order.first().show_id).await?);
+    let first = order.first();
+    let show = app.shows.get(&order.first().show_id).await?;
     // An outage has extended the hold, or a restored database has lost its sale.
     let hold = app.cluster.find_hold(&show.trip_id, first.hold()).await?;
     if hold.as_ref().is_some_and(observe::is_live) {
@@ -43,7 +44,9 @@ pub(crate) async fn readmit(app: &App, order: &Order) -> Result<bool> {
 /// Holds the places for a moment, so that the cluster applies its rules too. Confirming an expired
 /// hold skips most of them.
 async fn present_price(app: &App, order: &Order) -> Result<i64> {
-    let (user, mut items, mut quotes) = (order.user_id(), Vec::new(), Vec::new());
+    let user = order.user_id();
+    let mut items = Vec::new();
+    let mut quotes = Vec::new();
     for booking in &order.bookings {
         let request = ReserveRequest {
             seats: booking.seats.clone(),
@@ -78,7 +81,9 @@ pub async fn admit(app: &App, order: &Order) -> Result<bool> {
     {
         return Ok(true);
     }
-    let (user, mut demands, mut daily) = (order.user_id(), Vec::new(), Vec::new());
+    let user = order.user_id();
+    let mut demands = Vec::new();
+    let mut daily = Vec::new();
     for booking in &order.bookings {
         // The order is being confirmed, so its own tickets are counted already.
         let show = app.shows.get(&booking.show_id).await?;
@@ -113,7 +118,9 @@ pub async fn admit(app: &App, order: &Order) -> Result<bool> {
 
 /// The buyer's most tickets from the booking's seller in any 24 hours that include the booking.
 async fn busiest_day(tx: &mut Transaction, booking: &Booking) -> Result<i64> {
-    let (user, tenant, at) = (&booking.user_id, &booking.tenant_id, booking.created_at);
+    let user = &booking.user_id;
+    let tenant = &booking.tenant_id;
+    let at = booking.created_at;
     let select = AssertSqlSafe(format!(
         "SELECT created_at, {QUANTITY} FROM bookings
         WHERE user_id IN ({}) AND tenant_id = $2 AND {COUNTED}
@@ -128,7 +135,9 @@ async fn busiest_day(tx: &mut Transaction, booking: &Booking) -> Result<i64> {
 
 /// The most tickets in any 24 hours that include `at`, from times and quantities sorted by time.
 pub(crate) fn most_in_a_day(reserved: &[(i64, i64)], at: Time) -> i64 {
-    let (mut oldest, mut total, mut most) = (0, 0, 0);
+    let mut oldest = 0;
+    let mut total = 0;
+    let mut most = 0;
     for &(time, quantity) in reserved {
         total += quantity;
         while reserved[oldest].0 <= Time(time).minus_s(DAY_S).0 {

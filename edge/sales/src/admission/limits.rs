@@ -156,7 +156,8 @@ pub(super) async fn demands(
 ) -> Result<Vec<Demand>> {
     let mut demands = Vec::new();
     for (position, item) in items.iter().enumerate() {
-        let (tickets, is_change) = (item.added(), item.reserved > 0);
+        let tickets = item.added();
+        let is_change = item.reserved > 0;
         if is_change && tickets == 0 {
             continue;
         }

@@ -70,7 +70,8 @@ pub(crate) async fn place(
         return Err(refusal);
     }
     let slot = admitted.slot(app)?;
-    let (order, is_keyed) = (OrderId::of_first_booking(id), key.is_some());
+    let order = OrderId::of_first_booking(id);
+    let is_keyed = key.is_some();
     let asked = quotes.iter().any(Quote::asks_for_cheapest_class).then(|| quotes.clone());
     let mut granted = hold_all(app, user, HoldIds::First(order), items, quotes, is_keyed).await?;
     if let Some(asked) = asked
@@ -165,13 +166,15 @@ async fn release_if_wasteful(
     asked: Vec<Quote>,
     granted: &[Booking],
 ) -> Result<Option<Vec<Quote>>> {
-    let (mut quotes, mut is_wasteful) = (Vec::new(), false);
+    let mut quotes = Vec::new();
+    let mut is_wasteful = false;
     for ((item, quote), booking) in items.iter().zip(asked).zip(granted) {
         let mut class = booking.fare_class.clone();
         if let Some(name) = &booking.fare_class
             && item.wastes(app, &quote, name).await?
         {
-            (class, is_wasteful) = (None, true);
+            class = None;
+            is_wasteful = true;
         }
         quotes.push(quote.in_class(class));
     }
@@ -195,7 +198,8 @@ async fn hold_several(
     if bundle::is_possible(app, &bundle::trips(items)).await? {
         return bundle::hold(app, user, ids, items, quotes).await;
     }
-    let (mut bookings, mut any_replayed) = (Vec::new(), false);
+    let mut bookings = Vec::new();
+    let mut any_replayed = false;
     for (position, (item, quote)) in items.iter().zip(quotes).enumerate() {
         match hold(app, user, ids, position, item, quote).await {
             Ok((booking, replayed)) => {
@@ -243,9 +247,11 @@ async fn hold(
     item: &Item,
     mut quote: Quote,
 ) -> Result<(Booking, bool)> {
-    let (id, hold_id) = (ids.order().booking(position), ids.plain(position));
+    let id = ids.order().booking(position);
+    let hold_id = ids.plain(position);
     item.skip_full_fare_classes(app, &mut quote).await;
-    let (trip, mut command) = (&item.show.trip_id, item.command(app, user, hold_id, &quote)?);
+    let trip = &item.show.trip_id;
+    let mut command = item.command(app, user, hold_id, &quote)?;
     let mut outcome = app.cluster.call(trip, |it| it.execute_outcome(trip, &command)).await;
     // The option needs cluster version 5, so it is set only at the limit, or for a retry of that.
     let is_at_limit =
@@ -255,7 +261,10 @@ async fn hold(
         *options(&mut exempt)?.1 = true;
         match Box::pin(app.cluster.call(trip, |it| it.execute_outcome(trip, &exempt))).await {
             Err(error) if error.code == Code::IDEMPOTENCY_MISMATCH => {}
-            second => (outcome, command) = (second, exempt),
+            second => {
+                outcome = second;
+                command = exempt;
+            }
         }
     }
     let reply = match outcome {

@@ -42,7 +42,8 @@ pub(super) async fn release(app: &App, items: &[Item], granted: &Order) {
 
 /// Like [`release`]. Fails if the places are still held, and will be released later.
 pub(super) async fn try_release(app: &App, items: &[Item], first: &Booking) -> Result<()> {
-    let (ids, fence) = (first.hold_ids(), Some(first.fence));
+    let ids = first.hold_ids();
+    let fence = Some(first.fence);
     let surplus = Surplus { trips: bundle::trips(items), ids, fence };
     let released = surplus.release(app).await;
     if released.is_err() {
@@ -54,7 +55,8 @@ pub(super) async fn try_release(app: &App, items: &[Item], first: &Booking) -> R
 impl Surplus {
     pub(super) fn release_later(self, app: &App) {
         let Ok(permit) = RETRYING.try_acquire() else { return };
-        let (app, shutdown) = (app.clone(), app.shutdown.clone());
+        let shutdown = app.shutdown.clone();
+        let app = app.clone();
         tokio::spawn(shutdown.run_until_cancelled_owned(async move {
             let _permit = permit;
             for attempt in 1..=MAX_ATTEMPTS {

@@ -110,7 +110,8 @@ async fn commit(mut tx: Transaction, batch: &[NewOrder]) -> Result<Vec<Written>>
 
 /// The caller's lock on the buyer makes the limits exact across processes.
 async fn insert_limited(tx: &mut Transaction, new: &NewOrder) -> Result<Written> {
-    let (id, user) = (new.order.id(), new.order.user_id());
+    let id = new.order.id();
+    let user = new.order.user_id();
     if bookings::exists(&mut **tx, id.booking(0)).await? {
         return Ok(Written::Existed);
     }

@@ -124,7 +124,8 @@ impl<'a> Agent<'a> {
             }
             _ => (Item::for_staff(app, show, request)?, Access::Staff, PaymentMethod::Cash),
         };
-        (item.replaces, item.method) = (true, method);
+        item.replaces = true;
+        item.method = method;
         Ok(([item], access))
     }
 

@@ -29,8 +29,10 @@ pub(super) fn stops(booking: &Booking, old: &Show, new: &Show) -> Result<(u16, u
         let stops = new.terms.stops.iter().zip(0_u16..);
         Vec::from_iter(stops.filter(|(stop, _)| stop.name == name).map(|(_, index)| index))
     };
-    let (origin, destination) = (&booking.ride.origin.name, &booking.ride.destination.name);
-    let (starts, ends) = (visits(origin), visits(destination));
+    let origin = &booking.ride.origin.name;
+    let destination = &booking.ride.destination.name;
+    let starts = visits(origin);
+    let ends = visits(destination);
     let rides = starts.iter().flat_map(|&from| ends.iter().map(move |&to| (from, to)));
     // A circular trip calls at a stop twice.
     let rank =
@@ -84,7 +86,9 @@ pub(super) async fn list<'a>(
         let Ride { title, starts_at, origin, .. } =
             Ride::new(&show, from_stop, to_stop, &app.config);
         if starts_at >= Some(after) {
-            let (show_id, departs_at, time_zone) = (show.id, starts_at, origin.time_zone);
+            let show_id = show.id;
+            let departs_at = starts_at;
+            let time_zone = origin.time_zone;
             found.push(Alternative { show_id, title, from_stop, to_stop, departs_at, time_zone });
         }
     }

@@ -150,8 +150,8 @@ impl Attempt<'_> {
     }
 
     async fn reserve(&self, order: &Order, old: &Booking, tickets: &[Ticket]) -> Result<()> {
-        let (app, ExchangeRequest { show_id, seats, zone, wheelchair, .. }) =
-            (self.app, &self.request);
+        let app = self.app;
+        let ExchangeRequest { show_id, seats, zone, wheelchair, .. } = &self.request;
         if !seats.is_empty() && seats.len() != tickets.len() {
             return Err(Error::invalid("seats", "must name one seat per ticket"));
         }
@@ -213,7 +213,8 @@ impl Attempt<'_> {
 
 /// Adds to a refusal for lack of seats that the party fits if it changes seats.
 async fn with_split_offer(app: &App, item: &Item, party: usize, mut refusal: Error) -> Error {
-    let (show, query) = (&item.show, ReadQuery::of_legs(item.legs));
+    let show = &item.show;
+    let query = ReadQuery::of_legs(item.legs);
     let read = app.trips.get(&show.trip_id, query, Detail::Totals, Audience::Public).await;
     let Ok(read) = read else { return refusal };
     let offers = free_with_changes(app, show, item.legs, &read.trip).await.unwrap_or_default();
@@ -278,8 +279,8 @@ async fn settle(
     booking: &Booking,
     settlement: Option<Settlement>,
 ) -> Result<()> {
-    let (mut locked, purchase) =
-        (Locked::begin(app, booking.order_id()).await?, booking.purchase());
+    let mut locked = Locked::begin(app, booking.order_id()).await?;
+    let purchase = booking.purchase();
     let order = &locked.change.order;
     let present = order.lead(purchase);
     present.ensure_live()?;

@@ -47,7 +47,8 @@ pub(super) async fn read<'a>(app: &'a App, agent: Agent<'a>, id: &str) -> Result
     let stored = agent.booking(app, id).await?;
     let order = orders::get(&app.store, stored.order_id()).await?;
     let holders = holders::of_order(&app.store, order.id()).await?;
-    let (booking, now) = (order.booking(stored.id)?, Time::now());
+    let booking = order.booking(stored.id)?;
+    let now = Time::now();
     let wheelchair = needs_wheelchair(app, booking).await.ok();
     let conditions = agent.conditions(app, booking, false)?;
     let refusal = |checked: Result<()>| checked.err().map(|error| error.message);

@@ -77,7 +77,8 @@ pub(super) async fn grant_goodwill<'a>(
     id: &str,
     request: GoodwillRequest,
 ) -> Result<BookingView> {
-    let (booking, amount) = (agent.booking(app, id).await?, request.amount);
+    let booking = agent.booking(app, id).await?;
+    let amount = request.amount;
     let rounded = Chargeable::or_any(&app.config, &booking.currency).round(amount);
     if amount > 0 && rounded != amount {
         let nearest = money::format(rounded, &booking.currency)?;

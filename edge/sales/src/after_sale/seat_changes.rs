@@ -65,7 +65,8 @@ pub(super) async fn run<'a>(
 ) -> Result<BookingView> {
     let (order, booking) = agent.current(app, id).await?;
     let ticket = order.select_tickets(&booking, &[request.ticket])?.remove(0);
-    let (present, wanted) = (check(app, agent, &booking, &ticket)?, request.seat);
+    let present = check(app, agent, &booking, &ticket)?;
+    let wanted = request.seat;
     let show = app.shows.get(&booking.show_id).await?;
     let show = names::refreshed(app, &show).await?.map_or(show, Arc::new);
     NamesId::check(request.if_names, show.terms.names_id)?;

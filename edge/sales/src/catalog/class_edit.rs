@@ -50,7 +50,8 @@ impl<'a> ClassEdit<'a> {
     pub(crate) async fn new(app: &'a App, show: &'a Show, name: &str) -> Result<Self> {
         let name = valid_name("class", name)?;
         let trip = edit::live_trip(app, show).await?;
-        let (is_atomic, names_id) = (trip.cluster_version >= 5, trip.names_id);
+        let is_atomic = trip.cluster_version >= 5;
+        let names_id = trip.names_id;
         Ok(Self { app, show, name, before: trip.classes, is_atomic, names_id })
     }
 
@@ -70,9 +71,11 @@ impl<'a> ClassEdit<'a> {
         limit: Option<u32>,
         zone: Option<String>,
     ) -> Result<()> {
-        let (Self { app, show, name, .. }, zone) = (self, zone.unwrap_or_default());
+        let Self { app, show, name, .. } = self;
+        let zone = zone.unwrap_or_default();
         let entry = |zone: &str| SetClass::new(&show.trip_id, name).zone(zone);
-        let (mut zones, price) = (self.zones(name), show.class_prices.of(name));
+        let mut zones = self.zones(name);
+        let price = show.class_prices.of(name);
         if let Some(amount) = amount.filter(|&amount| amount > 0) {
             amounts::check_price(&app.config, &show.terms.currency, amount, 0)?;
         }
@@ -81,8 +84,8 @@ impl<'a> ClassEdit<'a> {
             let field = if amount.is_none() { "amount" } else { "limit" };
             return Err(Error::invalid(field, "is required for a new class"));
         }
-        let (new_price, mut changes) =
-            (amount.filter(|&it| is_new || price != Some(it)), Vec::new());
+        let new_price = amount.filter(|&it| is_new || price != Some(it));
+        let mut changes = Vec::new();
         if limit.is_some() && !zones.contains(&zone) {
             changes.push(entry(&zone).limit(0));
             zones.push(zone.clone());
@@ -128,7 +131,8 @@ impl<'a> ClassEdit<'a> {
     }
 
     async fn send(&self, changes: Vec<SetClass>) -> Result<()> {
-        let (cluster, trip) = (&self.app.cluster, &self.show.trip_id);
+        let cluster = &self.app.cluster;
+        let trip = &self.show.trip_id;
         if self.is_atomic && changes.len() > 1 {
             let request = SetClasses::new(trip, changes).if_names(self.names_id);
             return cluster.call(trip, |client| client.set_classes(request)).await.map(drop);

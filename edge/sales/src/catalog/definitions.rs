@@ -30,10 +30,14 @@ impl Definition {
     /// The trip must have been read with [`read`].
     pub(crate) fn new(history: u64, mut trip: pb::GetTripResponse) -> Self {
         let layout = layout_of(&mut trip);
-        (trip.seats, trip.zones) = (Vec::new(), Vec::new());
+        trip.seats = Vec::new();
+        trip.zones = Vec::new();
         trip.channels.iter_mut().for_each(|channel| channel.used = 0);
         trip.channels.sort_by(|a, b| a.name.cmp(&b.name));
-        trip.classes.iter_mut().for_each(|class| (class.used, class.available) = (0, 0));
+        trip.classes.iter_mut().for_each(|class| {
+            class.used = 0;
+            class.available = 0;
+        });
         trip.classes.sort_by(|a, b| (&a.name, &a.zone).cmp(&(&b.name, &b.zone)));
         Self { history, trip, layout }
     }
@@ -126,7 +130,8 @@ pub(crate) async fn backfill(app: App) -> Result<()> {
     let insert = "INSERT INTO trip_definitions (show_id, tenant_id, definition)
         SELECT id, tenant_id, $3 FROM shows WHERE id = $1 AND revision = $2 ON CONFLICT DO NOTHING";
     for (id,) in sql!(select, Time::now()).all::<(String,)>(&app.store.reader).await? {
-        let (show, history) = (shows::get(&app.store, &id).await?, app.cluster.history());
+        let show = shows::get(&app.store, &id).await?;
+        let history = app.cluster.history();
         match read(&app, &show.trip_id).await {
             Ok(read) if show.terms.describe(&read) => {
                 let definition = Definition::new(history, read);

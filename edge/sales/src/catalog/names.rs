@@ -66,7 +66,8 @@ pub(crate) fn is_behind(app: &App, show: &Show, trip: &pb::GetTripResponse) -> b
 /// these names, as after a restore to an earlier time.
 #[base::boxed]
 pub async fn mapping(app: &App, show: &Show, since: NamesId) -> Result<Option<NameMapping>> {
-    let (trip, since) = (&show.trip_id, NamesId::to_wire(Some(since)));
+    let trip = &show.trip_id;
+    let since = NamesId::to_wire(Some(since));
     match app.cluster.call(trip, |client| client.map_names(trip, since)).await {
         Err(error) if is_changed(&error) => Ok(None),
         found => found.map(Some),

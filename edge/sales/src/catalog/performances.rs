@@ -103,7 +103,8 @@ fn stops(event: &Event, start: Time, end: Option<Time>) -> Result<Vec<pb::Stop>>
     if end.is_some_and(|end| end <= start) {
         return Err(Error::invalid("ends_at", "must be after starts_at"));
     }
-    let (departure_ms, arrival_ms) = (Time::to_wire(Some(start)), Time::to_wire(end));
+    let departure_ms = Time::to_wire(Some(start));
+    let arrival_ms = Time::to_wire(end);
     Ok(vec![
         pb::Stop { name: "start".into(), departure_ms, ..Default::default() },
         pb::Stop { name: "end".into(), arrival_ms, ..Default::default() },

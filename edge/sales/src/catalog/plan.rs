@@ -100,7 +100,8 @@ struct ChangedClass {
 
 impl From<pb::ClassCarryOver> for ChangedClass {
     fn from(change: pb::ClassCarryOver) -> Self {
-        let (old, new) = (change.old_class.unwrap_or_default(), change.new_class.as_ref());
+        let old = change.old_class.unwrap_or_default();
+        let new = change.new_class.as_ref();
         Self {
             name: old.name,
             zone: non_empty(&old.zone),
@@ -257,7 +258,8 @@ impl ChangePlan {
         let taken = seats.into_iter().filter(|seat| matches!(seat.state(), Held | Paying | Sold));
         let kept = taken.map(|seat| seat.name).filter(|seat| !listed.contains(seat));
         let changed = kept.filter_map(|seat| {
-            let (label, new_label) = (old.get(Some(&seat))?, new.get(Some(&seat))?);
+            let label = old.get(Some(&seat))?;
+            let new_label = new.get(Some(&seat))?;
             (label != new_label).then_some(ChangedLabel { seat, label, new_label })
         });
         self.relabellings = changed.collect();
@@ -273,7 +275,8 @@ pub async fn preview(
     trip: &TripId,
     change: pb::TripUpdate,
 ) -> Result<pb::PreviewUpdateResponse> {
-    let (trip_id, update) = (trip.to_string(), Some(change));
+    let trip_id = trip.to_string();
+    let update = Some(change);
     let request = pb::PreviewUpdateRequest { trip_id, update, page_token: String::new() };
     app.cluster.call(trip, |client| client.preview_update_page(request)).await
 }

@@ -59,7 +59,9 @@ impl PricedZone {
     pub fn new(prices: &[Price], name: &str, general_admission: bool) -> Option<Self> {
         let find = |zone| prices.iter().find(|price| price.zone.as_deref() == zone);
         let price = find(Some(name)).or_else(|| find(None))?;
-        let (amount, per_leg, is_off_sale) = (price.amount, price.per_leg, !price.is_for_sale());
+        let amount = price.amount;
+        let per_leg = price.per_leg;
+        let is_off_sale = !price.is_for_sale();
         Some(Self { name: name.to_owned(), general_admission, amount, per_leg, is_off_sale })
     }
 

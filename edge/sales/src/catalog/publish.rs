@@ -72,7 +72,8 @@ struct Prepared {
 
 /// Returns `None` if the trip is on sale already.
 async fn prepare(app: &App, trip: &TripId, offer: &Offer) -> Result<Option<Prepared>> {
-    let (show_id, history) = (shows::id_of(trip.as_str()), app.cluster.history());
+    let show_id = shows::id_of(trip.as_str());
+    let history = app.cluster.history();
     let read = definitions::read(app, trip).await?;
     if read.cancelled {
         return Err(Code::TRIP_CANCELLED.error("the trip is cancelled"));

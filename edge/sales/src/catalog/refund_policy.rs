@@ -37,14 +37,13 @@ stored_as!(RefundPolicy, String, to_json, from_json);
 
 impl Default for RefundPolicy {
     fn default() -> Self {
-        let (deadline_minutes, fee, fee_percent, exchange_fee) = Default::default();
         Self {
             refundable: true,
             exchangeable: true,
-            deadline_minutes,
-            fee,
-            fee_percent,
-            exchange_fee,
+            deadline_minutes: Default::default(),
+            fee: Default::default(),
+            fee_percent: Default::default(),
+            exchange_fee: Default::default(),
         }
     }
 }
@@ -106,8 +105,10 @@ pub async fn set(
     owner: Option<&str>,
     policy: Option<RefundPolicy>,
 ) -> Result<()> {
-    let (org, default) = (staff.org.id.as_str(), default_key(&staff.org.id));
-    let (key, subject) = (owner.unwrap_or(default.as_str()), owner.unwrap_or(org));
+    let org = staff.org.id.as_str();
+    let default = default_key(&staff.org.id);
+    let key = owner.unwrap_or(default.as_str());
+    let subject = owner.unwrap_or(org);
     let mut tx = app.store.begin().await?;
     // Publishing takes this lock too, so no new show misses the change.
     suspension::lock_active(&mut tx, org).await?;
@@ -142,7 +143,8 @@ pub async fn delete(tx: &mut Transaction, owner: &str) -> Result<()> {
 
 /// Gives the organisation's newly published shows their copy.
 pub(super) async fn copy_to_shows(tx: &mut Transaction, org: &str, shows: &[&str]) -> Result<()> {
-    let (update, default) = (update_copies!("id = $3"), default_key(org));
+    let update = update_copies!("id = $3");
+    let default = default_key(org);
     for &show in shows {
         sql!(update, default, RefundPolicy::default(), show).execute(&mut **tx).await?;
     }

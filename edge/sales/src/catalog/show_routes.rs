@@ -106,8 +106,8 @@ async fn publish_trip(
     }
     let show = publish::run(&app, &body.trip_id.parse()?, &offer, None).await?;
     let show = show.ok_or_else(|| Code::CONFLICT.error("the trip is on sale already"))?;
-    let (actor, details) =
-        (Actor::user(&show.tenant_id, &user.id), json!({"prices": offer.prices}));
+    let actor = Actor::user(&show.tenant_id, &user.id);
+    let details = json!({"prices": offer.prices});
     audit::submit(&app.store, actor, "show.create", &show.id, details).await?;
     Ok(Created(ShowView::load(&app, &show).await?))
 }

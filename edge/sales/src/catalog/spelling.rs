@@ -77,7 +77,8 @@ struct Word {
 
 impl NameQuery {
     pub(crate) fn new(typed: &str) -> Self {
-        let (folded, expanded) = (fold(typed), expand(typed));
+        let folded = fold(typed);
+        let expanded = expand(typed);
         let word = |(folded, expanded): (&str, &str)| Word {
             folded: folded.to_owned(),
             expanded: expanded.to_owned(),
@@ -89,7 +90,8 @@ impl NameQuery {
     /// Whether the name contains every word. Contracted spellings are compared only as whole
     /// words, so that "Joe" does not find "John".
     pub(crate) fn matches(&self, name: &str) -> bool {
-        let (folded, expanded) = (fold(name), expand(name));
+        let folded = fold(name);
+        let expanded = expand(name);
         let contracted = contract(&folded);
         let is_found = |word: &Word| {
             folded.contains(&word.folded)

@@ -43,7 +43,8 @@ pub async fn free_with_changes(
     if short.is_empty() || !(2..=MAX_LEGS).contains(&legs.count()) {
         return Ok(SplitOffers::default());
     }
-    let (trip, mut reads) = (&show.trip_id, Vec::new());
+    let trip = &show.trip_id;
+    let mut reads = Vec::new();
     for leg in legs.from()..legs.to() {
         let query = ReadQuery::of_legs(Legs::new(leg, leg + 1)?).since(whole.version);
         reads.push(app.trips.get(trip, query, Detail::Totals, Audience::Public));

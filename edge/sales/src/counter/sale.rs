@@ -117,7 +117,8 @@ async fn checked_item(app: &App, staff: &Member, body: &CounterSaleRequest) -> R
     }
     let show = names::as_seen(app, show.into(), body.places.if_names).await?;
     let mut item = Item::for_staff(app, show, body.places.clone())?;
-    (item.channel, item.method) = (body.channel.clone(), body.method);
+    item.channel = body.channel.clone();
+    item.method = body.method;
     let fares = item.quote(app, false).await?.fares;
     if body.names.len() > fares.quantity() as usize {
         return Err(Error::invalid("names", "must have at most one name per ticket"));

@@ -36,13 +36,14 @@ pub(super) async fn resolve(app: &App, requests: Vec<ReserveRequest>) -> Result<
 
 /// The stops need not be the same: a passenger can change stations or return from elsewhere.
 fn mismatch(previous: &Item, next: &Item) -> Option<String> {
-    let (before, after) = (&previous.show.terms, &next.show.terms);
+    let before = &previous.show.terms;
+    let after = &next.show.terms;
     if before.currency != after.currency {
         return Some(format!("is sold in {}, not in {}", after.currency, before.currency));
     }
     let end = before.stops.get(usize::from(previous.legs.to()))?;
-    let (arrival, departure) =
-        (end.arrival.or(end.departure)?, after.boarding_ends(next.legs.from())?);
+    let arrival = end.arrival.or(end.departure)?;
+    let departure = after.boarding_ends(next.legs.from())?;
     (departure < arrival)
         .then(|| format!("departs at {departure}, before the previous trip arrives at {arrival}"))
 }

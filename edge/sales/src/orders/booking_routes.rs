@@ -83,7 +83,8 @@ async fn get_booking(
 ) -> Result<Data<BookingView>> {
     let (mut driver, id) = Driver::of_booking_if(&app, &id, |it| user.is_admin_or(it)).await?;
     deadlines::refresh(&mut driver, id).await?;
-    let (show, order) = (driver.show(driver.order.booking(id)?)?, driver.into_order());
+    let show = driver.show(driver.order.booking(id)?)?;
+    let order = driver.into_order();
     Ok(order.view(order.booking(id)?, &show).into())
 }
 

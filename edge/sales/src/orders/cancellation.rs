@@ -57,7 +57,8 @@ pub async fn cancel_as(
             locked.change.return_tickets(booking, &tickets, conditions, only.is_some())?;
         }
         if user.id != booking.user_id {
-            let (actor, id) = (Actor::user(&booking.tenant_id, &user.id), booking.id.to_string());
+            let actor = Actor::user(&booking.tenant_id, &user.id);
+            let id = booking.id.to_string();
             let details = json!({"amount": booking.amount, "currency": booking.currency});
             audit::record(&mut locked.tx, actor, "booking.cancel", &id, details).await?;
         }

@@ -130,7 +130,8 @@ impl Change {
             payment.transaction_id = Some(intent.id.clone());
             payment.client_secret.clone_from(&intent.client_secret);
             payment.redirect_url.clone_from(&intent.redirect_url);
-            (payment.status, payment.failed_reason) = (PaymentStatus::Pending, None);
+            payment.status = PaymentStatus::Pending;
+            payment.failed_reason = None;
         }
         // A cancellation, another payment or the deadline found no intent to cancel.
         let lead = self.order.lead(self.order.purchase_of(id));
@@ -143,7 +144,8 @@ impl Change {
         if let Some(payment) = self.order.payment_mut(id)
             && payment.status == PaymentStatus::Pending
         {
-            (payment.status, payment.failed_reason) = (PaymentStatus::Failed, Some(reason.into()));
+            payment.status = PaymentStatus::Failed;
+            payment.failed_reason = Some(reason.into());
         }
     }
 
@@ -152,8 +154,10 @@ impl Change {
         let Some(payment) = self.order.payment_mut(id).filter(|it| !it.status.is_captured()) else {
             return;
         };
-        (payment.status, payment.failed_reason) = (PaymentStatus::Processing, None);
-        let (mut left, currency) = (payment.amount, payment.currency.clone());
+        payment.status = PaymentStatus::Processing;
+        payment.failed_reason = None;
+        let mut left = payment.amount;
+        let currency = payment.currency.clone();
         let purchase = self.order.purchase_of(id);
         self.end_stale_exchanges();
         let objection = objection.or(match self.order.lead(purchase).status {
@@ -195,8 +199,8 @@ impl Change {
 
     /// Records whether the cluster sold all of the purchase's seats.
     pub(super) fn seats_decided(&mut self, purchase: Purchase, sold: bool, under_review: bool) {
-        let (lead, bookings) =
-            (self.order.lead(purchase).clone(), self.order.bookings_of(purchase));
+        let lead = self.order.lead(purchase).clone();
+        let bookings = self.order.bookings_of(purchase);
         if lead.status != Confirming {
             // Bookings may have ended while this confirm was in flight.
             let ended = bookings.iter().filter(|booking| booking.has_ended());

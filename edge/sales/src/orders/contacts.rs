@@ -56,7 +56,8 @@ pub async fn set(
     let upsert = "INSERT INTO order_contacts (id, tenant_id, order_id, email, email_index)
         VALUES ($1, $2, $3, $4, $5) ON CONFLICT (id) DO UPDATE SET email = $4, email_index = $5";
     let email = validate::email(email)?;
-    let (sealed, index) = (store.vault.seal(&email), store.vault.index(&email));
+    let sealed = store.vault.seal(&email);
+    let index = store.vault.index(&email);
     let upsert = sql!(upsert, key(booking), booking.tenant_id, booking.order_id(), sealed, index);
     upsert.execute(&mut **tx).await.map(drop)
 }

@@ -55,7 +55,8 @@ impl Change {
         self.start_payment(purchase, attempt, provider.unwrap_or(ProviderName::Sandbox), Time(0));
         let id = self.order.id().payment(attempt);
         let payment = self.order.payment_mut(id)?;
-        (payment.method, payment.captured_amount) = (method, Some(payment.amount));
+        payment.method = method;
+        payment.captured_amount = Some(payment.amount);
         self.effects.retain(|effect| !matches!(effect, Effect::SyncPayment(it, _) if *it == id));
         self.payment_captured(id, None);
         self.order.payment(id).cloned()
@@ -131,7 +132,8 @@ pub(crate) async fn pay_out(
     if order.bookings.iter().all(|booking| booking.tenant_id != staff.org.id) {
         return Err(Error::not_found("order"));
     }
-    let (owed, currency) = (order.owed_at_counter(&staff.org.id, method), &order.first().currency);
+    let owed = order.owed_at_counter(&staff.org.id, method);
+    let currency = &order.first().currency;
     let (kind, what) = match method {
         PaymentMethod::Cash => ("payout", "no cash"),
         PaymentMethod::Terminal => ("terminal_payout", "no card refund"),
@@ -179,7 +181,8 @@ impl Entry<'_> {
         let insert = "INSERT INTO counter_entries (id, tenant_id, day, staff_id, created_at,
                 order_id, kind, tickets, amount, currency)
             VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)";
-        let (Self { kind, order, tickets, amount }, day) = (self, today(&staff.org).to_string());
+        let Self { kind, order, tickets, amount } = self;
+        let day = today(&staff.org).to_string();
         let row = sql!(insert, ids::new(), staff.org.id, day, staff.user.id, Time::now());
         let row = row.bind(&order.id()).bind(&kind).bind(&tickets).bind(&amount);
         row.bind(&order.first().currency).execute(&mut **tx).await.map(drop)

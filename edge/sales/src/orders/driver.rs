@@ -110,7 +110,9 @@ impl<'a> Driver<'a> {
         if order.id() != self.order.id() {
             return Err(Error::unavailable("the reservation", "it has just become an exchange"));
         }
-        (self.order, self.shows, self.payment_jobs) = (order, shows, payment_jobs);
+        self.order = order;
+        self.shows = shows;
+        self.payment_jobs = payment_jobs;
         Ok(())
     }
 

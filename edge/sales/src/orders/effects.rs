@@ -14,8 +14,10 @@ use crate::payments::{SyncPayment, WatchPayment};
 /// Also returns the order as it is once they have committed. The change must be balanced.
 pub(super) fn writes(app: &App, stored: &Order, change: Change) -> Result<(Order, Writes)> {
     let Change { mut order, effects, events, followed, .. } = change;
-    let (mut writes, mut jobs) = (rows::save(stored, &mut order, followed)?, Vec::new());
-    let (id, tenant) = (order.id(), &order.first().tenant_id);
+    let mut writes = rows::save(stored, &mut order, followed)?;
+    let mut jobs = Vec::new();
+    let id = order.id();
+    let tenant = &order.first().tenant_id;
     for effect in effects {
         match effect {
             Effect::ConfirmSeats => jobs.push(ConfirmBooking(id).job(tenant)),

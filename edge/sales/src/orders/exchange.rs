@@ -90,7 +90,8 @@ impl Booking {
     pub(super) fn add_exchange_terms(&self, tickets: &mut [Ticket]) {
         let Some(exchange) = &self.exchange else { return };
         // A fixed fee counts once, however often money is added.
-        let (due, count) = (exchange.amount_due, self.quantity.into());
+        let due = exchange.amount_due;
+        let count = self.quantity.into();
         let total = exchange.added_policy.map_or(exchange.return_fee, |added| {
             (exchange.return_fee + added.share_of(due)).max(terms::fee_of(added, due, count))
         });
@@ -212,8 +213,8 @@ impl Change {
         let season_surcharge: i64 = surcharges.iter().map(|(_, amount)| amount).sum();
         let value = tickets::total(tickets) - fee - season_surcharge;
         let credit = value.min(new.amount);
-        let (policy, added) =
-            (old.refund_policy.unwrap_or_default(), new.refund_policy.unwrap_or_default());
+        let policy = old.refund_policy.unwrap_or_default();
+        let added = new.refund_policy.unwrap_or_default();
         let added_policy = (new.amount > credit && terms::adds_to(added, policy)).then_some(added);
         let return_fee = |it: &Ticket| terms::fee_of(policy, it.price, 1) + it.extra_fee;
         new.exchange = Some(Exchange {
@@ -304,7 +305,8 @@ impl Change {
         self.surcharge_season(&old, self.order.surcharges_of(exchange, &tickets), &mut retained);
         retained.credits.push((Kind::Prepaid.of(new.id), credit));
         let refund = self.give_up(&old, &tickets, retained, EXCHANGED);
-        (exchange.refund, exchange.completed) = (refund, true);
+        exchange.refund = refund;
+        exchange.completed = true;
         new.payment_id = new.payment_id.or(old.payment_id);
         let given = Booking { quantity: new.quantity, amount: tickets::total(&tickets), ..old };
         self.log(EventKind::ExchangedOut, &given);

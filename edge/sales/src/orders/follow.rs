@@ -73,7 +73,8 @@ impl Change {
         let is_ticketed = old.status == BookingStatus::Confirmed;
         let (reason, notice) = match &seen.hold {
             &Hold::Live { ref places, ref seat_changes, from_stop, to_stop } => {
-                let (ride, seat_changes) = (seen.ride.clone(), seat_changes.clone());
+                let ride = seen.ride.clone();
+                let seat_changes = seat_changes.clone();
                 let new = Booking { from_stop, to_stop, ride, seat_changes, ..old.clone() };
                 if is_ticketed {
                     return self.move_tickets(old, new, places, seen);
@@ -137,7 +138,8 @@ impl Change {
         let renamed = with_present_names(&live, &old.ride.seat_labels, &places, seen);
         let (mut kept, mut lost) = assign(renamed, &places, returned, &cancelled);
         if !lost.is_empty() && new.ride.is_over(seen.at) {
-            (kept, lost) = (live.clone(), Vec::new());
+            kept = live.clone();
+            lost = Vec::new();
         }
         if kept.is_empty() {
             let notice = Notice::Cancelled { whole_trip: false, explanation: None };
@@ -283,7 +285,8 @@ fn assign(
     let named = places.iter().zip(0..).filter_map(|(place, at)| Some((name(&place.seat)?, at)));
     let positions: HashMap<String, usize> = named.collect();
     let mut vacant = Vec::from_iter(places.iter().map(Some));
-    let (mut kept, mut others) = (Vec::new(), Vec::new());
+    let mut kept = Vec::new();
+    let mut others = Vec::new();
     for ticket in tickets {
         match name(&ticket.seat).and_then(|seat| vacant[*positions.get(&seat)?].take()) {
             Some(place) => {

@@ -104,9 +104,11 @@ async fn read(store: &Store, select: Statement) -> Result<Holders> {
 }
 
 fn open(store: &Store, rows: Vec<Stored>) -> Result<Holders> {
-    let (vault, mut names) = (&store.vault, BTreeMap::new());
+    let vault = &store.vault;
+    let mut names = BTreeMap::new();
     for Stored { id, passenger, buyer } in rows {
-        let (passenger, buyer) = (vault.open_optional(passenger)?, vault.open(&buyer)?);
+        let passenger = vault.open_optional(passenger)?;
+        let buyer = vault.open(&buyer)?;
         names.insert(id, Names { passenger, buyer });
     }
     Ok(Holders(names))
@@ -124,7 +126,8 @@ pub async fn set(
     number: u32,
     name: &str,
 ) -> Result<()> {
-    let (id, name) = (TicketId { booking: booking.id, number }, validate("name", name)?);
+    let id = TicketId { booking: booking.id, number };
+    let name = validate("name", name)?;
     let upsert = "INSERT INTO ticket_names (id, tenant_id, booking_id, name)
         VALUES ($1, $2, $3, $4) ON CONFLICT (id) DO UPDATE SET name = $4";
     let statement = if name.is_empty() {

@@ -33,7 +33,8 @@ pub(super) async fn begin_payment(driver: &Driver<'_>, purchase: Purchase) -> Re
 
 async fn begin_together(driver: &Driver<'_>, together: &[&Booking]) -> Result<Time> {
     let app = driver.app;
-    let (mut trips, mut window_ms) = (Vec::new(), app.config.checkout.payment_window_ms);
+    let mut trips = Vec::new();
+    let mut window_ms = app.config.checkout.payment_window_ms;
     for booking in together {
         let show = driver.show(booking)?;
         if !show.sells_from(booking.from_stop) {
@@ -42,7 +43,9 @@ async fn begin_together(driver: &Driver<'_>, together: &[&Booking]) -> Result<Ti
         window_ms = window_ms.map(|ms| ms.clamp(MIN_WINDOW_MS, show.terms.max_payment_window_ms));
         trips.push(show.trip_id.clone());
     }
-    let (first, trip, window) = (together[0], &trips[0], window_ms.map(Duration::from_millis));
+    let first = together[0];
+    let trip = &trips[0];
+    let window = window_ms.map(Duration::from_millis);
     let begun = if first.is_bundled() {
         let mut begin = BeginBundlePayment::new(trip, first.hold());
         begin.window = window;
@@ -72,7 +75,8 @@ struct Paid {
 
 /// Confirms the holds. A reply may repeat an earlier one, so the caller reads their present state.
 pub(super) async fn confirm(driver: &Driver<'_>, purchase: Purchase) -> Result<()> {
-    let (app, mut all) = (driver.app, Vec::new());
+    let app = driver.app;
+    let mut all = Vec::new();
     for booking in driver.order.bookings_of(purchase) {
         let show = driver.show(booking)?;
         // An exchange that has expired must not outlast the deadline of the refund policy.

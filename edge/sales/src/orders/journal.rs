@@ -78,7 +78,8 @@ impl Tag {
 impl Order {
     /// Has the newest entries that fit; earlier refunds carry the others. It is ASCII.
     pub(super) fn journal(&self) -> String {
-        let (mut entries, mut room) = (self.decisions(), MAX_JOURNAL_BYTES - 1);
+        let mut entries = self.decisions();
+        let mut room = MAX_JOURNAL_BYTES - 1;
         entries.retain(|entry| {
             room.checked_sub(to_json(entry).len() + 1).inspect(|&rest| room = rest).is_some()
         });
@@ -101,7 +102,9 @@ impl Order {
     /// Newest first.
     fn decisions(&self) -> Vec<Entry> {
         let by_id = BTreeMap::from_iter(self.refunds.iter().map(|it| (it.id, it)));
-        let (mut live, mut granted, mut entries) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
+        let mut live = BTreeMap::new();
+        let mut granted = BTreeMap::new();
+        let mut entries = Vec::new();
         for refund in (0..by_id.len()).rev().filter_map(|n| by_id.get(&self.id().refund(n))) {
             let Refund { payment_id, kind, amount, fee, credit, ref tickets, .. } = **refund;
             let rows = self.booking(refund.booking_id).ok().zip(self.payment(payment_id));

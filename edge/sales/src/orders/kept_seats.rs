@@ -44,7 +44,8 @@ pub(crate) async fn check(app: &App, booking: &Booking, given: &[String]) -> Res
         let is_named = |seat: &&pb::SeatInfo| names.contains(&String::from_iter(seat.name.nfc()));
         Vec::from_iter(read.seats.layout().iter().filter(is_named))
     };
-    let (given, mut kept) = (find(&given), find(&kept));
+    let given = find(&given);
+    let mut kept = find(&kept);
     let units = HashSet::<u32>::from_iter(given.iter().map(|seat| seat.unit));
     if rules.whole_units && kept.iter().any(|seat| seat.unit != 0 && units.contains(&seat.unit)) {
         let message = "a table or compartment that is sold whole can only be given up whole";

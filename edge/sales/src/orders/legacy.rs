@@ -53,7 +53,8 @@ pub async fn migrate(store: &Store, config: &Config) -> Result<()> {
         tx.commit().await?;
         tracing::info!(bookings = done, "migrating bookings to orders and tickets");
     }
-    let (select, mut done) = ("SELECT id FROM orders WHERE version = 0 ORDER BY id LIMIT $1", 0);
+    let select = "SELECT id FROM orders WHERE version = 0 ORDER BY id LIMIT $1";
+    let mut done = 0;
     while let Some((mut tx, orders)) = next_batch(store, select).await? {
         done += orders.len();
         for id in orders {
@@ -137,8 +138,10 @@ impl OldBooking {
 
 /// The oldest bookings have only a total.
 fn even_fares(booking: &Booking) -> Fares {
-    let (count, zone) = (i64::from(booking.quantity), booking.zone.clone().unwrap_or_default());
-    let (price, dearer) = (booking.amount / count, (booking.amount % count) as u32);
+    let count = i64::from(booking.quantity);
+    let zone = booking.zone.clone().unwrap_or_default();
+    let price = booking.amount / count;
+    let dearer = (booking.amount % count) as u32;
     let fare = |(quantity, price)| Fare {
         passenger: Passenger::Adult,
         zone: zone.clone(),
@@ -156,7 +159,8 @@ async fn add_tickets(tx: &mut Transaction, order: &mut Order, booking: &Booking)
     if booking.status != BookingStatus::Confirmed && !was_returned {
         return Ok(());
     }
-    let (first, starts_at) = (order.tickets.len(), booking.ride.starts_at);
+    let first = order.tickets.len();
+    let starts_at = booking.ride.starts_at;
     order.tickets.extend(tickets::issue(booking));
     let take = sql!("DELETE FROM check_ins WHERE booking_id = $1 RETURNING *", booking.id);
     for CheckIn { id, inspector_id, request_id, checked_in_at } in take.all(&mut **tx).await? {

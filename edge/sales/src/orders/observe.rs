@@ -60,7 +60,8 @@ impl Read {
                 return Ok(Self { show, trip, hold });
             }
             sync::run(app, id, None).await?;
-            (show, synced) = (shows::get(&app.store, &booking.show_id).await?.into(), true);
+            show = shows::get(&app.store, &booking.show_id).await?.into();
+            synced = true;
         }
     }
 
@@ -108,7 +109,8 @@ impl Read {
             (Some(hold), _) if !booking.owns(hold) => Hold::Transferred,
             (Some(hold), _) => {
                 let legs = split::whole_ride(hold);
-                let (from_stop, to_stop) = (legs.from as u16, legs.to as u16);
+                let from_stop = legs.from as u16;
+                let to_stop = legs.to as u16;
                 ride = Ride::new(show, from_stop, to_stop, &app.config);
                 let mut seat_changes = split::changes(show, &hold.segments);
                 if !hold.seats.is_empty() {
@@ -137,7 +139,8 @@ impl Read {
             (None, None) if ended_at.is_some() => Hold::TripDeleted,
             (None, _) => Hold::Missing,
         };
-        let (is_event, at) = (show.event_id.is_some(), ended_at.unwrap_or_else(Time::now));
+        let is_event = show.event_id.is_some();
+        let at = ended_at.unwrap_or_else(Time::now);
         Ok(Observation { hold, ride, cancelled_seats, is_event, at })
     }
 }
@@ -173,7 +176,8 @@ async fn cancellations(
     if booking.seats.len() > MAX_CODES {
         return Ok(Vec::new());
     }
-    let (trip, mut found) = (&show.trip_id, Vec::new());
+    let trip = &show.trip_id;
+    let mut found = Vec::new();
     let layout = app.cluster.call(trip, |it| it.trip(trip, TripView::with_seats())).await?.seats;
     for (seat, number) in layout.into_iter().zip(0_u32..) {
         if !booking.seats.contains(&seat.name) {

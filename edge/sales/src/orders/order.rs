@@ -35,19 +35,20 @@ pub struct Order {
 
 impl Order {
     pub fn new(bookings: Vec<Booking>) -> Self {
-        let (id, status, version) = (bookings[0].order_id(), bookings[0].status, 1);
-        let (reference, tickets, payments, refunds, ledger, issues) = Default::default();
+        let id = bookings[0].order_id();
+        let status = bookings[0].status;
+        let version = 1;
         Self {
             id,
             status,
             version,
-            reference,
+            reference: Default::default(),
             bookings,
-            tickets,
-            payments,
-            refunds,
-            ledger,
-            issues,
+            tickets: Default::default(),
+            payments: Default::default(),
+            refunds: Default::default(),
+            ledger: Default::default(),
+            issues: Default::default(),
         }
     }
 
@@ -94,7 +95,8 @@ impl Order {
     /// The booking with the quantity and amount that it had before any places were refunded.
     pub(super) fn as_priced(&self, mut booking: Booking) -> Booking {
         if booking.refund_status.is_some() {
-            (booking.quantity, booking.amount) = (0, 0);
+            booking.quantity = 0;
+            booking.amount = 0;
         } else if booking.is_unpaid() || booking.has_ended() {
             return booking;
         }

@@ -51,7 +51,8 @@ async fn get_order(
         return Err(Error::not_found("order"));
     }
     let order = deadlines::current_order(&app, first).await?;
-    let (status, bookings) = (order.representative().visible_status(), order.views(&app).await?);
+    let status = order.representative().visible_status();
+    let bookings = order.views(&app).await?;
     let tickets = order.tickets.iter().map(|ticket| order.ticket_view(ticket)).collect();
     let Order { reference, payments, refunds, .. } = order;
     Ok(OrderView { id: id.to_string(), reference, status, bookings, tickets, payments, refunds }

@@ -55,7 +55,8 @@ async fn create_payment(
     let (mut driver, id) =
         Driver::of_booking_if(&app, &body.booking_id, |it| user.id == it).await?;
     deadlines::refresh(&mut driver, id).await?;
-    let (order, booking) = (&driver.order, driver.order.booking(id)?);
+    let order = &driver.order;
+    let booking = driver.order.booking(id)?;
     let purchase = booking.purchase();
     if booking.is_unpaid() && body.if_version.is_some_and(|seen| seen != booking.version()) {
         return Err(amendments::changed());

@@ -57,12 +57,14 @@ async fn try_release(app: &App, id: HoldId) -> Result<()> {
     let Synced { booking, read, .. } = sync::run(app, id, None).await?;
     let hold = read.live_hold(&booking).filter(|_| !read.is_replaced(&booking));
     let Some(hold) = hold.filter(|hold| booking.surplus(hold) > 0) else { return Ok(()) };
-    let (trip, surplus) = (&read.show.trip_id, booking.surplus(hold));
+    let trip = &read.show.trip_id;
+    let surplus = booking.surplus(hold);
     let mut cancel = Cancel::all(trip, booking.hold());
     if hold.seats.is_empty() {
         // An attempt whose outcome is unknown has the same id as its retry.
         let state = format!("{id} {} {}", hold.fence, hold.quantity);
-        (cancel.id, cancel.quantity) = (Some(ids::derive(&["surplus", &state])), surplus);
+        cancel.id = Some(ids::derive(&["surplus", &state]));
+        cancel.quantity = surplus;
     } else {
         let is_spare = |seat: &&String| !booking.seats.iter().any(|it| it.nfc().eq(seat.nfc()));
         cancel.seats = hold.seats.iter().filter(is_spare).take(surplus as usize).cloned().collect();

@@ -25,7 +25,8 @@ pub(super) fn tasks(tasks: &mut Tasks<'_>) {
 }
 
 async fn remind_batch(app: App) -> Result<()> {
-    let (now, lead_s) = (Time::now(), u32::from(app.config.notifications.reminder_hours) * 3600);
+    let now = Time::now();
+    let lead_s = u32::from(app.config.notifications.reminder_hours) * 3600;
     let select = "SELECT * FROM bookings WHERE status = 'confirmed' AND starts_at > reminded_until
         AND starts_at > $1 AND starts_at <= $2 ORDER BY starts_at LIMIT $3";
     let due: Vec<Booking> =

@@ -103,7 +103,8 @@ impl Change {
         reason: &str,
     ) -> i64 {
         let (Some(own), id) = (places.payment_id, places.id) else { return 0 };
-        let (Retained { kind, fee, credits }, order) = (retained, &self.order);
+        let Retained { kind, fee, credits } = retained;
+        let order = &self.order;
         let payments = order.payments_for(places);
         let is_sold = places.status == BookingStatus::Confirmed;
         // Earlier goodwill cuts a refund only as far as the seller has no other money.
@@ -122,7 +123,8 @@ impl Change {
         for (account, amount) in [(Kind::Fee.of(id), fee)].into_iter().chain(credits) {
             self.spend(&mut funds, account, amount);
         }
-        let (goodwill, mut goodwill_offset) = (Kind::Goodwill.of(id), 0);
+        let goodwill = Kind::Goodwill.of(id);
+        let mut goodwill_offset = 0;
         let mut send = |change: &mut Self, payment, source, most: i64| {
             let (share, sent) = shares.entry(payment).or_default();
             let amount = most.min(*share - *sent);
@@ -170,8 +172,8 @@ impl Change {
         let Some(payment) = self.order.payment_mut(id) else { return };
         payment.add_due(refund.amount, refund.kind == RefundKind::Goodwill);
         if payment.refund_due >= payment.amount {
-            (payment.status, payment.failed_reason) =
-                (PaymentStatus::Refunding, Some(refund.reason.clone()));
+            payment.status = PaymentStatus::Refunding;
+            payment.failed_reason = Some(refund.reason.clone());
         }
         self.update_issue_amounts(id);
         self.order.refunds.push(refund);

@@ -90,7 +90,8 @@ impl Change {
         }
         for id in BTreeSet::from_iter(surcharges.keys().map(|ticket| ticket.booking)) {
             let Ok(mut date) = self.order.booking(id).cloned() else { continue };
-            let (before, live) = (date.amount, self.order.live_tickets(&date));
+            let before = date.amount;
+            let live = self.order.live_tickets(&date);
             tickets::summarize(&mut date, &live);
             for (side, amount) in [(booking, before - date.amount), (&date, date.amount - before)] {
                 self.log(EventKind::Repriced, &Booking { quantity: 0, amount, ..side.clone() });
@@ -116,7 +117,8 @@ impl Change {
         for ticket in self.order.tickets.iter_mut().filter(|ticket| ids.contains(&ticket.id)) {
             ticket.state = TicketState::Void;
         }
-        let (mut part, mut rest) = (booking.clone(), booking.clone());
+        let mut part = booking.clone();
+        let mut rest = booking.clone();
         tickets::summarize(&mut part, given);
         tickets::summarize(&mut rest, &self.order.live_tickets(booking));
         self.log(EventKind::Cancelled, &part);

@@ -71,11 +71,15 @@ pub(crate) fn take(lists: &mut Lists) -> Result<Order> {
     });
     let mut order = Order::new(bookings);
     if let Some(Head { reference, status, version }) = lists.take()?.pop() {
-        (order.reference, order.status, order.version) = (Some(reference), status, version);
+        order.reference = Some(reference);
+        order.status = status;
+        order.version = version;
     }
-    (order.tickets, order.payments) = (lists.take()?, lists.take()?);
+    order.tickets = lists.take()?;
+    order.payments = lists.take()?;
     order.ledger = ledger::rows::take(lists)?;
-    (order.refunds, order.issues) = (lists.take()?, lists.take()?);
+    order.refunds = lists.take()?;
+    order.issues = lists.take()?;
     sort(&mut order);
     Ok(order)
 }
@@ -135,10 +139,12 @@ pub(super) fn save(
     order: &mut Order,
     followed: Option<(HoldId, i64)>,
 ) -> Result<Writes> {
-    let (id, is_first) = (order.id(), stored.reference.is_none());
+    let id = order.id();
+    let is_first = stored.reference.is_none();
     order.version = stored.version + 1;
     order.reference.get_or_insert_with(reference::random);
-    let (first, Order { status, version, reference, .. }) = (order.first(), &*order);
+    let first = order.first();
+    let Order { status, version, reference, .. } = &*order;
     let mut writes = match is_first {
         true => Writes::of(
             &INSERT,

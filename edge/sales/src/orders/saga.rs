@@ -32,7 +32,8 @@ pub enum Screening {
 
 /// Returns the purchase's open payment, starting a new attempt if there is none.
 pub(super) async fn start_payment(driver: &mut Driver<'_>, purchase: Purchase) -> Result<Payment> {
-    let (app, order) = (driver.app, &driver.order);
+    let app = driver.app;
+    let order = &driver.order;
     order.ensure_payable(purchase)?;
     if order.amount_due(purchase) == 0 {
         return Err(Code::CONFLICT.error("nothing is due; confirm the booking"));
@@ -79,15 +80,18 @@ pub(super) async fn start_payment(driver: &mut Driver<'_>, purchase: Purchase) -
 }
 
 async fn new_attempt(driver: &mut Driver<'_>, purchase: Purchase) -> Result<PaymentId> {
-    let (app, order) = (driver.app, &driver.order);
+    let app = driver.app;
+    let order = &driver.order;
     let number = order.payments.last().map_or(1, |it| it.attempt + 1);
-    let (id, read) = (order.id().payment(number), order.lead(purchase).clone());
+    let id = order.id().payment(number);
+    let read = order.lead(purchase).clone();
     let begun = holds::begin_payment(driver, purchase).await;
     if begun.is_err() {
         // A change ends the hold that it replaces.
         bookings::get(&app.store, read.id).await?.ensure_not_amended_since(&read)?;
     }
-    let (expires_at, provider) = (begun?, Provider::current(app)?.name());
+    let expires_at = begun?;
+    let provider = Provider::current(app)?.name();
     if read.pending_amendment().is_some() {
         // It may have been refused by now.
         driver.reload().await?;
@@ -244,7 +248,8 @@ pub(super) async fn release_hold(
     trip: &TripId,
     hold: &pb::GetHoldResponse,
 ) -> Result<()> {
-    let (cluster, id) = (&app.cluster, HoldId::from_slice(&hold.hold_id)?);
+    let cluster = &app.cluster;
+    let id = HoldId::from_slice(&hold.hold_id)?;
     let freed = match hold.state() {
         HoldState::Held | HoldState::Paying => {
             cluster.call(trip, |client| client.release(Release::new(trip, id))).await.map(drop)

@@ -54,7 +54,8 @@ async fn until_unchanged(
     id: HoldId,
     ended_at: Option<Time>,
 ) -> Result<Synced> {
-    let (mut changed, mut has_read_journals) = (false, false);
+    let mut changed = false;
+    let mut has_read_journals = false;
     loop {
         let booking = driver.order.booking(id)?.clone();
         let read = Read::new(driver.app, driver.show(&booking)?, &booking).await?;
@@ -128,7 +129,8 @@ pub(super) async fn has_lost_sale(app: &App, booking: &Booking) -> Result<bool> 
 }
 
 async fn follow_in_time(driver: &mut Driver<'_>, id: HoldId) -> Result<Option<Synced>> {
-    let (app, booking) = (driver.app, driver.order.booking(id)?);
+    let app = driver.app;
+    let booking = driver.order.booking(id)?;
     let show = driver.show(booking)?;
     // Only the cluster is timed: a busy database is no reason to trust an outdated ticket.
     let probe =
@@ -145,7 +147,8 @@ async fn follow_in_time(driver: &mut Driver<'_>, id: HoldId) -> Result<Option<Sy
 
 /// Follows a change of the show ahead of its job, so that a reader sees both change together.
 pub(super) async fn with_show(driver: &mut Driver<'_>, id: HoldId) -> Result<()> {
-    let (app, booking) = (driver.app, driver.order.booking(id)?);
+    let app = driver.app;
+    let booking = driver.order.booking(id)?;
     let show = driver.show(booking)?;
     let mut ride = Ride::new(&show, booking.from_stop, booking.to_stop, &app.config);
     ride.seat_labels.clone_from(&booking.ride.seat_labels);

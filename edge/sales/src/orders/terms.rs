@@ -125,7 +125,8 @@ pub(super) fn add_fees(tickets: &mut [Ticket], policy: RefundPolicy, total: i64)
     for ticket in tickets {
         let own = refund(ticket);
         ticket.extra_fee = (i128::from(left) * i128::from(own) / i128::from(room.max(1))) as i64;
-        (left, room) = (left - ticket.extra_fee, room - own);
+        left = left - ticket.extra_fee;
+        room = room - own;
     }
 }
 
@@ -150,14 +151,16 @@ impl Order {
     ) -> Vec<(TicketId, i64)> {
         let mut surcharges = Vec::new();
         for ticket in given.iter().filter(|ticket| ticket.single_price.is_some()) {
-            let (id, mut left) = (ticket.id, ticket.price);
+            let id = ticket.id;
+            let mut left = ticket.price;
             let is_sibling = |it: &&Ticket| it.id.number == id.number && it.id != id;
             for other in self.tickets.iter().filter(is_sibling).filter(|it| !it.is_void()) {
                 let discount = other.single_price.map_or(0, |single| single - other.price);
                 let amount = discount.min(left).min(most);
                 if amount > 0 {
                     surcharges.push((other.id, amount));
-                    (left, most) = (left - amount, most - amount);
+                    left = left - amount;
+                    most = most - amount;
                 }
             }
         }

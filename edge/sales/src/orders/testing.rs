@@ -123,7 +123,8 @@ pub fn finish_change(change: Change) -> (Order, Vec<OrderEvent>) {
 pub fn follow_places(change: &mut Change, booking: &Booking, count: usize) {
     let places = vec![Place { seat: None, zone: None }; count];
     let hold = Hold::Live { places, seat_changes: Vec::new(), from_stop: 0, to_stop: 1 };
-    let (ride, cancelled_seats) = (booking.ride.clone(), Vec::new());
+    let ride = booking.ride.clone();
+    let cancelled_seats = Vec::new();
     let seen = Observation { hold, ride, cancelled_seats, is_event: true, at: change.now };
     change.follow(booking.id, &seen);
 }

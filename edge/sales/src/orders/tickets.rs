@@ -71,11 +71,15 @@ impl Ticket {
     }
 
     pub fn check_in(&mut self, at: Time, scan: Scan) {
-        (self.state, self.checked_in_at, self.scan) = (TicketState::Used, Some(at), Some(scan));
+        self.state = TicketState::Used;
+        self.checked_in_at = Some(at);
+        self.scan = Some(scan);
     }
 
     pub fn undo_check_in(&mut self) {
-        (self.state, self.checked_in_at, self.scan) = (TicketState::Valid, None, None);
+        self.state = TicketState::Valid;
+        self.checked_in_at = None;
+        self.scan = None;
     }
 }
 
@@ -120,7 +124,8 @@ pub(super) fn summarize(booking: &mut Booking, tickets: &[Ticket]) {
     booking.seats = seats(tickets);
     let zone = tickets.first().map(|ticket| &ticket.zone);
     booking.zone = zone.filter(|zone| tickets.iter().all(|it| it.zone == **zone)).cloned();
-    (booking.quantity, booking.amount) = (booking.fares.quantity(), booking.fares.total());
+    booking.quantity = booking.fares.quantity();
+    booking.amount = booking.fares.total();
 }
 
 static UPSERT: Write = Write::new(

@@ -36,14 +36,16 @@ pub(super) async fn update_issues(app: &App, unknown: &[Unknown]) -> Result<()> 
         }
     }
     for Unknown { statement, doubt, .. } in unknown.iter().filter(|it| it.statement.kept() > 0) {
-        let (id, intent) = (issue_id(statement), &statement.intent);
+        let id = issue_id(statement);
+        let intent = &statement.intent;
         let detail = match doubt {
             Some(doubt) => format!("{MISSING}; {doubt}"),
             // Only a run after a restore looks at the cluster, so its finding is kept.
             None => issues::find(&app.store, &id).await?.map_or(MISSING.into(), |it| it.detail),
         };
         let issue = PaymentIssue::new(id, IssueKind::UnknownPayment, intent.id.clone(), &detail);
-        let (amount, currency) = (statement.kept(), intent.currency.clone());
+        let amount = statement.kept();
+        let currency = intent.currency.clone();
         issues::submit(&app.store, &PaymentIssue { amount, currency, ..issue }).await?;
     }
     Ok(())
@@ -131,7 +133,8 @@ async fn report_uncaptured(
     report: &mut Reconciliation,
 ) -> Result<()> {
     for intent in activity.intents.iter().filter(|it| it.creator == Creator::ThisDeployment) {
-        let (id, is_processing) = (&intent.id, intent.state == IntentState::Processing);
+        let id = &intent.id;
+        let is_processing = intent.state == IntentState::Processing;
         if !(is_processing || intent.is_payable())
             || payments::by_intent(&app.store, id).await?.is_some()
         {

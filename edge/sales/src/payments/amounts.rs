@@ -56,7 +56,8 @@ impl Chargeable {
         let is_equal = weights.iter().all(|&weight| weight == 0);
         let weight = |&weight: &i64| if is_equal { 1 } else { i128::from(weight) };
         let weights: Vec<i128> = weights.iter().map(weight).collect();
-        let (steps, total): (i128, i128) = ((price / self.step).into(), weights.iter().sum());
+        let steps: i128 = (price / self.step).into();
+        let total: i128 = weights.iter().sum();
         let mut shares: Vec<i128> = weights.iter().map(|&it| steps * it / total).collect();
         let mut order = Vec::from_iter(0..shares.len());
         order.sort_by_key(|&index| Reverse(steps * weights[index] % total));
@@ -74,7 +75,8 @@ impl Chargeable {
             _ if amount % self.step != 0 => ("multiples of", self.step),
             _ => return Ok(None),
         };
-        let (limit, amount) = (money::format(limit, currency)?, money::format(amount, currency)?);
+        let limit = money::format(limit, currency)?;
+        let amount = money::format(amount, currency)?;
         Ok(Some(format!("the payment provider charges {rule} {limit}, not {amount}")))
     }
 }

@@ -97,7 +97,8 @@ impl Transport {
             self.fail(ProviderFailure::Unavailable, &cause.unwrap_or_default())
         };
         let mut response = request.send().await.map_err(unreachable)?;
-        let (status, mut bytes) = (response.status(), Vec::<u8>::new());
+        let status = response.status();
+        let mut bytes = Vec::<u8>::new();
         while let Some(chunk) = response.chunk().await.map_err(unreachable)? {
             bytes.extend_from_slice(&chunk);
             if bytes.len() > MAX_RESPONSE_BYTES {

@@ -110,7 +110,8 @@ async fn list_fares(
     let offers = free_with_changes(&app, &show, legs, &read.trip).await?;
     let tariff = Tariff::with_read(&app, &show, legs, &read.trip).await?;
     let mut tariff = tariff.with_changes(&show, &offers);
-    let (totals, mut fares) = (totals_by_zone(&read.trip), Vec::new());
+    let totals = totals_by_zone(&read.trip);
+    let mut fares = Vec::new();
     for zone in &show.terms.zones {
         let available = totals.get(zone.name.as_str()).map_or(0, |totals| totals.free);
         let available_with_changes = offers.free.get(&zone.name).copied();
@@ -153,8 +154,8 @@ async fn list_zones(
     }
     let totals = totals_by_zone(&read.trip);
     let zones = show.terms.zones.iter().filter_map(|zone| {
-        let (totals, price) =
-            (totals.get(zone.name.as_str())?, tariff.price(zone, Passenger::Adult));
+        let totals = totals.get(zone.name.as_str())?;
+        let price = tariff.price(zone, Passenger::Adult);
         Some(Zone {
             name: zone.name.clone(),
             general_admission: zone.general_admission,

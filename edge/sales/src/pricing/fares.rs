@@ -56,7 +56,8 @@ impl Fares {
 
     /// Gives tickets the prices of `earlier` ones of the same zone and passenger type, one for one.
     pub(crate) fn with_prices_of(self, earlier: &Self) -> Self {
-        let (mut left, mut fares) = (earlier.0.clone(), Vec::new());
+        let mut left = earlier.0.clone();
+        let mut fares = Vec::new();
         for mut fare in self.0 {
             for old in &mut left {
                 let quantity = old.quantity.min(fare.quantity);

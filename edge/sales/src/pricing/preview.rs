@@ -115,10 +115,12 @@ struct PriceStep {
 }
 
 fn explain(draft: &Compiled, saved: &Compiled, ticket: Ticket, unit: Chargeable) -> PricePreview {
-    let (base_price, mut steps) = (ticket.base_price, Vec::new());
+    let base_price = ticket.base_price;
+    let mut steps = Vec::new();
     let current_price = saved.price(ticket.clone(), |_, _| {});
     let price = draft.price(ticket, |rule, effect| {
-        let (price, error) = (effect.unwrap_or(None), effect.err());
+        let price = effect.unwrap_or(None);
+        let error = effect.err();
         steps.push(PriceStep { rule: rule.to_owned(), price, error });
     });
     PricePreview {

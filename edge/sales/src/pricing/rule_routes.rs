@@ -65,7 +65,9 @@ async fn save_price_rules(
     if let Some(org) = &owner.org {
         plans::check(&app, org, Resource::PriceRules, body.rules.len() as i64)?;
     }
-    let (sets, tenant, set) = (&app.pricing.rules, owner.tenant(), PriceRules(body.rules));
+    let sets = &app.pricing.rules;
+    let tenant = owner.tenant();
+    let set = PriceRules(body.rules);
     let (mut tx, version) = sets.stage(tenant, &set, body.if_version).await?;
     let details = json!({"version": version, "rules": set});
     audit::record(&mut tx, owner.actor(), "pricing.update", tenant, details).await?;

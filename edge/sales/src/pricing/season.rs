@@ -124,7 +124,8 @@ impl<'a> DateLayout<'a> {
     }
 
     fn new(show: &'a Show, layout: &'a pb::Layout) -> Self {
-        let (names, offer) = (layout.zones.iter().map(|it| it.name.as_str()), show.terms.offer());
+        let names = layout.zones.iter().map(|it| it.name.as_str());
+        let offer = show.terms.offer();
         let zones = names.filter(|zone| !pricing::is_off_sale(&offer.prices, zone)).collect();
         Self { show_id: &show.id, seating: Some(SeatingHash::of_layout(layout)), zones }
     }

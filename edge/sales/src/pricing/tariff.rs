@@ -113,10 +113,10 @@ impl<'a> Tariff<'a> {
         let rules = app.pricing.rules.get(&show.tenant_id).await?;
         let shared =
             if rules.is_empty() { Ticket::default() } else { timetable_facts(app, show, legs) };
-        let (seats_left, prices, classes, split_classes, split_zones) = Default::default();
         let base = BaseFares::load(app, show, legs).await?;
         let chargeable = Chargeable::or_any(&app.config, &show.terms.currency);
-        let (steps_left, party) = (MAX_STEPS, 1);
+        let steps_left = MAX_STEPS;
+        let party = 1;
         let renamed = show.terms.known_by_former_name(|zone| rules.names_zone(zone)).into_iter();
         let former_names = renamed.map(|(zone, name)| (zone.to_owned(), name.to_owned())).collect();
         Ok(Self {
@@ -124,13 +124,13 @@ impl<'a> Tariff<'a> {
             base,
             chargeable,
             shared,
-            seats_left,
+            seats_left: Default::default(),
             former_names,
-            prices,
+            prices: Default::default(),
             steps_left,
-            classes,
-            split_classes,
-            split_zones,
+            classes: Default::default(),
+            split_classes: Default::default(),
+            split_zones: Default::default(),
             party,
         })
     }
@@ -200,7 +200,8 @@ impl<'a> Tariff<'a> {
         zone: &'a PricedZone,
         passenger: Passenger,
     ) -> Option<i64> {
-        let (rules, base_price) = (&self.rules, self.base_in(class_price, zone));
+        let rules = &self.rules;
+        let base_price = self.base_in(class_price, zone);
         if rules.is_empty() {
             return Some(self.chargeable.round(base_price));
         }
@@ -258,7 +259,8 @@ pub async fn has_only_discounts(
     let fares = BaseFares::load(app, show, legs).await?;
     let read =
         app.trips.get(&show.trip_id, ReadQuery::default(), Detail::Totals, Audience::Gateway);
-    let (read, mut has_class) = (read.await?, false);
+    let read = read.await?;
+    let mut has_class = false;
     let is_wanted = |it: &&PricedZone| zone.map_or(!it.general_admission, |name| name == it.name);
     for zone in show.terms.zones.iter().filter(is_wanted) {
         let classes = read.trip.classes.iter().filter(|class| class.name != REGULAR);
@@ -283,7 +285,8 @@ pub async fn wastes_class(
     if hold.fare_class.is_empty() || hold.fare_class == REGULAR {
         return Ok(false);
     }
-    let (fares, zones) = (BaseFares::load(app, show, legs).await?, &show.terms.zones);
+    let fares = BaseFares::load(app, show, legs).await?;
+    let zones = &show.terms.zones;
     let highest = if hold.seats.is_empty() {
         zones.iter().find(|zone| zone.name == hold.zone).map(|zone| fares.of(zone))
     } else {
@@ -313,8 +316,8 @@ fn timetable_facts(app: &App, show: &Show, legs: Legs) -> Ticket {
     let terms = &show.terms;
     let name = |stop: u16| terms.stops.get(usize::from(stop)).map(|stop| stop.name.clone());
     let origin = name(legs.from()).unwrap_or_default();
-    let (departure, zone) =
-        (terms.boarding_ends(legs.from()), show.time_zone(&origin, &app.config));
+    let departure = terms.boarding_ends(legs.from());
+    let zone = show.time_zone(&origin, &app.config);
     let local = departure.map(|at| zone.to_datetime(at.timestamp()));
     Ticket {
         currency: terms.currency.clone(),

@@ -28,7 +28,8 @@ pub(crate) const SERVICE: Service = Service {
 
 impl Season {
     async fn view(&self, app: &App) -> Result<SeasonView> {
-        let (remaining, mut shows) = (self.remaining(app).await?, Vec::new());
+        let remaining = self.remaining(app).await?;
+        let mut shows = Vec::new();
         for (_, show) in &remaining {
             shows.push(ShowView::load(app, show).await?);
         }

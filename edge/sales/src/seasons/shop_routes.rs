@@ -48,7 +48,8 @@ async fn list_season_tickets(
     State(app): State<App>,
     Query(paging): Query<Paging>,
 ) -> Result<Page<SeasonListing>> {
-    let (source, now) = ("seasons WHERE listed_until > $1", Time::now());
+    let source = "seasons WHERE listed_until > $1";
+    let now = Time::now();
     let mut page: Page<Season> =
         paging.select(&app.store, source, "listed_until, id", |it| it.bind(&now)).await?;
     let mut listings = Vec::new();
@@ -195,7 +196,8 @@ async fn resolve(app: &App, season: &Arc<Season>, body: &SeasonTicketRequest) ->
         return Err(bookings::departed());
     }
     NamesId::check(body.if_names, names_id(&dates))?;
-    let (mut items, mut singles) = (Vec::new(), Vec::new());
+    let mut items = Vec::new();
+    let mut singles = Vec::new();
     for (_, show) in &dates {
         let item = Item::new(show.clone(), body.for_date(show))?;
         let alone = item.quote(app, false).await;

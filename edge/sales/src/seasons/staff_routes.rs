@@ -83,7 +83,8 @@ async fn create_season(
         let message = format!("an organisation has at most {MAX_SEASONS} seasons; delete one");
         return Err(Code::CONFLICT.error(message));
     }
-    let (tenant_id, currency) = (staff.org.id.clone(), shows[0].terms.currency.clone());
+    let tenant_id = staff.org.id.clone();
+    let currency = shows[0].terms.currency.clone();
     let season = Season { id, tenant_id, title, currency, terms };
     season.define(&app, &Vec::from_iter(shows.iter().map(|show| show.trip_id.clone()))).await?;
 

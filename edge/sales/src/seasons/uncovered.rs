@@ -44,14 +44,16 @@ pub(super) async fn find(app: &App, shows: &[Show]) -> Result<Vec<UncoveredDate>
         }
     }
     let uncovered = |(position, show): (usize, &Show)| {
-        let (mut order_ids, mut all_seats) = (Vec::new(), BTreeSet::new());
+        let mut order_ids = Vec::new();
+        let mut all_seats = BTreeSet::new();
         for (order, (dates, seats)) in &tickets {
             if let Some(seats) = seats.as_ref().filter(|_| !dates.contains(&position)) {
                 order_ids.push(order.clone());
                 all_seats.extend(seats.iter().cloned());
             }
         }
-        let (show_id, seats) = (show.id.clone(), Vec::from_iter(all_seats));
+        let show_id = show.id.clone();
+        let seats = Vec::from_iter(all_seats);
         (!order_ids.is_empty()).then_some(UncoveredDate { show_id, order_ids, seats })
     };
     Ok(shows.iter().enumerate().filter_map(uncovered).collect())

@@ -98,7 +98,8 @@ impl Offline {
         }
         let now = Time::now();
         self.admitted.insert(ticket.id.clone(), now);
-        let (ticket, checked_in_at) = (Some(ticket), Some(now));
+        let ticket = Some(ticket);
+        let checked_in_at = Some(now);
         Ok(Verdict { admitted: true, ticket, checked_in_at, ..Verdict::default() })
     }
 }

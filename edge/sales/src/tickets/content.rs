@@ -78,7 +78,8 @@ impl Content {
             return Ok(None);
         }
         let sign = |(claims, ticket): (Claims, &Ticket)| {
-            let (holder, checked_in_at) = (names.get(ticket.id).to_owned(), ticket.checked_in_at);
+            let holder = names.get(ticket.id).to_owned();
+            let checked_in_at = ticket.checked_in_at;
             let seat_changes = booking.changes_of(claims.seat.as_ref());
             let code = key.sign(&claims.shortened());
             code.map(|code| Page { claims, code, holder, seat_changes, checked_in_at })
@@ -92,7 +93,8 @@ impl Content {
             let [date, time] = ["%a %-d %b %Y", "%H:%M %Z"].map(|it| text(it).unwrap_or_default());
             Call { stop: stop.name.clone(), date, time }
         };
-        let (origin, destination) = (call(&booking.ride.origin), call(&booking.ride.destination));
+        let origin = call(&booking.ride.origin);
+        let destination = call(&booking.ride.destination);
         Ok(Some(Self {
             user_id: booking.user_id.clone(),
             booking_id: booking.id.to_string(),

@@ -45,7 +45,8 @@ pub struct BookingDetails {
 impl BookingDetails {
     #[base::boxed]
     pub async fn load(app: &App, id: HoldId) -> Result<Self> {
-        let (store, missing) = (&app.store, || Error::not_found("booking"));
+        let store = &app.store;
+        let missing = || Error::not_found("booking");
         let found = SELECT.statement(store.is_sqlite).bind(&id).optional(&store.reader).await?;
         let lists = &mut found.ok_or_else(missing)?;
         let order = rows::take(lists)?;

@@ -127,7 +127,8 @@ impl Check<'_> {
         let booking = locked.change.order.booking(stored.id)?.clone();
         let (present, first) = self.present(&locked.change.order, &booking)?;
         let outdated = self.scanned.clone().is_some_and(|code| code.differs_from(&present));
-        let (ticket, ride) = (Ticket::from(present), &booking.ride);
+        let ticket = Ticket::from(present);
+        let ride = &booking.ride;
         self.ensure_trip(&ticket, ride)?;
         let request_id = &self.inspector.request_id;
         let is_retry =
@@ -186,7 +187,8 @@ impl Check<'_> {
     }
 
     async fn record(&self, mut locked: Locked<'_>, booking: &Booking) -> Result<Time> {
-        let (now, starts_at) = (Time::now(), booking.ride.starts_at);
+        let now = Time::now();
+        let starts_at = booking.ride.starts_at;
         let request_id = self.inspector.request_id.clone();
         let scan = Scan { inspector_id: self.inspector.id.to_owned(), request_id, starts_at };
         let mut seats = Vec::new();
@@ -209,7 +211,8 @@ impl Check<'_> {
 
 /// Whether the ride starts on the present local date, is boarding or is under way.
 fn is_today(ride: &Ride) -> bool {
-    let (now, date) = (Time::now(), |at: Time| at.timestamp().to_zoned(ride.origin.zone()).date());
+    let now = Time::now();
+    let date = |at: Time| at.timestamp().to_zoned(ride.origin.zone()).date();
     ride.starts_at.is_none_or(|start| date(start) == date(now))
         || ride.has_started(now.plus_s(BOARDING_S)) && !ride.is_over(now)
 }

@@ -34,7 +34,8 @@ impl Key {
     /// Ed25519 is deterministic, so equal claims give an equal code.
     pub(crate) fn sign(&self, claims: &Claims) -> Result<String> {
         let mut header = Header::new(Algorithm::EdDSA);
-        (header.typ, header.kid) = (None, Some(self.kid.clone()));
+        header.typ = None;
+        header.kid = Some(self.kid.clone());
         jsonwebtoken::encode(&header, claims, &self.private).map_err(Error::internal)
     }
 

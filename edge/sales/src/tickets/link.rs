@@ -24,7 +24,8 @@ impl Link {
 
     /// For a message, which must still work at the door: its lifetime starts after the ride.
     pub fn for_message(app: &App, booking: &Booking) -> Self {
-        let (now, end) = (Time::now(), booking.ride.ends_at.or(booking.ride.starts_at));
+        let now = Time::now();
+        let end = booking.ride.ends_at.or(booking.ride.starts_at);
         Self::counted_from(app, booking.id, end.map_or(now, |end| end.max(now)))
     }
 

@@ -294,7 +294,8 @@ impl Manifest {
     }
 
     fn places(&self, show: &Show, hold: &pb::GetHoldResponse) -> Vec<ListedPassenger> {
-        let (legs, mut changes) = (split::whole_ride(hold), split::changes(show, &hold.segments));
+        let legs = split::whole_ride(hold);
+        let mut changes = split::changes(show, &hold.segments);
         split::label(&mut changes, &self.labels);
         let count = hold.seats.len().max(hold.quantity as usize);
         let seats = (0..count).map(|at| hold.seats.get(at));

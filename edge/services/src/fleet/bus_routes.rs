@@ -63,7 +63,8 @@ impl BusRequest {
         bus.name = validate::line("name", &self.name.unwrap_or(bus.name), 0..=100)?;
         if let Some(text) = layout_text(self.layout.as_ref(), self.capacity)? {
             let file = layouts::parse_new(app, org, text.clone()).await?;
-            (bus.layout, bus.capacity) = (text, layouts::capacity(&file.layout));
+            bus.layout = text;
+            bus.capacity = layouts::capacity(&file.layout);
             bus.zones = file.layout.zones.into_iter().map(|zone| zone.name).collect();
             warnings = file.warnings;
         }
@@ -112,9 +113,20 @@ async fn create_bus(
     staff: Staff<can::Fleet>,
     Json(body): Json<BusRequest>,
 ) -> Result<Created<SavedBus>> {
-    let (plate, name, zones, layout) = Default::default();
+    let plate = Default::default();
     let SavedBus { bus, warnings } = body
-        .apply_to(&app, &staff.org, Bus { id: ids::new(), plate, name, capacity: 0, zones, layout })
+        .apply_to(
+            &app,
+            &staff.org,
+            Bus {
+                id: ids::new(),
+                plate,
+                name: Default::default(),
+                capacity: 0,
+                zones: Default::default(),
+                layout: Default::default(),
+            },
+        )
         .await?;
     let mut tx = app.store.begin().await?;
     orgs::lock(&mut tx, &staff.org.id).await?;

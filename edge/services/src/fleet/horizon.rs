@@ -58,7 +58,8 @@ pub(super) async fn run(app: App, ApplySchedule(id): ApplySchedule) -> Result<()
     };
     let result = Box::pin(apply(&app, &schedule)).await;
     // A revision that was saved during this run gets a run of its own.
-    let (mut tx, revision) = (app.store.begin().await?, schedule.revision);
+    let mut tx = app.store.begin().await?;
+    let revision = schedule.revision;
     if let Err(error) = &result {
         let update =
             "UPDATE trip_schedules SET problem = $3, due_at = $4 WHERE id = $1 AND revision = $2";
@@ -160,7 +161,8 @@ async fn open_missing(template: &Template<'_>) -> Result<()> {
     }
     org.ensure_active()?;
     plans::check(app, org, Resource::Places, bus.capacity.into())?;
-    let (mut new, mut left_over) = (Vec::new(), Vec::new());
+    let mut new = Vec::new();
+    let mut left_over = Vec::new();
     for day in days {
         if let Some((_, deleted)) = shows.iter().find(|(own, _)| *own == day) {
             overrides::remove(&app.store, deleted, &Aspect::ALL).await?;
@@ -180,7 +182,8 @@ async fn open_missing(template: &Template<'_>) -> Result<()> {
     let origin =
         Origin { schedule: Some((&schedule.id, 0)), route: Some(&line.id), ..Origin::default() };
     let open_all = async {
-        let (mut opened, mut stores_ids) = (Vec::new(), false);
+        let mut opened = Vec::new();
+        let mut stores_ids = false;
         for (day, trip) in &new {
             let mut open = OpenTrip::with_wire_layout(trip, layout.clone()).title(&line.name);
             // The default is derived from the trip's id, which a deleted trip may have used.

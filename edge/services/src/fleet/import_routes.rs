@@ -78,13 +78,16 @@ async fn upload_timetable(
     Query(query): Query<UploadQuery>,
     body: Bytes,
 ) -> Result<Created<Import>> {
-    let (org, name) = (&staff.org.id, query.name.unwrap_or_else(|| "main".into()));
+    let org = &staff.org.id;
+    let name = query.name.unwrap_or_else(|| "main".into());
     let allowed = |byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-');
     if !(1..=20).contains(&name.len()) || !name.bytes().all(allowed) {
         return Err(Error::invalid("name", "must be 1 to 20 lowercase letters, digits or hyphens"));
     }
     let feed = imports::read(body.to_vec(), String::new(), query.time_zone.as_deref()).await?;
-    let (id, summary, archive) = (ids::new(), FeedSummary::new(&feed)?, STANDARD.encode(&body));
+    let id = ids::new();
+    let summary = FeedSummary::new(&feed)?;
+    let archive = STANDARD.encode(&body);
     drop(feed);
     let prune = "DELETE FROM imports WHERE tenant_id = $1 AND state <> 'applying'
         AND id NOT IN (SELECT id FROM imports WHERE tenant_id = $1 ORDER BY id DESC LIMIT $2)";
@@ -116,7 +119,8 @@ async fn get_import(
 
 fn check_days(org: &Org, feed: &FeedSummary, settings: &ImportSettings) -> Result<()> {
     let days = validate::number("days", settings.days, 1..=366)?;
-    let (first, last) = (feed.first_day.0, feed.last_day.0);
+    let first = feed.first_day.0;
+    let last = feed.last_day.0;
     // An expired feed must not cancel everything.
     if settings.from.0 > last || gtfs::add_days(settings.from.0, days.into()) <= first {
         return Err(Error::invalid("from", format!("the feed runs from {first} to {last}")));
@@ -158,7 +162,8 @@ async fn preview_import(
     Path(id): Path<String>,
     Json(settings): Json<ImportSettings>,
 ) -> Result<(StatusCode, Data<Import>)> {
-    let (db, org) = (&app.store.reader, &staff.org);
+    let db = &app.store.reader;
+    let org = &staff.org;
     let import = imports::get(db, &org.id, &id).await?;
     let bus = named_in("bus_id", buses::get(db, &org.id, &settings.bus_id).await)?;
     bus.offer(

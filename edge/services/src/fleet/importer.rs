@@ -84,13 +84,15 @@ async fn execute(app: &App, import: &Import) -> Result<Difference> {
         false,
     )?;
     let feed = load(app, &org, import, settings).await?;
-    let (from, days, prefix) =
-        (settings.from.0, settings.days, imports::trip_prefix(&org, &import.name));
+    let from = settings.from.0;
+    let days = settings.days;
+    let prefix = imports::trip_prefix(&org, &import.name);
     let mut job =
         gtfs::sync::Import::new(&feed, from, days, bus.wire_layout().await?, Mode::Preview);
     job.first_day = settings.shift_to.map_or(from, |day| day.0);
     job.source = source_tag(&prefix);
-    (job.force, job.rename_stops) = (import.forced == 1, settings.rename_stops);
+    job.force = import.forced == 1;
+    job.rename_stops = settings.rename_stops;
     // The preview stays stored until the import has finished, so it also binds a repeated run.
     job.plan = import.difference.as_ref().map(|preview| &preview.plan);
     let id = |given: &String| format!("{prefix}{}", given.strip_prefix(&prefix).unwrap_or(given));
@@ -108,7 +110,8 @@ async fn execute(app: &App, import: &Import) -> Result<Difference> {
     job.mode = Mode::Sync;
     let mut difference = Difference::default();
     difference.unreadable_rows = preview.unreadable_rows;
-    let (mut on_sale, mut changed) = (Vec::new(), Vec::new());
+    let mut on_sale = Vec::new();
+    let mut changed = Vec::new();
     let record = |outcome: Outcome| {
         let trip = TripId::new(&outcome.trip).ok().filter(|_| outcome.error.is_none());
         // An interrupted run may have opened trips without publishing them.
@@ -137,7 +140,8 @@ async fn preview(
     job: &gtfs::sync::Import<'_>,
     prefix: &str,
 ) -> Result<Difference> {
-    let (mut difference, mut past) = (Difference::default(), Vec::new());
+    let mut difference = Difference::default();
+    let mut past = Vec::new();
     let record = |outcome: Outcome| {
         if outcome.departed && !outcome.retimed.is_empty() {
             past.push(outcome.trip.clone());

@@ -18,7 +18,9 @@ const MAX_PLACES: u32 = 10_000;
 
 /// A stored layout, which stays readable after a change of the plan.
 pub(super) async fn parse(bus: &Bus) -> Result<LayoutDocument> {
-    let (text, places, zones) = (bus.layout.clone(), u64::from(bus.capacity), bus.zones.clone());
+    let text = bus.layout.clone();
+    let places = u64::from(bus.capacity);
+    let zones = bus.zones.clone();
     let parsed = spawn_blocking(move || LayoutDocument::parse_stored(&text, places, &zones)).await;
     parsed.map_err(Error::internal)?.map_err(Error::internal)
 }
@@ -84,7 +86,8 @@ struct PlanSeat {
 
 impl From<LayoutDocument> for SeatingPlan {
     fn from(file: LayoutDocument) -> Self {
-        let (document, layout) = (PlanDocument::of_file(&file), file.layout);
+        let document = PlanDocument::of_file(&file);
+        let layout = file.layout;
         let mut seats = vec![0; layout.zones.len()];
         layout.seats().for_each(|seat| seats[usize::from(seat.zone)] += 1);
         let capacity = capacity(&layout);

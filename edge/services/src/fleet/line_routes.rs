@@ -49,7 +49,8 @@ async fn create_route(
     staff: Staff<can::Catalog>,
     Json(body): Json<RouteRequest>,
 ) -> Result<Created<Line>> {
-    let (line, org) = (body.into_line(ids::new(), &staff.org, &[])?, &staff.org.id);
+    let line = body.into_line(ids::new(), &staff.org, &[])?;
+    let org = &staff.org.id;
     let insert = "INSERT INTO routes (id, tenant_id, name, stops) VALUES ($1, $2, $3, $4)";
     let mut tx = app.store.begin().await?;
     created::once(&mut tx, org, &line.id).await?;
@@ -89,7 +90,9 @@ async fn update_route(
 }
 
 async fn replace(app: &App, staff: &Member, old: Line, body: RouteRequest) -> Result<Line> {
-    let (org, force, plan_id) = (&staff.org, body.force, body.plan_id.clone());
+    let org = &staff.org;
+    let force = body.force;
+    let plan_id = body.plan_id.clone();
     let line = body.into_line(old.id, org, &old.stops)?;
     let announcement = Announcement::new(&app.store, staff, &json!(line));
     let mut consents = HashMap::new();
@@ -125,7 +128,8 @@ async fn schedules_of(db: impl Executor, line: &Line) -> Result<Vec<Schedule>> {
 
 /// What this version of the route would end: in all, and by schedule.
 async fn endings(app: &App, org: &Org, line: &Line) -> Result<(Endings, HashMap<String, Endings>)> {
-    let (mut all, mut by_schedule) = (Endings::default(), HashMap::new());
+    let mut all = Endings::default();
+    let mut by_schedule = HashMap::new();
     for schedule in schedules_of(&app.store.reader, line).await? {
         let own = Template::new(app, org, &schedule, line).await?.endings(Trips::Running).await?;
         all.add(own.clone());

@@ -33,7 +33,8 @@ pub(super) struct Line {
 
 impl sqlx::FromRow<'_, AnyRow> for Line {
     fn from_row(row: &AnyRow) -> sqlx::Result<Self> {
-        let (id, name) = (columns::get(row, "id")?, columns::get(row, "name")?);
+        let id = columns::get(row, "id")?;
+        let name = columns::get(row, "name")?;
         let mut line = Self { id, name, stops: columns::get(row, "stops")? };
         // Earlier releases stored no ids.
         if line.stops.iter().any(|stop| stop.id.is_empty()) {

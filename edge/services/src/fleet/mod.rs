@@ -99,7 +99,8 @@ fn tasks(tasks: &mut Tasks<'_>) {
 /// stop ids follow in a second command, because a cluster before version 4 refuses them.
 async fn open_trip(app: &App, open: OpenTrip, stores_ids: bool) -> Result<bool> {
     let mut open = open.rules(sale_rules(pb::SaleRules::default()));
-    let (trip, stops) = (open.trip.clone(), open.stops.clone());
+    let trip = open.trip.clone();
+    let stops = open.stops.clone();
     if !stores_ids {
         trip_stops::clear_ids(&mut open.stops);
     }

@@ -74,8 +74,8 @@ impl<'a> Demand<'a> {
         let select = "SELECT * FROM shows WHERE bus_id = $1 AND listed_until BETWEEN $3 AND $4
             AND starts_at < $5 AND trip_state IN ('open', 'unpriced')
             AND id <> $2 AND COALESCE(schedule_id, '') <> $2 ORDER BY listed_until DESC LIMIT $6";
-        let (from, until) =
-            (first.start.minus_s(MAX_MINUTES * 60), last.end.plus_s(MAX_MINUTES * 60));
+        let from = first.start.minus_s(MAX_MINUTES * 60);
+        let until = last.end.plus_s(MAX_MINUTES * 60);
         let limit = if first == last { COMPARED_NEIGHBOURS } else { COMPARED_TRIPS };
         let select = sql!(select, self.bus, self.own, from, until, last.end, limit);
         let shows: Vec<Show> = select.all(&app.store.reader).await?;

@@ -141,8 +141,8 @@ struct ScheduleView {
 }
 
 async fn view(app: &App, schedule: Schedule) -> Result<ScheduleView> {
-    let (db, Schedule { id, tenant_id, route_id, bus_id, problem, .. }) =
-        (&app.store.reader, &schedule);
+    let db = &app.store.reader;
+    let Schedule { id, tenant_id, route_id, bus_id, problem, .. } = &schedule;
     let count = "SELECT COUNT(*) FROM shows
         WHERE schedule_id = $1 AND starts_at > $2 AND trip_state = 'open'";
     Ok(ScheduleView {
@@ -237,7 +237,8 @@ async fn revise(
     old: Option<Schedule>,
     body: &ScheduleRequest,
 ) -> Result<(Schedule, Line)> {
-    let (db, org) = (&app.store.reader, &staff.org);
+    let db = &app.store.reader;
+    let org = &staff.org;
     let line = named_in("route_id", lines::get(db, &org.id, &body.route_id).await)?;
     let bus = named_in("bus_id", buses::get(db, &org.id, &body.bus_id).await)?;
     let currency = old.as_ref().map_or(&org.currency, |old| &old.definition.currency);
@@ -286,7 +287,8 @@ async fn check_free_fares(
     if new.definition.classes.iter().any(|class| class.adds_free_places(classes)) {
         free_fares::require_pricing(staff, "classes")?;
     }
-    let (db, zones) = (&app.store.reader, free_fares::zones(&new.definition.prices, zone_names));
+    let db = &app.store.reader;
+    let zones = free_fares::zones(&new.definition.prices, zone_names);
     let Some(old) = old else { return free_fares::check(staff, &[], &zones) };
     // The prices may be zero only because the old route's table takes precedence.
     if old.route_id != new.route_id && zones.iter().any(free_fares::is_free) {
@@ -380,7 +382,8 @@ async fn consent(
 async fn await_job(app: &App, id: &str) -> Result<()> {
     let pending = "SELECT COUNT(*) FROM trip_schedules
         WHERE id = $1 AND applied_revision <> revision AND problem IS NULL";
-    let (start, limit) = (Instant::now(), WAIT.min(app.config.http.timeout() / 2));
+    let start = Instant::now();
+    let limit = WAIT.min(app.config.http.timeout() / 2);
     while start.elapsed() < limit && sql!(pending, id).count(&app.store.reader).await? > 0 {
         tokio::time::sleep(POLL_INTERVAL).await;
     }

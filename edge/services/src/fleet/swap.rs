@@ -42,7 +42,8 @@ pub(super) async fn carried_offer(
         let new = renamed.iter().find(|it| it.old_zone == *zone).map_or(zone, |it| &it.new_zone);
         (zone.clone(), Some(new.clone()))
     };
-    let (mapping, mut offer) = (show.terms.zone_names().map(follow).collect(), show.terms.offer());
+    let mapping = show.terms.zone_names().map(follow).collect();
+    let mut offer = show.terms.offer();
     ZoneChange::new(app, show, layout, &mapping).await?.apply(&mut offer);
     Ok(offer)
 }

@@ -108,8 +108,11 @@ impl<'a> Template<'a> {
     }
 
     async fn plan(&self, day: Day, show: &Show, own: &[Aspect]) -> Result<Update> {
-        let (app, id, name) = (self.app, &show.trip_id, &self.line.name);
-        let (trip, scheduled) = (edit::live_trip(app, show).await?, self.stops(day)?);
+        let app = self.app;
+        let id = &show.trip_id;
+        let name = &self.line.name;
+        let trip = edit::live_trip(app, show).await?;
+        let scheduled = self.stops(day)?;
         let mut merged = trip_stops::merge(&self.line.id, &trip.stops, scheduled, own);
         if !trip_stops::have_ids(&trip.stops) && !plan::has_version_4(app, id).await? {
             trip_stops::clear_ids(&mut merged.stops);
@@ -135,7 +138,8 @@ impl<'a> Template<'a> {
 
     /// Updates the aspects that the trip does not override, and those to `reset`.
     pub(super) async fn apply(&self, day: Day, show: &Show, reset: &[Aspect]) -> Result<()> {
-        let (app, id) = (self.app, &show.trip_id);
+        let app = self.app;
+        let id = &show.trip_id;
         let (show, own) = self.reload(show, reset).await?;
         let show = names::refreshed(app, &show).await?.unwrap_or(show);
         let Update { trip, change, plan, renamed } = self.plan(day, &show, &own).await?;
@@ -175,8 +179,8 @@ impl<'a> Template<'a> {
             edit::assign_vehicle(app, &show, &self.bus.id).await?;
         }
         edit::assign_route(app, &show, &self.line.id).await?;
-        let (classes, resets) =
-            (&self.schedule.definition.classes, reset.contains(&Aspect::Prices));
+        let classes = &self.schedule.definition.classes;
+        let resets = reset.contains(&Aspect::Prices);
         schedule_classes::apply(app, &show, classes, &zones, resets).await?;
         overrides::set_revision(&app.store, &show, self.schedule.revision).await
     }
@@ -235,7 +239,8 @@ impl<'a> Template<'a> {
         if show.schedule_revision.is_some() {
             return Ok(());
         }
-        let (store, scheduled) = (&self.app.store, &self.schedule.definition);
+        let store = &self.app.store;
+        let scheduled = &self.schedule.definition;
         let trip = edit::live_trip(self.app, show).await?;
         let merged = trip_stops::merge(&self.line.id, &trip.stops, self.stops(day)?, &[]);
         let zones = Vec::from_iter(trip.zones.into_iter().map(|zone| zone.zone));

@@ -175,7 +175,8 @@ impl VehicleSwapRequest {
             let demand = Demand::of_trip(&bus.id, &show.id, overlaps::span_of(show));
             demand.ensure_free(app, &staff.org).await?;
         }
-        let (layout, prices) = (bus.wire_layout().await?, self.prices.as_deref());
+        let layout = bus.wire_layout().await?;
+        let prices = self.prices.as_deref();
         // In another vehicle, passengers keep the zone that they have paid for.
         let keep_seats = Some(show.bus_id.as_ref() == Some(&bus.id));
         let layout = NewLayout { layout, rules: None, keep_seats };
@@ -230,7 +231,9 @@ async fn follow_schedule(
     Path(id): Path<String>,
     Json(body): Json<FollowRequest>,
 ) -> Result<Data<CatalogTrip>> {
-    let (show, db, org) = (own(&app, &staff, &id).await?, &app.store.reader, &staff.org);
+    let show = own(&app, &staff, &id).await?;
+    let db = &app.store.reader;
+    let org = &staff.org;
     let day = schedules::day_of(&show).filter(|_| schedules::is_upcoming(&show));
     let Some((schedule, day)) = show.schedule_id.as_ref().zip(day) else {
         return Err(Code::CONFLICT.error("this is not an upcoming trip of a schedule"));

@@ -97,7 +97,8 @@ async fn view(app: &App, show: &Show) -> Result<CatalogTrip> {
     }
     let shop_tickets = reads::tickets_sold(&app.store, &show.id).await?;
     let live = sold::read(app, show).await;
-    let (trip, tickets) = (live.as_ref().map(|it| &it.0), live.as_ref().map(|it| it.1));
+    let trip = live.as_ref().map(|it| &it.0);
+    let tickets = live.as_ref().map(|it| it.1);
     let last_departure = show.terms.boarding_ends(show.terms.leg_count() - 1);
     let overrides = overrides::of(&app.store, show).await?;
     Ok(CatalogTrip {
@@ -252,7 +253,8 @@ async fn create_catalog_trip(
     key: IdempotencyKey,
     Json(body): Json<CatalogTripRequest>,
 ) -> Result<Created<CatalogTrip>> {
-    let (db, org) = (&app.store.reader, &staff.org);
+    let db = &app.store.reader;
+    let org = &staff.org;
     let line = named_in("route_id", lines::get(db, &org.id, &body.route_id).await)?;
     let bus = named_in("bus_id", buses::get(db, &org.id, &body.bus_id).await)?;
     let currency = body.currency.as_ref().unwrap_or(&org.currency);

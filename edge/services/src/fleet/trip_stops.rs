@@ -48,7 +48,8 @@ pub(super) fn merge(
 
 /// The present index of each scheduled stop.
 fn find(route: &str, present: &[pb::Stop], scheduled: &[pb::Stop]) -> Vec<Option<usize>> {
-    let (mut named, mut taken) = (present.to_vec(), HashSet::new());
+    let mut named = present.to_vec();
+    let mut taken = HashSet::new();
     for stop in named.iter_mut().filter(|stop| stop.id.is_empty()) {
         stop.id = stop_ids::assign(route, &stop.name, &mut taken);
     }

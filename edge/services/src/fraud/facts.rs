@@ -81,7 +81,9 @@ impl Facts {
         bookings: &[&Booking],
         departure: Option<Time>,
     ) -> Result<Self> {
-        let (db, tenant, now) = (&app.store.reader, &bookings[0].tenant_id, Time::now());
+        let db = &app.store.reader;
+        let tenant = &bookings[0].tenant_id;
+        let now = Time::now();
         let history = reads::buyer_history(&app.store, tenant, &buyer.id).await?;
         let activity = Activity::read(db, tenant, &buyer.id).await?;
         let address = buyer.email.as_deref().and_then(|email| email.rsplit_once('@'));

@@ -40,8 +40,8 @@ impl RuleSet for Policy {
         rules::check_count(self.rules.len())?;
         let mut compiled = Compiled { limits: self.limits, rules: Vec::new() };
         for (index, rule) in self.rules.iter().enumerate() {
-            let (name, field) =
-                (rules::rule_name(index, &rule.name)?, format!("rules[{index}].when"));
+            let name = rules::rule_name(index, &rule.name)?;
+            let field = format!("rules[{index}].when");
             let when = Expression::compile(&field, &rule.when, &VARIABLES, &Type::Bool)?;
             compiled.rules.push((name, when, rule.decision));
         }

@@ -47,7 +47,8 @@ struct PolicyView {
 }
 
 fn policy_view(app: &App, Saved { version, set }: Saved<Policy>) -> Data<PolicyView> {
-    let (Policy { limits, rules }, has_hook) = (set, app.fraud.hook.is_some());
+    let Policy { limits, rules } = set;
+    let has_hook = app.fraud.hook.is_some();
     let variables = VARIABLES.iter().map(Variable::view).collect();
     PolicyView { version, limits, rules, variables, has_hook }.into()
 }
@@ -79,7 +80,8 @@ async fn save_fraud_policy(
     owner: Owner,
     Json(body): Json<SaveFraudPolicy>,
 ) -> Result<Data<PolicyView>> {
-    let (sets, tenant) = (&app.fraud.policies, owner.tenant());
+    let sets = &app.fraud.policies;
+    let tenant = owner.tenant();
     let set = Policy { limits: body.limits, rules: body.rules };
     let (mut tx, version) = sets.stage(tenant, &set, body.if_version).await?;
     let details = json!({"version": version, "limits": set.limits, "rules": set.rules});

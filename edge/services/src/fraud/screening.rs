@@ -56,12 +56,15 @@ async fn run_checks(app: &App, order: &Order, purchase: Purchase) -> Result<Vec<
 }
 
 async fn check(app: &App, order: &Order, purchase: Purchase, tenant: &str) -> Result<Check> {
-    let (id, lead) = (order.id_of(purchase), order.lead(purchase));
-    let (departure, buyer) = (lead.ride.starts_at, users::get(&app.store, order.user_id()).await?);
+    let id = order.id_of(purchase);
+    let lead = order.lead(purchase);
+    let departure = lead.ride.starts_at;
+    let buyer = users::get(&app.store, order.user_id()).await?;
     let mut bookings = order.bookings_of(purchase);
     bookings.retain(|booking| booking.tenant_id == tenant);
     let facts = Facts::gather(app, &buyer, &bookings, departure).await?;
-    let (now, timeout_s) = (Time::now(), app.config.fraud.review_timeout_s.get());
+    let now = Time::now();
+    let timeout_s = app.config.fraud.review_timeout_s.get();
     let mut check = Check {
         id: ids::derive(&["risk check", &id.to_string(), tenant]).to_string(),
         tenant_id: tenant.to_owned(),

@@ -95,7 +95,9 @@ pub(super) async fn record(
     let error = error.map(|error| store.vault.seal(&error.to_string()));
     let status = if error.is_none() { "sent" } else { "failed" };
     let index = user.is_none().then(|| store.vault.index(to));
-    let (id, to, now) = (ids::new(), store.vault.seal(to), Time::now());
+    let id = ids::new();
+    let to = store.vault.seal(to);
+    let now = Time::now();
     sql!(insert, id, channel, template, to, user, booking, job.attempts, status, error, now, index)
         .execute(&store.writer)
         .await

@@ -36,7 +36,8 @@ impl Templates {
         let mut engine = Environment::new();
         // A misspelt variable fails the job instead of leaving a gap in a ticket.
         engine.set_undefined_behavior(UndefinedBehavior::SemiStrict);
-        let (overrides, shop_zone) = (self.overrides.clone(), self.time_zone.clone());
+        let overrides = self.overrides.clone();
+        let shop_zone = self.time_zone.clone();
         engine.set_loader(move |name| load(overrides.as_deref(), name));
         engine.add_filter("money", |amount: i64, currency: String| {
             money::format(amount, &currency).map_err(failure)

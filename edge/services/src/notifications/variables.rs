@@ -51,8 +51,10 @@ pub(super) async fn of(
         variables["total"] = json!(money::format(view.amount, &view.currency)?);
         variables["departs"] = json!(view.departs_at.map(|at| local_time(at.timestamp(), zone)));
         // For messages that an earlier release has queued without these values.
-        (variables["refund"], variables["cash"]) = (json!(view.amount), json!(0));
-        (variables["terminal"], variables["surcharge"]) = (json!(0), json!(0));
+        variables["refund"] = json!(view.amount);
+        variables["cash"] = json!(0);
+        variables["terminal"] = json!(0);
+        variables["surcharge"] = json!(0);
         variables["goodwill"] = json!(false);
         variables["currency"] = json!(view.currency);
         variables["seats"] = json!(booking.ride.seat_labels.texts(&booking.seats));

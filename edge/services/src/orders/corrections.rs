@@ -124,7 +124,9 @@ pub(super) async fn rename(
     if names.len() > MAX_NAMES {
         return Err(Error::invalid("names", format!("must have at most {MAX_NAMES} entries")));
     }
-    let (mut seen, mut seats, mut texts) = (BTreeSet::new(), Vec::new(), Vec::new());
+    let mut seen = BTreeSet::new();
+    let mut seats = Vec::new();
+    let mut texts = Vec::new();
     for TicketName { ticket_id, name } in names {
         let id: TicketId = ticket_id.parse()?;
         let booking = allowed.iter().find(|booking| booking.id == id.booking);

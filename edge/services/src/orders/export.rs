@@ -106,8 +106,10 @@ fn write_row(
     store: &Store,
     zone: &TimeZone,
 ) -> Result<()> {
-    let (vault, Ride { title, origin, destination, .. }) = (&store.vault, ride);
-    let (buyer, name) = (vault.open(&line.buyer)?, vault.open_optional(line.name)?);
+    let vault = &store.vault;
+    let Ride { title, origin, destination, .. } = ride;
+    let buyer = vault.open(&line.buyer)?;
+    let name = vault.open_optional(line.name)?;
     let amount = |minor| amount_cell(minor, &line.currency);
     let stop = |name| Cell::Text(if line.event_id.is_none() { name } else { "" });
     csv.row([

@@ -58,7 +58,8 @@ async fn get_order_history(
     seller: Seller,
     Path(id): Path<String>,
 ) -> Result<Data<Vec<Entry>>> {
-    let (store, order) = (&app.store, super::find(&app, &seller, &id).await?);
+    let store = &app.store;
+    let order = super::find(&app, &seller, &id).await?;
     let mut entries = events(store, &order).await?;
     entries.extend(staff_actions(store, &order).await?);
     entries.extend(messages(store, &order).await?);

@@ -63,7 +63,8 @@ impl OrderFilter {
     }
 
     fn period(&self, zone: &TimeZone) -> Result<(Option<Time>, Option<Time>)> {
-        let (first, last) = (self.from.map(|day| day.0), self.to.map(|day| day.0));
+        let first = self.from.map(|day| day.0);
+        let last = self.to.map(|day| day.0);
         if first.zip(last).is_some_and(|(first, last)| last < first) {
             return Err(Error::invalid("to", "must not be before the first day"));
         }

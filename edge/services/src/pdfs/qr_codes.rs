@@ -53,7 +53,8 @@ struct TicketQrCode {
 fn draw(page: Page) -> Result<TicketQrCode> {
     let (size, runs) = encode(&page.code)?;
     let rectangle = |[x, y, length]: [usize; 3]| format!("M{x} {y}h{length}v1H{x}");
-    let (path, claims) = (runs.into_iter().map(rectangle).collect(), page.claims);
+    let path = runs.into_iter().map(rectangle).collect();
+    let claims = page.claims;
     Ok(TicketQrCode {
         holder: page.holder,
         seat: claims.seat,

@@ -113,7 +113,8 @@ impl Storage {
     }
 
     pub(super) async fn put(&self, file: &File, pdf: Bytes) -> Result<()> {
-        let (path, options) = (self.path(&file.0), self.attributes.clone().into());
+        let path = self.path(&file.0);
+        let options = self.attributes.clone().into();
         self.peer.call(self.objects.put_opts(&path, pdf.into(), options).map_err(failure)).await?;
         Ok(())
     }

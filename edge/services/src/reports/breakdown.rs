@@ -60,7 +60,8 @@ impl Breakdown {
     }
 
     pub(super) async fn all(self, store: &Store, scope: &Scope) -> Result<Vec<GroupSales>> {
-        let (source, limit) = (self.source(), MAX_EXPORTED_ROWS + 1);
+        let source = self.source();
+        let limit = MAX_EXPORTED_ROWS + 1;
         let select =
             AssertSqlSafe(format!("SELECT * FROM {source} ORDER BY {ORDER} LIMIT {limit}"));
         let rows: Vec<GroupSales> = bind(sql!(select), scope).all(&store.reader).await?;

@@ -119,7 +119,8 @@ async fn restart(app: &App, shard: u32, mut cursor: Cursor) -> Result<()> {
             }
         }
     }
-    (cursor.position, cursor.last_change_at) = (Some(first.cast_signed()), None);
+    cursor.position = Some(first.cast_signed());
+    cursor.last_change_at = None;
     let Some(mut tx) = cursor.begin(&app.store).await? else { return Ok(()) };
     for trip in &stale {
         occupancy::mark_stale(&mut tx, shard, trip).await?;

@@ -179,7 +179,8 @@ fn select_sold(trips: &[&str]) -> Statement {
 
 /// The figures of shows and past trips, in the order of their ids.
 async fn loads(store: &Store, ids: &[(String,)]) -> Result<Vec<TripLoad>> {
-    let (db, ids) = (&store.reader, Vec::from_iter(ids.iter().map(|(id,)| id.as_str())));
+    let db = &store.reader;
+    let ids = Vec::from_iter(ids.iter().map(|(id,)| id.as_str()));
     let shows: Vec<Show> = among("SELECT * FROM shows WHERE id", &ids, "").all(db).await?;
     let past: Vec<PastTrip> =
         among("SELECT * FROM report_past_trips WHERE id", &ids, "").all(db).await?;

@@ -89,7 +89,8 @@ pub(super) async fn apply(
             (SELECT state FROM report_trips WHERE trip_id = $1) AS state,
             (SELECT version FROM report_trips WHERE trip_id = $1) AS version";
         let before: Tracking = sql!(select, trip).one(&mut **tx).await?;
-        let (mut tracking, mut sold) = (before, Sold::new());
+        let mut tracking = before;
+        let mut sold = Sold::new();
         for change in changes {
             // Any other change may read or write those rows.
             if change.kind() != Kind::Confirmed {
@@ -128,7 +129,8 @@ async fn keep_finished(
     if show.terms.incarnation >= change.position.map(|position| position.index) {
         return Ok(false);
     }
-    let (at, legs) = (Time(change.at_ms.cast_signed()), change.legs.unwrap_or_default());
+    let at = Time(change.at_ms.cast_signed());
+    let legs = change.legs.unwrap_or_default();
     match change.kind() {
         Kind::Opened | Kind::TripCancelled | Kind::Deleted => {
             past_trips::save(config, tx, show, at).await.map(|()| false)

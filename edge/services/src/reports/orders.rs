@@ -59,7 +59,8 @@ pub(super) async fn project(app: App) -> Result<()> {
     loop {
         events::number(&app.store, BATCH_EVENTS).await?;
         let mut cursor = Cursor::read(&app.store, cursor::ORDERS).await?;
-        let (is_start, after) = (cursor.position.is_none(), cursor.position.unwrap_or(0));
+        let is_start = cursor.position.is_none();
+        let after = cursor.position.unwrap_or(0);
         let select = "SELECT COALESCE(MAX(seq), $1)
             FROM (SELECT seq FROM order_events WHERE seq > $1 ORDER BY seq LIMIT $2) AS batch";
         let last = sql!(select, after, BATCH_EVENTS).count(&app.store.reader).await?;

@@ -29,7 +29,8 @@ pub(super) async fn save(
     let insert = "INSERT INTO report_past_trips
             (id, tenant_id, show_id, starts_at, listed_until, figures)
         VALUES ($1, $2, $3, $4, $5, $6) ON CONFLICT DO NOTHING";
-    let (id, until) = (format!("{}.{}", show.id, starts_at.0), terms.boarding_ends(last));
+    let id = format!("{}.{}", show.id, starts_at.0);
+    let until = terms.boarding_ends(last);
     let insert = sql!(insert, id, show.tenant_id, show.id, starts_at, until, figures);
     insert.execute(&mut **tx).await.map(drop)
 }

@@ -67,7 +67,8 @@ impl Scope {
             let start = day.to_zoned(zone.clone()).map_err(Error::internal)?;
             Ok::<_, Error>(Time(start.timestamp().as_millisecond()))
         };
-        let (start, end) = (start_of(from)?, start_of(to + 1.day())?);
+        let start = start_of(from)?;
+        let end = start_of(to + 1.day())?;
         let mut scope = Self {
             tenant,
             show_id: query.show_id,
@@ -77,7 +78,8 @@ impl Scope {
             zone: zone.clone(),
         };
         for day in from.series(1.day()).take_while(|&day| day <= to) {
-            let (starts_at, next) = (start_of(day)?, start_of(day + 1.day())?);
+            let starts_at = start_of(day)?;
+            let next = start_of(day + 1.day())?;
             if by == Interval::Day {
                 scope.periods.push(Period { period: day.to_string(), starts_at });
                 continue;

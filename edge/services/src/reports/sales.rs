@@ -157,7 +157,8 @@ struct Quarter {
 
 impl FromRow<'_, AnyRow> for Quarter {
     fn from_row(row: &AnyRow) -> sqlx::Result<Self> {
-        let (starts_at, currency) = (get(row, "starts_at")?, get(row, "currency")?);
+        let starts_at = get(row, "starts_at")?;
+        let currency = get(row, "currency")?;
         Ok(Self { starts_at, currency, counts: Counts::from_row(row)? })
     }
 }

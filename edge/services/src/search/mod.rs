@@ -74,9 +74,12 @@ impl Search {
 
 /// Loads the timetable, and then applies changes until the next load is due.
 async fn follow(app: App) -> Result<()> {
-    let (store, search, started) = (&app.store, &app.search, Instant::now());
+    let store = &app.store;
+    let search = &app.search;
+    let started = Instant::now();
     let mut applied = changes::latest(store).await?;
-    let (mut timetable, mut reader) = (Timetable::default(), changes::Reader::new(None));
+    let mut timetable = Timetable::default();
+    let mut reader = changes::Reader::new(None);
     while let Some(shows) = reader.next(store).await? {
         shows.iter().for_each(|show| timetable.update(show, &app.config, Time::now()));
     }

@@ -123,7 +123,8 @@ pub(super) async fn complete(
     journeys: &[Vec<Ride>],
     party: &Party<'_>,
 ) -> Result<Vec<Itinerary>> {
-    let (mut all, trips) = (Vec::new(), journeys.iter().map(Vec::len).sum());
+    let mut all = Vec::new();
+    let trips = journeys.iter().map(Vec::len).sum();
     for batch in journeys.chunks(ITINERARIES_IN_FLIGHT) {
         let reads = Vec::from_iter(batch.iter().map(|rides| itinerary(app, rides, party, trips)));
         all.extend(try_join_all(reads).await?.into_iter().flatten());
@@ -252,8 +253,8 @@ fn wanted_zones<'a>(
     trip: Option<&pb::GetTripResponse>,
     party: &Party<'_>,
 ) -> Vec<(&'a PricedZone, Option<u32>)> {
-    let (totals, name) =
-        (trip.map(totals_by_zone).unwrap_or_default(), party.zone.map(str::to_lowercase));
+    let totals = trip.map(totals_by_zone).unwrap_or_default();
+    let name = party.zone.map(str::to_lowercase);
     let zones = show.terms.zones.iter();
     zones
         .filter(|zone| name.as_ref().is_none_or(|name| *name == zone.name.to_lowercase()))
@@ -278,7 +279,8 @@ fn price_zones<'a>(
     let priced = ranked.into_iter().take(MAX_ZONES_PER_PART).map(|(_, base_price, index)| {
         let (zone, free) = wanted[index];
         let price = tariff.as_mut().map_or(Some(base_price), |it| it.price(zone, Passenger::Adult));
-        let (estimated, price) = (price.is_none().then_some(true), price.unwrap_or(base_price));
+        let estimated = price.is_none().then_some(true);
+        let price = price.unwrap_or(base_price);
         (index, Zone { name: zone.name.clone(), price, estimated, free })
     });
     BTreeMap::from_iter(priced).into_values().collect()

@@ -89,8 +89,8 @@ async fn search_trips(
     };
     query.arrange(&mut journeys);
     let party = Party { passengers: query.passengers.unwrap_or(1), zone: query.zone.as_deref() };
-    let (only_available, by_price) =
-        (query.available == Some(true), query.sort == Some(SearchOrder::Price));
+    let only_available = query.available == Some(true);
+    let by_price = query.sort == Some(SearchOrder::Price);
     if !only_available && !by_price && query.max_price.is_none() && query.zone.is_none() {
         let page = paging.slice(journeys)?;
         return Ok(page.with(offers::complete(&app, &page.data, &party).await?));
@@ -125,7 +125,9 @@ impl SearchQuery {
         let find = |field, name: &String| {
             timetable.find_station(name).ok_or_else(|| (field, name.clone()))
         };
-        let (from, to, now) = (find("from", &self.from)?, find("to", &self.to)?, Time::now());
+        let from = find("from", &self.from)?;
+        let to = find("to", &self.to)?;
+        let now = Time::now();
         let today = timetable.stations[from].time_zone.to_datetime(now.timestamp()).date();
         let wanted = Wanted {
             from,

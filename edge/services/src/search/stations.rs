@@ -35,7 +35,8 @@ pub(super) struct Suggester {
 impl Suggester {
     /// Of stations that match equally well, the earlier one is suggested first.
     pub(super) fn new(stations: Vec<Station>) -> Self {
-        let (mut vocabulary, mut indexes) = (Vec::new(), HashMap::new());
+        let mut vocabulary = Vec::new();
+        let mut indexes = HashMap::new();
         let mut index_of = |word: &str| {
             *indexes.entry(word.to_owned()).or_insert_with(|| {
                 vocabulary.push(word.to_owned());
@@ -92,7 +93,9 @@ fn score(typed: &[char], word: &str) -> usize {
 pub(super) fn distances(typed: &[char], word: &str, max: usize) -> (usize, usize) {
     let end = typed.len();
     let mut row: [usize; MAX_WORD_CHARS + 1] = array::from_fn(|column| column);
-    let (mut above, mut previous, mut prefix) = (row, None, end);
+    let mut above = row;
+    let mut previous = None;
+    let mut prefix = end;
     for letter in word.chars() {
         let two_above = std::mem::replace(&mut above, row);
         row[0] += 1;

@@ -82,8 +82,10 @@ pub(super) struct Wanted<'a> {
 impl Trip {
     /// `None` if passengers cannot board or alight at these stops.
     pub(super) fn ride(&self, from: usize, to: usize) -> Option<Ride> {
-        let ((departure, _), arrival) = (self.calls[from].departure?, self.calls[to].arrival?);
-        let (from_stop, to_stop) = (from as u16, to as u16);
+        let (departure, _) = self.calls[from].departure?;
+        let arrival = self.calls[to].arrival?;
+        let from_stop = from as u16;
+        let to_stop = to as u16;
         Some(Ride { show_id: self.show_id.clone(), from_stop, to_stop, departure, arrival })
     }
 
@@ -149,8 +151,13 @@ impl Timetable {
         if self.stations.get(id).is_some_and(|station| station.calls > 0) {
             return id;
         }
-        let (departures, arrivals) = Default::default();
-        let station = Station { name: name.to_owned(), time_zone, calls: 0, departures, arrivals };
+        let station = Station {
+            name: name.to_owned(),
+            time_zone,
+            calls: 0,
+            departures: Default::default(),
+            arrivals: Default::default(),
+        };
         if id == self.stations.len() {
             self.by_folded_name.entry(names::contract(name)).or_default().push(id);
             self.stations.push(station);

@@ -153,9 +153,11 @@ async fn bypass_queue(
 ) -> Result<Data<QueuePass>> {
     let show = app.shows.published(&body.show_id).await?;
     require_manager(&app, &caller, &show).await?;
-    let (user, valid) = (users::get(&app.store, &body.user_id).await?, admission::validity(&app));
+    let user = users::get(&app.store, &body.user_id).await?;
+    let valid = admission::validity(&app);
     let expires_at = valid.end;
-    let (actor, details) = (Actor::user(&show.tenant_id, &caller.id), json!({"user_id": user.id}));
+    let actor = Actor::user(&show.tenant_id, &caller.id);
+    let details = json!({"user_id": user.id});
     audit::submit(&app.store, actor, "queue.bypass", &show.id, details).await?;
     Ok(QueuePass { queue_token: pass::issue(&app, &user.id, &show, valid)?, expires_at }.into())
 }

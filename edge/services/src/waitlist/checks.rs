@@ -34,7 +34,8 @@ pub(crate) async fn notice(app: &App, changes: &[pb::FeedChange]) -> Result<()> 
     }
     let update = "UPDATE waitlist_entries SET check_at = 0, revision = revision + 1
         WHERE hold_id = $1 RETURNING show_id, tenant_id";
-    let (mut tx, mut shows) = (app.store.begin().await?, Vec::new());
+    let mut tx = app.store.begin().await?;
+    let mut shows = Vec::new();
     for hold in holds {
         shows.append(&mut sql!(update, hold).all(&mut *tx).await?);
     }

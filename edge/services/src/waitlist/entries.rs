@@ -111,7 +111,8 @@ impl Entry {
     pub(super) fn ride(&self, app: &App, show: &Show) -> Ride {
         let present = self.legs(show).map(|it| Ride::new(show, it.from(), it.to(), &app.config));
         present.or_else(|| self.ride.clone()).unwrap_or_else(|| {
-            let (ride, stops) = (Ride::new(show, 0, 0, &app.config), &self.party.stops);
+            let ride = Ride::new(show, 0, 0, &app.config);
+            let stops = &self.party.stops;
             let call =
                 |name: &String| Call { name: name.clone(), time: None, ..ride.origin.clone() };
             Ride { origin: call(&stops.origin), destination: call(&stops.destination), ..ride }
@@ -148,8 +149,10 @@ impl Entry {
     }
 
     pub(super) async fn view(&self, app: &App, position: Option<u32>) -> Result<EntryView> {
-        let (show, party) = (app.shows.get(&self.show_id).await?, &self.party);
-        let (offer, ride) = (self.offer(app).await?, self.ride(app, &show));
+        let show = app.shows.get(&self.show_id).await?;
+        let party = &self.party;
+        let offer = self.offer(app).await?;
+        let ride = self.ride(app, &show);
         Ok(EntryView {
             id: self.id.clone(),
             show_id: show.id.clone(),

@@ -48,7 +48,9 @@ pub(super) async fn hold_without_class(
     offer: &pb::GetHoldResponse,
     id: HoldId,
 ) -> Result<()> {
-    let (trip, legs, buyer) = (&show.trip_id, entry.legs(show), entry.user_id.parse()?);
+    let trip = &show.trip_id;
+    let legs = entry.legs(show);
+    let buyer = entry.user_id.parse()?;
     let ttl = Some(Duration::from_millis(offer_ttl_ms(app, show)));
     let hold: HoldWith = if offer.seats.is_empty() {
         let places = HoldQuantity::new(trip, &offer.zone, offer.quantity);
@@ -107,7 +109,8 @@ pub(super) fn legs(status: &WaitlistStatus) -> Option<Legs> {
 
 /// The position of every waiting entry, including those of other sales channels.
 pub(super) async fn positions(app: &App, show: &Show) -> Result<HashMap<HoldId, u32>> {
-    let (trip, mut positions) = (&show.trip_id, HashMap::new());
+    let trip = &show.trip_id;
+    let mut positions = HashMap::new();
     let mut request = pb::ListWaitlistRequest {
         trip_id: trip.to_string(),
         page_size: 1000,

@@ -47,13 +47,15 @@ impl Party {
             Some(zone) => Some(mapping.zone(zone)?.to_owned()),
             None => None,
         };
-        let (stops, names_id) = (Stops::new(show, legs), show.terms.names_id);
+        let stops = Stops::new(show, legs);
+        let names_id = show.terms.names_id;
         Some(Self { stops, zone, names_id, ..self.clone() })
     }
 
     /// Whether `newer` repeats this request. The stops may have been moved or renamed in between.
     pub(super) fn is_repeated_by(&self, newer: &Self, show: &Show) -> bool {
-        let (old, new) = (&self.stops, &newer.stops);
+        let old = &self.stops;
+        let new = &newer.stops;
         let legs = old.legs(show).or(Legs::new(old.from_stop, old.to_stop).ok());
         legs == new.legs(show)
             && (&self.zone, self.adjacent) == (&newer.zone, newer.adjacent)

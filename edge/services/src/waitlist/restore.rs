@@ -12,7 +12,8 @@ use crate::app::App;
 
 /// Removes the parties that have left. Those that the cluster has lost join again, in their order.
 pub(crate) async fn restore(app: &App, show: &Show, former: Option<u64>) -> Result<()> {
-    let (former, current) = (former.map(u64::cast_signed), incarnation::of(show));
+    let former = former.map(u64::cast_signed);
+    let current = incarnation::of(show);
     if former != current {
         let update =
             "UPDATE waitlist_entries SET incarnation = $3 WHERE show_id = $1 AND incarnation >= $2";

@@ -59,8 +59,8 @@ async fn list_waitlist_entries(
     SignedIn(user): SignedIn,
     Query(paging): Query<Paging>,
 ) -> Result<Page<EntryView>> {
-    let (source, order) =
-        ("waitlist_entries WHERE user_id = $1", "ended_at IS NOT NULL, created_at DESC, id");
+    let source = "waitlist_entries WHERE user_id = $1";
+    let order = "ended_at IS NOT NULL, created_at DESC, id";
     let bind = |statement: Statement| statement.bind(&user.id);
     let page: Page<Entry> = paging.select(&app.store, source, order, bind).await?;
     let views = Vec::from_iter(page.data.iter().map(|entry| view(&app, entry)));

@@ -58,7 +58,8 @@ async fn advance(app: &App, show: &Arc<Show>, entry: &Entry) -> Result<bool> {
     {
         return Ok(false);
     }
-    let (status, legs) = (inventory::status(app, show, entry.hold_id).await?, entry.legs(show));
+    let status = inventory::status(app, show, entry.hold_id).await?;
+    let legs = entry.legs(show);
     if outdated.is_some() && status.is_none() {
         return close(app, show, entry, None).await.map(|()| false);
     }

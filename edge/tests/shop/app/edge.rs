@@ -31,7 +31,8 @@ impl Edge {
     pub(crate) async fn start(&self) -> Result<Database> {
         let listener = tokio::net::TcpListener::from_std(self.socket.try_clone()?)?;
         let server = Server::new(self.config.clone(), self.cluster.clone(), listener).await?;
-        let ((stop, stopped), database) = (oneshot::channel(), server.operator().database());
+        let (stop, stopped) = oneshot::channel();
+        let database = server.operator().database();
         self.running.set(Some((stop, tokio::spawn(server.run(stopped.map(drop))))));
         Ok(database)
     }

@@ -41,7 +41,8 @@ impl TestApp {
     async fn guest_session(&self, path: &str, body: Value) -> Result<Buyer> {
         let session = self.public.post(path, body).await?.ok()?;
         let text = |value: &Value| value.as_str().map(str::to_owned).context("not a session");
-        let (user, http) = (&session["user"], self.public.bearer(&text(&session["access_token"])?));
+        let user = &session["user"];
+        let http = self.public.bearer(&text(&session["access_token"])?);
         Ok(Buyer { id: text(&user["id"])?, email: text(&user["email"])?, http })
     }
 }

@@ -55,7 +55,8 @@ impl Http {
     /// Sends a request on a connection of its own, without reading the response.
     pub(crate) async fn start_post(&self, path: &str, body: &Value) -> Result<TcpStream> {
         let headers = self.headers.iter().map(|(name, value)| format!("{name}: {value}\r\n"));
-        let (headers, body) = (String::from_iter(headers), body.to_string());
+        let headers = String::from_iter(headers);
+        let body = body.to_string();
         let request = format!(
             "POST /api/v1/{path} HTTP/1.1\r\nhost: {}\r\n{headers}\
              content-type: application/json\r\ncontent-length: {}\r\n\r\n{body}",

@@ -67,7 +67,8 @@ pub(crate) fn run_with<T>(
     settings: &[(String, String)],
     test: impl AsyncFnOnce(&TestApp) -> Result<T>,
 ) -> Result<T> {
-    let (directory, clock) = (tempfile::tempdir()?, Arc::new(Clock::start()));
+    let directory = tempfile::tempdir()?;
+    let clock = Arc::new(Clock::start());
     let shared = clock.clone();
     let install_clock = move || {
         let clock = shared.clone();
@@ -115,15 +116,16 @@ impl TestApp {
         cluster: Client,
         settings: &[(String, String)],
     ) -> Result<Self> {
-        let (database, mail) =
-            (Database::create(directory, settings.is_empty()).await?, directory.join("mail"));
+        let database = Database::create(directory, settings.is_empty()).await?;
+        let mail = directory.join("mail");
         let overrides = [
             ("SEATGRID_EDGE__DATABASE_URL".to_owned(), database.url.clone()),
             ("SEATGRID_EDGE__EMAIL__DIRECTORY".to_owned(), mail.display().to_string()),
         ];
         let overrides = overrides.into_iter().chain(settings.iter().cloned());
         let edge = Edge::new(Config::parse(include_str!("edge.toml"), overrides)?, &cluster)?;
-        let (accounts, public) = (edge.start().await?, Http::new(edge.address()?)?);
+        let accounts = edge.start().await?;
+        let public = Http::new(edge.address()?)?;
         let mut app = Self {
             clock,
             cluster,

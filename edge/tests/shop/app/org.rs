@@ -79,7 +79,8 @@ impl Show {
             {"name": "Riverside", "arrival": after(1), "departure": after(1)},
             {"name": "Coast", "arrival": after(2)},
         ]);
-        let (title, layout) = (app.unique("Express"), layout(1..=3, 3));
+        let title = app.unique("Express");
+        let layout = layout(1..=3, 3);
         let trip = json!({"trip_id": trip_id, "title": title, "layout": layout, "stops": stops});
         app.gateway.post("trips", trip).await?.ok()?;
         let offer = json!({"trip_id": trip_id, "currency": "EUR", "prices": prices()});

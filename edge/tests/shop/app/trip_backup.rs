@@ -37,7 +37,8 @@ impl<'a> TripBackup<'a> {
     /// Earlier bookings keep their seats.
     pub(crate) async fn steps(&self) -> Result<Vec<Command>> {
         let present = read(self.app, &self.id).await?;
-        let (mut changes, mut offset) = (TripChanges::default(), 0);
+        let mut changes = TripChanges::default();
+        let mut offset = 0;
         loop {
             let page = self.app.cluster.export_trip_changes(&self.id, offset).await?;
             changes.add(&page.changes)?;

@@ -29,7 +29,8 @@ fn dropped_connections_leave_no_hold_without_a_booking() -> Result<()> {
 #[test]
 fn joining_many_waitlists_at_once_keeps_the_daily_limit() -> Result<()> {
     run(async |app| {
-        let (org, buyer) = (Org::create(app).await?, app.buyer().await?);
+        let org = Org::create(app).await?;
+        let buyer = app.buyer().await?;
         org.set_limits(json!({"tickets_per_day": 2})).await?;
         let shows = try_join_all((1..=6).map(|day| org.show(app, at(day, "08:00")))).await?;
         let joins = shows.iter().map(|show| {
@@ -40,7 +41,8 @@ fn joining_many_waitlists_at_once_keeps_the_daily_limit() -> Result<()> {
         try_join_all(joins).await?;
         app.settle().await?;
 
-        let (mut tickets, mut held) = (0, 0);
+        let mut tickets = 0;
+        let mut held = 0;
         for offer in buyer.bookings().await?.iter().filter(|offer| offer.awaits_payment()) {
             tickets += buyer.pay(&offer.id).await?.quantity;
         }

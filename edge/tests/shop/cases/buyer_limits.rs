@@ -24,7 +24,8 @@ pub(super) struct Festival {
 
 impl Festival {
     pub(super) async fn open(app: &TestApp, mut event: Value) -> Result<Self> {
-        let (org, slug) = (Org::create(app).await?, app.unique("festival"));
+        let org = Org::create(app).await?;
+        let slug = app.unique("festival");
         org.staff.put("orgs/current", json!({"guest_checkout": true})).await?.ok()?;
         event["slug"] = json!(slug);
         event["name"] = json!("Festival");
@@ -89,7 +90,8 @@ fn guests_with_one_address_share_the_limit_of_a_show_but_not_their_orders() -> R
         let (granted, refused): (Vec<_>, Vec<_>) =
             guests.iter().zip(replies).partition(|(_, reply)| reply.is_ok());
         assert_eq!((granted.len(), app.holds(show).await?.len()), (1, 2));
-        let (winner, order) = (granted[0].0, granted[0].1.data["id"].as_str().unwrap_or_default());
+        let winner = granted[0].0;
+        let order = granted[0].1.data["id"].as_str().unwrap_or_default();
         for (guest, reply) in &refused {
             assert_eq!(reply.code(), OVER_SHOW);
             assert!(guest.bookings().await?.is_empty());
@@ -143,7 +145,8 @@ fn guests_with_one_address_share_the_limits_and_risk_facts_of_an_organisation() 
 fn an_event_limits_a_buyer_on_every_way_to_its_shows() -> Result<()> {
     run(async |app| {
         let festival = Festival::open(app, json!({"max_total_per_user": 3})).await?;
-        let (shows, buyer) = (&festival.shows, app.buyer().await?);
+        let shows = &festival.shows;
+        let buyer = app.buyer().await?;
         let season = festival.season(shows).await?;
         let pair = json!({"zone": "Standard", "quantity": 2});
         assert_eq!(buyer.http.post(&season, pair).await?.code(), OVER_LIMIT);
@@ -174,8 +177,11 @@ fn an_event_limits_a_buyer_on_every_way_to_its_shows() -> Result<()> {
 #[test]
 fn the_limit_of_an_event_can_be_set_kept_and_removed() -> Result<()> {
     run(async |app| {
-        let (festival, buyer) = (Festival::open(app, json!({})).await?, app.buyer().await?);
-        let (staff, path, shows) = (&festival.org.staff, &festival.path, &festival.shows);
+        let festival = Festival::open(app, json!({})).await?;
+        let buyer = app.buyer().await?;
+        let staff = &festival.org.staff;
+        let path = &festival.path;
+        let shows = &festival.shows;
         reserve(&buyer, &shows[0], 2).await?.ok()?;
         assert_eq!(staff.put(path, json!({"max_total_per_user": 0})).await?.status, 400);
         for (change, limit, code) in [
@@ -196,7 +202,8 @@ fn a_ticket_and_its_replacement_count_once() -> Result<()> {
     run(async |app| {
         let festival = Festival::open(app, json!({"max_total_per_user": 2})).await?;
         festival.org.set_limits(json!({"tickets_per_day": 2})).await?;
-        let (shows, buyer) = (&festival.shows, app.buyer().await?);
+        let shows = &festival.shows;
+        let buyer = app.buyer().await?;
         let first = buyer.reserve(party(&shows[0], 1)).await?.id;
         buyer.pay(&first).await?;
         let exchange = festival.exchange(&buyer, &first).await?;
@@ -215,7 +222,8 @@ fn a_late_payment_keeps_the_limits_of_the_event_and_of_the_show() -> Result<()> 
     run(async |app| {
         let by_event = Festival::open(app, json!({"max_total_per_user": 2})).await?;
         let by_show = Festival::open(app, json!({"max_per_user": 2})).await?;
-        let (account, show) = (app.buyer().await?, &by_show.shows[0]);
+        let account = app.buyer().await?;
+        let show = &by_show.shows[0];
         let guests = [app.guest_at(show, ADDRESS).await?, app.guest_at(show, ADDRESS).await?];
         let cases = [
             (&account, &by_event.shows[0], &account, &by_event.shows[1]),
@@ -248,15 +256,19 @@ fn a_season_needs_the_buyers_own_pass_for_each_waiting_room() -> Result<()> {
         for (day, waiting_room) in [(4, true), (5, false), (6, true)] {
             festival.add_show(day, waiting_room).await?;
         }
-        let (shows, staff) = (&festival.shows, &festival.org.staff);
+        let shows = &festival.shows;
+        let staff = &festival.org.staff;
         let season = festival.season(&shows[3..]).await?;
-        let (buyer, stranger) = (app.buyer().await?, app.buyer().await?);
+        let buyer = app.buyer().await?;
+        let stranger = app.buyer().await?;
         let mut passes = Vec::new();
         for (user, show) in [(&buyer, &shows[3]), (&buyer, &shows[5]), (&stranger, &shows[5])] {
             let request = json!({"show_id": show.id, "user_id": user.id});
             passes.push(staff.post("queue/bypass", request).await?.text("queue_token")?);
         }
-        let (first, last, foreign) = (&passes[0], &passes[1], &passes[2]);
+        let first = &passes[0];
+        let last = &passes[1];
+        let foreign = &passes[2];
 
         for (tokens, missing) in [
             (first.clone(), Some(&shows[5].id)),

@@ -34,11 +34,9 @@ fn racing_buyers_get_exactly_the_limit_and_keep_their_price_in_retries() -> Resu
     run(async |app| {
         let (org, show) = morning_trip(app).await?;
         let keyed = async || anyhow::Ok(app.buyer().await?.http.header("idempotency-key", "first"));
-        let (early, standing) = (
-            keyed().await?,
-            json!({"show_id": show.id, "zone": "Floor",
-            "quantity": 1}),
-        );
+        let early = keyed().await?;
+        let standing = json!({"show_id": show.id, "zone": "Floor",
+            "quantity": 1});
         let before = early.post("bookings/reserve", standing.clone()).await?.ok()?;
         set_saver(&org, &show, json!({"amount": SAVER, "limit": 2})).await?.ok()?;
         let fares = early.get(&format!("shows/{}/fares", show.id)).await?.ok()?;
@@ -68,7 +66,8 @@ fn racing_buyers_get_exactly_the_limit_and_keep_their_price_in_retries() -> Resu
 #[test]
 fn limits_of_another_system_apply_and_survive_a_new_price() -> Result<()> {
     run(async |app| {
-        let ((org, show), buyer) = (trip_with_savers(app, 1).await?, app.buyer().await?);
+        let (org, show) = trip_with_savers(app, 1).await?;
+        let buyer = app.buyer().await?;
         assert_eq!(buyer.reserve(show.seats(&["1A", "1B"])).await?.amount, 2 * FARE);
 
         app.cluster.set_class(SetClass::new(&show.trip_id.parse()?, "saver").limit(3)).await?;
@@ -117,18 +116,16 @@ fn the_counter_exchanges_journeys_and_the_waitlist_pay_for_the_granted_class() -
 
         set_saver(&org, &show, json!({"limit": 3})).await?.ok()?;
         let old = Purchase::new(app, later.seats(&["3A"])).await?;
-        let (path, ticket) =
-            (format!("bookings/{}/exchanges", old.booking.id), format!("{}.1", old.booking.id));
+        let path = format!("bookings/{}/exchanges", old.booking.id);
+        let ticket = format!("{}.1", old.booking.id);
         let exchange = json!({"tickets": [ticket], "show_id": show.id});
         assert_eq!(old.buyer.http.post(&path, exchange).await?.ok()?["amount"], SAVER);
 
         set_saver(&org, &show, json!({"limit": 4})).await?.ok()?;
         for amount in [SAVER, FARE] {
-            let (buyer, party) = (
-                app.buyer().await?,
-                json!({"show_id": show.id, "zone": "Floor",
-                "passengers": ["adult"]}),
-            );
+            let buyer = app.buyer().await?;
+            let party = json!({"show_id": show.id, "zone": "Floor",
+                "passengers": ["adult"]});
             buyer.http.post("waitlist", party).await?.ok()?;
             let offers = until("an offer", async || buyer.bookings().await, |all| all.len() == 1);
             assert_eq!(offers.await?[0].amount, amount);
@@ -148,7 +145,8 @@ async fn trip_with_flex(app: &TestApp) -> Result<(Org, Show)> {
 }
 
 fn first_leg(mut request: Value) -> Value {
-    (request["from_stop"], request["to_stop"]) = (json!(0), json!(1));
+    request["from_stop"] = json!(0);
+    request["to_stop"] = json!(1);
     request
 }
 
@@ -159,7 +157,8 @@ async fn classes_held(app: &TestApp, show: &Show) -> Result<Vec<String>> {
 #[test]
 fn a_ride_at_the_full_fare_leaves_a_class_its_places_in_every_retry() -> Result<()> {
     run(async |app| {
-        let ((org, show), mut buyer) = (trip_with_flex(app).await?, app.buyer().await?);
+        let (org, show) = trip_with_flex(app).await?;
+        let mut buyer = app.buyer().await?;
         buyer.http = buyer.http.header("idempotency-key", "short");
         // With seat changes, the shop cannot tell beforehand which class has room.
         let request = first_leg(
@@ -186,7 +185,8 @@ fn a_ride_at_the_full_fare_leaves_a_class_its_places_in_every_retry() -> Result<
 #[test]
 fn a_journey_keeps_only_the_classes_that_lower_its_fares() -> Result<()> {
     run(async |app| {
-        let ((org, show), buyer) = (trip_with_flex(app).await?, app.buyer().await?);
+        let (org, show) = trip_with_flex(app).await?;
+        let buyer = app.buyer().await?;
         let later = org.show(app, at(1, "11:00")).await?;
         set_saver(&org, &later, json!({"amount": SAVER, "limit": 1})).await?.ok()?;
         let keyed = buyer.http.header("idempotency-key", "journey");
@@ -213,8 +213,8 @@ fn a_journey_keeps_only_the_classes_that_lower_its_fares() -> Result<()> {
 fn the_waitlist_and_classes_without_a_price_take_no_places_at_the_full_fare() -> Result<()> {
     run(async |app| {
         let (_, show) = trip_with_flex(app).await?;
-        let (buyer, party) =
-            (app.buyer().await?, json!({"show_id": show.id, "passengers": ["adult"]}));
+        let buyer = app.buyer().await?;
+        let party = json!({"show_id": show.id, "passengers": ["adult"]});
         buyer.http.post("waitlist", first_leg(party)).await?.ok()?;
         let offers = until("an offer", async || buyer.bookings().await, |all| all.len() == 1);
         assert_eq!(offers.await?[0].amount, ONE_LEG);
@@ -241,7 +241,8 @@ fn an_offer_leaves_a_class_that_has_lost_its_discount_and_keeps_its_places() -> 
                 app.buyer().await?.reserve(request).await?;
             }
             let party = json!({"show_id": show.id, "zone": zone, "passengers": ["adult", "adult"]});
-            let (first, second) = (app.buyer().await?, app.buyer().await?);
+            let first = app.buyer().await?;
+            let second = app.buyer().await?;
             for buyer in [&first, &second] {
                 buyer.http.post("waitlist", party.clone()).await?.ok()?;
             }
@@ -262,7 +263,8 @@ fn an_offer_leaves_a_class_that_has_lost_its_discount_and_keeps_its_places() -> 
 #[test]
 fn the_shown_price_is_charged_wherever_another_system_ranks_its_class() -> Result<()> {
     run(async |app| {
-        let ((org, show), buyer) = (morning_trip(app).await?, app.buyer().await?);
+        let (org, show) = morning_trip(app).await?;
+        let buyer = app.buyer().await?;
         let trip = show.trip_id.parse()?;
         app.cluster.set_class(SetClass::new(&trip, "flex")).await?;
         set_saver(&org, &show, json!({"amount": SAVER, "limit": 5})).await?.ok()?;

@@ -22,7 +22,8 @@ async fn set_fee(org: &Org, path: &str, fee: i64) -> Result<()> {
 #[test]
 fn single_trips_have_the_default_for_reservations_from_then_on() -> Result<()> {
     run(async |app| {
-        let ((org, show), (_, foreign)) = (morning_trip(app).await?, morning_trip(app).await?);
+        let (org, show) = morning_trip(app).await?;
+        let (_, foreign) = morning_trip(app).await?;
         let before = Purchase::new(app, show.seats(&["1A"])).await?;
         assert_eq!(org.staff.put(DEFAULT, json!({"fee_percent": 101})).await?.status, 400);
         org.staff.put(DEFAULT, json!({"refundable": false, "fee": 100})).await?.ok()?;

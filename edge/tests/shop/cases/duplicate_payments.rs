@@ -19,7 +19,8 @@ struct Reversed {
 
 impl Reversed {
     async fn new(app: &TestApp, is_chargeback: bool) -> Result<Self> {
-        let ((org, show), buyer) = (morning_trip(app).await?, app.buyer().await?);
+        let (org, show) = morning_trip(app).await?;
+        let buyer = app.buyer().await?;
         let order = buyer.reserve(show.seats(&["1A", "1B"])).await?.id;
         let transfer = buyer.start_payment(&order).await?;
         buyer.finish_payment(&transfer, "decline").await?;

@@ -14,8 +14,10 @@ const CORRECT: &str = "correct@example.com";
 async fn two_orders(app: &TestApp, festival: &Festival) -> Result<(Buyer, String, String)> {
     let show = &festival.shows[0];
     let guest = app.guest_at(show, MISTYPED).await?;
-    let (first, second) = (show.seats(&["1A"]), show.seats(&["1B"]));
-    let (own, other) = (guest.reserve(first).await?.id, guest.reserve(second).await?.id);
+    let first = show.seats(&["1A"]);
+    let second = show.seats(&["1B"]);
+    let own = guest.reserve(first).await?.id;
+    let other = guest.reserve(second).await?.id;
     guest.pay(&own).await?;
     guest.pay(&other).await?;
     app.settle().await?;
@@ -23,7 +25,8 @@ async fn two_orders(app: &TestApp, festival: &Festival) -> Result<(Buyer, String
 }
 
 async fn correct(app: &TestApp, festival: &Festival, order: &str) -> Result<()> {
-    let (staff, path) = (&festival.org.staff, format!("operator/orders/{order}"));
+    let staff = &festival.org.staff;
+    let path = format!("operator/orders/{order}");
     staff.post(&format!("{path}/correct"), json!({"email": CORRECT})).await?.ok()?;
     staff.post(&format!("{path}/resend"), json!({})).await?.ok()?;
     app.settle().await

@@ -42,7 +42,8 @@ struct Theatre {
 impl Theatre {
     /// The zones cost 50, 20 and 10 euros. The second has a fare class and a channel.
     async fn open(app: &TestApp, layout: Value, zones: &[&str]) -> Result<Self> {
-        let (org, slug) = (Org::create(app).await?, app.unique("gala"));
+        let org = Org::create(app).await?;
+        let slug = app.unique("gala");
         let hall = json!({"name": "Studio", "layout": layout});
         let hall = org.staff.post("catalog/halls", hall).await?.text("id")?;
         org.staff.post("catalog/events", json!({"slug": slug, "name": "Gala"})).await?.ok()?;

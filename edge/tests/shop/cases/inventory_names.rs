@@ -11,8 +11,10 @@ const SECTIONS: [(&str, &str); 2] = [(LEFT, "Stalls"), (RIGHT, "VIP")];
 #[test]
 fn every_command_that_names_places_checks_the_names() -> Result<()> {
     run(async |app| {
-        let (trip, http) = (GatewayTrip::open(app, &SECTIONS).await?, &app.gateway);
-        let (old, path) = (trip.names_id().await?, &trip.path);
+        let trip = GatewayTrip::open(app, &SECTIONS).await?;
+        let http = &app.gateway;
+        let old = trip.names_id().await?;
+        let path = &trip.path;
         let hold = json!({"seats": ["S1-A-1", "S1-A-2"]});
         let hold = http.post(&format!("{path}/holds"), hold).await?.text("hold_id")?;
         http.post(&format!("{path}/holds/{hold}/confirm"), json!({})).await?.ok()?;
@@ -46,7 +48,8 @@ fn every_command_that_names_places_checks_the_names() -> Result<()> {
             for (route, body) in posts {
                 replies.push(http.post(&route, body).await?);
             }
-            let (class, limit) = (format!("{path}/classes/saver"), json!({"if_names": id}));
+            let class = format!("{path}/classes/saver");
+            let limit = json!({"if_names": id});
             replies.push(http.put(&format!("{path}/channels/box"), seat("S1-A-4")).await?);
             replies.push(http.put(&class, limit).await?);
             replies.push(http.delete(&format!("{class}?if_names={id}")).await?);
@@ -93,7 +96,8 @@ fn a_granted_hold_is_replayed_and_a_refused_key_is_free() -> Result<()> {
 fn earlier_stops_and_zones_are_translated() -> Result<()> {
     run(async |app| {
         let trip = GatewayTrip::open(app, &SECTIONS).await?;
-        let (old, path) = (trip.names_id().await?, &trip.path);
+        let old = trip.names_id().await?;
+        let path = &trip.path;
         trip.update(json!({"stops": stops(&["Essen", "Bonn", "Mainz", "Ulm"])})).await?;
         trip.update(json!({"layout": seat_list(&[(LEFT, "Stalls"), (RIGHT, "Premium")])})).await?;
 

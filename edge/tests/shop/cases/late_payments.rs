@@ -61,7 +61,8 @@ const OBSTACLES: [Obstacle; 6] = {
 
 impl Obstacle {
     async fn arise(self, app: &TestApp, org: &Org, show: &Show) -> Result<()> {
-        let (settings, sale) = (show.console(""), show.inventory("/sale"));
+        let settings = show.console("");
+        let sale = show.inventory("/sale");
         let reply = match self {
             Self::None => return Ok(()),
             Self::HourlyLimit => return org.set_limits(json!({"orders_per_hour": 1})).await,
@@ -143,7 +144,8 @@ fn a_payment_that_is_made_late_passes_as_a_new_reservation_or_is_refunded() -> R
 fn a_late_payment_for_a_journey_gets_all_trips() -> Result<()> {
     run(async |app| {
         let (org, first) = morning_trip(app).await?;
-        let (second, buyer) = (org.show(app, at(1, "11:00")).await?, app.buyer().await?);
+        let second = org.show(app, at(1, "11:00")).await?;
+        let buyer = app.buyer().await?;
         let standing = json!({"show_id": second.id, "zone": "Floor", "quantity": 2});
         let trips = json!({"trips": [first.seats(&["1A", "1B"]), standing]});
         let order = buyer.http.post("journeys", trips).await?.text("id")?;

@@ -63,7 +63,8 @@ impl<'a> Purchase<'a> {
         let id = buyer.http.post(route, request).await?.text("id")?;
         buyer.pay(&id).await?;
         app.settle().await?;
-        let (booking, tickets) = (buyer.booking(&id).await?, buyer.tickets(&id).await?);
+        let booking = buyer.booking(&id).await?;
+        let tickets = buyer.tickets(&id).await?;
         Ok(Self { messages: app.mail(&buyer)?.len(), app, buyer, booking, tickets })
     }
 

@@ -61,7 +61,8 @@ fn orders_and_passengers_are_found_in_every_spelling() -> Result<()> {
 fn trips_and_stations_are_found_in_every_spelling() -> Result<()> {
     run(async |app| {
         let org = Org::create(app).await?;
-        let (trip_id, [start, end]) = (org.trip_id(app), ["08:00", "10:00"].map(|it| at(1, it)));
+        let trip_id = org.trip_id(app);
+        let [start, end] = ["08:00", "10:00"].map(|it| at(1, it));
         let trip = json!({"trip_id": trip_id, "layout": layout(1..=1, 1), "stops": [
             {"name": "Köln", "departure": start.to_string()},
             {"name": "Duesseldorf", "arrival": end.to_string()}]});

@@ -37,7 +37,8 @@ fn column(rows: &Value, field: &str) -> Value {
 #[test]
 fn a_forgotten_price_is_refused_and_a_zone_can_go_on_sale_later() -> Result<()> {
     run(async |app| {
-        let (org, buyer) = (Org::create(app).await?, app.buyer().await?);
+        let org = Org::create(app).await?;
+        let buyer = app.buyer().await?;
         for (prices, reason) in [
             (json!([{"zone": "Stalls", "amount": 2000}]), "has no price"),
             (json!([{"amount": 2000, "for_sale": false}]), "at least one zone"),
@@ -72,10 +73,12 @@ fn a_forgotten_price_is_refused_and_a_zone_can_go_on_sale_later() -> Result<()> 
 #[test]
 fn no_way_to_obtain_seats_gets_them() -> Result<()> {
     run(async |app| {
-        let (org, buyer) = (Org::create(app).await?, app.buyer().await?);
+        let org = Org::create(app).await?;
+        let buyer = app.buyer().await?;
         let show: Show = add_show(app, &org, 1, without_press()).await?.parse()?;
         let sold = Purchase::new(app, show.seats(&["3A"])).await?;
-        let (ticket, after_sale) = (&sold.tickets[0].id, format!("bookings/{}", sold.booking.id));
+        let ticket = &sold.tickets[0].id;
+        let after_sale = format!("bookings/{}", sold.booking.id);
         let reserved = buyer.reserve(json!({"show_id": show.id, "quantity": 3})).await?;
         assert!(reserved.seats.iter().all(|seat| !seat.starts_with('1')), "{reserved:?}");
 
@@ -112,7 +115,8 @@ fn no_way_to_obtain_seats_gets_them() -> Result<()> {
 #[test]
 fn a_season_sells_only_the_zones_that_all_dates_sell() -> Result<()> {
     run(async |app| {
-        let (org, buyer) = (Org::create(app).await?, app.buyer().await?);
+        let org = Org::create(app).await?;
+        let buyer = app.buyer().await?;
         let first: Show = add_show(app, &org, 1, json!([{"amount": 2000}])).await?.parse()?;
         let second: Show = add_show(app, &org, 2, without_press()).await?.parse()?;
         let season = json!({"title": "Winter", "show_ids": [first.id, second.id],
@@ -134,13 +138,14 @@ fn a_season_sells_only_the_zones_that_all_dates_sell() -> Result<()> {
 #[test]
 fn a_zone_that_goes_off_sale_keeps_its_tickets_and_makes_no_offer() -> Result<()> {
     run(async |app| {
-        let (org, buyer) = (Org::create(app).await?, app.buyer().await?);
+        let org = Org::create(app).await?;
+        let buyer = app.buyer().await?;
         let show: Show = add_show(app, &org, 1, json!([{"amount": 2000}])).await?.parse()?;
         let sold = Purchase::new(app, show.seats(&["1A"])).await?;
         let reserved = buyer.reserve(show.seats(&["1B"])).await?;
         Purchase::new(app, show.seats(&["2A", "2B", "3A", "3B"])).await?;
-        let (waiting, party) =
-            (app.buyer().await?, json!({"show_id": show.id, "passengers": ["adult"]}));
+        let waiting = app.buyer().await?;
+        let party = json!({"show_id": show.id, "passengers": ["adult"]});
         waiting.http.post("waitlist", party).await?.ok()?;
 
         org.staff.put(&show.console(""), json!({"prices": without_press()})).await?.ok()?;

@@ -36,7 +36,8 @@ fn new_section() -> Value {
 impl<'a> Train<'a> {
     /// A seat costs 30.00 in Right, and 35.00 in Left.
     async fn open(app: &'a TestApp, org: &Org, day: u8) -> Result<Self> {
-        let (trip_id, layout) = (org.trip_id(app), seat_list(&[(LEFT, "Quiet"), (RIGHT, "Open")]));
+        let trip_id = org.trip_id(app);
+        let layout = seat_list(&[(LEFT, "Quiet"), (RIGHT, "Open")]);
         let trip = json!({"trip_id": trip_id, "layout": layout, "stops": stops(&STOPS, day)});
         app.gateway.post("trips", trip).await?.ok()?;
         let prices = json!([{"amount": 3000}, {"zone": "Quiet", "amount": 3500}]);
@@ -69,7 +70,8 @@ impl<'a> Train<'a> {
 #[test]
 fn a_ride_is_refused_after_a_new_first_stop_but_not_after_new_times() -> Result<()> {
     run(async |app| {
-        let (org, buyer) = (Org::create(app).await?, app.buyer().await?);
+        let org = Org::create(app).await?;
+        let buyer = app.buyer().await?;
         let train = Train::open(app, &org, 1).await?;
         train.update(json!({"title": "Late", "stops": stops(&STOPS, 2)})).await?;
         let booking = buyer.reserve(train.request()).await?;
@@ -94,14 +96,18 @@ fn a_ride_is_refused_after_a_new_first_stop_but_not_after_new_times() -> Result<
 #[test]
 fn every_route_refuses_a_seat_that_is_now_in_another_section() -> Result<()> {
     run(async |app| {
-        let (org, buyer) = (Org::create(app).await?, app.buyer().await?);
+        let org = Org::create(app).await?;
+        let buyer = app.buyer().await?;
         let train = Train::open(app, &org, 1).await?;
-        let (id, seen, request) = (&train.show.id, &train.seen, train.request());
+        let id = &train.show.id;
+        let seen = &train.seen;
+        let request = train.request();
         let sold = Purchase::new(app, train.show.seats(&["S1-A-4"])).await?;
         let reserved = buyer.reserve(train.show.seats(&["S2-A-4"])).await?;
         train.update(new_section()).await?;
 
-        let (ticket, staff) = (&sold.tickets[0].id, &org.staff);
+        let ticket = &sold.tickets[0].id;
+        let staff = &org.staff;
         let after_sale = |route| format!("bookings/{}/{route}", sold.booking.id);
         let seat_map = |route| format!("operator/seat-maps/{id}/{route}");
         let seats = json!({"seats": [SEAT], "if_names": seen});
@@ -144,7 +150,8 @@ fn every_route_refuses_a_seat_that_is_now_in_another_section() -> Result<()> {
 #[test]
 fn a_shop_that_has_not_seen_an_update_sells_nothing_at_the_old_price() -> Result<()> {
     run(async |app| {
-        let (org, buyer) = (Org::create(app).await?, app.buyer().await?);
+        let org = Org::create(app).await?;
+        let buyer = app.buyer().await?;
         let mut trains = Vec::new();
         for _ in 0..3 {
             let train = Train::open(app, &org, 1).await?;
@@ -154,7 +161,9 @@ fn a_shop_that_has_not_seen_an_update_sells_nothing_at_the_old_price() -> Result
         }
         trains[0].update_unnoticed(new_section()).await?;
         let mut best = trains[0].request();
-        (best["seats"], best["zone"], best["quantity"]) = (json!([]), json!("Open"), json!(1));
+        best["seats"] = json!([]);
+        best["zone"] = json!("Open");
+        best["quantity"] = json!(1);
         assert_eq!(buyer.http.post("bookings/reserve", best).await?.code(), "NAMES_CHANGED");
 
         // Without `if_names`, the seat is the one that has the name now.
@@ -216,7 +225,8 @@ fn a_queued_request_fails_if_the_trip_is_updated_while_it_waits() -> Result<()> 
 #[test]
 fn a_season_ticket_is_refused_whether_or_not_its_dates_have_the_same_stops() -> Result<()> {
     run(async |app| {
-        let (org, buyer) = (Org::create(app).await?, app.buyer().await?);
+        let org = Org::create(app).await?;
+        let buyer = app.buyer().await?;
         for last_stop in ["Linz", "Wien"] {
             let dates = [Train::open(app, &org, 1).await?, Train::open(app, &org, 2).await?];
             dates[1]
@@ -246,7 +256,8 @@ fn a_season_ticket_is_refused_whether_or_not_its_dates_have_the_same_stops() -> 
 #[test]
 fn a_season_ticket_is_refused_if_only_one_date_has_changed() -> Result<()> {
     run(async |app| {
-        let (org, buyer) = (Org::create(app).await?, app.buyer().await?);
+        let org = Org::create(app).await?;
+        let buyer = app.buyer().await?;
         let dates = [Train::open(app, &org, 1).await?, Train::open(app, &org, 2).await?];
         let path = add_season(&org, &dates).await?;
         let seen = buyer.http.get(&path).await?.text("names_id")?;

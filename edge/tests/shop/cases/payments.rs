@@ -13,7 +13,8 @@ fn a_bank_debit_that_outlasts_the_record_of_its_bundle_gets_all_seats_or_none() 
     run(async |app| {
         let org = Org::create(app).await?;
         let shows = [org.show(app, at(4, "08:00")).await?, org.show(app, at(4, "11:00")).await?];
-        let (buyer, mut debits) = (app.buyer().await?, Vec::new());
+        let buyer = app.buyer().await?;
+        let mut debits = Vec::new();
         for seat in ["1A", "1B"] {
             let trips = json!({"trips": shows.each_ref().map(|show| show.seats(&[seat]))});
             let order = buyer.http.post("journeys", trips).await?.text("id")?;
@@ -47,7 +48,8 @@ fn a_bank_debit_that_outlasts_the_record_of_its_bundle_gets_all_seats_or_none() 
 fn a_bank_debit_that_outlasts_the_record_of_its_hold_gets_its_seat_if_that_is_free() -> Result<()> {
     run(async |app| {
         let show = Org::create(app).await?.show(app, at(4, "08:00")).await?;
-        let (buyer, mut debits) = (app.buyer().await?, Vec::new());
+        let buyer = app.buyer().await?;
+        let mut debits = Vec::new();
         for seat in ["1A", "1B"] {
             let booking = buyer.reserve(show.seats(&[seat])).await?.id;
             let payment = buyer.start_payment(&booking).await?;

@@ -228,7 +228,8 @@ fn a_schedule_and_a_fare_table_follow_a_renamed_zone() -> Result<()> {
 fn a_swap_in_the_console_needs_prices_for_a_merge() -> Result<()> {
     run(async |app| {
         let coach = Coach::open(app, &["VIP", "Stalls"], prices()).await?;
-        let (staff, path) = (&coach.org.staff, coach.show.console("/vehicle"));
+        let staff = &coach.org.staff;
+        let path = coach.show.console("/vehicle");
         let bus = json!({"plate": "B 2", "layout": layout(&["All", "All"])});
         let bus = staff.post("operator/buses", bus).await?.text("id")?;
         let mut swap = json!({"bus_id": bus, "zone_mapping": {"VIP": "All", "Stalls": "All"}});
@@ -245,7 +246,8 @@ fn a_swap_in_the_console_needs_prices_for_a_merge() -> Result<()> {
 #[test]
 fn a_season_pauses_when_its_zones_trade_names() -> Result<()> {
     run(async |app| {
-        let (org, mut shows) = (Org::create(app).await?, Vec::new());
+        let org = Org::create(app).await?;
+        let mut shows = Vec::new();
         for _ in 0..2 {
             shows.push(open_show(app, &org, &["VIP", "Stalls"], prices()).await?);
         }
@@ -273,7 +275,8 @@ fn a_season_pauses_when_its_zones_trade_names() -> Result<()> {
 fn a_waitlist_entry_follows_its_zone() -> Result<()> {
     run(async |app| {
         let coach = Coach::open(app, &["VIP", "Stalls"], prices()).await?;
-        let (holder, waiting) = (app.buyer().await?, app.buyer().await?);
+        let holder = app.buyer().await?;
+        let waiting = app.buyer().await?;
         let held = holder.reserve(coach.show.seats(&["1A", "1B"])).await?;
         let party = json!({"show_id": coach.show.id, "zone": "VIP", "passengers": ["adult"]});
         waiting.http.post("waitlist", party).await?.ok()?;

@@ -88,7 +88,8 @@ fn a_page_from_before_a_reseating_is_outdated() -> Result<()> {
 #[test]
 fn retries_of_the_change_and_of_the_reservation_change_nothing() -> Result<()> {
     run(async |app| {
-        let ((_, show), plain) = (morning_trip(app).await?, app.buyer().await?);
+        let (_, show) = morning_trip(app).await?;
+        let plain = app.buyer().await?;
         let [reserving, changing] = ["reserve", "change"].map(|key| {
             let mut buyer = plain.clone();
             buyer.http = buyer.http.header("idempotency-key", key);
@@ -233,9 +234,10 @@ fn only_new_places_need_a_pass_of_the_waiting_room() -> Result<()> {
 #[test]
 fn a_journey_and_bad_requests_are_refused() -> Result<()> {
     run(async |app| {
-        let (org, buyer) = (Org::create(app).await?, app.buyer().await?);
-        let (out, back) =
-            (org.show(app, at(1, "08:00")).await?, org.show(app, at(2, "08:00")).await?);
+        let org = Org::create(app).await?;
+        let buyer = app.buyer().await?;
+        let out = org.show(app, at(1, "08:00")).await?;
+        let back = org.show(app, at(2, "08:00")).await?;
         let trips = json!({"trips": [out.seats(&["1A"]), back.seats(&["1A"])]});
         let journey = buyer.booking(&buyer.http.post("journeys", trips).await?.text("id")?).await?;
         assert_eq!(buyer.change(&journey, seats(&["1B"])).await?.code(), "NOT_SUPPORTED");

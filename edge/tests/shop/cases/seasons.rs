@@ -17,7 +17,8 @@ struct Season {
 
 impl Season {
     async fn open(app: &TestApp, singles: [i64; 3], price: i64) -> Result<Self> {
-        let (org, mut shows) = (Org::create(app).await?, Vec::new());
+        let org = Org::create(app).await?;
+        let mut shows = Vec::new();
         for (day, amount) in (1..).zip(singles) {
             let show = org.show(app, at(day, "08:00")).await?;
             set_price(&org, &show, amount).await?;
@@ -126,8 +127,8 @@ fn a_date_is_refunded_at_its_share_if_the_seller_cancels_it_or_allows_that() -> 
         assert_eq!(ticket.refunded().await?, 750);
 
         let season = Season::open(app, [0; 3], 5000).await?;
-        let (path, terms) =
-            (format!("catalog/seasons/{}", season.id), json!({"prorated_returns": true}));
+        let path = format!("catalog/seasons/{}", season.id);
+        let terms = json!({"prorated_returns": true});
         assert_eq!(season.org.staff.put(&path, terms).await?.ok()?["prorated_returns"], true);
         let ticket = season.buy(app).await?;
         assert_eq!(fares(&ticket.order, "price"), json!([1667, 1667, 1666]));

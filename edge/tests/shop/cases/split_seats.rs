@@ -36,7 +36,8 @@ async fn passengers(org: &Org, show: &Show) -> Result<Value> {
 #[test]
 fn a_split_ride_is_offered_and_has_one_ticket_per_passenger() -> Result<()> {
     run(async |app| {
-        let ((org, show), other) = (fragmented_trip(app).await?, app.buyer().await?);
+        let (org, show) = fragmented_trip(app).await?;
+        let other = app.buyer().await?;
         let fares = other.http.get(&format!("shows/{}/fares", show.id)).await?.ok()?;
         assert_eq!([&fares[0]["available"], &fares[0]["available_with_changes"]], [0, 2]);
         let whole = json!({"show_id": show.id, "zone": "Standard", "quantity": 2});

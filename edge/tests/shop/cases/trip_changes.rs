@@ -72,11 +72,13 @@ fn a_delay_warns_only_the_buyer_whose_connection_breaks() -> Result<()> {
             let trips = [first.seats(&[seat]), second.seats(&[seat])];
             Purchase::through(app, "journeys", json!({"trips": trips})).await
         };
-        let (broken, kept) = (journey("1A", "10:30").await?, journey("1B", "14:00").await?);
+        let broken = journey("1A", "10:30").await?;
+        let kept = journey("1B", "14:00").await?;
         org.staff.post(&first.console("/delay"), json!({"minutes": 60})).await?.ok()?;
         app.settle().await?;
 
-        let (warning, notice) = (broken.new_mail()?, kept.new_mail()?);
+        let warning = broken.new_mail()?;
+        let notice = kept.new_mail()?;
         assert!(warning.contains("connection") && !warning.contains("stays valid"), "{warning}");
         assert!(notice.contains("stays valid") && !notice.contains("connection"), "{notice}");
         Ok(())

@@ -59,10 +59,12 @@ async fn taxi(app: &TestApp) -> Result<(Org, Show)> {
 #[test]
 fn the_waitlist_needs_a_pass_until_the_room_says_sold_out() -> Result<()> {
     run(async |app| {
-        let ((org, show), holder) = (taxi(app).await?, app.buyer().await?);
+        let (org, show) = taxi(app).await?;
+        let holder = app.buyer().await?;
         let held = holder.reserve(show.seats(&["1A", "1B"])).await?;
         switch(&org, &show, true).await?;
-        let (first, newcomer) = (line_up(app, &show).await?, app.buyer().await?);
+        let first = line_up(app, &show).await?;
+        let newcomer = app.buyer().await?;
         let party = json!({"show_id": show.id, "passengers": ["adult", "adult"]});
         assert_eq!(newcomer.http.post("waitlist", party.clone()).await?.code(), QUEUE_REQUIRED);
 

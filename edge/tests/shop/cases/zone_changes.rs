@@ -18,7 +18,8 @@ fn layout(premium_rows: u8, rows: u8) -> Value {
 #[test]
 fn tickets_and_reservations_keep_their_seats_and_prices() -> Result<()> {
     run(async |app| {
-        let (org, slug) = (Org::create(app).await?, app.unique("gala"));
+        let org = Org::create(app).await?;
+        let slug = app.unique("gala");
         let hall = json!({"name": "Studio", "layout": layout(1, 5)});
         let hall = org.staff.post("catalog/halls", hall).await?.text("id")?;
         org.staff.post("catalog/events", json!({"slug": slug, "name": "Gala"})).await?.ok()?;
@@ -29,8 +30,8 @@ fn tickets_and_reservations_keep_their_seats_and_prices() -> Result<()> {
             "currency": "EUR", "prices": prices});
         let show: Show =
             org.staff.post(&format!("catalog/events/{slug}/shows"), show).await?.parse()?;
-        let (sold, late) =
-            (Purchase::new(app, show.seats(&["2A", "2B"])).await?, app.buyer().await?);
+        let sold = Purchase::new(app, show.seats(&["2A", "2B"])).await?;
+        let late = app.buyer().await?;
         let reserved = late.http.post("bookings/reserve", show.seats(&["3A"])).await?.text("id")?;
 
         let edit = json!({"if_version": 1, "layout": layout(3, 6)});

@@ -220,7 +220,8 @@ async fn take_cash(world: &mut World<'_>, new: &Sale) -> Result<()> {
 }
 
 async fn pay(world: &mut World<'_>, new: &Sale, payment: Payment) -> Result<()> {
-    let (buyer, booking) = (world.buyers[new.buyer].clone(), &new.booking);
+    let buyer = world.buyers[new.buyer].clone();
+    let booking = &new.booking;
     let is_due = booking.exchange.as_ref().context("no exchange")?.amount_due > 0;
     if is_due && payment != Payment::Unpaid {
         let id = buyer.start_payment(&booking.id).await?;

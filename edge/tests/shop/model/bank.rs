@@ -70,7 +70,8 @@ fn order(world: &World<'_>, nth: usize, suits: fn(&Ledger) -> bool) -> Result<Sa
 }
 
 async fn simulate(world: &mut World<'_>, sale: &Sale, outcome: &str) -> Result<()> {
-    let (order, payment) = (sale.booking.order_id(), sale.booking.payment_id.as_ref());
+    let order = sale.booking.order_id();
+    let payment = sale.booking.payment_id.as_ref();
     world.buyers[sale.buyer].finish_payment(payment.context(Skipped)?, outcome).await?;
     world.bank_orders.insert(order.to_owned());
     if outcome == "lose_dispute" {

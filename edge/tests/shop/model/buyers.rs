@@ -217,7 +217,8 @@ impl BuyerAction {
 
 impl Party {
     pub(super) fn request(self, show: &Show) -> Value {
-        let (passengers, (from, to)) = (&["adult", "child", "senior"][..self.size], self.stops);
+        let passengers = &["adult", "child", "senior"][..self.size];
+        let (from, to) = self.stops;
         let mut request =
             json!({"show_id": show.id, "passengers": passengers, "from_stop": from, "to_stop": to});
         match self.places {
@@ -238,7 +239,8 @@ impl Party {
     }
 
     async fn pass_queues(self, world: &World<'_>, trips: &[usize]) -> Result<Buyer> {
-        let (mut buyer, mut passes) = (world.buyers[self.buyer].clone(), Vec::new());
+        let mut buyer = world.buyers[self.buyer].clone();
+        let mut passes = Vec::new();
         for &trip in
             trips.iter().filter(|it| SCHEDULED.contains(it) && world.timetable.has_waiting_room())
         {
@@ -293,7 +295,8 @@ pub(super) async fn pay(world: &mut World<'_>, sale: &Sale, payment: Payment) ->
     if payment == Payment::Unpaid {
         return Ok(());
     }
-    let (buyer, booking) = (world.buyers[sale.buyer].clone(), &sale.booking);
+    let buyer = world.buyers[sale.buyer].clone();
+    let booking = &sale.booking;
     match buyer.start_payment(&booking.id).await {
         Ok(id) => {
             let attempts = world.payments.entry(booking.order_id().to_owned()).or_default();

@@ -122,8 +122,8 @@ fn record_payment(world: &mut World<'_>, seen: &Booking, reply: Reply) -> Result
     let is_alone =
         world.sales.iter().filter(|it| it.booking.order_id() == seen.order_id()).count() == 1;
     ensure!(!is_alone || reply.data["amount"] == seen.amount, "{reply:?} for {seen:?}");
-    let (id, attempts) =
-        (reply.text("id")?, world.payments.entry(seen.order_id().to_owned()).or_default());
+    let id = reply.text("id")?;
+    let attempts = world.payments.entry(seen.order_id().to_owned()).or_default();
     if !attempts.contains(&id) {
         attempts.push(id);
     }

@@ -22,7 +22,8 @@ pub(super) async fn admit(world: &mut World<'_>, sale: &Sale, ticket: &Ticket) -
 /// Undoes the check-in of a ticket, which is admitted first if it is unused. The request is then
 /// retried, with `admit_again` after another check-in.
 pub(super) async fn undo(world: &mut World<'_>, sale: &Sale, admit_again: bool) -> Result<()> {
-    let (ticket, show) = (sale.tickets.last().context(Skipped)?, &world.shows[sale.trip]);
+    let ticket = sale.tickets.last().context(Skipped)?;
+    let show = &world.shows[sale.trip];
     let scan = world.org.scan(show, &ticket.code).await?;
     let time = match scan.code() {
         "TICKET_USED" => scan.error["details"]["checked_in_at"].clone(),

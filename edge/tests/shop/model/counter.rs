@@ -142,7 +142,8 @@ async fn pay_back(world: &mut World<'_>) -> Result<()> {
 }
 
 async fn check_in_by_reference(world: &mut World<'_>, nth: usize) -> Result<()> {
-    let (sale, staff) = (world.pick(nth, Booking::is_confirmed)?, &world.org.staff);
+    let sale = world.pick(nth, Booking::is_confirmed)?;
+    let staff = &world.org.staff;
     let reference =
         staff.get(&format!("bookings/{}", sale.booking.id)).await?.text("order_reference")?;
     let found = staff.get(&format!("operator/passengers?q={reference}")).await?.ok()?;
@@ -152,7 +153,9 @@ async fn check_in_by_reference(world: &mut World<'_>, nth: usize) -> Result<()> 
 }
 
 async fn restrict(world: &World<'_>, trip: usize, seat: &str, by: Restriction) -> Result<()> {
-    let (staff, show, seats) = (&world.org.staff, &world.shows[trip], json!({"seats": [seat]}));
+    let staff = &world.org.staff;
+    let show = &world.shows[trip];
+    let seats = json!({"seats": [seat]});
     let path = |suffix: &str| format!("operator/seat-maps/{}/{suffix}", show.id);
     let reply = match by {
         Restriction::Block => staff.post(&path("blocks"), seats.clone()).await?,

@@ -115,7 +115,8 @@ impl GatewayAction {
 }
 
 async fn sell(world: &mut World<'_>, trip: usize, mut hold: Value) -> Result<()> {
-    let (gateway, show) = (&world.app.gateway, &world.shows[trip]);
+    let gateway = &world.app.gateway;
+    let show = &world.shows[trip];
     hold["buyer_id"] = json!(CUSTOMER);
     let id = gateway.post(&show.inventory("/holds"), hold).await?.text("hold_id")?;
     gateway.post(&show.hold(&id, "confirm"), json!({})).await?.ok()?;
@@ -147,7 +148,8 @@ async fn cancel(world: &mut World<'_>, sale: &Sale, part: Value, places: u32) ->
 }
 
 async fn remove_stop(world: &mut World<'_>, trip: usize, stop: usize) -> Result<()> {
-    let (gateway, show) = (&world.app.gateway, &world.shows[trip]);
+    let gateway = &world.app.gateway;
+    let show = &world.shows[trip];
     let mut snapshot = gateway.get(&show.inventory("/snapshot")).await?.ok()?;
     let stops =
         snapshot["stops"].as_array_mut().filter(|stops| stops.len() > 2).context(Skipped)?;
@@ -162,7 +164,8 @@ async fn remove_stop(world: &mut World<'_>, trip: usize, stop: usize) -> Result<
 
 /// Ends only the bookings that have not departed. The trip may be gone already.
 async fn remove(world: &mut World<'_>, trip: usize, archive: bool) -> Result<()> {
-    let (gateway, show) = (&world.app.gateway, &world.shows[trip]);
+    let gateway = &world.app.gateway;
+    let show = &world.shows[trip];
     let reply = match archive {
         true => gateway.post(&show.inventory("/archive"), json!({"force": true})).await?,
         false => gateway.delete(&show.inventory("?force=true")).await?,

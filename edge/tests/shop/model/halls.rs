@@ -127,7 +127,8 @@ async fn save(world: &mut World<'_>, plan: HallShape) -> Result<()> {
 }
 
 async fn schedule(world: &mut World<'_>) -> Result<()> {
-    let (staff, hall) = (&world.org.staff, world.hall.as_ref().context(Skipped)?);
+    let staff = &world.org.staff;
+    let hall = world.hall.as_ref().context(Skipped)?;
     let slug = world.app.unique("gala");
     let event = json!({"slug": slug, "name": "Gala", "max_per_user": 6});
     staff.post("catalog/events", event).await?.ok()?;
@@ -144,13 +145,15 @@ async fn edit(world: &mut World<'_>, plan: HallShape) -> Result<()> {
     let body = json!({"if_version": hall.version, "layout": plan.layout()});
     let _slot = UPLOAD_SLOTS.acquire().await?;
     world.org.staff.put(&format!("catalog/halls/{}", hall.id), body).await?.ok()?;
-    (hall.version, hall.plan) = (hall.version + 1, plan);
+    hall.version = hall.version + 1;
+    hall.plan = plan;
     Ok(())
 }
 
 /// Like the console, consents only if the preview has told of a loss.
 async fn apply_plan(world: &mut World<'_>) -> Result<()> {
-    let (staff, hall) = (&world.org.staff, world.hall.as_ref().context(Skipped)?);
+    let staff = &world.org.staff;
+    let hall = world.hall.as_ref().context(Skipped)?;
     let path = world.shows[IN_HALL].console("/hall");
     let preview =
         staff.post(&format!("{path}/preview"), json!({"hall_id": hall.id})).await?.ok()?;

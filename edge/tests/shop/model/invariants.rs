@@ -37,7 +37,8 @@ pub(super) async fn check_end(world: &mut World<'_>) -> Result<()> {
 
 fn tickets_match_the_cluster(world: &World<'_>, now: &Observation) -> Result<()> {
     for sale in now.confirmed() {
-        let (booking, hold) = (&sale.booking, now.holds.get(&sale.hold_key()));
+        let booking = &sale.booking;
+        let hold = now.holds.get(&sale.hold_key());
         let is_over = booking.arrives_at <= now.time_ms
             && hold.is_none_or(|hold| hold.ride.times_ms[1] <= now.time_ms);
         let was_removed = hold.is_none() && world.removed.contains(&sale.trip);
@@ -67,7 +68,8 @@ fn holds_have_bookings(world: &World<'_>, now: &Observation) -> Result<()> {
 fn finished_rides_stay(world: &World<'_>, now: &Observation) -> Result<()> {
     for sale in now.sales.iter().filter(|sale| !world.announced.retimed.contains(&sale.trip)) {
         let Some(old) = world.before.sale(&sale.booking.id) else { continue };
-        let (was, is) = (&old.booking, &sale.booking);
+        let was = &old.booking;
+        let is = &sale.booking;
         if was.arrives_at <= now.time_ms && !world.announced.charged_back.contains(&is.id) {
             ensure!(old.paid_places() == sale.paid_places(), "{was:?} became {is:?}");
         }
@@ -121,7 +123,8 @@ fn buyers_were_told(world: &World<'_>, now: &Observation) -> Result<()> {
         ride.map(|ride| (ride.places, ride.changes, ride.times_ms))
     };
     for sale in now.sales.iter().filter(|sale| sale.booking.arrives_at > now.time_ms) {
-        let (booking, old) = (&sale.booking, before.sale(&sale.booking.id).and_then(paid_ride));
+        let booking = &sale.booking;
+        let old = before.sale(&sale.booking.id).and_then(paid_ride);
         // One message can cover a whole order.
         let is_known = old == paid_ride(sale) || now.order(booking.order_id()).any(was_told);
         ensure!(is_known, "no message after {old:?} became {booking:?}");

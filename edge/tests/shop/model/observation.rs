@@ -57,7 +57,8 @@ impl Sale {
 
 impl Observation {
     pub(super) async fn read(world: &World<'_>) -> Result<Self> {
-        let (time_ms, first_codes) = (world.app.clock.now_ms(), world.before.first_codes.clone());
+        let time_ms = world.app.clock.now_ms();
+        let first_codes = world.before.first_codes.clone();
         let mut now = Self { time_ms, first_codes, ..Self::default() };
         for trip in 0..world.shows.len() {
             now.read_trip(world, trip).await?;

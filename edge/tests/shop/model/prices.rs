@@ -81,7 +81,8 @@ impl Prices {
 
     /// Tickets may keep the prices of `old` ones, one for one. The others cost what new ones do.
     pub(super) fn check_changed(&self, old: &Booking, new: &Booking) -> Result<()> {
-        let (mut left, mut added) = (old.fares.clone(), new.clone());
+        let mut left = old.fares.clone();
+        let mut added = new.clone();
         if limited(old.fare_class.as_deref()) != limited(new.fare_class.as_deref()) {
             left.clear();
         }
@@ -89,7 +90,8 @@ impl Prices {
             for old in &mut left {
                 if (&old.passenger, old.price) == (&fare.passenger, fare.price) {
                     let kept = old.quantity.min(fare.quantity);
-                    (old.quantity, fare.quantity) = (old.quantity - kept, fare.quantity - kept);
+                    old.quantity = old.quantity - kept;
+                    fare.quantity = fare.quantity - kept;
                 }
             }
         }

@@ -35,7 +35,8 @@ pub(super) fn actions() -> impl Strategy<Value = SellerAction> {
 
 impl SellerAction {
     pub(super) async fn apply(self, world: &mut World<'_>) -> Result<()> {
-        let (staff, route) = (&world.org.staff, &world.timetable.route_path);
+        let staff = &world.org.staff;
+        let route = &world.timetable.route_path;
         let seat_map =
             |trip: usize, end| format!("operator/seat-maps/{}/{end}", world.shows[trip].id);
         let reply = match self {

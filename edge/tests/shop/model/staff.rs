@@ -159,7 +159,8 @@ async fn add_bus(app: &TestApp, org: &Org, layout: Value) -> Result<String> {
 
 /// Like the console, repeats the edit with `force` after it was told how many bookings would end.
 async fn edit_schedule(world: &mut World<'_>, field: &str, value: Value) -> Result<()> {
-    let (staff, path) = (&world.org.staff, &world.timetable.schedule_path);
+    let staff = &world.org.staff;
+    let path = &world.timetable.schedule_path;
     let mut schedule = world.timetable.schedule.clone();
     schedule[field] = value;
     let mut reply = staff.put(path, schedule.clone()).await?;

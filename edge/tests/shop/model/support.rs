@@ -29,7 +29,8 @@ impl SupportAction {
     pub(super) async fn apply(self, world: &World<'_>) -> Result<()> {
         let (Self::Rename { pick, .. } | Self::Readdress { pick } | Self::Resend { pick }) = self;
         let sale = world.pick(pick, Booking::is_confirmed)?;
-        let (staff, buyer) = (&world.org.staff, &world.buyers[sale.buyer]);
+        let staff = &world.org.staff;
+        let buyer = &world.buyers[sale.buyer];
         let path = |action| format!("operator/orders/{}/{action}", sale.booking.order_id());
         match self {
             Self::Rename { by_staff, .. } => {
@@ -62,7 +63,8 @@ impl SupportAction {
 
 /// Returns the guest with the session from the link to the corrected address.
 pub(super) async fn readdress_guest(world: &World<'_>, guest: Buyer, order: &str) -> Result<Buyer> {
-    let (staff, email) = (&world.org.staff, guest.second_address());
+    let staff = &world.org.staff;
+    let email = guest.second_address();
     staff.post(&format!("operator/orders/{order}/correct"), json!({"email": email})).await?.ok()?;
     ensure!(!guest.http.get("bookings").await?.is_ok(), "the earlier session still works");
     // If the trip was just cancelled, that message has the link.

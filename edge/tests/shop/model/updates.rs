@@ -81,7 +81,8 @@ fn generate(seed: u64) -> Vec<Step> {
 
 #[test]
 fn random_updates_leave_buyers_with_what_they_saw() -> Result<()> {
-    let (seeds, mut results) = (super::seeds()?, BTreeMap::<String, u32>::new());
+    let seeds = super::seeds()?;
+    let mut results = BTreeMap::<String, u32>::new();
     for batch in seeds.chunks(super::SEEDS_PER_APP) {
         let all: Vec<Vec<String>> = app::run(async |app| {
             let runs = stream::iter(batch).map(|&seed| run(app, seed));
@@ -116,8 +117,9 @@ fn a_page_without_if_names_breaks_the_property() -> Result<()> {
 
 /// Returns the result of each step.
 async fn run(app: &TestApp, seed: u64) -> Result<Vec<String>> {
-    let (mut world, mut trace, mut results) =
-        (World::create(app).await?, String::new(), Vec::new());
+    let mut world = World::create(app).await?;
+    let mut trace = String::new();
+    let mut results = Vec::new();
     for step in generate(seed) {
         let result = Box::pin(world.apply(step)).await.with_context(|| {
             format!(
@@ -153,7 +155,8 @@ impl Definition {
 
     /// Also returns the zone mapping. `name` is new.
     fn after(&self, update: Update, name: String) -> (Self, Value) {
-        let (mut new, count) = (self.clone(), self.sections.len());
+        let mut new = self.clone();
+        let count = self.sections.len();
         let zone = |at: usize| self.sections[at % count].1.clone();
         let (from, to) = match update {
             Update::RenameZone(at) => (zone(at), name),
@@ -204,7 +207,8 @@ impl<'a> World<'a> {
             prices: zones.map(|(_, zone, price)| (zone.to_owned(), Some(price))).into(),
         };
         let org = Org::create(app).await?;
-        let (trip_id, layout) = (org.trip_id(app), definition.layout());
+        let trip_id = org.trip_id(app);
+        let layout = definition.layout();
         let trip = json!({"trip_id": trip_id, "layout": layout, "stops": definition.stop_list()});
         app.gateway.post("trips", trip).await?.ok()?;
         let prices = zones.map(|(_, zone, amount)| {
@@ -246,7 +250,8 @@ impl<'a> World<'a> {
 
     /// Reads as a page does. `None` if the trip is off sale.
     async fn look(&self, seat: usize, from: usize) -> Result<Option<(Offer, Value)>> {
-        let (app, path) = (self.app, format!("shows/{}", self.show.id));
+        let app = self.app;
+        let path = format!("shows/{}", self.show.id);
         let trip = app.gateway.get(&self.show.inventory("/seats")).await?.ok()?;
         let names = trip["names_id"].as_str().context("no names_id")?;
         let from = from % (self.definition.stops.len() - 1);
@@ -284,7 +289,8 @@ impl<'a> World<'a> {
         update: Option<Update>,
         through_shop: bool,
     ) -> Result<(Definition, String)> {
-        let (old, staff) = (&self.definition, &self.org.staff);
+        let old = &self.definition;
+        let staff = &self.org.staff;
         let Some(update) = update else { return Ok((old.clone(), "skipped".into())) };
         let (new, zone_mapping) = old.after(update, self.app.unique("New"));
         let reply = if new.stops.len() < 2 {
@@ -334,7 +340,8 @@ impl<'a> World<'a> {
             return Ok(Err(code.into()));
         }
         let booking = data.get("booking").or(data["bookings"].get(0)).unwrap_or(&data);
-        let (hold, price) = (booking["hold_id"].as_str(), booking["amount"].as_i64());
+        let hold = booking["hold_id"].as_str();
+        let price = booking["amount"].as_i64();
         let (hold, price) = hold.zip(price).with_context(|| format!("no booking in {data}"))?;
         Ok(Ok((hold.to_owned(), price)))
     }

@@ -55,7 +55,8 @@ fn keys<'a>(
     visits: impl IntoIterator<Item = &'a Visit>,
 ) -> impl Iterator<Item = (u64, i64)> {
     // The rotation keeps a route and a stop of the same name from cancelling out.
-    let (route, start) = (departure.route.rotate_left(1), departure.start);
+    let route = departure.route.rotate_left(1);
+    let start = departure.start;
     let at_stops = visits.into_iter().flat_map(move |visit| {
         let labels = visit.labels.iter().filter(|label| **label != 0);
         labels.map(move |label| (label ^ route, start + visit.times[1]))

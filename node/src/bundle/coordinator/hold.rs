@@ -38,18 +38,21 @@ pub(super) fn machine(new: NewBundle) -> Result<Machine, Problem> {
     check_trips(&parts)?;
     let is_later_trip = season.is_none() && parts[0].trip.as_str() != order[0];
     let mut mark = BundleMark::default();
-    (mark.lead_trip, mark.request_hash) = (parts[0].trip.to_string(), request_hash);
+    mark.lead_trip = parts[0].trip.to_string();
+    mark.request_hash = request_hash;
     let links = Some(BundleLinks::new(&order, Some(season.clone().unwrap_or_default())));
     mark.links.clone_from(&links);
     let mut lead_mark = mark.clone();
-    (lead_mark.trips, mark.follows_lead) = (order, season.is_some());
+    lead_mark.trips = order;
+    mark.follows_lead = season.is_some();
     let (lead_trip, command) = parts.remove(0).command(id, lead_mark)?;
     parts.iter().try_for_each(|part| part.clone().command(id, mark.clone()).map(drop))?;
 
     let lead = Call::Run { command, resent: resent || is_later_trip };
     let goal = Goal::Hold(Box::new(Holding { lead, waiting: parts, mark, obstacle }));
     let mut machine = Machine::new(lead_trip, id, goal);
-    (machine.view.request_hash, machine.view.links) = (Some(request_hash), links);
+    machine.view.request_hash = Some(request_hash);
+    machine.view.links = links;
     Ok(machine)
 }
 

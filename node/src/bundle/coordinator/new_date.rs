@@ -46,8 +46,13 @@ pub enum DateState {
 impl NewDate {
     /// A date about whose names and season nothing further is known.
     pub fn new(trip: TripId, season: pb::Season) -> Self {
-        let (overlapping, states) = Default::default();
-        Self { trip, season: season.into(), overlapping, names: Ok(DateNames::default()), states }
+        Self {
+            trip,
+            season: season.into(),
+            overlapping: Default::default(),
+            names: Ok(DateNames::default()),
+            states: Default::default(),
+        }
     }
 
     pub(super) fn known_names(&self) -> Result<DateNames, Problem> {

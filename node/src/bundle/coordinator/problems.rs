@@ -25,6 +25,7 @@ pub(super) fn at(trip: &TripId, problem: Problem) -> Problem {
 /// Other errors promise that nothing was executed, which no longer holds after the first step.
 pub(super) fn unknown(cause: Problem) -> Problem {
     let message = format!("trip {}: {}; retry the same request", cause.trip_id, cause.sentence());
-    let (trip_id, retry_after_ms) = (cause.trip_id, cause.retry_after_ms);
+    let trip_id = cause.trip_id;
+    let retry_after_ms = cause.retry_after_ms;
     Problem { trip_id, retry_after_ms, ..Problem::new(Code::UnknownOutcome, message) }
 }

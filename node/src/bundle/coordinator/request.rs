@@ -28,7 +28,9 @@ impl NewPart {
     pub(super) fn with_seats(mut self, seats: &[String]) -> Self {
         if let CommandBody::HoldBest(best) = self.hold {
             let seats = Seats::Names(seats.iter().map(|name| name.as_str().into()).collect());
-            let (buyer, legs, ttl_ms) = (best.buyer, best.legs, best.ttl_ms);
+            let buyer = best.buyer;
+            let legs = best.legs;
+            let ttl_ms = best.ttl_ms;
             self.hold = CommandBody::Hold(Hold { buyer, seats, legs, ttl_ms });
             self.conditions.unavailable.clear();
         }

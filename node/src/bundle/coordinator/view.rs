@@ -30,7 +30,8 @@ pub(super) struct View {
 
 impl View {
     pub(super) fn new(entry: TripId, id: HoldId) -> Self {
-        let (lead, parts) = (entry.clone(), BTreeMap::new());
+        let lead = entry.clone();
+        let parts = BTreeMap::new();
         Self { id, entry, lead, request_hash: None, links: None, is_committed: false, parts }
     }
 

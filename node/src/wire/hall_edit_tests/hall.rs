@@ -74,7 +74,8 @@ pub(super) enum Edit {
 
 impl Hall {
     pub(super) fn random(rng: &mut StdRng) -> Self {
-        let (format, is_padded) = (Format::SeatList, false);
+        let format = Format::SeatList;
+        let is_padded = false;
         let mut hall = Self { sections: Vec::new(), format, is_padded, margin: 0, counter: 0 };
         for _ in 0..rng.random_range(1..4) {
             hall.edit(Edit::InsertSection, rng);
@@ -101,23 +102,29 @@ impl Hall {
     }
 
     pub(super) fn edit(&mut self, edit: Edit, rng: &mut StdRng) {
-        let (label, number, zone) = (self.new_label(rng), self.next(), rng.random_range(0..3));
+        let label = self.new_label(rng);
+        let number = self.next();
+        let zone = rng.random_range(0..3);
         if edit == Edit::InsertSection {
             // Few sizes, so that sections often have the same rows and seats.
-            let (rows, seats) = (rng.random_range(2..4), 2 * rng.random_range(3..5));
+            let rows = rng.random_range(2..4);
+            let seats = 2 * rng.random_range(3..5);
             let rows = (1..=rows).map(|number| self.new_row("", number, seats, zone)).collect();
             let at = rng.random_range(0..=self.sections.len());
             return self.sections.insert(at, Section { label, rows });
         }
-        let (new_row, index) =
-            (self.new_row("N", number, 6, zone), rng.random_range(0..self.sections.len()));
+        let new_row = self.new_row("N", number, 6, zone);
+        let index = rng.random_range(0..self.sections.len());
         let section = &mut self.sections[index];
         let at = rng.random_range(0..section.rows.len());
         let row = &mut section.rows[at];
         let seat = rng.random_range(0..row.seats.len());
         match edit {
             Edit::RenameSection => section.label = label,
-            Edit::RenameRow => (row.prefix, row.number) = ("R", number),
+            Edit::RenameRow => {
+                row.prefix = "R";
+                row.number = number;
+            }
             Edit::InsertRow => section.rows.insert(at, new_row),
             Edit::DivideSection => {
                 let rows = section.divide(at, rng.random());
@@ -129,7 +136,8 @@ impl Hall {
                 let uuids = Format::Uuids { export: number };
                 let formats = [Format::SeatList, uuids, Format::Counted, Format::Unnamed];
                 self.format = formats[rng.random_range(0..formats.len())];
-                (self.is_padded, self.margin) = (rng.random(), 7 * rng.random_range(0..2));
+                self.is_padded = rng.random();
+                self.margin = 7 * rng.random_range(0..2);
             }
             Edit::MarkAisle => {
                 row.seats[seat].aisle_follows = true;
@@ -173,8 +181,8 @@ impl Hall {
         let mut text = "Section,Row,Seat,Zone\n".to_owned();
         for section in &self.sections {
             for (row, seats) in section.lines() {
-                let (start, zone) =
-                    (format!("{},{}", section.label, self.row_label(row)), ZONES[row.zone]);
+                let start = format!("{},{}", section.label, self.row_label(row));
+                let zone = ZONES[row.zone];
                 for seat in seats {
                     writeln!(text, "{start},{},{zone}", self.number(seat.number)).unwrap();
                     if seat.aisle_follows {

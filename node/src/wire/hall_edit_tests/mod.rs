@@ -51,7 +51,8 @@ struct Show {
 impl Show {
     fn open(hall: &Hall, version: ClusterVersion) -> Self {
         let (wire, ids) = read(hall);
-        let (stops, layout) = (layout::stops(Vec::new()).unwrap(), layout::layout(wire).unwrap());
+        let stops = layout::stops(Vec::new()).unwrap();
+        let layout = layout::layout(wire).unwrap();
         let open = Arc::new(Open { title: "Gala".into(), stops, layout, rules: Rules::default() });
         let mut map =
             SeatMap::open(Timestamp::default(), position(1), id(1).into(), &open).unwrap();
@@ -71,7 +72,8 @@ impl Show {
         let names = Vec::from_iter(self.map.layout().seats().iter().map(|seat| seat.name.clone()));
         let mut channel = Channel::default();
         for party in names.chunks(rng.random_range(2..5)) {
-            let (seats, legs) = (Seats::Names(party.iter().cloned().collect()), Span::Whole);
+            let seats = Seats::Names(party.iter().cloned().collect());
+            let legs = Span::Whole;
             match rng.random_range(0..15) {
                 kind @ 0..3 => {
                     let buyer = BuyerId::default();
@@ -82,7 +84,8 @@ impl Show {
                     }
                 }
                 3 => {
-                    let (stock, note) = (Stock::Seats(seats), Note::default());
+                    let stock = Stock::Seats(seats);
+                    let note = Note::default();
                     self.apply(CommandBody::Block(Block { stock, legs, note }));
                 }
                 4 => channel.seats.extend(party.iter().map(ToString::to_string)),
@@ -132,19 +135,23 @@ fn run(seed: u64, version: ClusterVersion) -> Result<(), String> {
     let mut show = Show::open(&hall, version);
     show.sell(rng);
     for _ in 0..4 {
-        let (before, old) = (show.owners(), hall.clone());
+        let before = show.owners();
+        let old = hall.clone();
         let edits = [&STRUCTURE[..], &PRESENTATION].map(|all| all[rng.random_range(0..all.len())]);
         edits.iter().for_each(|&edit| hall.edit(edit, rng));
         // Only the seller can tell that seats with a new label and a new zone are the same.
         let is_unrecognizable =
             matches!(edits, [RenameSection | RenameRow | DivideSection, Reprice]);
         show.change(&hall, (is_unrecognizable || rng.random()).then_some(true));
-        let (after, existing) = (show.owners(), BTreeSet::from_iter(show.ids.iter().copied()));
+        let after = show.owners();
+        let existing = BTreeSet::from_iter(show.ids.iter().copied());
         for (owner, seats) in before {
             let remaining = &seats & &existing;
             // A party ends if its zone has no replacement for a seat.
             if !after.get(&owner).map_or(remaining != seats, |now| now.is_superset(&remaining)) {
-                let (old, new, now) = (old.file(), hall.file(), after.get(&owner));
+                let old = old.file();
+                let new = hall.file();
+                let now = after.get(&owner);
                 return Err(format!("seed {seed}, {edits:?}: {seats:?} to {now:?}\n{old}\n{new}"));
             }
         }

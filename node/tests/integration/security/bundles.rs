@@ -32,7 +32,8 @@ async fn a_tenant_bundles_only_its_own_trips_and_nodes_recover_them() {
     rig.ca.issue("tenant", &identity, &[], in_days(1)).unwrap();
     let [admin, node] = ["admin", "node-2"].map(|name| rig.channel(1, Port::Client, Some(name)));
     let tenants = [1, 2, 3].map(|id| rig.channel(id, Port::Client, Some("tenant")));
-    let (own, tenant) = (spread_trips("a:", 2, 2), &tenants[0]);
+    let own = spread_trips("a:", 2, 2);
+    let tenant = &tenants[0];
     let mixed = [own[0].clone(), "b:trip".to_owned()];
     for trip in own.iter().chain(&mixed[1..]) {
         open_trip(admin.clone(), trip).await;
@@ -46,8 +47,8 @@ async fn a_tenant_bundles_only_its_own_trips_and_nodes_recover_them() {
     let denied = Some(Code::PermissionDenied);
     assert_eq!(call!(tenant, Bundles.hold_bundle, bundle_of(2, &mixed, "1B")).err(), denied);
     call!(admin, Bundles.hold_bundle, bundle_of(3, &mixed, "1B")).unwrap();
-    let (get, release) =
-        (on_bundle!(GetBundleRequest, own[0], 3), on_bundle!(ReleaseBundleRequest, own[0], 3));
+    let get = on_bundle!(GetBundleRequest, own[0], 3);
+    let release = on_bundle!(ReleaseBundleRequest, own[0], 3);
     assert_eq!(call!(tenant, Bundles.get_bundle, get.clone()).err(), denied);
     assert_eq!(call!(tenant, Bundles.release_bundle, release.clone()).err(), denied);
     let untouched = call!(admin, Bundles.get_bundle, get.clone()).unwrap().bundle.unwrap();

@@ -48,7 +48,8 @@ async fn watch(rig: &Rig, name: Option<&str>, token: Option<&str>) -> Streaming<
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn revocation_and_expiry_end_open_streams_on_every_node() {
     let rig = Rig::start(3, &secure_settings()).await;
-    let (admin, trip) = (rig.admin_with_tenants().await, TripId::new("a:1").unwrap());
+    let admin = rig.admin_with_tenants().await;
+    let trip = TripId::new("a:1").unwrap();
     open_trip(rig.channel(1, Port::Client, Some("admin")), "a:1").await;
     rig.rejects(&rig.anonymous(), "a client certificate or token is required").await;
 
@@ -80,7 +81,8 @@ async fn revocation_and_expiry_end_open_streams_on_every_node() {
     let forged = format!("{}{}", &secret[..secret.len() - 4], "0000");
     let error = rig.rejects(&rig.anonymous().token(&forged), "unknown to this cluster").await;
     assert!(!format!("{error:?} {client:?}").contains(&secret[21..60]));
-    let (name, roles) = ("short".into(), vec!["read-only".into()]);
+    let name = "short".into();
+    let roles = vec!["read-only".into()];
     let request = pb::CreateTokenRequest { name, roles, ttl_ms: 3_000, ..Default::default() };
     let (_, short) = admin.create_token(request).await.unwrap();
     let expiring = watch(&rig, None, Some(&short)).await;
@@ -130,7 +132,8 @@ async fn a_forwarded_call_is_checked_as_its_caller_and_audited_once() {
             .insert_bin("seatgrid-caller-bin", MetadataValue::from_bytes(&[32, 1]));
         assert_eq!(code(&inventory.hold(posing).await.unwrap_err()), Code::PermissionDenied);
 
-        let (trip_id, command_id) = ("a:1".into(), vec![3; 16].into());
+        let trip_id = "a:1".into();
+        let command_id = vec![3; 16].into();
         let cancel = pb::CancelTripRequest { trip_id, command_id, ..Default::default() };
         let mut management = ManagementClient::new(channel).send_compressed(Gzip);
         management.cancel_trip(signed(cancel, Some(&manager))).await.unwrap();
@@ -179,8 +182,8 @@ async fn tokens_can_be_prepared_before_auth_is_enabled_but_only_by_ops() {
         assert!(response.lines().next().unwrap().contains(status), "{path}: {response}");
     }
     let manual = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/metrics.md");
-    let (manual, metrics) =
-        (std::fs::read_to_string(manual).unwrap(), rig.get(1, Some("admin"), "/metrics", "").await);
+    let manual = std::fs::read_to_string(manual).unwrap();
+    let metrics = rig.get(1, Some("admin"), "/metrics", "").await;
     let secure = |name: &&str| ["tls_", "auth_", "tenant_"].iter().any(|it| name.starts_with(it));
     let names = |text: &'_ str, start: &str, end: char| -> BTreeSet<String> {
         let all = text.lines().filter_map(|line| line.strip_prefix(start)?.split(end).next());

@@ -83,18 +83,20 @@ impl Caller {
 async fn callers(rig: &Rig) -> Vec<Caller> {
     let admin = rig.admin_with_tenants().await;
     let channel = rig.channel(1, Port::Client, None);
-    let (label, token) = ("anonymous".to_owned(), None);
+    let label = "anonymous".to_owned();
+    let token = None;
     let mut all = vec![Caller { label, role: None, is_tenant: false, channel, token }];
     for role in Role::ALL.iter().copied().map(Some).chain([None]) {
         for tenant in [None, Some("a")] {
             let label = format!("{}-{}", role.map_or("none", Role::name), tenant.unwrap_or("all"));
             let identity = client_identity(role.as_slice(), tenant);
             rig.ca.issue(&label, &identity, &[], in_days(1)).unwrap();
-            let (channel, is_tenant) =
-                (rig.channel(1, Port::Client, Some(&label)), tenant.is_some());
+            let channel = rig.channel(1, Port::Client, Some(&label));
+            let is_tenant = tenant.is_some();
             if let Some(role) = role.filter(|role| !(is_tenant && role.is_cluster_wide())) {
                 let token = Some(Rig::token(&admin, &[role], tenant).await.1);
-                let (label, channel) = (format!("{label} token"), all[0].channel.clone());
+                let label = format!("{label} token");
+                let channel = all[0].channel.clone();
                 all.push(Caller { label, role: Some(role), is_tenant, channel, token });
             }
             all.push(Caller { label, role, is_tenant, channel, token: None });
@@ -154,7 +156,8 @@ fn message<'a>(files: &'a [FileDescriptorProto], name: &str) -> &'a DescriptorPr
 fn requests_for(files: &[FileDescriptorProto], input: &str, trip: &str) -> Vec<Vec<u8>> {
     let mut all = Vec::new();
     for field in &message(files, input).field {
-        let (tag, mut bytes) = (field.number() as u32, Vec::new());
+        let tag = field.number() as u32;
+        let mut bytes = Vec::new();
         match field.name() {
             "trip_id" | "prefix" | "trip_prefix" => {
                 string::encode(tag, &trip.to_owned(), &mut bytes)
@@ -196,10 +199,12 @@ fn expected(rpc: &str) -> Option<&'static str> {
 }
 
 async fn check_rpcs(callers: &[Caller]) {
-    let (files, mut wrong) = (descriptors(), Vec::new());
+    let files = descriptors();
+    let mut wrong = Vec::new();
     for service in files.iter().flat_map(|file| &file.service) {
         for method in &service.method {
-            let (service, name) = (service.name(), method.name());
+            let service = service.name();
+            let name = method.name();
             let letters = match service {
                 // These belong to the peer port.
                 "Peer" | "Control" => "",

@@ -128,7 +128,8 @@ impl Rig {
     pub(super) async fn admin_with_tenants(&self) -> Client {
         let admin = self.client(&self.credentials("admin")).await;
         for name in ["a", "b"] {
-            let (name, prefix) = (name.to_owned(), format!("{name}:"));
+            let prefix = format!("{name}:");
+            let name = name.to_owned();
             admin.create_tenant(pb::Tenant { name, prefix, ..Default::default() }).await.unwrap();
         }
         admin
@@ -151,8 +152,8 @@ impl Rig {
     /// Waits until connecting fails with an error that contains `cause`.
     pub(super) async fn rejects(&self, credentials: &Credentials, cause: &str) -> Error {
         eventually(cause, async || {
-            let (node, once) =
-                (self.address(1, Port::Client), Options::default().deadline(Duration::ZERO));
+            let node = self.address(1, Port::Client);
+            let once = Options::default().deadline(Duration::ZERO);
             let error = Client::connect_with([node], once, credentials).await.err();
             error.filter(|error| error.to_string().contains(cause))
         })

@@ -158,8 +158,8 @@ async fn a_tenant_over_its_rate_or_records_is_told_to_retry_and_others_go_on() {
     let records =
         pb::UpdateTenantRequest { max_idempotency_records: Some(2), ..Default::default() };
     limit(&admin, pb::UpdateTenantRequest { rate: Some(0), ..records }).await;
-    let (client, trip) =
-        (rig.client(&rig.anonymous().token(&a)).await, TripId::new("a:1").unwrap());
+    let client = rig.client(&rig.anonymous().token(&a)).await;
+    let trip = TripId::new("a:1").unwrap();
     let mut id = 1_u128;
     let shed = eventually("the limit", async || {
         id += 1;

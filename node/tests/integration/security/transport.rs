@@ -27,14 +27,16 @@ fn plaintext(rig: &Rig, port: Port) -> Channel {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn invalid_certificates_get_an_error_that_names_the_cause() {
-    let (rig, stranger) = (Rig::start(1, TLS).await, Rig::new(1));
+    let rig = Rig::start(1, TLS).await;
+    let stranger = Rig::new(1);
     // A connection that never starts its handshake must not delay the others.
     let _idle = TcpStream::connect(rig.address(1, Port::Client)).await.unwrap();
     rig.client(&rig.credentials("admin")).await;
 
     rig.ca.issue("old", &client_identity(&[Role::Ops], None), &[], yesterday()).unwrap();
     rig.rejects(&rig.credentials("old"), "rejected our certificate: it has expired").await;
-    let (cert, key) = (stranger.ca.path("admin.crt"), stranger.ca.path("admin.key"));
+    let cert = stranger.ca.path("admin.crt");
+    let key = stranger.ca.path("admin.key");
     let foreign = rig.anonymous().certificate(cert, &key);
     rig.rejects(&foreign, "rejected our certificate: it is not signed by a trusted CA").await;
     rig.rejects(&stranger.anonymous(), "server's certificate is not signed by a trusted CA").await;
@@ -46,7 +48,8 @@ async fn invalid_certificates_get_an_error_that_names_the_cause() {
     assert!(rig.metric(1, "seatgrid_tls_handshake_failures_total").await.unwrap() >= 3.0);
 
     // The node keeps its certificate if the file is replaced by another node's.
-    let (hosts, before) = (["127.0.0.1".to_owned()], rig.metric(1, EXPIRY).await.unwrap());
+    let hosts = ["127.0.0.1".to_owned()];
+    let before = rig.metric(1, EXPIRY).await.unwrap();
     rig.ca.issue("node-1", &Identity::Node(2), &hosts, in_days(9)).unwrap();
     let failures = async || rig.metric(1, "seatgrid_tls_reload_failures_total").await;
     eventually("a failed reload", async || failures().await.filter(|&count| count > 0.0)).await;
@@ -63,7 +66,8 @@ async fn invalid_certificates_get_an_error_that_names_the_cause() {
 
 #[tokio::test]
 async fn a_node_does_not_start_with_an_unsuitable_certificate() {
-    let (mut rig, hosts) = (Rig::new(1), ["127.0.0.1".to_owned()]);
+    let mut rig = Rig::new(1);
+    let hosts = ["127.0.0.1".to_owned()];
     for (identity, expires, cause) in [
         (Identity::Node(2), in_days(1), "node-1.crt: the certificate is not for node 1"),
         (client_identity(Role::ALL, None), in_days(1), "is not for node 1"),

@@ -192,7 +192,8 @@ mod tests {
             let byte = |at: u32| bytes[number / bytes.len().pow(at) % bytes.len()];
             let long: Vec<u8> = (0..12).map(|at| byte(at % 5)).collect();
             for length in [3, 7, 8, 12] {
-                let (mut ours, mut theirs) = (Fields::of(&long[..length]), &long[..length]);
+                let mut ours = Fields::of(&long[..length]);
+                let mut theirs = &long[..length];
                 let read = decode_varint(&mut theirs).ok();
                 assert_eq!(ours.varint(), read, "{long:x?}");
                 if read.is_some() {

@@ -32,7 +32,8 @@ fn put_long_varint(number: u64, into: &mut Vec<u8>) {
     if number >> WORD_BITS != 0 {
         return prost::encoding::encode_varint(number, into);
     }
-    let ((word, count), start) = (varint_word(number), into.len());
+    let (word, count) = varint_word(number);
+    let start = into.len();
     // A fixed-size copy compiles to a single store.
     into.extend_from_slice(&word.to_le_bytes());
     into.truncate(start + count);
@@ -224,7 +225,8 @@ mod tests {
     #[test]
     fn a_number_is_written_as_prost_writes_it() {
         for number in edges() {
-            let (mut ours, mut theirs) = (vec![7], vec![7]);
+            let mut ours = vec![7];
+            let mut theirs = vec![7];
             put_varint(number, &mut ours);
             encode_varint(number, &mut theirs);
             assert_eq!(ours, theirs, "{number}");
@@ -241,7 +243,8 @@ mod tests {
     fn a_field_is_written_as_prost_writes_it_and_found_under_its_key_only() {
         for field in [1, 15, 16, 17, 2_047] {
             for number in [1, 127, 128, 16_383, 16_384, u64::MAX] {
-                let (key, mut theirs) = (u64::from(field) << 3, Vec::new());
+                let key = u64::from(field) << 3;
+                let mut theirs = Vec::new();
                 let ours = written(|writer| writer.number(key, number));
                 uint64::encode(field, &number, &mut theirs);
                 assert_eq!(ours, theirs);
@@ -267,7 +270,8 @@ mod tests {
                 writer.number(17 << 3, number);
                 writer.end(outer);
             });
-            let (mut inner, mut theirs) = (Vec::new(), Vec::new());
+            let mut inner = Vec::new();
+            let mut theirs = Vec::new();
             bytes::encode(16, &content, &mut inner);
             uint64::encode(17, &number, &mut inner);
             bytes::encode(1, &inner, &mut theirs);

@@ -214,7 +214,8 @@ mod tests {
             let legs = seat.legs.expect("every seat has legs here");
             (&seat.seat, (legs.from, legs.to), seat.state())
         });
-        let (retry_at_ms, alternatives) = (problem.retry_at_ms, problem.alternatives.iter());
+        let retry_at_ms = problem.retry_at_ms;
+        let alternatives = problem.alternatives.iter();
         let position = problem.position.map(|at| (at.shard, at.index)).expect("a position");
         replies.seats_taken(tag, SeatsTaken { blocking, retry_at_ms, alternatives, position });
     }
@@ -249,9 +250,12 @@ mod tests {
 
     #[test]
     fn confirm_and_release_encoding_matches_prost() {
-        let (mut replies, mut all) = (ReplyWriter::default(), Vec::new());
+        let mut replies = ReplyWriter::default();
+        let mut all = Vec::new();
         for (tag, fence) in [(0, 0), (1, 1), (300, 1 << 40), (u32::MAX, u64::MAX)] {
-            let (shard, index, reacquired) = (tag / 2, fence / 3, tag % 2 == 1);
+            let shard = tag / 2;
+            let index = fence / 3;
+            let reacquired = tag % 2 == 1;
             replies.confirmed(tag, fence, reacquired, (shard, index));
             replies.released(tag, (shard, index));
             let position = Some(Position { shard, index });
@@ -277,11 +281,13 @@ mod tests {
 
     #[test]
     fn hold_encoding_matches_prost() {
-        let (mut replies, mut all) = (ReplyWriter::default(), Vec::new());
+        let mut replies = ReplyWriter::default();
+        let mut all = Vec::new();
         for (tag, number) in [(0, 0), (1, 1), (300, 1 << 40), (u32::MAX, u64::MAX)] {
             let position = Position { shard: number as u32, index: number };
             replies.held(tag, number, number, (position.shard, position.index));
-            let (fence, expires_at_ms) = (number, number);
+            let fence = number;
+            let expires_at_ms = number;
             let held = HoldResponse {
                 fence,
                 expires_at_ms,

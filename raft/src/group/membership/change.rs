@@ -175,7 +175,8 @@ impl<M: Machine> Replica<M> {
             return Err(MembershipError::NoVoters);
         }
         let metrics = self.inner.raft.metrics().borrow_watched().clone();
-        let (current, stored) = (MembershipStatus::of(&metrics), metrics.membership_config);
+        let current = MembershipStatus::of(&metrics);
+        let stored = metrics.membership_config;
         if !current.committed || leadership.handing_over {
             return Ok(MembershipStep::Committing);
         }
@@ -189,7 +190,8 @@ impl<M: Machine> Replica<M> {
         let addresses = addresses(&stored, target, links.addresses())?;
         let responses = links.recall(self.group(), &addresses, &[]).await;
         // Progress is read after the round trip and the index before it, so load adds no lag.
-        let (progress, last_index) = (self.membership(), metrics.last_log_index.unwrap_or(0));
+        let progress = self.membership();
+        let last_index = metrics.last_log_index.unwrap_or(0);
         let describe = |(node, response)| (node, self.peer(node, &response, &progress, last_index));
         let peers = responses.into_iter().map(describe).collect();
         match (Planner { leader: self.node_id(), current: &current, target, peers }).next()? {
@@ -248,8 +250,8 @@ impl<M: Machine> Replica<M> {
         current: &StoredMembership,
         next: Membership,
     ) -> Result<MembershipStep, MembershipError> {
-        let (voters, learners): (_, Vec<u64>) =
-            (next.get_joint_config().clone(), next.non_write_voter_ids().collect());
+        let voters = next.get_joint_config().clone();
+        let learners: Vec<u64> = next.non_write_voter_ids().collect();
         let unchanged =
             Precondition::LastMembershipLogId { last_membership_log_id: *current.log_id() };
         let append = self.inner.raft.append_membership(next, EntryPayload::Blank, [unchanged]);

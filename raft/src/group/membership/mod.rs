@@ -67,7 +67,8 @@ impl MembershipStatus {
     }
 
     fn of(metrics: &RaftMetrics<TypeConfig>) -> Self {
-        let (stored, now) = (&metrics.membership_config, TypeConfig::now());
+        let stored = &metrics.membership_config;
+        let now = TypeConfig::now();
         let last_contact = |node: &u64| {
             let sent_at = metrics.heartbeat.as_ref()?.get(node)?.as_ref()?.into_inner();
             Some(if sent_at < now { now - sent_at } else { Duration::ZERO })
@@ -124,7 +125,8 @@ impl<M: Machine> Replica<M> {
     /// Updates what is derived from the membership: links, the thrifty quorum, and the stored
     /// record of whether a peer exists to rebuild from.
     pub(crate) fn follow_membership(&self) {
-        let (inner, stored) = (&*self.inner, self.stored_membership());
+        let inner = &*self.inner;
+        let stored = self.stored_membership();
         if stored.log_id().is_none() || inner.member_links.lock().at == *stored.log_id() {
             return;
         }

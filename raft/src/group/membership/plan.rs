@@ -55,7 +55,8 @@ impl Planner<'_> {
     }
 
     fn advance(&self, voters: &Nodes) -> Result<Action, MembershipError> {
-        let (members, wanted) = (voters | &self.current.learners, self.target.nodes());
+        let members = voters | &self.current.learners;
+        let wanted = self.target.nodes();
         let keep_voters = |nodes| Ok(Action::Append { voter_sets: vec![voters.clone()], nodes });
         if !self.current.learners.is_subset(&wanted) {
             return keep_voters(voters | &(&members & &wanted));
@@ -116,7 +117,8 @@ impl Planner<'_> {
     /// Whether `node` has a replica that can be added as a learner.
     fn check_new(&self, node: u64) -> Result<bool, MembershipError> {
         let Some(peer) = self.peers.get(&node) else { return Ok(false) };
-        let (supported, required) = (peer.supported_version, self.target.cluster_version);
+        let supported = peer.supported_version;
+        let required = self.target.cluster_version;
         if supported < required.max(BASE_VERSION) {
             return Err(self.unsupported(node, supported));
         }

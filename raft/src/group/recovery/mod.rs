@@ -118,9 +118,11 @@ impl<M: Machine> Replica<M> {
     /// The replica's part of a recall response.
     pub(crate) fn log_state(&self) -> io::Result<RecallResponse> {
         // Read first, so that `whole` never vouches for an earlier state.
-        let (whole, blank) = (self.may_vote(), self.is_blank());
+        let whole = self.may_vote();
+        let blank = self.is_blank();
         // From the WAL, because openraft's metrics are empty until its core has started.
-        let (vote, last) = (self.log().vote()?, self.log().last_log_id()?);
+        let vote = self.log().vote()?;
+        let last = self.log().last_log_id()?;
         let stored = self.stored_membership();
         let membership = stored.log_id().map(|_| codec::encode_membership(stored.membership()));
         let seed = self.log().seed();
@@ -190,10 +192,14 @@ pub(crate) async fn recover<M: Machine>(
     links: Arc<Links>,
     own_timeout: Duration,
 ) -> bool {
-    let (started_at, shard) = (Instant::now(), replica.group());
-    let (state, initial) = (&replica.inner.recovery, replica.initial_voters());
-    let (mut horizon, mut reported) = (None::<Horizon>, None);
-    let (mut seeds, mut warn_at) = (SeedCheck::default(), started_at + FIRST_WARNING);
+    let started_at = Instant::now();
+    let shard = replica.group();
+    let state = &replica.inner.recovery;
+    let initial = replica.initial_voters();
+    let mut horizon = None::<Horizon>;
+    let mut reported = None;
+    let mut seeds = SeedCheck::default();
+    let mut warn_at = started_at + FIRST_WARNING;
     loop {
         tokio::time::sleep(POLL_INTERVAL).await;
         if replica.has_stopped() {

@@ -186,7 +186,8 @@ mod tests {
     #[test]
     fn only_blank_initial_voters_make_a_new_group() {
         let blank = || RecallResponse { blank: true, ..Default::default() };
-        let (initial, mut responses) = (set(&[1, 2, 3]), Responses::from([(2, blank())]));
+        let initial = set(&[1, 2, 3]);
+        let mut responses = Responses::from([(2, blank())]);
         responses.insert(4, blank());
         assert!(!is_new_group(1, &initial, &responses), "node 3 does not host the group");
         responses.insert(3, blank());

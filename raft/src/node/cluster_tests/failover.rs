@@ -19,7 +19,8 @@ async fn failover_beats_the_election_timeout() {
     stop(&network, nodes.remove(place)).await;
     let ended = Instant::now();
     wait_for_leader(&nodes).await;
-    let (took, config) = (ended.elapsed(), alone(Path::new("")));
+    let took = ended.elapsed();
+    let config = alone(Path::new(""));
     assert!(took >= config.election_timeout_max, "{took:?}: a lease is not over");
     assert!(took < config.election_timeout_max + config.election_timeout_min, "{took:?}");
 }

@@ -17,7 +17,8 @@ use crate::{OnFailure, RaftConfig, ShardLog as _};
 
 /// Starts a cluster with a lease much longer than that of [`config`]. Node 1 leads.
 async fn start_with_long_timeouts(network: &MemTransport) -> (Vec<Member>, [MemDisk; 3]) {
-    let (mut nodes, disks) = (Vec::new(), std::array::from_fn(|_| MemDisk::new()));
+    let mut nodes = Vec::new();
+    let disks = std::array::from_fn(|_| MemDisk::new());
     for (id, disk) in (1..).zip(&disks) {
         let config = RaftConfig { election_timeout_max: Duration::from_secs(5), ..config(id) };
         nodes.push(start_on(network, config, disk, 1).await);
@@ -46,7 +47,8 @@ async fn restart_followers(
 #[tokio::test(start_paused = true)]
 async fn lowering_the_followers_timeouts_leaves_no_stale_leader() {
     for lowered_before_partition in [true, false] {
-        let (network, partition) = (MemTransport::default(), MemTransport::default());
+        let network = MemTransport::default();
+        let partition = MemTransport::default();
         let (mut nodes, disks) = start_with_long_timeouts(&network).await;
         let (_node, deposed) = nodes.remove(0);
         if lowered_before_partition {
@@ -95,7 +97,8 @@ async fn start_idle(network: &MemTransport) -> Vec<Member> {
 #[tokio::test(start_paused = true)]
 async fn renewals_keep_an_idle_leader_writable_and_block_votes() {
     let nodes = start_idle(&MemTransport::default()).await;
-    let (leader, term) = (&nodes[0].1, nodes[0].1.leadership().term);
+    let leader = &nodes[0].1;
+    let term = nodes[0].1.leadership().term;
     for pre_vote in [true, false] {
         let request = pb::VoteRequest {
             envelope: Some(pb::Envelope { from: 3, to: 2, ..envelope() }),
@@ -116,12 +119,14 @@ async fn renewals_keep_an_idle_leader_writable_and_block_votes() {
 
 #[tokio::test(start_paused = true)]
 async fn a_silent_idle_leader_is_replaced_after_the_election_timeout() {
-    let (nodes, config) = (start_idle(&MemTransport::default()).await, config(1));
+    let nodes = start_idle(&MemTransport::default()).await;
+    let config = config(1);
     // Its node stays connected, so only the timers notice.
     nodes[0].1.stop().await;
     let stopped_at = Instant::now();
     wait_for_leader(&nodes).await;
-    let (took, lease) = (stopped_at.elapsed(), config.election_timeout_max);
+    let took = stopped_at.elapsed();
+    let lease = config.election_timeout_max;
     assert!(took >= lease, "{took:?}");
     assert!(took <= lease + config.election_timeout_max + config.heartbeat, "{took:?}");
 }

@@ -65,7 +65,8 @@ impl Cluster {
 
     async fn start_on(&mut self, id: u64, node: RaftNode<Number>) -> Arc<Number> {
         self.network.listen(&id.to_string(), &node);
-        let (machine, origin) = (Arc::default(), ReplicaOrigin::Initial([1, 2, 3].into()));
+        let machine = Arc::default();
+        let origin = ReplicaOrigin::Initial([1, 2, 3].into());
         let replica = node.start_replica(0, Arc::clone(&machine), origin).await.unwrap();
         self.running.insert(id, (node, replica));
         machine
@@ -76,7 +77,8 @@ impl Cluster {
     }
 
     async fn recover(&mut self, id: u64, lost: &[u64], mode: RecoveryMode) -> RecoveryAction {
-        let (node, lost) = (self.open(id), lost.iter().copied().collect());
+        let node = self.open(id);
+        let lost = lost.iter().copied().collect();
         let plan = node.plan_unsafe_recovery(0, &lost, mode).unwrap();
         node.apply_unsafe_recovery(&plan).unwrap();
         self.start_on(id, node).await;
@@ -95,7 +97,8 @@ impl Cluster {
     /// Commits an entry and returns its index.
     async fn write(&self) -> u64 {
         let leader = self.leader().await;
-        let (index, term) = (leader.status().last_log_index + 1, leader.leadership().term);
+        let index = leader.status().last_log_index + 1;
+        let term = leader.leadership().term;
         leader.propose(term, Bytes::from_static(b"seat"), Box::new(drop)).await.unwrap();
         wait_for(|| (leader.status().applied_index >= index).then_some(index)).await
     }
@@ -136,8 +139,10 @@ async fn a_group_moves_to_other_nodes_and_back() {
         cluster.start(id).await;
     }
     cluster.change_to(&[4, 5, 6]).await;
-    let (index, leader) = (cluster.write().await, cluster.leader().await.clone());
-    let (term, status) = (leader.leadership().term, leader.membership());
+    let index = cluster.write().await;
+    let leader = cluster.leader().await.clone();
+    let term = leader.leadership().term;
+    let status = leader.membership();
     assert_eq!((status.voters(), status.followers.len()), ([4, 5, 6].into(), 2));
     idle().await;
     assert_eq!(leader.leadership().term, term, "the removed replicas cause no election");

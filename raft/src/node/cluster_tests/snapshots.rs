@@ -80,7 +80,8 @@ async fn send_with(node: &RaftNode<Number>, index: u64, parts: Vec<u64>) -> Resu
 #[tokio::test]
 async fn a_snapshot_older_than_the_state_here_leaves_no_record() {
     let dir = tempfile::tempdir().expect("a temporary directory can be made");
-    let (node, machine) = (open(dir.path()), Arc::new(Number::default()));
+    let node = open(dir.path());
+    let machine = Arc::new(Number::default());
     let replica = lead(&node, Arc::clone(&machine)).await;
     machine.0.store(48, Ordering::Relaxed);
     let applied = replica.status().applied_index;
@@ -99,7 +100,8 @@ async fn a_snapshot_older_than_the_state_here_leaves_no_record() {
 #[tokio::test]
 async fn a_snapshot_newer_than_the_state_here_is_installed() {
     let dir = tempfile::tempdir().expect("a temporary directory can be made");
-    let (node, machine) = (open(dir.path()), Arc::new(Number::default()));
+    let node = open(dir.path());
+    let machine = Arc::new(Number::default());
     let replica = lead(&node, Arc::clone(&machine)).await;
 
     send(&node, 900).await.expect("it is taken");
@@ -129,7 +131,8 @@ async fn a_snapshot_that_is_stored_already_is_acknowledged_again() {
 #[tokio::test]
 async fn a_snapshot_with_parts_that_no_record_can_have_is_refused_and_the_next_one_taken() {
     let dir = tempfile::tempdir().expect("a temporary directory can be made");
-    let (node, machine) = (open(dir.path()), Arc::new(Number::default()));
+    let node = open(dir.path());
+    let machine = Arc::new(Number::default());
     let replica = lead(&node, Arc::clone(&machine)).await;
 
     let too_many = (0..=MAX_PARTS as u64).collect();
@@ -147,7 +150,8 @@ async fn a_snapshot_with_parts_that_no_record_can_have_is_refused_and_the_next_o
 /// A retried fsync can succeed even though the data was dropped.
 #[tokio::test]
 async fn a_snapshot_whose_flush_failed_is_not_taken_again() {
-    let (disk, trees) = (Arc::new(MemDisk::new()), MemSnapshots::new());
+    let disk = Arc::new(MemDisk::new());
+    let trees = MemSnapshots::new();
     let away = Arc::new(OfflineTransport::default());
     let opened = RaftNode::open_simulated(alone(Path::new("/node")), disk, away, trees.clone());
     let node = opened.expect("a new node opens").0;

@@ -104,7 +104,8 @@ async fn every_rpc_rejects_an_incompatible_peer() {
     let (node, _replica) = start(&network, 1, 1).await;
     let envelope = pb::Envelope { protocol: Some(INCOMPATIBLE), ..envelope() };
     assert!(is_incompatible(&heartbeat(network, "1", envelope.clone()).await.0));
-    let (handler, envelope) = (node.peers(), || Some(envelope.clone()));
+    let handler = node.peers();
+    let envelope = || Some(envelope.clone());
     let vote = pb::VoteRequest { envelope: envelope(), ..Default::default() };
     let transfer = pb::HandOverRequest { envelope: envelope(), ..Default::default() };
     let header = pb::SnapshotHeader { envelope: envelope(), ..Default::default() };

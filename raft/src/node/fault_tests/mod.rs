@@ -121,7 +121,8 @@ impl Cluster {
     /// Proposes an entry and returns its index.
     async fn propose(&self, group: u32, bytes: usize) -> u64 {
         let leader = self.leader(group).await;
-        let (index, term) = (leader.status().last_log_index + 1, leader.leadership().term);
+        let index = leader.status().last_log_index + 1;
+        let term = leader.leadership().term;
         leader.propose(term, vec![1; bytes].into(), Box::new(drop)).await.unwrap();
         index
     }

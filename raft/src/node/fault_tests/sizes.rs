@@ -7,7 +7,8 @@ async fn every_member_stores_the_largest_payloads_of_all_shards() {
     for segments in [[MIB; 3], [MIB, 2 * MIB, 2 * MIB], [4 * MIB, 2 * MIB, MIB]] {
         let cluster = Cluster::new(&segments).await;
         let shards = [0, 1].map(|shard| cluster.replica(1).for_shard(shard));
-        let (limit, term) = (shards[0].max_payload_bytes(), shards[0].leadership().term);
+        let limit = shards[0].max_payload_bytes();
+        let term = shards[0].leadership().term;
         assert!((500_000..MIB as usize / 2).contains(&limit), "{limit}");
         // Only the smallest pair fits into one shared entry.
         for (bytes, entries) in [(limit, 2), (limit / 2, 2), (limit / 2 - 20, 1)] {

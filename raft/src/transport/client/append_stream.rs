@@ -61,7 +61,8 @@ impl<'s, S: Stream<Item = AppendRequest> + Unpin> AppendStream<'s, S> {
             if self.drained && self.waiting.is_empty() {
                 return None;
             }
-            let (held_until, delayed) = (self.piggyback.until(), self.delayed_until.is_some());
+            let held_until = self.piggyback.until();
+            let delayed = self.delayed_until.is_some();
             let has_room = self.waiting.len() < SESSION_WINDOW_REQUESTS
                 && self.waiting_bytes < SESSION_WINDOW_BYTES;
             tokio::select! {
@@ -114,7 +115,8 @@ impl<'s, S: Stream<Item = AppendRequest> + Unpin> AppendStream<'s, S> {
 
     async fn send(&mut self, request: AppendRequest) -> Result<(), Result<AppendResult, RpcError>> {
         hook!(let early_ack = crate::transport::planted::take_sent_for_stored(&request));
-        let (term, frame) = (request.vote.leader_id.term, self.client.frame(request));
+        let term = request.vote.leader_id.term;
+        let frame = self.client.frame(request);
         let bytes = frame.entries.iter().map(Bytes::len).sum();
         self.waiting.push_back(SentRequest { term, sent_at: Instant::now(), bytes });
         self.waiting_bytes += bytes;

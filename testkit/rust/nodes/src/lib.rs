@@ -49,7 +49,8 @@ impl Nodes {
         let dir = tempfile::tempdir().expect("the temporary directory is writable");
         let (config, options) = parse(dir.path(), &cluster_section);
         node::telemetry::start_logging(&config.telemetry);
-        let (nodes, clock) = ((0..count).map(|_| None).collect(), None);
+        let nodes = (0..count).map(|_| None).collect();
+        let clock = None;
         Self { config, options, clock, nodes, killable: None, cluster_section, dir, _ports: ports }
     }
 
@@ -91,8 +92,10 @@ impl Nodes {
 
     /// Owns its inputs, so that it can run on another runtime.
     fn launch(&self, id: u64) -> BoxFuture<'static, Result<Node, StartError>> {
-        let (config, options) = (self.config.clone(), self.options.clone());
-        let (dir, clock) = (self.data_dir(id), self.clock.clone());
+        let config = self.config.clone();
+        let options = self.options.clone();
+        let dir = self.data_dir(id);
+        let clock = self.clock.clone();
         async move {
             match clock {
                 Some(clock) => Node::start_with_clock(&config, id, &dir, options, clock).await,
@@ -154,7 +157,8 @@ impl Nodes {
 }
 
 fn parse(dir: &Path, settings: &str) -> (Config, StartOptions) {
-    let (path, text) = (dir.join("cluster.toml"), format!("{settings}{RAFT_TIMING}"));
+    let path = dir.join("cluster.toml");
+    let text = format!("{settings}{RAFT_TIMING}");
     let mut config = Config::parse(&path, &text).expect("the settings are valid");
     if !settings.contains("segment_mib") {
         // With the default, each node would first fill 128 MiB of segments.

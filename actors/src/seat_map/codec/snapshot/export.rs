@@ -47,7 +47,8 @@ pub fn export_page(map: &SeatMap, after: Option<HoldId>) -> TripPage {
         records.truncate(PAGE_RECORDS);
     }
     records.sort_unstable_by_key(|record| record.id);
-    let (full, mut count) = (bytes.len() + PAGE_BYTES, 0);
+    let full = bytes.len() + PAGE_BYTES;
+    let mut count = 0;
     while count < records.len() && bytes.len() < full {
         let mut record = Record { revision: 0, ..records[count].clone() };
         let summary = history::summarize(&record);
@@ -63,10 +64,15 @@ pub fn export_page(map: &SeatMap, after: Option<HoldId>) -> TripPage {
 
 fn without_records(map: &SeatMap) -> SeatMap {
     let mut head = SeatMap::empty(Arc::clone(&map.open), map.opened_by);
-    (head.opened_at, head.position) = (map.opened_at, map.position);
-    (head.clock, head.version) = (map.clock, map.version);
-    (head.frozen, head.closed, head.cancelled) = (map.frozen, map.closed, map.cancelled);
-    (head.policy, head.has_splits) = (map.policy, map.has_splits);
+    head.opened_at = map.opened_at;
+    head.position = map.position;
+    head.clock = map.clock;
+    head.version = map.version;
+    head.frozen = map.frozen;
+    head.closed = map.closed;
+    head.cancelled = map.cancelled;
+    head.policy = map.policy;
+    head.has_splits = map.has_splits;
     head.trip_details = Arc::clone(&map.trip_details);
     head.restore.clone_from(&map.restore);
     head.waitlist.clone_from(&map.waitlist);

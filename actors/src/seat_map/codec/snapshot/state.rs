@@ -78,7 +78,8 @@ pub(crate) fn get(
     if flags & !(FROZEN | CLOSED | HAS_EXT) != 0 {
         return invalid("flags of the trip");
     }
-    (map.frozen, map.closed) = (flags & FROZEN != 0, flags & CLOSED != 0);
+    map.frozen = flags & FROZEN != 0;
+    map.closed = flags & CLOSED != 0;
     if flags & HAS_EXT != 0 {
         reader.message::<StateExt>()?.restore(&mut map, resolver)?;
     }

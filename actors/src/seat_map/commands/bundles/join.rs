@@ -23,7 +23,8 @@ pub(super) fn apply(
 ) -> Result<(), Refusal> {
     let body = part.hold().if_names(part.if_names).expect("a hold can have a names id");
     let command = Command { id: id.into(), body };
-    let (command, options) = (command.borrowed(), part.options.borrowed());
+    let command = command.borrowed();
+    let options = part.options.borrowed();
     if map.known(ctx.at, &command).is_some() {
         return Err(Refusal::IdReused);
     }

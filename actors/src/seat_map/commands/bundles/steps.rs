@@ -60,7 +60,8 @@ pub(crate) fn apply(
                 _ => slot,
             };
             let mark = mark_mut(map, slot);
-            (mark.failure, mark.failed_to_confirm) = (failure.clone(), *failed_to_confirm);
+            mark.failure = failure.clone();
+            mark.failed_to_confirm = *failed_to_confirm;
             release(map, ctx, slot);
         }
         (BundleAction::Pin(_), _) if record.is_pinned() => {}

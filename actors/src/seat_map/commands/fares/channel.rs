@@ -50,7 +50,8 @@ impl<'a> Access<'a> {
 
     #[inline]
     pub(crate) fn allows(self, seat: SeatNo) -> bool {
-        let (channels, listing) = (&self.map.channels, self.map.channels.listing(seat));
+        let channels = &self.map.channels;
+        let listing = self.map.channels.listing(seat);
         listing & self.others == 0
             && self
                 .own

@@ -111,7 +111,8 @@ impl<'a> Fares<'a> {
 
     /// Like [`Fares::check`]. Returns the class only if the request is for the cheapest.
     pub(crate) fn choose(&self, places: &Places) -> Result<Option<String>, Refusal> {
-        let (classes, count) = (&self.map.classes, places.count());
+        let classes = &self.map.classes;
+        let count = places.count();
         // Most holds name an open class that is far from its limit.
         if let Some(is_own) = self.name.map(is_named)
             && let Some(class) = classes
@@ -193,14 +194,17 @@ impl<'a> Fares<'a> {
     }
 
     fn all_closed(&self, places: &Places) -> Refusal {
-        let (mut opens_at_ms, mut available, mut roomiest) = (None, 0, "");
+        let mut opens_at_ms = None;
+        let mut available = 0;
+        let mut roomiest = "";
         for (class, _) in self.entries() {
             match self.obstacle(&class.spec.name, places, &Places::none()) {
                 Some(Obstacle::OpensAt(at_ms)) => {
                     opens_at_ms = Some(at_ms.min(opens_at_ms.unwrap_or(at_ms)));
                 }
                 Some(Obstacle::SoldOut(left)) if left > available => {
-                    (available, roomiest) = (left, &class.spec.name);
+                    available = left;
+                    roomiest = &class.spec.name;
                 }
                 _ => {}
             }

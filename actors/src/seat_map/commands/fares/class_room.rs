@@ -59,10 +59,12 @@ impl ClassRoom {
             self.least[node * width..][..width].copy_from_slice(&map.classes.remaining(leg));
         }
         while first > 1 {
-            (first, last) = (first / 2, last / 2);
+            first = first / 2;
+            last = last / 2;
             for node in first..=last {
                 let (parents, children) = self.least.split_at_mut(2 * node * width);
-                let (parent, children) = (&mut parents[node * width..], &children[..2 * width]);
+                let parent = &mut parents[node * width..];
+                let children = &children[..2 * width];
                 for entry in 0..width {
                     parent[entry] = children[entry].min(children[width + entry]);
                 }
@@ -99,7 +101,8 @@ impl ClassRoom {
                 return false;
             }
             // The parents whose children are both within the ride.
-            (first, last) = (first.div_ceil(2), (last - 1) / 2);
+            first = first.div_ceil(2);
+            last = (last - 1) / 2;
         }
         true
     }

@@ -104,15 +104,16 @@ fn changed(map: &SeatMap, mut spec: FareClass, update: &ClassUpdate) -> Result<F
     }
     match update.closed {
         Some(closed) if !update.names_legs() => {
-            (spec.closed, spec.closed_legs) = (closed, Vec::new())
+            spec.closed = closed;
+            spec.closed_legs = Vec::new();
         }
         Some(closed) if !(closed && spec.closed) => {
             let named = update.from_stop..update.to_stop;
             let is_closed = |&leg: &u16| {
                 if named.contains(&u32::from(leg)) { closed } else { spec.is_closed_on(leg) }
             };
-            (spec.closed, spec.closed_legs) =
-                (false, (0..last).filter(is_closed).map(u32::from).collect());
+            spec.closed_legs = (0..last).filter(is_closed).map(u32::from).collect();
+            spec.closed = false;
         }
         _ => {}
     }
@@ -122,7 +123,10 @@ fn changed(map: &SeatMap, mut spec: FareClass, update: &ClassUpdate) -> Result<F
             spec.leg_limits.retain(|_, limit| Some(*limit) != spec.limit);
         }
         None if !update.unlimited => {}
-        limit => (spec.limit, spec.leg_limits) = (limit, BTreeMap::new()),
+        limit => {
+            spec.limit = limit;
+            spec.leg_limits = BTreeMap::new();
+        }
     }
     spec.rank = update.rank.unwrap_or(spec.rank);
     spec.nested = update.nested.unwrap_or(spec.nested);

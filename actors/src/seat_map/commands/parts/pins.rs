@@ -32,7 +32,8 @@ pub(crate) fn check_all_unpinned<'a>(
 /// record that expires instead.
 pub(crate) fn postpone_if_unfinished(map: &mut SeatMap, at: Timestamp, slot: u32) -> bool {
     let record = map.registry.record_mut(slot);
-    let (id, next) = (record.id, at.plus_ms(PIN_CHECK_MS));
+    let id = record.id;
+    let next = at.plus_ms(PIN_CHECK_MS);
     if record.is_pinned() && !InventoryMutant::ExpiresPinnedParts.is_planted() {
         record.deadline = next;
     } else if record.intents().is_empty() || record.is_due(at) {

@@ -46,7 +46,8 @@ pub(crate) fn resolve(
             }
         }
     }
-    (conditions.from_stop, conditions.to_stop) = Default::default();
+    conditions.from_stop = Default::default();
+    conditions.to_stop = Default::default();
     Ok(())
 }
 
@@ -58,7 +59,8 @@ fn select(route: Route<'_>, from: &str, to: &str) -> Result<Legs, Refusal> {
             .filter(|visits| !visits.is_empty())
             .ok_or_else(|| stored_wording::unknown_stop(stop)),
     };
-    let (starts, ends) = (find(from, 0)?, find(to, route.stops.len() - 1)?);
+    let starts = find(from, 0)?;
+    let ends = find(to, route.stops.len() - 1)?;
     let mut rides = starts.iter().flat_map(|&start| {
         let later = &ends[ends.partition_point(|&end| end <= start)..];
         later.iter().filter_map(move |&end| Legs::new(start, end).ok())

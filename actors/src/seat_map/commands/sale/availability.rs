@@ -50,7 +50,8 @@ impl SeatMap {
         grant::check_legs(self, legs)?;
         let options = &options.borrowed();
         let seller = Seller::new(self, at, legs, options)?;
-        let (fares, layout) = (Fares::of(self, at, options, legs)?, self.layout());
+        let fares = Fares::of(self, at, options, legs)?;
+        let layout = self.layout();
         let mut unavailable = vec![u8::MAX; layout.seats().len().div_ceil(8)];
         if let Some(last) = unavailable.last_mut() {
             *last >>= layout.seats().len().next_multiple_of(8) - layout.seats().len();
@@ -98,7 +99,8 @@ impl SeatMap {
             return Ok(Vec::new());
         }
         let supplies: Vec<_> = zones(self).map(|zone| seller.supply(zone)).collect();
-        let (total, fares) = (Supply::total(&supplies), Fares::new(self, Some(at), None, legs));
+        let total = Supply::total(&supplies);
+        let fares = Fares::new(self, Some(at), None, legs);
         let statuses = fares.on_sale().map(|(class, left)| ClassStatus {
             class: &class.spec,
             used: class.used(legs),
@@ -150,7 +152,8 @@ impl<'a> Seller<'a> {
     /// Calls `offer` for each seat that it may take. Units above `limit` are left out.
     fn scan(self, zone: ZoneNo, limit: u32, offer: &mut dyn FnMut(SeatNo)) -> Supply {
         let Selection { map, access, legs, whole_units, .. } = self.rules;
-        let (layout, quota) = (map.layout(), access.available(zone, legs));
+        let layout = map.layout();
+        let quota = access.available(zone, legs);
         let suits = |seat| {
             access.allows(seat) && layout.restrictions(seat).shared_with(self.missing).is_empty()
         };
@@ -161,7 +164,8 @@ impl<'a> Seller<'a> {
                 offer(seat);
             }
         }
-        let (mut by_size, mut seats) = (BTreeMap::from([(1, singles)]), Vec::new());
+        let mut by_size = BTreeMap::from([(1, singles)]);
+        let mut seats = Vec::new();
         let largest = quota.min(limit).min(map.terms.max_seats_per_hold);
         for unit in layout.units_in(zone).take_while(|_| whole_units) {
             if self.rules.is_for_sale(unit, &suits, &mut seats) && seats.len() as u32 <= largest {

@@ -15,7 +15,8 @@ use crate::seat_map::state::{ApplyContext, SeatMap};
 
 /// Checks the places, quantity, legs and availability. The sale window and freezes do not apply.
 pub(crate) fn check(map: &SeatMap, at: Timestamp, block: &Block) -> Result<(), Refusal> {
-    let (legs, access) = (block.legs.legs(), Access::new(map, at, "")?);
+    let legs = block.legs.legs();
+    let access = Access::new(map, at, "")?;
     grant::check_records(map)?;
     match &block.stock {
         Stock::Seats(seats) => {

@@ -137,7 +137,8 @@ pub(crate) fn check_legs(map: &SeatMap, legs: Legs) -> Result<(), Refusal> {
 /// Refuses a time to live that the trip does not allow.
 #[inline]
 pub(crate) fn check_ttl(map: &SeatMap, ttl_ms: u64) -> Result<(), Refusal> {
-    let (min_ms, max_ms) = (map.terms.ttl_min_ms, map.terms.ttl_max_ms);
+    let min_ms = map.terms.ttl_min_ms;
+    let max_ms = map.terms.ttl_max_ms;
     if (min_ms..=max_ms).contains(&ttl_ms) {
         return Ok(());
     }
@@ -177,7 +178,9 @@ pub(crate) fn hold(
     CheckedPlaces { places, class }: CheckedPlaces,
 ) -> Outcome {
     let ttl_ms = u32::try_from(request.ttl_ms).expect("a TTL is at most one day");
-    let (buyer, legs, state) = (request.buyer, request.legs, HoldState::Held);
+    let buyer = request.buyer;
+    let legs = request.legs;
+    let state = HoldState::Held;
     let extra = (!request.options.is_empty()).then(|| {
         let options = Some(kept_options(request, class).into());
         Box::new(Extra { options, ..Extra::default() })
@@ -209,7 +212,10 @@ pub(crate) fn kept_options(request: &GrantRequest<'_>, class: Option<String>) ->
     if let Some(class) = class {
         options.fare_class = class.into();
     }
-    (options.cheapest_class, options.override_rules, options.split_seats) = (false, false, false);
-    (options.after_close, options.override_buyer_limit) = (false, false);
+    options.cheapest_class = false;
+    options.override_rules = false;
+    options.split_seats = false;
+    options.after_close = false;
+    options.override_buyer_limit = false;
     options
 }

@@ -69,7 +69,8 @@ fn choose_by_class(
     zones: &[ZoneNo],
     may_split: bool,
 ) -> Result<Choice, Refusal> {
-    let (quantity, Selection { access, legs, .. }) = (seating.best.quantity, seating.rules);
+    let quantity = seating.best.quantity;
+    let Selection { access, legs, .. } = seating.rules;
     let mut ranked: SmallVec<[_; 8]> =
         zones.iter().map(|&zone| (fares.tier(zone, quantity), zone)).collect();
     ranked.sort_unstable();

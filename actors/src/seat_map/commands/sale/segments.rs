@@ -23,7 +23,8 @@ pub(crate) fn hold(
     request: &GrantRequest<'_>,
     choice: Choice,
 ) -> Outcome {
-    let (count, first) = (choice.len(), Places::Seats(choice[0].1.clone()));
+    let count = choice.len();
+    let first = Places::Seats(choice[0].1.clone());
     let ids = (0..count as u32).map(|index| derived_id::of_segment(id, index));
     let is_used = |id: HoldId| {
         map.registry.lookup(id.into(), ctx.at).is_some() || map.waitlist_entry(id).is_some()

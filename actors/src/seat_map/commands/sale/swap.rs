@@ -23,7 +23,8 @@ pub(crate) fn check(
     swap: &Swap,
     options: &OptionsRef<'_>,
 ) -> Result<u32, Refusal> {
-    let (give, take) = (swap.give.numbers(), swap.take.numbers());
+    let give = swap.give.numbers();
+    let take = swap.take.numbers();
     conflicts::check_known(map, take)?;
     let count = |seats: &SeatList| u32::try_from(seats.len()).unwrap_or(u32::MAX);
     if give.is_empty() || give.len() != take.len() {
@@ -44,7 +45,8 @@ pub(crate) fn check(
     transfer::check_history(&record)?;
     let access = Access::of(map, at, &record);
     conflicts::check_free(map, access, take, record.legs)?;
-    let (kept, taken) = (record.places.without(&given), Places::Seats(take.clone()));
+    let kept = record.places.without(&given);
+    let taken = Places::Seats(take.clone());
     entitlement::check_record(map, &record, kept.with(&taken).seats())?;
     access.check_seats(take, give, record.legs)?;
     if options.override_rules {
@@ -66,7 +68,8 @@ pub(crate) fn apply(
     options: &OptionsRef<'_>,
 ) -> Outcome {
     let slot = check(map, ctx.at, swap, options)?;
-    let (give, take) = (swap.give.numbers(), swap.take.numbers());
+    let give = swap.give.numbers();
+    let take = swap.take.numbers();
     if !planted(Mutant::KeepsSwappedSeats) {
         map.free_places(slot, &Places::Seats(give.clone()));
     }

@@ -189,7 +189,8 @@ impl<'a> Search<'a> {
         zone: ZoneNo,
         allowed: &'a dyn Fn(SeatNo) -> bool,
     ) -> Self {
-        let (legs, barred) = (best.legs.legs(), barred(best));
+        let legs = best.legs.legs();
+        let barred = barred(best);
         let first_fit =
             map.search_work.side_by_side >= MAX_SEARCH_WORK && map.has(gate::BOUNDED_APPLY);
         Self { map, allowed, best, zone, legs, barred, chosen: Vec::new(), first_fit }
@@ -202,7 +203,8 @@ impl<'a> Search<'a> {
 
     /// No piece of the segment has a better score.
     fn lower_bound(&self, segment: &Segment) -> Score {
-        let (unmet, seats) = (self.best.wanted.without(segment.attributes), self.best.quantity);
+        let unmet = self.best.wanted.without(segment.attributes);
+        let seats = self.best.quantity;
         (unmet.count() * seats, segment.best_rank * seats, 0, 0, segment.lowest_seat)
     }
 
@@ -218,7 +220,8 @@ impl<'a> Search<'a> {
 
     #[inline]
     fn runs_in(&self, segment: &Segment) -> impl Iterator<Item = Piece> {
-        let (whole, mut next) = (Piece::from(segment), 0);
+        let whole = Piece::from(segment);
+        let mut next = 0;
         std::iter::from_fn(move || {
             let mut rest = whole.places(self.map.layout()).get(next..)?.iter();
             let start = next + rest.position(|&seat| self.suits(seat))?;
@@ -291,7 +294,8 @@ impl<'a> Search<'a> {
         let free = |place: Option<usize>| {
             place.and_then(|place| *places.get(place)?).is_some_and(|seat| self.is_free(seat))
         };
-        let (start, end) = (piece.start, piece.end());
+        let start = piece.start;
+        let end = piece.end();
         let left = free(start.checked_sub(1)) && !free(start.checked_sub(2));
         let right = free(Some(end)) && !free(Some(end + 1));
         u32::from(left) + u32::from(right)

@@ -120,7 +120,8 @@ pub(crate) fn owners(map: &SeatMap, seat: SeatNo) -> impl Iterator<Item = &Recor
 
 /// The nearest accessible seats in the same or a neighbouring row.
 fn nearest_accessible(layout: &Layout, companion: SeatNo) -> SmallVec<[SeatNo; 6]> {
-    let (all, mut near) = (layout.accessible_seats(), SmallVec::new());
+    let all = layout.accessible_seats();
+    let mut near = SmallVec::new();
     let Some(own) = layout.place(companion) else { return near };
     let place = |seat: SeatNo| layout.place(seat).map(|at| (at.row, at.place));
     for row in own.row.saturating_sub(1)..=own.row + 1 {

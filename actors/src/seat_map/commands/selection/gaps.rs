@@ -24,7 +24,8 @@ impl Selection<'_> {
             return None;
         }
         let layout = self.map.layout();
-        let (mut better, mut by_zone) = (Vec::new(), BTreeMap::<ZoneNo, Vec<SeatNo>>::new());
+        let mut better = Vec::new();
+        let mut by_zone = BTreeMap::<ZoneNo, Vec<SeatNo>>::new();
         for &seat in seats {
             match self.is_in_unit(seat) {
                 true => better.push(seat),
@@ -93,7 +94,8 @@ impl Selection<'_> {
                 }
                 let first = last + 1 - seats.len();
                 let mut candidate = piece;
-                (candidate.start, candidate.len) = (piece.start + first, seats.len());
+                candidate.start = piece.start + first;
+                candidate.len = seats.len();
                 let Some(penalty) = penalty(candidate) else { continue };
                 let distance = penalty + rows_away + candidate.start.abs_diff(start);
                 let isolates = is_vacant(first.checked_sub(1)) && !is_vacant(first.checked_sub(2))

@@ -97,7 +97,8 @@ impl<'a> Selection<'a> {
 /// leaves no gap.
 pub(crate) fn search_work(map: &SeatMap, body: &BodyRef<'_>, reply: &Reply) -> u32 {
     let (Reply::Held(grant) | Reply::Swapped(grant)) = reply else { return 0 };
-    let (layout, seats) = (map.layout(), grant.places.seats());
+    let layout = map.layout();
+    let seats = grant.places.seats();
     let access = Access::or_general(map, map.clock, "");
     let rules = Selection::new(map, access, &body.options, grant.legs);
     let mut zones: Vec<ZoneNo> = seats

@@ -62,7 +62,8 @@ impl Seating<'_> {
     /// One unit of the party's size or, unless it must sit together, several units and further
     /// seats. `None` if no zone has both room for the party and a free unit.
     fn in_units(self, zones: &[ZoneNo]) -> Option<Result<SeatList, Refusal>> {
-        let (Self { best, party, rules, .. }, quantity) = (self, self.best.quantity as usize);
+        let Self { best, party, rules, .. } = self;
+        let quantity = self.best.quantity as usize;
         let distance = |unit: &Vec<SeatNo>| (unit.len() < quantity, unit.len().abs_diff(quantity));
         let mut nearest = None;
         for &zone in zones.iter().filter(|&&zone| rules.access.has(zone, rules.legs, best.quantity))
@@ -106,10 +107,11 @@ fn choose(
 ) -> Result<SeatList, Refusal> {
     let requested = best.quantity;
     let mut nearest = Miss { available: 0, longest: 0 };
-    let (mut adjacent, mut roomy) = (Vec::new(), Vec::new());
+    let mut adjacent = Vec::new();
+    let mut roomy = Vec::new();
     for &zone in zones {
-        let (search, available) =
-            (Search::new(map, best, zone, allowed), access.available(zone, best.legs.legs()));
+        let search = Search::new(map, best, zone, allowed);
+        let available = access.available(zone, best.legs.legs());
         let found = if available < requested {
             Err(Miss { available, longest: 0 })
         } else {
@@ -135,7 +137,8 @@ fn choose(
         return Ok(seats);
     }
     if nearest.available < requested {
-        let (zone, available) = (best.zone.as_ref().map(ZoneRef::number), nearest.available);
+        let zone = best.zone.as_ref().map(ZoneRef::number);
+        let available = nearest.available;
         return Err(Refusal::InsufficientStock { zone, requested, available });
     }
     if best.adjacent == Adjacent::Required {

@@ -28,8 +28,8 @@ pub(crate) fn find(seating: Seating<'_>, zones: impl Iterator<Item = ZoneNo>) ->
             .into_iter()
             .map(|legs| {
                 let best = &on_legs(seating.best, legs);
-                let (party, rules) =
-                    (Party { legs, ..seating.party }, Selection { legs, ..seating.rules });
+                let party = Party { legs, ..seating.party };
+                let rules = Selection { legs, ..seating.rules };
                 let part = Seating { best, party, rules, conditions: seating.conditions };
                 Some((legs, part.outside_units(&[zone]).ok()?))
             })
@@ -40,12 +40,14 @@ pub(crate) fn find(seating: Seating<'_>, zones: impl Iterator<Item = ZoneNo>) ->
 /// The party changes seats only where it could also alight and board, so that each segment is a
 /// ride of its own to updates and late confirms.
 fn segments(seating: Seating<'_>, zone: ZoneNo) -> Option<Vec<Legs>> {
-    let (stops, ride) = (&seating.rules.map.open.stops, seating.rules.legs);
+    let stops = &seating.rules.map.open.stops;
+    let ride = seating.rules.legs;
     let may_change = |stop: &u16| {
         let served = &stops[usize::from(*stop)];
         *stop == ride.to() || served.boarding && served.alighting
     };
-    let (mut segments, mut from) = (Vec::new(), ride.from());
+    let mut segments = Vec::new();
+    let mut from = ride.from();
     while from < ride.to() && segments.len() < MAX_SEGMENTS {
         let to = (from + 1..=furthest(seating, zone, from)?).rev().find(may_change)?;
         segments.push(Legs::new(from, to).ok()?);
@@ -56,9 +58,11 @@ fn segments(seating: Seating<'_>, zone: ZoneNo) -> Option<Vec<Legs>> {
 
 /// The last stop that the whole party can reach from `from` on one set of seats.
 fn furthest(seating: Seating<'_>, zone: ZoneNo, from: u16) -> Option<u16> {
-    let (map, end) = (seating.rules.map, seating.rules.legs.to());
+    let map = seating.rules.map;
+    let end = seating.rules.legs.to();
     let reach = |seat: SeatNo| {
-        let (mut free_until, mut at_most) = (from + 1, end);
+        let mut free_until = from + 1;
+        let mut at_most = end;
         while free_until < at_most {
             let stop = (free_until + at_most).div_ceil(2);
             match Legs::new(from, stop).is_ok_and(|legs| map.occupancy.is_free(seat, legs)) {
@@ -69,7 +73,8 @@ fn furthest(seating: Seating<'_>, zone: ZoneNo, from: u16) -> Option<u16> {
         free_until
     };
     let best = on_legs(seating.best, Legs::new(from, from + 1).ok()?);
-    let (allowed, quantity) = (|seat| seating.allows(seat), best.quantity as usize);
+    let allowed = |seat| seating.allows(seat);
+    let quantity = best.quantity as usize;
     let search = Search::new(map, &best, zone, &allowed);
     let runs = search.runs().map(|run| search.seats_of(&run).map(reach).collect::<Vec<_>>());
     match best.adjacent {

@@ -26,15 +26,18 @@ impl Selection<'_> {
         taken: &[SeatNo],
         suits: &dyn Fn(SeatNo) -> bool,
     ) -> Result<(), Refusal> {
-        let (layout, before) = (self.map.layout(), sorted([self.kept, self.given].concat()));
-        let (mut better, mut by_zone) = (Vec::new(), BTreeMap::<ZoneNo, Vec<SeatNo>>::new());
+        let layout = self.map.layout();
+        let before = sorted([self.kept, self.given].concat());
+        let mut better = Vec::new();
+        let mut by_zone = BTreeMap::<ZoneNo, Vec<SeatNo>>::new();
         for seat in sorted([self.kept, taken].concat()) {
             match self.is_in_unit(seat) {
                 true => better.push(seat),
                 false => by_zone.entry(layout.zone_of(seat)).or_default().push(seat),
             }
         }
-        let (mut isolated, mut other_swap) = (None, None);
+        let mut isolated = None;
+        let mut other_swap = None;
         for (zone, own) in by_zone {
             let is_exempt = own.iter().any(|&seat| !layout.restrictions(seat).is_empty());
             let is_new = |&(single, beside): &_| has(self.given, single) || has(taken, beside);

@@ -88,7 +88,8 @@ pub(crate) fn is_over_limit(map: &SeatMap) -> bool {
 /// Counts the search that found these seats towards [`MAX_SEARCH_WORK`]. That decides outcomes, so
 /// it is a fixed estimate, whatever shortcuts the search took.
 pub(crate) fn count_search(map: &mut SeatMap, zone: Option<ZoneNo>, seats: &[SeatNo]) {
-    let (layout, work) = (&map.terms.layout, &mut map.search_work);
+    let layout = &map.terms.layout;
+    let work = &mut map.search_work;
     let pieces = seats.iter().map(|&seat| Piece::of(layout, seat));
     let places = pieces.map(|piece| (piece.row(), piece.start));
     let (Some(first), Some(last)) = (places.clone().min(), places.max()) else { return };
@@ -128,7 +129,8 @@ fn gather(search: &Search<'_>, centre: Piece, runs: &[Piece]) -> Option<Vec<Piec
     let mut runs: Vec<_> = nearest.into_iter().map(|index| runs[index]).collect();
     for (index, run) in runs.iter_mut().enumerate() {
         if run.len >= missing {
-            (run.start, run.len) = (centre.start.clamp(run.start, run.end() - missing), missing);
+            run.start = centre.start.clamp(run.start, run.end() - missing);
+            run.len = missing;
             runs.truncate(index + 1);
             return Some(runs);
         }

@@ -57,7 +57,8 @@ impl Selection<'_> {
         let is_ordinary =
             |seat| layout.restrictions(seat) == Attributes::NONE && self.access.allows(seat);
         let distance = |unit: &[SeatNo]| (unit[0].get().abs_diff(divided.get()), self.order(unit));
-        let (mut nearest, mut seats) = (Vec::new(), Vec::new());
+        let mut nearest = Vec::new();
+        let mut seats = Vec::new();
         for unit in layout.units_in(layout.zone_of(divided)) {
             if self.is_for_sale(unit, &is_ordinary, &mut seats)
                 && (nearest.is_empty() || distance(&seats) < distance(&nearest))
@@ -83,7 +84,8 @@ impl Selection<'_> {
             if !self.is_for_sale(unit, suits, &mut seats) {
                 continue;
             }
-            let (best, order) = (&mut by_size[seats.len()], self.order(&seats));
+            let best = &mut by_size[seats.len()];
+            let order = self.order(&seats);
             let is_full = best.len() >= (quantity / seats.len()).max(1);
             if is_full && best.peek().is_some_and(|(worst, _)| *worst < order)
                 || !is_allowed(&seats)
@@ -101,7 +103,8 @@ impl Selection<'_> {
     }
 
     fn order(self, unit: &[SeatNo]) -> Order {
-        let (ranks, mut best) = (self.map.layout().ranks(), u32::MAX);
+        let ranks = self.map.layout().ranks();
+        let mut best = u32::MAX;
         for &seat in unit {
             best = best.min(rank_cost(ranks, seat));
         }

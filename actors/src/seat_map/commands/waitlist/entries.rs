@@ -243,7 +243,8 @@ fn adapter(
     new: &Open,
     classes: usize,
 ) -> impl FnMut(&HoldBest) -> Result<HoldBest, &'static str> {
-    let (mut total_work, mut class_work) = (0, 0);
+    let mut total_work = 0;
+    let mut class_work = 0;
     move |request| {
         let request = adapt(old, request, new)?;
         total_work += work(&new.layout, &request);

@@ -40,7 +40,8 @@ pub(crate) fn scan_if_due(map: &mut SeatMap, ctx: ApplyContext) {
 #[inline(never)]
 fn scan(map: &mut SeatMap, ctx: ApplyContext) {
     let Some(mut waitlist) = map.waitlist.take() else { return };
-    let (mut queue, mut scan) = (Queue::new(), Scan::default());
+    let mut queue = Queue::new();
+    let mut scan = Scan::default();
     let mut demand = match waitlist.demand.take() {
         Some(demand) if !waitlist.wakes_by(ctx.at) => demand,
         _ => {

@@ -99,7 +99,8 @@ impl Availability {
         need: &Need,
         classes: &mut ClassRoom,
     ) -> Option<Shortage> {
-        let (layout, access) = (map.layout(), Access::or_general(map, at, &need.channel));
+        let layout = map.layout();
+        let access = Access::or_general(map, at, &need.channel);
         if !layout.zones_to_search(need.zone).any(|zone| access.has(zone, need.legs, need.quantity))
         {
             return Some(Shortage::Stock);
@@ -179,7 +180,8 @@ impl Area {
     }
 
     fn eligible(&mut self, map: &SeatMap, access: Access<'_>, need: &Need) -> Bitmap {
-        let (layout, seats) = (map.layout(), &self.seats);
+        let layout = map.layout();
+        let seats = &self.seats;
         let allowed = || select(seats, |seat| access.allows(seat));
         let mut eligible = self.allowed.entry(need.channel.clone()).or_insert_with(allowed).clone();
         for legs in split(need.legs) {

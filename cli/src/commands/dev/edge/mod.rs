@@ -74,7 +74,8 @@ async fn start(
     let config = read_config(Some(&file))?;
     let provider = config.payments.provider.map_or("no".into(), |name| name.to_string());
     let server = Server::new(config, client, listener).await?;
-    let (operator, url) = (server.operator(), server.url());
+    let operator = server.operator();
+    let url = server.url();
     let file = dir.join("credentials.env");
     let credentials = credentials(&operator.database(), &file, &url).await?;
     let server = site::offer(server, &credentials, trips).await?;

@@ -22,7 +22,8 @@ pub(super) async fn offer(
     credentials: &Credentials,
     trips: &[TripId],
 ) -> Result<Server, Failure> {
-    let (operator, owner) = (server.operator(), &credentials.admin);
+    let operator = server.operator();
+    let owner = &credentials.admin;
     for (sample, trip) in SAMPLES.iter().zip(trips) {
         if let Some(venue) = sample.venue {
             operator.ensure_event(owner, sample.id, sample.title, venue).await?;

@@ -86,7 +86,8 @@ fn compare(
     tickets: &[Ticket],
     captures: &[(String, i64)],
 ) -> Audit {
-    let (sold, told) = (places(sold), places(told));
+    let sold = places(sold);
+    let told = places(told);
     let mut audit = Audit { seats_sold: sold.len(), tickets: tickets.len(), ..Audit::default() };
     let issued =
         BTreeSet::from_iter(tickets.iter().map(|it| (&*it.seat, &*it.booking_id, &*it.holder_id)));
@@ -99,7 +100,8 @@ fn compare(
             audit.violation(format!("seat {seat} of booking {booking} {problem}"));
         }
     }
-    let (mut seats, mut money) = (BTreeSet::new(), BTreeMap::<&str, (i64, i64)>::new());
+    let mut seats = BTreeSet::new();
+    let mut money = BTreeMap::<&str, (i64, i64)>::new();
     for ticket in tickets {
         if !seats.insert(&ticket.seat) {
             audit.violation(format!("seat {} has more than one ticket", ticket.seat));

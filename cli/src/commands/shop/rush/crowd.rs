@@ -42,7 +42,8 @@ fn percent(text: &str) -> Result<u8, String> {
 }
 
 fn hold_ttl(text: &str) -> Result<Duration, String> {
-    let (ttl, allowed) = (value::duration(text)?, Duration::from_secs(1)..=Duration::from_hours(1));
+    let ttl = value::duration(text)?;
+    let allowed = Duration::from_secs(1)..=Duration::from_hours(1);
     if allowed.contains(&ttl) { Ok(ttl) } else { Err("must be from 1s to 1h".to_owned()) }
 }
 

@@ -144,7 +144,8 @@ async fn staging(context: &Context, args: &Args) -> Result<Target, Failure> {
 
 async fn create_buyers(rehearsal: &Rehearsal, args: &Args) -> Result<Vec<Buyer>, Failure> {
     let bar = progress(args.buyers.into(), "{pos}/{len} accounts  {wide_bar} {eta}");
-    let (mut buyers, ttl) = (Vec::new(), args.time_limit.saturating_add(TOKEN_MARGIN));
+    let mut buyers = Vec::new();
+    let ttl = args.time_limit.saturating_add(TOKEN_MARGIN);
     while let missing @ 1.. = args.buyers as usize - buyers.len() {
         for (id, token) in rehearsal.create_buyers(missing.min(BUYERS_PER_COMMIT), ttl).await? {
             let number = buyers.len();
@@ -161,7 +162,8 @@ async fn wait_for_jobs(
     rehearsal: &Rehearsal,
     limit: Duration,
 ) -> Result<Option<Duration>, Failure> {
-    let (started, bar) = (Instant::now(), progress(0, "{spinner} {pos} jobs left"));
+    let started = Instant::now();
+    let bar = progress(0, "{spinner} {pos} jobs left");
     while let backlog @ 1.. = rehearsal.job_backlog().await?
         && started.elapsed() < limit
     {

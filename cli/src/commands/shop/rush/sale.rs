@@ -124,8 +124,9 @@ impl Sale {
         let mut outcome =
             Outcome { seats: self.seats.len(), buyers: buyers.len(), ..Outcome::default() };
         let bar = progress(outcome.seats as u64, "{pos}/{len} seats sold  {wide_bar} {elapsed}");
-        let (mut pending, mut visits, mut purchases) =
-            (buyers.into_iter().peekable(), JoinSet::new(), Vec::new());
+        let mut pending = buyers.into_iter().peekable();
+        let mut visits = JoinSet::new();
+        let mut purchases = Vec::new();
         let mut paid_at_s = Vec::new();
         let started = Instant::now();
         let elapsed_s = || started.elapsed().as_secs_f64();

@@ -87,7 +87,8 @@ impl Stats {
                 [0.5, 0.99, 1.0].map(|it| latencies_us.value_at_quantile(it) as f64 / 1000.0);
             let (refusals, errors) =
                 codes.clone().into_iter().partition(|it| step.is_refusal(&it.0));
-            let (step, requests) = (step.name(), latencies_us.len());
+            let step = step.name();
+            let requests = latencies_us.len();
             StepReport { step, requests, p50_ms, p99_ms, max_ms, refusals, errors }
         }))
     }

@@ -70,7 +70,8 @@ impl Directory {
 
     /// For [`Self::labels`]. Reads no seats of a trip that has no geometry, and so no labels.
     pub(crate) async fn for_labels(app: &App, id: &TripId) -> Result<Arc<Self>> {
-        let (query, audience) = (ReadQuery::default(), Audience::Gateway);
+        let query = ReadQuery::default();
+        let audience = Audience::Gateway;
         if app.trips.get(id, query, Detail::Totals, audience).await?.trip.geometry_id == 0 {
             return Ok(Arc::default());
         }
@@ -83,7 +84,8 @@ impl Directory {
         for (index, seat) in trip.seats.iter().enumerate() {
             let label = plan.as_ref().map(|plan| plan.seat_text(index));
             let label = label.filter(|label| *label != seat.name);
-            let (zone, pb::SeatInfo { row, place, unit, .. }) = (seat.zone.clone(), seat);
+            let zone = seat.zone.clone();
+            let pb::SeatInfo { row, place, unit, .. } = seat;
             let entry = Entry { zone, label, row: *row, place: *place, unit: *unit };
             if !is_nfc(&seat.name) {
                 entries.entry(seat.name.nfc().collect()).or_insert_with(|| entry.clone());

@@ -119,7 +119,8 @@ impl PlanDocument {
 }
 
 fn columns(plan: &Plan) -> (PlanRows, PlanSeats) {
-    let (mut rows, mut seats) = (PlanRows::default(), PlanSeats::default());
+    let mut rows = PlanRows::default();
+    let mut seats = PlanSeats::default();
     for row in &plan.rows {
         let members = &plan.seats[row.seats.clone()];
         let prefix = common_prefix(members);

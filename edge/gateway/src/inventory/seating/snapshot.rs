@@ -195,7 +195,8 @@ impl Seating {
 
 impl SeatingSale {
     fn new(map: &SeatMap) -> Self {
-        let (trip, legs) = (map.trip(), map.query.legs().ok().flatten());
+        let trip = map.trip();
+        let legs = map.query.legs().ok().flatten();
         let rules = trip.rules.unwrap_or_default();
         let whole = (0, trip.stops.len().saturating_sub(1));
         let (from, to) = legs.map_or(whole, |legs| (legs.from().into(), legs.to().into()));

@@ -54,7 +54,8 @@ impl SeatMap {
 
     fn subscribe(self, app: &App) -> watch::Receiver<Update> {
         let history = app.cluster.history();
-        let (incarnation, legs) = (self.trip().incarnation, self.query.legs().ok());
+        let incarnation = self.trip().incarnation;
+        let legs = self.query.legs().ok();
         let Self { id, viewer, stream_names, .. } = &self;
         let key = format!("{history} {id} {incarnation} {legs:?} {viewer:?} {stream_names:?}");
         let current = self.snapshot().clone();
@@ -77,8 +78,11 @@ async fn follow(
     mut versions: Versions,
     updates: watch::Sender<Update>,
 ) {
-    let (id, query, viewer) = (map.id.clone(), map.query, map.viewer.clone());
-    let (incarnation, names) = (map.trip().incarnation, map.stream_names);
+    let id = map.id.clone();
+    let query = map.query;
+    let viewer = map.viewer.clone();
+    let incarnation = map.trip().incarnation;
+    let names = map.stream_names;
     let is_same = |map: &SeatMap| {
         map.trip().incarnation == incarnation && (names.is_none() || map.names_id() == names)
     };

@@ -49,7 +49,8 @@ impl BatchWrite for Intake {
         let first = counters::draw(&mut tx, "reservation_requests", requests.len()).await?;
         let mut queued = super::depth_by_tenant(&mut *tx).await?;
         let mut room = self.capacity - queued.values().sum::<i64>();
-        let (mut outcomes, mut tenants) = (Vec::with_capacity(requests.len()), BTreeSet::new());
+        let mut outcomes = Vec::with_capacity(requests.len());
+        let mut tenants = BTreeSet::new();
         for (request, seq) in requests.iter().zip(first..) {
             let Request { id, tenant_id, user_id, items, incarnations, created_at, .. } = request;
             let of_tenant = queued.entry(tenant_id.clone()).or_default();

@@ -69,7 +69,8 @@ stored_as!(StoredError, String, to_json, from_json);
 
 impl From<Error> for StoredError {
     fn from(error: Error) -> Self {
-        let (status, code) = (error.status(), error.code.name.to_owned());
+        let status = error.status();
+        let code = error.code.name.to_owned();
         Self { status, code, message: error.message, details: error.details }
     }
 }

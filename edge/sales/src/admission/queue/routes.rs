@@ -45,7 +45,8 @@ async fn respond(app: &App, request: Request) -> Result<Response> {
         }
         Status::Queued | Status::Failed => Vec::new(),
     };
-    let (id, status_url) = (request.id.to_string(), status_url(&request));
+    let id = request.id.to_string();
+    let status_url = status_url(&request);
     let Request { status, error, created_at, .. } = request;
     let view = RequestView { id, status, status_url, bookings, error, created_at };
     let retry_after = (status == Status::Queued).then_some([(RETRY_AFTER, "1")]);

@@ -84,7 +84,8 @@ pub struct Source {
 impl Source {
     /// Adds the rule that sells units whole, if the hall has any.
     pub fn sale_rules(&self, base: pb::SaleRules) -> Result<pb::SaleRules> {
-        let (seats, limit) = (self.largest_unit, base.max_seats_per_buyer);
+        let seats = self.largest_unit;
+        let limit = base.max_seats_per_buyer;
         if limit != 0 && seats > limit {
             let reason = format!(
                 "a table of {seats} seats is sold whole, but the event allows {limit} tickets per \

@@ -42,7 +42,8 @@ struct CheckedFile {
 
 impl CheckedFile {
     async fn new(app: &App, org: &Org, file: &LayoutFile) -> Result<Self> {
-        let (document, text) = (file.parse(app, Some(org)).await?, file.text());
+        let document = file.parse(app, Some(org)).await?;
+        let text = file.text();
         let (capacity, zones) = super::summary(&document.layout);
         Ok(Self { text, capacity, zones, warnings: document.warnings })
     }
@@ -107,7 +108,9 @@ async fn create_hall(
     staff: Staff<can::Catalog>,
     Json(body): Json<NewHall>,
 ) -> Result<Created<SavedHall>> {
-    let (org, id, name) = (&staff.org, ids::new(), valid_name(&body.name)?);
+    let org = &staff.org;
+    let id = ids::new();
+    let name = valid_name(&body.name)?;
     let CheckedFile { text, capacity, zones, warnings } =
         CheckedFile::new(&app, org, &body.layout).await?;
     let mut tx = app.store.begin().await?;
@@ -117,7 +120,8 @@ async fn create_hall(
     let insert = "INSERT INTO halls
         (id, tenant_id, name, name_key, version, capacity, zones, updated_at, layout_hash, layout)
         VALUES ($1, $2, $3, $4, 1, $5, $6, $7, $8, $9)";
-    let (updated_at, hash) = (Time::now(), layout_hash(&text, &[]));
+    let updated_at = Time::now();
+    let hash = layout_hash(&text, &[]);
     let insert = sql!(insert, id, org.id, name, key, capacity, zones, updated_at, hash, text);
     insert.execute(&mut *tx).await?;
     let details = json!({"name": name, "capacity": capacity});

@@ -57,7 +57,8 @@ async fn issue_of_job(app: &App, id: &str) -> Result<PaymentIssue> {
     let job = job.ok_or_else(|| Error::not_found("payment issue or dead refund job"))?;
     let payment = payments::get(&app.store.reader, job.subject.parse()?).await?;
     refresh(app, payment.id).await?;
-    let (order, error) = (payment.booking_id, job.last_error.unwrap_or_default());
+    let order = payment.booking_id;
+    let error = job.last_error.unwrap_or_default();
     driver::update(app, order, |it| it.step_failed(payment.id, IssueKind::RefundNotSent, &error))
         .await?;
     let order = orders::get(&app.store, order).await?;
@@ -168,7 +169,8 @@ impl Decision {
             let amount = money::format(issue.amount, &issue.currency)?;
             return Err(Code::CONFLICT.error(format!("the issue's amount is {amount} by now")));
         }
-        let (closed_at, resolution) = (Some(Time::now()), Some(self.resolution));
+        let closed_at = Some(Time::now());
+        let resolution = Some(self.resolution);
         Ok(PaymentIssue { closed_at, resolution, note: self.note.clone(), ..issue.clone() })
     }
 }

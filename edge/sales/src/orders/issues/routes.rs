@@ -33,7 +33,9 @@ struct PaymentIssueView {
 }
 
 async fn view(app: &App, issue: PaymentIssue) -> Result<PaymentIssueView> {
-    let (mut buyer_name, mut buyer_email, mut bookings) = (None, None, Vec::new());
+    let mut buyer_name = None;
+    let mut buyer_email = None;
+    let mut bookings = Vec::new();
     let mut resolutions = issue.kind.resolutions().to_vec();
     if let Some(order) = issue.order_id {
         let mut order = orders::get(&app.store, order).await?;
@@ -49,7 +51,10 @@ async fn view(app: &App, issue: PaymentIssue) -> Result<PaymentIssueView> {
         }
         bookings = order.views(app).await?;
         match buyer {
-            Ok(buyer) => (buyer_name, buyer_email) = (Some(buyer.full_name), buyer.email),
+            Ok(buyer) => {
+                buyer_name = Some(buyer.full_name);
+                buyer_email = buyer.email;
+            }
             // A dispute can outlast the account.
             Err(error) if error.status() == 404 => {}
             Err(error) => return Err(error),

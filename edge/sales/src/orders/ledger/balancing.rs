@@ -69,7 +69,8 @@ impl Change {
         if total < 0 {
             // Staff have withheld goodwill after it had already reduced a refund. The sum is then
             // income, and no booking keeps a deduction.
-            let (mut left, first) = (-total, Kind::Goodwill.of(bookings[0]));
+            let mut left = -total;
+            let first = Kind::Goodwill.of(bookings[0]);
             for account in bookings[1..].iter().map(|&booking| Kind::Goodwill.of(booking)) {
                 let part = self.order.ledger.balance(account, payment).clamp(0, left);
                 self.adjust(payment, account, part, first);
@@ -86,7 +87,8 @@ impl Change {
 
     /// What has arrived covers the complete refunds first, and the others in part.
     fn post_refunds(&mut self, payment: &Payment) {
-        let (mut covered, mut owed) = (payment.covered(), Vec::new());
+        let mut covered = payment.covered();
+        let mut owed = Vec::new();
         for state in [RefundState::Refunded, RefundState::Due] {
             for index in self.refunds_in(payment.id, state) {
                 let refund = &self.order.refunds[index];
@@ -102,7 +104,8 @@ impl Change {
 
     /// The provider does not say which seller of a journey they concern, so the first bears them.
     fn post_reversals(&mut self, payment: &Payment) {
-        let (mut bookings, purchase) = (Vec::new(), self.order.purchase_of(payment.id));
+        let mut bookings = Vec::new();
+        let purchase = self.order.purchase_of(payment.id);
         for is_own in [true, false] {
             let all = self.order.bookings.iter();
             bookings.extend(all.filter(|it| (it.purchase() == purchase) == is_own).map(|it| it.id));
@@ -124,14 +127,16 @@ impl Change {
         bookings: &[HoldId],
         reduces: impl Fn(Kind) -> bool,
     ) -> Vec<i64> {
-        let (ledger, mut parts) = (&self.order.ledger, vec![0; bookings.len()]);
+        let ledger = &self.order.ledger;
+        let mut parts = vec![0; bookings.len()];
         for may_grow in [false, true] {
             for (&booking, part) in bookings.iter().zip(&mut parts) {
                 let room = ledger.sum(booking, Some(payment), &reduces);
                 let present = -ledger.balance(kind.of(booking), payment);
                 let most = if may_grow { room } else { room.min(present) };
                 let more = (most - *part).clamp(0, left);
-                (*part, left) = (*part + more, left - more);
+                *part = *part + more;
+                left = left - more;
             }
         }
         parts[0] += left;

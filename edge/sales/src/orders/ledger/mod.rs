@@ -217,7 +217,8 @@ impl Order {
     /// The oldest payment comes first. Disputed ones come last, so that a refund falls on the money
     /// that the bank takes, and what stays is money that the seller has.
     pub(super) fn funds(&self, accounts: &[Account]) -> Funds {
-        let (mut funds, mut payments) = (VecDeque::new(), Vec::from_iter(&self.payments));
+        let mut funds = VecDeque::new();
+        let mut payments = Vec::from_iter(&self.payments);
         payments.sort_by_key(|payment| payment.is_disputed() || payment.settled().charged_back > 0);
         for payment in payments {
             let all =
@@ -233,7 +234,8 @@ impl Change {
     pub(super) fn post(&mut self, payment_id: PaymentId, from: Account, to: Account, amount: i64) {
         let (source, target) = if amount < 0 { (to, from) } else { (from, to) };
         if amount != 0 {
-            let (amount, created_at) = (amount.abs(), self.now);
+            let amount = amount.abs();
+            let created_at = self.now;
             self.order.ledger.push(Entry { payment_id, source, target, amount, created_at });
         }
     }

@@ -86,7 +86,8 @@ impl Change {
         let sellers = Vec::from_iter(refunds.iter().map(|refund| seller(refund).ok()));
         let mut offsets = Vec::from_iter(refunds.iter().map(|refund| refund.goodwill_offset));
         for (refund, seller) in refunds.iter().zip(&sellers) {
-            let (payment, booking) = (refund.payment_id, refund.booking_id);
+            let payment = refund.payment_id;
+            let booking = refund.booking_id;
             let (target, mut goodwill) = match (refund.kind, refund.state) {
                 (RefundKind::Goodwill, RefundState::Withheld) => continue,
                 (RefundKind::Goodwill, _) => (Kind::Owed, refund.amount),
@@ -95,7 +96,8 @@ impl Change {
             };
             for (offset, _) in offsets.iter_mut().zip(&sellers).filter(|it| it.1 == seller) {
                 let used = goodwill.min(*offset);
-                (goodwill, *offset) = (goodwill - used, *offset - used);
+                goodwill = goodwill - used;
+                *offset = *offset - used;
             }
             self.post(payment, Kind::Goodwill.of(booking), target.of(booking), goodwill);
             self.post(
@@ -146,15 +148,16 @@ impl Change {
         let mut sources = Vec::from_iter(sources.iter_mut().filter(fits));
         sources.sort_by_cached_key(|it| {
             let paid_for = self.order.lead(self.order.purchase_of(it.payment));
-            let (is_shared, is_own) =
-                (paid_for.exchange.is_none(), Some(it.payment) == booking.payment_id);
+            let is_shared = paid_for.exchange.is_none();
+            let is_own = Some(it.payment) == booking.payment_id;
             let is_sellers = !is_shared && paid_for.tenant_id == booking.tenant_id;
             let is_prepayment = is_own && account.kind == Kind::Prepaid;
             Reverse((is_prepayment, it.seller.is_some(), is_sellers, is_shared, is_own))
         });
         for source in sources {
             let amount = source.amount.clamp(0, due);
-            (source.amount, due) = (source.amount - amount, due - amount);
+            source.amount = source.amount - amount;
+            due = due - amount;
             self.post(source.payment, Kind::Provider.of(booking.id), account, amount);
         }
     }
@@ -168,7 +171,8 @@ impl Change {
                 let places = Booking { quantity: 0, amount, ..booking.clone() };
                 self.post(payment, Kind::Provider.of(*id), Kind::Owed.of(*id), amount);
                 self.make_due(self.new_refund(payment, &places, SHORT));
-                (left, *debt) = (left - amount, *debt - amount);
+                left = left - amount;
+                *debt = *debt - amount;
             }
         }
     }

@@ -30,7 +30,8 @@ impl Trip<'_> {
         }
         for class in wanted {
             if let Some(error) = refusal(self.restore_class(class).await)? {
-                let (id, name) = (self.id, &class.name);
+                let id = self.id;
+                let name = &class.name;
                 findings.unresolved(format!("trip {id}: set the class {name} again: {error}"));
             }
         }

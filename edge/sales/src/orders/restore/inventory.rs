@@ -85,13 +85,15 @@ pub(super) async fn settle(
 /// all trips are searched.
 #[base::boxed]
 pub(super) async fn compare(app: &App, payments: &mut [Unknown]) -> Result<Inventory> {
-    let (mut orders, mut counts) = (HashMap::new(), BTreeMap::<OrderId, usize>::new());
+    let mut orders = HashMap::new();
+    let mut counts = BTreeMap::<OrderId, usize>::new();
     for order in payments.iter().filter_map(|it| it.statement.intent.order) {
         orders.extend(order.holds().map(|hold| (hold, order)));
         *counts.entry(order).or_default() += 1;
     }
     let request = pb::ListHoldsRequest { page_size: 1000, ..Default::default() };
-    let (mut holds, mut found) = (app.cluster.client.list_holds(request), Inventory::default());
+    let mut holds = app.cluster.client.list_holds(request);
+    let mut found = Inventory::default();
     while let Some(hold) = holds.try_next().await? {
         if !hold.split_of.is_empty() || !users::is_own_id(&app.store, &hold.buyer_id).await? {
             continue;
@@ -105,7 +107,8 @@ pub(super) async fn compare(app: &App, payments: &mut [Unknown]) -> Result<Inven
     let exchanged = found.others.iter().filter_map(exchanges::origin);
     let exchanged = Vec::from_iter(exchanged.filter_map(|origin| orders.get(&origin)));
     for Unknown { statement, doubt, .. } in payments {
-        let (intent, kept) = (&statement.intent, statement.kept());
+        let intent = &statement.intent;
+        let kept = statement.kept();
         if doubt.is_some() || kept == 0 {
             continue;
         }
@@ -141,7 +144,9 @@ async fn use_of(app: &App, order: OrderId, holds: &[Hold]) -> Result<Option<&'st
     // The first booking is the first to be archived.
     let mut has_first = false;
     for hold in holds {
-        let (client, trip, id) = (&app.cluster.client, hold.trip_id.parse()?, id(hold)?);
+        let client = &app.cluster.client;
+        let trip = hold.trip_id.parse()?;
+        let id = id(hold)?;
         let is_bundled = !hold.bundle_trip_id.is_empty();
         has_first |= is_bundled || order.successive_holds().any(|own| own == id);
         if is_bundled
@@ -188,7 +193,8 @@ async fn release_refunded(app: &App, hold: &Hold) -> Result<Finding> {
 
 /// Does nothing if the booking has had an issue.
 async fn open_issue(app: &App, hold: &Hold) -> Result<()> {
-    let (name, origin) = (name(hold)?, exchanges::origin(hold));
+    let name = name(hold)?;
+    let origin = exchanges::origin(hold);
     let id = ids::derive(&["issue", &name, &hold.granted_at_ms.to_string()]).to_string();
     if issues::find(&app.store, &id).await?.is_some() {
         return Ok(());

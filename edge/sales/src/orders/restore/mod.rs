@@ -105,7 +105,8 @@ pub async fn preview(app: &App) -> Result<Reconciliation> {
         inventory::compare(app, &mut unknown).await?;
     }
     for unknown::Unknown { statement, doubt, is_dismissed } in unknown {
-        let (id, kept) = (&statement.intent.id, statement.kept());
+        let id = &statement.intent.id;
+        let kept = statement.kept();
         let amount = base::money::format(kept, &statement.intent.currency)?;
         match doubt {
             _ if kept == 0 || is_dismissed => {}
@@ -130,7 +131,8 @@ async fn hold_counter_debts(app: &App) -> Result<()> {
 
 /// Tries each blocked trip once.
 async fn repair_all(app: &App, report: &mut Reconciliation) -> Result<()> {
-    let (gate, mut shards) = (app.cluster.gate(), BTreeMap::<u32, Vec<TripId>>::new());
+    let gate = app.cluster.gate();
+    let mut shards = BTreeMap::<u32, Vec<TripId>>::new();
     for trip in blocked::list(&app.store).await? {
         shards.entry(app.cluster.client.shard_of(&trip).get()).or_default().push(trip);
     }
@@ -149,7 +151,8 @@ async fn repair_all(app: &App, report: &mut Reconciliation) -> Result<()> {
 }
 
 async fn repair_shard(app: &App, gate: &Gate, shard: u32, trips: Vec<TripId>) -> Findings {
-    let (mut findings, mut unseen) = (Findings::default(), Unseen::new(shard, None));
+    let mut findings = Findings::default();
+    let mut unseen = Unseen::new(shard, None);
     for trip in trips {
         if let Err(error) = unseen.catch_up(app, app.cluster.current()).await {
             findings.still_blocked(&format!("the trips of shard {shard}"), &error);

@@ -43,7 +43,8 @@ impl Places {
     /// One entry, unless the hold is split.
     pub(super) fn of_segments(hold: &pb::GetHoldResponse) -> Result<Vec<Self>> {
         let later = hold.segments.iter().skip(1).map(|segment| {
-            let (seats, legs) = (segment.seats.clone(), segment.legs);
+            let seats = segment.seats.clone();
+            let legs = segment.legs;
             Self::of_hold(&pb::GetHoldResponse { seats, legs, ..Default::default() })
         });
         std::iter::once(Self::of_hold(hold)).chain(later).collect()
@@ -147,7 +148,8 @@ impl<'a> Obstacles<'a> {
     async fn clear_zone(&self, places: &Places, findings: &mut Findings) -> Result<()> {
         let trip = self.trip;
         let competes = |zone: &str, legs: Option<pb::Legs>| {
-            let (legs, own) = (legs.unwrap_or_default(), places.legs);
+            let legs = legs.unwrap_or_default();
+            let own = places.legs;
             zone == places.zone && legs.from < own.to().into() && legs.to > own.from().into()
         };
         let (_, mut holds) = trip.app.cluster.trip_with_holds(trip.id).await?;

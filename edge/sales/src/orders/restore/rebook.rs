@@ -91,7 +91,8 @@ impl Rebooking<'_> {
 
     /// Repeats the confirm and the partial cancellations of a hold that the cluster has.
     async fn confirm(&mut self, booking: &Booking, sold_at: u64) -> Result<()> {
-        let (trip, id) = (self.trip, booking.hold());
+        let trip = self.trip;
+        let id = booking.hold();
         let Some(hold) = trip.hold(id).await?.filter(|it| booking.owns(it)) else { return Ok(()) };
         let places = Places::of_hold(&hold)?;
         if hold.state() == HoldState::Expired {
@@ -126,8 +127,8 @@ impl Rebooking<'_> {
         if is_newer || is_split || hold.state() != HoldState::Confirmed || !booking.owns(&hold) {
             return Ok(false);
         }
-        let (give, take) =
-            (without(&hold.seats, &booking.seats), without(&booking.seats, &hold.seats));
+        let give = without(&hold.seats, &booking.seats);
+        let take = without(&booking.seats, &hold.seats);
         let mut has_moved = false;
         for (give, take) in give.into_iter().zip(take) {
             let places = Places { seats: vec![take.clone()], ..Places::of_hold(&hold)? };
@@ -200,7 +201,9 @@ impl Rebooking<'_> {
     }
 
     fn hold(&self, booking: &Booking, places: &Places, ttl: Option<Duration>) -> Result<HoldWith> {
-        let (trip, id, legs) = (self.trip.id, booking.hold(), Some(places.legs));
+        let trip = self.trip.id;
+        let id = booking.hold();
+        let legs = Some(places.legs);
         let buyer = booking.user_id.parse()?;
         Ok(if places.seats.is_empty() {
             let hold = HoldQuantity::new(trip, &places.zone, places.quantity);
@@ -222,7 +225,8 @@ impl Rebooking<'_> {
 
     /// Holds the places, and confirms them if they are paid. Returns the refusal, if any.
     async fn grant(&self, booking: &Booking, hold: HoldWith) -> Result<Option<Error>> {
-        let (trip, id) = (self.trip, booking.hold());
+        let trip = self.trip;
+        let id = booking.hold();
         let hold = as_booked(hold, booking, &self.target.definition.trip);
         let hold = hold.entitlements(entitlements(booking, self.kept_attributes(booking)));
         let hold = hold.after_close(self.is_closed);
@@ -265,11 +269,14 @@ pub(super) fn segments(
         let legs = Legs::new(from, to).ok()?;
         Some(Places { seats: seats.to_vec(), zone: whole.zone.clone(), legs, ..*whole })
     };
-    let (mut all, mut seats, mut from) = (Vec::new(), &whole.seats, whole.legs.from());
+    let mut all = Vec::new();
+    let mut seats = &whole.seats;
+    let mut from = whole.legs.from();
     for change in &booking.seat_changes {
         let to = find_stop(trip, &change.stop_name, change.stop)?;
         all.push(part(seats, from, to)?);
-        (seats, from) = (&change.seats, to);
+        seats = &change.seats;
+        from = to;
     }
     all.push(part(seats, from, whole.legs.to())?);
     Some(all)

@@ -92,7 +92,9 @@ impl Repair<'_> {
     }
 
     async fn decide(&self, present: Option<Definition>) -> Result<Decision> {
-        let (Trip { app, gate, id }, show, now) = (self.trip, &self.show, Time::now());
+        let Trip { app, gate, id } = self.trip;
+        let show = &self.show;
+        let now = Time::now();
         let is_over = Ride::new(show, 0, show.terms.leg_count(), &app.config).is_over(now);
         // The cluster may have archived a trip whose repair was interrupted.
         if let Some(target) = blocked::target(&app.store, id).await?
@@ -104,12 +106,15 @@ impl Repair<'_> {
         let is_booked = bookings.iter().any(|it| self.is_paid(it) && !it.ride.has_started(now));
         let stored = definitions::find(&app.store, &show.id).await?;
         let first = definitions::first_incarnation(&app.store, &show.id).await?;
-        let (history, unseen) = (gate.history, &self.unseen);
+        let history = gate.history;
+        let unseen = &self.unseen;
         Ok(Evidence { history, show, first, stored, present, unseen, is_over, is_booked }.decide())
     }
 
     async fn restore(&mut self, target: &Target, present: Option<Definition>) -> Result<()> {
-        let (trip, app, wanted) = (self.trip, self.trip.app, &target.definition);
+        let trip = self.trip;
+        let app = self.trip.app;
+        let wanted = &target.definition;
         let found = present.as_ref().map(|it| it.trip.incarnation);
         let is_defined = found == target.incarnation.or(found)
             && present.is_some_and(|present| trip::is_defined_as(&present, wanted));
@@ -191,7 +196,8 @@ impl Repair<'_> {
         for row in &lacking {
             by_buyer.entry(&row.user_id).or_default().push(row);
         }
-        let (mut surplus, mut intact) = (Vec::new(), HashSet::new());
+        let mut surplus = Vec::new();
+        let mut intact = HashSet::new();
         for hold in self.trip.app.cluster.trip_with_holds(self.trip.id).await?.1 {
             let id = HoldId::from_slice(&hold.hold_id)?;
             let row = rows.get(&id).copied();
@@ -223,7 +229,8 @@ impl Repair<'_> {
 
     async fn rebook(&mut self, target: &Target) -> Result<()> {
         self.release_surplus().await?;
-        let (trip, mut rows) = (self.trip, self.bookings().await?);
+        let trip = self.trip;
+        let mut rows = self.bookings().await?;
         let mut live = Vec::new();
         for row in &mut rows {
             // The cluster forgets a cancelled booking after a day.
@@ -277,7 +284,8 @@ impl Repair<'_> {
         if !booking.is_bundled() {
             return Ok(());
         }
-        let (trip, id) = (self.trip, booking.hold());
+        let trip = self.trip;
+        let id = booking.hold();
         // The cluster refuses this if the part is confirmed, or is being confirmed.
         refusal(trip.call(|client| client.release(Release::new(trip.id, id))).await)?;
         match trip.hold(id).await?.map(|hold| hold.state()) {
@@ -322,8 +330,8 @@ impl Repair<'_> {
 
     /// Ends a booking that has no places, unless its passengers may be on board.
     async fn give_up(&mut self, booking: &Booking) -> Result<()> {
-        let (id, mut locked) =
-            (booking.id, Locked::begin(self.trip.app, booking.order_id()).await?);
+        let id = booking.id;
+        let mut locked = Locked::begin(self.trip.app, booking.order_id()).await?;
         let change = &mut locked.change;
         let booking = change.order.booking(id)?.clone();
         let is_used = change.order.tickets_of(id).any(|it| it.state == TicketState::Used);
@@ -354,7 +362,8 @@ impl Repair<'_> {
 
     /// Bookings of other clients end only with an operator's consent.
     async fn delete(&mut self) -> Result<()> {
-        let (trip, id) = (self.trip, self.trip.id);
+        let trip = self.trip;
+        let id = self.trip.id;
         trip.call(|it| it.set_sale(SetSale::new(id, pb::SaleAction::Freeze))).await?;
         self.release_surplus().await?;
         let (_, holds) = trip.app.cluster.trip_with_holds(id).await?;

@@ -98,7 +98,8 @@ impl LostRide {
     }
 
     async fn book(&self, trip: Trip<'_>) -> Result<()> {
-        let (id, hold) = (self.booking.hold(), self.hold.clone());
+        let id = self.booking.hold();
+        let hold = self.hold.clone();
         let held = trip.call(|client| client.send(hold)).await.map(drop);
         if held.as_ref().is_err_and(|error| NOT_ON_SALE.iter().any(|&code| error.is(code))) {
             // The cluster repeats its refusal for this id, so the next attempt needs another.

@@ -150,7 +150,8 @@ impl<'a> Trip<'a> {
         for pb::Move { hold, unfit_reason, .. } in plan.moves {
             let hold = hold.unwrap_or_default();
             if !unfit_reason.is_empty() && hold.state() == pb::HoldState::Confirmed {
-                let (trip, id) = (self.id, HoldId::from_slice(&hold.hold_id)?);
+                let trip = self.id;
+                let id = HoldId::from_slice(&hold.hold_id)?;
                 findings.unresolved(format!("trip {trip}: booking {id} has ended: {unfit_reason}"));
             }
         }
@@ -162,7 +163,8 @@ impl<'a> Trip<'a> {
         wanted: &Definition,
         findings: &mut Findings,
     ) -> Result<()> {
-        let (present, trip) = (self.definition().await?, &wanted.trip);
+        let present = self.definition().await?;
+        let trip = &wanted.trip;
         // An update clears the expected times of the stops whose planned times it changes.
         let mut is_restored = present.layout == wanted.layout;
         if present.trip.stops != trip.stops {
@@ -180,7 +182,8 @@ impl<'a> Trip<'a> {
         }
         for channel in &trip.channels {
             if let Some(error) = refusal(self.set_channel(channel.clone()).await)? {
-                let (id, name) = (self.id, &channel.name);
+                let id = self.id;
+                let name = &channel.name;
                 findings.unresolved(format!("trip {id}: set the channel {name} again: {error}"));
             }
         }
@@ -188,7 +191,8 @@ impl<'a> Trip<'a> {
     }
 
     pub(super) async fn resume_sale(self, wanted: &Definition) -> Result<()> {
-        let (present, trip) = (self.read(TripView::default()).await?, &wanted.trip);
+        let present = self.read(TripView::default()).await?;
+        let trip = &wanted.trip;
         self.update(pb::TripUpdate {
             title: Some(trip.title.clone()),
             rules: trip.rules,
@@ -236,7 +240,8 @@ fn without_limits(rules: pb::SaleRules) -> pb::SaleRules {
 
 /// Whether the two differ in nothing that a repair would set.
 pub(super) fn is_defined_as(present: &Definition, wanted: &Definition) -> bool {
-    let (a, b) = (&present.trip, &wanted.trip);
+    let a = &present.trip;
+    let b = &wanted.trip;
     (&a.title, &a.stops, a.rules, &a.channels) == (&b.title, &b.stops, b.rules, &b.channels)
         && (a.source, &a.source_key) == (b.source, &b.source_key)
         && (a.frozen, a.closed, a.cancelled) == (b.frozen, b.closed, b.cancelled)
@@ -262,7 +267,8 @@ fn updates(present: &Definition, wanted: &Definition) -> Vec<pb::TripUpdate> {
         let names = layout.zones.iter().map(|zone| zone.name.clone());
         Vec::from_iter(names.filter(|name| other.zones.iter().all(|zone| zone.name != *name)))
     };
-    let (old, new) = (&present.layout, &wanted.layout);
+    let old = &present.layout;
+    let new = &wanted.layout;
     let renamed = only_in(old, new).into_iter().zip(only_in(new, old));
     let renamed =
         Vec::from_iter(renamed.map(|(old_zone, new_zone)| pb::ZoneMapping { old_zone, new_zone }));

@@ -39,7 +39,9 @@ pub(super) async fn reduced(
     app: &App,
     holds: Vec<&pb::GetHoldResponse>,
 ) -> Result<HashSet<HoldId>> {
-    let (client, mut starts, mut found) = (&app.cluster.client, BTreeMap::new(), HashSet::new());
+    let client = &app.cluster.client;
+    let mut starts = BTreeMap::new();
+    let mut found = HashSet::new();
     for hold in holds {
         let start = starts.entry(client.shard_of(&hold.trip_id.parse()?).get()).or_insert(u64::MAX);
         *start = hold.granted_at_ms.min(*start);

@@ -53,7 +53,8 @@ impl External {
     }
 
     pub(super) async fn create(&self, payment: &Payment) -> Result<Intent> {
-        let (id, order) = (payment.id, payment.booking_id);
+        let id = payment.id;
+        let order = payment.booking_id;
         let body = json!({
             "idempotency_key": payment.provider_key(),
             "order_id": order,
@@ -110,7 +111,9 @@ impl External {
 
     pub(super) async fn activity(&self, since: Time) -> Result<Activity> {
         let first = format!("/payments?changed_since={}", since.unix_s().max(0));
-        let (mut all, mut seen, mut path) = (Activity::default(), HashSet::new(), first.clone());
+        let mut all = Activity::default();
+        let mut seen = HashSet::new();
+        let mut path = first.clone();
         loop {
             let Page { payments, next_cursor } = self.call::<Page>(&path, None).await?;
             let seen_before = seen.len();

@@ -61,9 +61,11 @@ impl Stripe {
     /// Takes one request, unless the payment has disputes or refunds.
     pub(super) async fn statement(&self, id: &str) -> Result<Statement> {
         let found = self.api.get(&format!("payment_intents/{id}?{WITH_CHARGE}")).await?;
-        let (has_disputes, has_refunds) = (found.may_have_disputes(), found.may_have_refunds());
-        let (intent, mut refunds, mut disputes) =
-            (found.into_intent(&self.deployment), vec![], vec![]);
+        let has_disputes = found.may_have_disputes();
+        let has_refunds = found.may_have_refunds();
+        let intent = found.into_intent(&self.deployment);
+        let mut refunds = vec![];
+        let mut disputes = vec![];
         if intent.is_captured() && has_disputes {
             disputes = self.disputes(Some(id), Time(0)).await?;
         }
@@ -116,7 +118,8 @@ impl Stripe {
     }
 
     pub(super) async fn activity(&self, since: Time) -> Result<Activity> {
-        let (mut all, earlier) = (Activity::default(), since.minus_s(REFUND_FAILURE_WINDOW_S));
+        let mut all = Activity::default();
+        let earlier = since.minus_s(REFUND_FAILURE_WINDOW_S);
         for object in self.api.list("payment_intents", None, since).await? {
             all.intents.push(object.into_intent(&self.deployment));
         }

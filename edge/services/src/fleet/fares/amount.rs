@@ -32,7 +32,9 @@ pub(super) fn without_currency(text: &str, currency: Currency) -> String {
 /// The parts before and after the decimal separator.
 fn split(text: &str, places: usize) -> Result<(&str, &str), String> {
     let Some(at) = text.rfind(['.', ',']) else { return Ok((text, "")) };
-    let (whole, separator, fraction) = (&text[..at], &text[at..=at], &text[at + 1..]);
+    let whole = &text[..at];
+    let separator = &text[at..=at];
+    let fraction = &text[at + 1..];
     let may_be_thousands = (1..=3).contains(&whole.len())
         && !whole.starts_with('0')
         && fraction.len() == 3

@@ -106,7 +106,8 @@ impl Reader<'_> {
         // A list comes first, because a title that names two stops looks like a grid's header.
         for find_header in [Self::list_header, Self::grid_header] {
             for separator in sheet::SEPARATORS {
-                let (mut rows, mut unused) = (sheet::rows(text, separator), Unused::default());
+                let mut rows = sheet::rows(text, separator);
+                let mut unused = Unused::default();
                 for _ in 0..MAX_HEADER_ROW {
                     let Some(row) = rows.next() else { break };
                     if let Some(header) = find_header(self, row.clone())? {
@@ -129,9 +130,11 @@ impl Reader<'_> {
             found.next().map_or(Ok(first), |at| Err(row.invalid_cell(at, "repeats a column")))
         };
         let (Some(from), Some(to)) = (column(FROM)?, column(TO)?) else { return Ok(None) };
-        let (zone, currency) = (column(ZONE)?, column(CURRENCY)?);
+        let zone = column(ZONE)?;
+        let currency = column(CURRENCY)?;
         let mut fares = Vec::from_iter(column(FARE)?.map(|at| (at, None)));
-        let (has_default, known) = (!fares.is_empty(), [Some(from), Some(to), zone, currency]);
+        let has_default = !fares.is_empty();
+        let known = [Some(from), Some(to), zone, currency];
         let mut ignored = Vec::new();
         for (at, name) in names.iter().enumerate() {
             if name.contains(['$', '€', '£', '¥']) {
@@ -237,7 +240,8 @@ impl Reader<'_> {
         let mut free = self.fares.iter().filter(|(ride, fare)| ride.0 < ride.1 && fare.0 == 0);
         free.find_map(|(&(from, to, zone), (_, line))| {
             let (_, other) = self.fares.get(&(to, from, zone)).filter(|fare| fare.0 > 0)?;
-            let (from, to) = (self.stops.all[from], self.stops.all[to]);
+            let from = self.stops.all[from];
+            let to = self.stops.all[to];
             Some(format!(
                 "line {line}: {from} to {to} is free, but line {other} has a price for the \
                  opposite direction; leave unused cells empty"
@@ -248,7 +252,8 @@ impl Reader<'_> {
     fn add(&mut self, row: &Row, ride: Ride, amount: u32) -> Result<()> {
         let (earlier, line) = *self.fares.entry(ride).or_insert((amount, row.line));
         if earlier != amount {
-            let (from, to) = (self.stops.all[ride.0], self.stops.all[ride.1]);
+            let from = self.stops.all[ride.0];
+            let to = self.stops.all[ride.1];
             return Err(row.invalid(&format!("{from} to {to} has another fare in line {line}")));
         }
         self.count(row)
@@ -289,7 +294,8 @@ struct Names<'a> {
 
 impl<'a> Names<'a> {
     fn new(names: impl Iterator<Item = &'a String>, unknown: &'static str) -> Self {
-        let (all, mut by_key) = (Vec::from_iter(names), HashMap::<_, Vec<_>>::new());
+        let all = Vec::from_iter(names);
+        let mut by_key = HashMap::<_, Vec<_>>::new();
         for (index, name) in all.iter().enumerate() {
             by_key.entry(key(name)).or_default().push(index);
         }

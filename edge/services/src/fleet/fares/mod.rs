@@ -95,11 +95,13 @@ fn amounts<'a>(table: &'a FareTable, currency: &str) -> Amounts<'a> {
 /// Whether the `new` table has a new fare of zero, or drops a fare that took precedence over one.
 async fn adds_free_fares(tx: &mut Transaction, route: &str, new: &FareTable) -> Result<bool> {
     let old = FareTable::find(&mut **tx, route).await?.unwrap_or_default();
-    let (before, after) = (amounts(&old, &new.currency), amounts(new, &new.currency));
+    let before = amounts(&old, &new.currency);
+    let after = amounts(new, &new.currency);
     if after.iter().any(|(ride, &amount)| amount == 0 && before.get(ride) != Some(&0)) {
         return Ok(true);
     }
-    let (before, after) = (amounts(&old, &old.currency), amounts(new, &old.currency));
+    let before = amounts(&old, &old.currency);
+    let after = amounts(new, &old.currency);
     let mut uses_trip_prices = false;
     for ((from, to, zone), amount) in before {
         let replacement = after.get(&(from, to, zone)).or(after.get(&(from, to, None))).copied();

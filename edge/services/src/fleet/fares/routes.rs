@@ -129,7 +129,8 @@ async fn import_fare_table(
     file: Bytes,
 ) -> Result<Data<ImportedFareTable>> {
     let mut table = read(&app.store, &staff.org, &id).await?;
-    let (zones, shop) = (known_zones(&app.store, &staff.org, &table).await?, app.clone());
+    let zones = known_zones(&app.store, &staff.org, &table).await?;
+    let shop = app.clone();
     table.currency = query.currency.unwrap_or(table.currency);
     let dry_run = query.dry_run == Some(true);
     let parse = move || {

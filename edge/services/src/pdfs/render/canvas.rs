@@ -148,7 +148,8 @@ fn fit(fonts: &Fonts, text: &str, width: f32, style: Style) -> (Vec<Line>, f32) 
 
 /// Splits into lines of similar length: at a space if one is near, else between two letters.
 pub(crate) fn split(text: &str, count: usize) -> Vec<&str> {
-    let (mut lines, mut rest) = (Vec::new(), text);
+    let mut lines = Vec::new();
+    let mut rest = text;
     for remaining in (2..=count).rev() {
         let target = rest.len() / remaining;
         let nearest = |is_break: fn(char) -> bool| {

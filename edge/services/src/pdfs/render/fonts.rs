@@ -44,7 +44,8 @@ pub(in crate::pdfs) struct Fonts {
 
 impl Fonts {
     pub(in crate::pdfs) fn load(settings: &config::tickets::Tickets) -> Result<Self> {
-        let (mut faces, mut hasher) = (Vec::new(), Xxh3::new());
+        let mut faces = Vec::new();
+        let mut hasher = Xxh3::new();
         let main = settings.font.iter().map(|path| Some(("edge.tickets.font", path)));
         let fallbacks = settings.fallback_fonts.iter();
         let fallbacks = fallbacks.map(|path| Some(("edge.tickets.fallback_fonts", path)));

@@ -91,7 +91,8 @@ fn heading(canvas: &mut Canvas<'_>, content: &Content, number: u32) {
 }
 
 fn itinerary(canvas: &mut Canvas<'_>, content: &Content) {
-    let (top, half) = (116.0, (INNER - GAP) / 2.0);
+    let top = 116.0;
+    let half = (INNER - GAP) / 2.0;
     let when = |canvas: &mut Canvas<'_>, call: &Call, left: f32| {
         canvas.text(&call.time, [left, top + 37.0], half, Style { height: 18.0, ..VALUE });
         let style = Style { size: 10.0, height: 14.0, ..LABEL };

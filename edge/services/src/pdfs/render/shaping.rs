@@ -95,7 +95,8 @@ fn group<K: Copy + PartialEq>(
     mut key: K,
     key_of: impl Fn(K, char) -> K,
 ) -> Vec<(K, &str)> {
-    let (mut parts, mut start) = (Vec::new(), 0);
+    let mut parts = Vec::new();
+    let mut start = 0;
     for (at, character) in text.char_indices() {
         let next = key_of(key, character);
         if next != key && at > start {
@@ -120,7 +121,8 @@ fn run(face: &Face, text: &str, is_rtl: bool) -> Run {
     let end_of = |start: usize| starts.iter().copied().filter(|&next| next > start).min();
     let em = |units: i32| units as f32 / face.pdf.units_per_em();
     let glyphs = buffer.glyph_infos().iter().zip(buffer.glyph_positions()).map(|(info, at)| {
-        let (id, start) = (GlyphId::new(info.glyph_id), info.cluster as usize);
+        let id = GlyphId::new(info.glyph_id);
+        let start = info.cluster as usize;
         let range = start..end_of(start).unwrap_or(text.len());
         KrillaGlyph::new(id, em(at.x_advance), em(at.x_offset), em(at.y_offset), 0.0, range, None)
     });

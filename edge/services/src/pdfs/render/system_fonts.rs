@@ -62,7 +62,8 @@ fn open(path: &Path) -> Option<Arc<Face>> {
 
 fn collect(directory: &Path, depth: u8, paths: &mut Vec<PathBuf>) {
     for entry in directory.read_dir().into_iter().flatten().flatten() {
-        let (path, name) = (entry.path(), entry.file_name().to_string_lossy().to_lowercase());
+        let path = entry.path();
+        let name = entry.file_name().to_string_lossy().to_lowercase();
         // Colour fonts consist of bitmaps, and the last resort font of boxes.
         let is_usable = [".ttf", ".otf", ".ttc"].iter().any(|ending| name.ends_with(ending))
             && !["color", "lastresort"].iter().any(|word| name.contains(word));

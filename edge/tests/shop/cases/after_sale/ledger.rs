@@ -24,8 +24,10 @@ fn each_amount_keeps_its_payment_and_seller() -> Result<()> {
 }
 
 async fn a_seller_refunds_and_sees_only_its_share(app: &TestApp) -> Result<()> {
-    let (a, b) = (Theatre::open(app, json!({})).await?, Theatre::open(app, json!({})).await?);
-    let (first, second) = (a.show(5, 2000).await?, a.show(6, 2000).await?);
+    let a = Theatre::open(app, json!({})).await?;
+    let b = Theatre::open(app, json!({})).await?;
+    let first = a.show(5, 2000).await?;
+    let second = a.show(6, 2000).await?;
     let trips = [first.seats(&["1A", "1B"]), b.usual.seats(&["1A", "1B"])];
     let order = Purchase::through(app, "journeys", json!({"trips": trips})).await?;
     let id = &order.booking.id;
@@ -50,7 +52,8 @@ async fn a_chargeback_of_one_payment_sends_no_other(app: &TestApp) -> Result<()>
         [(10_000, [(10_000, 0), (100, 100)]), (100, [(100, 100), (10_000, 0)])]
     {
         let theatre = Theatre::open(app, json!({"refundable": false})).await?;
-        let (old, new) = (theatre.show(5, first_price).await?, theatre.show(6, 10_100).await?);
+        let old = theatre.show(5, first_price).await?;
+        let new = theatre.show(6, 10_100).await?;
         let order = Purchase::new(app, old.seats(&["1A"])).await?;
         let booking = order.replace(&order.booking.id, &[1], &new).await?;
         theatre.org.scan(&new, &order.buyer.tickets(&booking.id).await?[0].code).await?.ok()?;
@@ -167,7 +170,8 @@ async fn the_export_and_the_totals_agree_by_method(app: &TestApp) -> Result<()> 
 }
 
 async fn the_export_has_money_without_tickets(app: &TestApp) -> Result<()> {
-    let (theatre, buyer) = (Theatre::open(app, json!({})).await?, app.buyer().await?);
+    let theatre = Theatre::open(app, json!({})).await?;
+    let buyer = app.buyer().await?;
     let booking = buyer.reserve(theatre.usual.seats(&["1A"])).await?;
     let payment = buyer.start_payment(&booking.id).await?;
     buyer.finish_payment(&payment, "delay").await?;

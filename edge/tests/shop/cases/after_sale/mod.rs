@@ -29,13 +29,15 @@ struct Theatre {
 
 impl Theatre {
     async fn open(app: &TestApp, policy: Value) -> Result<Self> {
-        let (org, slug) = (Org::create(app).await?, app.unique("play"));
+        let org = Org::create(app).await?;
+        let slug = app.unique("play");
         let body = json!({"slug": slug, "name": "Play", "max_per_user": 9});
         org.staff.post("catalog/events", body).await?.ok()?;
         let event = format!("catalog/events/{slug}");
         org.staff.put(&format!("{event}/refund-policy"), policy).await?.ok()?;
         let show = |hour, amount| add_show(&org, &event, hour, amount);
-        let (cheap, usual) = (show(12, 1000).await?, show(16, 2000).await?);
+        let cheap = show(12, 1000).await?;
+        let usual = show(16, 2000).await?;
         let dear = show(20, 3000).await?;
         Ok(Self { org, event, cheap, usual, dear })
     }

@@ -57,8 +57,8 @@ async fn standing_places_are_freed_exactly(app: &TestApp) -> Result<()> {
 }
 
 async fn goodwill_is_limited_to_what_was_paid(app: &TestApp) -> Result<()> {
-    let (theatre, other) =
-        (Theatre::open(app, json!({})).await?, Theatre::open(app, json!({})).await?);
+    let theatre = Theatre::open(app, json!({})).await?;
+    let other = Theatre::open(app, json!({})).await?;
     let trips = [theatre.usual.seats(&["1A", "1B"]), other.dear.seats(&["1A"])];
     let order = Purchase::through(app, "journeys", json!({"trips": trips})).await?;
     let refund = |amount: i64| theatre.act(&order.booking.id, "refunds", json!({"amount": amount}));
@@ -112,7 +112,8 @@ async fn only_staff_return_after_the_deadline(app: &TestApp) -> Result<()> {
     app.advance_to(at(1, "13:55")).await?;
     order.give_back(&[1]).await?.ok()?;
     app.advance_to(at(1, "14:01")).await?;
-    let (id, request) = (&order.booking.id, tickets(&order.booking.id, &[2]));
+    let id = &order.booking.id;
+    let request = tickets(&order.booking.id, &[2]);
     let overriding = with(request.clone(), "override_policy", true);
     for refusal in [
         order.give_back(&[2]).await?,

@@ -79,7 +79,8 @@ async fn risk_rules_see_an_exchange(app: &TestApp) -> Result<()> {
         [("deny", "", 50_000), ("review", "reject", 50_000), ("review", "approve", 0)]
     {
         let theatre = Theatre::open(app, json!({})).await?;
-        let (staff, buyer) = (&theatre.org.staff, app.buyer().await?);
+        let staff = &theatre.org.staff;
+        let buyer = app.buyer().await?;
         let rule = json!({"name": "Large", "when": "amount > 5000", "decision": action});
         staff.put("operator/fraud", json!({"rules": [rule]})).await?.ok()?;
         let free = buyer.reserve(theatre.show(5, 0).await?.seats(&["1A"])).await?.id;

@@ -38,7 +38,8 @@ type Results = BTreeMap<String, BTreeMap<String, u32>>;
 
 #[test]
 fn random_carts_check_out_what_the_buyer_saw() -> Result<()> {
-    let (seeds, mut results) = (super::seeds()?, Results::new());
+    let seeds = super::seeds()?;
+    let mut results = Results::new();
     for batch in seeds.chunks(super::SEEDS_PER_APP) {
         for (action, result) in app::run(async |app| run(app, batch).await)? {
             let kind = action.split(' ').next().unwrap_or_default().to_owned();

@@ -19,7 +19,8 @@ impl World<'_> {
             let places = cart.places.iter().cloned();
             (sorted(places.map(|it| (it.id, it.seat, it.ticket_type, it.price))), cart.total)
         };
-        let (charged, seen) = (self.verified(&reply.data).await?, &self.tabs[tab].cart);
+        let charged = self.verified(&reply.data).await?;
+        let seen = &self.tabs[tab].cart;
         ensure!(summary(&charged) == summary(seen), "saw {seen:?}, and pays for {charged:?}");
         self.is_frozen = true;
         Ok(())
@@ -56,7 +57,8 @@ impl World<'_> {
             self.is_frozen &= !reopen;
             self.token_ends = self.round + TOKEN_ROUNDS;
             if let Some(limit) = max_places {
-                (self.max_places, self.surcharge) = (limit, self.surcharge + 1);
+                self.max_places = limit;
+                self.surcharge = self.surcharge + 1;
                 self.changes += 1;
             }
             self.open_tab(tab, &reply.data).await?;

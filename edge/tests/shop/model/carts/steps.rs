@@ -88,7 +88,8 @@ pub(super) enum Delivery {
 }
 
 fn edit() -> impl Strategy<Value = Edit> {
-    let (trip, seat) = (prop_oneof![3 => Just(0), 1 => Just(1)], || option::of(0..11_usize));
+    let trip = prop_oneof![3 => Just(0), 1 => Just(1)];
+    let seat = || option::of(0..11_usize);
     let standing = prop_oneof![3 => Just(0), 1 => 1..3_usize];
     (trip, option::of(0..5_usize), [seat(), seat()], standing, prop::bool::weighted(0.15)).prop_map(
         |(trip, remove, seats, standing, best)| Edit { trip, remove, seats, standing, best },
@@ -97,7 +98,8 @@ fn edit() -> impl Strategy<Value = Edit> {
 
 fn action() -> impl Strategy<Value = Action> {
     use Action::*;
-    let (tab, nth) = (|| 0..2_usize, || 0..10_usize);
+    let tab = || 0..2_usize;
+    let nth = || 0..10_usize;
     let delivery = prop_oneof![
         4 => Just(Delivery::Once),
         1 => Just(Delivery::Twice),

@@ -48,7 +48,8 @@ impl World<'_> {
         for other in &self.tabs {
             ensure!(cart.version >= other.cart.version, "the version has decreased");
         }
-        (self.tabs[tab].cart, self.tabs[tab].seen) = (cart, self.changes);
+        self.tabs[tab].cart = cart;
+        self.tabs[tab].seen = self.changes;
         Ok(())
     }
 
@@ -90,11 +91,13 @@ impl World<'_> {
     }
 
     fn request(&self, tab: usize, edit: Edit) -> Request {
-        let (trip, cart) = (&self.trips[edit.trip], &self.tabs[tab].cart);
+        let trip = &self.trips[edit.trip];
+        let cart = &self.tabs[tab].cart;
         let on_trip = cart.places.iter().filter(|place| place.trip_id == trip.id);
         let remove = edit.remove.and_then(|nth| on_trip.cycle().nth(nth));
         let remove = Vec::from_iter(remove.map(|place| place.id.clone()));
-        let (mut places, mut add) = (Vec::new(), Vec::new());
+        let mut places = Vec::new();
+        let mut add = Vec::new();
         let mut push = |mut place: Value, zone: &str, child: bool| {
             place["ticket_type"] = json!(child.then_some("child"));
             places.push(place);
@@ -123,14 +126,16 @@ impl World<'_> {
     fn record(&mut self, remove: &[String], add: &[(String, bool)], reply: &Reply) -> Result<()> {
         ensure!(!self.is_frozen, "a frozen cart was changed");
         self.places.retain(|id, _| !remove.contains(id));
-        let (mut added, ends) = (Vec::new(), self.token_ends.min(self.round + HOLD_ROUNDS));
+        let mut added = Vec::new();
+        let ends = self.token_ends.min(self.round + HOLD_ROUNDS);
         for shown in Cart::of(&reply.data)?.places {
             if let Some(place) = self.places.get_mut(&shown.id) {
                 place.hold_id = shown.hold_id;
                 continue;
             }
-            let (trip_id, hold_id, child) =
-                (shown.trip_id, shown.hold_id, shown.ticket_type == "child");
+            let trip_id = shown.trip_id;
+            let hold_id = shown.hold_id;
+            let child = shown.ticket_type == "child";
             added.push((shown.zone.clone(), child));
             let place = Place { trip_id, hold_id, zone: shown.zone, child, ends, sold_with: None };
             self.places.insert(shown.id, place);
@@ -190,7 +195,8 @@ impl World<'_> {
     }
 
     pub(super) async fn replace(&mut self, tab: usize, trip: usize, seat: usize) -> Result<String> {
-        let (seat, trip) = (self.trips[trip].seat(seat), self.trips[trip].id.clone());
+        let seat = self.trips[trip].seat(seat);
+        let trip = self.trips[trip].id.clone();
         let path = format!("picker/trips/{trip}/selection");
         let reply = self.tabs[tab].http.put(&path, json!({"seats": [seat]})).await?;
         if reply.is_ok() {
@@ -207,7 +213,8 @@ impl World<'_> {
         for tab in 0..2 {
             self.reload(tab).await?;
         }
-        let (first, second) = (self.request(0, edit), other.map(|edit| self.request(1, edit)));
+        let first = self.request(0, edit);
+        let second = other.map(|edit| self.request(1, edit));
         let is_empty = |request: &Request| request.add.is_empty() && request.remove.is_empty();
         if is_empty(&first) || second.as_ref().is_some_and(is_empty) {
             return Ok(SKIPPED.to_owned());

@@ -71,7 +71,8 @@ fn generate(seed: u64) -> Vec<Step> {
 
 #[test]
 fn random_updates_leave_a_buyer_what_was_shown() -> Result<()> {
-    let (seeds, mut results) = (crate::model::seeds()?, Results::new());
+    let seeds = crate::model::seeds()?;
+    let mut results = Results::new();
     for batch in seeds.chunks(crate::model::SEEDS_PER_APP) {
         let traces: Vec<_> = app::run(async |app| {
             let runs = stream::iter(batch).map(|&seed| run(app, seed));
@@ -91,7 +92,8 @@ fn random_updates_leave_a_buyer_what_was_shown() -> Result<()> {
 }
 
 async fn run(app: &TestApp, seed: u64) -> Result<Vec<(Step, String)>> {
-    let (mut world, mut trace) = (World::create(app, seed % 2 == 1).await?, Vec::new());
+    let mut world = World::create(app, seed % 2 == 1).await?;
+    let mut trace = Vec::new();
     for step in generate(seed) {
         let result = world.apply(step).await.with_context(|| {
             format!(
@@ -126,7 +128,8 @@ impl Definition {
         let index = |name: &String| self.stops.iter().position(|stop| stop == name);
         let ride = ride.filter(|ride| ride.iter().all(|stop| index(stop).is_some()));
         let mut zones = Vec::new();
-        let (mut prices, mut banned) = (vec![json!({"amount": DEFAULT_PRICE})], Vec::new());
+        let mut prices = vec![json!({"amount": DEFAULT_PRICE})];
+        let mut banned = Vec::new();
         let mut intent = Intent { ride, ..Intent::default() };
         for (section, zone) in &self.sections {
             let known = zones.iter().position(|it| *it == zone);
@@ -183,7 +186,8 @@ impl<'a> World<'a> {
     }
 
     async fn apply(&mut self, step: Step) -> Result<String> {
-        let (name, count) = (self.app.unique("new"), self.definition.stops.len());
+        let name = self.app.unique("new");
+        let count = self.definition.stops.len();
         match step {
             Step::Look { seat, from } => return self.look(seat, from % (count - 1)).await,
             Step::Reserve => return self.reserve().await,
@@ -220,7 +224,8 @@ impl<'a> World<'a> {
     /// A section in an existing zone has the price of that zone.
     async fn insert_section(&mut self, at: usize, new_zone: bool, name: String) -> Result<()> {
         let sections = &mut self.definition.sections;
-        let (at, section) = (at % sections.len(), format!("Inserted section of the saloon {name}"));
+        let at = at % sections.len();
+        let section = format!("Inserted section of the saloon {name}");
         let (neighbour, zone) = sections[at].clone();
         let names_zones = self.intent.prices.len() < sections.len()
             || self.intent.prices.values().any(|&price| price != DEFAULT_PRICE);
@@ -244,7 +249,8 @@ impl<'a> World<'a> {
         let reply = self.picker.reopen(Some(entry)).await?;
         if reply.is_ok() {
             // A page that gets new terms shows their prices.
-            (self.intent, self.selection) = (intent, None);
+            self.intent = intent;
+            self.selection = None;
         }
         Ok(reply.code().to_owned())
     }
@@ -257,7 +263,8 @@ impl<'a> World<'a> {
         if reply.code() == "TERMS_OUTDATED" {
             return Ok(reply.code().to_owned());
         }
-        let (seating, session) = (reply.ok()?, self.picker.session().await?);
+        let seating = reply.ok()?;
+        let session = self.picker.session().await?;
         let map = self.app.gateway.get(&format!("{}/seats", self.trip.path)).await?.ok()?;
         let seat = list(&map["seats"]).cycle().nth(seat).context("no seats")?;
         let prices = || list(&session["trips"][0]["prices"]);
@@ -289,7 +296,8 @@ impl<'a> World<'a> {
         if !reply.is_ok() {
             return Ok(reply.code().to_owned());
         }
-        let (seen, charged) = (list(&self.cart["places"]), list(&reply.data["cart"]["places"]));
+        let seen = list(&self.cart["places"]);
+        let charged = list(&reply.data["cart"]["places"]);
         ensure!(seen.len() == charged.len(), "saw {}, and pays for {reply:?}", self.cart);
         for (seen, charged) in seen.zip(charged) {
             let offer = Offer {
@@ -304,8 +312,8 @@ impl<'a> World<'a> {
 
     /// What the cluster holds for a place. It must also be what the integrator meant to sell.
     async fn got(&self, place: &Value) -> Result<Outcome> {
-        let (hold, price) =
-            (text(&place["hold_id"])?, place["price"].as_i64().context("no price")?);
+        let hold = text(&place["hold_id"])?;
+        let price = place["price"].as_i64().context("no price")?;
         let got = Offer::of_hold(self.app, &self.trip.id, &hold, price).await?;
         let section = got.seats[0].split(',').next().unwrap_or_default();
         let meant = self.intent.prices.get(section);

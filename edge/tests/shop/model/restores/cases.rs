@@ -119,7 +119,8 @@ fn sales_without_a_provider_are_unresolved_until_staff_decide() -> Result<()> {
         let sell = |show| SellAtCounter { show, method: "terminal" };
         apply_all(&mut world, &[sell(LATER), buy(FREE, 1), OpenShow, sell(FREE + 1)]).await?;
         // Another client's booking is none of the shop's business, whatever its buyer id.
-        let (show, buyer) = (&world.shows[DEARER], uuid::Uuid::now_v7().to_string());
+        let show = &world.shows[DEARER];
+        let buyer = uuid::Uuid::now_v7().to_string();
         let foreign = json!({"seats": ["1A"], "buyer_id": buyer});
         let id =
             site.app.gateway.post(&show.inventory("/holds"), foreign).await?.text("hold_id")?;
@@ -172,7 +173,8 @@ fn an_invalid_payment_does_not_stop_the_others() -> Result<()> {
         apply_all(&mut world, &[buy(LATER, 1), buy(LATER, 1), paying]).await?;
         site.back_up().await?;
         apply_all(&mut world, &[buy(LATER, 1), buy(LATER, 1)]).await?;
-        let (mut intents, orders) = (Vec::new(), world.orders());
+        let mut intents = Vec::new();
+        let orders = world.orders();
         for id in &orders {
             intents.push(text(&world.order(id).await?["payments"][0]["transaction_id"]).to_owned());
         }

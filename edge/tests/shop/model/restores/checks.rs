@@ -18,7 +18,8 @@ pub(super) struct Before {
 
 /// By order id.
 pub(super) async fn observe(world: &World<'_>) -> Result<BTreeMap<String, Before>> {
-    let (debts, mut orders) = (world.counter_debts().await?, BTreeMap::new());
+    let debts = world.counter_debts().await?;
+    let mut orders = BTreeMap::new();
     for id in world.orders() {
         let own = debts.iter().filter(|debt| debt["order_id"] == *id);
         let granted = world.returned(&id) + own.map(|debt| number(&debt["amount"])).sum::<i64>();
@@ -48,14 +49,16 @@ fn tickets(order: &Value) -> impl Iterator<Item = (&str, &Value)> {
 
 /// Every sold place has a valid ticket or one of the `findings`, and every ticket has its place.
 pub(super) async fn places_are_accounted_for(world: &World<'_>, findings: &[String]) -> Result<()> {
-    let (sold, mut issued) = (sold(world).await?, BTreeMap::<String, usize>::new());
+    let sold = sold(world).await?;
+    let mut issued = BTreeMap::<String, usize>::new();
     for id in world.orders() {
         for (booking, _) in tickets(&world.order(&id).await?) {
             *issued.entry(booking.into()).or_default() += 1;
         }
     }
     for id in BTreeSet::from_iter(sold.keys().chain(issued.keys())) {
-        let (places, tickets) = (sold.get(id), issued.get(id));
+        let places = sold.get(id);
+        let tickets = issued.get(id);
         let is_listed = tickets.is_none() && findings.iter().any(|line| line.contains(id));
         ensure!(
             places == tickets || is_listed,

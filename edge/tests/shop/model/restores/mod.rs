@@ -73,7 +73,8 @@ fn generate(seed: u64) -> Scenario {
 
 #[test]
 fn random_restores_account_for_every_place_and_payment() -> Result<()> {
-    let (seeds, mut lost) = (super::seeds()?, BTreeSet::new());
+    let seeds = super::seeds()?;
+    let mut lost = BTreeSet::new();
     for batch in seeds.chunks(super::SEEDS_PER_APP) {
         lost.extend(site::run(async |site| run(site, batch).await)?);
     }

@@ -52,8 +52,10 @@ async fn list(State(provider): State<Provider>) -> Json<Value> {
 
 async fn create(State(provider): State<Provider>, Json(mut new): Json<Value>) -> Json<Value> {
     let id = new["idempotency_key"].as_str().unwrap_or_default().to_owned();
-    (new["id"], new["state"]) = (json!(id), json!("open"));
-    (new["refunds"], new["disputes"]) = (json!([]), json!([]));
+    new["id"] = json!(id);
+    new["state"] = json!("open");
+    new["refunds"] = json!([]);
+    new["disputes"] = json!([]);
     new["redirect_url"] = json!("https://pay.example/");
     Json(provider.0.lock().entry(id).or_insert(new).clone())
 }
@@ -81,9 +83,10 @@ async fn refund(
     if let Some(first) = refunds.iter().find(|it| it["idempotency_key"] == new["idempotency_key"]) {
         return Json(first.clone());
     }
-    (new["id"], new["created_at"]) =
-        (json!(refunds.len().to_string()), json!("2020-03-01T06:00:00Z"));
-    (new["state"], new["outside"]) = (json!("succeeded"), json!(false));
+    new["id"] = json!(refunds.len().to_string());
+    new["created_at"] = json!("2020-03-01T06:00:00Z");
+    new["state"] = json!("succeeded");
+    new["outside"] = json!(false);
     refunds.push(new.clone());
     Json(new)
 }

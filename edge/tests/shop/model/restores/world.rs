@@ -122,8 +122,8 @@ impl<'a> World<'a> {
         let staff = self.org.staff.clone();
         match action {
             Action::Buy { show, quantity, standing, until } => {
-                let (buyer, zone) =
-                    (self.site.app.buyer().await?, if standing { "Floor" } else { "Standard" });
+                let buyer = self.site.app.buyer().await?;
+                let zone = if standing { "Floor" } else { "Standard" };
                 let request =
                     json!({"show_id": self.show(show), "zone": zone, "quantity": quantity});
                 let booking = buyer.reserve(request).await?;
@@ -174,7 +174,8 @@ impl<'a> World<'a> {
     }
 
     async fn open(&mut self, start: Timestamp, price: i64) -> Result<()> {
-        let (app, end) = (self.site.app, start + SignedDuration::from_hours(2));
+        let app = self.site.app;
+        let end = start + SignedDuration::from_hours(2);
         let stops = json!([
             {"name": "Central", "departure": start.to_string()},
             {"name": "Coast", "arrival": end.to_string()},
@@ -252,7 +253,8 @@ impl<'a> World<'a> {
     async fn pay_out(&mut self) -> Result<()> {
         let mut result = Err(anyhow::Error::msg(Skipped));
         for debt in self.counter_debts().await? {
-            let (order, amount) = (text(&debt["order_id"]), number(&debt["amount"]));
+            let order = text(&debt["order_id"]);
+            let amount = number(&debt["amount"]);
             let payout = json!({"order_id": order, "amount": amount, "method": debt["method"]});
             result = self.org.staff.post(PAYOUTS, payout).await?.ok().map(drop);
             *self.paid_out.entry(order.into()).or_default() +=

@@ -116,7 +116,8 @@ impl World {
         let (old, tickets) = self.some_tickets()?;
         let show = self.below(SHOWS / 2) * 2 + usize::from(old.tenant_id == SELLERS[1]);
         let new = self.reserve(show, tickets.len());
-        let (id, is_staff) = (new.id, action == ExchangeAsStaff);
+        let id = new.id;
+        let is_staff = action == ExchangeAsStaff;
         let conditions = testing::conditions(&old, is_staff && self.below(2) == 0);
         self.change(|it| it.start_exchange(&old, &tickets, new, conditions, String::new())).ok()?;
         if is_staff && self.below(2) == 0 {
@@ -132,8 +133,8 @@ impl World {
     }
 
     fn settle(&mut self, purchase: Purchase) {
-        let (method, id) =
-            (self.choose(&[Online, Online, Cash, Terminal]), self.order.lead(purchase).id);
+        let method = self.choose(&[Online, Online, Cash, Terminal]);
+        let id = self.order.lead(purchase).id;
         match self.order.amount_due(purchase) {
             0 => self.change(|change| change.accept_if_covered(id)),
             _ => self.pay(purchase, method),

@@ -39,7 +39,8 @@ fn money_adds_up_under_any_mix_of_actions() {
     for seed in known.into_iter().chain(seeds()) {
         let mut world = World::buy(seed, true);
         for _ in 0..STEPS {
-            let (action, sent) = (world.choose(&ALL), world.sent_from_accepted_payments());
+            let action = world.choose(&ALL);
+            let sent = world.sent_from_accepted_payments();
             world.act(action);
             check_ledger(&world);
             check_refunds(&world);
@@ -109,7 +110,8 @@ fn a_restored_order_repeats_the_decisions_up_to_its_last_refund() {
             let action = world.choose(&[Exchange, Exchange, Return, GrantGoodwill]);
             world.act(action);
         }
-        let (backup, mut expected) = (world.back_up(), outcome(&world));
+        let backup = world.back_up();
+        let mut expected = outcome(&world);
         for _ in 0..=world.below(5) {
             let action = world.choose(&[
                 Return,
@@ -121,7 +123,8 @@ fn a_restored_order_repeats_the_decisions_up_to_its_last_refund() {
             ]);
             world.act(action);
             if cost(&world) != expected.2 {
-                (expected, replayed) = (outcome(&world), replayed + 1);
+                expected = outcome(&world);
+                replayed = replayed + 1;
             }
         }
         world.restore(backup);

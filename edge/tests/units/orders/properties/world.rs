@@ -102,13 +102,14 @@ impl World {
             )
         }));
         let dates = dice.choose(&[&[0_usize][..], &[0, 1], &[0, 1, 2], &[0, 2, 4]]);
-        let (id, quantity) =
-            (OrderId::of_first_booking(ids::derive(&["order"]).into()), 1 + dice.below(3));
+        let id = OrderId::of_first_booking(ids::derive(&["order"]).into());
+        let quantity = 1 + dice.below(3);
         let is_season = dates == [0, 2, 4];
         let singles: i64 = dates.iter().map(|&show| shows[show].0).sum();
         let season_price =
             if is_season { singles * dice.choose(&[50, 75, 90]) / 100 } else { singles };
-        let (mut bookings, mut rest) = (Vec::new(), (season_price, singles));
+        let mut bookings = Vec::new();
+        let mut rest = (season_price, singles);
         for (position, &show) in dates.iter().enumerate() {
             let (single, policy) = shows[show];
             let price = rest.0 * single / rest.1.max(1);
@@ -119,7 +120,9 @@ impl World {
             bookings.push(booking);
         }
         let log = vec![format!("seed {seed}: {quantity} places on {dates:?}")];
-        let (order, records, paid) = (Order::new(bookings), BTreeMap::new(), BTreeMap::new());
+        let order = Order::new(bookings);
+        let records = BTreeMap::new();
+        let paid = BTreeMap::new();
         Self {
             order,
             now: Time(0),
@@ -195,9 +198,10 @@ impl World {
     }
 
     pub(super) fn pay(&mut self, purchase: Purchase, method: PaymentMethod) {
-        let (attempt, amount) =
-            (self.order.payments.len() as u32 + 1, self.order.amount_due(purchase));
-        let (id, expires_at) = (self.order.id().payment(attempt), self.now);
+        let attempt = self.order.payments.len() as u32 + 1;
+        let amount = self.order.amount_due(purchase);
+        let id = self.order.id().payment(attempt);
+        let expires_at = self.now;
         let bookings = self.order.bookings_of(purchase).into_iter();
         let parts = Vec::from_iter(bookings.map(|it| {
             let seller = SELLERS.into_iter().find(|seller| *seller == it.tenant_id).unwrap();
@@ -224,7 +228,8 @@ impl World {
 
     /// Pays this amount for the reservation, whatever its price.
     pub(super) fn capture(&mut self, captured: i64) -> PaymentId {
-        let (id, now) = (self.order.id().payment(1), self.now);
+        let id = self.order.id().payment(1);
+        let now = self.now;
         self.change(|it| it.start_payment(Purchase::Original, 1, ProviderName::Sandbox, now));
         self.records.insert(id, Record { captured, ..Record::default() });
         self.read(id);
@@ -239,7 +244,8 @@ impl World {
         let Record { captured, refunds, disputes, paid_by_staff, journals } = &self.records[&id];
         let mut statement = testing::captured(id, *captured, journals.clone());
         statement.intent.paid_manually = *paid_by_staff;
-        (statement.refunds, statement.disputes) = (refunds.clone(), disputes.clone());
+        statement.refunds = refunds.clone();
+        statement.disputes = disputes.clone();
         self.change(|change| change.payment_read(id, &statement));
     }
 
@@ -257,7 +263,8 @@ impl World {
     /// The payments are then read in any order.
     pub(super) fn restore(&mut self, Backup(order, revenue): Backup) {
         self.log.push("restore".into());
-        (self.order, self.revenue) = (order, revenue);
+        self.order = order;
+        self.revenue = revenue;
         let mut ids = Vec::from_iter(self.order.payments.iter().map(|payment| payment.id));
         let first = self.below(ids.len());
         ids.rotate_left(first);
@@ -283,7 +290,8 @@ impl World {
     pub(super) fn refund(&mut self, id: PaymentId, amount: i64, outside: bool) {
         let Record { refunds, journals, .. } = self.records.get_mut(&id).unwrap();
         journals.extend((!outside).then(|| self.order.journal()));
-        let (state, created_at) = (ProviderRefundState::Succeeded, self.now);
+        let state = ProviderRefundState::Succeeded;
+        let created_at = self.now;
         let name = refunds.len().to_string();
         refunds.push(ProviderRefund {
             id: name,
@@ -307,7 +315,8 @@ impl World {
         }
         first.refund_due += std::mem::take(&mut last.refund_due);
         first.refunded_amount += std::mem::take(&mut last.refunded_amount);
-        (last.status, last.provider_refunds) = (PaymentStatus::Success, Vec::new());
+        last.status = PaymentStatus::Success;
+        last.provider_refunds = Vec::new();
         self.records.get_mut(&last.id)?.refunds.clear();
         Some(last.amount)
     }
@@ -334,7 +343,8 @@ impl World {
 
     /// The least that the live tickets cost in new orders.
     pub(super) fn direct_price(&self) -> i64 {
-        let (mut total, mut seasons) = (0, BTreeMap::<u32, i64>::new());
+        let mut total = 0;
+        let mut seasons = BTreeMap::<u32, i64>::new();
         for ticket in self.order.tickets.iter().filter(|ticket| !ticket.is_void()) {
             let show = &self.order.booking(ticket.id.booking).unwrap().show_id;
             let price = self.shows[show.parse::<usize>().unwrap()].0;
@@ -355,7 +365,8 @@ fn reservation(
 ) -> Booking {
     let call = Call { name: String::new(), time: None, time_zone: String::new() };
     let starts_at = Time((show as i64 + 3) * HOUR_MS);
-    let (zone, quantity) = (String::from("Floor"), quantity as u32);
+    let zone = String::from("Floor");
+    let quantity = quantity as u32;
     let ride = Ride {
         incarnation: None,
         title: String::new(),
@@ -370,7 +381,9 @@ fn reservation(
     let passenger = Passenger::Adult;
     let fare = Fare { passenger, zone: zone.clone(), quantity, price, single_price: None };
     let mut booking = testing::reservation(id, ride, Fares(vec![fare]));
-    (booking.tenant_id, booking.show_id) = (SELLERS[show % 2].into(), show.to_string());
-    (booking.zone, booking.refund_policy) = (Some(zone), Some(policy));
+    booking.tenant_id = SELLERS[show % 2].into();
+    booking.show_id = show.to_string();
+    booking.zone = Some(zone);
+    booking.refund_policy = Some(policy);
     booking
 }

@@ -87,7 +87,8 @@ fn strike(world: &mut World, Case { event, victim, .. }: Case) -> bool {
         }
         Event::Update => {
             let mut update = map::Update::default();
-            (update.stops, update.force) = (Some(["A", "C", "D"].map(stop).into()), true);
+            update.stops = Some(["A", "C", "D"].map(stop).into());
+            update.force = true;
             Manage::Update(Box::new(update)).into()
         }
         Event::GiveBack if world.state(victim) == Some(Sold) => {
@@ -218,14 +219,15 @@ fn interrupt(command: Command) {
             cases.extend(all.map(|then| Case { command, event, victim, then }));
         }
     }
-    let ([a, b, c], mut moments) = (DATES, Vec::new());
+    let [a, b, c] = DATES;
+    let mut moments = Vec::new();
     for order in [[a, b, c], [a, c, b], [b, a, c], [b, c, a], [c, a, b], [c, b, a]] {
         let (world, coordinator) = begin(command, order);
         moments.extend(coordinator.moments(world).into_iter().enumerate());
     }
     for index in sample::cases(moments.len() * cases.len()) {
-        let ((calls, (world, coordinator)), case) =
-            (&moments[index / cases.len()], cases[index % cases.len()]);
+        let (calls, (world, coordinator)) = &moments[index / cases.len()];
+        let case = cases[index % cases.len()];
         let run = std::panic::AssertUnwindSafe(|| check(world.clone(), coordinator, case));
         assert!(
             std::panic::catch_unwind(run).is_ok(),

@@ -30,7 +30,8 @@ fn hall(sections: &[&str]) -> Arc<Layout> {
         geometry.row_labels.push("A".into());
         spec.rows.push((0..2).map(|n| Some(SeatNo::new(2 * u32::from(deck) + n))).collect());
         for number in 1..=2 {
-            let (name, zone) = (format!("S{}-A-{number}", deck + 1).into(), ZoneNo::new(0));
+            let name = format!("S{}-A-{number}", deck + 1).into();
+            let zone = ZoneNo::new(0);
             spec.seats.push(SeatSpec { name, zone, deck, attributes: Attributes::NONE });
             geometry.seat_labels.push(number.to_string());
         }
@@ -72,7 +73,8 @@ fn give_back(world: &mut World, dates: &[&str]) {
 fn read_date(world: &mut World, states: [DateState; 3]) -> NewDate {
     let map = world.maps.get_mut(NEW_DATE).unwrap();
     map.configure(world.version.into());
-    let (layout, id) = (Some(layout_hashes::of_layout(map.layout())), map.names_id().unwrap_or(0));
+    let layout = Some(layout_hashes::of_layout(map.layout()));
+    let id = map.names_id().unwrap_or(0);
     let states = DATES.into_iter().map(str::to_owned).zip(states).collect();
     NewDate { names: Ok(DateNames { layout, id }), states, ..new_date() }
 }

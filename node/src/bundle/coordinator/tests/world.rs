@@ -41,7 +41,8 @@ pub(super) fn transfer(to: &str) -> Manage {
 }
 
 pub(super) fn short_windows() -> Manage {
-    let (mut update, ms) = (Update::default(), 5 * MINUTE_MS);
+    let mut update = Update::default();
+    let ms = 5 * MINUTE_MS;
     let rules =
         Rules { ttl_default_ms: ms, ttl_max_ms: ms, payment_window_ms: ms, ..Rules::default() };
     update.rules = Some((rules, TripPolicy::default()));
@@ -97,9 +98,16 @@ pub(super) struct World {
 
 impl World {
     pub(super) fn new(order: [&'static str; 3], version: ClusterVersion) -> Self {
-        let (maps, failing, booked_on, layouts) = Default::default();
-        let mut world =
-            Self { maps, failing, version, order, booked_on, layouts, now_ms: 1_000, position: 0 };
+        let mut world = Self {
+            maps: Default::default(),
+            failing: Default::default(),
+            version,
+            order,
+            booked_on: Default::default(),
+            layouts: Default::default(),
+            now_ms: 1_000,
+            position: 0,
+        };
         DATES.into_iter().chain([NEW_DATE]).for_each(|name| world.open(name));
         world
     }
@@ -117,7 +125,8 @@ impl World {
     }
 
     pub(super) fn open(&mut self, name: &'static str) {
-        let (zone, attributes) = (ZoneNo::new(0), Attributes::NONE);
+        let zone = ZoneNo::new(0);
+        let attributes = Attributes::NONE;
         let spec = LayoutSpec {
             zones: vec![ZoneSpec { name: "Stalls".into(), kind: ZoneKind::Numbered }],
             seats: ["1", "2"]
@@ -164,7 +173,8 @@ impl World {
     }
 
     fn call(&mut self, trip: &TripId, call: Call) -> PartResult {
-        let (name, shard) = (trip.as_str(), ShardId::new(0));
+        let name = trip.as_str();
+        let shard = ShardId::new(0);
         if let Some(&code) = self.failing.get(name) {
             return Err(Problem::new(code, "injected"));
         }
@@ -199,7 +209,8 @@ impl World {
             options: HoldOptions::default(),
             conditions: Conditions::default(),
         };
-        let (parts, season) = (self.order.map(part).into(), Some("league".to_owned()));
+        let parts = self.order.map(part).into();
+        let season = Some("league".to_owned());
         let new = NewBundle { id: id(), parts, request_hash: 7, season, resent: false, obstacle };
         Coordinator { machine: hold::machine(new).unwrap(), calls: Vec::new(), answer: None }
     }
