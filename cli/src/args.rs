@@ -1,16 +1,17 @@
 //! Top-level command-line definitions.
 
-use std::time::Duration;
+use clap::{Parser, Subcommand};
 
-use clap::{Args, Parser, Subcommand};
-
-use crate::commands::{
-    availability, block, booking, bundle, channel, class, cluster, completions, dev, fault, feed,
-    hold, holds, import, layout, lifecycle, manifest, member, node, sale, season, seat, show, trip,
-    update, watch,
+use crate::context::Global;
+use crate::developer::{completions, dev, fault, load};
+use crate::operator::cluster::{member, node, subcommands as cluster};
+use crate::operator::{check, feed};
+use crate::seller::bundles::{bundle, season};
+use crate::seller::inventory::{availability, block, channel, class};
+use crate::seller::sales::{booking, hold, holds};
+use crate::seller::trips::{
+    import, layout, lifecycle, manifest, sale, seat, show, trip, update, watch,
 };
-use crate::output::Output;
-use crate::{check, load, value};
 
 /// Run, inspect and use a Seatgrid seat inventory cluster.
 ///
@@ -23,30 +24,6 @@ pub(crate) struct Cli {
     pub(crate) global: Global,
     #[command(subcommand)]
     pub(crate) command: Command,
-}
-
-/// Options accepted by every command.
-#[derive(Debug, Args)]
-pub(crate) struct Global {
-    /// Addresses of one or more nodes; the rest are discovered. Default: ports 7001 to 7003 on
-    /// 127.0.0.1.
-    #[arg(
-        long,
-        global = true,
-        env = "SEATGRID_ENDPOINTS",
-        value_delimiter = ',',
-        value_parser = value::endpoint,
-        value_name = "URL,…"
-    )]
-    pub(crate) endpoints: Vec<String>,
-    /// Output format for results and errors.
-    #[arg(long, short = 'o', global = true, value_enum, default_value_t = Output::Table)]
-    pub(crate) output: Output,
-    /// Timeout for each request, including retries.
-    #[arg(long, global = true, value_parser = value::positive_duration, default_value = "5s")]
-    pub(crate) timeout: Duration,
-    #[command(flatten)]
-    pub(crate) connection: crate::connection::ConnectionArgs,
 }
 
 #[derive(Debug, Subcommand)]
@@ -79,7 +56,7 @@ pub(crate) enum Command {
     Transfer(booking::TransferArgs),
     /// Wait for places of a sold-out trip.
     #[command(subcommand)]
-    Waitlist(crate::commands::waitlist::WaitlistCommand),
+    Waitlist(crate::seller::sales::waitlist::WaitlistCommand),
     /// Reserve seats or quotas for a box office or agent.
     #[command(subcommand)]
     Channel(channel::ChannelCommand),
@@ -113,35 +90,35 @@ pub(crate) enum Command {
     /// Show nodes, shards, rates, latency and hot trips, updated live.
     ///
     /// Prints one sample with --once, with `-o json`, or if the output is not a terminal.
-    Top(crate::top::Args),
+    Top(crate::operator::top::Args),
     /// Create, renew and revoke TLS certificates.
-    Certs(crate::commands::certs::Args),
+    Certs(crate::operator::security::certs::Args),
     /// Manage bearer tokens of the gRPC API.
     #[command(subcommand)]
-    Token(crate::commands::token::TokenCommand),
+    Token(crate::operator::security::token::TokenCommand),
     /// Manage tenants and their limits.
     #[command(subcommand)]
-    Tenant(crate::commands::tenant::TenantCommand),
+    Tenant(crate::operator::security::tenant::TenantCommand),
     /// Read and verify the log of administrative actions.
     #[command(subcommand)]
-    Audit(crate::commands::audit_log::AuditCommand),
+    Audit(crate::operator::security::audit_log::AuditCommand),
     /// List, add, drain, remove and replace the nodes of the cluster.
     #[command(subcommand)]
     Member(member::MemberCommand),
     /// Back the cluster up, archive its log, and restore it.
     #[command(subcommand)]
-    Backup(crate::backup::BackupCommand),
+    Backup(crate::operator::backup::BackupCommand),
     /// Inspect and salvage the data directories of stopped nodes.
     #[command(subcommand)]
-    Data(crate::commands::data::DataCommand),
+    Data(crate::operator::data::DataCommand),
     /// Collect information for a bug report.
     #[command(subcommand)]
-    Debug(crate::commands::debug::DebugCommand),
+    Debug(crate::operator::debug::DebugCommand),
     /// Inject faults into a staging cluster.
     Fault(fault::Args),
     /// Move the time of a test cluster.
     #[command(subcommand)]
-    Clock(crate::commands::clock::ClockCommand),
+    Clock(crate::developer::clock::ClockCommand),
     /// Generate load and report throughput and latency.
     Load(load::args::Args),
     /// Benchmark Seatgrid against Redis, PostgreSQL and etcd.
@@ -150,13 +127,13 @@ pub(crate) enum Command {
     /// stops it. Systems that are not installed are skipped (Debian: `apt install redis-server
     /// postgresql etcd-server`).
     #[cfg(feature = "bench")]
-    Bench(Box<crate::commands::bench::Args>),
+    Bench(Box<crate::developer::bench::Args>),
     /// Estimate the cluster size for a target throughput.
     ///
     /// Measures the CPU cost of holds and refusals and the throughput of one trip on three local
     /// nodes, then extrapolates. Measurements and estimates are reported separately.
     #[cfg(feature = "bench")]
-    Capacity(crate::commands::capacity::Args),
+    Capacity(crate::developer::capacity::Args),
     /// Run a no-op server, which `bench` uses to measure the load generator's own limit.
     #[command(hide = true)]
     #[cfg(feature = "bench")]
@@ -183,11 +160,11 @@ pub(crate) enum Command {
     Node(node::Args),
     #[cfg(feature = "gateway")]
     #[command(flatten)]
-    Gateway(crate::commands::gateway::GatewayCommand),
+    Gateway(crate::edge_commands::GatewayCommand),
     /// Print a shell completion script.
     Completions(completions::Args),
     /// Write a man page for every command.
-    Man(crate::commands::man::Args),
+    Man(crate::developer::man::Args),
 }
 
 #[derive(Debug, Subcommand)]
@@ -199,7 +176,7 @@ pub(crate) enum TripCommand {
     Import(import::ImportCommand),
     /// Price trips and put them on sale in the shop.
     #[cfg(feature = "edge")]
-    Publish(crate::commands::shop::publish::Args),
+    Publish(crate::shop::publish::Args),
     /// List trips.
     List(trip::ListArgs),
     /// Show a trip and optionally its seats.
@@ -230,7 +207,7 @@ pub(crate) enum TripCommand {
     /// Prints the plan and applies it. If it has a conflict or a loss, exits with 4 instead, unless
     /// --prefer and --force decide them. The trip is off sale until it is whole. Repeat the command
     /// if it is interrupted.
-    Restore(crate::backup::trip::Args),
+    Restore(crate::operator::backup::trip::Args),
 }
 
 #[cfg(test)]

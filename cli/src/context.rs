@@ -6,16 +6,40 @@ use std::time::Duration;
 use client_sdk::{Client, Options};
 use serde::Serialize;
 
-use crate::args::Global;
-use crate::connection::ConnectionArgs;
-use crate::failure::Failure;
+use crate::base::connection::ConnectionArgs;
+use crate::base::failure::Failure;
+use crate::base::node_problem::NodeProblem;
+use crate::base::output::{Output, Show};
+use crate::base::value;
 use crate::health::Health;
-use crate::node_problem::NodeProblem;
-use crate::output::{Output, Show};
 
 /// Time limit for the nodes' status when a failed command is diagnosed. The topology gets twice
 /// that, because it is asked of one node after the other.
 const DIAGNOSIS_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// Options accepted by every command.
+#[derive(Debug, clap::Args)]
+pub(crate) struct Global {
+    /// Addresses of one or more nodes; the rest are discovered. Default: ports 7001 to 7003 on
+    /// 127.0.0.1.
+    #[arg(
+        long,
+        global = true,
+        env = "SEATGRID_ENDPOINTS",
+        value_delimiter = ',',
+        value_parser = value::endpoint,
+        value_name = "URL,…"
+    )]
+    pub(crate) endpoints: Vec<String>,
+    /// Output format for results and errors.
+    #[arg(long, short = 'o', global = true, value_enum, default_value_t = Output::Table)]
+    pub(crate) output: Output,
+    /// Timeout for each request, including retries.
+    #[arg(long, global = true, value_parser = value::positive_duration, default_value = "5s")]
+    pub(crate) timeout: Duration,
+    #[command(flatten)]
+    pub(crate) connection: ConnectionArgs,
+}
 
 /// Connection and output settings.
 #[derive(Clone, Debug)]

@@ -4,29 +4,22 @@
 #![cfg_attr(not(all(feature = "bench", feature = "edge")), allow(dead_code))]
 
 mod args;
-mod backup;
-mod check;
-mod commands;
-mod connection;
+mod base;
+mod changes;
 mod context;
-mod cpu_idle;
-mod escape;
-mod failure;
-mod features;
+mod developer;
+mod dispatch;
+#[cfg(feature = "gateway")]
+mod edge_commands;
 mod health;
-mod history;
-mod huge_pages;
-mod load;
-mod memory;
-mod node_problem;
-mod output;
+mod operator;
+mod process;
 #[cfg(test)]
 #[cfg(all(feature = "bench", feature = "edge"))]
 mod reference;
-mod scrub;
-mod telemetry;
-mod top;
-mod value;
+mod seller;
+#[cfg(feature = "gateway")]
+mod shop;
 
 use std::ffi::{OsStr, OsString};
 use std::process::ExitCode;
@@ -35,17 +28,17 @@ use clap::Parser as _;
 use clap::error::ErrorKind;
 
 use crate::args::{Cli, Command};
-use crate::commands::feed::FeedCommand;
+use crate::base::failure::Failure;
+use crate::base::output::Output;
 use crate::context::Context;
-use crate::failure::Failure;
-use crate::output::Output;
+use crate::operator::feed::FeedCommand;
 
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
     // First, because parsing the arguments already touches much of the heap.
-    let small_pages = huge_pages::Suspended::begin();
+    let small_pages = crate::process::huge_pages::Suspended::begin();
     let words: Vec<OsString> = std::env::args_os().collect();
     let cli = match Cli::try_parse_from(&words) {
         Ok(cli) => cli,
@@ -55,7 +48,7 @@ fn main() -> ExitCode {
     match start(cli, small_pages) {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
-            failure.report(output);
+            output.report(&failure);
             failure.exit_code()
         }
     }
@@ -71,11 +64,11 @@ fn report_parse_error(words: &[OsString], error: clap::Error) -> ExitCode {
             Failure::usage(message)
                 .hint("ids and names must be UTF-8; only paths may contain other bytes")
         }
-        _ if let Some(failure) = features::missing_command(&error) => failure,
+        _ if let Some(failure) = crate::base::features::missing_command(&error) => failure,
         _ if !error.use_stderr() || output == Output::Table => error.exit(),
         _ => Failure::from(error),
     };
-    failure.report(output);
+    output.report(&failure);
     failure.exit_code()
 }
 
@@ -87,7 +80,10 @@ fn asks_for_json(words: &[OsString]) -> bool {
         || words.windows(2).any(|pair| is(&pair[0], &["-o", "--output"]) && is(&pair[1], &["json"]))
 }
 
-fn start(cli: Cli, small_pages: Option<huge_pages::Suspended>) -> Result<(), Failure> {
+fn start(
+    cli: Cli,
+    small_pages: Option<crate::process::huge_pages::Suspended>,
+) -> Result<(), Failure> {
     let small_pages = small_pages.filter(|_| matches!(cli.command, Command::Node(_)));
     #[cfg(feature = "bench")]
     if let Command::BenchNullServer { port, grpc, durable, follower } = cli.command {
@@ -113,21 +109,23 @@ fn start(cli: Cli, small_pages: Option<huge_pages::Suspended>) -> Result<(), Fai
     let finished = runtime.block_on(async {
         match cli.command {
             // These commands handle shutdown signals themselves.
-            Command::Dev(args) => commands::dev::run(&context, args).await,
-            Command::Node(args) => commands::node::run(&context, args, small_pages).await,
+            Command::Dev(args) => crate::developer::dev::run(&context, args).await,
+            Command::Node(args) => {
+                crate::operator::cluster::node::run(&context, args, small_pages).await
+            }
             #[cfg(feature = "gateway")]
             Command::Gateway(command) if command.handles_signals() => {
-                commands::gateway::run(&context, command).await
+                edge_commands::run(&context, command).await
             }
-            Command::Load(args) => load::run(&context, args).await,
+            Command::Load(args) => crate::developer::load::run(&context, args).await,
             Command::Feed(command @ FeedCommand::Tail(_)) => {
-                commands::feed::run(&context, command).await
+                crate::operator::feed::run(&context, command).await
             }
             command => tokio::select! {
                 // Install the signal handler first, so that child servers are always stopped.
                 biased;
                 () = node::shutdown_signal(false) => Err(Failure::interrupted()),
-                finished = commands::run(&context, command) => finished,
+                finished = dispatch::run(&context, command) => finished,
             },
         }
     });

@@ -6,7 +6,8 @@ use indicatif::HumanDuration;
 use node::health::{MAX_CLOCK_ERROR, has_clock_jump};
 
 use super::Health;
-use super::findings::{Finding, Kind, medians};
+use super::finding::medians;
+use super::finding::{Finding, Kind};
 
 impl Health {
     pub(super) fn clock_jump(&self) -> Option<Finding> {
@@ -59,7 +60,7 @@ fn human(ms: u64) -> String {
 #[cfg(test)]
 mod tests {
     use super::super::Clock;
-    use super::super::findings::tests::{health, messages};
+    use super::super::fixture::{health, messages};
 
     #[test]
     fn only_a_majority_of_clocks_is_compared_with_this_machine() {

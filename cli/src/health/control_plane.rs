@@ -2,7 +2,7 @@
 
 use client_sdk::pb;
 
-use super::findings::{Finding, Kind};
+use super::finding::{Finding, Kind};
 use super::quorum::Group;
 use super::{Diagnosis, Health, list};
 
@@ -81,7 +81,7 @@ pub(crate) fn unsafe_factor(factor: u32, members: u32) -> Option<Diagnosis> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::findings::tests::{health, messages};
+    use super::super::fixture::{health, messages};
     use super::*;
 
     #[test]

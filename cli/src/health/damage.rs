@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use client_sdk::pb;
 
-use super::findings::{Finding, Kind};
+use super::finding::{Finding, Kind};
 use super::quorum::Group;
 use super::{Health, list};
-use crate::output::unix_ms_text;
+use crate::base::value::unix_ms_text;
 
 const DAMAGE_HINT: &str = "the replica repairs itself from an intact copy. If this stays and \
                            `seatgrid member ok-to-stop` says yes for the damaged node, restart \

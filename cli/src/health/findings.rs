@@ -3,139 +3,16 @@
 use std::time::Duration;
 
 use client_sdk::{Error, pb};
-use serde::Serialize;
 
+use super::finding::{Finding, Kind, Limits, Severity, medians};
 use super::{Check, Diagnosis, Health, list, resources};
-use crate::output::unix_ms_text;
-use crate::value;
+use crate::base::value::unix_ms_text;
 
 /// A disk is not judged by fewer writes. An idle node can have only one slow write at startup.
 const MIN_FLUSHES: u64 = 5;
 
 /// Log time that is further from the clocks moves sale windows noticeably.
 const MAX_LOG_TIME_OFFSET: Duration = Duration::from_secs(5);
-
-/// Log entries by which a replica may be behind its leader.
-pub(super) const DEFAULT_MAX_LAG: u64 = 2_000;
-
-/// The limits above which a measurement is a finding.
-#[derive(Clone, Copy, Debug, clap::Args)]
-pub(crate) struct Limits {
-    /// Warn if a replica has applied this many log entries fewer than its leader.
-    #[arg(long, value_name = "ENTRIES", default_value_t = DEFAULT_MAX_LAG)]
-    max_lag: u64,
-    /// Warn if the mean or p99 fsync latency of the last minute is higher.
-    #[arg(long, value_name = "DURATION", default_value = "100ms", value_parser = value::duration)]
-    max_fsync: Duration,
-    /// Warn if a node's clock differs from the others' by more.
-    #[arg(long, value_name = "DURATION", default_value = "500ms", value_parser = value::duration)]
-    max_clock_skew: Duration,
-    /// Warn if a certificate or token expires within this time. Default: 14d.
-    #[arg(long, value_name = "DURATION", value_parser = value::duration)]
-    min_cert_validity: Option<Duration>,
-    /// Warn if there is no newer backup; 0 never warns. Default: 26h once there has been a backup.
-    #[arg(long, value_name = "DURATION", value_parser = value::duration)]
-    pub(super) max_backup_age: Option<Duration>,
-    /// Warn if the log archive is older; 0 never warns. Default: 15m once there is an archive.
-    #[arg(long, value_name = "DURATION", value_parser = value::duration)]
-    pub(super) max_archive_age: Option<Duration>,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, clap::ValueEnum)]
-#[serde(rename_all = "snake_case")]
-#[value(rename_all = "snake_case")]
-pub(crate) enum Kind {
-    AuditAlarm,
-    NoLeader,
-    Unreachable,
-    UnderReplicated,
-    FencedTrips,
-    StuckBundles,
-    NotMember,
-    Lag,
-    SlowDisk,
-    ClockSkew,
-    OtherHistory,
-    NoMetadataLeader,
-    MetadataLag,
-    RepairsPaused,
-    ReplicationFactor,
-    DiskFull,
-    LowDisk,
-    CertificateExpiry,
-    BackupAge,
-    ArchiveAge,
-    ArchiveGap,
-    Stalled,
-    LogTime,
-    MissingFile,
-    OpenFiles,
-    BrokenLink,
-    ClockJump,
-    LocalClock,
-    CredentialExpiry,
-    Memory,
-    IdempotencyMemory,
-    TenantTrips,
-    TenantRecords,
-    TenantRate,
-    ConsumerGroups,
-    FeedRetention,
-    ArchiveRetention,
-    ArchiveKeepLog,
-    TripRestore,
-    Damage,
-    ScrubOverdue,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "snake_case")]
-pub(crate) enum Severity {
-    /// Data or availability is lost, or at risk.
-    Error,
-    Warning,
-}
-
-#[derive(Debug, PartialEq, Eq, Serialize)]
-pub(crate) struct Finding {
-    pub(crate) kind: Kind,
-    pub(crate) severity: Severity,
-    pub(crate) nodes: Vec<u64>,
-    pub(crate) shards: Vec<u64>,
-    pub(crate) message: String,
-    pub(crate) hint: String,
-}
-
-impl Finding {
-    pub(crate) fn new(kind: Kind, message: String, hint: &str) -> Self {
-        let severity = match kind {
-            Kind::AuditAlarm
-            | Kind::NoLeader
-            | Kind::Unreachable
-            | Kind::UnderReplicated
-            | Kind::OtherHistory
-            | Kind::NoMetadataLeader
-            | Kind::Stalled
-            | Kind::LogTime
-            | Kind::MissingFile
-            | Kind::Damage
-            | Kind::DiskFull => Severity::Error,
-            _ => Severity::Warning,
-        };
-        let nodes = Vec::new();
-        let shards = Vec::new();
-        Self { kind, severity, nodes, shards, message, hint: hint.to_owned() }
-    }
-
-    pub(super) fn of_node(kind: Kind, node: u64, problem: &str, hint: &str) -> Self {
-        Self { nodes: vec![node], ..Self::new(kind, format!("node {node}: {problem}"), hint) }
-    }
-
-    fn of_shards(kind: Kind, shards: Vec<u64>, problem: &str, hint: &str) -> Self {
-        let message = format!("{}: {problem}", list("shard", &shards));
-        Self { shards, ..Self::new(kind, message, hint) }
-    }
-}
 
 impl Health {
     /// Every problem, the most serious first.
@@ -310,11 +187,6 @@ impl Health {
     }
 }
 
-/// The middle element, or the middle two.
-pub(super) fn medians<T>(sorted: &[T]) -> impl Iterator<Item = &T> {
-    sorted.iter().take(sorted.len() / 2 + 1).skip(sorted.len().saturating_sub(1) / 2)
-}
-
 fn stall(node: u64, status: &pb::GetStatusResponse) -> Option<Finding> {
     if !status.missing_file.is_empty() {
         let problem = format!("acknowledges nothing: {} was deleted", status.missing_file);
@@ -344,7 +216,7 @@ fn fenced_trips(node: u64, status: &pb::GetStatusResponse) -> Option<Finding> {
 fn stuck_bundles(node: u64, status: &pb::GetStatusResponse) -> Option<Finding> {
     let pb::StuckBundles { count, trip_id, bundle_id, waits_for_trip_id } =
         status.stuck_bundles.as_ref()?;
-    let id = crate::value::id_text(bundle_id);
+    let id = crate::base::value::id_text(bundle_id);
     let problem =
         format!("{count} bundle(s) are unfinished; {id} waits for trip {waits_for_trip_id}");
     let hint = format!(
@@ -369,47 +241,10 @@ fn slow_disk(node: u64, status: &pb::GetStatusResponse, max: Duration) -> Option
 }
 
 #[cfg(test)]
-pub(super) mod tests {
-    use super::super::{Clock, Statuses};
+mod tests {
+    use super::super::Clock;
+    use super::super::fixture::{LIMITS, health, messages};
     use super::*;
-
-    pub(in crate::health) const LIMITS: Limits = Limits {
-        max_lag: 2_000,
-        max_fsync: Duration::from_millis(100),
-        max_clock_skew: Duration::from_millis(500),
-        min_cert_validity: None,
-        max_backup_age: None,
-        max_archive_age: None,
-    };
-
-    /// Four healthy nodes after `change`. Nodes 1 to 3 hold the only shard.
-    pub(in crate::health) fn health(
-        change: impl FnOnce(&mut Vec<pb::GetStatusResponse>),
-    ) -> Health {
-        let status = |node_id| {
-            let replica = pb::ReplicaStatus {
-                leader: 1,
-                applied_index: 9_000,
-                has_live_leader: Some(true),
-                voters: vec![1, 2, 3],
-                ..Default::default()
-            };
-            let replicas = Vec::from_iter((node_id < 4).then_some(replica));
-            pb::GetStatusResponse { node_id, replicas, replication_factor: 3, ..Default::default() }
-        };
-        let mut responses: Vec<_> = (1..=4).map(status).collect();
-        change(&mut responses);
-        let down = |id| (id, Err(Error::Unavailable { message: "refused".into() }));
-        let mut statuses: Statuses = (1..=4).map(down).collect();
-        statuses.extend(responses.into_iter().map(|status| (status.node_id, Ok(status))));
-        let nodes = (1..=4).map(|node_id| pb::NodeInfo { node_id, endpoint: "n".into() }).collect();
-        let shards = vec![pb::ShardInfo::default()];
-        Health::new(pb::GetTopologyResponse { nodes, shards, ..Default::default() }, statuses)
-    }
-
-    pub(in crate::health) fn messages(health: &Health) -> Vec<String> {
-        health.findings(LIMITS).into_iter().map(|finding| finding.message).collect()
-    }
 
     #[test]
     fn a_stuck_bundle_is_named_with_the_trip_that_it_waits_for() {

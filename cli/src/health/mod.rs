@@ -3,7 +3,10 @@
 mod clocks;
 pub(crate) mod control_plane;
 mod damage;
-pub(crate) mod findings;
+pub(crate) mod finding;
+mod findings;
+#[cfg(test)]
+mod fixture;
 pub(crate) mod quorum;
 mod replication;
 mod resources;
@@ -74,7 +77,7 @@ impl Health {
         let topology = client.node_topology().await?;
         let mut calls = JoinSet::new();
         let started = Instant::now();
-        let local_ms = crate::value::unix_ms(jiff::Timestamp::now());
+        let local_ms = crate::base::value::unix_ms(jiff::Timestamp::now());
         for pb::NodeInfo { node_id, endpoint } in topology.nodes.clone() {
             let client = client.clone();
             calls.spawn(async move {

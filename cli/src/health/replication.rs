@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use node::health::unreachable_peers;
 
-use super::findings::{Finding, Kind};
+use super::finding::{Finding, Kind};
 use super::quorum::{Baseline, CauseKind, Group, link_problem};
 use super::{Diagnosis, Health, list};
 
@@ -89,7 +89,7 @@ impl Health {
 mod tests {
     use client_sdk::pb;
 
-    use super::super::findings::tests::messages;
+    use super::super::fixture::messages;
     use super::super::quorum::tests::Reports;
 
     fn leaderless() -> Reports {

@@ -7,9 +7,9 @@ use client_sdk::pb;
 use indicatif::HumanBytes;
 use node::health::{self, MAX_ARCHIVE_AGE, MAX_BACKUP_AGE};
 
-use super::findings::{Finding, Kind, Limits, Severity};
+use super::finding::{Finding, Kind, Limits, Severity, medians};
 use super::{Diagnosis, Health, list};
-use crate::output::unix_ms_text;
+use crate::base::value::unix_ms_text;
 
 const FREE_SPACE: &str = "free or add space on the volume, or lower `retention.feed_mib`; never \
                           delete files from a data directory";
@@ -33,7 +33,7 @@ impl Health {
         clocks.sort_unstable();
         let too_old = |what: &str, at_ms: u64, max: Option<Duration>, default| {
             let max = max.or((at_ms > 0).then_some(default)).filter(|max| !max.is_zero())?;
-            let now_ms = super::findings::medians(&clocks).min_by_key(|it| it.abs_diff(at_ms));
+            let now_ms = medians(&clocks).min_by_key(|it| it.abs_diff(at_ms));
             let is_old = now_ms.is_some_and(|&now_ms| health::is_older_than(at_ms, now_ms, max));
             match at_ms {
                 0 => Some(format!("no {what} is recorded")),
@@ -232,7 +232,7 @@ pub(super) fn certificates(
 
 #[cfg(test)]
 mod tests {
-    use super::super::findings::tests::{LIMITS, health, messages};
+    use super::super::fixture::{LIMITS, health, messages};
     use super::*;
 
     const DAY_MS: u64 = 86_400_000;

@@ -15,9 +15,9 @@ use std::time::Duration;
 use client_sdk::pb;
 use serde::Serialize;
 
-use super::findings::DEFAULT_MAX_LAG;
+use super::finding::DEFAULT_MAX_LAG;
 use super::{Health, list};
-use crate::node_problem;
+use crate::base::node_problem;
 
 /// A node with a larger offset checks credentials by the majority's time, while there is one.
 const MAX_CLOCK_OFFSET_MS: u64 = 5_000;

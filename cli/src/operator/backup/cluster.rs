@@ -1,0 +1,77 @@
+//! The connection to the cluster that is backed up.
+
+use std::num::NonZeroU64;
+use std::time::Duration;
+
+use client_sdk::ids::ShardId;
+use client_sdk::pb::record_backup_request::Event;
+use client_sdk::{Client, Error};
+use tokio::time::{Instant, sleep};
+
+use super::errors::BackupError;
+use crate::base::failure::Failure;
+use crate::context::Context;
+
+const RETRY_DELAY: Duration = Duration::from_millis(100);
+
+/// Time after which a record is not sent again. A new cluster has no metadata group for a moment.
+const RECORD_RETRY_TIME: Duration = Duration::from_secs(3);
+
+/// A cluster in one history. After a restore or unsafe recovery, all calls fail.
+pub(super) struct Cluster {
+    pub(super) client: Client,
+    pub(super) history: u64,
+}
+
+impl Cluster {
+    pub(super) async fn connect(context: &Context) -> Result<Self, Failure> {
+        let client = context.client().await?;
+        let started = Instant::now();
+        loop {
+            match Self::pin(&client).await {
+                Err(error) if error.is_history_changed() && started.elapsed() < context.timeout => {
+                    sleep(RETRY_DELAY).await;
+                }
+                pinned => return pinned.map_err(|error| BackupError::from(error).into()),
+            }
+        }
+    }
+
+    async fn pin(client: &Client) -> Result<Self, Error> {
+        let history = crate::base::history::read(client).await?;
+        let client = client.in_history(history);
+        // A restored node reports an earlier id until it serves, so an empty read confirms it.
+        client.read_log(ShardId::new(0), u64::MAX).await?;
+        Ok(Self { client, history })
+    }
+
+    /// The cluster's random identity. `None` for an older release, or without a metadata group.
+    pub(super) async fn uid(&self) -> Result<Option<NonZeroU64>, BackupError> {
+        let started = Instant::now();
+        loop {
+            let uid = NonZeroU64::new(self.client.export_metadata().await?.cluster_uid);
+            if uid.is_some() || started.elapsed() >= RECORD_RETRY_TIME {
+                return Ok(uid);
+            }
+            sleep(RETRY_DELAY).await;
+        }
+    }
+
+    /// Stores an event in the cluster's metadata.
+    pub(super) async fn record(&self, event: Event) -> Result<(), BackupError> {
+        let started = Instant::now();
+        // A late copy of a report only makes the nodes keep more log, until the next report.
+        let is_report = !matches!(event, Event::ForgetArchives(_));
+        loop {
+            match self.client.record_backup(event.clone()).await {
+                Err(error @ client_sdk::Error::Unknown { .. }) if !is_report => {
+                    return Err(error.into());
+                }
+                Err(error) if error.is_retryable() && started.elapsed() < RECORD_RETRY_TIME => {
+                    sleep(RETRY_DELAY).await;
+                }
+                result => return Ok(result?),
+            }
+        }
+    }
+}

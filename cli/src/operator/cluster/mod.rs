@@ -1,0 +1,16 @@
+//! Running nodes, and inspecting and changing their cluster.
+
+pub(crate) mod cluster_health;
+pub(crate) mod cluster_init;
+pub(crate) mod join;
+pub(crate) mod member;
+pub(crate) mod member_change;
+pub(crate) mod node;
+pub(crate) mod ok_to_stop;
+pub(crate) mod rebalance;
+pub(crate) mod rebalance_progress;
+pub(crate) mod scrub;
+pub(crate) mod snapshot;
+pub(crate) mod subcommands;
+pub(crate) mod transfer_leader;
+pub(crate) mod unsafe_recover;

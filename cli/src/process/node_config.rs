@@ -1,0 +1,30 @@
+//! Reads a cluster's configuration file, and reports its errors and those of a node's start.
+
+use std::path::Path;
+
+use node::{Config, ConfigError, StartError};
+
+use crate::base::failure::{Exit, Failure};
+
+pub(crate) const DEFAULT_CONFIG: &str = "cluster.toml";
+
+pub(crate) fn read_config(path: &Path) -> Result<Config, Failure> {
+    Config::read(path).map_err(config_failure)
+}
+
+pub(crate) fn read_options(path: &Path) -> Result<node::StartOptions, Failure> {
+    node::StartOptions::read(path).map_err(config_failure)
+}
+
+pub(crate) fn start_failure(error: StartError) -> Failure {
+    let failure = Failure::with_exit(Exit::Failed, error.to_string());
+    match error.hint() {
+        Some(hint) => failure.hint(hint),
+        None => failure,
+    }
+}
+
+pub(crate) fn config_failure(error: ConfigError) -> Failure {
+    Failure::with_exit(Exit::Usage, error.to_string())
+        .hint("cluster.toml in the repository documents every key")
+}

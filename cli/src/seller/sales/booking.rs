@@ -1,0 +1,206 @@
+//! Commands that change an existing hold or booking.
+
+use std::time::Duration;
+
+use client_sdk::ids::{BuyerId, Fence, HoldId, TripId};
+use client_sdk::pb::LatePolicy;
+use client_sdk::{BeginPayment, Cancel, Confirm, Extend, Release, Swap, Transfer};
+
+use crate::base::failure::Failure;
+use crate::base::value;
+use crate::context::Context;
+use crate::seller::options::names::Names;
+use crate::seller::options::rules::{Entitlement, Late};
+use crate::seller::outcome::{Key, Outcome, send};
+
+/// A hold or booking of a trip.
+#[derive(Debug, clap::Args)]
+struct Target {
+    /// Trip id.
+    trip: TripId,
+    /// Hold or booking id.
+    hold: HoldId,
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct ExtendArgs {
+    #[command(flatten)]
+    target: Target,
+    /// New time to live, counted from now. Default: the trip's default.
+    #[arg(long, value_parser = value::positive_duration)]
+    ttl: Option<Duration>,
+    #[command(flatten)]
+    key: Key,
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct PayArgs {
+    #[command(flatten)]
+    target: Target,
+    /// Length of the payment window. Default: the trip's maximum.
+    #[arg(long, value_parser = value::positive_duration)]
+    window: Option<Duration>,
+    #[command(flatten)]
+    key: Key,
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct ConfirmArgs {
+    #[command(flatten)]
+    target: Target,
+    /// Require this fencing token, as printed by `hold`.
+    #[arg(long)]
+    fence: Option<u64>,
+    /// Policy if the hold has expired. Default: the trip's policy.
+    #[arg(long, value_enum)]
+    late: Option<Late>,
+    #[command(flatten)]
+    key: Key,
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct ReleaseArgs {
+    #[command(flatten)]
+    target: Target,
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct CancelArgs {
+    #[command(flatten)]
+    target: Target,
+    /// Seats to cancel. Default: the whole booking.
+    seats: Vec<String>,
+    /// Number of general-admission places to cancel.
+    #[arg(long, conflicts_with = "seats", value_parser = clap::value_parser!(u32).range(1..))]
+    quantity: Option<u32>,
+    /// Require this fencing token, so that a booking that was transferred is not cancelled.
+    #[arg(long, value_parser = clap::value_parser!(u64).range(1..))]
+    fence: Option<u64>,
+    #[command(flatten)]
+    key: Key,
+    #[command(flatten)]
+    names: Names,
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct SwapArgs {
+    #[command(flatten)]
+    target: Target,
+    /// Seats to give up.
+    #[arg(long, required = true, value_delimiter = ',')]
+    give: Vec<String>,
+    /// Seats to take instead, as many as in --give.
+    #[arg(long, required = true, value_delimiter = ',')]
+    take: Vec<String>,
+    /// Skip the selection rules and the limit of the fare class.
+    #[arg(long)]
+    override_rules: bool,
+    /// Require this fencing token, as printed by `hold`.
+    #[arg(long)]
+    fence: Option<u64>,
+    #[command(flatten)]
+    key: Key,
+    #[command(flatten)]
+    names: Names,
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct TransferArgs {
+    #[command(flatten)]
+    target: Target,
+    /// Id of the new buyer.
+    #[arg(long, value_name = "BUYER")]
+    to: BuyerId,
+    /// Restricted seats that the new buyer may take.
+    #[arg(long, value_enum, value_delimiter = ',', value_name = "KIND,…")]
+    entitled: Vec<Entitlement>,
+    /// Require this fencing token, as printed by `lookup`.
+    #[arg(long)]
+    fence: Option<u64>,
+    #[command(flatten)]
+    key: Key,
+}
+
+pub(crate) async fn extend(context: &Context, args: ExtendArgs) -> Result<(), Failure> {
+    let Target { trip, hold } = args.target;
+    let request =
+        Extend { id: args.key.or_new(), ttl: args.ttl, ..Extend::new(&trip, hold, Duration::ZERO) };
+    let (extended, status) = send(&context.client().await?, Some(request.id), request).await?;
+    let until_ms = Some(extended.expires_at.as_unix_ms());
+    context.print(&Outcome { until_ms, ..Outcome::new("extended", extended.position, status) })
+}
+
+pub(crate) async fn pay(context: &Context, args: PayArgs) -> Result<(), Failure> {
+    let Target { trip, hold } = args.target;
+    let request = BeginPayment {
+        id: args.key.or_new(),
+        window: args.window,
+        ..BeginPayment::new(&trip, hold)
+    };
+    let (begun, status) = send(&context.client().await?, Some(request.id), request).await?;
+    let until_ms = Some(begun.pinned_until.as_unix_ms());
+    context.print(&Outcome { until_ms, ..Outcome::new("payment begun", begun.position, status) })
+}
+
+pub(crate) async fn confirm(context: &Context, args: ConfirmArgs) -> Result<(), Failure> {
+    let Target { trip, hold } = args.target;
+    let request = Confirm {
+        id: args.key.id,
+        fence: args.fence.map(Fence::new),
+        late: args.late.map_or(LatePolicy::Unspecified, LatePolicy::from),
+        ..Confirm::new(&trip, hold)
+    };
+    let (confirmed, status) = send(&context.client().await?, request.id, request).await?;
+    context.print(&Outcome {
+        fence: Some(confirmed.fence.get()),
+        reacquired: Some(confirmed.reacquired),
+        ..Outcome::new("confirmed", confirmed.position, status)
+    })
+}
+
+pub(crate) async fn release(context: &Context, args: ReleaseArgs) -> Result<(), Failure> {
+    let Target { trip, hold } = args.target;
+    let (released, status) =
+        send(&context.client().await?, None, Release::new(&trip, hold)).await?;
+    context.print(&Outcome::new("released", released.position, status))
+}
+
+pub(crate) async fn cancel(context: &Context, args: CancelArgs) -> Result<(), Failure> {
+    let Target { trip, hold } = args.target;
+    let request = match args.quantity {
+        Some(quantity) => Cancel::quantity(&trip, hold, quantity),
+        None if args.seats.is_empty() => Cancel::all(&trip, hold),
+        None => Cancel::seats(&trip, hold, args.seats),
+    };
+    let id = args.key.id.or(request.id);
+    let mut request = Cancel { id, ..request }.if_names(args.names.id());
+    request.fence = args.fence.map(Fence::new);
+    let (cancelled, status) = send(&context.client().await?, id, request).await?;
+    let left = Some(cancelled.left);
+    context.print(&Outcome { left, ..Outcome::new("cancelled", cancelled.position, status) })
+}
+
+pub(crate) async fn swap(context: &Context, args: SwapArgs) -> Result<(), Failure> {
+    let Target { trip, hold } = args.target;
+    let mut request = Swap::new(&trip, hold, args.give, args.take);
+    request.fence = args.fence.map(Fence::new);
+    request.id = args.key.or_new();
+    let request = request.override_rules(args.override_rules).if_names(args.names.id());
+    let (swapped, status) = send(&context.client().await?, Some(request.swap.id), request).await?;
+    let fence = Some(swapped.fence.get());
+    context.print(&Outcome { fence, ..Outcome::new("swapped", swapped.position, status) })
+}
+
+pub(crate) async fn transfer(context: &Context, args: TransferArgs) -> Result<(), Failure> {
+    let Target { trip, hold } = args.target;
+    let mut request = Transfer::new(&trip, hold, args.to)
+        .id(args.key.or_new())
+        .entitlements(Entitlement::mask(&args.entitled));
+    request.fence = args.fence.map(Fence::new);
+    let (done, status) = send(&context.client().await?, Some(request.id), request).await?;
+    let fence = Some(done.fence.get());
+    context.print(&Outcome {
+        fence,
+        ..Outcome::new("transferred", done.receipt.position.into(), status)
+    })
+}

@@ -1,0 +1,6 @@
+//! Holds, bookings and the waitlist.
+
+pub(crate) mod booking;
+pub(crate) mod hold;
+pub(crate) mod holds;
+pub(crate) mod waitlist;

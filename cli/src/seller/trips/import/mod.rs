@@ -1,0 +1,230 @@
+//! `seatgrid trip import`: opens trips from a timetable.
+
+mod summary;
+
+use std::path::PathBuf;
+use std::time::{Duration, Instant};
+
+use clap::Subcommand;
+use client_sdk::ids::TripId;
+use client_sdk::{Client, Options, source_tag};
+use gtfs::Feed;
+use gtfs::sync::{Import, Mode, Plan, Status};
+use jiff::civil::Date;
+use jiff::tz::TimeZone;
+
+use self::summary::{Summary, example_rows};
+use super::geometry;
+use crate::base::failure::{Exit, Failure};
+use crate::base::output::{Show as _, progress};
+use crate::context::Context;
+use crate::seller::inventory::class_file;
+use crate::seller::options::rules::Rules;
+
+/// Longer than the SDK's default: resending layouts to a busy node only adds to its backlog.
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Minimum timeout of one call, including retries.
+const CALL_TIMEOUT: Duration = Duration::from_secs(30);
+
+const MAX_NAME_BYTES: usize = 32;
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum ImportCommand {
+    /// Open the trips of a GTFS feed.
+    Gtfs(GtfsArgs),
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct GtfsArgs {
+    /// Zip archive or directory.
+    feed: PathBuf,
+    /// Layout file used for every trip.
+    #[arg(long)]
+    layout: PathBuf,
+    /// Fare classes of every new trip, in the format of `class apply`.
+    #[arg(long, value_name = "FILE")]
+    classes: Option<PathBuf>,
+    /// First day, such as 2026-01-01.
+    #[arg(long)]
+    from: Date,
+    /// Number of days to import.
+    #[arg(long)]
+    days: u32,
+    /// Shift all dates so that --from falls on this date.
+    #[arg(long, value_name = "DATE")]
+    shift_to: Option<Date>,
+    /// Time zone of all trips, such as Europe/Berlin. Default: that of each trip's agency.
+    #[arg(long, value_name = "ZONE", value_parser = time_zones::get)]
+    time_zone: Option<TimeZone>,
+    /// Name of the feed, stored with its trips. Use the same name for every import of the feed.
+    #[arg(long, value_name = "NAME", value_parser = name)]
+    feed_id: Option<String>,
+    /// Prefix for trip ids, if another feed uses the same ids.
+    #[arg(long, value_name = "PREFIX", value_parser = name)]
+    id_prefix: Option<String>,
+    /// An earlier version of the feed, to recognize renamed stops, and trips without --feed-id.
+    #[arg(long, value_name = "FEED")]
+    previous: Option<PathBuf>,
+    /// Refuse to import more trips than this.
+    #[arg(long, value_name = "N", default_value_t = 500_000)]
+    max_trips: u64,
+    /// Show the difference to what is on sale, and change nothing.
+    #[arg(long)]
+    dry_run: bool,
+    /// Also update changed trips, and cancel trips that the feed no longer runs on these days.
+    #[arg(long)]
+    sync: bool,
+    /// End the bookings and allocations of vanished trips, and those that no longer fit.
+    #[arg(long, requires = "sync")]
+    force: bool,
+    /// Apply exactly the plan that --dry-run printed with this id, or change nothing.
+    #[arg(long, value_name = "ID", requires = "sync", conflicts_with = "dry_run")]
+    #[arg(value_parser = plan_id)]
+    plan: Option<String>,
+    /// Resolve an ambiguity: the trip on sale is this departure of the feed. Can be repeated.
+    #[arg(long = "match", num_args = 2, value_names = ["TRIP", "DEPARTURE"])]
+    matches: Vec<String>,
+    /// Match stops by position instead of id or name, on trips that keep their number of stops.
+    #[arg(long, requires = "sync")]
+    rename_stops: bool,
+    #[command(flatten)]
+    rules: Rules,
+}
+
+impl GtfsArgs {
+    fn mode(&self) -> Mode {
+        match (self.dry_run, self.sync) {
+            (true, _) => Mode::Preview,
+            (false, true) => Mode::Sync,
+            (false, false) => Mode::Open,
+        }
+    }
+}
+
+fn name(text: &str) -> Result<String, String> {
+    let allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"._-".contains(&byte);
+    if (1..=MAX_NAME_BYTES).contains(&text.len()) && text.bytes().all(allowed) {
+        return Ok(text.to_owned());
+    }
+    Err(format!("expected 1 to {MAX_NAME_BYTES} ASCII letters, digits, `.`, `_` or `-`"))
+}
+
+fn plan_id(text: &str) -> Result<String, &'static str> {
+    let valid = text.len() == 16 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
+    valid.then(|| text.to_ascii_lowercase()).ok_or("expected the 16 hex digits of a --dry-run")
+}
+
+pub(crate) async fn run(context: &Context, command: ImportCommand) -> Result<(), Failure> {
+    let ImportCommand::Gtfs(args) = command;
+    if args.days == 0 {
+        return Err(Failure::usage("--days must be at least 1"));
+    }
+    let layout = super::layout::load(context, &args.layout)?.to_wire();
+    let has_geometry = layout.geometry.is_some();
+    context.output.status("reading the feed");
+    let prefix = args.id_prefix.clone().unwrap_or_default();
+    let options = gtfs::Options::new(args.time_zone.clone(), prefix);
+    let feed = gtfs::read(&args.feed, &options)?;
+    let previous = args.previous.as_ref().map(|path| gtfs::read(path, &options)).transpose();
+    let previous = previous.map_err(|error| Failure::new(format!("--previous: {error}")))?;
+    context.output.status(&format!("times are in {}", feed.time_zone()));
+
+    let found = feed.count(args.from, args.days);
+    if found > args.max_trips {
+        let failure = Failure::usage(format!("{found} trips run in these {} days", args.days));
+        return Err(
+            failure.hint(format!("reduce --days, or pass --max-trips {found} to import all"))
+        );
+    }
+    let rules = |base| args.rules.apply_to(base);
+    let mut import = Import::new(&feed, args.from, args.days, layout, args.mode());
+    import.previous = previous.as_ref();
+    import.first_day = args.shift_to.unwrap_or(args.from);
+    import.source = args.feed_id.as_deref().map_or(0, source_tag);
+    import.force = args.force;
+    import.rename_stops = args.rename_stops;
+    import.rules = &rules;
+    if let Some(path) = &args.classes {
+        let any_trip = TripId::new("template").expect("the id is valid");
+        import.classes = class_file::read(path)?.request(&any_trip).changes;
+    }
+    for [trip, departure] in args.matches.as_chunks().0 {
+        if import.matches.insert(trip.clone(), departure.clone()).is_some() {
+            return Err(Failure::usage(format!("--match names the trip {trip:?} twice")));
+        }
+    }
+    let client = connect(context).await?;
+    let mut plan = None;
+    if let Some(id) = &args.plan {
+        import.mode = Mode::Preview;
+        let (mut preview, present, _) = execute(&import, &client).await?;
+        if present.id() != *id {
+            preview.refuse_plan(id);
+            context.print(&preview)?;
+            return Err(Failure::silent(Exit::Refused));
+        }
+        import.mode = Mode::Sync;
+        plan = Some(present);
+    }
+    import.plan = plan.as_ref();
+    let (summary, _, opened) = execute(&import, &client).await?;
+    if let Some(trip) = opened.filter(|_| has_geometry) {
+        geometry::warn_if_dropped(context.output, &client, &trip, &args.layout).await;
+    }
+    let only_opens = args.mode() == Mode::Open;
+    if found == 0 && summary.vanished == 0 && (only_opens || !summary.has_unreadable_trips()) {
+        return Err(no_trips(&feed));
+    }
+    context.print(&summary)?;
+    match summary.exit() {
+        None if found == 0 && only_opens => Err(no_trips(&feed)),
+        None => Ok(()),
+        Some(exit) => Err(Failure::silent(exit)),
+    }
+}
+
+/// Also returns the first trip that was opened.
+async fn execute(
+    import: &Import<'_>,
+    client: &Client,
+) -> Result<(Summary, Plan, Option<TripId>), Failure> {
+    let mut summary = Summary::new(import);
+    let mut plan = Plan::default();
+    let mut opened = None::<TripId>;
+    let started = Instant::now();
+    let found = summary.found;
+    let bar = progress(found, "{pos}/{len} trips  {per_sec}  {wide_bar} {eta}");
+    let record = |outcome: gtfs::sync::Outcome| {
+        if opened.is_none() && outcome.applied && matches!(outcome.status, Status::New) {
+            opened = TripId::new(&outcome.trip).ok();
+        }
+        plan.record(&outcome);
+        summary.record(outcome);
+        bar.set_position(found.min(bar.position() + 1));
+    };
+    import.run(client, record).await?;
+    bar.finish_and_clear();
+    summary.finish(started.elapsed(), &plan);
+    Ok((summary, plan, opened))
+}
+
+/// Finds the cluster within `--timeout`, then connects with the longer timeouts of an import.
+async fn connect(context: &Context) -> Result<Client, Failure> {
+    context.client().await?;
+    let context = Context { timeout: context.timeout.max(CALL_TIMEOUT), ..context.clone() };
+    context.client_with(Options { attempt_timeout: ATTEMPT_TIMEOUT, ..Options::default() }).await
+}
+
+/// Lists the skipped rows, since they may be the cause.
+fn no_trips(feed: &Feed) -> Failure {
+    let mut lines = vec!["no trip runs on these days".to_owned()];
+    let empty = feed.report().files.iter().filter(|file| file.rows == 0);
+    lines.extend(empty.map(|empty| format!("{} has no rows", empty.file)));
+    lines.extend(example_rows(feed.report()).iter().map(|row| row.text()));
+    let failure = Failure::with_exit(Exit::NotFound, lines.join("\n"));
+    match feed.service_span() {
+        Some((first, last)) => failure.hint(format!("the feed runs from {first} to {last}")),
+        None => failure,
+    }
+}
