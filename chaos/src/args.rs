@@ -1,12 +1,8 @@
 //! The command line.
 
-use clap::{Parser, Subcommand, ValueEnum};
-use raft::mutant::Mutant;
+use clap::{Parser, Subcommand};
 
 use crate::commands;
-
-/// Exclusive upper bound for seeds; plan files cannot store larger numbers.
-pub(crate) const SEEDS_END: u64 = 1 << 53;
 
 /// Inject faults into a Seatgrid cluster and check its guarantees.
 #[derive(Debug, Parser)]
@@ -57,19 +53,4 @@ pub(crate) enum Command {
     /// Run one node, like `seatgrid node`. Used internally by `run`.
     #[command(hide = true)]
     Node(commands::node::Args),
-}
-
-/// Parses a mutant name.
-pub(crate) fn mutant(name: &str) -> Result<Mutant, String> {
-    let names = || Mutant::ALL.iter().map(|mutant| mutant.name()).collect::<Vec<_>>().join(", ");
-    Mutant::named(name).ok_or_else(|| format!("expected one of {}", names()))
-}
-
-/// Output format.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub(crate) enum Output {
-    /// Human-readable text.
-    Text,
-    /// Machine-readable JSON.
-    Json,
 }

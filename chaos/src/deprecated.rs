@@ -1,4 +1,6 @@
-//! Former names of renamed exports. Each is re-exported at its original path.
+//! Former names and places of exports. Each is re-exported at its original path.
+
+pub use crate::world::Witness;
 
 /// Former name of [`crate::invariant::ReplicaStatus`].
 #[deprecated(note = "renamed to `ReplicaStatus`")]

@@ -13,12 +13,16 @@
 #![warn(missing_docs)]
 
 mod deprecated;
+mod devices;
 pub mod invariant;
 pub mod oracle;
+mod percentile;
 pub mod real;
 pub mod report;
 pub mod service;
 pub mod shop;
 pub mod sim;
+mod trips;
 pub mod verify;
 pub mod workload;
+mod world;

@@ -14,7 +14,7 @@ use seatgrid_chaos::sim::{INVENTORY_SEEDS, Plan, Report, RunMode, simulate};
 
 use super::exit;
 use super::known::{KNOWN_INVENTORY, seed_of};
-use crate::args::{Output, SEEDS_END};
+use crate::options::{Output, SEEDS_END};
 use crate::progress;
 
 /// Arguments of `mutants`.
@@ -162,8 +162,8 @@ fn first_violation(bug: Bug, reports: impl IntoIterator<Item = Report>) -> Mutan
     let mut seeds = 0;
     let mut simulated_ms = 0;
     for report in reports {
-        seeds = seeds + 1;
-        simulated_ms = simulated_ms + report.simulated_ms;
+        seeds += 1;
+        simulated_ms += report.simulated_ms;
         let found_by: Vec<_> = report.violations_by_invariant.into_keys().collect();
         if !found_by.is_empty() {
             return MutantResult::of(bug, found_by, Some(report.seed), seeds, simulated_ms);

@@ -7,7 +7,7 @@ use seatgrid_chaos::real::fault::Need;
 use seatgrid_chaos::real::shipped;
 
 use super::exit;
-use crate::args::Output;
+use crate::options::Output;
 
 /// Arguments of `plans`.
 #[derive(Debug, clap::Args)]

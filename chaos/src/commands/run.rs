@@ -9,7 +9,7 @@ use seatgrid_chaos::real::{self, PlanError, PlanFile, Site, shipped};
 use super::changes::Changes;
 use super::exit;
 use super::outcome::Outcome;
-use crate::args::Output;
+use crate::options::Output;
 
 /// Arguments of `run`.
 #[derive(Debug, clap::Args)]

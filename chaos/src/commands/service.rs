@@ -16,7 +16,7 @@ use super::outcome::{name, write_problems};
 use super::page::{self, counted};
 use super::shop::duration;
 use super::{exit, rules_table::rules_table};
-use crate::args::{Output, SEEDS_END};
+use crate::options::{Output, SEEDS_END};
 
 /// Arguments of `service`.
 #[derive(Debug, clap::Args)]

@@ -11,7 +11,7 @@ use seatgrid_chaos::sim::{
 };
 
 use super::{exit, page};
-use crate::args::{self, Output, SEEDS_END};
+use crate::options::{Output, SEEDS_END, mutant};
 use crate::progress;
 use crate::verdict::Verdict;
 
@@ -47,7 +47,7 @@ pub(crate) struct Args {
     #[arg(long)]
     calm: bool,
     /// Enable this planted bug on every node. Requires a build with `--features mutants`.
-    #[arg(long, value_name = "NAME", value_parser = args::mutant)]
+    #[arg(long, value_name = "NAME", value_parser = mutant)]
     mutant: Option<Mutant>,
     /// Simulate every seed twice and compare the traces.
     #[arg(long)]

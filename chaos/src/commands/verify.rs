@@ -8,10 +8,9 @@ use std::process::ExitCode;
 use seatgrid_chaos::verify::{self, History, Judgement, Verdict};
 use serde::Serialize;
 
-use super::exit;
-use super::page;
 use super::rules_table::rules_table;
-use crate::args::Output;
+use super::{exit, page};
+use crate::options::Output;
 
 /// Maximum contradictions printed per file; all are counted.
 const PRINTED: usize = 10;

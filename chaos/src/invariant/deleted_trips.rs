@@ -8,7 +8,7 @@ use actors::seat_map::ClusterVersion;
 
 use super::idempotency::IdempotencyRules;
 use super::{Event, Invariant, Observation, Subject};
-use crate::workload::is_managed;
+use crate::trips::is_managed;
 
 #[derive(Default)]
 pub(super) struct DeletedTrips {

@@ -8,7 +8,7 @@ use actors::seat_map::{Command, CommandBody, HoldQuantity, Outcome, SeatMap, Spa
 use proto::ids::BuyerId;
 
 use super::{Answered, Event, Invariant};
-use crate::workload::{TTL_DEFAULT_MS, coach, trip_id};
+use crate::trips::{TTL_DEFAULT_MS, coach, trip_id};
 
 pub(super) struct Fixture {
     trip: TripId,

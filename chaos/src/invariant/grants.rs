@@ -5,7 +5,7 @@ use actors::ids::TripId;
 use actors::seat_map::{ChangeKind, Command, Manage, Outcome, SeatMap};
 
 use super::{Event, Invariant, Observation, Subject};
-use crate::workload::inventory::OVERRIDE;
+use crate::trips::OVERRIDE;
 
 /// A rule that every decision must follow.
 pub(super) trait GrantRule: Send {

@@ -6,7 +6,7 @@ use actors::seat_map::{ClusterVersion, Command, Outcome, Refusal, RejectionCode,
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::Observation;
-use crate::workload::inventory::is_priced;
+use crate::trips::is_priced;
 
 /// The idempotency rules of the entries replayed so far.
 #[derive(Default)]

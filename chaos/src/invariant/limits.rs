@@ -73,7 +73,7 @@ mod tests {
 
     use super::super::fixture::{at, id, position};
     use super::*;
-    use crate::workload::{TTL_DEFAULT_MS, coach};
+    use crate::trips::{TTL_DEFAULT_MS, coach};
 
     /// One buyer's holds of the given sizes, on a trip without a per-buyer limit.
     fn buy(quantities: &[u32]) -> Vec<HoldView> {

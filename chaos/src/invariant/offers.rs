@@ -3,7 +3,7 @@
 use actors::seat_map::{Change, ChangeKind, Grant};
 
 use super::{Observation, effects};
-use crate::workload::TTL_DEFAULT_MS;
+use crate::trips::TTL_DEFAULT_MS;
 
 /// The offers made by the apply that is being decided. The workload joins with the default TTL.
 #[derive(Default)]

@@ -10,7 +10,7 @@ use actors::seat_map::{CommandBody, Outcome, Refusal};
 
 use super::idempotency::{IdempotencyRules, is_temporary};
 use super::{Event, Invariant, Observation, Subject};
-use crate::workload::is_managed;
+use crate::trips::is_managed;
 
 /// A request's body, log position and outcome.
 type Known = (CommandBody, LogPosition, Outcome);

@@ -6,7 +6,7 @@
 
 use super::timeline::SharedTimeline;
 use super::{Event, Invariant, Subject};
-use crate::sim::clock::EPOCH_MS;
+use crate::devices::clock::EPOCH_MS;
 
 const MAX_ERROR_MS: u64 = 1_000;
 

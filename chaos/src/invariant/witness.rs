@@ -82,7 +82,7 @@ mod tests {
 
     use super::super::fixture::{hold, id, position};
     use super::*;
-    use crate::workload::{HOLD_CAP_MS, TTL_DEFAULT_MS, coach, trip_id};
+    use crate::trips::{HOLD_CAP_MS, TTL_DEFAULT_MS, coach, trip_id};
 
     fn refused(outcome: &Outcome) -> &Refusal {
         outcome.as_ref().expect_err("it is refused")

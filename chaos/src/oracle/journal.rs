@@ -8,11 +8,12 @@ use actors::seat_map::{
 };
 use proto::ids::SeatNo;
 
+use super::Called;
 use crate::invariant::Violation;
+use crate::trips::TTL_DEFAULT_MS;
 use crate::verify::call::{Call, Kind, Outcome};
 use crate::verify::history::{Line, Seat};
 use crate::verify::{self, Contradiction, History, RuleReport, Verdict};
-use crate::workload::{Called, TTL_DEFAULT_MS};
 
 /// Maximum history contradictions, and maximum invariant violations, kept for the report.
 const MAX_KEPT: usize = 3;

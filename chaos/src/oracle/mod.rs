@@ -5,9 +5,9 @@ mod coverage;
 mod journal;
 mod leaders;
 mod observations;
+pub mod recording;
 mod replay;
 mod spill;
-mod witness;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,30 +16,41 @@ use actors::audit::Audit;
 use actors::entry::EntryReader;
 use actors::ids::{CommandId, LogPosition, ShardId, Timestamp, TripId};
 use actors::request::Answer;
-use actors::seat_map::{Command, Refusal, SeatMap};
+use actors::seat_map::{Command, Outcome, Refusal, SeatMap};
 use actors::watch::WatchEvent;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 
+use crate::devices::trace::Trace;
 use crate::invariant::{
     Answered, Event, InvariantChecker, Observation, ReplicaStatus, Timeline, Violation, Watched,
 };
 use crate::report::{ClusterEvents, FaultRecord};
-use crate::sim::Recording;
-use crate::sim::trace::Trace;
+use crate::trips::{is_managed, is_priced};
 use crate::verify::search::RULE as LINEARIZABLE;
-use crate::workload::inventory::is_priced;
-use crate::workload::{Called, is_managed};
 use journal::Journal;
 use leaders::Leaders;
 use replay::{END, Replay};
 use xxhash_rust::xxh3::xxh3_64;
 
 pub use coverage::Coverage;
-pub use witness::Witness;
+pub use recording::Recording;
+
+pub use crate::deprecated::Witness;
 
 /// The bits of an incarnation number above those that processes and replicas use.
 const RELOAD_SHIFT: u32 = 56;
+
+/// The outcome of a call.
+#[derive(Clone, Debug)]
+pub enum Called {
+    /// The seat map decided.
+    Decided(Outcome),
+    /// The call may or may not have executed.
+    Unknown,
+    /// The call was not executed.
+    Unavailable,
+}
 
 /// A client request, kept until its last reply.
 #[derive(Clone, Debug)]

@@ -3,8 +3,8 @@ use proto::ids::{BuyerId, SeatNo};
 
 use super::*;
 use crate::invariant::fixture::{at, id, position};
+use crate::trips::{TTL_DEFAULT_MS, coach, trip_id};
 use crate::verify::search::MAX_OPEN_CALLS;
-use crate::workload::{TTL_DEFAULT_MS, coach, trip_id};
 
 /// Checks linearizability of `people` concurrent holds of one seat.
 fn explain_a_crowd_of(people: usize) -> Explained {

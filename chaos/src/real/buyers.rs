@@ -17,7 +17,7 @@ use super::history::{History, Record};
 use super::plan::{Hardware, Plan};
 use super::purchase::Purchase;
 use super::trips::open;
-use crate::sim::rng::SeededRng;
+use crate::devices::rng::SeededRng;
 use crate::verify::call::{Kind, Outcome};
 
 /// Number of SDK clients.

@@ -19,7 +19,7 @@ use super::machine::Machine;
 use super::network::{CLIENTS, Flow, Network, Party};
 use super::plan::{Hardware, Plan};
 use super::process::Process;
-use crate::sim::rng::SeededRng;
+use crate::devices::rng::SeededRng;
 
 /// Time allowed for electing leaders, at startup and after the faults.
 pub(super) const SERVING_TIMEOUT: Duration = Duration::from_secs(30);

@@ -10,7 +10,7 @@ use client_sdk::{
 use super::buyers::{Buyers, SERVICES};
 use super::history::{History, Record};
 use super::trips::seat_name;
-use crate::sim::rng::SeededRng;
+use crate::devices::rng::SeededRng;
 use crate::verify::call::{Kind, Outcome};
 
 /// Range of hold TTLs.

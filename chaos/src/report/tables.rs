@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::real::failover::percentile;
+use crate::percentile::percentile;
 use crate::verify::RuleReport;
 use crate::verify::call::{Kind, Outcome};
 

@@ -3,7 +3,7 @@
 use super::config::Config;
 use super::phase::{Kind, PHASES, Phase, Script};
 use super::step::{Action, Step};
-use crate::sim::rng::SeededRng;
+use crate::devices::rng::SeededRng;
 
 /// The trips of a seed. They run at once, so that a kill or a pause hits the others at any point.
 pub(super) const TRIPS: usize = 3;

@@ -2,16 +2,15 @@
 
 use serde::Serialize;
 
-use super::advice;
 use super::config::{Config, Selection};
 use super::coverage::{self, Coverage, Outcomes};
 use super::journal::Event;
-use super::outcome;
 use super::phase::{PHASES, Phase};
 use super::player::Fired;
 use super::rule::Rule;
 use super::settle::Trial;
 use super::step::{Call, Taken};
+use super::{advice, outcome};
 use crate::real::Verdict;
 use crate::verify::{History, RuleReport};
 

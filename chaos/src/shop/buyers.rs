@@ -10,7 +10,7 @@ use super::api::{refusal, text};
 use super::journal::Paid;
 use super::setup::{ROWS, Shop};
 use super::system::Session;
-use crate::sim::rng::SeededRng;
+use crate::devices::rng::SeededRng;
 
 /// Buyers choose among this many of the newest trips.
 pub(super) const POPULAR_TRIPS: usize = 3;

@@ -13,7 +13,7 @@ use super::rules::Rule;
 use super::setup::Shop;
 use super::wait::until;
 use super::{Fault, Step, buyers, database, provider, recovery};
-use crate::sim::rng::SeededRng;
+use crate::devices::rng::SeededRng;
 
 /// How long old nodes run beside the restored cluster: several election timeouts.
 const OLD_NODES_STAY: Duration = Duration::from_secs(10);

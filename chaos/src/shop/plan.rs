@@ -7,10 +7,10 @@ use serde::Deserialize;
 use toml::Spanned;
 
 use super::fault::Fault;
+use crate::devices::rng::SeededRng;
 use crate::real::PlanError;
 use crate::real::plan::file::{Invalid, within, wrong};
 use crate::real::plan::{parse_with, read_text};
-use crate::sim::rng::SeededRng;
 
 macro_rules! plans {
     ($($name:literal),*) => {

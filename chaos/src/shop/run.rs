@@ -15,8 +15,8 @@ use super::setup::Shop;
 use super::system::System;
 use super::wait::until;
 use super::{Fault, Plan, Step, buyers, probes, recovery, staff};
+use crate::devices::rng::SeededRng;
 use crate::real::Verdict;
-use crate::sim::rng::SeededRng;
 use crate::verify::{History, RuleReport};
 
 /// Undisturbed load before each step.

@@ -13,7 +13,7 @@ use super::rules::Rule;
 use super::setup::{ROWS, STOPS, Shop, date};
 use super::system::Session;
 use super::wait::until;
-use crate::sim::rng::SeededRng;
+use crate::devices::rng::SeededRng;
 
 const MEAN_PAUSE_MS: u64 = 3_000;
 /// No trip departs during a run.

@@ -6,7 +6,7 @@ use std::time::Duration;
 use actors::ids::ShardId;
 use parking_lot::Mutex;
 
-use super::node::World;
+use crate::world::World;
 
 /// Interval between audits.
 const AUDIT_EVERY: Duration = Duration::from_secs(3);

@@ -4,9 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use raft::ShardLog as _;
 
-use super::node::{End, Hardware, Process, World};
-use super::placement::MIN_VOTERS;
-use super::rng::SeededRng;
+use super::node::{End, Hardware, Process};
+use crate::devices::rng::SeededRng;
+use crate::world::World;
+use crate::world::placement::MIN_VOTERS;
 
 /// The cluster.
 pub struct Cluster {

@@ -8,7 +8,7 @@ use actors::seat_map::SeatMap;
 use actors::shard::{ReadFailure, ShardHandle};
 use tokio::time::Instant;
 
-use super::node::World;
+use crate::world::World;
 
 /// Time allowed for a replica to reach the latest position.
 const EVEN_WITHIN: Duration = Duration::from_secs(2);

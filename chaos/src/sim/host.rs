@@ -13,8 +13,8 @@ use tokio::task::JoinSet;
 
 use super::launcher::Launcher;
 use super::rebalancer::{Rebalancer, STEP_INTERVAL};
-use super::rng::SeededRng;
-use crate::oracle::Witness;
+use crate::devices::rng::SeededRng;
+use crate::world::Witness;
 
 pub(super) struct Host {
     launcher: Launcher,

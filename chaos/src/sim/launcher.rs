@@ -10,11 +10,11 @@ use raft::runtime::Gate;
 use raft::{Leadership, OpenError, RaftNode, Replica, ReplicaOrigin, ShardLog as _};
 use tokio::task::JoinSet;
 
-use super::clock::NodeClock;
-use super::disk::DiskLatency;
-use super::network::Incarnation;
-use super::node::{Exits, World};
-use crate::oracle::Witness;
+use super::exits::Exits;
+use crate::devices::clock::NodeClock;
+use crate::devices::disk::DiskLatency;
+use crate::devices::network::Incarnation;
+use crate::world::{Witness, World};
 
 /// What the shards of one process share.
 #[derive(Clone)]

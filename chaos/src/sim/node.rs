@@ -1,6 +1,5 @@
 //! A simulated node: persistent hardware and a restartable process.
 
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,33 +8,28 @@ use actors::clock::Clock as _;
 use actors::shard::{ShardHandle, ShardScheduler};
 use ractor::{Actor as _, ActorCell};
 use raft::disk::{Fault, MemDisk, PowerCut};
-use raft::network::peer::PeerHandler;
 use raft::runtime::Gate;
 use raft::snapshot::MemSnapshots;
 use raft::wal::{DEFAULT_SPARE_SEGMENTS, Wal};
 use raft::{OpenError, RaftConfig, RaftNode, Replica};
-use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
-use super::clock::NodeClock;
-use super::disk::DiskLatency;
+use super::exits::Exits;
 use super::host::Host;
 use super::launcher::Launcher;
-use super::network::{Arrival, CLIENTS, Incarnation, KEEP_ALIVE};
-use super::placement::{MIN_VOTERS, Placement};
-use super::plan::{Plan, Storage};
 use super::recovery::keep_recovering;
-use super::replica_status::StartingReplicas;
-use super::rng::SeededRng;
 use super::supervisor::Supervisor;
-use super::timing::Timing;
-use super::trace::Trace;
-use super::transport::{Network, SimTransport, address};
-use super::variant::Variant;
-use crate::oracle::{Oracle, Witness};
+use crate::devices::clock::NodeClock;
+use crate::devices::disk::DiskLatency;
+use crate::devices::network::Incarnation;
+use crate::devices::rng::SeededRng;
+use crate::world::Witness;
+use crate::world::timing::Timing;
+use crate::world::transport::SimTransport;
 
 #[allow(deprecated)]
 pub use crate::deprecated::Shown;
+pub use crate::world::{Endpoint, World};
 
 /// Interval between checks for a due snapshot.
 const SNAPSHOT_LOOK: Duration = Duration::from_millis(500);
@@ -45,112 +39,6 @@ const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Polling interval while waiting to bootstrap a shard.
 const FOUND_AFTER: Duration = Duration::from_millis(20);
-
-/// Capacity of the queue of fatal errors.
-const EXITS_QUEUED: usize = 64;
-
-/// The services that a process exposes to the network.
-#[derive(Clone)]
-pub struct Endpoint {
-    /// Process incarnation, unique across nodes.
-    pub number: u64,
-    /// Answers peers.
-    pub peers: Arc<PeerHandler<Witness>>,
-    /// Answers clients.
-    pub shards: Arc<[ShardHandle]>,
-    /// The shards' replicas, for topology and status queries.
-    pub replicas: Arc<[Replica<Witness>]>,
-    /// The clock by which it measures deadlines.
-    pub clock: Arc<NodeClock>,
-}
-
-/// What all nodes share.
-#[derive(Clone)]
-pub struct World {
-    /// The network.
-    pub network: Arc<Network>,
-    /// The event trace.
-    pub trace: Trace,
-    /// The test oracle.
-    pub oracle: Oracle,
-    /// How many nodes there are; they count from 1.
-    pub nodes: u64,
-    /// How many shards there are.
-    pub shards: u32,
-    /// Storage settings.
-    pub storage: Storage,
-    /// The initial timing of all nodes.
-    timing: Timing,
-    pub(crate) variant: Variant,
-    pub(crate) placement: Placement,
-    pub(super) starting: StartingReplicas,
-    /// Fatal errors of processes: node, incarnation and reason.
-    pub exits: mpsc::Sender<(u64, u64, String)>,
-}
-
-impl World {
-    /// Creates the shared state and the receiver of fatal errors.
-    #[must_use]
-    pub fn new(
-        (network, trace, oracle): (Arc<Network>, Trace, Oracle),
-        plan: &Plan,
-    ) -> (Self, mpsc::Receiver<(u64, u64, String)>) {
-        let (exits, told) = mpsc::channel(EXITS_QUEUED);
-        let Plan { nodes, shards, storage, .. } = *plan;
-        let timing = Timing::of(plan);
-        let variant = Variant::of(plan);
-        let placement = Placement::new(
-            variant.has_moves,
-            (1..shards).filter(|_| variant.has_shared_log).collect(),
-        );
-        (
-            Self {
-                network,
-                trace,
-                oracle,
-                nodes,
-                shards,
-                storage,
-                timing,
-                variant,
-                placement,
-                starting: StartingReplicas::default(),
-                exits,
-            },
-            told,
-        )
-    }
-
-    /// Opens a client stream to a node; `None` if it is down or times out.
-    pub async fn connect(&self, node: u64) -> Option<(Incarnation, Endpoint)> {
-        let at = self.network.send_in_order(CLIENTS, node, Arrival::first());
-        self.network.arrived(CLIENTS, node, at).await;
-        if !self.network.passable(CLIENTS, node).await {
-            return None;
-        }
-        tokio::time::timeout(KEEP_ALIVE, self.network.awake(node)).await.ok()?;
-        self.network.at(node)
-    }
-
-    /// Delivers a frame to a client and returns its arrival; `None` if the stream broke.
-    pub async fn deliver(&self, node: u64, life: &Incarnation, before: Arrival) -> Option<Arrival> {
-        tokio::time::timeout(KEEP_ALIVE, self.network.awake(node)).await.ok()?;
-        let at = self.network.send_in_order(node, CLIENTS, before);
-        self.network.arrived(node, CLIENTS, at).await;
-        let arrives = self.network.passable(node, CLIENTS).await && life.goes_on();
-        arrives.then_some(at)
-    }
-
-    /// The voters with which every shard is created, and their addresses.
-    pub(super) fn initial_voters(&self) -> BTreeMap<u64, String> {
-        let voters = if self.variant.has_moves { MIN_VOTERS } else { self.nodes };
-        self.peers().into_iter().take(voters as usize).collect()
-    }
-
-    fn peers(&self) -> BTreeMap<u64, String> {
-        (1..=self.nodes).map(|node| (node, address(node))).collect()
-    }
-}
 
 /// How a process ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -490,24 +378,6 @@ async fn keep_writing(world: World, node: u64, wal: Wal, after_bytes: u64) {
             }
             // A snapshot that times out is written later.
             let _ = replica.write_snapshot(SNAPSHOT_TIMEOUT).await;
-        }
-    }
-}
-
-/// Reports a process's fatal errors.
-#[derive(Clone)]
-pub(super) struct Exits {
-    world: World,
-    node: u64,
-    life: Incarnation,
-    number: u64,
-}
-
-impl Exits {
-    pub(super) fn tell(&self, why: &str) {
-        if self.life.goes_on() {
-            // If the queue is full, other errors are already pending.
-            let _ = self.world.exits.try_send((self.node, self.number, why.to_owned()));
         }
     }
 }

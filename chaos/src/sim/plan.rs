@@ -12,10 +12,12 @@ use raft::mutant::Mutant;
 use serde::{Deserialize, Serialize, de};
 
 use super::fault::{ALL_FAULTS, Fault};
-use super::rng::SeededRng;
 use super::scenario::{Scenario, splits};
-use super::variant::{INVENTORY_SEEDS, MOVING_NODES, has_moves, has_shared_log};
+use crate::devices::rng::SeededRng;
 use crate::workload::{PERSONAS, Persona};
+use crate::world::variant::{INVENTORY_SEEDS, MOVING_NODES, has_moves, has_shared_log};
+
+pub use crate::world::Storage;
 
 /// The plan of one simulation.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -48,24 +50,6 @@ pub struct Plan {
     /// The fault schedule.
     #[serde(default, rename = "event")]
     pub events: Vec<Event>,
-}
-
-/// Storage settings, kept small so that short runs rotate segments and write snapshots.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Storage {
-    /// Log segment size.
-    pub segment_bytes: u32,
-    /// Log cache size; other entries are read from disk.
-    pub cache_bytes: usize,
-    /// Log growth between snapshots.
-    pub snapshot_after_bytes: u64,
-    /// Maximum duration of a snapshot step, in milliseconds.
-    pub snapshot_step_ms: u64,
-    /// Idle time before a trip is passivated, in milliseconds.
-    pub passivate_after_ms: u64,
-    /// Memory budget per shard for finished holds and outcomes; at the limit, holds are shed.
-    pub remember_bytes: usize,
 }
 
 /// A scheduled fault.

@@ -5,9 +5,8 @@ use std::time::Duration;
 use actors::ids::ShardId;
 use raft::{MembershipStep, MembershipTarget, Replica, ShardLog as _};
 
-use super::node::World;
-use super::placement::Move;
-use crate::oracle::Witness;
+use crate::world::placement::Move;
+use crate::world::{Witness, World};
 
 /// Pause between two steps.
 pub(super) const STEP_INTERVAL: Duration = Duration::from_millis(50);

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use futures::future::join_all;
 
-use super::node::World;
 use crate::workload::inventory::Coordinator;
 use crate::workload::{Client, start_service};
+use crate::world::World;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 

@@ -14,23 +14,24 @@ use tokio::time::Instant;
 use super::audits::{audit, keep_auditing};
 use super::cluster::Cluster;
 use super::nemesis::Nemesis;
-use super::node::{End, World};
-use super::placement::{keep_moving, keep_splitting};
+use super::node::End;
 use super::plan::{AMPLE_MEMORY_BYTES, Plan};
 pub use super::planted::{simulate_fault_mutant, simulate_inventory_mutant, simulate_split_mutant};
-use super::recording::Recording;
 use super::report::{Report, invalid};
-use super::rng::SeededRng;
 use super::scenario::{Scenario, membership};
-use super::trace::Trace;
-use super::transport::Network;
-use super::{final_state, network, wrong_clocks};
+use super::{final_state, wrong_clocks};
+use crate::devices::network;
+use crate::devices::rng::SeededRng;
+use crate::devices::trace::Trace;
 use crate::invariant::Observation;
-use crate::oracle::{Explained, Oracle};
+use crate::oracle::{Called, Explained, Oracle, Recording};
+use crate::trips::{HOLD_CAP_MS, coach, trip_id};
 use crate::workload::{
-    Buyer, Called, Client, Consumer, HOLD_CAP_MS, Manager, Restorer, SessionReader, Tally, coach,
-    inventory, start_service, trip_id,
+    Buyer, Client, Consumer, Manager, Restorer, SessionReader, Tally, inventory, start_service,
 };
+use crate::world::World;
+use crate::world::placement::{keep_moving, keep_splitting};
+use crate::world::transport::Network;
 
 #[allow(deprecated)]
 pub use crate::deprecated::Manner;

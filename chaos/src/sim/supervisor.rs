@@ -2,7 +2,7 @@
 
 use ractor::{Actor, ActorProcessingErr, ActorRef, SupervisionEvent};
 
-use super::node::Exits;
+use super::exits::Exits;
 
 /// The root of a process's actors: when a shard's actor dies, the process stops.
 pub(super) struct Supervisor;

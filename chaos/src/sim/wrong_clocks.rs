@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use actors::clock::Clock as _;
 
-use super::clock::RIGHT_RATE;
 use super::cluster::Cluster;
-use super::node::World;
+use crate::devices::clock::RIGHT_RATE;
+use crate::world::World;
 
 /// Enough for a reconnection and a round of clock probes.
 const COMPARISON_MS: u64 = 2_000;

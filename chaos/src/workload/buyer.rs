@@ -14,8 +14,9 @@ use parking_lot::Mutex;
 use proto::ids::{Legs, SeatNo};
 use serde::{Deserialize, Serialize};
 
-use super::call::{Called, Client};
-use super::trips::{LEGS, SEATS, STANDING, TTL_MIN_MS, trip_id};
+use super::call::Client;
+use crate::oracle::Called;
+use crate::trips::{LEGS, SEATS, STANDING, TTL_MIN_MS, trip_id};
 
 /// How a buyer behaves.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

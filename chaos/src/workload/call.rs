@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use actors::ids::{CommandId, ShardId, TripId};
 use actors::request::Answer;
-use actors::seat_map::{Command, CommandBody, Outcome, RejectionCode, ReplyStatus, SeatMap};
+use actors::seat_map::{Command, CommandBody, RejectionCode, ReplyStatus, SeatMap};
 use actors::shard::ShardHandle;
 use client_sdk::simulation::{Attempt, Call, Failure};
 use client_sdk::{Error, Lost};
@@ -17,29 +17,19 @@ use proto::ring;
 use raft::mutant::{Mutant, planted};
 use tokio::sync::mpsc;
 
-use super::is_managed;
 use super::request::{Request, unary};
 use super::service::{Service, SimNode, hint};
+use crate::devices::rng::SeededRng;
 use crate::invariant::Observation;
-use crate::sim::node::World;
-use crate::sim::rng::SeededRng;
+use crate::oracle::Called;
+use crate::trips::is_managed;
+use crate::world::World;
 
 /// Maximum concurrent copies of a request.
 pub const MAX_COPIES: u64 = 5;
 
 /// Longer than a node's delay, which keeps the logs of simulations short.
 const PINNED_RETRY_MS: u64 = 200;
-
-/// The outcome of a call.
-#[derive(Clone, Debug)]
-pub enum Called {
-    /// The seat map decided.
-    Decided(Outcome),
-    /// The call may or may not have executed.
-    Unknown,
-    /// The call was not executed.
-    Unavailable,
-}
 
 /// An answer that carries an outcome, and its status.
 pub(super) type Decision = (Answer, Box<ReplyStatus>);

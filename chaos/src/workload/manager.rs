@@ -11,10 +11,9 @@ use actors::seat_map::{
     derived_id,
 };
 
-use super::call::{Called, Client};
-use super::trips::{LEGS, STANDING, TTL_MIN_MS, coach, vehicle};
-
-const PREFIX: &str = "managed-";
+use super::call::Client;
+use crate::oracle::Called;
+use crate::trips::{LEGS, MANAGED_PREFIX, STANDING, TTL_MIN_MS, coach, vehicle};
 
 pub(super) const TRIPS: u64 = 3;
 
@@ -28,13 +27,8 @@ const MAX_PAUSE_MS: u64 = 1_200;
 /// Retries and commands on earlier holds choose among this many.
 const RECENT: usize = 16;
 
-/// Whether a trip belongs to the manager.
-pub(crate) fn is_managed(trip: &TripId) -> bool {
-    trip.as_str().starts_with(PREFIX)
-}
-
 pub(super) fn managed_trip(number: u64) -> TripId {
-    TripId::new(&format!("{PREFIX}{number}")).expect("a short word is a trip id")
+    TripId::new(&format!("{MANAGED_PREFIX}{number}")).expect("a short word is a trip id")
 }
 
 /// Sends random commands. The invariants check their outcomes.

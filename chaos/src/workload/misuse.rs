@@ -5,7 +5,7 @@ use actors::seat_map::{Command, CommandBody, Confirm, Extend, Hold, Reply, SeatL
 use proto::ids::{Fence, SeatNo};
 
 use super::buyer::Buyer;
-use super::trips::{HOLD_CAP_MS, SEATS};
+use crate::trips::{HOLD_CAP_MS, SEATS};
 
 /// Maximum interval between extensions.
 const EXTEND_EVERY_MS: u64 = 4_000;

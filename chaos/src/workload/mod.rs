@@ -13,14 +13,14 @@ mod restorer;
 mod service;
 mod session;
 mod subscriber;
-mod trips;
 
 pub use buyer::{Buyer, PERSONAS, Persona, Tally};
-pub use call::{Called, Client, MAX_COPIES};
+pub use call::{Client, MAX_COPIES};
 pub(crate) use consumer::Consumer;
-pub(crate) use manager::{Manager, is_managed};
+pub(crate) use manager::Manager;
 pub(crate) use restorer::Restorer;
 pub use service::{Service, start_service};
 pub(crate) use session::{Acknowledged, SessionReader};
-pub(crate) use trips::STANDING_PLACES;
-pub use trips::{HOLD_CAP_MS, TTL_DEFAULT_MS, coach, trip_id};
+
+pub use crate::oracle::Called;
+pub use crate::trips::{HOLD_CAP_MS, TTL_DEFAULT_MS, coach, trip_id};

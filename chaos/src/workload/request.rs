@@ -15,10 +15,10 @@ use tokio::sync::mpsc;
 use tokio::time::Instant;
 
 use super::call::Decision;
+use crate::devices::network::{CLIENTS, Incarnation};
 use crate::invariant::Admission;
 use crate::oracle::Asked;
-use crate::sim::network::{CLIENTS, Incarnation};
-use crate::sim::node::World;
+use crate::world::World;
 
 /// The leader of `shard` as `node` knows it, unless that is `node` itself.
 fn other_leader(world: &World, node: u64, shard: ShardId) -> Option<u64> {

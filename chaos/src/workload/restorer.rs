@@ -12,9 +12,10 @@ use actors::seat_map::restore::{
 use actors::seat_map::{Command, SeatMap};
 use actors::shard::ShardHandle;
 
-use super::call::{Called, Client};
+use super::call::Client;
 use super::manager::{TRIPS, managed_trip};
-use super::trips::{STANDING, STANDING_PLACES};
+use crate::oracle::Called;
+use crate::trips::{STANDING, STANDING_PLACES};
 
 const MAX_PAUSE_MS: u64 = 3_000;
 

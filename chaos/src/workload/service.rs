@@ -9,9 +9,9 @@ use client_sdk::{Error, Options};
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-use crate::sim::network::{CLIENTS, KEEP_ALIVE};
-use crate::sim::node::World;
-use crate::sim::rng::SeededRng;
+use crate::devices::network::{CLIENTS, KEEP_ALIVE};
+use crate::devices::rng::SeededRng;
+use crate::world::World;
 
 /// Prefix of simulated node addresses.
 const ADDRESS: &str = "http://node-";

@@ -12,10 +12,11 @@ use actors::seat_map::{
 use actors::shard::{ReadFailure, SessionFailure, ShardHandle};
 use tokio::time::{sleep, timeout};
 
-use super::call::{Called, Client, IdUse};
+use super::call::{Client, IdUse};
 use super::request::unary;
-use super::trips::{STANDING, TTL_MIN_MS, coach, trip_id};
 use crate::invariant::{Observation, SessionAnswer};
+use crate::oracle::Called;
+use crate::trips::{STANDING, TTL_MIN_MS, coach, trip_id};
 
 /// Above the trip numbers of plans and scenarios.
 const FIRST_TRIP: u64 = 100_000;

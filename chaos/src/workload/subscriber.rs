@@ -7,7 +7,7 @@ use tokio::time::Instant;
 
 use super::buyer::Buyer;
 use super::call::Client;
-use crate::sim::network::Arrival;
+use crate::devices::network::Arrival;
 
 /// Maximum consecutive streams per visit.
 const STREAMS: u64 = 4;

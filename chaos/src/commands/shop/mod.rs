@@ -16,7 +16,7 @@ use tokio::time::Instant;
 
 pub(super) use self::outcome::{Outcome, Run};
 use super::{exit, page};
-use crate::args::Output;
+use crate::options::Output;
 
 /// Arguments of `shop`.
 #[derive(Debug, clap::Args)]

@@ -12,7 +12,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::fault::{Fault, Need, Target};
-use crate::sim::rng::SeededRng;
+use crate::devices::rng::SeededRng;
 use file::{File, Invalid};
 
 /// Minimum warm-up before the first fault, and the window for measuring load before each fault.

@@ -1,8 +1,8 @@
 //! Network faults.
 
 use super::super::fault::Fault;
-use super::super::network::Conditions;
 use super::{Nemesis, Task};
+use crate::devices::network::Conditions;
 
 /// Both directions between two nodes.
 pub(super) fn both(a: u64, b: u64) -> [(u64, u64); 2] {

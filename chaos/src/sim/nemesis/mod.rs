@@ -14,10 +14,10 @@ use tokio::time::Instant;
 
 use super::cluster::Cluster;
 use super::fault::Fault;
-use super::network::Conditions;
 use super::node::End;
 use super::plan::Event;
-use super::rng::SeededRng;
+use crate::devices::network::Conditions;
+use crate::devices::rng::SeededRng;
 use crate::report::{FaultRecord, Tone};
 use scenarios::Corruption;
 

@@ -14,8 +14,8 @@ use super::{restart_all, wait_for_stable_leaders};
 use crate::sim::cluster::Cluster;
 use crate::sim::nemesis::Nemesis;
 use crate::sim::node::End;
-use crate::sim::timing::Timing;
-use crate::workload::{TTL_DEFAULT_MS, coach};
+use crate::trips::{TTL_DEFAULT_MS, coach};
+use crate::world::timing::Timing;
 
 const DAY_MS: u64 = 86_400_000;
 

@@ -10,7 +10,7 @@ use super::steps::Steps;
 use super::{restart, restart_all, wait_for_stable_leaders};
 use crate::sim::nemesis::Nemesis;
 use crate::sim::node::End;
-use crate::sim::timing::Timing;
+use crate::world::timing::Timing;
 
 const MONTH_MS: i64 = 30 * 86_400_000;
 

@@ -11,8 +11,9 @@ use super::script::Script;
 use super::steps::Steps;
 use crate::sim::cluster::Cluster;
 use crate::sim::nemesis::Nemesis;
-use crate::workload::inventory::{BundleRequest, Coordinator, PREFIX, best};
-use crate::workload::{Client, coach};
+use crate::trips::{PRICED_PREFIX, coach};
+use crate::workload::Client;
+use crate::workload::inventory::{BundleRequest, Coordinator, best};
 
 const PARTS: u64 = 3;
 
@@ -64,7 +65,8 @@ async fn open_trips(script: &mut Script, shards: u32) -> Result<Vec<TripId>, Str
     let mut number = 0;
     while trips.len() < PARTS as usize {
         number += 1;
-        let trip = TripId::new(&format!("{PREFIX}step-{number}")).map_err(|why| why.to_string())?;
+        let trip =
+            TripId::new(&format!("{PRICED_PREFIX}step-{number}")).map_err(|why| why.to_string())?;
         if script.client.shard(&trip).get() == trips.len() as u32 % shards {
             script.execute(&trip, CommandBody::Open(Arc::new(coach(1)))).await?;
             trips.push(trip);

@@ -7,7 +7,7 @@ use tokio::time::Instant;
 use super::{restart, restart_all, wait_for_stable_leaders};
 use crate::sim::nemesis::Nemesis;
 use crate::sim::node::End;
-use crate::sim::timing::Timing;
+use crate::world::timing::Timing;
 
 pub(super) async fn lower_then_isolate(nemesis: &mut Nemesis) -> Result<(), String> {
     let (leader, followers) = restart_all(nemesis, Timing::LONG).await?;

@@ -7,11 +7,11 @@ use raft::{Replica, ShardLog as _};
 
 use super::restart_all;
 use super::steps::{Steps, is};
-use crate::oracle::Witness;
 use crate::sim::nemesis::Nemesis;
 use crate::sim::node::End;
-use crate::sim::placement::Move;
-use crate::sim::timing::Timing;
+use crate::world::Witness;
+use crate::world::placement::Move;
+use crate::world::timing::Timing;
 
 /// Finishes the random moves, runs the scripts, and makes every node a voter of every shard.
 pub(in crate::sim) async fn run(nemesis: &mut Nemesis) -> Result<(), String> {

@@ -24,9 +24,9 @@ use tokio::time::Instant;
 use super::nemesis::Nemesis;
 use super::node::End;
 use super::plan::AMPLE_MEMORY_BYTES;
-use super::rng::SeededRng;
-use super::timing::Timing;
-use super::variant::{INVENTORY_SEEDS, has_shared_log};
+use crate::devices::rng::SeededRng;
+use crate::world::timing::Timing;
+use crate::world::variant::{INVENTORY_SEEDS, has_shared_log};
 use script::Script;
 
 /// Time allowed for every shard to elect a leader.

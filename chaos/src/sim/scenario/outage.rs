@@ -9,7 +9,7 @@ use super::script::{Script, confirm, hold};
 use super::{restart, restart_all, wait_for_stable_leaders};
 use crate::sim::nemesis::Nemesis;
 use crate::sim::node::End;
-use crate::sim::timing::Timing;
+use crate::world::timing::Timing;
 
 const TTL_MS: u64 = 5_000;
 

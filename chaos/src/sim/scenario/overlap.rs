@@ -10,11 +10,12 @@ use tokio::time::{Instant, sleep};
 
 use super::restart_all;
 use super::script::{Script, confirm, hold};
+use crate::devices::network::CLIENTS;
+use crate::oracle::Called;
 use crate::sim::nemesis::Nemesis;
-use crate::sim::network::CLIENTS;
-use crate::sim::node::World;
-use crate::sim::timing::Timing;
-use crate::workload::{Called, STANDING_PLACES};
+use crate::trips::STANDING_PLACES;
+use crate::world::World;
+use crate::world::timing::Timing;
 
 /// The delay of a first attempt. It makes the attempt overdue.
 const FIRST_DELAY_MS: u64 = 400;

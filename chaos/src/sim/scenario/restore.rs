@@ -16,8 +16,9 @@ use super::steps::Steps;
 use super::{restart, restart_all, wait_for_stable_leaders};
 use crate::sim::cluster::Cluster;
 use crate::sim::nemesis::Nemesis;
-use crate::sim::timing::Timing;
-use crate::workload::{Acknowledged, TTL_DEFAULT_MS};
+use crate::trips::TTL_DEFAULT_MS;
+use crate::workload::Acknowledged;
+use crate::world::timing::Timing;
 
 /// Copies of both disks of each node, in the order of the nodes.
 type Backup = Vec<(MemDisk, MemSnapshots)>;

@@ -9,10 +9,11 @@ use tokio::time::Instant;
 
 use super::restart_all;
 use super::script::{Script, confirm, hold};
+use crate::oracle::Called;
 use crate::sim::nemesis::Nemesis;
-use crate::sim::timing::Timing;
-use crate::sim::variant::MAX_WINDOW_MS;
-use crate::workload::{Called, TTL_DEFAULT_MS};
+use crate::trips::TTL_DEFAULT_MS;
+use crate::world::timing::Timing;
+use crate::world::variant::MAX_WINDOW_MS;
 
 /// A few batches exceed this idempotency budget.
 const TINY_BUDGET_BYTES: usize = 16 << 10;

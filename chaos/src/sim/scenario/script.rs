@@ -7,9 +7,11 @@ use actors::ids::{BuyerId, HoldId, TripId};
 use actors::seat_map::{Command, CommandBody, Confirm, HoldQuantity, LatePolicy, Span, ZoneRef};
 use tokio::time::{Instant, sleep};
 
-use crate::sim::node::World;
-use crate::sim::rng::SeededRng;
-use crate::workload::{Acknowledged, Called, Client, coach, start_service, trip_id};
+use crate::devices::rng::SeededRng;
+use crate::oracle::Called;
+use crate::trips::{coach, trip_id};
+use crate::workload::{Acknowledged, Client, start_service};
+use crate::world::World;
 
 /// Above the trip numbers of any plan. Its coach has no per-buyer limit.
 const FIRST_TRIP: u64 = 1_000;

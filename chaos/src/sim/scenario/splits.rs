@@ -12,10 +12,10 @@ use tokio::time::Instant;
 use super::restart_all;
 use super::script::{Script, hold};
 use super::steps::{Steps, is};
-use crate::oracle::Witness;
 use crate::sim::nemesis::Nemesis;
 use crate::sim::node::End;
-use crate::sim::timing::Timing;
+use crate::world::Witness;
+use crate::world::timing::Timing;
 
 /// A seed that selects this scenario.
 pub(in crate::sim) const SEED: u64 = 23;

@@ -6,9 +6,9 @@ use actors::ids::ShardId;
 use raft::Replica;
 use tokio::time::Instant;
 
-use crate::oracle::Witness;
 use crate::sim::cluster::Cluster;
 use crate::sim::nemesis::Nemesis;
+use crate::world::Witness;
 
 /// Time allowed for a move or an election.
 const DEADLINE: Duration = Duration::from_secs(60);

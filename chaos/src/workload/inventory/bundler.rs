@@ -13,9 +13,9 @@ use futures::future::join;
 use proto::ids::SeatNo;
 use tokio::time::Instant;
 
-use super::super::trips::TTL_MIN_MS;
 use super::{BundleRequest, Caller, Coordinator, DATES, MAX_PAUSE_MS, best, trip};
 use crate::invariant::Observation;
+use crate::trips::TTL_MIN_MS;
 
 /// More calls than most requests make.
 const MAX_CALLS: u64 = 3 * DATES + 2;

@@ -10,8 +10,9 @@ use node::simulation::{dry_run_response, part_response};
 use parking_lot::Mutex;
 use proto::pb::{Code, Problem, RunPartResponse, Season};
 
-use super::super::call::{Called, Client, IdUse};
 use crate::invariant::Observation;
+use crate::oracle::Called;
+use crate::workload::call::{Client, IdUse};
 
 const SEASON: &str = "season";
 

@@ -15,17 +15,12 @@ use actors::seat_map::{
 };
 use tokio::task::JoinSet;
 
-use super::call::{Called, Client};
-use super::trips::{LEGS, STANDING};
+use super::call::Client;
+use crate::oracle::Called;
+use crate::trips::{LEGS, PRICED_PREFIX, STANDING};
 use bundler::Bundler;
 
 pub(crate) use coordinator::{BundleRequest, Coordinator};
-
-/// Begins the id of every trip that may have these features.
-pub(crate) const PREFIX: &str = "priced-";
-
-/// The reference of each hold that overrides the rules. The option itself is not kept.
-pub(crate) const OVERRIDE: &str = "override";
 
 /// The trips numbered below this are the dates of a season.
 const DATES: u64 = 3;
@@ -47,11 +42,6 @@ const BUNDLERS: usize = 3;
 
 /// The longest pause between two visits.
 const MAX_PAUSE_MS: u64 = 500;
-
-/// Whether a trip belongs to this workload.
-pub(crate) fn is_priced(trip: &TripId) -> bool {
-    trip.as_str().starts_with(PREFIX)
-}
 
 /// Opens the trips, and works on them while `open` returns true.
 pub(crate) async fn run(client: Client, open: impl Fn() -> bool + Clone + Send + Sync + 'static) {
@@ -77,7 +67,7 @@ pub(crate) async fn run(client: Client, open: impl Fn() -> bool + Clone + Send +
 }
 
 fn trip(number: u64) -> TripId {
-    TripId::new(&format!("{PREFIX}{number}")).expect("a short word is a trip id")
+    TripId::new(&format!("{PRICED_PREFIX}{number}")).expect("a short word is a trip id")
 }
 
 fn legs(from: u16, to: u16) -> Span {

@@ -8,9 +8,9 @@ use actors::seat_map::{
     Update,
 };
 
-use super::super::call::Called;
-use super::super::trips::{LEGS, coach, vehicle};
 use super::{CHANNEL, CLASSES, Caller, ROWS, SHUTTLE, trip};
+use crate::oracle::Called;
+use crate::trips::{LEGS, coach, vehicle};
 
 /// The first limit of each class.
 const LIMITS: [u32; CLASSES.len()] = [3, 3, 5];

@@ -9,8 +9,8 @@ use actors::seat_map::{
 };
 use proto::ids::SeatNo;
 
-use super::super::trips::{LEGS, STANDING, TTL_MIN_MS};
-use super::{CLASSES, Caller, MAX_PAUSE_MS, OVERRIDE, SHUTTLE, best, legs, trip};
+use super::{CLASSES, Caller, MAX_PAUSE_MS, SHUTTLE, best, legs, trip};
+use crate::trips::{LEGS, OVERRIDE, STANDING, TTL_MIN_MS};
 
 /// Every vehicle of a date has this many seats, and the table is among them.
 const FRONT_SEATS: u64 = 8;

@@ -6,9 +6,9 @@ use actors::ids::{BuyerId, TripId};
 use actors::seat_map::{CommandBody, Manage, Open, Span};
 use futures::future::{join, join3};
 
-use super::super::trips::{TTL_MIN_MS, coach, vehicle};
 use super::bundler::Bundler;
-use super::{BundleRequest, Caller, MAX_PAUSE_MS, PREFIX, best};
+use super::{BundleRequest, Caller, MAX_PAUSE_MS, best};
+use crate::trips::{PRICED_PREFIX, TTL_MIN_MS, coach, vehicle};
 
 /// Longer than recovery waits for an unfinished part.
 const MAX_DELAY_MS: u64 = 3_000;
@@ -19,7 +19,7 @@ impl Bundler {
         let mut operator = Caller(self.caller.0.fork());
         'seasons: for number in (0..).take_while(|_| open()) {
             operator.pause(MAX_PAUSE_MS).await;
-            let name = |date| TripId::new(&format!("{PREFIX}short-{number}-{date}"));
+            let name = |date| TripId::new(&format!("{PRICED_PREFIX}short-{number}-{date}"));
             let mut trips = [0, 1, 2, 3].map(|date| name(date).expect("it is a short word"));
             trips.rotate_left(operator.below(4) as usize);
             for trip in &trips {

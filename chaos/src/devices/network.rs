@@ -221,7 +221,7 @@ impl<E: Clone> Network<E> {
     }
 
     /// Whether all `nodes` run, and no link delays or loses messages.
-    pub(super) fn is_healthy(&self, nodes: u64) -> bool {
+    pub(crate) fn is_healthy(&self, nodes: u64) -> bool {
         let state = self.state.lock();
         state.up.len() as u64 == nodes
             && state.paused.is_empty()
@@ -281,7 +281,7 @@ impl<E: Clone> Network<E> {
     }
 
     /// When a frame of a stream arrives, after the frame before it.
-    pub(super) fn send_in_order(&self, from: u64, to: u64, before: Arrival) -> Arrival {
+    pub(crate) fn send_in_order(&self, from: u64, to: u64, before: Arrival) -> Arrival {
         let state = &mut *self.state.lock();
         state.census.sent += 1;
         let link = state.links.entry((from, to)).or_default();
@@ -297,7 +297,7 @@ impl<E: Clone> Network<E> {
     }
 
     /// Completes when a frame of a stream arrives.
-    pub(super) async fn arrived(&self, from: u64, to: u64, arrival: Arrival) {
+    pub(crate) async fn arrived(&self, from: u64, to: u64, arrival: Arrival) {
         let mends = async {
             loop {
                 let changed = self.changed.notified();
@@ -316,7 +316,7 @@ impl<E: Clone> Network<E> {
     }
 
     /// Waits until the link is up. Returns `false` if the keep-alive timeout expires first.
-    pub(super) async fn passable(&self, from: u64, to: u64) -> bool {
+    pub(crate) async fn passable(&self, from: u64, to: u64) -> bool {
         let opens = async {
             let mut counted = false;
             loop {
@@ -335,13 +335,13 @@ impl<E: Clone> Network<E> {
     }
 
     /// How often the streams between two nodes have been reset.
-    pub(super) fn resets(&self, from: u64, to: u64) -> u64 {
+    pub(crate) fn resets(&self, from: u64, to: u64) -> u64 {
         self.link(from, to).resets
     }
 
     /// Completes when the streams from one to another are broken: by a reset after `resets`, or
     /// because one of the two processes has ended.
-    pub(super) async fn broken(&self, from: u64, to: u64, resets: u64, lives: &[Incarnation; 2]) {
+    pub(crate) async fn broken(&self, from: u64, to: u64, resets: u64, lives: &[Incarnation; 2]) {
         loop {
             let changed = self.changed.notified();
             if self.resets(from, to) != resets || lives.iter().any(|life| !life.goes_on()) {

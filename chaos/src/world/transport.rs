@@ -13,9 +13,9 @@ use raft::network::{Inbound, LINK_QUEUE_FRAMES, LinkError, Transport};
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 
-use super::network::{Arrival, Incarnation, KEEP_ALIVE};
-use super::node::{Endpoint, World};
-use crate::oracle::{Oracle, Witness};
+use super::{Endpoint, Witness, World};
+use crate::devices::network::{Arrival, Incarnation, KEEP_ALIVE};
+use crate::oracle::Oracle;
 
 /// How long connecting to a peer may take, as in production.
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
@@ -23,7 +23,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 type Handler = Arc<PeerHandler<Witness>>;
 
 /// The network of the cluster.
-pub type Network = super::network::Network<Endpoint>;
+pub type Network = crate::devices::network::Network<Endpoint>;
 
 /// The transport of one node's process.
 pub struct SimTransport {

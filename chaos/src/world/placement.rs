@@ -1,7 +1,7 @@
 //! The groups and the voters that they should have, in seeds with splits or membership changes.
 //!
 //! This stands in for the metadata group, and is always consistent and available. The changes
-//! themselves are production code; see [`super::rebalancer`].
+//! themselves are production code; see [`crate::sim::rebalancer`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -11,25 +11,25 @@ use std::time::Duration;
 use parking_lot::{Mutex, MutexGuard};
 use raft::MembershipStatus;
 
-use super::node::World;
-use super::rng::SeededRng;
+use super::World;
+use crate::devices::rng::SeededRng;
 
 /// The number of initial voters, and the fewest that a shard ever has.
-pub(super) const MIN_VOTERS: u64 = 3;
+pub(crate) const MIN_VOTERS: u64 = 3;
 
 /// Range of the pause between two random moves, in milliseconds.
 const MOVE_EVERY_MS: (u64, u64) = (100, 6_000);
 
 /// A change of one shard's voters.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Move {
-    pub(super) voters: BTreeSet<u64>,
+pub(crate) struct Move {
+    pub(crate) voters: BTreeSet<u64>,
     /// Whether the replicas that leave are deleted. Otherwise they keep running with stale data.
-    pub(super) deletes: bool,
+    pub(crate) deletes: bool,
     /// How long a leader rests in the joint configuration, so that faults can interrupt it.
-    pub(super) joint_pause: Duration,
+    pub(crate) joint_pause: Duration,
     /// Whether a leader has reported it as complete.
-    pub(super) is_done: bool,
+    pub(crate) is_done: bool,
 }
 
 /// Clones share state.
@@ -37,17 +37,17 @@ pub(super) struct Move {
 pub(crate) struct Placement(Arc<Mutex<State>>);
 
 #[derive(Debug, Default)]
-pub(super) struct State {
+pub(crate) struct State {
     /// The shards that are in the group of the previous one.
     sharing: BTreeSet<u32>,
     /// Those of them at which the group is to be split.
-    pub(super) splitting: BTreeSet<u32>,
+    pub(crate) splitting: BTreeSet<u32>,
     /// A node that starts no further replicas for now.
-    pub(super) stalled: Option<u64>,
+    pub(crate) stalled: Option<u64>,
     /// The latest move of each group.
-    pub(super) moves: BTreeMap<u32, Move>,
+    pub(crate) moves: BTreeMap<u32, Move>,
     /// Whether some nodes may not be voters of every shard.
-    pub(super) is_partial: bool,
+    pub(crate) is_partial: bool,
     /// How often each process has replaced its replica of a shard.
     replaced: BTreeMap<(u64, u32), u64>,
     /// The voter sets of committed memberships, by shard and log index.
@@ -55,32 +55,32 @@ pub(super) struct State {
 }
 
 impl Placement {
-    pub(super) fn new(is_partial: bool, sharing: BTreeSet<u32>) -> Self {
+    pub(crate) fn new(is_partial: bool, sharing: BTreeSet<u32>) -> Self {
         Self(Arc::new(Mutex::new(State { is_partial, sharing, ..State::default() })))
     }
 
-    pub(super) fn lock(&self) -> MutexGuard<'_, State> {
+    pub(crate) fn lock(&self) -> MutexGuard<'_, State> {
         self.0.lock()
     }
 
-    pub(super) fn is_partial(&self) -> bool {
+    pub(crate) fn is_partial(&self) -> bool {
         self.lock().is_partial
     }
 
-    pub(super) fn is_done(&self) -> bool {
+    pub(crate) fn is_done(&self) -> bool {
         let state = self.lock();
         state.splitting.is_empty() && state.moves.values().all(|it| it.is_done)
     }
 
     /// The shards that share a group with `shard`.
-    pub(super) fn range_of(&self, shard: u32) -> Range<u32> {
+    pub(crate) fn range_of(&self, shard: u32) -> Range<u32> {
         let state = self.lock();
         let is_first = |shard: &u32| !state.sharing.contains(shard);
         (0..=shard).rfind(is_first).unwrap_or(0)..(shard + 1..u32::MAX).find(is_first).unwrap_or(0)
     }
 
     /// Records that a group has a leader. Returns whether that completes a split.
-    pub(super) fn note_led(&self, group: u32) -> bool {
+    pub(crate) fn note_led(&self, group: u32) -> bool {
         let parent = self.range_of(group).start;
         let mut state = self.lock();
         if let Some(inherited) = state.moves.get(&parent).cloned() {
@@ -92,16 +92,16 @@ impl Placement {
 
     /// Identifies a replica to the invariants. A replaced replica begins a new life, as it does in
     /// a new process.
-    pub(super) fn replica_life(&self, process: u64, shard: u32) -> u64 {
+    pub(crate) fn replica_life(&self, process: u64, shard: u32) -> u64 {
         process + (self.lock().replaced.get(&(process, shard)).unwrap_or(&0) << u32::BITS)
     }
 
-    pub(super) fn note_replaced(&self, process: u64, shard: u32) {
+    pub(crate) fn note_replaced(&self, process: u64, shard: u32) {
         *self.lock().replaced.entry((process, shard)).or_default() += 1;
     }
 
     /// Checks that replicas commit the same membership at an index.
-    pub(super) fn check(&self, shard: u32, status: &MembershipStatus) -> Result<(), String> {
+    pub(crate) fn check(&self, shard: u32, status: &MembershipStatus) -> Result<(), String> {
         if !status.committed {
             return Ok(());
         }
@@ -118,7 +118,7 @@ impl Placement {
 
 impl World {
     /// Starts moving a shard's group, unless it is splitting. This replaces any unfinished move.
-    pub(super) fn begin_move(&self, shard: u32, next: Move) {
+    pub(crate) fn begin_move(&self, shard: u32, next: Move) {
         let shards = self.placement.range_of(shard);
         let mut state = self.placement.lock();
         if state.splitting.range(shards.clone()).next().is_none() {
@@ -128,7 +128,7 @@ impl World {
     }
 
     /// Starts splitting a group before `shard`, unless it is moving.
-    pub(super) fn begin_split(&self, shard: u32) {
+    pub(crate) fn begin_split(&self, shard: u32) {
         let group = self.placement.range_of(shard).start;
         let mut state = self.placement.lock();
         if group != shard && state.moves.get(&group).is_none_or(|it| it.is_done) {
@@ -139,7 +139,7 @@ impl World {
 }
 
 /// Splits at random shards, about once per shard within `faults_ms`.
-pub(super) async fn keep_splitting(world: World, faults_ms: u64, mut rng: SeededRng) {
+pub(crate) async fn keep_splitting(world: World, faults_ms: u64, mut rng: SeededRng) {
     loop {
         let pause = rng.between(1, 1 + faults_ms / u64::from(world.shards));
         tokio::time::sleep(Duration::from_millis(pause)).await;
@@ -148,7 +148,7 @@ pub(super) async fn keep_splitting(world: World, faults_ms: u64, mut rng: Seeded
 }
 
 /// Grows, shrinks and replaces the voters of random shards, often before the last move is done.
-pub(super) async fn keep_moving(world: World, mut rng: SeededRng) {
+pub(crate) async fn keep_moving(world: World, mut rng: SeededRng) {
     loop {
         let pause = rng.between(MOVE_EVERY_MS.0, MOVE_EVERY_MS.1);
         tokio::time::sleep(Duration::from_millis(pause)).await;

@@ -7,13 +7,12 @@ use actors::ids::ShardId;
 use parking_lot::Mutex;
 use raft::{Leadership, Replica, ShardLog as _};
 
-use super::node::World;
+use super::{Witness, World};
 use crate::invariant::ReplicaStatus;
-use crate::oracle::Witness;
 
 /// The replicas of processes that do not listen yet, with node and incarnation. One can already
 /// lead while its process starts the next.
-pub(super) type StartingReplicas = Arc<Mutex<Vec<((u64, u64), Replica<Witness>)>>>;
+pub(crate) type StartingReplicas = Arc<Mutex<Vec<((u64, u64), Replica<Witness>)>>>;
 
 impl World {
     /// Reports one replica's status, given its node and process incarnation.

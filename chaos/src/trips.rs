@@ -10,19 +10,19 @@ use actors::seat_map::{
 use proto::ids::{SeatNo, ZoneNo};
 
 /// Numbered seats of a trip.
-pub(super) const SEATS: u32 = 24;
+pub(crate) const SEATS: u32 = 24;
 
 /// The zone of general admission.
-pub(super) const STANDING: ZoneNo = ZoneNo::new(1);
+pub(crate) const STANDING: ZoneNo = ZoneNo::new(1);
 
 /// Its places.
 pub(crate) const STANDING_PLACES: u32 = 12;
 
 /// Legs of a trip.
-pub(super) const LEGS: u16 = 4;
+pub(crate) const LEGS: u16 = 4;
 
 /// Shortest time to live of a hold.
-pub(super) const TTL_MIN_MS: u64 = 1_000;
+pub(crate) const TTL_MIN_MS: u64 = 1_000;
 
 /// Time to live of a hold that asks for none.
 pub const TTL_DEFAULT_MS: u64 = 5_000;
@@ -73,7 +73,7 @@ pub fn coach(number: u64) -> Open {
 }
 
 /// The layout of a coach with these rows. A seat has the same name in every vehicle.
-pub(super) fn vehicle(rows: Range<u32>) -> Arc<Layout> {
+pub(crate) fn vehicle(rows: Range<u32>) -> Arc<Layout> {
     let seats = 4 * (rows.end - rows.start);
     let seat = |n: u32| SeatSpec {
         name: format!("{}{}", rows.start + n / 4 + 1, char::from(b'A' + (n % 4) as u8)).into(),
@@ -95,4 +95,23 @@ pub(super) fn vehicle(rows: Range<u32>) -> Arc<Layout> {
         rows: (0..seats).step_by(4).map(row).collect(),
     };
     Arc::new(Layout::new(spec).expect("the coach is a valid layout"))
+}
+
+/// Begins the id of every trip that the manager changes and deletes.
+pub(crate) const MANAGED_PREFIX: &str = "managed-";
+
+/// Whether a trip belongs to the manager.
+pub(crate) fn is_managed(trip: &TripId) -> bool {
+    trip.as_str().starts_with(MANAGED_PREFIX)
+}
+
+/// Begins the id of every trip that may have fare classes, bundles, units or split seats.
+pub(crate) const PRICED_PREFIX: &str = "priced-";
+
+/// The reference of each hold that overrides the rules. The option itself is not kept.
+pub(crate) const OVERRIDE: &str = "override";
+
+/// Whether a trip may have fare classes, bundles, units or split seats.
+pub(crate) fn is_priced(trip: &TripId) -> bool {
+    trip.as_str().starts_with(PRICED_PREFIX)
 }

@@ -8,9 +8,9 @@ use actors::machine::ShardMachine;
 use raft::snapshot::{SnapshotView, SnapshotWriter};
 use raft::{Committed, Machine, MachineFailed};
 
-use crate::sim::disk::DiskLatency;
-use crate::sim::network::Incarnation;
-use crate::sim::node::World;
+use super::World;
+use crate::devices::disk::DiskLatency;
+use crate::devices::network::Incarnation;
 
 /// An instrumented shard state machine.
 pub struct Witness {
