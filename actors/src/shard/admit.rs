@@ -6,22 +6,51 @@ use mutants::{Mutant, hook, planted};
 use tracing::warn;
 
 use super::Shard;
+use super::awaiting_leader::AwaitingLeader;
 use super::batch::{CommandBatch, Payload, Queued};
 use super::eviction::Shedding;
+use super::fairness::LoadSampler;
 use super::finality::{self, Source};
-use super::mailbox::Overload;
+use super::mailbox::{Mailbox, Overload};
 use super::prefetch::{PREFETCH_WINDOW, find_trips};
+use super::tenants::Tenants;
 use crate::ids::{LogPosition, Timestamp, TripId};
 use crate::limits::MAX_COUNTED_GAP_MS;
-use crate::log::sequencer::{QueueTiming, Waiters};
+use crate::log::sequencer::QueueTiming;
 use crate::request::{Answer, Failure, Waiter};
 use crate::seat_map::codec::{self, Layouts};
 use crate::seat_map::{
     Check, ClusterVersion, Command, CommandBody, CommandRef, Manage, OpRef, Outcome, Refusal,
     Reply, ReplyStatus, SeatMap, derived_id, gate,
 };
-use crate::telemetry::metrics::UNKNOWN;
 use crate::telemetry::spans;
+
+/// What decides whether a command may wait for the log, before any trip is read.
+pub(super) struct Admission {
+    /// Commands in the mailbox, shared with the handles.
+    pub(super) mailbox: Arc<Mailbox>,
+    load: LoadSampler,
+    pub(super) tenants: Tenants,
+    pub(super) awaiting_leader: AwaitingLeader,
+}
+
+impl Admission {
+    pub(super) fn new(mailbox: Arc<Mailbox>) -> Self {
+        Self {
+            mailbox,
+            load: LoadSampler::default(),
+            tenants: Tenants::default(),
+            awaiting_leader: AwaitingLeader::None,
+        }
+    }
+
+    /// Samples a batch, and tells the handles if other trips or tenants are now the busiest.
+    fn observe(&mut self, requests: &[Queued]) {
+        if self.load.observe(requests, &self.tenants) {
+            self.mailbox.hot.lock().clone_from(&self.load.hot);
+        }
+    }
+}
 
 /// The result of the pre-check.
 enum Decision {
@@ -105,7 +134,7 @@ impl Shard {
     pub(super) fn admit(&mut self, batch: CommandBatch, since_ms: u64) {
         let CommandBatch { mut requests, waiters, bytes } = batch;
         let monotonic_ms = self.clock.monotonic_ms();
-        self.mailbox.dequeued(requests.len(), monotonic_ms.saturating_sub(since_ms));
+        self.admission.mailbox.dequeued(requests.len(), monotonic_ms.saturating_sub(since_ms));
         let leadership = self.leadership();
         if !leadership.leads {
             let failure = Failure::NotLeader { leader: leadership.leader };
@@ -115,19 +144,17 @@ impl Shard {
                 if spans::is_followed() {
                     self.trace_admit(&request.trip, &command, failure.code());
                 }
-                self.answer(command.body.kind() as usize, waiter, Answer::Failed(failure));
+                self.answers.answer(command.body.kind() as usize, waiter, Answer::Failed(failure));
             }
             return;
         }
-        let has_time = self.set_clock_for(leadership.term);
+        let has_time = self.proposer.set_clock_for(&mut self.clock, leadership.term);
         self.propose_upgrade();
-        if self.load.observe(&requests, &self.tenants) {
-            self.mailbox.hot.lock().clone_from(&self.load.hot);
-        }
+        self.admission.observe(&requests);
         let now = self.now();
         // After a long gap, only the next entry says which idempotency records are left.
-        let follows_gap = self.version.has(gate::RETENTION_LAG)
-            && now.ms_since(self.applied.at) > MAX_COUNTED_GAP_MS;
+        let follows_gap = self.progress.version.has(gate::RETENTION_LAG)
+            && now.ms_since(self.progress.applied.at) > MAX_COUNTED_GAP_MS;
         let context = AdmitContext {
             bytes: &bytes,
             shedding: self.shedding(),
@@ -138,7 +165,7 @@ impl Shard {
         };
         for request in &mut requests {
             if let Payload::Unencoded(command) = &mut request.payload {
-                adapt(&mut command.body, self.sequencer.version(), &request.trip);
+                adapt(&mut command.body, self.proposer.sequencer.version(), &request.trip);
             }
         }
         let mut waiters = waiters.into_iter();
@@ -158,7 +185,7 @@ impl Shard {
     fn admit_one(&mut self, context: &AdmitContext<'_>, incoming: Incoming<'_>, waiter: Waiter) {
         let Incoming { request, command, number } = incoming;
         if let Some(number) = number {
-            self.hot_trips.count(number);
+            self.answers.hot_trips.count(number);
         }
         let decision = if request.wanted_until_ms <= context.monotonic_ms {
             Decision::Answer(Answer::Failed(Failure::Late).into())
@@ -171,8 +198,8 @@ impl Shard {
             self.trace_admit(trip, command, decision.code());
         }
         if let Decision::Answer(answer) = decision {
-            self.metrics.before_log += 1;
-            return self.answer(kind, waiter, answer.for_open(trip.as_str(), command));
+            self.answers.metrics.before_log += 1;
+            return self.answers.answer(kind, waiter, answer.for_open(trip.as_str(), command));
         }
         let waiter = Some(waiter);
         hook!(let waiter = super::planted::answer_early(self, context.now, trip, command, waiter));
@@ -180,27 +207,20 @@ impl Shard {
             Payload::Encoded(range) => &context.bytes[range.clone()],
             Payload::Unencoded(owned) => &codec::encode_command(owned, self.layouts_for(owned)),
         };
-        let max_wait_ms = self.load.hot.max_wait_ms(request);
+        let max_wait_ms = self.admission.load.hot.max_wait_ms(request);
         let timing = QueueTiming { now_ms: context.monotonic_ms, max_wait_ms };
-        match self.sequencer.push(timing, trip, bytes, command.body.min_version(), waiter) {
+        match self.proposer.sequencer.push(timing, trip, bytes, command.body.min_version(), waiter)
+        {
             Ok(()) => {
-                let window_ms = self.sequencer.idempotency_window_ms;
-                self.tenants.count(trip.as_str(), context.monotonic_ms, window_ms);
+                let window_ms = self.proposer.sequencer.idempotency_window_ms;
+                self.admission.tenants.count(trip.as_str(), context.monotonic_ms, window_ms);
             }
             Err((Some(waiter), failure)) => {
-                self.mailbox.set_overload(Overload::Queue);
-                self.answer(kind, waiter, Answer::Failed(failure));
+                self.admission.mailbox.set_overload(Overload::Queue);
+                self.answers.answer(kind, waiter, Answer::Failed(failure));
             }
             Err((None, _)) => {}
         }
-    }
-
-    /// Counts and buffers a reply. It is sent before the next actor message.
-    #[inline]
-    pub(super) fn answer(&mut self, kind: usize, waiter: Waiter, response: impl Into<Response>) {
-        let Response { answer, status } = response.into();
-        self.metrics.answered(kind, &answer);
-        self.replies.put(waiter, (answer, status));
     }
 
     /// The pre-check can only refuse or replay a stored outcome. It relies on trip state only while
@@ -224,8 +244,8 @@ impl Shard {
             }
             return propose_if_decodable(request);
         };
-        let tick = self.tick;
-        let settings = self.read_settings(self.sequencer.version());
+        let tick = self.upkeep.tick;
+        let settings = self.progress.read_settings(self.proposer.sequencer.version());
         let trip = match self.directory.activate(number) {
             Ok(Some(trip)) => trip,
             Ok(None) => return Decision::Answer(Answer::Failed(Failure::Fenced).into()),
@@ -263,7 +283,12 @@ impl Shard {
                 Decision::Answer(decided(map, origin, command, Err(refusal)))
             }
             _ if context.shedding.rejects(&command.body, &check) => self.shed(Overload::Memory),
-            _ if self.tenants.shedding(request.trip.as_str()).rejects(&command.body, &check) => {
+            _ if self
+                .admission
+                .tenants
+                .shedding(request.trip.as_str())
+                .rejects(&command.body, &check) =>
+            {
                 self.shed(Overload::Tenant)
             }
             _ => propose_if_decodable(request),
@@ -271,8 +296,8 @@ impl Shard {
     }
 
     fn shed(&mut self, cause: Overload) -> Decision {
-        self.metrics.shed_commands += 1;
-        self.mailbox.set_overload(cause);
+        self.answers.metrics.shed_commands += 1;
+        self.admission.mailbox.set_overload(cause);
         Decision::Answer(Answer::Failed(Failure::Overloaded).into())
     }
 
@@ -290,7 +315,7 @@ impl Shard {
 
     /// Handles a failed proposal.
     pub(super) fn failed(&mut self, proposal: u64, error: raft::ProposeError) {
-        self.sequencer.outage.rejected();
+        self.proposer.sequencer.outage.rejected();
         let failure = match error {
             raft::ProposeError::Lapsed(payload) => match self.requeue(proposal, &payload) {
                 true => return,
@@ -299,9 +324,9 @@ impl Shard {
             raft::ProposeError::NotLeader(leader) => Failure::NotLeader { leader },
             raft::ProposeError::Unknown => Failure::Unknown,
         };
-        let proposed = self.sequencer.complete(proposal).unwrap_or_default();
-        self.fail_waiters(proposed.waiters, failure);
-        self.audits.answer(proposal, Err(failure));
+        let proposed = self.proposer.sequencer.complete(proposal).unwrap_or_default();
+        self.answers.fail_waiters(proposed.waiters, failure);
+        self.upkeep.audits.answer(proposal, Err(failure));
         // Redirect unproposed commands to the new leader.
         if let Failure::NotLeader { leader } = failure {
             self.redirect_pending(leader);
@@ -311,39 +336,31 @@ impl Shard {
     /// Entries in flight are still applied or failed by the log that they were proposed to.
     pub(super) fn attach(&mut self, log: Arc<dyn raft::ShardLog>) {
         hook!(super::planted::forget_log_time(self));
-        self.log = Some(log);
-        self.clock_synced_term = 0;
-        self.clock_set_term = None;
-        self.follow_peers(false);
+        self.proposer.attach(log);
+        self.proposer.follow_peers(&mut self.clock, false);
     }
 
     /// Answers every waiting command once the replica has stopped. Later ones are redirected.
     pub(super) fn detach(&mut self) {
-        self.log = None;
+        self.proposer.log = None;
         self.stop_waiting();
         self.abandon_proposals();
     }
 
     /// Answers the commands that wait for a log which will not complete them.
     pub(super) fn abandon_proposals(&mut self) {
-        for waiters in self.sequencer.drain_in_flight() {
-            self.fail_waiters(waiters, Failure::Unknown);
+        for waiters in self.proposer.sequencer.drain_in_flight() {
+            self.answers.fail_waiters(waiters, Failure::Unknown);
         }
         self.redirect_pending(None);
     }
 
     pub(super) fn redirect_pending(&mut self, leader: Option<u64>) {
-        for waiters in self.sequencer.drain_pending() {
-            self.fail_waiters(waiters, Failure::NotLeader { leader });
+        for waiters in self.proposer.sequencer.drain_pending() {
+            self.answers.fail_waiters(waiters, Failure::NotLeader { leader });
         }
-        for mark in self.sequencer.drain_marks() {
-            self.audits.answer(mark, Err(Failure::NotLeader { leader }));
-        }
-    }
-
-    fn fail_waiters(&mut self, waiters: Waiters, failure: Failure) {
-        for waiter in waiters.into_iter().flatten() {
-            self.answer(UNKNOWN, waiter, Answer::Failed(failure));
+        for mark in self.proposer.sequencer.drain_marks() {
+            self.upkeep.audits.answer(mark, Err(Failure::NotLeader { leader }));
         }
     }
 }

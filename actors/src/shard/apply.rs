@@ -4,11 +4,12 @@ use mutants::{Mutant, hook, planted};
 use raft::{Committed, MachineFailed};
 use tracing::error;
 
+use super::Shard;
 use super::admit::{Origin, Response, decided};
 use super::deletion::{self, Deleted};
 use super::finality::Source;
 use super::lookahead::{Lookahead, Upcoming};
-use super::{Applied, Shard};
+use super::progress::Applied;
 use crate::collections::prefetch::fetch_to_read;
 use crate::ids::{LogPosition, Timestamp, TripId};
 use crate::log::entry::{EntryReader, Kind};
@@ -64,9 +65,9 @@ impl Shard {
     }
 
     fn apply_entry(&mut self, entry: &Committed, follows: bool) -> Result<(), String> {
-        self.snapshot_throttle.bytes += entry.payload.len();
+        self.snapshot.throttle.bytes += entry.payload.len();
         let reader = EntryReader::new(&entry.payload).map_err(|bad| bad.0.to_owned())?;
-        let proposed = self.sequencer.complete(reader.proposal);
+        let proposed = self.proposer.sequencer.complete(reader.proposal);
         self.activate_version(reader.version);
         let own = proposed.is_some();
         self.clock.observe(reader.at, follows && !own);
@@ -76,10 +77,10 @@ impl Shard {
             return Ok(());
         }
         if let Some(proposed) = &proposed {
-            self.lease_backoff.end();
+            self.proposer.lease_backoff.end();
             let micros = self.clock.micros().saturating_sub(proposed.proposed_at_micros);
-            self.metrics.committed(reader.left(), micros);
-            self.scheduler.committed(std::time::Duration::from_micros(micros));
+            self.answers.metrics.committed(reader.left(), micros);
+            self.proposer.scheduler.committed(std::time::Duration::from_micros(micros));
         }
         let at = reader.at;
         hook!(let at = super::planted::expire_by_own_clock(self, at));
@@ -110,13 +111,14 @@ impl Shard {
 
     /// Applies the parts of an entry that concern the shard. Returns whether a snapshot covers them.
     fn advance(&mut self, index: u64, entry: &EntryReader<'_>) -> bool {
-        let is_covered = index <= self.applied.index;
-        self.positions.replayed_index = index;
+        let is_covered = index <= self.progress.applied.index;
+        self.progress.replayed_index = index;
         if !is_covered {
             self.enter_history(index, entry.history);
-            self.applied = Applied { index, at: entry.at, gaps: GapTotals::of(&entry.settings) };
-            self.sequencer.outage.applied(entry.at, self.applied.gaps);
-            self.apply_group_commands(index, entry);
+            self.progress.applied =
+                Applied { index, at: entry.at, gaps: GapTotals::of(&entry.settings) };
+            self.proposer.sequencer.outage.applied(entry.at, self.progress.applied.gaps);
+            self.changes.apply_group_commands(index, entry);
         }
         let mut spill = self.directory.spill.lock();
         spill.now = entry.settings.retention_time(entry.at);
@@ -127,7 +129,7 @@ impl Shard {
     /// Moves the changes of the last command to the feed.
     fn emit_changes(&mut self, context: EntryContext, number: u32) {
         let cell = &self.directory.cells()[number as usize];
-        let changes = self.feed.pending();
+        let changes = self.changes.feed.pending();
         if changes == 0 {
             return;
         }
@@ -135,14 +137,14 @@ impl Shard {
             && (!context.is_covered || planted(Mutant::RepeatsFeedOnReplay))
         {
             if !context.settings.version.has(gate::CHANGE_FEED) {
-                self.feed.skip_to(self.feed.end_offset(), context.at);
-            } else if self.retention.feed_bytes == 0 {
-                self.feed.skip_to(self.feed.end_offset() + changes, context.at);
+                self.changes.feed.skip_to(self.changes.feed.end_offset(), context.at);
+            } else if self.changes.retention.feed_bytes == 0 {
+                self.changes.feed.skip_to(self.changes.feed.end_offset() + changes, context.at);
             } else {
-                return self.feed.append(cell.id.as_str());
+                return self.changes.feed.append(cell.id.as_str());
             }
         }
-        self.feed.discard();
+        self.changes.feed.discard();
     }
 
     fn apply_command(
@@ -160,7 +162,7 @@ impl Shard {
         let wanted = waiter.is_some() || hold.is_some();
         let repeated =
             deletion::replay(&self.directory.spill, context.command_at(position), trip, command)?;
-        self.feed.journal.for_trip(trip);
+        self.changes.feed.journal.for_trip(trip);
         // The trip may have been opened by this entry, after the lookahead missed it.
         let answer = match number.or_else(|| self.directory.find(trip)) {
             _ if repeated.is_some() => repeated,
@@ -178,8 +180,12 @@ impl Shard {
             spans::seat_map_hold(self.id, hold, context.own, answer.code());
         }
         if let (Some(waiter), Some(answer)) = (waiter, answer) {
-            self.metrics.through_log += 1;
-            self.answer(command.body.kind() as usize, waiter, answer.for_open(trip, command));
+            self.answers.metrics.through_log += 1;
+            self.answers.answer(
+                command.body.kind() as usize,
+                waiter,
+                answer.for_open(trip, command),
+            );
         }
         Ok(())
     }
@@ -193,26 +199,26 @@ impl Shard {
         command: &CommandRef<'_>,
         wanted: bool,
     ) -> Result<Option<Response>, String> {
-        let tick = self.tick;
+        let tick = self.upkeep.tick;
         self.audit_before_change(number);
         let Some(trip) = self.directory.activate(number).map_err(|bad| bad.0)? else {
             return Ok(Some(Answer::Failed(Failure::Fenced).into()));
         };
         trip.touched_at_tick = tick;
         let had = Load::of(trip.map());
-        match trip.apply(context.command_at(position), command, &mut self.feed.journal) {
+        match trip.apply(context.command_at(position), command, &mut self.changes.feed.journal) {
             Ok(None) => Ok(None),
             Ok(Some(outcome)) => {
                 if let OpRef::Forget { before } = command.body.op {
-                    self.eviction.advance_cutoff(before);
+                    self.upkeep.eviction.advance_cutoff(before);
                 }
                 if let Some(deadline) = trip.map().next_deadline() {
-                    self.expiry.register(number, &mut trip.registered, deadline);
+                    self.upkeep.expiry.deadlines.register(number, &mut trip.registered, deadline);
                 }
                 if !trip.watchers.is_empty() {
-                    trip.send_to_watchers(&mut self.feed.journal);
+                    trip.send_to_watchers(&mut self.changes.feed.journal);
                 }
-                self.metrics.expired_holds +=
+                self.answers.metrics.expired_holds +=
                     u64::from(trip.map().swept()) * u64::from(context.own);
                 let origin = Origin {
                     position: trip.map().decided_at(),
@@ -293,11 +299,11 @@ impl Shard {
                     map.inherit(ids);
                 }
                 map.share_layout(layout);
-                map.hand_over_changes(&mut self.feed.journal);
+                map.hand_over_changes(&mut self.changes.feed.journal);
                 let outcome = Ok(map.opened());
                 let answer = Answer::Decided { outcome, position, layout: None };
                 let mut trip = Trip::new(map);
-                trip.touched_at_tick = self.tick;
+                trip.touched_at_tick = self.upkeep.tick;
                 let number = self.directory.add(id, Slot::Active(Box::new(trip)));
                 self.emit_changes(context, number);
                 answer

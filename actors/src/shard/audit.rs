@@ -200,22 +200,22 @@ impl Shard {
             let _ = reply.send(Err(Failure::NotLeader { leader: leadership.leader }));
             return;
         }
-        let proposal = self.sequencer.audit();
-        self.audits.waiting.push((proposal, reply));
+        let proposal = self.proposer.sequencer.audit();
+        self.upkeep.audits.waiting.push((proposal, reply));
     }
 
     /// Starts the audit for an applied mark.
     pub(super) fn audit_mark(&mut self, index: u64, proposal: u64) {
-        self.audits.answer(proposal, Ok(index));
-        if index < self.audits.from {
+        self.upkeep.audits.answer(proposal, Ok(index));
+        if index < self.upkeep.audits.from {
             return;
         }
-        if self.audits.running.len() == AUDITS_KEPT {
+        if self.upkeep.audits.running.len() == AUDITS_KEPT {
             // The results of the newer audits would replace that of the oldest one anyway.
-            self.audits.running.pop_front();
+            self.upkeep.audits.running.pop_front();
         }
         let trips = self.directory.cells().len();
-        self.audits.running.push_back(Running {
+        self.upkeep.audits.running.push_back(Running {
             audit: Audit { index, ..Audit::default() },
             started_at: Instant::now(),
             trips,
@@ -232,39 +232,41 @@ impl Shard {
     pub(super) fn audit_step(&mut self) {
         let started = self.clock.micros();
         let mut took = 0;
-        while let Some(number) = self.audits.advance() {
+        while let Some(number) = self.upkeep.audits.advance() {
             if took >= AUDIT_STEP_MICROS {
                 break;
             }
-            self.audits.visit(number, &self.directory.cells()[number]);
+            self.upkeep.audits.visit(number, &self.directory.cells()[number]);
             took = self.clock.micros().saturating_sub(started);
         }
-        let step = self.audits.next_step.take();
+        let step = self.upkeep.audits.next_step.take();
         if step == Some(Step::WithinBudget) {
-            let charged = if self.audits.is_overdue() { took / 4 } else { took };
-            self.scheduler.audit_budget().settle(Duration::from_micros(charged));
+            let charged = if self.upkeep.audits.is_overdue() { took / 4 } else { took };
+            self.proposer.scheduler.audit_budget().settle(Duration::from_micros(charged));
         }
         self.schedule_audit_step();
     }
 
     /// Lets the running audits visit a trip before it changes.
     pub(super) fn audit_before_change(&mut self, number: u32) {
-        if !self.audits.running.is_empty()
+        if !self.upkeep.audits.running.is_empty()
             && let Some(cell) = self.directory.cells().get(number as usize)
         {
-            self.audits.visit(number as usize, cell);
+            self.upkeep.audits.visit(number as usize, cell);
         }
     }
 
     fn schedule_audit_step(&mut self) {
-        if self.audits.running.is_empty() || self.audits.next_step.is_some() {
+        if self.upkeep.audits.running.is_empty() || self.upkeep.audits.next_step.is_some() {
             return;
         }
-        let (step, delay) = match self.log {
-            Some(_) => (Step::WithinBudget, self.scheduler.audit_budget().reserve(Instant::now())),
+        let (step, delay) = match self.proposer.log {
+            Some(_) => {
+                (Step::WithinBudget, self.proposer.scheduler.audit_budget().reserve(Instant::now()))
+            }
             None => (Step::AtFullSpeed, Duration::ZERO),
         };
-        self.audits.next_step = Some(step);
+        self.upkeep.audits.next_step = Some(step);
         self.queue_step(delay, ShardMessage::AuditStep);
     }
 }

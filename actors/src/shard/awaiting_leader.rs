@@ -34,12 +34,13 @@ impl Shard {
             self.end_leader_wait(AwaitingLeader::None);
             return self.admit(requests, since_ms);
         }
-        if matches!(self.awaiting_leader, AwaitingLeader::None)
+        if matches!(self.admission.awaiting_leader, AwaitingLeader::None)
             && let Some(watch_task) = self.spawn_leader_watch()
         {
-            self.awaiting_leader = AwaitingLeader::Waiting { batches: Vec::new(), watch_task };
+            self.admission.awaiting_leader =
+                AwaitingLeader::Waiting { batches: Vec::new(), watch_task };
         }
-        match &mut self.awaiting_leader {
+        match &mut self.admission.awaiting_leader {
             AwaitingLeader::Waiting { batches, .. } => batches.push((requests, since_ms)),
             AwaitingLeader::None | AwaitingLeader::TimedOut => self.admit(requests, since_ms),
         }
@@ -54,13 +55,13 @@ impl Shard {
 
     /// Handles the timeout of the wait.
     pub(super) fn stop_waiting(&mut self) {
-        if matches!(self.awaiting_leader, AwaitingLeader::Waiting { .. }) {
+        if matches!(self.admission.awaiting_leader, AwaitingLeader::Waiting { .. }) {
             self.end_leader_wait(AwaitingLeader::TimedOut);
         }
     }
 
     fn end_leader_wait(&mut self, next: AwaitingLeader) {
-        let ended = std::mem::replace(&mut self.awaiting_leader, next);
+        let ended = std::mem::replace(&mut self.admission.awaiting_leader, next);
         if let AwaitingLeader::Waiting { batches, watch_task } = ended {
             watch_task.abort();
             for (requests, since_ms) in batches {
@@ -71,7 +72,7 @@ impl Shard {
 
     /// Spawns a task that notifies the shard of leader changes and of the timeout.
     fn spawn_leader_watch(&self) -> Option<AbortHandle> {
-        let log = self.log.clone()?;
+        let log = self.proposer.log.clone()?;
         let actor = self.myself.clone();
         let watch = async move {
             loop {

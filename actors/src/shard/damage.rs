@@ -8,7 +8,7 @@ use raft::{Leadership, MachineFailed};
 use tracing::warn;
 
 use super::{ReadFailure, Shard, ShardMessage};
-use crate::trips::directory::{Directory, Slot};
+use crate::trips::directory::Directory;
 use crate::trips::record::BadRecord;
 
 impl Shard {
@@ -41,12 +41,8 @@ impl Shard {
     /// Ends the commands and watches that wait for entries, so that they move to another replica.
     fn release_callers(&mut self) {
         self.abandon_proposals();
-        self.group_replies.clear();
-        for number in std::mem::take(&mut self.watched) {
-            if let Slot::Active(trip) = &mut self.directory.cell_mut(number).slot {
-                trip.watchers = Default::default();
-            }
-        }
+        self.changes.group_replies.clear();
+        self.readers.end_watches(&mut self.directory);
     }
 
     /// Whether the shard lacks entries that its replica has applied. It then serves no read.

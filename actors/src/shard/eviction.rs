@@ -104,18 +104,22 @@ impl Shard {
 
     /// The size of the records at which new holds are shed, or 0 if they never are.
     pub(super) fn idempotency_limit(&self) -> usize {
-        if self.version.has(gate::IDEMPOTENCY_WINDOW) { self.eviction.limit } else { 0 }
+        if self.progress.version.has(gate::IDEMPOTENCY_WINDOW) {
+            self.upkeep.eviction.limit
+        } else {
+            0
+        }
     }
 
     pub(super) fn shedding(&self) -> Shedding {
         match self
             .idempotency_bytes()
-            .checked_sub(self.eviction.limit)
-            .filter(|_| self.version.has(gate::IDEMPOTENCY_WINDOW))
+            .checked_sub(self.upkeep.eviction.limit)
+            .filter(|_| self.progress.version.has(gate::IDEMPOTENCY_WINDOW))
         {
-            None if self.mailbox.sheds_holds.load(Ordering::Relaxed) => Shedding::Holds,
+            None if self.admission.mailbox.sheds_holds.load(Ordering::Relaxed) => Shedding::Holds,
             None => Shedding::Nothing,
-            Some(excess) if excess < self.eviction.limit / 2 => Shedding::Holds,
+            Some(excess) if excess < self.upkeep.eviction.limit / 2 => Shedding::Holds,
             Some(_) => Shedding::AllButCheckout,
         }
     }
@@ -123,20 +127,21 @@ impl Shard {
     /// Runs one eviction step if the trips' records exceed their share of the limit.
     pub(super) fn evict(&mut self) {
         let now = self.now();
-        let limit = self.eviction.limit;
-        let (share, min_age_ms) = match self.version.has(gate::IDEMPOTENCY_WINDOW) {
+        let limit = self.upkeep.eviction.limit;
+        let (share, min_age_ms) = match self.progress.version.has(gate::IDEMPOTENCY_WINDOW) {
             true => (limit.saturating_sub(self.directory.spill.lock().usage().index_bytes) / 2, 0),
             false => (limit, MIN_REMEMBER_MS),
         };
-        if self.directory.load().remembered_bytes <= share || now < self.eviction.pause_until {
+        if self.directory.load().remembered_bytes <= share || now < self.upkeep.eviction.pause_until
+        {
             return;
         }
-        let first = self.eviction.next;
+        let first = self.upkeep.eviction.next;
         let trips = self.directory.cells().len();
         let mut commands = 0;
         let mut bytes = 0;
         for number in first..trips.min(first + FORGET_STEP_TRIPS) {
-            self.eviction.next = number + 1;
+            self.upkeep.eviction.next = number + 1;
             if let Some(remembered) = self.evict_from(number) {
                 commands += 1;
                 bytes += remembered;
@@ -145,8 +150,8 @@ impl Shard {
                 break;
             }
         }
-        if self.eviction.next >= trips {
-            self.eviction.end_round(now, min_age_ms);
+        if self.upkeep.eviction.next >= trips {
+            self.upkeep.eviction.end_round(now, min_age_ms);
         }
     }
 
@@ -156,7 +161,7 @@ impl Shard {
         let Slot::Active(trip) = &self.directory.cells()[number].slot else { return None };
         let since = trip.map().remembers_since()?;
         let bytes = trip.map().remembered_bytes();
-        let Eviction { before, since: earliest, .. } = &mut self.eviction;
+        let Eviction { before, since: earliest, .. } = &mut self.upkeep.eviction;
         let left = since.max(*before);
         *earliest = Some(earliest.map_or(left, |earliest| earliest.min(left)));
         let before = *before;

@@ -4,15 +4,14 @@ use std::time::Duration;
 
 use raft::runtime;
 use raft::snapshot::ShardSnapshots;
-use tokio::sync::oneshot;
 
+use super::changes::GroupReply;
 use super::{ReadFailure, Shard, ShardHandle, ShardMessage};
 use crate::feed::{
     Cursor, FeedBatch, FeedChange, FeedError, FeedInfo, Group, GroupCommand, GroupError,
     RewindStart, TripState,
 };
 use crate::ids::{Timestamp, TripId};
-use crate::log::entry::EntryReader;
 use crate::request::Failure;
 use crate::seat_map::{Change, SeatMap, gate};
 
@@ -22,13 +21,11 @@ const GROUP_TIMEOUT: Duration = Duration::from_secs(3);
 /// Pages that a search for a trip's recent changes reads: 16 MiB.
 const MAX_TRIP_PAGES: usize = 256;
 
-pub(crate) type GroupReply = oneshot::Sender<Result<Option<Group>, GroupError>>;
-
 impl ShardHandle {
     /// Reads up to `max` changes from this replica. With 0 it only resolves the cursor.
     pub async fn read_feed(&self, cursor: Cursor, max: usize) -> Result<FeedBatch, FeedError> {
         self.read_pages(
-            move |shard| Ok((shard.feed.select(cursor)?, shard.directory.layouts.clone())),
+            move |shard| Ok((shard.changes.feed.select(cursor)?, shard.directory.layouts.clone())),
             move |(pages, layouts), snapshots| {
                 pages.batch(snapshots, &|digest| layouts.get(digest), cursor, max)
             },
@@ -44,7 +41,7 @@ impl ShardHandle {
 
     /// The retained offsets and the consumer groups on this replica.
     pub async fn feed_info(&self) -> Result<FeedInfo, ReadFailure> {
-        self.inspect(|shard| shard.feed_info()).await
+        self.inspect(|shard| shard.changes.info()).await
     }
 
     /// The changes that led to a state and have a version above `after`, oldest first. The search is
@@ -65,7 +62,7 @@ impl ShardHandle {
     ) -> Result<Vec<FeedChange>, FeedError> {
         let id = trip.id.clone();
         let select = move |shard: &Shard| {
-            Ok(shard.feed.select_trip(&id, Timestamp::default(), MAX_TRIP_PAGES))
+            Ok(shard.changes.feed.select_trip(&id, Timestamp::default(), MAX_TRIP_PAGES))
         };
         self.read_pages(select, move |pages, snapshots| {
             let mut changes = Vec::new();
@@ -90,10 +87,13 @@ impl ShardHandle {
         let id = trip.clone();
         let now = self.read(trip.clone(), stale, |map| RewindStart::of(id, map)).await?;
         let select = move |shard: &Shard| {
-            if at < shard.feed.complete_after {
-                return Err(FeedError::Expired { first_offset: shard.feed.first_offset() });
+            if at < shard.changes.feed.complete_after {
+                return Err(FeedError::Expired { first_offset: shard.changes.feed.first_offset() });
             }
-            Ok((shard.feed.select_trip(&trip, at, usize::MAX), shard.directory.layouts.clone()))
+            Ok((
+                shard.changes.feed.select_trip(&trip, at, usize::MAX),
+                shard.directory.layouts.clone(),
+            ))
         };
         self.read_pages(select, move |(pages, layouts), snapshots| {
             pages.rewind(snapshots, &|digest| layouts.get(digest), now, at)
@@ -120,7 +120,7 @@ impl ShardHandle {
         let _queued = self.read_limiter.enter().ok_or(ReadFailure::Overloaded)?;
         let _running = self.signals.feed_readers.acquire().await;
         let selected = self.inspect(|shard| {
-            if !shard.version.has(gate::CHANGE_FEED) {
+            if !shard.progress.version.has(gate::CHANGE_FEED) {
                 return Err(FeedError::Inactive);
             }
             Ok((select(shard)?, shard.directory.snapshots().clone()))
@@ -133,43 +133,23 @@ impl ShardHandle {
 }
 
 impl Shard {
-    pub(super) fn feed_info(&self) -> FeedInfo {
-        FeedInfo {
-            first_offset: self.feed.first_offset(),
-            end_offset: self.feed.end_offset(),
-            bytes: self.feed.bytes(),
-            groups: self.groups.to_vec(),
-            gaps: self.feed.gaps.clone(),
-        }
-    }
-
     /// Wakes the readers that wait for new changes.
     pub(super) fn publish_feed_end(&self) {
-        let now = self.feed.end_offset();
+        let now = self.changes.feed.end_offset();
         self.signals.feed_end.send_if_modified(|end| std::mem::replace(end, now) != now);
     }
 
     pub(super) fn propose_group_command(&mut self, command: GroupCommand, reply: GroupReply) {
         let leadership = self.leadership();
         let pushed = if leadership.leads {
-            self.sequencer.push_group_command(self.clock.monotonic_ms(), command)
+            self.proposer.sequencer.push_group_command(self.clock.monotonic_ms(), command)
         } else {
             Err(Failure::NotLeader { leader: leadership.leader })
         };
-        self.group_replies.retain(|_, reply| !reply.is_closed());
+        self.changes.group_replies.retain(|_, reply| !reply.is_closed());
         match pushed {
-            Ok(token) => drop(self.group_replies.insert(token, reply)),
+            Ok(token) => drop(self.changes.group_replies.insert(token, reply)),
             Err(failure) => drop(reply.send(Err(GroupError::Failed(failure)))),
-        }
-    }
-
-    pub(super) fn apply_group_commands(&mut self, index: u64, entry: &EntryReader<'_>) {
-        for (slot, command) in (0..).zip(&entry.group_commands) {
-            let epoch = entry.history.position(index, slot).packed();
-            let result = self.groups.apply(command, entry.at, epoch, self.feed.end_offset());
-            if let Some(reply) = self.group_replies.remove(&command.token) {
-                drop(reply.send(result));
-            }
         }
     }
 }

@@ -186,7 +186,8 @@ impl ShardHandle {
     /// The number of trips whose id starts with `prefix` and, if that is a tenant's, the idempotency
     /// records that count towards its limit.
     pub async fn usage(&self, prefix: String) -> Result<(u64, u64), ReadFailure> {
-        self.inspect(move |Shard { directory, tenants, .. }| {
+        self.inspect(move |Shard { directory, admission, .. }| {
+            let tenants = &admission.tenants;
             let trips = directory.in_order(Bound::Included(&prefix));
             let trips = trips.take_while(|cell| cell.id.as_str().starts_with(&prefix)).count();
             let tenant = tenants.find(&prefix).filter(|&at| tenants.prefix(at) == prefix);

@@ -18,27 +18,29 @@ impl ShardHandle {
 impl Shard {
     /// On the leader, begins the node's history even if no command arrives.
     pub(super) fn propose_history(&mut self) {
-        if self.sequencer.history.wanted > self.history.id {
-            self.sequencer.mark_time(self.clock.monotonic_ms());
+        if self.proposer.sequencer.history.wanted > self.progress.history.id {
+            self.proposer.sequencer.mark_time(self.clock.monotonic_ms());
         }
     }
 
     /// Invalidates the positions, feed cursors and leases that earlier histories have lost, if the
     /// entry begins a new one. The entry must not count as applied yet.
     pub(super) fn enter_history(&mut self, index: u64, history: History) {
-        if history.id <= self.history.id {
+        if history.id <= self.progress.history.id {
             return;
         }
         info!(shard = %self.id, history = history.id, "a new history begins");
         // The snapshots of earlier versions do not say which entry was the last to survive.
-        if self.version.has(gate::ENTRY_SETTINGS) {
-            let last_survivor = self.history.last_position(self.applied.index);
-            self.positions
-                .lost
+        if self.progress.version.has(gate::ENTRY_SETTINGS) {
+            let last_survivor = self.progress.history.last_position(self.progress.applied.index);
+            self.progress
+                .lost_positions
                 .push(LostPositions::between(last_survivor, history.position(index, 0)));
         }
-        self.history = history;
-        self.feed.leave_gap(history.first_feed_offset());
-        self.groups.revoke_all(history.position(index, 0).packed(), &self.feed.gaps);
+        self.progress.history = history;
+        self.changes.feed.leave_gap(history.first_feed_offset());
+        self.changes
+            .groups
+            .revoke_all(history.position(index, 0).packed(), &self.changes.feed.gaps);
     }
 }

@@ -30,18 +30,18 @@ impl Shard {
     /// another node.
     pub(super) fn requeue(&mut self, proposal: u64, payload: &[u8]) -> bool {
         let entry = EntryWriter::reopen(payload).filter(|_| self.back_off());
-        entry.map(|entry| self.sequencer.requeue(proposal, entry)).is_some()
+        entry.map(|entry| self.proposer.sequencer.requeue(proposal, entry)).is_some()
     }
 
     /// Pauses proposals briefly. Returns false if they have been failing for too long.
     pub(super) fn back_off(&mut self) -> bool {
         let now = self.clock.monotonic_ms();
-        let since = *self.lease_backoff.since_ms.get_or_insert(now);
+        let since = *self.proposer.lease_backoff.since_ms.get_or_insert(now);
         if now.saturating_sub(since) >= MAX_VACANCY_MS {
             return false;
         }
-        if !self.lease_backoff.paused {
-            self.lease_backoff.paused = true;
+        if !self.proposer.lease_backoff.paused {
+            self.proposer.lease_backoff.paused = true;
             let pause = Duration::from_millis(LAPSE_PAUSE_MS);
             self.myself.send_after(pause, || ShardMessage::RetryProposals);
         }

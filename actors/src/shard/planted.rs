@@ -46,9 +46,9 @@ fn predict_hold(
 
 /// [`SplitMutant::ForgetsLogTime`]: a shard that gets another log forgets its time and outages.
 pub(super) fn forget_log_time(shard: &mut Shard) {
-    if shard.log.is_some() && SplitMutant::ForgetsLogTime.is_planted() {
-        shard.applied.at = shard.now();
-        shard.applied.gaps.outage_ms = 0;
+    if shard.proposer.log.is_some() && SplitMutant::ForgetsLogTime.is_planted() {
+        shard.progress.applied.at = shard.now();
+        shard.progress.applied.gaps.outage_ms = 0;
         shard.clock.reset();
     }
 }

@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 
 use super::damage::unreadable;
 use super::read_queue::Query;
-use super::{Counts, ReadFailure, Shard};
+use super::{ReadFailure, Shard};
 use crate::ids::TripId;
 use crate::seat_map::gate;
 use crate::seat_map::limits::REMEMBER_MS;
@@ -21,6 +21,39 @@ pub struct Page {
     pub trips: Vec<(TripId, bool)>,
 }
 
+/// Shard statistics.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Counts {
+    /// Trips, active or not.
+    pub trips: usize,
+    /// Trips in memory.
+    pub active: usize,
+    /// Holds that have not ended, of active trips.
+    pub live_holds: usize,
+    /// Entries in the expiry queue, including stale ones.
+    pub deadlines: usize,
+    /// Memory used by the idempotency records, including the index of spilled ones.
+    pub remembered_bytes: usize,
+    /// The guaranteed idempotency window. Before cluster version 3, the current one.
+    pub remember_ms: u64,
+    /// Trips that are fenced.
+    pub fenced: usize,
+    /// Commands queued for proposal.
+    pub waiting: usize,
+    /// In-flight log entries.
+    pub in_flight: usize,
+    /// Watchers of trips.
+    pub watchers: usize,
+    /// Commands in the mailbox.
+    pub mailbox: usize,
+    /// Commands rejected by the mailbox since startup.
+    pub mailbox_refused: u64,
+    /// Queued reads, lists and new watches.
+    pub waiting_reads: usize,
+    /// Reads rejected by a full queue since startup.
+    pub refused_reads: u64,
+}
+
 impl Shard {
     pub(super) fn read(&mut self, trip: &TripId, stale: bool, query: Box<dyn Query>) {
         let leadership = self.leadership();
@@ -33,15 +66,16 @@ impl Shard {
         let Some(number) = self.directory.find(trip.as_str()) else {
             return query.run(Err(ReadFailure::NotFound));
         };
-        let tick = self.tick;
-        let settings = self.read_settings(self.version);
+        let tick = self.upkeep.tick;
+        let settings = self.progress.read_settings(self.progress.version);
         match self.directory.activate(number) {
             Ok(Some(trip)) => {
                 trip.touched_at_tick = tick;
                 // A preview depends on the apply rules, which a loaded trip does not have yet.
                 trip.map_mut().configure(settings);
                 // A panic drops the reply channel, so the caller sees a stopped replica.
-                let _ = trip.query(&mut self.feed.journal, |map| guarded(|| query.run(Ok(map))));
+                let _ = trip
+                    .query(&mut self.changes.feed.journal, |map| guarded(|| query.run(Ok(map))));
                 self.directory.spill.clear_failure();
             }
             Ok(None) => query.run(Err(ReadFailure::Fenced)),
@@ -62,14 +96,12 @@ impl Shard {
         };
         let trip = trip.ok_or(ReadFailure::Fenced)?;
         // A snapshot has a names id only from cluster version 6 on.
-        trip.map_mut().configure(self.version.into());
+        trip.map_mut().configure(self.progress.version.into());
         if !trip.watchers.add(queue, has) {
             return Err(ReadFailure::TooManyWatchers);
         }
-        trip.send_to_watchers(&mut self.feed.journal);
-        if !self.watched.contains(&number) {
-            self.watched.push(number);
-        }
+        trip.send_to_watchers(&mut self.changes.feed.journal);
+        self.readers.note_watched(number);
         Ok(())
     }
 
@@ -103,44 +135,38 @@ impl Shard {
             trips: self.directory.len(),
             active: self.directory.active(),
             live_holds: self.directory.load().live_holds,
-            deadlines: self.expiry.len(),
+            deadlines: self.upkeep.expiry.deadlines.len(),
             remembered_bytes: self.idempotency_bytes(),
-            remember_ms: if self.version.has(gate::IDEMPOTENCY_WINDOW) {
-                self.sequencer.idempotency_window_ms
+            remember_ms: if self.progress.version.has(gate::IDEMPOTENCY_WINDOW) {
+                self.proposer.sequencer.idempotency_window_ms
             } else {
-                REMEMBER_MS.min(self.now().ms_since(self.eviction.before()))
+                REMEMBER_MS.min(self.now().ms_since(self.upkeep.eviction.before()))
             },
             fenced: self.directory.fenced(),
-            waiting: self.sequencer.waiting(),
-            in_flight: self.sequencer.in_flight(),
-            watchers: self.watchers(),
-            mailbox: self.mailbox.commands.load(Ordering::Relaxed),
-            mailbox_refused: self.mailbox.refused.load(Ordering::Relaxed),
-            waiting_reads: self.read_limiter.waiting(),
-            refused_reads: self.read_limiter.refused(),
+            waiting: self.proposer.sequencer.waiting(),
+            in_flight: self.proposer.sequencer.in_flight(),
+            watchers: self.readers.watchers(&self.directory),
+            mailbox: self.admission.mailbox.commands.load(Ordering::Relaxed),
+            mailbox_refused: self.admission.mailbox.refused.load(Ordering::Relaxed),
+            waiting_reads: self.readers.limiter.waiting(),
+            refused_reads: self.readers.limiter.refused(),
         }
     }
 
     /// The counters, with the current values of the gauges.
     pub(super) fn measure(&self) -> Box<ShardMetrics> {
-        let mut metrics = self.metrics.clone();
-        metrics.feed = self.feed_info();
+        let mut metrics = self.answers.metrics.clone();
+        metrics.feed = self.changes.info();
+        // This does not wait after a jump, because the operator must act before that wait ends.
+        let now = self.clock.supported_now().unwrap_or_default().min(self.progress.applied.at);
         let groups = metrics.feed.groups.iter();
         metrics.feed_backlog_percent =
-            groups.map(|it| self.feed_backlog_percent(it.offset)).collect();
+            groups.map(|it| self.changes.backlog_percent(it.offset, now)).collect();
         metrics.spilled_bytes = self.directory.spill.lock().usage().page_bytes;
         metrics.remember_limit_bytes = self.idempotency_limit();
         metrics.archiving_paused_ms = self.clock.wait_ms();
         metrics.restoring_trips =
             self.directory.restoring().take(10).map(ToString::to_string).collect();
         metrics
-    }
-
-    fn watchers(&self) -> usize {
-        let watchers = |&number: &u32| match &self.directory.cells()[number as usize].slot {
-            Slot::Active(trip) => trip.watchers.len(),
-            Slot::Passive(_) | Slot::Fenced(..) | Slot::Vacant => 0,
-        };
-        self.watched.iter().map(watchers).sum()
     }
 }

@@ -136,8 +136,8 @@ pub(super) struct ReadQueue {
 
 impl Shard {
     pub(super) fn enqueue_read(&mut self, read: Read, permit: ReadPermit) {
-        self.read_queue.reads.push_back((read, permit));
-        if self.read_queue.reads.len() == 1 {
+        self.readers.queue.reads.push_back((read, permit));
+        if self.readers.queue.reads.len() == 1 {
             self.schedule_read_step();
         }
     }
@@ -145,9 +145,9 @@ impl Shard {
     /// Serves reads for [`READ_STEP_MICROS`], or longer if other work delayed them.
     pub(super) fn read_step(&mut self) {
         let now = self.clock.micros();
-        let others = now.saturating_sub(self.read_queue.since);
+        let others = now.saturating_sub(self.readers.queue.since);
         let until = now + (others / READ_SHARE).clamp(READ_STEP_MICROS, MAX_READ_STEP_MICROS);
-        while let Some((read, permit)) = self.read_queue.reads.pop_front() {
+        while let Some((read, permit)) = self.readers.queue.reads.pop_front() {
             drop(permit);
             if read.is_wanted() {
                 self.answer_read(read);
@@ -156,7 +156,7 @@ impl Shard {
                 break;
             }
         }
-        if !self.read_queue.reads.is_empty() {
+        if !self.readers.queue.reads.is_empty() {
             self.schedule_read_step();
         }
     }
@@ -183,7 +183,7 @@ impl Shard {
 
     /// Queues the next read step at the back of the mailbox.
     fn schedule_read_step(&mut self) {
-        self.read_queue.since = self.clock.micros();
+        self.readers.queue.since = self.clock.micros();
         // The actor may be stopping.
         let _ = self.myself.cast(ShardMessage::ReadStep);
     }

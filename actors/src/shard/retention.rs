@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use tokio::sync::{Semaphore, watch};
 
 use super::Shard;
-use crate::ids::{LogPosition, Timestamp};
+use crate::ids::LogPosition;
 
 /// Feed pages in memory at which the shard asks for a snapshot.
 const MAX_UNSTORED_FEED_BYTES: usize = 32 << 20;
@@ -67,31 +67,21 @@ impl Default for Signals {
 }
 
 impl Shard {
-    /// See [`crate::telemetry::metrics::ShardMetrics::feed_backlog_percent`].
-    pub(super) fn feed_backlog_percent(&self, offset: u64) -> u64 {
-        // This does not wait after a jump, because the operator must act before that wait ends.
-        let now = self.clock.supported_now().unwrap_or_default().min(self.applied.at);
-        let Some(backlog) = self.feed.backlog(offset, now) else { return 101 };
-        let by_age = backlog.age_ms.saturating_mul(100) / self.retention.feed_ms.max(1);
-        let by_size = backlog.bytes as u64 * 100 / self.retention.feed_bytes.max(1) as u64;
-        by_age.max(by_size).min(100)
-    }
-
     /// Drops expired pages, and asks for a snapshot if that would free enough memory or disk.
     pub(super) fn enforce_retention(&mut self) {
         // Like archiving, this must not follow clocks that may be wrong.
-        let now = self.clock.trusted_now().unwrap_or_default().min(self.applied.at);
-        let before = now.as_unix_ms().saturating_sub(self.retention.feed_ms);
-        self.feed.trim(Timestamp::from_unix_ms(before), self.retention.feed_bytes);
+        let now = self.clock.trusted_now().unwrap_or_default().min(self.progress.applied.at);
+        self.changes.trim(now);
         let mut spill = self.directory.spill.lock();
         if !self.directory.is_snapshotting {
             spill.trim();
         }
         let usage = spill.usage();
-        let obsolete =
-            usage.obsolete_pages + self.feed.pages.obsolete() + self.directory.removed.len() as u64;
-        let wanted = self.eviction.needs_snapshot(&usage)
-            || self.feed.pages.memory_bytes() > MAX_UNSTORED_FEED_BYTES
+        let obsolete = usage.obsolete_pages
+            + self.changes.feed.pages.obsolete()
+            + self.directory.removed.len() as u64;
+        let wanted = self.upkeep.eviction.needs_snapshot(&usage)
+            || self.changes.feed.pages.memory_bytes() > MAX_UNSTORED_FEED_BYTES
             || obsolete > MAX_OBSOLETE_RECORDS;
         self.signals.wants_snapshot.store(wanted, Ordering::Relaxed);
     }

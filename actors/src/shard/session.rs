@@ -22,7 +22,6 @@ use tokio::sync::oneshot;
 use super::read_queue::{Query, Read};
 use super::{ReadFailure, Shard, ShardHandle};
 use crate::ids::{LogPosition, TripId};
-use crate::log::history::LostPositions;
 use crate::seat_map::SeatMap;
 
 /// How long a follower waits for a position. A healthy one can lag by 40 ms.
@@ -36,15 +35,6 @@ pub enum SessionFailure {
     Lost,
     /// As for any read. A follower that is behind names the leader.
     Read(ReadFailure),
-}
-
-/// What a replica knows about the positions of its log.
-#[derive(Default)]
-pub(super) struct Positions {
-    /// The last entry that was applied, or replayed after a snapshot was loaded.
-    pub(super) replayed_index: u64,
-    /// One range for each restore or unsafe recovery.
-    pub(super) lost: Vec<LostPositions>,
 }
 
 impl ShardHandle {
@@ -84,17 +74,16 @@ impl Shard {
     ) {
         let leadership = self.leadership();
         // Until the first entry of a new history is applied, that history has no positions yet.
-        let awaits_history = self.sequencer.history.wanted > self.history.id;
+        let awaits_history = self.proposer.sequencer.history.wanted > self.progress.history.id;
         let has_all_commands = leadership.may_answer && !awaits_history;
-        let newest_index = self.applied.index.max(self.positions.replayed_index);
-        let is_beyond_log = has_all_commands && position > self.history.last_position(newest_index);
-        let is_skipped = self.positions.lost.iter().any(|range| range.contains(position));
+        let is_beyond_log = has_all_commands && position > self.progress.newest_position();
+        let is_skipped = self.progress.has_lost(position);
         if (is_skipped || is_beyond_log) && !FaultMutant::ReadsAfterLostPositions.is_planted() {
             // The caller looks for this once the query has been dropped.
             let _ = lost.send(());
             return;
         }
-        let is_included = has_all_commands || position <= self.included_position();
+        let is_included = has_all_commands || position <= self.progress.included_position();
         if is_included || FaultMutant::IgnoresReadPositions.is_planted() {
             return self.read(trip, true, query);
         }
@@ -102,20 +91,11 @@ impl Shard {
         query.run(Err(ReadFailure::NotLeader { leader, leads }));
     }
 
-    /// The position up to which every trip includes the log.
-    fn included_position(&self) -> LogPosition {
-        // The trips of a snapshot can be older than `applied`, until the replay has got there.
-        if self.positions.replayed_index < self.applied.index {
-            return LogPosition::default();
-        }
-        self.history.last_position(self.applied.index)
-    }
-
     /// Wakes the reads that wait for a position.
     pub(super) fn publish_position(&self) {
         let signal = &self.signals.position;
         signal.send_if_modified(|position| {
-            *position = self.included_position();
+            *position = self.progress.included_position();
             signal.receiver_count() > 0
         });
     }

@@ -6,8 +6,9 @@ use std::time::Duration;
 use mutants::{Mutant, hook, planted};
 use raft::snapshot::MAX_PARTS;
 
+use super::Shard;
+use super::progress::Applied;
 use super::restored::{Restored, RestoredTrip};
-use super::{Applied, Shard};
 use crate::feed::Groups;
 use crate::ids::Timestamp;
 use crate::limits::{
@@ -53,78 +54,61 @@ impl SnapshotThrottle {
 
 const MIB: f64 = 1_048_576.0;
 
-impl Shard {
-    /// Returns the next records that changed since the previous snapshot. Apply continues between
-    /// steps; a record that changes again is also written to the next snapshot.
-    pub(super) fn take_records(&mut self, from: u32, max_records: usize) -> RecordStep {
+/// What the snapshot that is being written has taken so far. Empty between snapshots.
+#[derive(Default)]
+pub(super) struct SnapshotWriter {
+    /// Reset at the start of each snapshot.
+    pub(super) throttle: SnapshotThrottle,
+    /// The trips that it has taken.
+    writing: Vec<u32>,
+    /// How many of the directory's removed trips it has deleted.
+    removals_written: usize,
+}
+
+impl SnapshotWriter {
+    /// Collects the removals, and the changed trips from number `from` on.
+    fn take_trips(
+        &mut self,
+        directory: &mut Directory,
+        from: u32,
+        max_records: usize,
+    ) -> RecordStep {
         let mut records = Vec::new();
         if from == 0 {
-            self.snapshot_throttle = SnapshotThrottle::default();
-            self.directory.is_snapshotting = true;
+            self.throttle = SnapshotThrottle::default();
+            directory.is_snapshotting = true;
         }
         // Removals come first, because their ids may have been opened again.
-        let removed = self.directory.removed[self.removals_written..]
+        let removed = directory.removed[self.removals_written..]
             .iter()
             .filter(|_| !planted(Mutant::KeepsDeletedTrips));
         let mut step: Vec<_> = removed.map(|id| Changed::removal(record::trip_key(id))).collect();
-        self.removals_written = self.directory.removed.len();
-        let trips = self.directory.cells().len();
+        self.removals_written = directory.removed.len();
+        let trips = directory.cells().len();
         let mut number = from as usize;
         let end = trips.min(number + SNAPSHOT_STEP_TRIPS);
         let mut bytes = 0;
         while number < end && records.len() < max_records && bytes < SNAPSHOT_STEP_BYTES {
             let at = u32::try_from(number).expect("a directory has fewer than 2^32 trips");
             let before = records.len();
-            self.take_trip(at, &mut records);
+            self.take_trip(directory, at, &mut records);
             bytes += records[before..].iter().map(Changed::bytes).sum::<usize>();
             number += 1;
         }
         step.append(&mut records);
         if number < trips {
             let next = u32::try_from(number).expect("a directory has fewer than 2^32 trips");
-            let pause = self.snapshot_throttle.pause(bytes);
+            let pause = self.throttle.pause(bytes);
             return RecordStep { records: step, next: Some(next), pause };
         }
-        self.take_shard_records(&mut step);
         RecordStep { records: step, next: None, pause: Duration::ZERO }
-    }
-
-    /// Collects everything but the trips. It comes last and in one step, so that it is at least as new
-    /// as every trip record.
-    fn take_shard_records(&mut self, records: &mut Vec<Changed>) {
-        let mut shard = ShardRecord::new(self.applied.at, self.version);
-        shard.history = self.history.stored();
-        shard.feed_gaps.clone_from(&self.feed.gaps.0);
-        shard.feed_end_offset = self.feed.end_offset();
-        shard.jump_wait_ms = self.clock.wait_ms();
-        if self.version.has(gate::ENTRY_SETTINGS) {
-            shard.applied_index = self.applied.index;
-            shard.outage_ms = self.applied.gaps.outage_ms;
-            shard.retention_lag = self.applied.gaps.retention_lag.stored();
-            shard.feed_complete_after_ms = self.feed.complete_after.as_unix_ms();
-            shard.groups = self.groups.to_vec();
-        }
-        if self.version.has(gate::LOST_POSITIONS) {
-            shard.lost_positions.clone_from(&self.positions.lost);
-        }
-        records.push(Changed::new(record::SHARD_KEY.to_vec(), record::encode_shard(&shard)));
-        self.feed.take_records(records);
-        self.directory.spill.lock().take_records(records);
-        let is_damaged = self.directory.snapshots().is_damaged();
-        for (layout, recorded) in self.directory.layouts.iter_mut() {
-            if is_damaged || *recorded != Recorded::Yes {
-                *recorded = Recorded::Writing;
-                let value = record::encode_layout(layout);
-                records.push(Changed::new(record::layout_key(layout.digest()), value));
-            }
-        }
     }
 
     /// Collects a changed trip's record and its new idempotency pages. While the store is damaged,
     /// every active trip is written, which replaces its record if that is among the damage.
-    fn take_trip(&mut self, number: u32, records: &mut Vec<Changed>) {
-        let is_damaged = self.directory.snapshots().is_damaged();
-        let Cell { id, slot, .. } = self.directory.cell_mut(number);
+    fn take_trip(&mut self, directory: &mut Directory, number: u32, records: &mut Vec<Changed>) {
+        let is_damaged = directory.snapshots().is_damaged();
+        let Cell { id, slot, .. } = directory.cell_mut(number);
         match slot {
             Slot::Active(trip) if is_damaged || trip.recorded != Recorded::Yes => {
                 trip.recorded = Recorded::Writing;
@@ -151,7 +135,8 @@ impl Shard {
         self.writing.push(number);
     }
 
-    pub(super) fn snapshot_done(&mut self, committed: bool) {
+    /// Marks what was taken as stored, or as changed again if the snapshot was aborted.
+    fn finish(&mut self, directory: &mut Directory, committed: bool) {
         let becomes = if committed { Recorded::Yes } else { Recorded::No };
         let settle = |recorded: &mut Recorded| {
             if *recorded == Recorded::Writing {
@@ -159,33 +144,85 @@ impl Shard {
             }
         };
         for number in self.writing.drain(..) {
-            match &mut self.directory.cell_mut(number).slot {
+            match &mut directory.cell_mut(number).slot {
                 Slot::Active(trip) => trip.snapshot_done(committed),
                 Slot::Fenced(_, recorded) => settle(recorded),
                 Slot::Passive(_) | Slot::Vacant => {}
             }
         }
-        self.directory.layouts.iter_mut().for_each(|(_, recorded)| settle(recorded));
+        directory.layouts.iter_mut().for_each(|(_, recorded)| settle(recorded));
         let written = std::mem::take(&mut self.removals_written);
         if committed {
-            self.directory.removed.drain(..written);
+            directory.removed.drain(..written);
         }
-        self.directory.is_snapshotting = false;
-        self.feed.pages.snapshot_done(committed);
+        directory.is_snapshotting = false;
+    }
+
+    /// Forgets the trips, after their directory has been replaced.
+    fn forget_trips(&mut self) {
+        self.writing.clear();
+        self.removals_written = 0;
+    }
+}
+
+impl Shard {
+    /// Returns the next records that changed since the previous snapshot. Apply continues between
+    /// steps; a record that changes again is also written to the next snapshot.
+    pub(super) fn take_records(&mut self, from: u32, max_records: usize) -> RecordStep {
+        let mut step = self.snapshot.take_trips(&mut self.directory, from, max_records);
+        if step.next.is_none() {
+            self.take_shard_records(&mut step.records);
+        }
+        step
+    }
+
+    pub(super) fn snapshot_done(&mut self, committed: bool) {
+        self.snapshot.finish(&mut self.directory, committed);
+        self.changes.feed.pages.snapshot_done(committed);
         self.directory.spill.lock().snapshot_done(committed);
         self.enforce_retention();
+    }
+
+    /// Collects everything but the trips. It comes last and in one step, so that it is at least as new
+    /// as every trip record.
+    fn take_shard_records(&mut self, records: &mut Vec<Changed>) {
+        let mut shard = ShardRecord::new(self.progress.applied.at, self.progress.version);
+        shard.history = self.progress.history.stored();
+        shard.feed_gaps.clone_from(&self.changes.feed.gaps.0);
+        shard.feed_end_offset = self.changes.feed.end_offset();
+        shard.jump_wait_ms = self.clock.wait_ms();
+        if self.progress.version.has(gate::ENTRY_SETTINGS) {
+            shard.applied_index = self.progress.applied.index;
+            shard.outage_ms = self.progress.applied.gaps.outage_ms;
+            shard.retention_lag = self.progress.applied.gaps.retention_lag.stored();
+            shard.feed_complete_after_ms = self.changes.feed.complete_after.as_unix_ms();
+            shard.groups = self.changes.groups.to_vec();
+        }
+        if self.progress.version.has(gate::LOST_POSITIONS) {
+            shard.lost_positions.clone_from(&self.progress.lost_positions);
+        }
+        records.push(Changed::new(record::SHARD_KEY.to_vec(), record::encode_shard(&shard)));
+        self.changes.feed.take_records(records);
+        self.directory.spill.lock().take_records(records);
+        let is_damaged = self.directory.snapshots().is_damaged();
+        for (layout, recorded) in self.directory.layouts.iter_mut() {
+            if is_damaged || *recorded != Recorded::Yes {
+                *recorded = Recorded::Writing;
+                let value = record::encode_layout(layout);
+                records.push(Changed::new(record::layout_key(layout.digest()), value));
+            }
+        }
     }
 
     /// Replaces the shard's state with a snapshot.
     pub(super) fn restore(&mut self, restored: Restored) {
         self.directory = Directory::new(self.directory.snapshots().clone(), restored.spill);
-        self.expiry = Default::default();
-        self.watched.clear();
-        self.passivation_from = 0;
-        self.writing.clear();
-        self.removals_written = 0;
+        self.upkeep.expiry.deadlines = Default::default();
+        self.readers.forget_watched();
+        self.upkeep.passivation.scan_from = 0;
+        self.snapshot.forget_trips();
         let shard = restored.shard;
-        self.applied = Applied {
+        self.progress.applied = Applied {
             index: shard.applied_index,
             at: shard.log_time(),
             gaps: GapTotals {
@@ -193,26 +230,26 @@ impl Shard {
                 retention_lag: shard.retention_lag.unwrap_or_default(),
             },
         };
-        self.history = shard.history.unwrap_or_default();
-        self.positions.replayed_index = restored.manifest_index;
-        self.positions.lost.clone_from(&shard.lost_positions);
+        self.progress.history = shard.history.unwrap_or_default();
+        self.progress.replayed_index = restored.manifest_index;
+        self.progress.lost_positions.clone_from(&shard.lost_positions);
         self.publish_position();
-        let upto = restored.upto.saturating_sub(self.history.skipped);
-        self.audits.restart(upto.max(shard.applied_index));
+        let upto = restored.upto.saturating_sub(self.progress.history.skipped);
+        self.upkeep.audits.restart(upto.max(shard.applied_index));
         let version = ClusterVersion::new(shard.cluster_version).unwrap_or_default();
         self.activate_version(version);
         self.clock.observe(shard.log_time(), false);
         self.clock.resume_wait(shard.jump_wait_ms);
-        self.feed = restored.feed;
+        self.changes.feed = restored.feed;
         let complete_after = if version.has(gate::CHANGE_FEED) {
             shard.feed_complete_after_ms
         } else {
             shard.log_time_ms
         };
-        self.feed.resume(shard.feed_end_offset, Timestamp::from_unix_ms(complete_after));
-        self.feed.gaps.0 = shard.feed_gaps;
+        self.changes.feed.resume(shard.feed_end_offset, Timestamp::from_unix_ms(complete_after));
+        self.changes.feed.gaps.0 = shard.feed_gaps;
         self.publish_feed_end();
-        self.groups = Groups::restored(shard.groups);
+        self.changes.groups = Groups::restored(shard.groups);
         for layout in restored.layouts {
             self.directory.layouts.restored(Arc::clone(&layout));
         }
@@ -228,7 +265,11 @@ impl Shard {
                     let deadline = trip.map().next_deadline();
                     let number = self.directory.next_number();
                     if let Some(deadline) = deadline {
-                        self.expiry.register(number, &mut trip.registered, deadline);
+                        self.upkeep.expiry.deadlines.register(
+                            number,
+                            &mut trip.registered,
+                            deadline,
+                        );
                     }
                     self.directory.add(id, Slot::Active(trip));
                 }

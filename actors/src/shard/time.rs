@@ -1,8 +1,6 @@
-//! Keeps the shard's log time in line with the clocks of its voters, and sets it back offline.
+//! Reads the shard's log time, and sets it back offline.
 
 use std::sync::atomic::Ordering;
-
-use raft::QuorumTime;
 
 use super::{Shard, ShardHandle, ShardMessage};
 use crate::ids::Timestamp;
@@ -33,34 +31,10 @@ impl ShardHandle {
 }
 
 impl Shard {
-    /// Reads the clocks and the size limits that the other members have reported.
-    pub(super) fn follow_peers(&mut self, leads: bool) {
-        let Some(log) = &self.log else { return };
-        self.sequencer.max_payload_bytes = log.max_payload_bytes();
-        match log.quorum_time(self.clock.wall_ms()) {
-            QuorumTime::Between(earliest, latest) => self.clock.follow_quorum(earliest, latest),
-            QuorumTime::Unsupported if leads => self.clock.follow_own_clock(),
-            _ => {}
-        }
-        if leads {
-            self.clock.catch_up();
-        }
-        self.signals.log_time_origin_ms.store(self.clock.origin_ms(), Ordering::Relaxed);
-    }
-
-    /// Prepares the clock for leading in `term`. Returns false while the time is not known.
-    pub(super) fn set_clock_for(&mut self, term: u64) -> bool {
-        if self.clock_set_term != Some(term) {
-            self.follow_peers(true);
-            self.clock_set_term = self.clock.is_set().then_some(term);
-        }
-        self.clock_set_term.is_some()
-    }
-
     pub(super) fn set_time_back(&mut self, to: Timestamp) -> Result<(), String> {
-        let from = self.applied.at;
-        let outage_ms = self.applied.gaps.outage_ms;
-        if self.log.is_some() {
+        let from = self.progress.applied.at;
+        let outage_ms = self.progress.applied.gaps.outage_ms;
+        if self.proposer.log.is_some() {
             return Err("log time cannot be set back while the replica runs".to_owned());
         }
         if from <= to {
@@ -80,9 +54,9 @@ impl Shard {
             let has = Load::of(trip.map());
             self.directory.load_changed(had, has);
         }
-        self.applied.at = to;
-        self.applied.gaps.retention_lag = RetentionLag::default();
-        self.feed.skip_to(self.feed.end_offset(), to);
+        self.progress.applied.at = to;
+        self.progress.applied.gaps.retention_lag = RetentionLag::default();
+        self.changes.feed.skip_to(self.changes.feed.end_offset(), to);
         self.directory.spill.lock().clear(to);
         Ok(())
     }

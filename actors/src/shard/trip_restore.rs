@@ -8,7 +8,7 @@ use crate::seat_map::{Command, gate};
 impl ShardHandle {
     /// Whether the shard's cluster version has the steps of a restore.
     pub async fn can_restore_trips(&self) -> Result<bool, ReadFailure> {
-        self.inspect(|shard| shard.version.has(gate::TRIP_RESTORE)).await
+        self.inspect(|shard| shard.progress.version.has(gate::TRIP_RESTORE)).await
     }
 
     /// Decodes a command that may name any layout that a trip of the shard has ever had.

@@ -12,24 +12,26 @@ use crate::seat_map::ClusterVersion;
 impl Shard {
     /// On the leader, proposes a newer version if all replicas support one.
     pub(super) fn propose_upgrade(&mut self) {
-        let Some(log) = self.log.as_ref().filter(|_| self.version < ClusterVersion::LATEST) else {
+        let Some(log) =
+            self.proposer.log.as_ref().filter(|_| self.progress.version < ClusterVersion::LATEST)
+        else {
             return;
         };
         if let Some(supported) = ClusterVersion::new(log.supported_version())
-            && supported > self.version
+            && supported > self.progress.version
         {
-            self.sequencer.raise_version(supported);
-            self.sequencer.mark_time(self.clock.monotonic_ms());
+            self.proposer.sequencer.raise_version(supported);
+            self.proposer.sequencer.mark_time(self.clock.monotonic_ms());
         }
     }
 
     /// Records the version of an applied entry or a restored snapshot.
     pub(super) fn activate_version(&mut self, version: ClusterVersion) {
-        if version > self.version {
+        if version > self.progress.version {
             info!(shard = %self.id, %version, "cluster version is active");
-            self.version = version;
-            self.metrics.cluster_version = version;
-            self.sequencer.raise_version(version);
+            self.progress.version = version;
+            self.answers.metrics.cluster_version = version;
+            self.proposer.sequencer.raise_version(version);
         }
     }
 }
