@@ -13,9 +13,18 @@ from pathlib import Path
 ROOT = Path(__file__).parents[2]
 PAGE = "docs/design/architecture.md"
 # These must stay in the code map, so that a change of its format cannot switch the check off.
-REQUIRED = ("raft/src", "actors/src", "actors/src/seat_map/commands", "node/src", "client-sdk/src")
+REQUIRED = (
+    "raft/src",
+    "actors/src",
+    "actors/src/seat_map",
+    "actors/src/seat_map/commands",
+    "node/src",
+    "client-sdk/src",
+    "cli/src",
+    "chaos/src",
+)
 # Below these, the files of one folder must not form a cycle either.
-WITHOUT_CYCLES = ("actors/src/seat_map/commands",)
+WITHOUT_CYCLES = ("actors/src/seat_map/commands", "cli/src")
 # The files that declare a folder's modules, and may use all of them.
 PARENTS = ("lib", "main", "mod")
 
@@ -127,7 +136,9 @@ def imports(folder: Path) -> Iterator[tuple[Path, str, str, str]]:
         own = module_path(file)
         if len(own) == len(base) or own[len(base)] not in modules:
             continue
-        paths = used_paths(file.read_text(), own)
+        # A former name is exported where it used to be. Nothing there uses it.
+        source = re.sub(r"pub use crate::deprecated::[^;]*;", "", file.read_text())
+        paths = used_paths(source, own)
         names = {path[len(base)] for path in paths if path[:-1][: len(base)] == base and path}
         for name in sorted(names & owners.keys()):
             yield file.relative_to(ROOT), own[len(base)], name, owners[name]
