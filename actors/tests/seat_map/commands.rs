@@ -1,5 +1,8 @@
 //! Command builders. Places are seat names, or a number of places in the zone `floor`.
 
+// The crate's unit tests include this file too. Outside the crate, its types have no literals.
+#![allow(clippy::field_reassign_with_default)]
+
 use std::sync::Arc;
 
 use proto::ids::{BuyerId, HoldId, Legs, Timestamp, TripId};

@@ -45,7 +45,7 @@ impl Jumps {
                 let unix_ms = expected_ms.min(latest_ms).max(earliest_ms);
                 let step_ms = unix_ms.wrapping_sub(expected_ms).cast_signed();
                 if step_ms.unsigned_abs() >= MIN_STEP_MS {
-                    self.total_ms = self.total_ms + step_ms;
+                    self.total_ms += step_ms;
                     self.stepped_at_ms = uptime_ms;
                 }
                 self.last = Some(Reading { unix_ms, uptime_ms });

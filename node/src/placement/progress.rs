@@ -88,8 +88,8 @@ pub(crate) fn start_moves(
         let occupied = if is_repair { active } else { all };
         if occupied < max_moves {
             shards.push(planned.shard);
-            all = all + 1;
-            active = active + 1;
+            all += 1;
+            active += 1;
         }
     }
     for shard in Vec::from_iter(shards.iter().flat_map(|&group| groups::range_of(map, group))) {

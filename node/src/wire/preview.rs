@@ -183,8 +183,8 @@ impl Pager {
         self.total += list.len();
         let items = list.into_iter().skip(skip).map_while(|item| {
             let message = (self.bytes <= PAGE_BYTES).then(|| convert(item))?;
-            self.next = self.next + 1;
-            self.bytes = self.bytes + message.encoded_len();
+            self.next += 1;
+            self.bytes += message.encoded_len();
             Some(message)
         });
         items.collect()

@@ -178,7 +178,7 @@ async fn listings_are_complete_or_fail_and_a_leaderless_shard_spares_the_node() 
     let mut list = pb::ListTripsRequest { page_size: 4, ..Default::default() };
     while trips == 0 || !list.page_token.is_empty() {
         let page = rpc!(cluster, Inventory.list_trips, list, [outsider]).unwrap();
-        trips = trips + page.trips.len();
+        trips += page.trips.len();
         list.page_token = page.next_page_token;
     }
     assert_eq!(trips, 10);

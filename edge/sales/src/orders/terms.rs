@@ -125,8 +125,8 @@ pub(super) fn add_fees(tickets: &mut [Ticket], policy: RefundPolicy, total: i64)
     for ticket in tickets {
         let own = refund(ticket);
         ticket.extra_fee = (i128::from(left) * i128::from(own) / i128::from(room.max(1))) as i64;
-        left = left - ticket.extra_fee;
-        room = room - own;
+        left -= ticket.extra_fee;
+        room -= own;
     }
 }
 
@@ -159,8 +159,8 @@ impl Order {
                 let amount = discount.min(left).min(most);
                 if amount > 0 {
                     surcharges.push((other.id, amount));
-                    left = left - amount;
-                    most = most - amount;
+                    left -= amount;
+                    most -= amount;
                 }
             }
         }

@@ -145,7 +145,7 @@ async fn edit(world: &mut World<'_>, plan: HallShape) -> Result<()> {
     let body = json!({"if_version": hall.version, "layout": plan.layout()});
     let _slot = UPLOAD_SLOTS.acquire().await?;
     world.org.staff.put(&format!("catalog/halls/{}", hall.id), body).await?.ok()?;
-    hall.version = hall.version + 1;
+    hall.version += 1;
     hall.plan = plan;
     Ok(())
 }

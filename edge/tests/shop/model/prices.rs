@@ -90,8 +90,8 @@ impl Prices {
             for old in &mut left {
                 if (&old.passenger, old.price) == (&fare.passenger, fare.price) {
                     let kept = old.quantity.min(fare.quantity);
-                    old.quantity = old.quantity - kept;
-                    fare.quantity = fare.quantity - kept;
+                    old.quantity -= kept;
+                    fare.quantity -= kept;
                 }
             }
         }

@@ -59,8 +59,8 @@ impl ClassRoom {
             self.least[node * width..][..width].copy_from_slice(&map.classes.remaining(leg));
         }
         while first > 1 {
-            first = first / 2;
-            last = last / 2;
+            first /= 2;
+            last /= 2;
             for node in first..=last {
                 let (parents, children) = self.least.split_at_mut(2 * node * width);
                 let parent = &mut parents[node * width..];

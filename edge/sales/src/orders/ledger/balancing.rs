@@ -135,8 +135,8 @@ impl Change {
                 let present = -ledger.balance(kind.of(booking), payment);
                 let most = if may_grow { room } else { room.min(present) };
                 let more = (most - *part).clamp(0, left);
-                *part = *part + more;
-                left = left - more;
+                *part += more;
+                left -= more;
             }
         }
         parts[0] += left;

@@ -96,8 +96,8 @@ impl Change {
             };
             for (offset, _) in offsets.iter_mut().zip(&sellers).filter(|it| it.1 == seller) {
                 let used = goodwill.min(*offset);
-                goodwill = goodwill - used;
-                *offset = *offset - used;
+                goodwill -= used;
+                *offset -= used;
             }
             self.post(payment, Kind::Goodwill.of(booking), target.of(booking), goodwill);
             self.post(
@@ -156,8 +156,8 @@ impl Change {
         });
         for source in sources {
             let amount = source.amount.clamp(0, due);
-            source.amount = source.amount - amount;
-            due = due - amount;
+            source.amount -= amount;
+            due -= amount;
             self.post(source.payment, Kind::Provider.of(booking.id), account, amount);
         }
     }
@@ -171,8 +171,8 @@ impl Change {
                 let places = Booking { quantity: 0, amount, ..booking.clone() };
                 self.post(payment, Kind::Provider.of(*id), Kind::Owed.of(*id), amount);
                 self.make_due(self.new_refund(payment, &places, SHORT));
-                left = left - amount;
-                *debt = *debt - amount;
+                left -= amount;
+                *debt -= amount;
             }
         }
     }

@@ -58,7 +58,7 @@ impl World<'_> {
             self.token_ends = self.round + TOKEN_ROUNDS;
             if let Some(limit) = max_places {
                 self.max_places = limit;
-                self.surcharge = self.surcharge + 1;
+                self.surcharge += 1;
                 self.changes += 1;
             }
             self.open_tab(tab, &reply.data).await?;

@@ -124,7 +124,7 @@ fn a_restored_order_repeats_the_decisions_up_to_its_last_refund() {
             world.act(action);
             if cost(&world) != expected.2 {
                 expected = outcome(&world);
-                replayed = replayed + 1;
+                replayed += 1;
             }
         }
         world.restore(backup);
