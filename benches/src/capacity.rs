@@ -104,7 +104,7 @@ mod tests {
     };
 
     #[test]
-    fn nodes_follow_from_the_time_that_a_request_costs() {
+    fn the_node_count_follows_from_the_cpu_time_per_request() {
         // Four busy cores serve 400,000 holds/s at 10 us each: three nodes and one spare.
         let plan = plan(&UNIT, &GOAL);
         assert_eq!((plan.per_node, plan.nodes), (400_000.0, 4));

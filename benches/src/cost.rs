@@ -147,7 +147,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_process_that_works_costs_time_and_memory() {
+    fn a_busy_process_reports_cpu_time_and_memory() {
         let before = own();
         let mut sum = 0_u64;
         while own().processor < before.processor + Duration::from_millis(50) {

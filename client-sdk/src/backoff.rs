@@ -38,7 +38,7 @@ mod tests {
     const MS: Duration = Duration::from_millis(1);
 
     #[test]
-    fn ceilings_double_up_to_the_cap() {
+    fn backoff_limits_double_up_to_the_maximum() {
         let mut backoff = Backoff::new(10 * MS, 50 * MS);
         // A ceiling of n us is reached by the random number n.
         assert_eq!(backoff.next(10_000), 10 * MS);

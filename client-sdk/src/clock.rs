@@ -97,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn a_deadline_that_has_passed_does_not_mean_for_ever() {
+    fn a_past_deadline_is_not_treated_as_no_deadline() {
         let at = Instant::now();
         assert_eq!(Deadline::new(at, at + ABOUT).timeout_ms, 1);
     }

@@ -146,7 +146,7 @@ mod tests {
     use crate::pb::{BlockingSeat, LeaderHint, Legs, Position};
 
     #[test]
-    fn a_problem_survives_the_way_through_a_status() {
+    fn a_problem_round_trips_through_a_status() {
         let problem = Problem {
             blocking: vec![BlockingSeat { seat: "14A".into(), ..Default::default() }],
             retry_at_ms: 1_000,
@@ -170,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn the_transports_own_timer_is_a_deadline() {
+    fn a_transport_timeout_counts_as_a_deadline() {
         let status = Status::cancelled("Timeout expired");
         assert_eq!(Problem::from_status(&status).code(), Code::DeadlineExceeded);
     }

@@ -177,7 +177,7 @@ mod tests {
     /// Compares pseudo-random inserts and removals against a map. Few distinct hashes force long
     /// probes and wraparound.
     #[test]
-    fn it_finds_what_is_there_and_nothing_else() {
+    fn the_table_finds_exactly_the_inserted_keys() {
         for hashes in [3, 40, 5_000] {
             let mut table = IdTable::default();
             let mut model = BTreeMap::new();

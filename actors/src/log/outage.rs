@@ -134,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn a_series_of_gaps_does_not_keep_records_for_ever() {
+    fn a_series_of_gaps_does_not_keep_records_indefinitely() {
         let mut outage = Outage::default();
         outage.retention_at(100);
         for (round, start) in (1_000_000..).step_by(45).take(100).enumerate() {

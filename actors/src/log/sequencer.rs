@@ -381,7 +381,7 @@ mod tests {
     }
 
     #[test]
-    fn a_shard_whose_oldest_command_waits_for_long_takes_no_more() {
+    fn a_shard_rejects_commands_while_its_oldest_has_waited_too_long() {
         let mut sequencer = Sequencer::new(7);
         push(&mut sequencer, 1_000, true).expect("the queue is empty");
         push(&mut sequencer, 999 + MAX_WAIT_MS, true).expect("the first has not waited for long");

@@ -88,7 +88,7 @@ mod tests {
     use crate::limits::{MAX_WAIT_AGAIN_MS, MAX_WAIT_MS};
 
     #[test]
-    fn a_mailbox_in_which_commands_wait_for_long_takes_no_more_until_they_are_out() {
+    fn a_slow_mailbox_rejects_commands_until_it_has_drained() {
         let mailbox = Mailbox::default();
         let enter = |commands| mailbox.enter(commands, MAX_WAIT_MS);
         assert!(enter(10) && enter(10));

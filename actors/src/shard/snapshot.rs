@@ -283,7 +283,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_snapshot_pauses_while_others_have_something_to_do_and_not_for_ever() {
+    fn a_snapshot_pauses_under_load_up_to_a_limit() {
         let mut snapshot_throttle = SnapshotThrottle::default();
         let step = SNAPSHOT_STEP_BYTES;
         assert_eq!(snapshot_throttle.pause(step), Duration::ZERO, "the shard is idle");

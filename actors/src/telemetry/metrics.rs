@@ -248,7 +248,7 @@ mod tests {
     }
 
     #[test]
-    fn a_value_falls_into_the_step_that_it_does_not_exceed() {
+    fn a_value_is_counted_in_the_first_bucket_that_holds_it() {
         let steps = [0, 1, 2, 3, 4, 5, 4_096, 4_097, u64::MAX].map(Histogram::<ENTRY_STEPS>::of);
         assert_eq!(steps, [0, 0, 1, 2, 2, 3, 12, 13, 13]);
     }

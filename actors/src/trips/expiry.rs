@@ -67,7 +67,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn each_registration_comes_up_once_in_order_and_not_before_its_time(
+        fn each_deadline_is_returned_once_in_order_and_not_early(
             registrations in prop::collection::vec((0..40u32, 0..12u64), 0..200),
             now in 0..12u64,
             at_most in 1..8usize,

@@ -230,7 +230,7 @@ mod tests {
     }
 
     #[test]
-    fn a_panic_in_a_turn_is_told_and_goes_no_further() {
+    fn a_panic_in_a_command_is_caught_and_reported() {
         assert_eq!(guarded(|| 7).unwrap(), 7);
         let why = guarded(|| -> u32 { panic!("seat {} is gone", 3) }).unwrap_err();
         assert_eq!(why.0, "seat 3 is gone");

@@ -263,7 +263,7 @@ fn deprecated_grant_matches_apply_after_an_expiry() {
 }
 
 #[test]
-fn a_state_comes_back_and_goes_on_alike() {
+fn a_decoded_state_behaves_like_the_original() {
     let mut map = busy_trip();
     let bytes = encode_state(&map);
     assert_eq!(layout_of_state(&bytes), Ok(layout().digest()));
@@ -279,14 +279,14 @@ fn a_state_comes_back_and_goes_on_alike() {
 }
 
 #[test]
-fn an_unknown_layout_is_told_apart_from_damage() {
+fn an_unknown_layout_is_distinguished_from_damage() {
     let bytes = encode_state(&busy_trip());
     let unknown = DecodeError::UnknownLayout(layout().digest());
     assert_eq!(decode_state(&bytes, &|_| None).unwrap_err(), unknown);
 }
 
 #[test]
-fn another_version_is_told_apart_from_damage() {
+fn another_version_is_distinguished_from_damage() {
     let mut bytes = encode_command(&hold(1, &[0]), Layouts::Inline);
     bytes[0] = 200;
     assert_eq!(decode_command(&bytes, &find), Err(DecodeError::Version(200)));
@@ -333,7 +333,7 @@ fn each_damage(bytes: &[u8], mut with: impl FnMut(&[u8], bool)) {
 
 /// `check_readable` refuses exactly the commands that a replica could not decode.
 #[test]
-fn a_command_says_whether_it_can_be_read_back() {
+fn the_readability_check_agrees_with_the_decoder() {
     for command in commands() {
         assert_eq!(command.check_readable(), Ok(()), "{command:?}");
     }

@@ -98,7 +98,7 @@ fn the_memory_of_ids_is_bounded() {
 }
 
 #[test]
-fn a_watcher_that_is_too_far_behind_is_told_so() {
+fn a_watcher_that_is_too_far_behind_is_notified() {
     let mut log = Log::open(1, 2);
     for round in 1..=MAX_CHANGES as u128 {
         log.apply(0, id(round), hold(0)).unwrap();

@@ -162,7 +162,7 @@ impl World {
 }
 
 #[test]
-fn a_trip_comes_back_from_its_pages_whatever_was_done_between_snapshots() {
+fn a_trip_is_restored_from_its_pages_after_any_commands() {
     let mut rewritten = 0;
     let mut forgotten = 0;
     for seed in 1..=8 {

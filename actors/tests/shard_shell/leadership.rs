@@ -13,7 +13,7 @@ use seatgrid_actors::seat_map::{CommandBody, Release};
 use super::rig::*;
 
 #[tokio::test]
-async fn a_follower_says_who_leads_and_answers_nothing() {
+async fn a_follower_redirects_to_the_leader() {
     let rig = Rig::new(DEADLINE).await;
     rig.log.leads.store(false, Ordering::SeqCst);
     let answer = rig.hold(1, "1A").await;
@@ -21,7 +21,7 @@ async fn a_follower_says_who_leads_and_answers_nothing() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_follower_drops_deadlines_that_are_over_and_keeps_those_that_it_may_have_to_see_to() {
+async fn a_follower_drops_past_deadlines_and_keeps_pending_ones() {
     let rig = Rig::new(DEADLINE).await;
     let open = async |name| rig.ask_trip(name, NEVER, 99, CommandBody::Open(trip().into())).await;
     open("overdue").await;
@@ -56,7 +56,7 @@ async fn asked_without_a_leader() -> (Arc<Rig>, tokio::task::JoinHandle<Answer>)
 }
 
 #[tokio::test(start_paused = true)]
-async fn commands_wait_for_a_leader_and_are_carried_out_where_it_is_this_one() {
+async fn buffered_commands_run_when_this_replica_is_elected() {
     let (rig, asked) = asked_without_a_leader().await;
     rig.log.leads.store(true, Ordering::SeqCst);
     rig.log.moved.notify_waiters();
@@ -66,7 +66,7 @@ async fn commands_wait_for_a_leader_and_are_carried_out_where_it_is_this_one() {
 
 /// Otherwise log time would go back by the clock offset between the two leaders.
 #[tokio::test(start_paused = true)]
-async fn a_new_leader_goes_on_from_stamps_that_it_has_not_applied() {
+async fn a_new_leader_continues_from_unapplied_timestamps() {
     let (rig, asked) = asked_without_a_leader().await;
     let old = Rig::new(DEADLINE).await;
     old.time.0.store(rig.time.monotonic_ms() + 167, Ordering::SeqCst);
@@ -80,7 +80,7 @@ async fn a_new_leader_goes_on_from_stamps_that_it_has_not_applied() {
 
 /// A deposed leader's pending commands can still reach the log if it wins the next election.
 #[tokio::test]
-async fn a_candidate_goes_on_from_them_too() {
+async fn a_candidate_continues_from_unapplied_timestamps() {
     let rig = Rig::new(DEADLINE).await;
     let old = Rig::new(DEADLINE).await;
     old.time.0.store(167, Ordering::SeqCst);
@@ -103,7 +103,7 @@ async fn commands_that_waited_are_sent_to_a_leader_elsewhere() {
 
 /// A partitioned replica must fail fast so that clients try another.
 #[tokio::test(start_paused = true)]
-async fn commands_wait_for_a_leader_only_for_a_while_and_those_after_them_not_at_all() {
+async fn commands_are_not_buffered_after_the_wait_for_a_leader_times_out() {
     let (rig, asked) = asked_without_a_leader().await;
     let no_leader =
         |answer: &Answer| matches!(answer, Answer::Failed(Failure::NotLeader { leader: None }));
@@ -118,7 +118,7 @@ async fn commands_wait_for_a_leader_only_for_a_while_and_those_after_them_not_at
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_leader_that_hands_over_keeps_commands_until_the_other_leads() {
+async fn a_leader_buffers_commands_during_a_leadership_transfer() {
     let rig = Arc::new(Rig::new(DEADLINE).await);
     rig.log.handing_over.store(true, Ordering::SeqCst);
     let before = rig.entries();
@@ -144,7 +144,7 @@ async fn asked_while_lapsed() -> (Arc<Rig>, tokio::task::JoinHandle<Answer>) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_the_log_has_not_taken_is_put_there_again_when_a_quorum_is_heard() {
+async fn rejected_entries_are_proposed_again_when_the_lease_is_renewed() {
     let (rig, asked) = asked_while_lapsed().await;
     tokio::time::sleep(Duration::from_secs(1)).await;
     assert!(!asked.is_finished());
@@ -154,7 +154,7 @@ async fn what_the_log_has_not_taken_is_put_there_again_when_a_quorum_is_heard() 
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_leader_that_hears_no_quorum_for_long_sends_its_callers_away() {
+async fn a_leader_without_a_quorum_redirects_its_callers() {
     let (rig, asked) = asked_while_lapsed().await;
     rig.time.0.fetch_add(MAX_VACANCY_MS, Ordering::SeqCst);
     let answer = asked.await.unwrap();

@@ -80,7 +80,7 @@ async fn an_entry_of_any_length_is_applied_in_order_also_where_it_opens_its_trip
 
 /// An entry that does not decode would stop every replica of the shard, again at each start.
 #[tokio::test]
-async fn what_cannot_be_read_back_never_enters_the_log_however_little_the_leader_may_answer() {
+async fn an_undecodable_command_is_never_proposed_even_without_a_lease() {
     let rig = Rig::new(DEADLINE).await;
     rig.log.may_answer.store(false, Ordering::SeqCst);
     let before = rig.entries();
@@ -100,7 +100,7 @@ async fn what_cannot_be_read_back_never_enters_the_log_however_little_the_leader
 }
 
 #[tokio::test]
-async fn a_command_that_nobody_waits_for_any_more_is_not_carried_out() {
+async fn a_command_past_its_deadline_is_not_executed() {
     let rig = Rig::new(DEADLINE).await;
     rig.time.0.store(500, Ordering::SeqCst);
     let entries = rig.entries();
@@ -149,7 +149,7 @@ async fn live_holds_are_counted_as_they_come_and_go() {
 }
 
 #[tokio::test]
-async fn an_idle_trip_leaves_the_memory_and_comes_back_as_it_was() {
+async fn an_idle_trip_is_passivated_and_activated_unchanged() {
     let rig = Rig::new(Duration::from_millis(50)).await;
     assert!(is_held(&rig.hold(1, "1A").await));
     let confirm = CommandBody::Confirm(Confirm {
@@ -189,7 +189,7 @@ async fn write_as_earlier(rig: &Rig) -> SnapshotView {
 }
 
 #[tokio::test]
-async fn what_a_trip_remembers_comes_back_as_earlier_versions_wrote_it_too() {
+async fn idempotency_records_decode_from_current_and_earlier_formats() {
     let hold = |id: u128| CommandId::from_u128(id).unwrap().into();
     let answer = async |rig: &Rig, id: u128| {
         rig.ask(5_000 + id, CommandBody::Release(Release { hold: hold(id) })).await
@@ -230,7 +230,7 @@ async fn what_a_trip_remembers_comes_back_as_earlier_versions_wrote_it_too() {
 }
 
 #[tokio::test]
-async fn what_ended_first_is_forgotten_first_where_it_takes_more_memory_than_it_may() {
+async fn the_oldest_records_are_evicted_first_above_the_memory_limit() {
     let limit = 4_000;
     let rig = Rig::remembering(DEADLINE, limit).await;
     let hold = |id: u128| CommandId::from_u128(id).unwrap().into();
@@ -319,7 +319,7 @@ async fn rig_of_trips(count: u128) -> Rig {
 }
 
 #[tokio::test]
-async fn what_is_due_at_once_expires_in_several_turns() {
+async fn simultaneous_deadlines_expire_in_several_steps() {
     let holds = 2 * EXPIRY_STEP as u64 + 1;
     let rig = rig_of_trips(holds.into()).await;
     let entries = rig.entries();

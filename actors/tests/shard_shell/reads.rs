@@ -33,7 +33,7 @@ fn trip() -> TripId {
 }
 
 #[tokio::test]
-async fn a_read_that_finds_too_many_waiting_is_told_so_at_once_and_holds_go_on() {
+async fn a_full_read_queue_rejects_reads_at_once_and_holds_continue() {
     let rig = Rig::new(DEADLINE).await;
     let reads = rush(&rig, MAX_WAITING_READS, &Arc::default());
     let overloaded = Some(ReadFailure::Overloaded);

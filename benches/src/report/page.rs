@@ -200,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn a_page_of_nothing_still_says_so() {
+    fn a_report_of_an_empty_history_says_that_it_is_empty() {
         assert!(page(&Results::default()).contains("<h1>Nothing was measured.</h1>"));
         let mut results = Results::default();
         results.record(row("Redis", 1, &[]));

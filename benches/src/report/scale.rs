@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn decades_hold_their_values() {
+    fn a_logarithmic_scale_contains_its_values() {
         let scale = LogScale::of([0.3, 42.0].into_iter());
         assert_eq!(scale.marks().collect::<Vec<_>>(), [0.1, 1.0, 10.0, 100.0]);
         assert!((scale.share(1.0) - 1.0 / 3.0).abs() < 1e-9);

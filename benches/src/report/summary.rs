@@ -90,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_to_compare_draws_nothing() {
+    fn a_chart_without_data_is_omitted() {
         let mut html = String::new();
         let mut results = Results::default();
         draw(&mut html, &sections(&results));

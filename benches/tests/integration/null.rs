@@ -35,7 +35,7 @@ async fn every_request_is_granted() {
 }
 
 #[tokio::test]
-async fn every_answer_bears_its_token() {
+async fn every_answer_carries_its_token() {
     let mut lane = NullLane::connect(served().await).await.unwrap();
     // More than the server reads at a time: some requests come in two parts.
     let tokens: Vec<u32> = (0..5_000).rev().collect();

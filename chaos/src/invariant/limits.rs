@@ -93,7 +93,7 @@ mod tests {
     }
 
     #[test]
-    fn a_buyer_s_holds_count_together() {
+    fn the_buyer_limit_counts_all_holds() {
         let rules = coach(0).rules;
         assert_eq!((rules.max_seats_per_buyer, rules.max_seats_per_hold), (6, 8));
         check(&rules, &buy(&[4, 2])).unwrap();

@@ -374,7 +374,7 @@ mod tests {
     }
 
     #[test]
-    fn every_fault_happens_to_a_process_or_to_links_or_is_asked_for() {
+    fn every_fault_targets_a_process_links_or_the_fault_api() {
         for fault in Fault::ALL {
             let kinds = [fault.takes_the_process(), fault.bends_links(), fault.is_asked_for()];
             assert_eq!(kinds.iter().filter(|&&kind| kind).count(), 1, "{fault}: {kinds:?}");

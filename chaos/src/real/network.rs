@@ -356,7 +356,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_is_held_arrives_later() {
+    async fn held_messages_are_delivered_later() {
         let (network, mut stream) = echo().await;
         assert!(answers(&mut stream).await);
         for flow in [(1, 2), (2, 1)] {

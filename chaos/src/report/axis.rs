@@ -69,7 +69,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn marks_are_round_and_lie_within() {
+    fn axis_ticks_are_round_and_within_range() {
         assert_eq!((step(3.0), step(0.2e6), step(1.1e6)), (5.0, 200_000.0, 2_000_000.0));
         assert_eq!(moment(2_500_000.0, 500_000.0), "2.5 s");
         assert_eq!(moment(20_000_000.0, 5_000_000.0), "20 s");

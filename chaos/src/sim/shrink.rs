@@ -170,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_violation_does_not_need_is_left_out() {
+    fn shrinking_removes_faults_that_the_violation_does_not_need() {
         let faults = [Fault::Kill, Fault::Reset, Fault::Pause, Fault::ClockJump];
         let mut plan = Plan::with(1, 60_000, &faults);
         plan.events.retain(|event| event.at_ms > 10_000);

@@ -324,7 +324,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_has_one_number_for_ever() {
+    fn a_name_keeps_its_number() {
         let mut names = Names::default();
         let numbers: Vec<u32> = (0..1_000).map(|n| names.number(&format!("n{n}"))).collect();
         assert_eq!(numbers, (0..1_000).collect::<Vec<u32>>());

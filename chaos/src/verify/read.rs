@@ -439,14 +439,14 @@ mod tests {
     }
 
     #[test]
-    fn every_bad_line_is_told_up_to_a_limit() {
+    fn every_bad_line_is_reported_up_to_a_limit() {
         let text = format!("{HOLD}\nnonsense\n{HOLD}\nnonsense\n");
         assert_eq!(read_text(&text).unwrap_err().len(), 2);
         assert_eq!(read_text(&"nonsense\n".repeat(50)).unwrap_err().len(), MAX_BAD_LINES);
     }
 
     #[test]
-    fn what_is_written_is_read_as_it_was() {
+    fn written_data_is_read_back_unchanged() {
         let refused = HOLD.replace("\"ok\"", "\"refused\",\"code\":\"SEAT_TAKEN\"");
         let named = HOLD.replace("[4]", r#"["12\"A",7],"legs":[0,3],"position":65536,"ttl_ms":9"#);
         let text = format!("{{\"history\":1,\"complete\":true}}\n{refused}\n{named}\n");

@@ -157,7 +157,7 @@ impl Staging {
 }
 
 #[test]
-fn a_staging_cluster_is_asked_for_faults() {
+fn faults_are_injected_into_a_staging_cluster() {
     let folder = tempfile::tempdir().unwrap();
     let (_node, endpoint, token) = Staging::start(folder.path());
     let write = |name: &str, fault: &str| {

@@ -18,11 +18,11 @@ fn assert_small(mutant: Mutant, plan: Plan) {
 }
 
 #[test]
-fn a_defect_that_needs_no_fault_is_left_with_none() {
+fn shrinking_removes_all_faults_for_a_bug_that_needs_none() {
     assert_small(Mutant::ForgetsALeg, Plan::lasting(1, 5_000));
 }
 
 #[test]
-fn a_defect_that_needs_a_fault_is_left_with_few() {
+fn shrinking_keeps_few_faults_for_a_bug_that_needs_one() {
     assert_small(Mutant::ForgetsTheVote, Plan::lasting(1, 60_000));
 }

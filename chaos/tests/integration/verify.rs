@@ -19,7 +19,7 @@ fn verdict(calls: &[Call], with: With) -> Verdict {
 }
 
 #[test]
-fn valid_histories_are_consistent_however_little_they_tell() {
+fn valid_histories_are_consistent_with_any_fields_omitted() {
     for seed in sample::cases(150).map(|n| n as u64) {
         let lost_per_mille = [0, 20, 200][seed as usize % 3];
         let clients = [2, 8, 24][seed as usize / 3 % 3];

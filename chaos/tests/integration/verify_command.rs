@@ -69,7 +69,7 @@ fn json_output_has_contradiction_details() {
 }
 
 #[test]
-fn a_line_that_cannot_be_used_is_told_with_its_field() {
+fn an_invalid_line_is_reported_with_its_field() {
     let folder = tempfile::tempdir().unwrap();
     let bad = written(&folder, "bad.jsonl", &FINE.replace("\"confirm\"", "\"buy\""));
     let (code, said, error) = verify(&[&bad]);
@@ -83,7 +83,7 @@ fn a_line_that_cannot_be_used_is_told_with_its_field() {
 }
 
 #[test]
-fn nothing_to_check_is_not_consistent() {
+fn an_empty_history_is_not_reported_as_consistent() {
     let folder = tempfile::tempdir().unwrap();
     let (code, said, _) = verify(&[&written(&folder, "empty.jsonl", "")]);
     assert_eq!(code, 3, "{said}");
@@ -91,7 +91,7 @@ fn nothing_to_check_is_not_consistent() {
 }
 
 #[test]
-fn a_search_that_is_given_up_is_undecided() {
+fn a_search_that_reaches_its_limit_is_undecided() {
     // More concurrent successful holds of one seat than the search supports.
     let mut text = String::new();
     for n in 0..70 {
@@ -107,7 +107,7 @@ fn a_search_that_is_given_up_is_undecided() {
 }
 
 #[test]
-fn a_page_has_every_rule_and_needs_nothing_from_elsewhere() {
+fn a_report_lists_every_rule_and_is_self_contained() {
     let folder = tempfile::tempdir().unwrap();
     let page = folder.path().join("page.html");
     let (code, ..) = verify(&[sold_twice().to_str().unwrap(), "--report", page.to_str().unwrap()]);

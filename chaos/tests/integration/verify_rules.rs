@@ -94,7 +94,7 @@ fn a_seat_has_one_owner_at_a_time() {
 }
 
 #[test]
-fn an_end_whose_answer_was_lost_may_have_come() {
+fn a_hold_may_have_ended_if_the_reply_was_lost() {
     let a = granted("a", "10-20", 10, 5_000);
     let b = granted("b", "50-60", 12, 5_500);
     fine(&(a.clone() + "release? a 30-40\n" + &b));
@@ -146,7 +146,7 @@ fn a_cancelled_booking_is_free() {
 }
 
 #[test]
-fn later_calls_stand_behind_earlier_answers() {
+fn a_call_is_ordered_after_earlier_answers() {
     let a = granted("a", "10-20", 10, 5_000);
     let b = granted("b", "30-40", 9, 5_000);
     let elsewhere = b.replace("\"position\"", "\"seats\":[5] \"position\"");

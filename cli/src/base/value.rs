@@ -197,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn moments_are_written_in_utc() {
+    fn timestamps_are_written_in_utc() {
         assert_eq!(unix_ms_text(1_000), "1970-01-01T00:00:01Z");
     }
 }

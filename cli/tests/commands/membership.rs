@@ -202,7 +202,7 @@ fn a_joined_node_survives_a_lost_disk_and_a_change_of_all_addresses() {
 }
 
 #[test]
-fn an_upgraded_cluster_keeps_its_replicas_until_it_is_told_otherwise() {
+fn an_upgraded_cluster_keeps_its_replicas_until_an_operator_changes_them() {
     let mut cluster = Processes::start_with(4, 2, "", "--max-cluster-version 2");
     let all = [1, 2, 3, 4];
     let hold = book(&cluster);

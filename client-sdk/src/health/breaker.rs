@@ -74,7 +74,7 @@ mod tests {
     }
 
     #[test]
-    fn it_opens_only_after_failures_in_a_row() {
+    fn the_circuit_breaker_opens_only_after_consecutive_failures() {
         let now = Instant::now();
         let mut breaker = Breaker::new(3, COOLDOWN);
         for _ in 0..10 {
@@ -98,7 +98,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failed_probe_opens_it_again() {
+    fn a_failed_probe_reopens_the_circuit_breaker() {
         let now = Instant::now();
         let mut breaker = opened(now);
         assert!(breaker.allow(now + COOLDOWN));

@@ -374,7 +374,7 @@ mod tests {
     }
 
     #[test]
-    fn a_slot_whose_answer_may_still_come_is_used_again_last() {
+    fn a_slot_with_an_outstanding_answer_is_reused_last() {
         let mut slots = Slots::default();
         let mut wake = Vec::new();
         let now = Instant::now();

@@ -384,7 +384,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pause_of_hours_forgets_everything() {
+    fn the_throttle_resets_after_a_long_pause() {
         let now = Instant::now();
         let mut throttle = Throttle::new(now);
         simulate(&mut throttle, now, 1_000, 500, 5);

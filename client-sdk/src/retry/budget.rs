@@ -65,7 +65,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_burst_is_spent_and_calls_earn_a_share_back() {
+    fn the_retry_budget_is_spent_by_retries_and_refilled_by_calls() {
         let budget = RetryBudget::new(0.1, 0, 2);
         assert!(budget.withdraw(1));
         assert!(budget.withdraw(1));

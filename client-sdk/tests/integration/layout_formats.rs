@@ -82,7 +82,7 @@ fn a_hall_may_have_standing_places_only() {
 }
 
 #[test]
-fn a_drawing_says_what_the_same_json_says() {
+fn a_text_layout_equals_its_json_form() {
     let drawing = parse(
         "# A ship\r\n\
          name: Ship\r\n\

@@ -93,7 +93,7 @@ fn a_seating_plan_of_pretix() {
 }
 
 #[test]
-fn a_drawing_and_how_it_is_shown() {
+fn a_text_layout_is_parsed_and_rendered() {
     let expected = "\
 Minibus 15: 15 seats, 1 zone(s)
   Standard  15 seats
@@ -111,7 +111,7 @@ Minibus 15: 15 seats, 1 zone(s)
 }
 
 #[test]
-fn what_a_deck_or_a_row_has_in_common_is_shown_once() {
+fn attributes_common_to_a_deck_or_row_are_shown_once() {
     let layout = r#"{
         "name": "Half a night train",
         "zones": [{"name": "Sleeper"}, {"name": "Seat"}, {"name": "Bar", "capacity": 20}],

@@ -292,7 +292,7 @@ async fn a_retry_after_cancellation_is_marked_resent() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn without_any_node_nothing_happened() {
+async fn a_call_without_a_reachable_node_is_reported_as_not_executed() {
     clock::start();
     let node = fake::single(Arc::new(yes)).await;
     // An attempt that is open at the deadline has an unknown outcome. With three retries, all have
@@ -362,7 +362,7 @@ async fn a_command_too_large_is_refused_before_it_is_sent() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_lane_tells_what_to_send_again() {
+async fn a_lane_reports_which_commands_to_retry() {
     clock::start();
     let node = fake::single(Arc::new(|command: &PipelineCommand| {
         if hold_id(command)[15].is_multiple_of(2) { Vec::new() } else { yes(command) }

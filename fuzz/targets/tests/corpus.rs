@@ -40,7 +40,7 @@ fn every_file_of_the_corpus_passes() {
 
 /// Committed seeds match the current encoders. `UPDATE_SEEDS=1` regenerates them.
 #[test]
-fn the_seeds_are_what_is_written_today() {
+fn the_fuzz_seeds_match_the_current_encodings() {
     let update = std::env::var_os("UPDATE_SEEDS").is_some();
     for target in TARGETS {
         let dir = corpus().join(target.name);

@@ -78,7 +78,7 @@ fn blank_times_lie_evenly_between_their_neighbours() {
 }
 
 #[test]
-fn a_frequency_leaves_its_first_stop_again_and_again() {
+fn a_frequency_expands_into_repeated_departures() {
     let rows = "trip_id,start_time,end_time,headway_secs\nt,23:00:00,26:00:00,5400\n";
     let trips = Files::whole().with("frequencies.txt", rows).day();
     let keys: Vec<&str> = trips.iter().map(|trip| trip.trip_key.as_str()).collect();
@@ -130,7 +130,7 @@ fn a_shift_keeps_local_times_and_moves_the_day() {
 }
 
 #[test]
-fn a_title_says_the_route_and_where_it_goes() {
+fn a_title_has_the_route_and_the_destination() {
     let title = |files: Files| files.day()[0].title.to_string();
     assert_eq!(title(Files::whole()), "7 → Celle");
     let long_only = "route_id,route_short_name,route_long_name\nr,,Seven\n";

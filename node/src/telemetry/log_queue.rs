@@ -94,7 +94,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lines_are_dropped_and_counted_while_nobody_reads() {
+    fn log_lines_are_dropped_and_counted_while_the_output_is_blocked() {
         let (mut reader, pipe) = io::pipe().unwrap();
         let queue = LogQueue::start(pipe).unwrap();
         let lines = 3 * CAPACITY;

@@ -34,7 +34,7 @@ async fn a_seat_is_held_and_confirmed_once() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
-async fn what_was_confirmed_survives_stops_and_snapshots() {
+async fn confirmed_bookings_survive_restarts_and_snapshots() {
     let mut cluster = Cluster::start().await;
     for trip in 0..12 {
         cluster.open(&format!("trip-{trip}"), 4).await;

@@ -158,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cut_can_keep_one_sector_and_lose_its_neighbour() {
+    fn a_power_cut_can_keep_one_sector_and_lose_its_neighbour() {
         let mut pages = Pages::default();
         pages.write(&[1; 1024], 0);
         pages.flush();
@@ -172,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failed_flush_leaves_bytes_that_no_later_flush_saves() {
+    fn bytes_of_a_failed_flush_are_not_made_durable_by_a_later_one() {
         let mut pages = Pages::default();
         pages.write(&[1; 512], 0);
         pages.flush();

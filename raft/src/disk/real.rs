@@ -196,7 +196,7 @@ mod tests {
 
     /// Reads see the latest data when direct and buffered writes are mixed.
     #[test]
-    fn writes_past_the_cache_and_others_follow_each_other() {
+    fn direct_and_buffered_writes_can_alternate() {
         let folder = tempfile::tempdir().unwrap();
         let mut how = OpenOptions::new();
         let how = how.read(true).write(true).create_new(true);

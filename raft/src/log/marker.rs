@@ -154,7 +154,7 @@ mod tests {
     use crate::wal::Options;
 
     #[test]
-    fn a_log_that_has_everything_makes_up_for_lost_snapshots() {
+    fn a_complete_log_replaces_lost_snapshots() {
         let disk = Arc::new(MemDisk::new());
         let options = Options::default();
         let (wal, _) = Wal::open(disk.clone(), Path::new("/wal"), options).unwrap();

@@ -73,7 +73,7 @@ async fn openrafts_own_suite_passes() {
 
 /// A deposed leader received a snapshot and crashed before truncating its uncommitted entries.
 #[tokio::test]
-async fn a_stored_snapshot_outweighs_entries_that_it_contradicts() {
+async fn a_stored_snapshot_replaces_conflicting_entries() {
     let dir = tempfile::tempdir().expect("a temporary directory can be made");
     let (mut log, snapshots) = open_stores(dir.path());
     let entries = (0..=5).map(|index| Entry::new_blank(log_id(1, 1, index)));

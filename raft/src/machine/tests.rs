@@ -80,7 +80,7 @@ fn stored(snapshots: &ShardSnapshots) -> (Option<u64>, u64) {
 
 /// A local snapshot begun during an install must not overwrite it with the old state.
 #[tokio::test]
-async fn an_own_snapshot_waits_until_a_peers_is_installed() {
+async fn a_local_snapshot_waits_for_the_installation_of_a_received_one() {
     let dir = tempfile::tempdir().expect("a temporary directory can be made");
     let snapshots = snapshots(&dir);
     let mut machine = single(Arc::new(Number::default()), snapshots.clone());

@@ -74,7 +74,7 @@ async fn a_node_with_damaged_snapshots_starts_without_voting() {
 
 /// Starting empty would silently discard the only copy of the data.
 #[tokio::test]
-async fn a_shard_without_other_replicas_does_not_start_without_what_it_had() {
+async fn a_sole_replica_does_not_start_after_data_loss() {
     let disk = MemDisk::new();
     let trees = MemSnapshots::new();
     let open = || {
@@ -138,7 +138,7 @@ async fn a_restarted_replica_does_not_vote_until_the_lease_expires() {
 
 /// Otherwise three such nodes would initialize their shards again, empty.
 #[tokio::test(start_paused = true)]
-async fn a_node_whose_log_was_damaged_does_not_take_its_shards_for_new_ones() {
+async fn a_node_with_a_damaged_log_does_not_bootstrap_its_shards_again() {
     let ask = async |disk: &MemDisk| {
         let node = open_on(disk);
         tokio::spawn(drive(node.wal().clone()));

@@ -135,7 +135,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn a_task_behind_a_closed_gate_stands_still_and_so_does_what_it_spawned() {
+    async fn a_closed_gate_pauses_a_task_and_the_tasks_that_it_spawned() {
         let gate = Gate::new();
         let nap = || tokio::time::sleep(Duration::from_secs(1));
         let outer = tokio::spawn(gate.guard(async move { Runtime::spawn(nap()).await }));

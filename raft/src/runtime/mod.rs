@@ -195,7 +195,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_is_a_runtime_as_openraft_wants_one() {
+    fn the_runtime_passes_the_openraft_suite() {
         openraft::rt::testing::Suite::<Runtime>::test_all();
     }
 

@@ -337,7 +337,7 @@ mod tests {
 
     /// The directory entry of a file left by a killed process may not be durable.
     #[test]
-    fn a_file_that_a_killed_process_has_left_takes_nothing_more() {
+    fn a_file_left_by_a_killed_process_is_not_appended_to() {
         let disk = MemDisk::new();
         let legacy = open(&disk).append(&[1; 600]).unwrap();
         let disk = disk.kill();
@@ -350,7 +350,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_goes_when_none_of_its_values_is_needed() {
+    fn a_value_file_is_deleted_when_none_of_its_values_is_needed() {
         let disk = MemDisk::new();
         let heap = open(&disk);
         let value = vec![1; 1 << 20];
@@ -367,7 +367,7 @@ mod tests {
     }
 
     #[test]
-    fn files_are_sparse_when_more_lies_there_for_nothing_than_is_needed() {
+    fn files_count_as_sparse_when_most_of_their_bytes_are_unused() {
         let heap = open(&MemDisk::new());
         let value = vec![1; 1 << 20];
         let places: Vec<_> = (0..80).map(|_| heap.append(&value).unwrap()).collect();

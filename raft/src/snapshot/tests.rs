@@ -117,7 +117,7 @@ fn a_view_sees_every_key_as_of_its_generation() {
 }
 
 #[test]
-fn what_was_not_committed_is_gone_after_a_restart() {
+fn uncommitted_changes_are_discarded_at_a_restart() {
     let dir = tempfile::tempdir().unwrap();
     {
         let (store, _) = SnapshotStore::open(dir.path()).unwrap();
@@ -182,7 +182,7 @@ fn flip(tree: &tree::Tree, key: Vec<u8>) {
 }
 
 #[test]
-fn a_damaged_record_makes_the_generation_before_it_count() {
+fn a_damaged_record_falls_back_to_the_previous_generation() {
     let dir = tempfile::tempdir().unwrap();
     let (store, _) = SnapshotStore::open(dir.path()).unwrap();
     let shard = store.shard(1, |_| true).unwrap();
@@ -197,7 +197,7 @@ fn a_damaged_record_makes_the_generation_before_it_count() {
 }
 
 #[test]
-fn a_record_that_has_vanished_makes_the_generation_before_it_count() {
+fn a_missing_record_falls_back_to_the_previous_generation() {
     // Otherwise "a" would be stale, "b" would reappear and "c" would be missing.
     for vanished in [b"a", b"b", b"c"] {
         let dir = tempfile::tempdir().unwrap();
@@ -256,7 +256,7 @@ fn nothing_reads_what_is_not_committed() {
 }
 
 #[test]
-fn a_view_says_when_its_records_are_no_longer_all_there() {
+fn a_view_reports_missing_records() {
     let dir = tempfile::tempdir().unwrap();
     let (store, _) = SnapshotStore::open(dir.path()).unwrap();
     let shard = store.shard(1, |_| true).unwrap();
@@ -271,7 +271,7 @@ fn a_view_says_when_its_records_are_no_longer_all_there() {
 
 /// The heap file of a long record may have been deleted too.
 #[test]
-fn a_view_says_when_its_files_have_gone() {
+fn a_view_reports_deleted_files() {
     let shard = store(&MemSnapshots::new(), &MemDisk::new()).shard(1, |_| true).unwrap();
     let long = "+".repeat(6 << 20);
     write(&shard, 10, &[("a", "1"), ("b", &long), ("c", "1")], &[]);
@@ -461,7 +461,7 @@ fn generations_that_the_system_does_not_let_us_read_are_kept() {
 }
 
 #[test]
-fn an_error_of_the_system_is_one_also_when_sled_tells_it_again() {
+fn a_system_error_is_recognised_when_sled_wraps_it() {
     let source = sled::Error::Io(std::io::Error::from_raw_os_error(28));
     let failed = |source| SnapshotError::Store { path: "snapshots".into(), source };
     assert!(failed(source.clone()).is_os_error());

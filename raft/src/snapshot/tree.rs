@@ -301,7 +301,7 @@ mod tests {
     }
 
     #[test]
-    fn a_version_whose_value_has_gone_does_not_check() {
+    fn a_version_with_a_missing_value_fails_verification() {
         let db = Db::Memory(MemSnapshots::new());
         let disk = MemDisk::new();
         let before = tree(&db, &disk);

@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn entries_that_follow_closely_do_not_all_say_what_is_committed() {
+    async fn commit_notifications_of_consecutive_entries_are_coalesced() {
         let mut piggyback = CommitPiggyback::new(Duration::MAX);
         let vote = Vote::new_committed(1, 1);
         let mut told = |prev, entries, commit| {

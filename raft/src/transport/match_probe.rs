@@ -106,7 +106,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn an_answer_stands_for_what_it_covers_and_not_for_long() {
+    async fn an_answer_is_reused_only_for_what_it_covers_and_until_it_expires() {
         let log = log().await;
         let mut probe = MatchProbe::new(VALID_FOR);
         let vote = Vote::new_committed(2, 2);

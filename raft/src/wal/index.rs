@@ -344,7 +344,7 @@ mod tests {
     }
 
     #[test]
-    fn a_flush_of_a_truncated_entry_says_nothing_about_its_successor() {
+    fn flushing_a_truncated_entry_does_not_mark_its_replacement_durable() {
         let mut index = Index::new(0);
         let first = index.apply(1, &[entry(0, 8), Op::TruncateFrom { index: 0 }, entry(0, 8)]);
         flush(&mut index, 1, 0..1, first);

@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_purged_cannot_be_truncated() {
+    fn purged_entries_cannot_be_truncated() {
         let bounds = Bounds { base: 3, next: 6 };
         assert_eq!(bounds.after(&Op::TruncateFrom { index: 3 }), Ok(Bounds { base: 3, next: 3 }));
         assert_eq!(bounds.after(&Op::TruncateFrom { index: 9 }), Ok(bounds));

@@ -156,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn a_header_says_whose_and_which_segment_it_is() {
+    fn a_header_identifies_its_owner_and_segment() {
         let header = encode_header(7, 42, 4096);
         let path = Path::new("seg");
         let other = check_header(&header, path, 8, 42, 4096);

@@ -8,7 +8,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 #[test]
-fn what_was_written_is_there_after_a_reopen() {
+fn written_data_survives_a_reopen() {
     let disk = MemDisk::new();
     let (wal, recovery) = open(&disk, small()).unwrap();
     assert!(recovery.created);
@@ -30,7 +30,7 @@ fn what_was_written_is_there_after_a_reopen() {
 }
 
 #[test]
-fn a_log_that_is_opened_again_counts_on_from_where_it_ended() {
+fn a_reopened_log_continues_its_sequence_numbers() {
     let disk = MemDisk::new();
     let mut before = 0;
     let mut appended = 0;
@@ -48,7 +48,7 @@ fn a_log_that_is_opened_again_counts_on_from_where_it_ended() {
 }
 
 #[test]
-fn what_is_queued_is_readable_before_it_is_durable() {
+fn queued_entries_are_readable_before_they_are_durable() {
     let disk = MemDisk::new();
     let (wal, _) = open(&disk, small()).unwrap();
     let told = Completions::default();
@@ -80,7 +80,7 @@ fn one_flush_serves_everything_that_is_queued() {
 }
 
 #[test]
-fn a_refused_submit_changes_nothing_and_is_told_in_order() {
+fn a_refused_submit_changes_nothing_and_is_reported_in_order() {
     let disk = MemDisk::new();
     let (wal, _) = open(&disk, small()).unwrap();
     let told = Completions::default();
@@ -201,7 +201,7 @@ fn a_log_keeps_the_segment_size_that_it_was_created_with() {
 }
 
 #[test]
-fn a_closed_log_refuses_and_a_clone_of_it_too() {
+fn a_closed_log_and_its_clones_refuse_submits() {
     let disk = MemDisk::new();
     let (wal, _) = open(&disk, small()).unwrap();
     let clone = wal.clone();
@@ -214,7 +214,7 @@ fn a_closed_log_refuses_and_a_clone_of_it_too() {
 }
 
 #[test]
-fn with_threads_every_writer_gets_its_own_order() {
+fn concurrent_writers_each_keep_their_order() {
     let disk = MemDisk::new();
     let options = Options { drive: Drive::Threads, segment_bytes: 1 << 16, ..small() };
     let (wal, _) = open(&disk, options.clone()).unwrap();

@@ -185,7 +185,7 @@ fn a_last_batch_that_was_written_elsewhere_is_refused() {
 }
 
 #[test]
-fn what_a_file_held_before_is_refused_in_place_of_the_newest_batch() {
+fn stale_file_content_in_place_of_the_newest_batch_is_refused() {
     let disk = MemDisk::new();
     let (wal, _) = open(&disk, Options { spare_segments: 3, ..small() }).unwrap();
     for index in 0..60 {
@@ -253,7 +253,7 @@ fn a_lost_write_is_refused_wherever_it_was() {
 }
 
 #[test]
-fn without_a_mark_the_last_batch_alone_may_be_cut() {
+fn without_an_end_mark_only_the_last_batch_may_be_truncated() {
     let disk = MemDisk::new();
     let (wal, _) = open(&disk, small()).unwrap();
     wal.submit(1, vec![entry(0, b"flushed long ago")], Box::new(|_| {}));

@@ -137,7 +137,7 @@ fn use_of(path: &Path, bytes: &[u8], byte: usize) -> Use {
 }
 
 #[test]
-fn every_bit_flipped_is_refused_or_cut_as_the_rule_says_or_says_nothing() {
+fn every_flipped_bit_is_refused_truncated_or_harmless() {
     let sample = Sample::new();
     assert!(sample.records >= 24, "{}", sample.records);
     let newest = sample.states.len() - 1;
@@ -194,7 +194,7 @@ fn every_file_cut_at_every_byte_is_refused() {
 }
 
 #[test]
-fn an_end_that_is_lost_from_any_byte_on_is_refused_while_anything_proves_it() {
+fn a_lost_log_tail_is_refused_while_evidence_of_it_remains() {
     let sample = Sample::new();
     let newest = sample.states.len() - 1;
     for path in [segment(1), segment(2)] {

@@ -100,7 +100,7 @@ fn a_full_disk_stops_the_log_and_space_lets_it_start_again() {
 }
 
 #[test]
-fn space_that_comes_back_in_time_is_used() {
+fn disk_space_that_is_freed_in_time_is_used() {
     let disk = MemDisk::new();
     let (wal, _) = open(&disk, small()).unwrap();
     disk.set_capacity(Some(disk.used()));
@@ -136,7 +136,7 @@ fn a_hung_disk_blocks_neither_submits_nor_reads() {
 }
 
 #[test]
-fn a_callback_that_panics_stops_the_log_and_the_others_are_told() {
+fn a_panicking_callback_stops_the_log_and_fails_the_other_callbacks() {
     let disk = MemDisk::new();
     let options = Options { drive: Drive::Threads, segment_bytes: 1 << 16, ..small() };
     let (wal, _) = open(&disk, options).unwrap();

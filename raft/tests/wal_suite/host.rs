@@ -87,7 +87,7 @@ fn a_host_flushes_between_its_tasks() {
 }
 
 #[test]
-fn a_flush_that_hangs_holds_up_nothing_else_of_its_host() {
+fn a_hung_flush_does_not_block_other_tasks_of_its_thread() {
     let disk = MemDisk::new();
     let hosted = Hosted::open(&disk);
     let gate = disk.hang_syncs();
@@ -116,7 +116,7 @@ fn a_flush_that_hangs_holds_up_nothing_else_of_its_host() {
 }
 
 #[test]
-fn a_log_with_a_host_marks_its_end_when_it_rests() {
+fn a_hosted_log_writes_its_end_mark_when_idle() {
     let disk = MemDisk::new();
     let hosted = Hosted::open(&disk);
     hosted.submit(0).recv_timeout(TIMEOUT).unwrap();

@@ -233,7 +233,7 @@ fn long_life(trial: &mut Trial) {
 }
 
 #[test]
-fn a_cut_at_any_operation_of_a_long_life_loses_nothing_acknowledged() {
+fn a_power_cut_at_any_operation_of_a_long_run_loses_nothing_acknowledged() {
     let mut whole = Trial::new(small());
     let before = whole.disk.operations();
     long_life(&mut whole);
@@ -257,7 +257,7 @@ fn a_cut_at_any_operation_of_a_long_life_loses_nothing_acknowledged() {
 }
 
 #[test]
-fn a_cut_while_the_log_is_created_leaves_one_that_opens() {
+fn a_log_opens_after_a_power_cut_during_its_creation() {
     let mut outcomes = std::collections::BTreeSet::new();
     for after in 0..40 {
         for seed in 0..20 {
@@ -273,7 +273,7 @@ fn a_cut_while_the_log_is_created_leaves_one_that_opens() {
 }
 
 #[test]
-fn a_cut_while_a_torn_log_is_opened_changes_nothing() {
+fn a_power_cut_while_a_torn_log_is_opened_changes_nothing() {
     let mut torn = Trial::new(small());
     torn.submit(1, &[(7, 100), (4, 0)]);
     torn.wal.step();
@@ -316,7 +316,7 @@ fn torn_log(options: &Options) -> (MemDisk, PathBuf, Vec<u8>) {
 }
 
 #[test]
-fn what_was_cut_never_becomes_a_batch_again() {
+fn truncated_bytes_are_never_read_as_a_batch() {
     // Once torn behind another batch, once torn as the first batch of its segment.
     for segment_bytes in [8192, 4096] {
         let (disk, path, whole) = torn_log(&Options { segment_bytes, ..small() });
@@ -336,7 +336,7 @@ fn what_was_cut_never_becomes_a_batch_again() {
 }
 
 #[test]
-fn a_segment_that_a_killed_process_had_not_flushed_the_name_of_is_not_lost_later() {
+fn a_segment_whose_directory_entry_was_not_synced_survives_a_later_power_cut() {
     // The directory sync fails, the process is killed, and the next process uses the segment.
     let mut trial = Trial::new(small());
     trial.submit(1, &[(7, 500); 5]);

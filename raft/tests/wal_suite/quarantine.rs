@@ -67,7 +67,7 @@ fn an_empty_log_takes_its_place_and_gets_nothing_of_it() {
 }
 
 #[test]
-fn a_sound_log_stays_and_another_nodes_is_refused() {
+fn an_intact_log_is_kept_and_that_of_another_node_is_refused() {
     let disk = MemDisk::new();
     let (wal, found) = open(&disk, lenient()).unwrap();
     assert!(!found.has_past);
@@ -81,7 +81,7 @@ fn a_sound_log_stays_and_another_nodes_is_refused() {
 }
 
 #[test]
-fn a_power_cut_at_any_moment_leaves_no_log_that_forgets_its_past() {
+fn a_power_cut_at_any_moment_keeps_the_log_history() {
     let disk = damaged();
     let mut cuts = 0;
     for after in 0.. {

@@ -55,7 +55,7 @@ fn a_bit_that_flips_on_disk_is_refused() {
 }
 
 #[test]
-fn files_do_what_the_seam_promises() {
+fn real_files_meet_the_contract_of_the_disk_interface() {
     let temp = tempfile::tempdir().unwrap();
     let disk = RealDisk::new();
     let a = temp.path().join("a");

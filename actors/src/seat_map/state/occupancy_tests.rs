@@ -53,7 +53,7 @@ fn seen(occupancy: &Occupancy, asked: Legs) -> impl PartialEq + std::fmt::Debug 
 }
 
 #[test]
-fn a_trip_without_a_table_is_as_one_with_it() {
+fn a_trip_behaves_the_same_with_and_without_its_table() {
     for leg_count in [1, 5, 64, 130] {
         let mut new = Occupancy::new(9, leg_count);
         let whole = legs(0, leg_count);
@@ -77,14 +77,14 @@ fn a_trip_without_a_table_is_as_one_with_it() {
 
 #[test]
 #[should_panic(expected = "cannot be freed by")]
-fn the_only_claim_is_not_given_back_by_another() {
+fn a_sole_claim_cannot_be_released_by_another_owner() {
     let mut occupancy = Occupancy::new(9, 1);
     occupancy.take(SeatNo::new(4), legs(0, 1), 7);
     occupancy.give_back(SeatNo::new(4), legs(0, 1), 8);
 }
 
 #[test]
-fn claims_stand_in_order_of_legs_whatever_the_order_of_taking() {
+fn claims_are_sorted_by_leg_for_any_insertion_order() {
     let mut occupancy = Occupancy::new(1, 70);
     let seat = SeatNo::new(0);
     for (owner, from) in [(1, 40), (2, 0), (3, 69), (4, 20)] {

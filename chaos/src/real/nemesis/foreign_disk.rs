@@ -103,7 +103,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_node_has_its_own_data_again() {
+    fn a_node_gets_its_own_disk_back_after_a_foreign_one() {
         let mine = tempfile::tempdir().unwrap();
         let other = tempfile::tempdir().unwrap();
         for (dir, text) in [(&mine, "mine"), (&other, "other")] {

@@ -323,7 +323,7 @@ mod tests {
     }
 
     #[test]
-    fn a_seed_makes_the_same_schedule_and_every_fault_has_its_turn() {
+    fn a_seed_repeats_its_schedule_and_covers_every_fault() {
         let plan = parse(
             "[random]\nfaults = [\"kill\", \"pause\", \"cut-peers\"]\nevery_ms = [500, 1000]\n\
              for_ms = [100, 900]\n",

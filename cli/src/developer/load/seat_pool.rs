@@ -216,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn a_parked_seat_comes_back_when_its_time_has_come() {
+    fn a_parked_seat_returns_to_the_pool_at_its_deadline() {
         let trips = trips(&[1]);
         let now = Instant::now();
         let mut rng = SmallRng::seed_from_u64(7);
@@ -229,7 +229,7 @@ mod tests {
     }
 
     #[test]
-    fn sold_out_is_when_nothing_comes_back_in_time() {
+    fn the_pool_is_sold_out_when_no_seat_returns_in_time() {
         let trips = trips(&[1]);
         let now = Instant::now();
         let mut rng = SmallRng::seed_from_u64(7);

@@ -38,7 +38,7 @@ fn nodes_whose_files_are_deleted_stop_acknowledging_and_keep_running() {
 }
 
 #[test]
-fn a_log_that_nobody_reads_blocks_neither_sales_nor_the_exit() {
+fn unread_log_output_blocks_neither_sales_nor_the_exit() {
     let mut hosts = Hosts::new(1, "");
     let (mut reader, pipe) = std::io::pipe().unwrap();
     let mut command = hosts.command_of(1, "node --workers 1");

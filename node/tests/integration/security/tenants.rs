@@ -132,7 +132,7 @@ async fn the_trip_limit_spans_all_shards_and_spares_retries() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_tenant_over_its_rate_or_records_is_told_to_retry_and_others_go_on() {
+async fn a_tenant_over_its_limits_gets_a_retryable_error_and_others_continue() {
     let rig = Rig::start(1, &secure_settings()).await;
     let admin = rig.admin_with_tenants().await;
     for trip in ["a:1", "b:1"] {
