@@ -7,12 +7,21 @@
 //! 3. The id of a waiting party also gets `IdReused`, and that of the opening matches by
 //!    definition.
 //!
-//! Every outcome is stored, with three exceptions: a new hold or block, whose record implies it;
-//! the refusals `Pinned` and `NamesChanged`; and most refusals of a command with a derived id.
+//! Only a command that is applied from the log leaves an outcome. The leader usually refuses a
+//! first attempt without logging it (see `shard/admit.rs`). That refusal is not stored, and the
+//! same id can succeed later. A client marks an attempt as resent to have it logged.
+//!
+//! The outcome of an applied command is stored, with three exceptions: a new hold or block, whose
+//! record implies it; the refusals `Pinned` and `NamesChanged`; and most refusals of a command with
+//! a derived id.
 //!
 //! # Example
 //! Ann holds 1A under the id 7, and later releases it. A delayed copy of her hold gets the first
 //! reply, and takes no seat. A hold of 1B under the id 7 gets `IdReused`.
+//!
+//! While Ann has 1A, the leader refuses Bob's hold of it under the id 8. After her release, a copy
+//! of his hold takes the seat. Had the refused attempt been marked as resent, the copy would get
+//! the stored refusal.
 
 use std::sync::Arc;
 
@@ -160,7 +169,7 @@ impl SeatMap {
         Err(Refusal::IdReused)
     }
 
-    /// Records an outcome, unless it can be derived from the hold or block that was created.
+    /// Records the outcome of an applied command, with the exceptions at the top of this file.
     pub(super) fn remember(
         &mut self,
         ctx: ApplyContext,
