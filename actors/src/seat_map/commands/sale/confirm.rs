@@ -1,14 +1,19 @@
 //! Confirm: decides whether a hold becomes a booking.
 //!
-//! 1. The hold must exist, be unconfirmed, be no part of a bundle, and have the given fence.
+//! 1. The hold must exist, be neither released nor confirmed, be no part of a bundle, and have the
+//!    given fence.
 //! 2. A hold that has not expired is booked.
 //! 3. An expired one is refused, unless the late policy lets it reacquire its places.
-//! 4. It then needs the same ride, room under its buyer's limit and free places. The limits of
-//!    channels, classes and entitlements apply again.
+//! 4. It then needs the same ride, room under its buyer's limit and free places. Its channel and
+//!    its fare class must still have room, and entitlements apply again.
+//!
+//! The buyer has already paid, so the end of a sale does not refuse a confirm. The trip may be
+//! frozen or closed, and the hold's class may be closed or past its sale window.
 //!
 //! # Example
 //! Ann's hold of 1A expires while she pays. If 1A is still free, she gets it under a new fence. If
-//! Bob holds it, she gets `HoldLost` with his fence.
+//! Bob holds it, she gets `HoldLost` with his fence. If her class has been closed, she still gets
+//! 1A. If others have used up its limit, she gets `HoldLost`.
 
 use mutants::{InventoryMutant, Mutant, planted};
 use proto::ids::{Fence, HoldId, Timestamp};
@@ -163,6 +168,7 @@ fn check_limits(map: &SeatMap, at: Timestamp, record: &Record) -> Result<(), Ref
     if !record.is_continuation() {
         grant::check_records(map)?;
     }
+    // Only the room in the class counts, not its closure or sale window.
     if !InventoryMutant::ReacquiresOverClassLimit.is_planted() {
         class_limits::check_record(map, record, &record.places, &Places::none())?;
     }
