@@ -4,7 +4,7 @@
 //!    was. A leg that replaces none has the entry's general limit.
 //! 2. An entry follows its zone, and ends with it.
 //! 3. Where zones merge, the entries of one class merge. Their limits add up, and the first entry's
-//!    sale window remains.
+//!    sale window remains. The result is closed wherever one of them was, which needs no consent.
 //! 4. An entry that ends, or loses a limit or a part of its window, needs consent.
 //!
 //! # Example

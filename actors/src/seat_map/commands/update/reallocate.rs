@@ -4,7 +4,8 @@
 //! 1. A channel keeps each of its seats that still exists, unless another seller's record or an
 //!    older channel has it.
 //! 2. For each other seat it gets one of the same kind in the matching zone: where one of its own
-//!    records has moved, or else a free one.
+//!    records has moved, or else a free one. If there is none of that kind, it gets one with only
+//!    the restrictions for which the trip requires an entitlement.
 //! 3. Each quota then shrinks to what its zone has left on the fullest leg, older quotas first.
 //!
 //! # Example
