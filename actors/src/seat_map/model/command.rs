@@ -186,7 +186,7 @@ pub struct Hold {
     pub ttl_ms: u64,
 }
 
-/// Holds the best available seats, as ranked in `commands/choose.rs`.
+/// Holds the best available seats, as ranked in `commands/selection/choose.rs`.
 #[derive(Clone, Debug, PartialEq)]
 pub struct HoldBest {
     /// The buyer.
