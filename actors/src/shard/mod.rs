@@ -203,7 +203,7 @@ impl Shard {
             ShardMessage::Apply(entries, _permit) => self.apply(&entries)?,
             ShardMessage::Settle(reply) => drop(reply.send(())),
             ShardMessage::ProposalFailed { proposal, error } => self.failed(proposal, error),
-            ShardMessage::RetryProposals => self.proposer.lease_backoff.paused = false,
+            ShardMessage::RetryProposals => self.proposer.resume(),
             ShardMessage::CheckLeader => self.check_leader(),
             ShardMessage::StopWaiting => self.stop_waiting(),
             ShardMessage::Tick => self.tick(),
@@ -211,10 +211,7 @@ impl Shard {
             ShardMessage::ExpiryStep => self.expiry_step(),
             ShardMessage::Read(read, permit) => self.enqueue_read(read, permit),
             ShardMessage::ReadStep => self.read_step(),
-            ShardMessage::SetHistory(id, after) => {
-                self.proposer.sequencer.history.wanted = id;
-                self.proposer.sequencer.history.after = after;
-            }
+            ShardMessage::SetHistory(id, after) => self.proposer.want_history(id, after),
             ShardMessage::SetTimeBack(to, reply) => drop(reply.send(self.set_time_back(to))),
             ShardMessage::SetTenants(tenants) => self.admission.tenants.set(tenants),
             ShardMessage::Group(command, reply) => self.propose_group_command(command, reply),

@@ -8,7 +8,7 @@ use raft::{QuorumTime, ShardLog};
 use super::lease_backoff::LeaseBackoff;
 use super::retention::Signals;
 use super::scheduler::Member;
-use crate::ids::ShardId;
+use crate::ids::{LogPosition, ShardId};
 use crate::log::clock::LogClock;
 use crate::log::rounds::Backlog;
 use crate::log::sequencer::Sequencer;
@@ -50,6 +50,17 @@ impl Proposer {
         self.log = Some(log);
         self.clock_synced_term = 0;
         self.clock_set_term = None;
+    }
+
+    /// Makes the next entry begin history `id`, with positions above `after`, unless the log has it.
+    pub(super) fn want_history(&mut self, id: u64, after: LogPosition) {
+        self.sequencer.history.wanted = id;
+        self.sequencer.history.after = after;
+    }
+
+    /// Ends the pause after a rejected proposal.
+    pub(super) fn resume(&mut self) {
+        self.lease_backoff.paused = false;
     }
 
     pub(super) fn backlog(&self, shard: ShardId) -> Backlog {
