@@ -186,3 +186,35 @@ fn two_survivors_agree_on_one_history() {
     cluster.text("hold t 1A", 4);
     until("the map follows", || cluster.counts("replicas") == [1, 1, 0, 0]);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_session_read_fails_only_if_a_restore_has_lost_its_position() {
+    let mut cluster = start(3);
+    let trip = TripId::new("t").unwrap();
+    let client = connect(&cluster).await;
+    let kept = client.hold(Hold::seats(&trip, ["2A"])).await.unwrap();
+    cluster.json("backup create copy");
+    let lost = client.hold(Hold::seats(&trip, ["3A"])).await.unwrap();
+    restore(&mut cluster, &[1, 2, 3], "");
+    let new = client.hold(Hold::seats(&trip, ["4A"])).await.unwrap();
+    until("cluster version 7", || {
+        let shards = cluster.json("cluster shards");
+        let replicas = shards["shards"][0]["replicas"].as_array().unwrap();
+        replicas.iter().all(|it| it["cluster_version"].as_u64() >= Some(7))
+    });
+
+    // From the log, and then from a snapshot. The client asks the replicas in turn.
+    for from_snapshot in [false, true] {
+        if from_snapshot {
+            cluster.json("cluster snapshot");
+            cluster.nodes.clear();
+            (1..=3).for_each(|id| cluster.start_node(id, &[1, 2, 3], ""));
+        }
+        for _ in 0..3 {
+            let read = |position| client.trip_after(&trip, TripView::default(), position);
+            assert!(read(lost.position).await.unwrap_err().is_history_changed());
+            assert_eq!(read(new.position).await.unwrap().live_holds, 3);
+            assert!(read(kept.position).await.unwrap().live_holds >= 2);
+        }
+    }
+}
