@@ -16,6 +16,7 @@ pub mod limits;
 pub mod load;
 pub mod pass;
 pub mod queue;
+mod replay;
 pub(crate) mod reserve;
 pub(crate) mod reserve_routes;
 mod surplus;

@@ -1,11 +1,14 @@
 //! Reserve, the shop's fast path: one hold or bundle in the cluster, then one batched write.
 //!
 //! After a temporary failure in between, a retry with the same key recovers the places. Without a
-//! key they are released.
+//! key they are released. A key whose order is stored gets that order, as `replay.rs` decides.
 //!
 //! The cluster's cheapest open fare class can give the ride no discount. Such holds are released
 //! and taken again without it. The second holds have ids of their own, and their requests follow
 //! from the first reply, which the cluster replays. A retry therefore takes the same steps.
+//!
+//! For example, Ann reserves 1A with a key, and the edge stops after the hold. Her retry sends the
+//! same hold, the cluster replays its grant, and the row is written. She has 1A once.
 
 use std::sync::Arc;
 
@@ -15,14 +18,15 @@ use base::time::Time;
 use base::{crash, spans};
 use client_sdk::ids::HoldId;
 use client_sdk::new_command_id;
+use client_sdk::pb;
 use client_sdk::pb::pipeline_command::Command;
 use client_sdk::pb::pipeline_reply::Reply;
-use client_sdk::pb::{self, HoldState};
 use gateway::inventory::holds;
 use metrics::counter;
 
 use super::gate::Admitted;
-use super::items::{Item, Quote, ReserveRequest, in_trip};
+use super::items::{Item, Quote, in_trip};
+use super::replay::{ensure_recoverable, is_replayed_from_row, replay};
 use super::surplus::{self, Surplus};
 use super::writer::Written;
 use super::{bundle, fingerprint};
@@ -31,7 +35,7 @@ use crate::catalog::names;
 use crate::ids::{HoldIds, OrderId};
 use crate::orders::bookings::{self, Booking, BookingStatus};
 use crate::orders::ride::Ride;
-use crate::orders::{Order, deadlines, split};
+use crate::orders::{Order, split};
 use crate::payments::amounts;
 use crate::payments::records::PaymentMethod;
 
@@ -55,30 +59,37 @@ pub(crate) async fn place(
     }
     let total = quotes.iter().map(|quote| quote.fares.total()).sum();
     // The cluster names what is wrong with a request for no places.
-    if items.iter().all(|item| item.tickets > 0 && item.method == PaymentMethod::Online) {
+    let has_places = items.iter().all(|item| item.tickets > 0);
+    let is_paid_online = items.iter().all(|item| item.method == PaymentMethod::Online);
+    if has_places && is_paid_online {
         amounts::check_minimum(&app.config, &items[0].show.terms.currency, total)?;
     }
     let zones = Vec::from_iter(quotes.iter().map(|quote| quote.zone.clone()));
-    if key.is_some() && is_replayed_from_row(app, items, id).await? {
+    let is_keyed = key.is_some();
+    if is_keyed && is_replayed_from_row(app, items, id).await? {
         return Box::pin(replay(app, items, &zones, id, None)).await;
     }
     // Refuses before the hold, so that a buyer over a limit cannot take seats even briefly.
     if admitted.was_over_limit(app)
         && let Some(refusal) = Box::pin(admitted.refusal(app)).await?
-        && !Box::pin(bookings::exists(&app.store.reader, id)).await?
     {
-        return Err(refusal);
+        // A retry finds its own order among those that the limit counts.
+        let is_retry = Box::pin(bookings::exists(&app.store.reader, id)).await?;
+        if !is_retry {
+            return Err(refusal);
+        }
     }
     let slot = admitted.slot(app)?;
     let order = OrderId::of_first_booking(id);
-    let is_keyed = key.is_some();
-    let asked = quotes.iter().any(Quote::asks_for_cheapest_class).then(|| quotes.clone());
+    let asks_for_class = quotes.iter().any(Quote::asks_for_cheapest_class);
+    let asked = if asks_for_class { Some(quotes.clone()) } else { None };
     let mut granted = hold_all(app, user, HoldIds::First(order), items, quotes, is_keyed).await?;
-    if let Some(asked) = asked
-        && let Some(quotes) = Box::pin(release_if_wasteful(app, items, asked, &granted.0)).await?
-    {
-        let second = hold_all(app, user, HoldIds::Second(order), items, quotes, is_keyed);
-        granted = Box::pin(second).await?;
+    if let Some(asked) = asked {
+        let instead = Box::pin(release_if_wasteful(app, items, asked, &granted.0)).await?;
+        if let Some(quotes) = instead {
+            let second = hold_all(app, user, HoldIds::Second(order), items, quotes, is_keyed);
+            granted = Box::pin(second).await?;
+        }
     }
     let (mut bookings, replayed) = granted;
     crash::point("hold_granted");
@@ -99,34 +110,19 @@ pub(crate) async fn place(
         Ok(Written::Existed) => {
             return Box::pin(replay(app, items, &zones, id, Some(&order))).await;
         }
-        Err(error) if key.is_some() => return Err(error),
+        // The places stay held for a retry with the same key.
+        Err(error) if is_keyed => return Err(error),
         Ok(Written::OverLimit(error)) | Err(error) => {
             surplus::release(app, items, &order).await;
             return Err(error);
         }
     }
     // Without a key, only the SDK's own retry can have been replayed.
-    if replayed && key.is_some() {
+    if replayed && is_keyed {
         return Box::pin(replay(app, items, &zones, id, Some(&order))).await;
     }
     order.first().ensure_live()?;
     Ok(Placed { order, replayed: false })
-}
-
-/// The cluster's answer for a bundle cannot tell whether it is still the stored order's, and the
-/// cluster forgets a first hold that was replaced.
-async fn is_replayed_from_row(app: &App, items: &[Item], id: HoldId) -> Result<bool> {
-    if items.len() == 1 && !items[0].takes_class() {
-        return Ok(false);
-    }
-    match Box::pin(bookings::get(&app.store, id)).await {
-        Err(error) if error.status() == 404 => Ok(false),
-        row => row.map(|row| has_replaced_holds(&row) || items.len() > 1),
-    }
-}
-
-fn has_replaced_holds(first: &Booking) -> bool {
-    matches!(first.hold_ids(), HoldIds::Second(_)) || first.applied_amendment().is_some()
 }
 
 /// Also returns whether the cluster replayed an earlier grant.
@@ -140,7 +136,8 @@ pub(super) async fn hold_all(
 ) -> Result<(Vec<Booking>, bool)> {
     let granted = match items {
         [item] => {
-            hold(app, user, ids, 0, item, quotes.remove(0)).await.map(|it| (vec![it.0], it.1))
+            let held = hold(app, user, ids, 0, item, quotes.remove(0)).await;
+            held.map(|(booking, replayed)| (vec![booking], replayed))
         }
         _ => hold_several(app, user, ids, items, quotes).await,
     };
@@ -149,13 +146,22 @@ pub(super) async fn hold_all(
             names::refreshed(app, &item.show).await?;
         }
     }
-    granted.inspect_err(|error| {
-        let may_be_held =
-            error.status() >= 500 && (items.len() > 1 || !error.is(pb::Code::Overloaded));
-        if may_be_held && !is_keyed {
-            Surplus { trips: bundle::trips(items), ids, fence: None }.release_later(app);
-        }
-    })
+    // No retry can recover the places of a request without a key.
+    if !is_keyed && granted.as_ref().is_err_and(|error| may_have_held(error, items)) {
+        Surplus { trips: bundle::trips(items), ids, fence: None }.release_later(app);
+    }
+    granted
+}
+
+/// Whether a request that failed with this error can have left holds.
+fn may_have_held(error: &Error, items: &[Item]) -> bool {
+    let is_refusal = error.status() < 500;
+    if is_refusal {
+        return false;
+    }
+    // An overloaded cluster has not run the command, but it may have run those for earlier trips.
+    let has_several_trips = items.len() > 1;
+    has_several_trips || !error.is(pb::Code::Overloaded)
 }
 
 /// Releases the holds if one has a fare class without a discount, and returns what to ask for
@@ -178,8 +184,11 @@ async fn release_if_wasteful(
         }
         quotes.push(quote.in_class(class));
     }
+    if !is_wasteful {
+        return Ok(None);
+    }
     // A stored order keeps its holds, also if the prices have changed since.
-    if !is_wasteful || bookings::exists(&app.store.reader, granted[0].id).await? {
+    if bookings::exists(&app.store.reader, granted[0].id).await? {
         return Ok(None);
     }
     surplus::try_release(app, items, &granted[0]).await?;
@@ -207,17 +216,20 @@ async fn hold_several(
                 any_replayed |= replayed;
             }
             Err(error) => {
+                // After a temporary failure, a retry can still use the earlier trips' holds.
                 let is_refusal = error.status() < 500;
-                if is_refusal
-                    && position > 0
-                    && !bookings::exists(&app.store.reader, bookings[0].id).await?
-                {
-                    surplus::release(app, items, &Order::new(bookings)).await;
+                if is_refusal && let Some(first) = bookings.first() {
+                    // They stay if an earlier request with this key has stored their order.
+                    let is_stored = bookings::exists(&app.store.reader, first.id).await?;
+                    if !is_stored {
+                        surplus::release(app, items, &Order::new(bookings)).await;
+                    }
                 }
                 return Err(in_trip(error, position, items.len()));
             }
         }
     }
+    // The order can be paid only while it has all of its holds.
     if let Some(deadline) = bookings.iter().map(|booking| booking.expires_at).min() {
         bookings.iter_mut().for_each(|booking| booking.expires_at = deadline);
     }
@@ -258,8 +270,9 @@ async fn hold(
         |it: &Error| [Code::MAX_PER_USER_EXCEEDED, Code::IDEMPOTENCY_MISMATCH].contains(&it.code);
     if item.replaces_in_show && outcome.as_ref().is_err_and(is_at_limit) {
         let mut exempt = command.clone();
-        *options(&mut exempt)?.1 = true;
+        *HoldFlags::of(&mut exempt)?.override_buyer_limit = true;
         match Box::pin(app.cluster.call(trip, |it| it.execute_outcome(trip, &exempt))).await {
+            // The id was not used with the option either, so the first refusal stands.
             Err(error) if error.code == Code::IDEMPOTENCY_MISMATCH => {}
             second => {
                 outcome = second;
@@ -281,22 +294,38 @@ async fn hold(
     let segments = held.places.map(|places| places.segments).unwrap_or_default();
     let grant = Grant { id, fence: held.fence, seats, segments, expires_at_ms: held.expires_at_ms };
     let booking = grant.into_booking(&app.config, user, item, quote);
-    Ok((Booking { hold_id: (hold_id != id).then_some(hold_id), ..booking }, held.replayed))
+    // A row stores its hold's id only if that is not its own.
+    let hold_id = if hold_id == id { None } else { Some(hold_id) };
+    Ok((Booking { hold_id, ..booking }, held.replayed))
 }
 
-/// A hold's `cheapest_class` and `override_buyer_limit`.
-fn options(command: &mut Command) -> Result<(&mut bool, &mut bool)> {
-    match command {
-        Command::Hold(it) => Ok((&mut it.cheapest_class, &mut it.override_buyer_limit)),
-        Command::HoldBest(it) => Ok((&mut it.cheapest_class, &mut it.override_buyer_limit)),
-        Command::HoldQuantity(it) => Ok((&mut it.cheapest_class, &mut it.override_buyer_limit)),
-        _ => Err(Error::internal("the command is no hold")),
+/// The options in which a retry can differ from its first request.
+struct HoldFlags<'a> {
+    cheapest_class: &'a mut bool,
+    override_buyer_limit: &'a mut bool,
+}
+
+impl<'a> HoldFlags<'a> {
+    fn of(command: &'a mut Command) -> Result<Self> {
+        match command {
+            Command::Hold(pb::HoldRequest { cheapest_class, override_buyer_limit, .. })
+            | Command::HoldBest(pb::HoldBestRequest {
+                cheapest_class, override_buyer_limit, ..
+            })
+            | Command::HoldQuantity(pb::HoldQuantityRequest {
+                cheapest_class,
+                override_buyer_limit,
+                ..
+            }) => Ok(Self { cheapest_class, override_buyer_limit }),
+            _ => Err(Error::internal("the command is no hold")),
+        }
     }
 }
 
 /// Repeats a request that was first sent before a class with a discount opened or closed.
 async fn earlier_grant(app: &App, item: &Item, mut command: Command) -> Result<Reply> {
-    *options(&mut command)?.0 ^= true;
+    let cheapest_class = HoldFlags::of(&mut command)?.cheapest_class;
+    *cheapest_class = !*cheapest_class;
     let trip = &item.show.trip_id;
     match app.cluster.call(trip, |client| client.execute_outcome(trip, &command)).await {
         Err(error) if error.status() < 500 => Err(Error::key_reused()),
@@ -356,70 +385,4 @@ impl Grant {
             traceparent: client_sdk::trace::current(),
         }
     }
-}
-
-/// An earlier request may have left holds without rows, and some may have ended since.
-async fn ensure_recoverable(app: &App, items: &[Item], order: &Order) -> Result<()> {
-    for (item, booking) in items.iter().zip(&order.bookings) {
-        let hold = app.cluster.find_hold(&item.show.trip_id, booking.hold()).await?;
-        if hold.is_none_or(|hold| hold.state() != HoldState::Held) {
-            if bookings::exists(&app.store.reader, order.first().id).await? {
-                return Ok(());
-            }
-            surplus::release(app, items, order).await;
-            return Err(bookings::expired());
-        }
-    }
-    Ok(())
-}
-
-/// The order that these `requests` have placed with this key, before their names were outdated.
-#[base::boxed]
-pub(super) async fn placed_earlier(
-    app: &App,
-    requests: &[ReserveRequest],
-    id: HoldId,
-) -> Result<Option<Placed>> {
-    let row = match bookings::get(&app.store, id).await {
-        Err(error) if error.status() == 404 => return Ok(None),
-        row => row?,
-    };
-    if row.fingerprint != fingerprint::of_requests(requests) {
-        return Err(Error::key_reused());
-    }
-    let mut stored = deadlines::current_order(app, row).await?;
-    stored.ensure_places(app).await?;
-    Ok(Some(Placed { order: Arc::new(stored), replayed: true }))
-}
-
-/// Answers a repeated key with the stored order in its present state.
-async fn replay(
-    app: &App,
-    items: &[Item],
-    zones: &[Option<String>],
-    id: HoldId,
-    granted: Option<&Order>,
-) -> Result<Placed> {
-    let row = bookings::get(&app.store, id).await?;
-    // First holds say nothing about an order that has replaced them.
-    let was_replaced =
-        has_replaced_holds(&row) && granted.is_some_and(|it| !has_replaced_holds(it.first()));
-    let mut stored = deadlines::current_order(app, row).await?;
-    // The cluster grants anew if the key was used on another trip or if it has forgotten the id.
-    let is_new = |new: &Booking| {
-        let old = stored.booking(new.id).ok().filter(|old| old.ride.is_on(new.ride.incarnation));
-        old.is_none_or(|old| (&old.show_id, old.fence) != (&new.show_id, new.fence))
-    };
-    let granted_anew = granted.filter(|granted| granted.bookings.iter().all(is_new));
-    if let Some(granted) = granted_anew {
-        surplus::release(app, items, granted).await;
-    }
-    if !fingerprint::matches(stored.first().fingerprint, items, zones) {
-        return Err(Error::key_reused());
-    }
-    if granted_anew.is_some() && !was_replaced {
-        return stored.representative().ensure_live().and(Err(bookings::expired()));
-    }
-    stored.ensure_places(app).await?;
-    Ok(Placed { order: Arc::new(stored), replayed: true })
 }

@@ -10,11 +10,11 @@ use identity::auth::SignedIn;
 use metrics::counter;
 use utoipa_axum::routes;
 
-use super::amend;
 use super::gate::{self, Access};
 use super::items::{Item, ReserveRequest};
 use super::queue::{self, RequestView};
 use super::reserve::{self, Placed};
+use super::{amend, replay};
 use crate::admission::pass::QueueHeaders;
 use crate::app::{App, Routes};
 use crate::catalog::names;
@@ -81,7 +81,7 @@ impl Buyer {
         };
         match (names::repeat_if_stale(may_repeat, attempt).await, key) {
             (Err(error), Some(key)) if is_guarded && names::is_changed(&error) => {
-                let placed = reserve::placed_earlier(app, requests, key.into()).await?;
+                let placed = replay::placed_earlier(app, requests, key.into()).await?;
                 Ok((Outcome::Placed(placed.ok_or(error)?), Vec::new()))
             }
             (outcome, _) => outcome,

@@ -6,6 +6,7 @@
 //! `inventory.rs` then accounts for the bookings and payments that the database lacks.
 
 mod classes;
+mod difference;
 mod exchanges;
 mod findings;
 pub(super) mod inventory;

@@ -1,6 +1,16 @@
-//! The steps that reconcile one trip with its show and its bookings.
+//! Reconciles one trip with its show and its bookings, after a restore of either store.
+//!
+//! `target.rs` decides whether the trip should exist, and with which definition. For one that does:
+//!
+//! 1. The trip gets that definition.
+//! 2. Its holds are compared with the show's bookings. If they agree, the sale is not interrupted.
+//! 3. Otherwise the surplus holds are released, and the live bookings get their places again.
+//! 4. Tickets follow the result. A booking without places is refunded, unless its ride has begun.
+//!
+//! For example, the cluster goes back to before Ann returned 1A and Bob bought it. Ann's hold is
+//! surplus, and Bob's booking lacks its place. The repair releases 1A, and books it for Bob.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashSet;
 use std::time::Duration;
 
 use base::cluster::Gate;
@@ -15,6 +25,7 @@ use client_sdk::{DeleteTrip, Release, SetSale, TripView};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use gateway::history::blocked;
 
+use super::difference::Difference;
 use super::findings::Findings;
 use super::obstacles::Obstacles;
 use super::rebook::Rebooking;
@@ -26,7 +37,6 @@ use crate::app::App;
 use crate::catalog::definitions::{self, Definition};
 use crate::catalog::shows::{self, Show};
 use crate::catalog::sync::{self as catalog, FollowShow};
-use crate::ids::OrderId;
 use crate::orders::bookings::{Booking, BookingStatus};
 use crate::orders::change::Effect;
 use crate::orders::locked::Locked;
@@ -48,14 +58,6 @@ struct Repair<'a> {
     findings: &'a mut Findings,
 }
 
-/// How a trip's holds differ from the show's bookings.
-struct Difference {
-    /// Holds of bookings that have ended, or that have another hold in the database.
-    surplus: Vec<pb::GetHoldResponse>,
-    /// Live bookings that lack their places.
-    lacking: Vec<Booking>,
-}
-
 pub(super) async fn run(
     app: &App,
     gate: &Gate,
@@ -73,7 +75,8 @@ pub(super) async fn run(
     };
     // Unless the cluster has a new history, it is the database that was restored.
     let stored = definitions::find(&app.store, &show.id).await?;
-    let is_in_doubt = is_database_in_doubt() || stored.is_none_or(|it| it.history == gate.history);
+    let has_new_history = stored.is_some_and(|it| it.history != gate.history);
+    let is_in_doubt = is_database_in_doubt() || !has_new_history;
     let mut repair = Repair { trip, show, unseen, findings };
     DATABASE_IN_DOUBT.scope(is_in_doubt, repair.run(present)).await
 }
@@ -96,10 +99,10 @@ impl Repair<'_> {
         let show = &self.show;
         let now = Time::now();
         let is_over = Ride::new(show, 0, show.terms.leg_count(), &app.config).is_over(now);
-        // The cluster may have archived a trip whose repair was interrupted.
-        if let Some(target) = blocked::target(&app.store, id).await?
-            && (present.is_some() || !is_over)
-        {
+        // An interrupted repair keeps its target, unless the cluster has archived the trip since.
+        let interrupted = blocked::target(&app.store, id).await?;
+        let may_be_archived = present.is_none() && is_over;
+        if !may_be_archived && let Some(target) = interrupted {
             return serde_json::from_str(&target).map(Decision::Restore).map_err(Error::internal);
         }
         let bookings = self.bookings().await?;
@@ -116,8 +119,10 @@ impl Repair<'_> {
         let app = self.trip.app;
         let wanted = &target.definition;
         let found = present.as_ref().map(|it| it.trip.incarnation);
-        let is_defined = found == target.incarnation.or(found)
-            && present.is_some_and(|present| trip::is_defined_as(&present, wanted));
+        // The oldest shows have no incarnation, so any trip with their id counts as theirs.
+        let is_same_trip = target.incarnation.is_none() || target.incarnation == found;
+        let has_definition = present.is_some_and(|present| trip::is_defined_as(&present, wanted));
+        let is_defined = is_same_trip && has_definition;
         if !is_defined {
             trip.prepare(target, found, self.findings).await?;
             self.adopt(target).await?;
@@ -125,15 +130,13 @@ impl Repair<'_> {
         if wanted.trip.cancelled {
             trip.cancel(self.findings).await?;
         }
-        let mut paying = self.bookings().await?;
-        let since = Time::now().minus_s(app.config.saga.reconcile_window_s);
-        paying.retain(|it| it.status == BookingStatus::Paying && it.expires_at > since);
-        paying.reverse();
-        self.sync_payments(&paying).await;
+        self.sync_open_payments().await?;
         let Difference { surplus, lacking } = self.compare().await?;
         let is_intact = is_defined && surplus.is_empty() && lacking.is_empty();
+        // A cancelled trip takes no bookings. Its own are refunded below.
         let needs_repair = !is_intact && !wanted.trip.cancelled;
         if needs_repair {
+            // Any other trip was prepared above.
             if is_defined {
                 trip.prepare(target, found, self.findings).await?;
             }
@@ -156,7 +159,8 @@ impl Repair<'_> {
             let displaced = self.compare().await?.lacking;
             let mut seen = HashSet::new();
             for booking in [lacking, displaced].concat() {
-                if seen.insert(booking.id) {
+                let is_first_mention = seen.insert(booking.id);
+                if is_first_mention {
                     Box::pin(self.settle(&booking)).await?;
                 }
             }
@@ -170,14 +174,18 @@ impl Repair<'_> {
     async fn adopt(&mut self, target: &Target) -> Result<()> {
         let app = self.trip.app;
         let new = self.trip.read(TripView::default()).await?.incarnation;
-        if target.incarnation.is_none_or(|former| former == new)
-            && self.show.terms.incarnation == target.incarnation
-        {
+        let was_reopened = target.incarnation.is_some_and(|former| former != new);
+        // An interrupted repair can have moved the show to a trip that it had opened.
+        let has_show_moved = self.show.terms.incarnation != target.incarnation;
+        if !was_reopened && !has_show_moved {
             return Ok(());
         }
         for booking in self.bookings().await? {
             let own = booking.ride.incarnation;
-            if own >= target.incarnation && own != Some(new) && !booking.has_ended() {
+            // The bookings of an earlier trip with this id stay with that trip.
+            let is_of_earlier_trip = own < target.incarnation;
+            let has_moved = own == Some(new);
+            if !is_of_earlier_trip && !has_moved && !booking.has_ended() {
                 driver::update(app, booking.order_id(), |change| {
                     let rows = change.order.bookings.iter_mut().filter(|it| it.id == booking.id);
                     rows.for_each(|row| row.ride.incarnation = Some(new));
@@ -190,28 +198,19 @@ impl Repair<'_> {
     }
 
     async fn compare(&self) -> Result<Difference> {
-        let mut lacking = self.bookings().await?;
-        let rows: HashMap<HoldId, &Booking> = lacking.iter().map(|row| (row.hold(), row)).collect();
-        let mut by_buyer = HashMap::<&str, Vec<&Booking>>::new();
-        for row in &lacking {
-            by_buyer.entry(&row.user_id).or_default().push(row);
-        }
-        let mut surplus = Vec::new();
-        let mut intact = HashSet::new();
-        for hold in self.trip.app.cluster.trip_with_holds(self.trip.id).await?.1 {
-            let id = HoldId::from_slice(&hold.hold_id)?;
-            let row = rows.get(&id).copied();
-            let mut own = by_buyer.get(&*hold.buyer_id).into_iter().flatten();
-            if row.is_some_and(|row| has_ended(row, &hold))
-                || row.is_none() && own.any(|row| is_other_version(row, id, &hold))
-            {
-                surplus.push(hold);
-            } else if row.is_some_and(|row| has_places(row, &hold)) {
-                intact.insert(id);
-            }
-        }
-        lacking.retain(|row| self.is_live(row) && !intact.contains(&row.hold()));
-        Ok(Difference { surplus, lacking })
+        let bookings = self.bookings().await?;
+        let (_, holds) = self.trip.app.cluster.trip_with_holds(self.trip.id).await?;
+        Difference::new(bookings, holds, |row| self.is_live(row))
+    }
+
+    /// Reads the recent payments that the database has as open, the newest first.
+    async fn sync_open_payments(&self) -> Result<()> {
+        let mut paying = self.bookings().await?;
+        let since = Time::now().minus_s(self.trip.app.config.saga.reconcile_window_s);
+        paying.retain(|it| it.status == BookingStatus::Paying && it.expires_at > since);
+        paying.reverse();
+        self.sync_payments(&paying).await;
+        Ok(())
     }
 
     /// The database may have missed a capture or a refund. Periodic reconciliation finds those
@@ -233,14 +232,16 @@ impl Repair<'_> {
         let mut rows = self.bookings().await?;
         let mut live = Vec::new();
         for row in &mut rows {
-            // The cluster forgets a cancelled booking after a day.
-            if self.is_live(row)
-                && (!self.unseen.cancelled.contains_key(&row.hold())
-                    || trip.hold(row.hold()).await?.is_some())
-            {
-                self.leave_bundle(row).await?;
-                live.push(&*row);
+            if !self.is_live(row) {
+                continue;
             }
+            // The cluster forgets a cancelled booking after a day, and it must not be booked again.
+            let was_cancelled = self.unseen.cancelled.contains_key(&row.hold());
+            if was_cancelled && trip.hold(row.hold()).await?.is_none() {
+                continue;
+            }
+            self.leave_bundle(row).await?;
+            live.push(&*row);
         }
         let paid = Vec::from_iter(live.iter().copied().filter(|row| !row.is_unpaid()));
         let obstacles = Obstacles::new(trip, &paid);
@@ -271,7 +272,8 @@ impl Repair<'_> {
         }
         let mut lost = self.compare().await?.lacking;
         lost.retain(|row| {
-            row.is_split() && !row.is_unpaid() && !self.unseen.cancelled.contains_key(&row.hold())
+            let was_cancelled = self.unseen.cancelled.contains_key(&row.hold());
+            row.is_split() && !row.is_unpaid() && !was_cancelled
         });
         let obstacles = Obstacles::new(self.trip, &Vec::from_iter(&rows));
         let rules = wanted.trip.rules.unwrap_or_default();
@@ -309,19 +311,21 @@ impl Repair<'_> {
         let ended_at = self.unseen.cancelled.get(&before.hold()).copied();
         let Synced { booking, read, .. } = sync::run(self.trip.app, before.id, ended_at).await?;
         let line = |text: &str| format!("booking {}: {text}", before.id);
-        if booking.has_ended() || booking.quantity < before.quantity {
+        let has_lost_places = booking.has_ended() || booking.quantity < before.quantity;
+        if has_lost_places {
             // A refund that waits for staff is reported as their issue.
             let order = orders::get(&self.trip.app.store, before.order_id()).await?;
             if !before.is_unpaid() && !order.has_lost_action() {
                 self.findings.refunded(line("cancelled in the cluster or at the provider"));
             }
         } else if read.live_hold(&booking).is_some() {
-            self.findings.repaired(line(
-                match booking.seats == before.seats && booking.changes_like(before) {
-                    true => "missing or outdated in the cluster; has its places again",
-                    false => "has other seats in the cluster; tickets updated",
-                },
-            ));
+            let has_same_seats = booking.seats == before.seats && booking.changes_like(before);
+            let text = if has_same_seats {
+                "missing or outdated in the cluster; has its places again"
+            } else {
+                "has other seats in the cluster; tickets updated"
+            };
+            self.findings.repaired(line(text));
         } else if !booking.ride.is_over(Time::now()) {
             self.give_up(&booking).await?;
         }
@@ -335,9 +339,10 @@ impl Repair<'_> {
         let change = &mut locked.change;
         let booking = change.order.booking(id)?.clone();
         let is_used = change.order.tickets_of(id).any(|it| it.state == TicketState::Used);
-        if is_used
-            || booking.status == BookingStatus::Confirmed && booking.ride.has_started(Time::now())
-        {
+        let has_tickets = booking.status == BookingStatus::Confirmed;
+        // Not every passenger is checked in.
+        let may_be_on_board = has_tickets && booking.ride.has_started(Time::now());
+        if is_used || may_be_on_board {
             let text = "its ride has begun and its places are taken; the tickets stay valid";
             self.findings.unresolved(format!("booking {id}: {text}"));
             return Ok(());
@@ -384,15 +389,21 @@ impl Repair<'_> {
         }
         for booking in self.bookings().await? {
             // The feed follower would refund a booking that was cancelled before the removal.
-            let cancelled = self.unseen.cancelled.get(&booking.hold());
-            let since = cancelled.filter(|_| is_database_in_doubt()).copied().or(since);
-            if !self.is_paid(&booking) || booking.ride.has_started(since.unwrap_or_else(Time::now))
-            {
+            let ended_at = match self.unseen.cancelled.get(&booking.hold()) {
+                Some(&cancelled_at) if is_database_in_doubt() => Some(cancelled_at),
+                _ => since,
+            };
+            // Removing a trip that has left only clears it away.
+            let had_started = booking.ride.has_started(ended_at.unwrap_or_else(Time::now));
+            if !self.is_paid(&booking) || had_started {
                 continue;
             }
             let id = booking.id;
-            if sync::run(app, id, since).await?.booking.has_ended() {
-                if !orders::get(&app.store, booking.order_id()).await?.has_lost_action() {
+            let followed = sync::run(app, id, ended_at).await?.booking;
+            if followed.has_ended() {
+                // A refund that waits for staff is reported as their issue.
+                let order = orders::get(&app.store, booking.order_id()).await?;
+                if !order.has_lost_action() {
                     self.findings.refunded(format!("booking {id}: its trip was deleted"));
                 }
             } else {
@@ -415,28 +426,4 @@ impl Repair<'_> {
     fn is_paid(&self, booking: &Booking) -> bool {
         self.is_live(booking) && !booking.is_unpaid()
     }
-}
-
-fn has_places(row: &Booking, hold: &pb::GetHoldResponse) -> bool {
-    let may_be_held = row.is_unpaid() && !row.is_bundled();
-    row.owns(hold) && row.matches(hold) && (may_be_held || hold.state() == HoldState::Confirmed)
-}
-
-/// Whether the hold is from before or after a change of this reservation that one store has lost.
-/// A confirmed one was paid, and stays until its payment is refunded.
-fn is_other_version(row: &Booking, id: HoldId, hold: &pb::GetHoldResponse) -> bool {
-    hold.state() != HoldState::Confirmed
-        && OrderId::of_first_booking(row.id).successive_holds().any(|own| own == id)
-}
-
-/// Whether the shop is done with a hold that the cluster has.
-fn has_ended(row: &Booking, hold: &pb::GetHoldResponse) -> bool {
-    // The restore counts as an outage, which extends holds that had expired meanwhile.
-    let has_expired = row.status == BookingStatus::Reserved
-        && hold.state() == HoldState::Held
-        && row.expires_at.has_passed();
-    // The database can have the start of an exchange without its completion.
-    let may_be_sold =
-        is_database_in_doubt() && row.is_stale_exchange() && hold.state() == HoldState::Confirmed;
-    row.owns(hold) && (row.has_ended() && !may_be_sold || has_expired)
 }
