@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use base::error::Result;
 use base::store::{Transaction, Writes};
+use client_sdk::ids::HoldId;
 use client_sdk::pb;
 use futures::future::BoxFuture;
 
@@ -31,6 +32,10 @@ pub trait Hooks: Send + Sync {
     /// A restored trip has its bookings again, and its show is about to go on sale. `former`
     /// differs from the show's incarnation if the trip had to be opened again. This can repeat.
     fn trip_restored(self: Arc<Self>, show: &Show, former: Option<u64>) -> Hook<'_, ()>;
+
+    /// A restored database lacks the sale of this hold, and its payment has gone back. This can
+    /// repeat.
+    fn lost_order_refunded(self: Arc<Self>, hold: HoldId) -> Hook<'static, ()>;
 
     /// Sees every change of the cluster at least once, after the catalog has.
     fn changed(self: Arc<Self>, changes: &[pb::FeedChange]) -> Hook<'_, ()>;

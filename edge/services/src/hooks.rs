@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use base::store::{Transaction, Writes};
+use client_sdk::ids::HoldId;
 use client_sdk::pb;
 use sales::admission::limits::BuyerLimits;
 use sales::catalog::shows::Show;
@@ -33,6 +34,10 @@ impl Hooks for Services {
 
     fn trip_restored(self: Arc<Self>, show: &Show, former: Option<u64>) -> Hook<'_, ()> {
         Box::pin(async move { waitlist::restore(&self, show, former).await })
+    }
+
+    fn lost_order_refunded(self: Arc<Self>, hold: HoldId) -> Hook<'static, ()> {
+        Box::pin(async move { waitlist::close_refunded(&self, hold).await })
     }
 
     fn changed(self: Arc<Self>, changes: &[pb::FeedChange]) -> Hook<'_, ()> {

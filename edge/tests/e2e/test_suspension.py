@@ -51,8 +51,10 @@ def test_nothing_can_be_reserved_or_paid(shop):
     suspended(shop.inventory(show).post("holds", seats=["1A"]))
     assert user.pay(unpaid).is_client_error
     sold_out.free("1A")
-    assert until(party.read, lambda entry: entry["status"] != "waiting")["offer"] is None
-    assert ok(party.user.get("bookings")) == []
+    until(lambda: shop.db.query("SELECT id FROM jobs WHERE kind = 'await_sale'"))
+    assert (party.read()["status"], ok(party.user.get("bookings"))) == ("waiting", [])
+    lift(shop, org.id)
+    assert party.await_offer()["seats"] == ["1A"]
 
 
 def test_staff_and_keys_can_only_read(shop):

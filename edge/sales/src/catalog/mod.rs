@@ -24,6 +24,7 @@ pub mod pricing;
 pub mod publish;
 pub mod refund_policy;
 pub mod retention;
+pub mod sale_state;
 pub mod schedule_classes;
 pub mod seat_labels;
 pub(crate) mod seating;

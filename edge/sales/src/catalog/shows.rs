@@ -58,7 +58,7 @@ pub struct Show {
     /// Swaps between vehicles with the same layout.
     swaps: i64,
     /// 1 while its organisation is suspended.
-    suspended: i64,
+    pub(super) suspended: i64,
     /// A limit on the buyers that the waiting room admits.
     pub admit_per_minute: Option<u32>,
     /// The load above which the waiting room switches itself on. `None` is the shop's default.
@@ -365,16 +365,6 @@ impl Show {
 
     pub fn has_departed(&self, stop: u16) -> bool {
         self.terms.boarding_ends(stop).is_some_and(Time::has_passed)
-    }
-
-    pub fn sells_from(&self, stop: u16) -> bool {
-        self.is_listed() && !self.has_departed(stop)
-    }
-
-    pub fn is_listed(&self) -> bool {
-        self.status == Status::Published
-            && self.trip_state == TripState::Open
-            && self.suspended == 0
     }
 }
 

@@ -30,12 +30,14 @@ pub(crate) fn fence(trip: &pb::GetTripResponse) -> Option<u64> {
 /// Whether a restore of the show's trip has ended that the show has yet to follow. A restore covers
 /// every incarnation since that of its backup.
 pub(crate) fn is_ahead_of(show: &Show, trip: &pb::GetTripResponse) -> bool {
-    let covers = |source: u64| {
-        let known = show.terms.incarnation;
-        source != 0 && known.is_some_and(|known| (source..trip.incarnation).contains(&known))
-    };
     fence(trip) > show.terms.restore_fence
-        && (show.terms.describe(trip) || covers(source_incarnation(trip)))
+        && (show.terms.describe(trip) || has_reopened(trip, show.terms.incarnation))
+}
+
+/// Whether the trip's latest restore has opened it in place of this earlier incarnation.
+pub(crate) fn has_reopened(trip: &pb::GetTripResponse, incarnation: Option<u64>) -> bool {
+    let source = source_incarnation(trip);
+    source != 0 && incarnation.is_some_and(|it| (source..trip.incarnation).contains(&it))
 }
 
 /// Fails from the start of a restore of the show's trip until the show has followed it.

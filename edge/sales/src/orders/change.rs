@@ -17,6 +17,7 @@ use super::ledger::Kind;
 use super::notices::Notice;
 use super::repayment::Retained;
 use super::tickets::{self, TicketState};
+use super::unsold::Unsold;
 use super::{Order, Purchase};
 use crate::ids::PaymentId;
 use crate::payments::records::{Payment, PaymentMethod, PaymentStatus};
@@ -24,7 +25,6 @@ use crate::payments::statement::Intent;
 
 pub(super) const CANCELLED: &str = "the booking was cancelled";
 pub(super) const PAID_TWICE: &str = "the booking was paid twice";
-const SEATS_LOST: &str = "the seats were no longer available when the payment arrived";
 const TOO_LATE: &str = "the payment arrived after the trip or show had ended";
 /// The buyer is not told which rule matched.
 const DENIED: &str = "the order could not be accepted";
@@ -39,6 +39,8 @@ pub struct Change {
     pub(super) other_returns: BTreeMap<HoldId, i64>,
     /// A booking, and the fence of the hold whose places it now reflects.
     pub(super) followed: Option<(HoldId, i64)>,
+    /// Describes, for staff, the standing tickets that this change has voided on a guess.
+    pub(super) guess: Option<String>,
 }
 
 pub(super) enum Effect {
@@ -62,7 +64,15 @@ pub(super) enum Effect {
 impl Change {
     pub(super) fn new(order: Order, now: Time) -> Self {
         let other_returns = order.other_returns();
-        Self { order, now, effects: Vec::new(), events: Vec::new(), other_returns, followed: None }
+        Self {
+            order,
+            now,
+            effects: Vec::new(),
+            events: Vec::new(),
+            other_returns,
+            followed: None,
+            guess: None,
+        }
     }
 
     /// The cluster has extended the holds until `expires_at`.
@@ -160,11 +170,13 @@ impl Change {
         let currency = payment.currency.clone();
         let purchase = self.order.purchase_of(id);
         self.end_stale_exchanges();
+        let end_reason = self.order.lead(purchase).end_reason.clone();
         let objection = objection.or(match self.order.lead(purchase).status {
             Reserved | Paying => None,
             Confirming | Review | Confirmed => Some(PAID_TWICE),
             Cancelled => Some(CANCELLED),
-            Expired => Some(SEATS_LOST),
+            // The purchase has ended for a reason of its own, which applies to this payment too.
+            Expired => Some(end_reason.as_deref().unwrap_or(Unsold::PlacesTaken.reason())),
         });
         let bookings = Vec::from_iter(self.order.bookings_of(purchase).into_iter().cloned());
         let last = bookings.last().map(|booking| booking.id);
@@ -197,8 +209,13 @@ impl Change {
         self.effects.push(Effect::ConfirmSeats);
     }
 
-    /// Records whether the cluster sold all of the purchase's seats.
-    pub(super) fn seats_decided(&mut self, purchase: Purchase, sold: bool, under_review: bool) {
+    /// Records that the cluster has sold all of the purchase's seats, unless they are `unsold`.
+    pub(super) fn seats_decided(
+        &mut self,
+        purchase: Purchase,
+        unsold: Option<Unsold>,
+        under_review: bool,
+    ) {
         let lead = self.order.lead(purchase).clone();
         let bookings = self.order.bookings_of(purchase);
         if lead.status != Confirming {
@@ -207,8 +224,8 @@ impl Change {
             self.effects.extend(ended.map(|booking| Effect::ReleaseSeats(booking.id)));
         } else if bookings.iter().any(|booking| booking.ride.is_over(self.now)) {
             self.end(purchase.booking(), Expired, TOO_LATE);
-        } else if !sold {
-            self.end(purchase.booking(), Expired, SEATS_LOST);
+        } else if let Some(unsold) = unsold {
+            self.end(purchase.booking(), Expired, unsold.reason());
         } else if under_review {
             self.advance(purchase, Some(EventKind::Review), Review);
         } else if self.settle_exchange(lead) {

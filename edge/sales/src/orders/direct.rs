@@ -13,7 +13,6 @@ use jiff::civil::Date;
 use jiff::tz::TimeZone;
 use serde_json::json;
 
-use super::bookings;
 use super::change::{Change, Effect};
 use super::ledger::Kind;
 use super::locked::Locked;
@@ -78,9 +77,7 @@ impl Change {
 pub(super) async fn pay_nothing(app: &App, order: &Order) -> Result<Payment> {
     order.representative().ensure_live()?;
     for booking in &order.bookings {
-        if !app.shows.get(&booking.show_id).await?.sells_from(booking.from_stop) {
-            return Err(bookings::departed());
-        }
+        app.shows.get(&booking.show_id).await?.sale_from(booking.from_stop).ensure_payable()?;
     }
     let mut locked = Locked::begin(app, order.id()).await?;
     locked.change.order.first().ensure_not_amended_since(order.first())?;

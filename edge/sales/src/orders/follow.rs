@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
+use base::money;
 use base::time::Time;
 use client_sdk::ids::HoldId;
 use unicode_normalization::UnicodeNormalization as _;
@@ -20,6 +21,9 @@ const ALL_CANCELLED: &str = "the operator cancelled the booking";
 const SHOW_CANCELLED: &str = "the show was cancelled";
 const TRIP_CANCELLED: &str = "the trip was cancelled";
 const PLACES_CANCELLED: &str = "the operator cancelled part of the booking";
+const LOST_IN_RESTORE: &str = "the booking was lost when the operator corrected a mistake";
+/// A restored database cannot tell whether the buyer or the operator gave the places up.
+const GIVEN_UP: &str = "the places had been returned, exchanged or cancelled";
 /// Passengers who have checked in wait out a shorter delay. After this one they come again.
 const POSTPONEMENT_S: u32 = 6 * 3600;
 
@@ -33,6 +37,8 @@ pub(super) struct Observation {
     pub(super) is_event: bool,
     /// When the places were lost, if the feed has reported that, and otherwise now.
     pub(super) at: Time,
+    /// Whether the shop itself may have cancelled the places, for an action that it has lost.
+    pub(super) is_database_in_doubt: bool,
 }
 
 pub(super) enum Hold {
@@ -48,6 +54,8 @@ pub(super) enum Hold {
         explanation: Option<String>,
     },
     TripDeleted,
+    /// Its trip was deleted, and a restore has brought the trip back without it.
+    LostInRestore,
     /// Nothing reports an end. The hold has expired, its trip is archived, or the cluster is a
     /// restored or a wrong one.
     Missing,
@@ -86,8 +94,21 @@ impl Change {
             _ if is_ticketed && seen.ride.is_over(seen.at) => return,
             // Deleting a trip that has left only clears it away.
             Hold::TripDeleted if is_ticketed && seen.ride.has_started(seen.at) => return,
+            // The ride had begun before the deletion, and has ended since.
+            Hold::LostInRestore
+                if seen.ride.has_started(seen.at) && seen.ride.is_over(self.now) =>
+            {
+                return;
+            }
+            Hold::LostInRestore => {
+                self.list_if_checked_in(&old);
+                (LOST_IN_RESTORE, Notice::voided(&old, LOST_IN_RESTORE))
+            }
             Hold::TripDeleted => (whole, cancelled(true, None)),
             Hold::TripCancelled { explanation } => (whole, cancelled(true, explanation.clone())),
+            Hold::Cancelled if is_ticketed && seen.is_database_in_doubt => {
+                (GIVEN_UP, Notice::voided(&old, GIVEN_UP))
+            }
             Hold::Cancelled => (ALL_CANCELLED, cancelled(false, None)),
             Hold::Transferred => (TRANSFERRED, Notice::voided(&old, TRANSFERRED)),
         };
@@ -107,14 +128,15 @@ impl Change {
         seen: &Observation,
     ) {
         let priced = tickets::issue(old);
-        let (kept, mut lost) = assign(priced.clone(), places, 0, &seen.cancelled_seats);
+        let (kept, mut lost) =
+            assign(priced.clone(), places, 0, &seen.cancelled_seats, seen.is_database_in_doubt);
         if (old.is_unpaid() || old.is_open_exchange()) && !lost.is_empty() {
             return;
         }
         if kept != priced {
             tickets::summarize(&mut new, &kept);
         }
-        self.void(old, &mut lost);
+        self.void(old, &kept, &mut lost, seen);
         self.replace(new);
     }
 
@@ -136,7 +158,8 @@ impl Change {
         }
         let (places, returned) = self.with_returned_seats_last(&old, places);
         let renamed = with_present_names(&live, &old.ride.seat_labels, &places, seen);
-        let (mut kept, mut lost) = assign(renamed, &places, returned, &cancelled);
+        let (mut kept, mut lost) =
+            assign(renamed, &places, returned, &cancelled, seen.is_database_in_doubt);
         if !lost.is_empty() && new.ride.is_over(seen.at) {
             kept = live.clone();
             lost = Vec::new();
@@ -155,7 +178,7 @@ impl Change {
                 ticket.undo_check_in();
             }
         }
-        self.void(&old, &mut lost);
+        self.void(&old, &kept, &mut lost, seen);
         let stayed =
             live.into_iter().filter(|it| lost.binary_search_by_key(&it.id, |it| it.id).is_err());
         let former_seats = Vec::from_iter(stayed.filter_map(|ticket| ticket.seat));
@@ -211,7 +234,13 @@ impl Change {
         ([others, returned].concat(), count)
     }
 
-    fn void(&mut self, booking: &Booking, lost: &mut [Ticket]) {
+    fn void(
+        &mut self,
+        booking: &Booking,
+        kept: &[Ticket],
+        lost: &mut [Ticket],
+        seen: &Observation,
+    ) {
         if lost.is_empty() {
             return;
         }
@@ -219,14 +248,47 @@ impl Change {
         let mut part = booking.clone();
         tickets::summarize(&mut part, lost);
         self.log(EventKind::Cancelled, &part);
-        self.repay(&part, lost, Retained::default(), PLACES_CANCELLED);
-        self.effects.push(Effect::Announce(booking.id, Notice::voided(&part, PLACES_CANCELLED)));
+        let reason = if seen.is_database_in_doubt { GIVEN_UP } else { PLACES_CANCELLED };
+        self.repay(&part, lost, Retained::default(), reason);
+        // The cluster only counts standing places, so any unused ticket may have been meant.
+        let is_standing = booking.seats.is_empty();
+        let is_guess = is_standing && kept.iter().any(|it| it.state != TicketState::Used);
+        let mut guessed = Vec::new();
+        if is_guess {
+            guessed.extend(lost.iter().map(|ticket| ticket.passenger));
+            self.guess = Some(format!(
+                "the shop has guessed which standing tickets were given up: it voided {}, and kept {}",
+                describe(lost, &booking.currency),
+                describe(kept, &booking.currency)
+            ));
+        }
+        let seats = part.ride.seat_labels.texts(&part.seats);
+        let notice =
+            Notice::Voided { seats, quantity: part.quantity, reason: reason.into(), guessed };
+        self.effects.push(Effect::Announce(booking.id, notice));
     }
+}
+
+/// Such as "ticket 1 (40.00 EUR), tickets 2 to 4 (10.00 EUR)".
+fn describe(tickets: &[Ticket], currency: &str) -> String {
+    let runs = tickets.chunk_by(|a, b| a.price == b.price && a.id.number + 1 == b.id.number);
+    let texts = runs.map(|run| {
+        let first = &run[0];
+        let price = money::format(first.price, currency).unwrap_or_default();
+        match run {
+            [_, .., last] => format!("tickets {} to {} ({price})", first.id.number, last.id.number),
+            _ => format!("ticket {} ({price})", first.id.number),
+        }
+    });
+    Vec::from_iter(texts).join(", ")
 }
 
 /// Whether [`Change::follow`] has ended the booking, because the cluster had.
 pub(super) fn was_ended_by_cluster(booking: &Booking) -> bool {
-    matches!(booking.end_reason.as_deref(), Some(ALL_CANCELLED | SHOW_CANCELLED | TRIP_CANCELLED))
+    matches!(
+        booking.end_reason.as_deref(),
+        Some(ALL_CANCELLED | SHOW_CANCELLED | TRIP_CANCELLED | LOST_IN_RESTORE | GIVEN_UP)
+    )
 }
 
 /// What the buyer has read for these seats. A seat that only gains or loses its label counts as
@@ -270,12 +332,14 @@ fn with_present_names(
 ///
 /// A ticket that was not `cancelled` keeps a seat that the booking still has. If there are too few
 /// other places, unused tickets go first, and among those the dearest, which favours the buyer.
-/// The last `returned` places do not make up for a cancelled seat.
+/// After a restore of the database the cheapest go first, so that a wrong guess refunds too little,
+/// which staff can correct. The last `returned` places do not make up for a cancelled seat.
 fn assign(
     tickets: Vec<Ticket>,
     places: &[Place],
     returned: usize,
     cancelled: &[String],
+    is_database_in_doubt: bool,
 ) -> (Vec<Ticket>, Vec<Ticket>) {
     let missing = tickets.len().saturating_sub(places.len() - returned);
     let cancelled = &cancelled[..cancelled.len().min(missing)];
@@ -295,7 +359,17 @@ fn assign(
             None => others.push(ticket),
         }
     }
-    others.sort_by_key(|ticket| (ticket.state != TicketState::Used, ticket.price));
+    others.sort_by_key(|ticket| {
+        let is_unused = ticket.state != TicketState::Used;
+        // A free ticket has no refund, so staff would get no issue that names the guess.
+        let is_cheapest_first = is_database_in_doubt && ticket.seat.is_none();
+        let rank = match ticket.price {
+            0 if is_cheapest_first => i64::MIN,
+            price if is_cheapest_first => -price,
+            price => price,
+        };
+        (is_unused, rank)
+    });
     lost.extend(others.split_off(others.len().min(places.len() - kept.len())));
     others.sort_by_key(|ticket| ticket.id);
     for (ticket, place) in others.into_iter().zip(vacant.into_iter().flatten().cloned()) {

@@ -3,19 +3,24 @@
 //! An order of several trips is one bundle. Any other booking has a plain hold: a single one, an
 //! exchange, a journey that no bundle can express, and one that has [left its bundle](unbundle).
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use base::error::Result;
 use base::time::Time;
 use base::{crash, ids};
-use client_sdk::ids::{HoldId, TripId};
+use client_sdk::ids::HoldId;
 use client_sdk::pb::{self, LatePolicy};
 use client_sdk::{BeginBundlePayment, BeginPayment, Confirm, ConfirmBundle};
 
 use super::bookings::{self, Booking};
 use super::driver::Driver;
-use super::{Purchase, forgotten_hold, locked};
+use super::retake::{self, Retake};
+use super::unsold::Unsold;
+use super::{Purchase, locked};
 use crate::app::App;
+use crate::catalog::sale_state::SaleState;
+use crate::catalog::shows::Show;
 
 /// The shortest payment window that the cluster accepts.
 const MIN_WINDOW_MS: u64 = 1000;
@@ -37,9 +42,7 @@ async fn begin_together(driver: &Driver<'_>, together: &[&Booking]) -> Result<Ti
     let mut window_ms = app.config.checkout.payment_window_ms;
     for booking in together {
         let show = driver.show(booking)?;
-        if !show.sells_from(booking.from_stop) {
-            return Err(bookings::departed());
-        }
+        show.sale_from(booking.from_stop).ensure_payable()?;
         window_ms = window_ms.map(|ms| ms.clamp(MIN_WINDOW_MS, show.terms.max_payment_window_ms));
         trips.push(show.trip_id.clone());
     }
@@ -68,40 +71,97 @@ async fn begin_together(driver: &Driver<'_>, together: &[&Booking]) -> Result<Ti
 
 struct Paid {
     booking: Booking,
-    trip: TripId,
-    /// Whether it may take its places again after its hold has expired.
-    may_retake: bool,
+    show: Arc<Show>,
+    /// Why it may not take its places again after its hold has expired.
+    obstacle: Option<Unsold>,
 }
 
-/// Confirms the holds. A reply may repeat an earlier one, so the caller reads their present state.
-pub(super) async fn confirm(driver: &Driver<'_>, purchase: Purchase) -> Result<()> {
+impl Paid {
+    fn new(driver: &Driver<'_>, booking: &Booking) -> Result<Self> {
+        let show = driver.show(booking)?;
+        let obstacle = match show.sale_from(booking.from_stop) {
+            SaleState::Ended(end) => Some(Unsold::SaleEnded(end)),
+            // An exchange that has expired must not outlast the deadline of the refund policy.
+            _ if booking.exchange.is_some() => Some(Unsold::ExchangeExpired),
+            // A suspension refuses only new payments.
+            SaleState::OnSale | SaleState::Suspended => None,
+        };
+        Ok(Self { booking: booking.clone(), show, obstacle })
+    }
+
+    fn may_retake(&self) -> bool {
+        self.obstacle.is_none() && self.booking.expires_at.has_passed()
+    }
+}
+
+/// Confirms the holds, and returns the first refusal. A reply may repeat an earlier one, so the
+/// caller reads their present state.
+pub(super) async fn confirm(driver: &Driver<'_>, purchase: Purchase) -> Result<Option<Unsold>> {
     let app = driver.app;
     let mut all = Vec::new();
     for booking in driver.order.bookings_of(purchase) {
-        let show = driver.show(booking)?;
-        // An exchange that has expired must not outlast the deadline of the refund policy.
-        let may_retake = show.sells_from(booking.from_stop) && booking.exchange.is_none();
-        let mut booking = booking.clone();
-        if may_retake && booking.expires_at.has_passed() {
-            Box::pin(forgotten_hold::retake(app, show.clone(), &mut booking)).await?;
-        }
-        all.push(Paid { booking, trip: show.trip_id.clone(), may_retake });
+        all.push(Paid::new(driver, booking)?);
     }
-    for together in all.chunk_by(|a, b| a.booking.is_bundled() && b.booking.is_bundled()) {
-        match confirm_together(app, together).await {
-            Err(error) if error.status() >= 500 => return Err(error),
-            _ => crash::point("seats_confirmed"),
+    let mut refusal = retake_all(app, &mut all, Retake::IfForgotten).await?;
+    for together in all.chunk_by_mut(is_same_bundle) {
+        let mut confirmed = confirm_together(app, together).await;
+        // The cluster refuses an expired hold whose times have changed, even if its seats are free.
+        let is_lost = confirmed.as_ref().is_err_and(|error| error.is(pb::Code::HoldLost));
+        if is_lost && together.iter().all(Paid::may_retake) {
+            let refused = retake_all(app, together, Retake::Lost).await?;
+            refusal = refusal.or(refused);
+            if refused.is_none() {
+                // The new holds are plain ones.
+                confirmed = confirm_each(app, together).await;
+            }
         }
+        if let Err(error) = confirmed {
+            if error.status() >= 500 {
+                return Err(error);
+            }
+            let obstacle = together.iter().find_map(|paid| paid.obstacle);
+            let has_expired = error.is(pb::Code::HoldExpired) || error.status() == 404;
+            let cause = match obstacle {
+                Some(obstacle) if has_expired => obstacle,
+                _ => Unsold::of_refusal(&error),
+            };
+            refusal = refusal.or(Some(cause));
+        }
+        crash::point("seats_confirmed");
+    }
+    Ok(refusal)
+}
+
+fn is_same_bundle(a: &Paid, b: &Paid) -> bool {
+    a.booking.is_bundled() && b.booking.is_bundled()
+}
+
+/// Stops at the first refusal, because a purchase needs all of its places.
+async fn retake_all(app: &App, all: &mut [Paid], when: Retake) -> Result<Option<Unsold>> {
+    for paid in all.iter_mut().filter(|paid| paid.may_retake()) {
+        let refusal =
+            Box::pin(retake::run(app, paid.show.clone(), &mut paid.booking, when)).await?;
+        if refusal.is_some() {
+            return Ok(refusal);
+        }
+    }
+    Ok(None)
+}
+
+async fn confirm_each(app: &App, all: &[Paid]) -> Result<()> {
+    for paid in all {
+        confirm_together(app, std::slice::from_ref(paid)).await?;
     }
     Ok(())
 }
 
 async fn confirm_together(app: &App, together: &[Paid]) -> Result<()> {
-    let may_retake = together.iter().all(|paid| paid.may_retake);
-    let late = if may_retake { LatePolicy::Reacquire } else { LatePolicy::Refuse };
-    let Paid { booking, trip, .. } = &together[0];
+    let may_reacquire = together.iter().all(|paid| paid.obstacle.is_none());
+    let late = if may_reacquire { LatePolicy::Reacquire } else { LatePolicy::Refuse };
+    let Paid { booking, show, .. } = &together[0];
+    let trip = &show.trip_id;
     if booking.is_bundled() {
-        let trips = Vec::from_iter(together.iter().map(|paid| paid.trip.clone()));
+        let trips = Vec::from_iter(together.iter().map(|paid| paid.show.trip_id.clone()));
         let confirm = ConfirmBundle::new(trip, booking.hold()).late(late);
         app.cluster.call_on_all(&trips, |client| client.confirm_bundle(confirm)).await.map(drop)
     } else {

@@ -11,22 +11,60 @@ use super::ride::{Call, Ride};
 use super::tickets::{self, Ticket, TicketState};
 use crate::ids::PaymentId;
 use crate::payments::records::PaymentMethod;
+use crate::pricing::Passenger;
 
 pub(super) enum Notice {
     Confirmed,
-    Changed { former: Box<Ride>, former_texts: Vec<String>, swapped: bool, changes_moved: bool },
-    Cancelled { whole_trip: bool, explanation: Option<String> },
-    Voided { seats: Vec<String>, quantity: u32, reason: String },
-    Returned { tickets: Vec<Ticket>, fee: i64, surcharge: i64 },
-    Exchanged { tickets: Vec<Ticket>, fee: i64, surcharge: i64, paid: i64 },
-    RefundDelayed { reason: String, disputed: bool },
-    Refunded { amount: i64, earlier: i64, reason: String, payment: PaymentId, goodwill: bool },
+    Changed {
+        former: Box<Ride>,
+        former_texts: Vec<String>,
+        swapped: bool,
+        changes_moved: bool,
+    },
+    Cancelled {
+        whole_trip: bool,
+        explanation: Option<String>,
+    },
+    /// `guessed` has the passengers of standing tickets that the shop had to choose.
+    Voided {
+        seats: Vec<String>,
+        quantity: u32,
+        reason: String,
+        guessed: Vec<Passenger>,
+    },
+    Returned {
+        tickets: Vec<Ticket>,
+        fee: i64,
+        surcharge: i64,
+    },
+    Exchanged {
+        tickets: Vec<Ticket>,
+        fee: i64,
+        surcharge: i64,
+        paid: i64,
+    },
+    RefundDelayed {
+        reason: String,
+        disputed: bool,
+    },
+    Refunded {
+        amount: i64,
+        earlier: i64,
+        reason: String,
+        payment: PaymentId,
+        goodwill: bool,
+    },
 }
 
 impl Notice {
     pub(super) fn voided(places: &Booking, reason: &str) -> Self {
         let seats = places.ride.seat_labels.texts(&places.seats);
-        Self::Voided { seats, quantity: places.quantity, reason: reason.into() }
+        Self::Voided {
+            seats,
+            quantity: places.quantity,
+            reason: reason.into(),
+            guessed: Vec::new(),
+        }
     }
 
     /// `refunds` are those that the same change has made.
@@ -83,7 +121,8 @@ impl Notice {
                 .value("explanation", explanation)
                 .value("departure", ride.origin.time)
                 .value("time_zone", &ride.origin.time_zone),
-            Self::Voided { seats, quantity, reason } => with_refund("tickets_voided")
+            Self::Voided { seats, quantity, reason, guessed } => with_refund("tickets_voided")
+                .value("guessed", guessed)
                 .value("seats", seats)
                 .value("quantity", quantity)
                 .value("reason", reason),

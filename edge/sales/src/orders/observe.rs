@@ -12,8 +12,8 @@ use super::Order;
 use super::bookings::{Booking, BookingStatus};
 use super::follow::{Hold, Observation, Place};
 use super::ride::Ride;
-use super::split;
 use super::tickets::MAX_CODES;
+use super::{restore, split};
 use crate::app::App;
 use crate::catalog::shows::{self, Show};
 use crate::catalog::{names, sync, trip_restore};
@@ -89,6 +89,15 @@ impl Read {
         !booking.ride.is_on(self.trip.as_ref().map(|trip| trip.incarnation))
     }
 
+    /// For a booking without a live hold: whether a restore has undone the deletion of its trip.
+    fn is_lost_in_restore(&self, booking: &Booking) -> bool {
+        let Some(trip) = &self.trip else { return false };
+        let has_tickets = booking.status == BookingStatus::Confirmed;
+        // The holds of a trip that the show does not describe have not been read.
+        let was_read = self.show.terms.describe(trip);
+        has_tickets && was_read && trip_restore::has_reopened(trip, booking.ride.incarnation)
+    }
+
     /// `ended_at` is the feed's report that the booking lost places.
     pub(super) async fn observe(
         &self,
@@ -136,12 +145,14 @@ impl Read {
                 Hold::TripCancelled { explanation }
             }
             (None, Some(_)) if is_cancelled || ended_at.is_some() => Hold::Cancelled,
+            (None, None) if self.is_lost_in_restore(booking) => Hold::LostInRestore,
             (None, None) if ended_at.is_some() => Hold::TripDeleted,
             (None, _) => Hold::Missing,
         };
         let is_event = show.event_id.is_some();
         let at = ended_at.unwrap_or_else(Time::now);
-        Ok(Observation { hold, ride, cancelled_seats, is_event, at })
+        let is_database_in_doubt = restore::is_database_in_doubt();
+        Ok(Observation { hold, ride, cancelled_seats, is_event, at, is_database_in_doubt })
     }
 }
 

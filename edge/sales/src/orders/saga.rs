@@ -12,9 +12,11 @@ use super::change::Change;
 use super::driver::Driver;
 pub(super) use super::payment_sync::sync_payment;
 use super::sync::{self, Synced};
+use super::unsold::Unsold;
 use super::{Purchase, deadlines, holds, payment_sync, trip_restore};
 use crate::app::App;
 use crate::catalog::events::Status;
+use crate::catalog::sale_state::SaleEnd;
 use crate::ids::{OrderId, PaymentId};
 use crate::payments::failure::ProviderFailure;
 use crate::payments::records::{Payment, PaymentStatus};
@@ -176,10 +178,13 @@ async fn try_confirm(driver: &mut Driver<'_>, purchase: Purchase) -> Result<()> 
         return driver.reload().await;
     }
     crash::point("order_screened");
-    holds::confirm(driver, purchase).await?;
-    let mut sold = true;
+    let refusal = holds::confirm(driver, purchase).await?;
+    let mut unsold = None;
     for id in Vec::from_iter(driver.order.bookings_of(purchase).iter().map(|it| it.id)) {
-        sold = sold && is_sold(&sync::follow(driver, id, None).await?);
+        unsold = why_unsold(&sync::follow(driver, id, None).await?, refusal);
+        if unsold.is_some() {
+            break;
+        }
     }
     if let Some(old) = driver.order.lead(purchase).exchange.as_ref().map(|it| it.from) {
         // The old places may have been cancelled or transferred outside the shop.
@@ -188,7 +193,7 @@ async fn try_confirm(driver: &mut Driver<'_>, purchase: Purchase) -> Result<()> 
     // If the purchase has ended meanwhile, the change frees the seats that were just sold.
     while driver.reloads == reloads || driver.order.lead(purchase).has_ended() {
         let mut change = driver.change();
-        change.seats_decided(purchase, sold, screening == Screening::UnderReview);
+        change.seats_decided(purchase, unsold, screening == Screening::UnderReview);
         if driver.save(change).await? {
             crash::point("booking_confirmed");
             break;
@@ -223,11 +228,15 @@ async fn verify(driver: &mut Driver<'_>, followed: Option<HoldId>) -> Result<()>
     Ok(())
 }
 
-/// Whether the cluster has sold exactly the booking's places.
-fn is_sold(Synced { booking, read, .. }: &Synced) -> bool {
+/// `None` if the cluster has sold exactly the booking's places. `refusal` is that of the confirm.
+fn why_unsold(Synced { booking, read, .. }: &Synced, refusal: Option<Unsold>) -> Option<Unsold> {
+    // A show is cancelled before its trip, which can still sell meanwhile.
+    if read.show.status == Status::Cancelled {
+        return Some(Unsold::SaleEnded(SaleEnd::Cancelled));
+    }
     let hold = read.live_hold(booking);
-    hold.is_some_and(|it| it.state() == HoldState::Confirmed && booking.matches(it))
-        && read.show.status != Status::Cancelled
+    let is_sold = hold.is_some_and(|it| it.state() == HoldState::Confirmed && booking.matches(it));
+    if is_sold { None } else { Some(refusal.unwrap_or(Unsold::PlacesTaken)) }
 }
 
 pub(super) async fn release_seats(app: &App, id: HoldId) -> Result<()> {

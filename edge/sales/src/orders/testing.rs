@@ -14,6 +14,7 @@ use super::issues::{IssueKind, PaymentIssue, Resolution};
 use super::ledger::{Entry, Kind, Ledger};
 use super::ride::Ride;
 use super::tickets::Ticket;
+pub use super::unsold::Unsold;
 use super::{Order, Purchase};
 use crate::ids::PaymentId;
 use crate::payments::amounts::Chargeable;
@@ -49,7 +50,7 @@ forward! {
             conditions: Conditions,
             keeps_others: bool,
         ) -> Result<Returned>;
-        fn seats_decided(purchase: Purchase, sold: bool, under_review: bool);
+        fn seats_decided(purchase: Purchase, unsold: Option<Unsold>, under_review: bool);
         fn start_exchange(
             old: &Booking,
             tickets: &[Ticket],
@@ -125,7 +126,14 @@ pub fn follow_places(change: &mut Change, booking: &Booking, count: usize) {
     let hold = Hold::Live { places, seat_changes: Vec::new(), from_stop: 0, to_stop: 1 };
     let ride = booking.ride.clone();
     let cancelled_seats = Vec::new();
-    let seen = Observation { hold, ride, cancelled_seats, is_event: true, at: change.now };
+    let seen = Observation {
+        hold,
+        ride,
+        cancelled_seats,
+        is_event: true,
+        at: change.now,
+        is_database_in_doubt: false,
+    };
     change.follow(booking.id, &seen);
 }
 

@@ -4,6 +4,7 @@
 //! sides into agreement, and repeats this until the entry is settled.
 
 mod checks;
+mod closing;
 mod entries;
 mod inventory;
 mod join;
@@ -12,9 +13,11 @@ mod party;
 mod restore;
 mod shop_routes;
 mod staff_routes;
+mod suspension;
 mod sync;
 
 pub(crate) use self::checks::notice;
+pub(crate) use self::closing::close_refunded;
 pub(crate) use self::restore::restore;
 use base::error::Result;
 use base::store::{Table, Transaction, sql};
@@ -42,6 +45,8 @@ pub(crate) const SERVICE: Service = Service {
 
 fn tasks(tasks: &mut Tasks<'_>) {
     tasks.jobs(checks::POLICY, checks::run);
+    tasks.jobs(checks::POLICY, suspension::await_sale);
+    tasks.jobs(checks::POLICY, suspension::leave);
     tasks.every("waitlist checks", 1000, checks::enqueue_due);
     tasks.every("waitlist purge", 60_000, entries::purge);
 }

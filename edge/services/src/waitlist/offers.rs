@@ -13,24 +13,39 @@ use identity::message::Message;
 use metrics::counter;
 use sales::admission::adopt;
 use sales::catalog::names;
+use sales::catalog::sale_state::SaleState;
 use sales::catalog::shows::Show;
 use sales::orders::bookings;
 use sales::pricing::wastes_class;
 
+use super::closing::{Cause, close};
 use super::entries::{Entry, Status};
-use super::{inventory, sync};
+use super::sync::Step;
+use super::{inventory, suspension};
 use crate::app::App;
 
 /// Handles the offer of an open entry, which the buyer has not been told about. An offer that has
-/// used up half of its time is extended first.
+/// used up half of its time is extended first. During a suspension it is kept back.
 pub(super) async fn receive(
     app: &App,
     show: &Arc<Show>,
     entry: &Entry,
     mut hold: pb::GetHoldResponse,
-) -> Result<()> {
+) -> Result<Step> {
+    let sale = entry.legs(show).map(|legs| show.sale_from(legs.from()));
+    match (sale, hold.state()) {
+        (Some(SaleState::Suspended), HoldState::Held) => {
+            suspension::watch(app, show).await?;
+            return Ok(Step::Wait(Time::from_wire(hold.expires_at_ms)));
+        }
+        (Some(SaleState::Suspended), HoldState::Expired) => {
+            Box::pin(suspension::requeue_from(app, show, entry)).await?;
+            return Ok(Step::Again);
+        }
+        _ => {}
+    }
     if Box::pin(leave_wasted_class(app, show, entry, &hold)).await? {
-        return Ok(());
+        return Ok(Step::Again);
     }
     let enough = Time::now().plus_ms(inventory::offer_ttl_ms(app, show) / 2);
     if hold.state() == HoldState::Held && Time::from_wire(hold.expires_at_ms) < Some(enough) {
@@ -38,18 +53,34 @@ pub(super) async fn receive(
         let extended = app.cluster.find_hold(&show.trip_id, entry.hold_id).await?;
         if extended.as_ref().is_some_and(|extended| extended.legs != hold.legs) {
             // The next step follows the update of the trip.
-            return Ok(());
+            return Ok(Step::Again);
         }
         hold = extended.unwrap_or(hold);
     }
-    let is_on_sale = entry.legs(show).is_some_and(|legs| show.sells_from(legs.from()));
+    let is_on_sale = sale == Some(SaleState::OnSale);
+    let may_wait = is_on_sale || sale == Some(SaleState::Suspended);
+    let is_recorded = bookings::exists(&app.store.reader, entry.hold_id).await?;
     match hold.state() {
-        HoldState::Held if is_on_sale => deliver(app, show, entry, &hold).await,
+        HoldState::Held if is_on_sale => deliver(app, show, entry, &hold).await?,
         // The buyer found the booking before the entry was updated.
-        HoldState::Paying | HoldState::Confirmed => deliver(app, show, entry, &hold).await,
-        HoldState::Expired if is_on_sale => join_again(app, entry).await,
-        _ => sync::close(app, show, entry, None).await,
+        HoldState::Paying | HoldState::Confirmed => {
+            // A restored database lacks the booking, and needs the prices to record it again.
+            if !is_recorded && sale == Some(SaleState::Suspended) {
+                suspension::watch(app, show).await?;
+                return Ok(Step::Wait(None));
+            }
+            deliver(app, show, entry, &hold).await?;
+        }
+        HoldState::Expired if is_on_sale => join_again(app, entry).await?,
+        // An update or a restore of the trip has taken away an offer that the buyer never saw.
+        HoldState::Released if may_wait && !is_recorded => {
+            Box::pin(suspension::requeue_from(app, show, entry)).await?;
+        }
+        // Only a hold that was confirmed ends in this state.
+        HoldState::Cancelled => close(app, show, entry, Cause::BookingCancelled).await?,
+        _ => close(app, show, entry, Cause::of_dropped(show, entry)).await?,
     }
+    Ok(Step::Again)
 }
 
 /// Replaces an offer whose fare class gives it no discount, because the fares have changed since
@@ -100,7 +131,9 @@ async fn deliver(
         Err(error) if error.is(pb::Code::UnknownSeat) || error.is(pb::Code::UnknownZone) => {
             return Err(error);
         }
-        Err(refusal) => return sync::close(app, show, entry, Some(&refusal.message)).await,
+        Err(refusal) => {
+            return close(app, show, entry, Cause::OfferRefused(&refusal.message)).await;
+        }
     };
     crash::point("waitlist_offer_reserved");
     let deadline = Time(hold.expires_at_ms.cast_signed());

@@ -8,19 +8,30 @@ use base::error::{Code, Result};
 use base::store::sql;
 use base::time::Time;
 use client_sdk::WaitlistStatus;
-use identity::message::Message;
+use client_sdk::ids::Legs;
+use futures::future::BoxFuture;
 use sales::admission::incarnation;
 use sales::catalog;
 use sales::catalog::names::{self, NamesId};
+use sales::catalog::sale_state::{SaleEnd, SaleState};
 use sales::catalog::shows::{self, Show, TripState};
 use sales::orders::{bookings, cancellation};
 
+use super::closing::{Cause, close};
 use super::entries::{self, Entry, Status};
 use super::party::{Party, Stops};
 use super::{inventory, offers};
 use crate::app::App;
 
 const OFFER_MADE: Code = Code::new("OFFER_MADE", 409);
+
+/// What follows a step.
+pub(super) enum Step {
+    /// The entry may have changed, and is read again.
+    Again,
+    /// There is nothing to do before the next periodic check, or before this time.
+    Wait(Option<Time>),
+}
 
 /// Advances an entry until it waits or is settled, and sets the time of its next check.
 pub(super) async fn run(app: &App, id: &str) -> Result<()> {
@@ -30,59 +41,87 @@ pub(super) async fn run(app: &App, id: &str) -> Result<()> {
         if matches!(entry.status, Status::Left | Status::Closed) {
             withdraw(app, &show, &entry).await?;
         }
-        if !entry.is_open() || Box::pin(advance(app, &show, &entry)).await? {
-            let interval_s = app.config.waitlist.check_interval_s.get();
-            let next = entry.is_open().then(|| Time::now().plus_s(interval_s));
-            // An entry that was made due again in the meantime stays due.
-            let update =
-                "UPDATE waitlist_entries SET check_at = $3 WHERE id = $1 AND revision = $2";
-            return sql!(update, id, entry.revision, next)
-                .execute(&app.store.writer)
-                .await
-                .map(drop);
+        let mut next = None;
+        if entry.is_open() {
+            let Step::Wait(until) = Box::pin(advance(app, &show, &entry)).await? else { continue };
+            let periodic = Time::now().plus_s(app.config.waitlist.check_interval_s.get());
+            next = Some(until.map_or(periodic, |until| until.min(periodic)));
         }
+        // An entry that was made due again in the meantime stays due.
+        let update = "UPDATE waitlist_entries SET check_at = $3 WHERE id = $1 AND revision = $2";
+        return sql!(update, id, entry.revision, next).execute(&app.store.writer).await.map(drop);
     }
     Ok(())
 }
 
-/// Takes one step for an open entry. Returns true if there is nothing to do but wait.
-async fn advance(app: &App, show: &Arc<Show>, entry: &Entry) -> Result<bool> {
+/// Takes one step for an open entry.
+async fn advance(app: &App, show: &Arc<Show>, entry: &Entry) -> Result<Step> {
     // A restore can bring the entry back.
     catalog::trip_restore::ensure_followed(app, show).await?;
-    if show.trip_state == TripState::Removed || !incarnation::is_current(entry.incarnation, show) {
-        return close(app, show, entry, None).await.map(|()| false);
+    let is_trip_gone = show.sale() == SaleState::Ended(SaleEnd::Removed)
+        || !incarnation::is_current(entry.incarnation, show);
+    if is_trip_gone {
+        close(app, show, entry, Cause::SaleEnded(SaleEnd::Removed)).await?;
+        return Ok(Step::Again);
     }
     let outdated = entry.party.outdated_names(show);
-    if let Some(since) = outdated
-        && Box::pin(follow_names(app, show, entry, since)).await?
-    {
-        return Ok(false);
+    if let Some(since) = outdated {
+        let has_followed = Box::pin(follow_names(app, show, entry, since)).await?;
+        if has_followed {
+            return Ok(Step::Again);
+        }
     }
     let status = inventory::status(app, show, entry.hold_id).await?;
     let legs = entry.legs(show);
     if outdated.is_some() && status.is_none() {
-        return close(app, show, entry, None).await.map(|()| false);
+        close(app, show, entry, Cause::TripChanged).await?;
+        return Ok(Step::Again);
     }
     if status.as_ref().and_then(inventory::legs).is_some_and(|actual| Some(actual) != legs) {
-        return Box::pin(follow_stops(app, show, entry)).await.map(|()| false);
+        Box::pin(follow_stops(app, show, entry)).await?;
+        return Ok(Step::Again);
     }
-    match (status, legs.filter(|legs| !show.has_departed(legs.from()))) {
-        (Some(WaitlistStatus::Offered(hold)), _) => offers::receive(app, show, entry, hold).await?,
-        (Some(_), Some(_)) if entry.status == Status::Waiting => return Ok(true),
+    // A party goes on waiting during a suspension.
+    let awaited = legs.filter(|legs| !matches!(show.sale_from(legs.from()), SaleState::Ended(_)));
+    match (status, awaited) {
+        (Some(WaitlistStatus::Offered(hold)), _) => {
+            return offers::receive(app, show, entry, hold).await;
+        }
+        (Some(_), Some(_)) if entry.status == Status::Waiting => return Ok(Step::Wait(None)),
         (Some(_), Some(_)) => drop(entry.change_to(&app.store.writer, Status::Waiting).await?),
         (None, Some(legs)) if entry.status == Status::Joining => {
-            match inventory::join(app, show, entry, legs).await {
-                Ok(()) => drop(entry.change_to(&app.store.writer, Status::Waiting).await?),
-                Err(error) if inventory::is_temporary(&error) => return Err(error),
-                Err(error) if names::is_changed(&error) => {
-                    catalog::sync::run(app, &show.trip_id, None).await?;
-                }
-                Err(_) => close(app, show, entry, None).await?,
-            }
+            join_in_order(app, show, entry, legs).await?;
         }
-        _ => close(app, show, entry, None).await?,
+        _ => close(app, show, entry, Cause::of_dropped(show, entry)).await?,
     }
-    Ok(false)
+    Ok(Step::Again)
+}
+
+/// Lets the earliest party that has yet to join do so. That may be another than `entry`.
+fn join_in_order<'a>(
+    app: &'a App,
+    show: &'a Show,
+    entry: &'a Entry,
+    legs: Legs,
+) -> BoxFuture<'a, Result<()>> {
+    Box::pin(async move {
+        let select = "SELECT id FROM waitlist_entries
+            WHERE show_id = $1 AND status = 'joining' AND created_at < $2 AND ended_at IS NULL
+            ORDER BY created_at LIMIT 1";
+        let earlier =
+            sql!(select, show.id, entry.created_at).optional::<(String,)>(&app.store.reader);
+        if let Some((earlier,)) = earlier.await? {
+            return run(app, &earlier).await;
+        }
+        match inventory::join(app, show, entry, legs).await {
+            Ok(()) => entry.change_to(&app.store.writer, Status::Waiting).await.map(drop),
+            Err(error) if inventory::is_temporary(&error) => Err(error),
+            Err(error) if names::is_changed(&error) => {
+                catalog::sync::run(app, &show.trip_id, None).await
+            }
+            Err(_) => close(app, show, entry, Cause::Unknown).await,
+        }
+    })
 }
 
 /// Translates the party's stops and zone. Returns false if the trip no longer has them.
@@ -119,31 +158,6 @@ async fn follow_stops(app: &App, known: &Show, entry: &Entry) -> Result<()> {
     save(app, entry, &Party { stops, names_id: None, ..entry.party.clone() }).await
 }
 
-/// Ends an open entry that the buyer did not ask to end, and tells the buyer.
-pub(super) async fn close(
-    app: &App,
-    show: &Show,
-    entry: &Entry,
-    reason: Option<&str>,
-) -> Result<()> {
-    let mut tx = app.store.begin().await?;
-    if entry.change_to(&mut *tx, Status::Closed).await? {
-        let update = "UPDATE waitlist_entries SET end_reason = $2 WHERE id = $1";
-        sql!(update, entry.id, reason).execute(&mut *tx).await?;
-        let ride = entry.ride(app, show);
-        Message::to_user("waitlist_closed", &entry.user_id)
-            .page(format!("waitlist/{}", entry.id))
-            .tenant(&show.tenant_id)
-            .value("title", ride.title)
-            .value("departure", ride.origin.time)
-            .value("time_zone", ride.origin.time_zone)
-            .value("refusal", reason)
-            .enqueue(app, &mut tx)
-            .await?;
-    }
-    app.store.commit_jobs(tx).await
-}
-
 /// Removes what the cluster has of an entry that has ended, and a booking made of it just before.
 async fn withdraw(app: &App, show: &Show, entry: &Entry) -> Result<()> {
     inventory::leave(app, show, entry.hold_id).await?;
@@ -158,7 +172,8 @@ async fn withdraw(app: &App, show: &Show, entry: &Entry) -> Result<()> {
 pub(super) async fn end(app: &App, mut entry: Entry, status: Status) -> Result<Entry> {
     while entry.is_open() {
         if status == Status::Closed {
-            close(app, &*app.shows.get(&entry.show_id).await?, &entry, None).await?;
+            close(app, &*app.shows.get(&entry.show_id).await?, &entry, Cause::RemovedByStaff)
+                .await?;
         } else {
             entry.change_to(&app.store.writer, status).await?;
         }

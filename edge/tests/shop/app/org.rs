@@ -47,6 +47,15 @@ impl Org {
         format!("org.{}:{}", self.id, app.unique("trip"))
     }
 
+    pub(crate) async fn suspend(&self, app: &TestApp) -> Result<()> {
+        let path = format!("admin/orgs/{}/suspension", self.id);
+        app.admin.put(&path, json!({"reason": "Unpaid invoices"})).await?.ok().map(drop)
+    }
+
+    pub(crate) async fn lift_suspension(&self, app: &TestApp) -> Result<()> {
+        app.admin.delete(&format!("admin/orgs/{}/suspension", self.id)).await?.ok().map(drop)
+    }
+
     pub(crate) async fn set_limits(&self, limits: Value) -> Result<()> {
         self.staff.put("operator/fraud", json!({"limits": limits})).await?.ok().map(drop)
     }

@@ -3,12 +3,12 @@
 use anyhow::Result;
 use serde_json::{Value, json};
 
-use super::morning_trip;
+use super::{Purchase, morning_trip};
 use crate::app::buyer::Buyer;
 use crate::app::clock::at;
 use crate::app::http::Reply;
 use crate::app::org::{FARE, Org, Show};
-use crate::app::{TestApp, run};
+use crate::app::{TestApp, run, run_with, until};
 
 /// A new buyer's reservation of one seat, whose payment has been started.
 struct Checkout {
@@ -190,6 +190,124 @@ fn an_account_cannot_be_erased_while_its_transfer_is_processing() -> Result<()> 
             checkout.simulate(app, "succeed").await?;
             assert_eq!(app.database.ledger([&checkout.payment]).await?.captured, 0);
             assert_eq!(checkout.erase(app).await?.status, 202);
+        }
+        Ok(())
+    })
+}
+
+async fn delay(org: &Org, show: &Show) -> Result<()> {
+    org.staff.post(&show.console("/delay"), json!({"minutes": 10})).await?.ok().map(drop)
+}
+
+/// Moves the planned times of the stops by these minutes.
+async fn retime(app: &TestApp, show: &Show, minutes: [i64; 3]) -> Result<()> {
+    let time = |hours: i64, minutes| {
+        (at(1, "08:00") + jiff::SignedDuration::from_mins(60 * hours + minutes)).to_string()
+    };
+    let stops = json!([
+        {"name": "Central", "departure": time(0, minutes[0])},
+        {"name": "Riverside", "arrival": time(1, minutes[1]), "departure": time(1, minutes[1])},
+        {"name": "Coast", "arrival": time(2, minutes[2])},
+    ]);
+    app.gateway.post(&show.inventory("/update"), json!({"stops": stops})).await?.ok()?;
+    app.settle().await
+}
+
+/// A transfer for 1A on each of some trips, whose reservations have expired.
+async fn transfers<const N: usize>(app: &TestApp) -> Result<[(Org, Show, Checkout); N]> {
+    let mut all = Vec::new();
+    for _ in 0..N {
+        let (org, show) = morning_trip(app).await?;
+        let checkout = Checkout::open(app, &show).await?;
+        checkout.simulate(app, "delay").await?;
+        all.push((org, show, checkout));
+    }
+    app.advance_to(at(0, "00:50")).await?;
+    Ok(all.try_into().ok().expect("there are N"))
+}
+
+#[test]
+fn a_transfer_that_was_started_in_time_gets_its_seat_at_the_new_times() -> Result<()> {
+    run(async |app| {
+        let all = transfers::<4>(app).await?;
+        let [delayed, moved, longer, closed] = &all;
+        delay(&delayed.0, &delayed.1).await?;
+        retime(app, &moved.1, [30; 3]).await?;
+        retime(app, &longer.1, [0, 0, 30]).await?;
+        retime(app, &closed.1, [30; 3]).await?;
+        Obstacle::Closed.arise(app, &closed.0, &closed.1).await?;
+
+        for ((_, show, checkout), arrival) in all.iter().zip(["10:10", "10:30", "10:30", "10:30"]) {
+            checkout.simulate(app, "succeed").await?;
+            assert_eq!(checkout.result(app).await?, ("confirmed".into(), FARE, 0));
+            let booking = checkout.buyer.booking(&checkout.order).await?;
+            assert_eq!(booking.arrives_at, at(1, arrival).as_millisecond());
+            assert_eq!(app.holds(show).await?[0].seats, ["1A"]);
+
+            checkout.buyer.cancel(&checkout.order).await?.ok()?;
+            app.settle().await?;
+            assert!(app.holds(show).await?.is_empty());
+        }
+        Ok(())
+    })
+}
+
+#[test]
+fn a_transfer_for_a_journey_gets_all_trips_after_one_was_retimed() -> Result<()> {
+    run(async |app| {
+        let (org, first) = morning_trip(app).await?;
+        let second = org.show(app, at(1, "11:00")).await?;
+        let buyer = app.buyer().await?;
+        let trips = json!({"trips": [first.seats(&["1A"]), second.seats(&["1A"])]});
+        let order = buyer.http.post("journeys", trips).await?.text("id")?;
+        let checkout = Checkout { payment: buyer.start_payment(&order).await?, buyer, order };
+        checkout.simulate(app, "delay").await?;
+        app.advance_to(at(0, "00:50")).await?;
+        retime(app, &first, [10; 3]).await?;
+        checkout.simulate(app, "succeed").await?;
+
+        assert_eq!(checkout.result(app).await?, ("confirmed".into(), 2 * FARE, 0));
+        assert_eq!([app.holds(&first).await?.len(), app.holds(&second).await?.len()], [1, 1]);
+        Ok(())
+    })
+}
+
+#[test]
+fn a_transfer_for_a_retimed_trip_waits_while_the_sale_is_paused() -> Result<()> {
+    // The job must not use up the attempts that a test allows.
+    let settings = [("SEATGRID_EDGE__SAGA__RETRY_DELAY_MS".to_owned(), "1000".to_owned())];
+    run_with(&settings, async |app| {
+        let [(org, show, checkout)] = transfers(app).await?;
+        retime(app, &show, [10; 3]).await?;
+        Obstacle::Paused.arise(app, &org, &show).await?;
+        checkout.buyer.finish_payment(&checkout.payment, "succeed").await?;
+        let errors = async || app.database.job_errors().await;
+        until("a postponed job", errors, |all| all.concat().contains("paused")).await?;
+        app.gateway.post(&show.inventory("/sale"), json!({"action": "thaw"})).await?.ok()?;
+        app.settle().await?;
+        assert_eq!(checkout.result(app).await?, ("confirmed".into(), FARE, 0));
+        Ok(())
+    })
+}
+
+#[test]
+fn the_refund_of_a_late_payment_gives_its_own_reason() -> Result<()> {
+    run(async |app| {
+        let [taken, cancelled, departed] = transfers(app).await?;
+        retime(app, &taken.1, [10; 3]).await?;
+        Purchase::new(app, taken.1.seats(&["1A"])).await?;
+        cancelled.0.staff.post(&cancelled.1.console("/cancel"), json!({})).await?.ok()?;
+        for (checkout, time, reason) in [
+            (taken.2, at(0, "01:00"), "the seats were no longer available"),
+            (cancelled.2, at(0, "01:00"), "cancelled"),
+            (departed.2, at(1, "08:30"), "the trip or show had already begun"),
+        ] {
+            app.advance_to(time).await?;
+            checkout.simulate(app, "succeed").await?;
+            assert_eq!(checkout.result(app).await?.2, FARE);
+            let mail = app.mail(&checkout.buyer)?.concat();
+            let mut causes = mail.split("because ").skip(1).filter_map(|it| it.lines().next());
+            assert!(causes.any(|cause| cause.contains(reason)), "{mail}");
         }
         Ok(())
     })

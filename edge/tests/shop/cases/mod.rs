@@ -25,6 +25,7 @@ mod restored_trips;
 mod sale_states;
 mod seasons;
 mod split_seats;
+mod suspended_sales;
 mod trip_changes;
 mod waiting_room;
 mod zone_changes;

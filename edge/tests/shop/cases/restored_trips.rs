@@ -267,3 +267,89 @@ fn a_picker_cart_loses_its_hold_and_cannot_take_a_returned_seat() -> Result<()> 
         Ok(())
     })
 }
+
+/// The cause of the only open issue.
+async fn issue_detail(org: &Org) -> Result<String> {
+    let all: Vec<Value> = org.staff.get("operator/payment-issues").await?.parse()?;
+    assert_eq!(all.len(), 1, "{all:?}");
+    Ok(all[0]["detail"].as_str().context("no detail")?.to_owned())
+}
+
+#[test]
+fn a_season_date_that_is_lost_after_its_start_is_refunded() -> Result<()> {
+    run(async |app| {
+        let (org, show) = morning_trip(app).await?;
+        let later = org.show(app, at(2, "08:00")).await?;
+        let prices = ["Standard", "Floor"].map(|zone| json!({"zone": zone, "amount": 2000}));
+        let season = json!({"title": "Both", "show_ids": [show.id, later.id], "prices": prices});
+        let season = org.staff.post("catalog/seasons", season).await?.text("id")?;
+        let backup = TripBackup::take(app, &show.trip_id).await?;
+        let route = format!("season-tickets/{season}/reserve");
+        let absent = Purchase::through(app, &route, json!({"seats": ["1A"]})).await?;
+        let seated = Purchase::through(app, &route, json!({"seats": ["2A"]})).await?;
+        app.advance_to(at(1, "08:10")).await?;
+        assert_eq!(seated.scan(&org, &show).await?, ["OK"]);
+        backup.delete_trip().await?;
+        app.settle().await?;
+        assert_eq!(absent.refunded().await?, 0);
+        backup.restore().await?;
+        app.settle().await?;
+
+        for sold in [&absent, &seated] {
+            assert_eq!(sold.current().await?.status, "cancelled");
+            assert_eq!(sold.refunded().await?, 1000);
+            assert!(sold.new_mail()?.contains("because the booking was lost"));
+        }
+        assert_eq!(taken_seats(app, &later).await?, ["1A", "2A"]);
+        assert_eq!(issues(&org).await?, [json!(["refunded_booking", 1000, seated.booking.id])]);
+        assert!(issue_detail(&org).await?.contains("had been checked in (2A)"));
+        Ok(())
+    })
+}
+
+#[test]
+fn a_booking_to_an_added_stop_that_is_lost_on_the_way_is_refunded() -> Result<()> {
+    run(async |app| {
+        let (_, show) = morning_trip(app).await?;
+        let kept = Purchase::new(app, show.seats(&["1A"])).await?;
+        let backup = TripBackup::take(app, &show.trip_id).await?;
+        let time = |time| at(1, time).to_string();
+        let stops = json!([
+            {"name": "Central", "departure": time("08:00")},
+            {"name": "Riverside", "arrival": time("09:00"), "departure": time("09:00")},
+            {"name": "Coast", "arrival": time("10:00")},
+            {"name": "Harbour", "arrival": time("11:00")},
+        ]);
+        update(app, &show, json!({"stops": stops})).await?;
+        let lost = Purchase::new(app, show.seats(&["2A"])).await?;
+        app.advance_to(at(1, "08:10")).await?;
+        backup.delete_trip().await?;
+        app.settle().await?;
+        backup.restore().await?;
+        app.settle().await?;
+
+        assert_eq!(taken_seats(app, &show).await?, ["1A"]);
+        assert_eq!((kept.refunded().await?, lost.refunded().await?), (0, lost.booking.amount));
+        assert!(lost.new_mail()?.contains("because the booking was lost"));
+        Ok(())
+    })
+}
+
+#[test]
+fn the_issue_of_a_refunded_booking_names_its_check_in() -> Result<()> {
+    run(async |app| {
+        let (org, show) = morning_trip(app).await?;
+        let sold = Purchase::new(app, show.seats(&["3A", "3B"])).await?;
+        let backup = TripBackup::take(app, &show.trip_id).await?;
+        app.advance_to(at(1, "07:45")).await?;
+        org.scan(&show, &sold.tickets[0].code).await?.ok()?;
+        backup.delete_trip().await?;
+        app.settle().await?;
+        backup.restore().await?;
+        app.settle().await?;
+
+        let detail = issue_detail(&org).await?;
+        assert!(detail.contains("1 of them had been checked in (3A)"), "{detail}");
+        Ok(())
+    })
+}

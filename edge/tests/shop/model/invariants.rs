@@ -4,8 +4,9 @@ use anyhow::{Context as _, Result, ensure};
 use shop_invariants::places;
 
 use super::observation::{Observation, Sale};
+use super::suspension::Suspension;
 use super::world::{LIMITS, World};
-use super::{check_in, counter, money, prices, seller};
+use super::{check_in, counter, money, prices, seller, suspension};
 
 /// Hold expiry and abandoned requests are not jobs, so this one can take longer. The others get no
 /// second attempt: reading a booking updates it, which would hide a missing job.
@@ -21,7 +22,8 @@ pub(super) async fn check_round(world: &World<'_>, now: &Observation) -> Result<
     limits_hold(world, now).context("buyer limits hold")?;
     buyers_were_told(world, now).context("each affected buyer is told")?;
     check_in::void_tickets_are_refused(world, now).await.context("void tickets are refused")?;
-    holds_have_bookings(world, now).context(EVENTUAL)
+    let suspension = suspension::takes_nothing(world, now).await.context(suspension::INVARIANT)?;
+    holds_have_bookings(world, now, suspension.as_ref()).context(EVENTUAL)
 }
 
 pub(super) async fn check_end(world: &mut World<'_>) -> Result<()> {
@@ -55,10 +57,20 @@ fn tickets_match_the_cluster(world: &World<'_>, now: &Observation) -> Result<()>
     Ok(())
 }
 
-fn holds_have_bookings(world: &World<'_>, now: &Observation) -> Result<()> {
+fn holds_have_bookings(
+    world: &World<'_>,
+    now: &Observation,
+    suspension: Option<&Suspension>,
+) -> Result<()> {
     for (key, hold) in &now.holds {
         if world.buyers.iter().any(|buyer| buyer.id == hold.buyer_id) {
             let sale = now.sales.iter().find(|sale| sale.hold_key() == *key);
+            // The shop keeps a waitlist's offer back until the sale resumes.
+            let may_be_offer = sale.is_none() && !hold.confirmed;
+            let waits = |it: &Suspension| it.has_party(&world.shows[key.0].id, &hold.buyer_id);
+            if may_be_offer && suspension.is_some_and(waits) {
+                continue;
+            }
             places::hold_has_booking(hold, sale.map(|sale| &sale.booking))?;
         }
     }

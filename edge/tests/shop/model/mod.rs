@@ -24,6 +24,7 @@ mod shown;
 mod staff;
 mod steps;
 mod support;
+mod suspension;
 mod updates;
 mod world;
 

@@ -15,6 +15,7 @@ use super::runner;
 use super::staff::StaffAction::*;
 use super::steps::Action::*;
 use super::steps::Step;
+use super::suspension::SuspensionAction::*;
 
 const FAMILY: Party = Party { buyer: 0, trip: 0, size: 3, places: BestSeats, stops: (0, 2) };
 
@@ -96,5 +97,18 @@ fn the_buyer_is_told_when_a_chargeback_ends_a_free_ticket() -> Result<()> {
         (0, AfterSale(SetPrice(Rule::Free))),
         (0, AfterSale(Exchange { choice, trip: 0, standing: true, payment: Captured })),
         (1, Bank(Dispute { nth: 0, end: Some("lose_dispute") })),
+    ])
+}
+
+#[test]
+fn a_suspension_keeps_a_waiting_party_and_a_transfer() -> Result<()> {
+    let standing = Party { places: Standing, ..FAMILY };
+    check(&[
+        (0, Buyer(Reserve(standing, Unpaid))),
+        (0, Buyer(JoinWaitlist(Party { buyer: 1, ..standing }))),
+        (0, Buyer(Reserve(Party { trip: 1, size: 1, ..FAMILY }, Delayed))),
+        (1, Suspension(Suspend)),
+        (3, Buyer(Pay { nth: 0, payment: Captured })),
+        (4, Suspension(Lift)),
     ])
 }

@@ -15,6 +15,7 @@ use super::halls::{self, HallAction};
 use super::seller::{self, SellerAction};
 use super::staff::{self, StaffAction};
 use super::support::{self, SupportAction};
+use super::suspension::{self, SuspensionAction};
 
 /// The day and time of each round. They are fixed so that scenarios can share a clock, and are at
 /// least five minutes from any departure, arrival or expiry.
@@ -48,6 +49,7 @@ pub(super) enum Action {
     Support(SupportAction),
     Hall(HallAction),
     Change(ChangeAction),
+    Suspension(SuspensionAction),
 }
 
 impl Action {
@@ -120,6 +122,9 @@ pub(super) fn generate(seed: u64) -> Vec<Step> {
             changes::scenario().new_tree(&mut runner).expect("no filters").current();
         steps.push((0, Action::Buyer(BuyerAction::Reserve(party, Payment::Unpaid))));
         steps.extend(changes.into_iter().map(|(round, change)| (round, Action::Change(change))));
+    }
+    if seed % 5 == 2 {
+        steps.extend(suspension::steps(seed));
     }
     steps.extend(rounds.into_iter().cycle().zip(actions));
     steps.sort_by_key(|step| step.0);

@@ -14,6 +14,7 @@ use super::observation::{HoldKey, Observation, Sale};
 use super::prices::{self, Prices};
 use super::staff::Timetable;
 use super::steps::Action;
+use super::suspension::Suspension;
 use crate::app::TestApp;
 use crate::app::buyer::{Booking, Buyer};
 use crate::app::clock::at;
@@ -59,6 +60,7 @@ pub(super) struct World<'a> {
     /// The departure for which each used ticket was admitted.
     pub(super) admitted: BTreeMap<String, i64>,
     pub(super) announced: Announced,
+    pub(super) suspension: Option<Suspension>,
 }
 
 /// What the actions since the last check have announced.
@@ -121,6 +123,7 @@ impl<'a> World<'a> {
             removed: BTreeSet::new(),
             admitted: BTreeMap::new(),
             announced: Announced::default(),
+            suspension: None,
         })
     }
 
@@ -135,6 +138,7 @@ impl<'a> World<'a> {
             Action::Counter(action) => Box::pin(action.apply(self)).await,
             Action::Hall(action) => Box::pin(action.apply(self)).await,
             Action::Change(action) => Box::pin(action.apply(self)).await,
+            Action::Suspension(action) => Box::pin(action.apply(self)).await,
             Action::Bank(action) => Box::pin(action.apply(self)).await,
             Action::Gateway(action) => Box::pin(action.apply(self)).await,
         };
@@ -149,6 +153,9 @@ impl<'a> World<'a> {
     pub(super) async fn check(&mut self) -> Result<()> {
         let now = Observation::read(self).await?;
         invariants::check_round(self, &now).await?;
+        if self.suspension.is_some() {
+            self.suspension = Some(Suspension::read(self, true).await?);
+        }
         self.foreign_holds.retain(|key| now.holds.contains_key(key));
         self.announced = Announced::default();
         self.prices.forget_earlier_rules();

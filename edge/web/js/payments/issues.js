@@ -33,8 +33,9 @@ const KINDS = {
     "The database was restored. Nothing is sent or paid out until you decide.",
   ],
   refunded_booking: [
-    "Refunded before a restore",
-    "The trip runs after all, but this buyer has no tickets. Invite the buyer to book again.",
+    "Refunded on a restored trip",
+    "The trip runs after all, but this buyer has no tickets. Offer new ones. " +
+      "If the cause names a check-in, act now: an occupied place is on sale.",
   ],
 };
 

@@ -67,8 +67,9 @@ function entryCard(entry, position, context) {
         again,
       );
     default: {
-      const reason = entry.end_reason ? `: ${entry.end_reason}` : "";
-      const text = `We could not offer you tickets${reason}. Nothing was charged.`;
+      const text = entry.end_reason
+        ? `We could not offer you tickets: ${entry.end_reason}.`
+        : "Your entry has ended. We have sent you an e-mail about it.";
       return statusCard("lock", "You are no longer on the waitlist", text, trip, search);
     }
   }

@@ -18,9 +18,9 @@ use base::{ids, money, tenant};
 
 use super::{IssueKind, PaymentIssue};
 use crate::ids::PaymentId;
-use crate::orders::Order;
 use crate::orders::bookings::Booking;
 use crate::orders::change::{Change, Effect};
+use crate::orders::{Order, tickets};
 use crate::payments::records::Payment;
 use crate::payments::statement::{DisputeState, ProviderRefund, ProviderRefundState};
 
@@ -185,27 +185,51 @@ impl Change {
 
     /// Tells staff of an ended booking that a restore of its trip has brought back.
     pub(in crate::orders) fn list_refunded_booking(&mut self, booking: &Booking) {
+        let had_tickets = self.order.tickets_of(booking.id).next().is_some();
+        if had_tickets {
+            let event = "was cancelled and its refund had begun before its trip was restored";
+            self.list_booking(booking, event);
+        }
+    }
+
+    /// Tells staff of a booking that a restore of its trip has lost, if a passenger is on board.
+    pub(in crate::orders) fn list_if_checked_in(&mut self, booking: &Booking) {
+        if self.order.tickets_of(booking.id).any(|ticket| ticket.checked_in_at.is_some()) {
+            self.list_booking(
+                booking,
+                "did not return when its trip was restored, and is refunded",
+            );
+        }
+    }
+
+    fn list_booking(&mut self, booking: &Booking, event: &str) {
         let payment = booking.payment_id.and_then(|id| self.order.payment(id)).cloned();
         let Some(payment) = payment else { return };
-        let had_tickets = self.order.tickets_of(booking.id).next().is_some();
-        if !had_tickets {
-            return;
-        }
         let id = booking.id;
         let quantity = booking.quantity;
-        let amount = booking.amount;
-        let seats = booking.ride.seat_labels.texts(&booking.seats).join(", ");
-        let places = match &booking.zone {
-            Some(zone) if seats.is_empty() => zone,
-            _ => &seats,
+        let places = |seats: &[String]| match &booking.zone {
+            Some(zone) if seats.is_empty() => zone.clone(),
+            _ => booking.ride.seat_labels.texts(seats).join(", "),
         };
-        let detail = format!(
-            "booking {id} ({quantity}: {places}) was cancelled and its refund had begun before its \
-            trip was restored; it has no tickets, and its places are on sale again"
+        let mut detail = format!(
+            "booking {id} ({quantity}: {}) {event}; it has no tickets, and its places are on sale \
+            again",
+            places(&booking.seats)
         );
+        // A void ticket keeps the time of its check-in.
+        let used = self.order.tickets_of(id).filter(|ticket| ticket.checked_in_at.is_some());
+        let used = Vec::from_iter(used.cloned());
+        if !used.is_empty() {
+            detail += &format!(
+                "; {} of them had been checked in ({}), so those places may be occupied: \
+                sell them to this buyer again, or block them",
+                used.len(),
+                places(&tickets::seats(&used))
+            );
+        }
         let kind = IssueKind::RefundedBooking;
-        let key = id.to_string();
-        self.set_issue(&payment, true, Cause { kind, key, amount, detail });
+        let cause = Cause { kind, key: id.to_string(), amount: booking.amount, detail };
+        self.set_issue(&payment, true, cause);
     }
 
     /// Leaves the refunds after the first `known` to staff. The places of an exchange that has just
@@ -213,9 +237,20 @@ impl Change {
     pub(in crate::orders) fn hold_refunds(&mut self, known: usize) {
         for id in Vec::from_iter(self.order.refunds[known..].iter().map(|it| it.payment_id)) {
             self.hold_debt(id);
+            self.mention_guess(id);
         }
         let is_exchange = |id| self.order.booking(id).is_ok_and(Booking::is_stale_exchange);
         self.effects.retain(|it| !matches!(it, Effect::ReleaseSeats(id) if is_exchange(*id)));
+    }
+
+    /// Staff must know if the amount that they decide on comes from a guess.
+    fn mention_guess(&mut self, id: PaymentId) {
+        let Some(guess) = &self.guess else { return };
+        for issue in &mut self.order.issues {
+            if is_open_debt(issue, id) && !issue.detail.contains(guess) {
+                issue.detail = format!("{}; {guess}", issue.detail);
+            }
+        }
     }
 
     /// Leaves what the payment owes to staff. Their decision stands until the order's next refund.

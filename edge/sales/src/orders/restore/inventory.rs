@@ -182,6 +182,8 @@ async fn release_refunded(app: &App, hold: &Hold) -> Result<Finding> {
     if !is_unknown(app, hold).await? {
         return Ok(Finding::Consistent);
     }
+    // This must precede the release, after which another run would not find the hold.
+    app.hooks()?.lost_order_refunded(id(hold)?).await?;
     saga::release_hold(app, &hold.trip_id.parse()?, hold).await?;
     if let Some(row) =
         bookings::by_hold(&app.store, &shows::id_of(&hold.trip_id), id(hold)?).await?
@@ -216,8 +218,12 @@ async fn open_issue(app: &App, hold: &Hold) -> Result<()> {
         && bookings::exists(&app.store.reader, origin).await?
     {
         let order = bookings::get(&app.store, origin).await?.order_id();
-        let notice =
-            || Notice::Voided { seats: Vec::new(), quantity, reason: EXCHANGE_LOST.into() };
+        let notice = || Notice::Voided {
+            seats: Vec::new(),
+            quantity,
+            reason: EXCHANGE_LOST.into(),
+            guessed: Vec::new(),
+        };
         driver::update(app, order, |it| it.effects.push(Effect::Announce(origin, notice())))
             .await?;
     }

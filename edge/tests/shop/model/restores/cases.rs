@@ -9,6 +9,7 @@ use super::world::{DEARER, FREE, LATER, Stage, TODAY, World, number, text};
 use super::{RESTORE_TIME, STARTS};
 use crate::app::clock::at;
 use crate::app::org::FARE;
+use crate::app::until;
 
 fn buy(show: usize, quantity: u32) -> Action {
     Buy { show, quantity, standing: false, until: Stage::Confirmed }
@@ -252,6 +253,92 @@ fn a_lost_transfer_and_a_lost_order_with_full_goodwill_are_unresolved() -> Resul
             (world.returned_by_order(), world.bookings_on(LATER).await?),
             (vec![FARE, 0], 1)
         );
+        Ok(())
+    })
+}
+
+#[test]
+fn a_guess_about_a_lost_exchange_of_a_standing_ticket_is_marked() -> Result<()> {
+    site::run(async |site| {
+        let world = World::create(site, STARTS[0], 0).await?;
+        world.org.halve_child_fares().await?;
+        let mut orders = Vec::new();
+        for _ in 0..2 {
+            let buyer = site.app.buyer().await?;
+            let request = json!({"show_id": world.shows[LATER].id, "zone": "Floor",
+                "passengers": ["adult", "child"]});
+            let id = buyer.reserve(request).await?.id;
+            site.pay(&buyer, &id).await?;
+            orders.push((buyer, id));
+        }
+        let other = world.org.show(site.app, at(2, "12:00")).await?;
+        site.back_up().await?;
+        // One buyer exchanges the adult's ticket, and one the child's.
+        for ((buyer, id), number) in orders.iter().zip(1..) {
+            let body = json!({"tickets": [format!("{id}.{number}")], "show_id": other.id,
+                "zone": "Floor"});
+            let new =
+                buyer.http.post(&format!("bookings/{id}/exchanges"), body).await?.text("id")?;
+            buyer.confirm(&new).await?;
+        }
+        site.app.settle().await?;
+        site.restore().await?;
+
+        let lost = ("lost_action", FARE / 2);
+        let unknown = ("unknown_booking", 0);
+        world.assert_issues(&[lost, lost, unknown, unknown]).await?;
+        for issue in &world.issues().await?[..2] {
+            let detail = text(&issue["detail"]);
+            assert!(detail.contains("guessed which standing tickets"), "{detail}");
+            assert!(detail.contains("voided ticket 2") && detail.contains("kept ticket 1"));
+        }
+        for (buyer, id) in &orders {
+            let tickets = buyer.tickets(id).await?;
+            assert_eq!(Vec::from_iter(tickets.into_iter().map(|it| it.id)), [format!("{id}.1")]);
+            let mail = site.app.mail(buyer)?.concat();
+            assert!(mail.contains("so we chose: child"), "{mail}");
+            assert!(!mail.contains("the operator cancelled"), "{mail}");
+        }
+        Ok(())
+    })
+}
+
+#[test]
+fn a_party_whose_paid_offer_is_lost_is_told_of_its_tickets_and_its_money() -> Result<()> {
+    site::run(async |site| {
+        let app = site.app;
+        let world = World::create(site, STARTS[0], 0).await?;
+        let show = &world.shows[LATER];
+        let all = json!({"zone": "Floor", "quantity": 8, "ttl_ms": 600_000});
+        let hold = app.gateway.post(&show.inventory("/holds"), all).await?.text("hold_id")?;
+        let mut parties = Vec::new();
+        for _ in 0..2 {
+            let buyer = app.buyer().await?;
+            let party = json!({"show_id": show.id, "zone": "Floor", "passengers": ["adult"]});
+            let entry = buyer.http.post("waitlist", party).await?.text("id")?;
+            parties.push((buyer, format!("waitlist/{entry}")));
+        }
+        site.back_up().await?;
+        app.gateway.post(&show.hold(&hold, "release"), json!({})).await?.ok()?;
+        app.settle().await?;
+        let mut orders = Vec::new();
+        for (buyer, entry) in &parties {
+            let order = text(&buyer.http.get(entry).await?.ok()?["offer"]["booking_id"]).to_owned();
+            site.pay(buyer, &order).await?;
+            orders.push(order);
+        }
+        parties[1].0.cancel(&orders[1]).await?.ok()?;
+        app.settle().await?;
+        site.restore().await?;
+
+        let expected = ["We have refunded your payment", "The booking has been cancelled"];
+        for (((buyer, _), order), money) in parties.iter().zip(&orders).zip(expected) {
+            let mail = async || Ok(app.mail(buyer)?.concat());
+            let mail =
+                until("the message", mail, |it| it.contains("They are no longer valid")).await?;
+            assert!(mail.contains(money) && !mail.contains("free of charge"), "{mail}");
+            assert_eq!(world.returned(order), FARE);
+        }
         Ok(())
     })
 }

@@ -4,9 +4,11 @@ use std::net::TcpListener;
 
 use anyhow::{Context as _, Result};
 use seatgrid_edge::Reconciliation;
+use serde_json::json;
 use sqlx::{AnyConnection, AssertSqlSafe, Connection as _};
 
 use super::provider::Provider;
+use crate::app::buyer::Buyer;
 use crate::app::clock::at;
 use crate::app::{self, TestApp};
 
@@ -33,6 +35,13 @@ pub(super) fn run<T>(test: impl AsyncFnOnce(&Site<'_>) -> Result<T>) -> Result<T
 }
 
 impl Site<'_> {
+    /// Pays for a reservation, and confirms it.
+    pub(super) async fn pay(&self, buyer: &Buyer, booking: &str) -> Result<()> {
+        let payment = buyer.http.post("payments", json!({"booking_id": booking})).await?;
+        self.provider.set(&payment.text("transaction_id")?, "state", json!("captured"))?;
+        buyer.confirm(booking).await.map(drop)
+    }
+
     pub(super) async fn back_up(&self) -> Result<()> {
         self.app.settle().await?;
         self.execute(format!("VACUUM INTO '{}.backup'", self.file()?)).await

@@ -127,7 +127,7 @@ impl World {
             self.settle(Purchase::Exchange(id));
         }
         if action != StartExchange {
-            self.change(|change| change.seats_decided(Purchase::Exchange(id), true, false));
+            self.change(|change| change.seats_decided(Purchase::Exchange(id), None, false));
         }
         Some(())
     }
@@ -147,7 +147,8 @@ impl World {
                 self.settle(purchase);
             }
             let is_sold = self.below(4) > 0;
-            self.change(|change| change.seats_decided(purchase, is_sold, false));
+            let unsold = if is_sold { None } else { Some(sales::testing::Unsold::PlacesTaken) };
+            self.change(|change| change.seats_decided(purchase, unsold, false));
         }
     }
 

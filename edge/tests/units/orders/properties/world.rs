@@ -144,7 +144,7 @@ impl World {
             Purchase::Original,
             if world.order.bookings.len() == 1 { at_counter } else { PaymentMethod::Online },
         );
-        world.change(|change| change.seats_decided(Purchase::Original, true, false));
+        world.change(|change| change.seats_decided(Purchase::Original, None, false));
         world
     }
 
