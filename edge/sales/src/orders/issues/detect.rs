@@ -8,7 +8,8 @@
 //! 3. The open debt takes the amount that is owed, and closes at zero.
 //! 4. Disputes, refunds that stay pending and overpayments have an issue while their cause lasts.
 //!
-//! An issue's id derives from its cause, so one that is closed never opens again.
+//! An issue's id derives from its cause, so one that is closed never opens again. A dispute that
+//! returns to an earlier state is a new cause.
 //!
 //! For example, the shop owes 20.00 for seat 1A, and the bank rejects the refund. That opens a
 //! `refund_failed` issue of 20.00, and the shop sends nothing more. Staff then refund 15.00 in the
@@ -96,7 +97,7 @@ impl Change {
                 }
             }
         }
-        self.update_disputes(payment);
+        self.update_disputes(before, payment);
         for refund in &payment.provider_refunds {
             let is_late = refund.is_pending() && refund.created_at.plus_s(MAX_PENDING_S) < self.now;
             let cause = Cause {
@@ -123,34 +124,55 @@ impl Change {
         }
     }
 
-    fn update_disputes(&mut self, payment: &Payment) {
+    fn update_disputes(&mut self, before: &Payment, payment: &Payment) {
+        use DisputeState::{Inquiry, Lost, Open};
         let balance = payment.expected();
         // The buyer keeps tickets, and gets back more than the order explains.
         let is_unbalanced = self.order.is_paid_by(payment.id)
             && balance.sent + balance.owed() + balance.charged_back > balance.due;
         for dispute in &payment.disputes {
             let id = &dispute.id;
-            let amount = dispute.amount;
-            let reason = &dispute.reason;
-            let cause = |kind, key: String, text: &str| Cause {
-                kind,
-                key,
-                amount,
-                detail: format!("dispute {id} ({reason}) {text}"),
-            };
-            for (state, key, text) in [
-                (DisputeState::Inquiry, format!("{id} inquiry"), "is an inquiry so far"),
-                (DisputeState::Open, id.clone(), "is open; refunds wait for its result"),
+            let former_state = before.disputes.iter().find(|it| it.id == *id).map(|it| it.state);
+            for (state, kind, key, text) in [
+                (Inquiry, IssueKind::Dispute, format!("{id} inquiry"), "is an inquiry so far"),
+                (Open, IssueKind::Dispute, id.clone(), "is open; refunds wait for its result"),
+                (Lost, IssueKind::PartialChargeback, id.clone(), "was lost"),
             ] {
+                let is_in_state = dispute.state == state;
+                let has_entered = is_in_state && former_state != Some(state);
+                let key = self.present_key(payment.id, kind, key, has_entered);
+                // A lost dispute needs staff only if the buyer has kept the tickets.
+                let applies = is_in_state && (state != Lost || is_unbalanced);
+                let detail = format!("dispute {id} ({}) {text}", dispute.reason);
                 self.set_issue(
                     payment,
-                    dispute.state == state,
-                    cause(IssueKind::Dispute, key, text),
+                    applies,
+                    Cause { kind, key, amount: dispute.amount, detail },
                 );
             }
-            let lost = cause(IssueKind::PartialChargeback, id.clone(), "was lost");
-            self.set_issue(payment, dispute.state == DisputeState::Lost && is_unbalanced, lost);
         }
+    }
+
+    /// The key of the latest issue for a cause that can come back. Each return adds a `+`.
+    fn present_key(
+        &self,
+        payment: PaymentId,
+        kind: IssueKind,
+        mut key: String,
+        is_back: bool,
+    ) -> String {
+        let find = |key: &str| {
+            let id = issue_id(payment, kind, key);
+            self.order.issues.iter().find(|issue| issue.id == id)
+        };
+        while find(&format!("{key}+")).is_some() {
+            key.push('+');
+        }
+        let is_closed = find(&key).is_some_and(|issue| !issue.is_open());
+        if is_back && is_closed {
+            key.push('+');
+        }
+        key
     }
 
     fn update_overpayment(&mut self, payment: &Payment) {

@@ -3,6 +3,7 @@
 
 mod cases;
 mod checks;
+mod disputes;
 mod provider;
 mod site;
 mod world;
