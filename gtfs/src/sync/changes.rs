@@ -26,6 +26,8 @@ use super::{
     AffectedBooking, Importer, Mode, Outcome, Refusal, Status, classes, has_passed, hash, stops,
 };
 
+const MAY_BE_FROZEN: &str = "the trip may have been left frozen; sync again, or thaw its sale";
+
 /// How much of an update to apply.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Step {
@@ -236,7 +238,7 @@ impl Importer<'_> {
             let request = CancelTrip::new(&trip.id).if_version(version);
             self.client.cancel_trip(request.if_incarnation(current.incarnation)).await?;
         } else {
-            self.cancel_while_frozen(trip, &current).await?;
+            self.cancel_while_frozen(trip, &current, outcome).await?;
         }
         outcome.applied = true;
         Ok(())
@@ -263,19 +265,40 @@ impl Importer<'_> {
         &self,
         trip: &OnSale,
         listed: &pb::GetTripResponse,
+        outcome: &mut Outcome,
     ) -> Result<(), Error> {
-        let freezes = !listed.frozen && !listed.closed;
-        if freezes {
-            self.client.set_sale(SetSale::new(&trip.id, pb::SaleAction::Freeze)).await?;
-        }
-        // The freeze itself counts as one version. Any other may be a hold that was not listed.
-        let version = self.read(trip).await?.version;
-        let is_as_listed = version == listed.version + u64::from(freezes);
-        if is_as_listed {
+        let is_stopped = listed.frozen || listed.closed;
+        if is_stopped {
+            self.ensure_version(trip, listed.version).await?;
             return self.client.cancel_trip(CancelTrip::new(&trip.id)).await.map(drop);
         }
-        if freezes {
-            self.client.set_sale(SetSale::new(&trip.id, pb::SaleAction::Thaw)).await?;
+        let set_sale = |action| self.client.set_sale(SetSale::new(&trip.id, action));
+        let cancelled = async {
+            set_sale(pb::SaleAction::Freeze).await?;
+            // The freeze itself counts as one version.
+            self.ensure_version(trip, listed.version + 1).await?;
+            Ok(self.client.cancel_trip(CancelTrip::new(&trip.id)).await)
+        };
+        let error = match cancelled.await {
+            Ok(Ok(_)) => return Ok(()),
+            // A cancellation that can still arrive must find the trip frozen.
+            Ok(Err(error @ Error::Unknown { .. })) => {
+                outcome.details.push(MAY_BE_FROZEN.into());
+                return Err(error);
+            }
+            Ok(Err(error)) | Err(error) => error,
+        };
+        let thawed = set_sale(pb::SaleAction::Thaw).await;
+        if thawed.is_err_and(|error| error.code() != Code::TripNotFound) {
+            outcome.details.push(MAY_BE_FROZEN.into());
+        }
+        Err(error)
+    }
+
+    /// Any other version may have a hold that was not listed.
+    async fn ensure_version(&self, trip: &OnSale, version: u64) -> Result<(), Error> {
+        if self.read(trip).await?.version == version {
+            return Ok(());
         }
         Err(Problem::new(Code::VersionMismatch, "the trip's bookings keep changing").into())
     }
