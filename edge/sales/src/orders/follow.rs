@@ -257,7 +257,8 @@ impl Change {
         if is_guess {
             guessed.extend(lost.iter().map(|ticket| ticket.passenger));
             self.guess = Some(format!(
-                "the shop has guessed which standing tickets were given up: it voided {}, and kept {}",
+                "the shop has guessed which standing tickets were given up: \
+                it voided {}, and kept {}",
                 describe(lost, &booking.currency),
                 describe(kept, &booking.currency)
             ));
