@@ -3,7 +3,7 @@
 use super::definition::Definition;
 use super::record::FeedChange;
 use crate::seat_map::restore::TripChanges;
-use crate::seat_map::{ChangeKind, NewDefinition, Open, TripChange};
+use crate::seat_map::{ChangeKind, NewDefinition, Open, Renaming, TripChange};
 
 /// Encodes changes for [`TripChanges::add`].
 #[doc(hidden)]
@@ -22,5 +22,17 @@ fn definition(new: Definition, kind: ChangeKind) -> NewDefinition {
     let Definition { open, policy, details, channels, classes, restored_from, .. } = new;
     let Open { title, stops, layout, rules } = open;
     let layout = (new.is_layout_replaced || kind == ChangeKind::Opened).then_some(layout);
-    NewDefinition { title, stops, rules, layout, policy, details, channels, classes, restored_from }
+    let mapping = Renaming { stops: new.stop_mapping, zones: new.zone_mapping };
+    NewDefinition {
+        title,
+        stops,
+        rules,
+        layout,
+        policy,
+        details,
+        channels,
+        classes,
+        restored_from,
+        mapping,
+    }
 }

@@ -76,8 +76,13 @@ impl Restorer {
         let mut choices = Choices::default();
         choices.prefer = if self.0.rng().per_mille(500) { Prefer::Later } else { Prefer::Earlier };
         let now = present.as_ref().unwrap_or(&backup.trip).clock();
-        let plan = Ledger::new(&backup.trip, &changes, present.as_ref())
-            .and_then(|ledger| RestorePlan::new(trip, &ledger, &choices, now));
+        let ledger = Ledger::new(&backup.trip, &changes, present.as_ref()).ok()?;
+        let mut plan = RestorePlan::new(trip, &ledger, &choices, now);
+        while let Err(PlanError::MergedZone { zone, mut origins }) = plan {
+            let chosen = self.0.rng().below(origins.len() as u64) as usize;
+            choices.zone_mapping.insert(zone, origins.swap_remove(chosen));
+            plan = RestorePlan::new(trip, &ledger, &choices, now);
+        }
         if let Err(PlanError::Refused(refusal)) = &plan {
             self.0.world().oracle.stuck(&format!("the plan to restore {trip} fails: {refusal}"));
         }

@@ -16,7 +16,7 @@ use crate::seat_map::model::limits::{
 };
 use crate::seat_map::model::{
     Change, ChangeKind, Claim, HistorySummary, NewDefinition, Note, Places, Rearrangement,
-    RestoreAction, RestoreStep, Seating, Source, TripChange, WaitlistEntry,
+    Renaming, RestoreAction, RestoreStep, Seating, Source, TripChange, WaitlistEntry, ZoneMapping,
 };
 
 pub(super) fn put(out: &mut Vec<u8>, step: &RestoreStep, layouts: Layouts) {
@@ -34,7 +34,8 @@ pub(super) fn put(out: &mut Vec<u8>, step: &RestoreStep, layouts: Layouts) {
             put_number(out, *previous_run);
         }
         RestoreAction::Rearrange(rearrangement) => {
-            out.push(tag::REARRANGE);
+            let has_mapping = rearrangement.mapping.is_some();
+            out.push(if has_mapping { tag::REARRANGE_WITH_MAPPING } else { tag::REARRANGE });
             put_rearrangement(out, rearrangement, layouts);
         }
         RestoreAction::Return(claims) => {
@@ -65,6 +66,11 @@ pub(super) fn get(
             RestoreAction::Begin { incarnation: reader.number()?, previous_run: reader.number()? }
         }
         tag::REARRANGE => RestoreAction::Rearrange(get_rearrangement(reader, resolver)?),
+        tag::REARRANGE_WITH_MAPPING => {
+            let mut rearrangement = get_rearrangement(reader, resolver)?;
+            rearrangement.mapping = Some(get_renaming(reader)?);
+            RestoreAction::Rearrange(rearrangement)
+        }
         tag::RETURN => RestoreAction::Return(get_list(reader, MAX_RESTORE_BATCH, get_claim)?),
         tag::REJOIN => RestoreAction::Rejoin(get_list(reader, MAX_RESTORE_BATCH, get_entry)?),
         tag::FINISH => RestoreAction::Finish { thaw: reader.flag("thaw")? },
@@ -105,6 +111,9 @@ pub(crate) fn put_rearrangement(out: &mut Vec<u8>, all: &Rearrangement, layouts:
         out.extend_from_slice(id.as_bytes());
         out.push(*class as u8);
     });
+    if let Some(mapping) = &all.mapping {
+        put_renaming(out, mapping);
+    }
 }
 
 fn get_rearrangement(
@@ -122,7 +131,32 @@ fn get_rearrangement(
         classes: get_list(reader, MAX_CLASSES, |reader| reader.message())?,
         moves: get_list(reader, MAX_RECORDS, |reader| Ok((reader.hold()?, get_seating(reader)?)))?,
         ends: get_list(reader, MAX_RECORDS, get_end)?,
+        mapping: None,
     })
+}
+
+#[derive(PartialEq, prost::Message)]
+struct StoredRenaming {
+    /// 0 for a removed stop, and otherwise its new index plus 1.
+    #[prost(uint32, repeated, tag = "1")]
+    stops: Vec<u32>,
+    #[prost(btree_map = "string, string", tag = "2")]
+    zones: ZoneMapping,
+}
+
+fn put_renaming(out: &mut Vec<u8>, mapping: &Renaming) {
+    let stops = mapping.stops.iter().map(|stop| stop.map_or(0, |index| u32::from(index) + 1));
+    put_message(out, &StoredRenaming { stops: stops.collect(), zones: mapping.zones.clone() });
+}
+
+fn get_renaming(reader: &mut Reader<'_>) -> Result<Renaming, DecodeError> {
+    let stored: StoredRenaming = reader.message()?;
+    let mut stops = Vec::new();
+    for number in stored.stops {
+        let Ok(number) = u16::try_from(number) else { return invalid("stop") };
+        stops.push(number.checked_sub(1));
+    }
+    Ok(Renaming { stops, zones: stored.zones })
 }
 
 fn put_seating(out: &mut Vec<u8>, seating: &Seating) {
@@ -237,6 +271,7 @@ fn put_definition(out: &mut Vec<u8>, new: &NewDefinition) {
     put_list(out, &new.channels, put_message);
     put_list(out, &new.classes, put_message);
     put_list(out, new.restored_from.as_slice(), |out, it| put_number(out, it.packed()));
+    put_renaming(out, &new.mapping);
 }
 
 fn get_definition(reader: &mut Reader<'_>) -> Result<NewDefinition, DecodeError> {
@@ -251,6 +286,7 @@ fn get_definition(reader: &mut Reader<'_>) -> Result<NewDefinition, DecodeError>
         channels: get_list(reader, 2 * MAX_CHANNELS, |reader| reader.message())?,
         classes: get_list(reader, MAX_CLASSES, |reader| reader.message())?,
         restored_from: get_list(reader, 1, |it| it.number())?.pop().map(LogPosition::from_packed),
+        mapping: get_renaming(reader)?,
     })
 }
 

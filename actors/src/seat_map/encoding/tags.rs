@@ -62,6 +62,7 @@ pub(super) mod restore {
     pub(crate) const RETURN: u8 = 4;
     pub(crate) const REJOIN: u8 = 5;
     pub(crate) const FINISH: u8 = 6;
+    pub(crate) const REARRANGE_WITH_MAPPING: u8 = 7;
 }
 
 /// The action of a bundle step.

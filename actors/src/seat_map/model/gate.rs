@@ -89,3 +89,5 @@ pub const RETENTION_LAG: ClusterVersion = ClusterVersion::V6;
 
 /// A shard's snapshot record lists the log positions that restores have lost.
 pub const LOST_POSITIONS: ClusterVersion = ClusterVersion::V7;
+/// The restore of a trip can say which stop and zone of the backup each present one becomes.
+pub const RESTORE_MAPPING: ClusterVersion = ClusterVersion::V7;

@@ -55,6 +55,7 @@ fn of_manage(manage: &Manage) -> ClusterVersion {
         Manage::Update(update) if update.may_omit_selection_rules => gate::KEPT_SELECTION_RULES,
         Manage::Update(update) if update.keep_seats.is_some() => gate::SEAT_IDENTITY,
         Manage::Update(update) if update.needs_plans() => gate::UPDATE_PLANS,
+        Manage::Restore(step) if step.has_mapping() => gate::RESTORE_MAPPING,
         Manage::CancelTripIf(_) => gate::CONDITIONS,
         Manage::JoinWaitlist(join) if !join.conditions.is_empty() => gate::CONDITIONS,
         Manage::JoinWaitlist(join)

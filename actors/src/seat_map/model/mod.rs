@@ -94,7 +94,7 @@ pub(crate) use refusal_code::ALL_CODES;
 pub use refusal_code::CODES;
 pub use reply::{Check, Grant, HoldPlaces, Lateness, Outcome, Places, Reply, ReplyStatus};
 pub(super) use restore::{Claim, Rearrangement, RestoreAction, Seating, Source};
-pub(crate) use restore::{HistorySummary, NewDefinition, TripChange};
+pub(crate) use restore::{HistorySummary, NewDefinition, Renaming, TripChange};
 pub use restore::{RestoreStatus, RestoreStep};
 pub(crate) use retention_lag::{RetentionLag, retention_time};
 pub(super) use seat_identity::renamed_seats;

@@ -11,6 +11,7 @@ use super::change::Change;
 use super::details::TripDetails;
 use super::fare_class::FareClass;
 use super::layout::Layout;
+use super::layout_match::ZoneMapping;
 use super::limits::{MAX_CHANNELS, MAX_CLASSES, MAX_RECORDS, MAX_RESTORE_BATCH};
 use super::manage::{Channel, TripPolicy};
 use super::open::{Open, Rules, Stop};
@@ -98,6 +99,18 @@ pub(crate) struct Rearrangement {
     pub(crate) moves: Vec<(HoldId, Seating)>,
     /// Consent to ending a hold does not cover the booking that it has become.
     pub(crate) ends: Vec<(HoldId, Class)>,
+    /// Leads from the present definition to that of the backup. It needs cluster version 7. Without
+    /// it, the stops and zones are matched as in an update.
+    pub(crate) mapping: Option<Renaming>,
+}
+
+/// What the stops and zones of one definition become in the next.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct Renaming {
+    /// The new index of each old stop; `None` if it is removed.
+    pub(crate) stops: Vec<Option<u16>>,
+    /// The zones that get another name. An empty name removes a zone although its name remains.
+    pub(crate) zones: ZoneMapping,
 }
 
 /// Places on legs.
@@ -161,6 +174,8 @@ pub(crate) struct NewDefinition {
     pub(crate) classes: Vec<FareClass>,
     /// For a [`Rearrangement`], the position of its backup.
     pub(crate) restored_from: Option<LogPosition>,
+    /// The mapping of an update. It has no stops if all keep their index.
+    pub(crate) mapping: Renaming,
 }
 
 impl RestoreStep {
@@ -171,6 +186,10 @@ impl RestoreStep {
             RestoreAction::Rearrange(rearrangement) => Some(&rearrangement.source),
             _ => None,
         }
+    }
+
+    pub(super) fn has_mapping(&self) -> bool {
+        matches!(self.action, RestoreAction::Rearrange(Rearrangement { mapping: Some(_), .. }))
     }
 
     pub(super) fn opening(&self) -> Option<Opening<'_>> {

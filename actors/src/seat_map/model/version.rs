@@ -25,7 +25,7 @@ impl ClusterVersion {
     pub const V5: Self = Self(5);
     /// A precondition on what names mean, seats that are matched by labels, and trip restores.
     pub const V6: Self = Self(6);
-    /// Snapshots record which log positions a restore has lost.
+    /// Snapshots record which log positions a restore has lost. Trip restores carry a mapping.
     pub const V7: Self = Self(7);
     /// The highest version that this build supports.
     pub const LATEST: Self = Self::V7;

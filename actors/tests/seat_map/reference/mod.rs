@@ -16,6 +16,7 @@ mod names;
 mod plans;
 mod restore;
 mod restore_cases;
+mod restore_reversal;
 mod restore_rig;
 mod restore_rights;
 mod rules;

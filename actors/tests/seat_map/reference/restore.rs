@@ -15,6 +15,9 @@ use super::plans::vary;
 use super::restore_rig::{Rig, preferring};
 use crate::venue::commands::{confirm, with};
 
+/// The steps whose changes a second, incomplete feed lacks.
+const GAP: std::ops::Range<usize> = 8..16;
+
 /// When things happen, by the index of a step.
 #[derive(Clone, Debug)]
 pub(crate) struct Story {
@@ -79,6 +82,7 @@ pub(crate) fn run(setting: &Setting, steps: &[(Step, u64)], story: &Story) {
             world.undisturbed = Default::default();
             world.is_disrupted = Default::default();
         }
+        world.rig.is_dropping = GAP.contains(&index);
         if index == story.delete_at {
             world.send(Manage::Delete { archive: index % 2 == 0, force: true }.into());
         }
@@ -91,6 +95,7 @@ pub(crate) fn run(setting: &Setting, steps: &[(Step, u64)], story: &Story) {
         world.rig.delete();
     }
     if !backup.is_cancelled() {
+        world.check_plan_across_gap(&backup);
         world.restore(&backup, during, story);
     }
 }
@@ -165,12 +170,24 @@ impl World {
         self.sold().into_iter().filter_map(booking).collect()
     }
 
+    /// Planning has tried the steps on a copy. Each booking of the backup is live or listed.
+    fn check_plan_across_gap(&self, backup: &SeatMap) {
+        let plan = self.rig.plan_across_gap(backup);
+        assert!(plan.leaves_frozen && plan.notes.iter().any(|note| note.is_loss));
+        let live = self.sold();
+        for hold in backup.view().live().iter().filter(|hold| hold.state == HoldState::Sold) {
+            let is_segment = backup.hold_details(hold.id).unwrap().options.split_of().is_some();
+            let is_listed = plan.items.iter().any(|item| item.id == hold.id);
+            assert!(is_segment || is_listed || live.contains_key(&hold.id), "{hold:?}");
+        }
+    }
+
     fn restore(&mut self, backup: &SeatMap, during: &[(Step, u64)], story: &Story) {
         let choices = preferring(if story.prefers_later { Prefer::Later } else { Prefer::Earlier });
         let mut during = during.iter();
         let mut losses = BTreeSet::new();
         let mut delayed = Vec::<Command>::new();
-        let first_plan = self.rig.plan(backup, &choices).unwrap();
+        let first_plan = self.rig.plan_with_mapping(backup, &choices);
         for limit in story.crashes.iter().copied().chain([usize::MAX; 20]) {
             let (plan, steps) = self.rig.begin(backup, &choices);
             let status = self.rig.map.as_ref().and_then(SeatMap::restore_status);
@@ -274,7 +291,7 @@ impl World {
             let is = sold.get(id).map(|is| (&is.places, is.legs));
             assert!(is_listed || is == Some((&was.places, was.legs)), "{was:?} is now {is:?}");
         }
-        let again = self.rig.plan(backup, choices).unwrap();
+        let again = self.rig.plan_with_mapping(backup, choices);
         assert!(again.only_returns(), "{:?}", again.items);
         if !first_plan.items.iter().any(|item| item.is_conflict) {
             assert!(again.is_empty(), "{:?}", again.items);

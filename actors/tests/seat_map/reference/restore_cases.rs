@@ -10,7 +10,7 @@ use crate::layouts::rows;
 use crate::venue::commands::*;
 use crate::venue::{hall, with_floor};
 
-fn definition(spec: LayoutSpec) -> Open {
+pub(super) fn definition(spec: LayoutSpec) -> Open {
     let layout = Layout::new(spec).unwrap().into();
     Open { title: "T".into(), stops: stops("ABC"), layout, rules: Rules::default() }
 }
@@ -270,7 +270,7 @@ fn the_sale_resumes_only_if_it_was_open_and_the_last_run_finishes() {
     assert_eq!(rig.run(CommandBody::Thaw), "OK");
 }
 
-fn notes(plan: &RestorePlan) -> Vec<(&str, bool)> {
+pub(super) fn notes(plan: &RestorePlan) -> Vec<(&str, bool)> {
     plan.notes.iter().map(|note| (note.text.as_str(), note.is_loss)).collect()
 }
 
@@ -285,7 +285,7 @@ fn a_sale_after_a_wanted_update_returns_and_undoing_that_update_is_a_loss() {
     assert_eq!(notes(&only_update), [("undoes the update of the layout", false)]);
     rig.delete();
     let plan = rig.restore(&backup, Prefer::Earlier);
-    let undone = [("undoes the update of the layout", true), ("undoes the deletion", false)];
+    let undone = [("undoes the update of the layout", true), ("undoes the deletion", true)];
     assert_eq!((notes(&plan), rig.places(existing)), (undone.into(), "2A".into()));
     let items = [existing, added].map(|id| item(&plan, id));
     assert_eq!(items, [(Returns, false, false), (Returns, true, false)]);
@@ -313,7 +313,8 @@ fn later_sales_for_other_times_or_beyond_an_allocation_are_losses() {
         ("class saver is sold above its limit", true),
         ("the deleted trip was frozen or closed, but the reopened one stays on sale", true),
     ];
-    assert_eq!(notes(&plan)[2..], expected);
+    assert_eq!(notes(&plan)[1], ("undoes the opening that changed the stops", true));
+    assert_eq!(notes(&plan)[3..], expected);
 }
 
 #[test]

@@ -18,6 +18,9 @@ pub(crate) struct Rig {
     pub(crate) map: Option<SeatMap>,
     pub(crate) now: Timestamp,
     pub(crate) changes: TripChanges,
+    /// A feed that drops the changes for as long as `is_dropping` is set.
+    pub(crate) with_gap: TripChanges,
+    pub(crate) is_dropping: bool,
     /// Whether each command is compared with a restarted replica and with a reader of the feed.
     pub(crate) checks: bool,
     /// The last log index, which also numbers ids and runs.
@@ -33,6 +36,8 @@ impl Rig {
             map: Default::default(),
             now,
             changes: Default::default(),
+            with_gap: Default::default(),
+            is_dropping: false,
             checks: true,
             index: 1,
             retired: Default::default(),
@@ -110,6 +115,18 @@ impl Rig {
         RestorePlan::new(&trip(), &ledger, choices, self.now)
     }
 
+    pub(crate) fn plan_with_mapping(&self, backup: &SeatMap, choices: &Choices) -> RestorePlan {
+        with_mapping(choices, |choices| self.plan(backup, choices))
+    }
+
+    pub(crate) fn plan_across_gap(&self, backup: &SeatMap) -> RestorePlan {
+        let present = self.map.as_ref().map(TripImport::copy);
+        let ledger = Ledger::across_gap(backup, &self.with_gap, present.as_ref()).unwrap();
+        with_mapping(&Choices::default(), |choices| {
+            RestorePlan::new(&trip(), &ledger, choices, self.now)
+        })
+    }
+
     /// Begins a run as the command line does, and returns its plan and its remaining steps.
     pub(crate) fn begin(
         &mut self,
@@ -120,7 +137,7 @@ impl Rig {
         if let Some(begin) = self.map.as_ref().map(|map| run.begin(map)) {
             self.send(&begin).unwrap();
         }
-        let plan = self.plan(backup, choices).unwrap();
+        let plan = self.plan_with_mapping(backup, choices);
         let steps = run.steps(&plan);
         (plan, steps)
     }
@@ -150,7 +167,11 @@ impl Rig {
     fn record<T>(&mut self, map: &mut SeatMap, work: impl FnOnce(&mut SeatMap) -> T) -> T {
         let (result, changes) = record_feed(&trip(), map, work);
         changes.iter().for_each(|change| self.consumer.apply(change));
-        self.changes.add(&export_changes(changes)).unwrap();
+        let changes = export_changes(changes);
+        self.changes.add(&changes).unwrap();
+        if !self.is_dropping {
+            self.with_gap.add(&changes).unwrap();
+        }
         result
     }
 
@@ -169,12 +190,28 @@ pub(crate) fn preferring(prefer: Prefer) -> Choices {
     choices
 }
 
+/// Maps each merged zone that needs it to one of its origins, as the operator has to.
+fn with_mapping(
+    choices: &Choices,
+    plan: impl Fn(&Choices) -> Result<RestorePlan, PlanError>,
+) -> RestorePlan {
+    let mut choices = choices.clone();
+    loop {
+        match plan(&choices) {
+            Err(PlanError::MergedZone { zone, mut origins }) => {
+                assert!(choices.zone_mapping.insert(zone, origins.remove(0)).is_none());
+            }
+            plan => return plan.unwrap(),
+        }
+    }
+}
+
 fn trip() -> TripId {
     TripId::new("trip").unwrap()
 }
 
 fn settings() -> EntrySettings {
-    let mut settings = EntrySettings::from(ClusterVersion::V6);
+    let mut settings = EntrySettings::from(ClusterVersion::V7);
     settings.idempotency_window_ms = HOUR_MS;
     settings
 }

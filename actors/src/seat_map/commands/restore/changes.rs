@@ -51,9 +51,7 @@ impl TripChanges {
         backup: &SeatMap,
         present: Option<&SeatMap>,
     ) -> Result<&[TripChange], PlanError> {
-        let end = |map: &SeatMap| self.0.partition_point(|one| one.change.pos <= map.position);
-        let changes = self.0.get(end(backup)..present.map_or(self.0.len(), end));
-        let changes = changes.ok_or(PlanError::ChangesMissing)?;
+        let changes = self.range(backup, present).ok_or(PlanError::ChangesMissing)?;
         let mut reached = Some(Progress::of(backup));
         for change in changes {
             reached = advance(reached, change)?;
@@ -62,6 +60,29 @@ impl TripChanges {
             return Err(PlanError::Outdated);
         }
         Ok(changes)
+    }
+
+    /// The changes that continue `backup` without a gap, and the others up to `present`.
+    pub(super) fn around_gap(
+        &self,
+        backup: &SeatMap,
+        present: Option<&SeatMap>,
+    ) -> (&[TripChange], &[TripChange]) {
+        let changes = self.range(backup, present).unwrap_or_default();
+        let mut reached = Some(Progress::of(backup));
+        for (index, change) in changes.iter().enumerate() {
+            match advance(reached, change) {
+                Ok(next) => reached = next,
+                Err(_) => return changes.split_at(index),
+            }
+        }
+        (changes, &[])
+    }
+
+    /// `None` if the present trip is older than the backup.
+    fn range(&self, backup: &SeatMap, present: Option<&SeatMap>) -> Option<&[TripChange]> {
+        let end = |map: &SeatMap| self.0.partition_point(|one| one.change.pos <= map.position);
+        self.0.get(end(backup)..present.map_or(self.0.len(), end))
     }
 }
 

@@ -9,20 +9,16 @@
 //! A wrong swap moved Ann from 12A to 3C, and she asks for 12A. It moved Bob from 12B to 3D, but he
 //! then changed to 4A himself. He asks for 4A.
 
-use std::collections::BTreeMap;
-
 use proto::ids::HoldId;
 
 use super::entry::Entry;
 use super::group::{Group, Presence, Segment};
 use super::ledger::Ledger;
+use super::reversal::Bases;
 use crate::seat_map::commands::update::redefinition::Redefinition;
 use crate::seat_map::encoding::history;
 use crate::seat_map::model::{Claim, HoldState, Record};
 use crate::seat_map::state::SeatMap;
-
-/// How each layout and list of stops that an entry refers to relates to those of the backup.
-pub(super) type Bases = BTreeMap<usize, Redefinition>;
 
 /// All segments of a record as its buyer chose them.
 pub(super) struct Chosen {

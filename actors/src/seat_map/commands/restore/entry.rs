@@ -13,7 +13,7 @@
 use proto::ids::{Legs, Timestamp};
 
 use super::report::NamedPlaces;
-use super::settings::Timeline;
+use super::timeline::Timeline;
 use crate::seat_map::model::{Claim, Layout, Places, Record, Seating, TripChange};
 
 /// A hold, booking or block.
@@ -92,11 +92,15 @@ impl Entry {
 
     /// A command for the whole trip has ended it.
     pub(super) fn revoke(&mut self, one: &TripChange) {
-        self.state =
-            if self.state.is_unpaid() { State::RevokedHold } else { State::RevokedBooking };
-        self.revoked_at.get_or_insert(one.change.at);
+        self.revoke_at(one.change.at);
         // With its history, a late retry of a partial cancel does not run again after the return.
         self.claim.set_history(one.history.clone());
+    }
+
+    pub(super) fn revoke_at(&mut self, at: Timestamp) {
+        self.state =
+            if self.state.is_unpaid() { State::RevokedHold } else { State::RevokedBooking };
+        self.revoked_at.get_or_insert(at);
     }
 
     /// An earlier restore has brought it back.

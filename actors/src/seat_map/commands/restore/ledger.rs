@@ -20,18 +20,35 @@ use proto::ids::{BuyerId, HoldId, Legs, LogPosition, Timestamp, TripId};
 use super::changes::TripChanges;
 use super::entry::{Entry, State};
 use super::report::{NamedPlaces, PlanError};
-use super::settings::Timeline;
+use super::timeline::Timeline;
 use crate::seat_map::model::{Change, ChangeKind, Claim, Seating, TripChange, WaitlistEntry};
 use crate::seat_map::state::SeatMap;
 
-fn by_command(changes: &[TripChange]) -> impl Iterator<Item = &[TripChange]> {
+pub(super) fn by_command(changes: &[TripChange]) -> impl Iterator<Item = &[TripChange]> {
     changes.chunk_by(|a, b| a.change.pos == b.change.pos)
 }
 
 /// Whether the changes are those of a command for the whole trip.
-fn is_by_operator(changes: &[TripChange]) -> bool {
+pub(super) fn is_by_operator(changes: &[TripChange]) -> bool {
     use ChangeKind::{Archived, Deleted, TripCancelled, Updated};
     changes.iter().any(|it| matches!(it.change.kind, Updated | Deleted | Archived | TripCancelled))
+}
+
+/// Refuses a backup with which a restore would put the trip on sale without its bookings.
+pub(super) fn check_source(backup: &SeatMap, present: Option<&SeatMap>) -> Result<(), PlanError> {
+    if backup.is_restoring() {
+        return Err(PlanError::HalfRestored);
+    }
+    let status = present.and_then(SeatMap::restore_status);
+    let Some(begun) = status.filter(|it| it.running && it.plan_id != 0) else { return Ok(()) };
+    // A later backup than that of the unfinished restore may contain the mistake.
+    let is_later_trip = backup.opened_at.packed() > begun.source_incarnation;
+    let is_later_state =
+        begun.source_position != 0 && backup.position.packed() > begun.source_position;
+    if is_later_trip || is_later_state {
+        return Err(PlanError::LaterThanUnfinished);
+    }
+    Ok(())
 }
 
 /// A part of a bundle that can return, or that a restore has brought back.
@@ -71,6 +88,8 @@ pub struct Ledger<'a> {
     disrupted_at: Option<LogPosition>,
     /// Whether any restore has put the settings of the backup in place.
     was_restored: bool,
+    /// The time after which some of the trip's changes are missing.
+    pub(super) unknown_since: Option<Timestamp>,
 }
 
 /// Why a trip is off sale.
@@ -97,6 +116,7 @@ impl<'a> Ledger<'a> {
         changes: &TripChanges,
         present: Option<&'a SeatMap>,
     ) -> Result<Self, PlanError> {
+        check_source(backup, present)?;
         let changes = changes.between(backup, present)?;
         let mut ledger = Self::of_backup(backup, present);
         by_command(changes).for_each(|command| ledger.follow(command));
@@ -131,7 +151,7 @@ impl<'a> Ledger<'a> {
         self.was_restored && self.disrupted_at.is_none()
     }
 
-    fn of_backup(backup: &'a SeatMap, present: Option<&'a SeatMap>) -> Self {
+    pub(super) fn of_backup(backup: &'a SeatMap, present: Option<&'a SeatMap>) -> Self {
         let records = backup.registry.records();
         let entries = records.map(|(_, record)| Entry::of_backup(backup.layout(), record));
         let waiting = backup.waitlist().iter().map(|entry| {
@@ -152,12 +172,13 @@ impl<'a> Ledger<'a> {
             position: backup.position,
             disrupted_at: None,
             was_restored: false,
+            unknown_since: None,
             timeline: Timeline::new(backup),
         }
     }
 
     /// Applies the changes of one command.
-    fn follow(&mut self, changes: &[TripChange]) {
+    pub(super) fn follow(&mut self, changes: &[TripChange]) {
         use ChangeKind::*;
         let has = |kinds: &[ChangeKind]| changes.iter().any(|one| kinds.contains(&one.change.kind));
         let by_operator = is_by_operator(changes);
@@ -176,8 +197,8 @@ impl<'a> Ledger<'a> {
         for one in changes {
             let record = one.change.hold.zip(one.change.legs);
             match (one.change.kind, record) {
-                (Opened, _) => self.redefine(one, None),
-                (Updated, _) => self.redefine(one, Some(one.change.at)),
+                (Opened | Updated, _) => self.redefine(one, ends_or_moves),
+                (TripCancelled, None) => self.timeline.cancel(one.change.at),
                 (Deleted | Archived, None) => self.delete(one.change.at),
                 // The freeze with which a restore opens a trip says nothing about its sale.
                 (kind @ (Frozen | Thawed), _) if !opens => self.sale.frozen = kind == Frozen,
@@ -215,9 +236,16 @@ impl<'a> Ledger<'a> {
         self.timeline.delete(at);
     }
 
-    fn redefine(&mut self, one: &TripChange, updated_at: Option<Timestamp>) {
+    fn redefine(&mut self, one: &TripChange, moves_records: bool) {
         let Some(new) = &one.definition else { return };
-        self.timeline.redefine(new, updated_at);
+        let at = one.change.at;
+        match one.change.kind {
+            ChangeKind::Opened if self.is_replacement => {
+                self.timeline.open(new, Some(at), self.backup)
+            }
+            ChangeKind::Opened => self.timeline.open(new, None, self.backup),
+            _ => self.timeline.update(new, at, moves_records),
+        }
         // Sales of places that the backup lacks count as later ones, even if nobody was moved.
         if self.timeline.has_other_places() {
             self.disrupted_at.get_or_insert(self.position);
@@ -235,6 +263,7 @@ impl<'a> Ledger<'a> {
     fn end_disruption(&mut self) {
         self.disrupted_at = None;
         self.was_restored = true;
+        self.timeline.forget_commands();
         for entry in self.entries.values_mut().filter(|entry| entry.state.is_live()) {
             if entry.can_move_alone() {
                 entry.is_later = false;
@@ -309,7 +338,7 @@ impl<'a> Ledger<'a> {
     }
 
     /// Follows any other change of a record.
-    fn change(&mut self, id: HoldId, legs: Legs, one: &TripChange, by_operator: bool) {
+    pub(super) fn change(&mut self, id: HoldId, legs: Legs, one: &TripChange, by_operator: bool) {
         use ChangeKind::*;
         let Some(entry) = self.entries.get_mut(&id) else { return };
         let is_disrupted = self.disrupted_at.is_some();

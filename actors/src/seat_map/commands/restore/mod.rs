@@ -3,27 +3,32 @@
 
 mod apply;
 mod changes;
+mod choices;
 mod chosen_units;
 mod claims;
 mod entry;
+mod gap;
 mod group;
 mod ledger;
 mod notes;
+mod origins;
 mod plan;
 mod planner;
 mod rearrange;
 mod report;
+mod reversal;
 mod room;
 mod run;
 mod seater;
 mod seating;
 mod settings;
+mod timeline;
 
 pub(super) use apply::{apply, check_allowed, opened};
 pub use changes::TripChanges;
+pub use choices::Choices;
 pub use ledger::{Ledger, RevokedPart};
 pub use plan::RestorePlan;
-pub use planner::Choices;
 pub use report::{ItemAction, ItemKind, PlanError, PlanItem, PlanNote};
 pub use run::RestoreRun;
 pub use seater::Prefer;

@@ -1,6 +1,6 @@
 //! Decides which effects of a restore on the whole trip need the operator's consent.
 //!
-//! After the commands that it undoes, the notes list, in this order:
+//! After the commands that it undoes and what it cannot know, the notes list, in this order:
 //!
 //! 1. the channels and classes that the trip has now and the backup lacks;
 //! 2. the channels whose places later sales have taken;
@@ -15,7 +15,9 @@ use std::collections::BTreeSet;
 
 use proto::ids::Legs;
 
+use super::choices::Choices;
 use super::ledger::Ledger;
+use super::plan::RestorePlan;
 use super::report::{ItemAction, ItemKind, PlanItem, PlanNote};
 use crate::seat_map::model::Record;
 use crate::seat_map::state::SeatMap;
@@ -24,9 +26,59 @@ use crate::seat_map::state::classes::ClassState;
 
 const RESUMED: &str = "the deleted trip was frozen or closed, but the reopened one stays on sale";
 const REBOOKED: &str = "a later booking has the same buyer and reference; cancel one afterwards";
+const GAP: &str = "sales, cancellations and updates are unknown since the trip's state";
+const EARLIER_HISTORY: &str = "the backup is from before a restore or recovery of the cluster; the \
+                               commands that it lost are unknown, and so is whether this is the \
+                               same cluster";
+const OLD_VERSION: &str = "the backup is from before cluster version 6; a retry of a partial \
+                           cancel or transfer from that time can run again";
+const FROZEN: &str = "the trip stays frozen; check its bookings before `seatgrid sale thaw`";
+const UNCERTAIN: &str = "it is unknown whether its bundle was cancelled; check the other parts";
 
 /// `restored` is the result of the plan's trial.
-pub(super) fn all(ledger: &Ledger<'_>, restored: &SeatMap) -> Vec<PlanNote> {
+pub(super) fn all(
+    plan: &RestorePlan,
+    ledger: &Ledger<'_>,
+    choices: &Choices,
+    restored: &SeatMap,
+) -> Vec<PlanNote> {
+    let mut notes = Vec::new();
+    // A mistake that was corrected by hand can leave nothing to undo.
+    if !plan.is_empty() {
+        notes.extend(ledger.timeline.notes());
+    }
+    let loss = |text: &str| PlanNote { at: None, text: text.to_owned(), is_loss: true };
+    if ledger.unknown_since.is_some() {
+        notes.push(PlanNote { at: ledger.unknown_since, ..loss(GAP) });
+    }
+    if choices.is_earlier_history {
+        notes.push(loss(EARLIER_HISTORY));
+    }
+    if choices.is_before_version_6 && !plan.returning.is_empty() {
+        notes.push(loss(OLD_VERSION));
+    }
+    if plan.leaves_frozen {
+        notes.push(PlanNote { is_loss: false, ..loss(FROZEN) });
+    }
+    notes.extend(losses(ledger, restored).iter().map(|text| loss(text)));
+    notes
+}
+
+/// Marks the returning parts whose bundles may have been cancelled without a trace in the feed.
+pub(super) fn mark_uncertain(items: &mut [PlanItem], ledger: &Ledger<'_>, choices: &Choices) {
+    let mut uncertain = choices.uncertain_bundles.clone();
+    if choices.is_before_version_6 {
+        uncertain.extend(ledger.revoked_parts().map(|part| part.id));
+    }
+    for item in items {
+        if item.action == ItemAction::Returns && uncertain.contains(&item.id) {
+            item.is_loss = true;
+            item.reason = UNCERTAIN;
+        }
+    }
+}
+
+fn losses(ledger: &Ledger<'_>, restored: &SeatMap) -> Vec<String> {
     let records = restored.registry.records().map(|(_, record)| record);
     let is_later = |record: &&Record| ledger.entries.get(&record.id).is_none_or(|it| it.is_later);
     let later = Vec::from_iter(records.filter(is_later));
@@ -50,8 +102,7 @@ pub(super) fn all(ledger: &Ledger<'_>, restored: &SeatMap) -> Vec<PlanNote> {
     if was_off_sale && is_on_sale {
         losses.push(RESUMED.to_owned());
     }
-    let losses = losses.into_iter().map(|text| PlanNote { at: None, text, is_loss: true });
-    ledger.timeline.notes().chain(losses).collect()
+    losses
 }
 
 /// Marks the returning bookings that were probably booked again by hand after the mistake.

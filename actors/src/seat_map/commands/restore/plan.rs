@@ -21,6 +21,10 @@ pub struct RestorePlan {
     pub items: Vec<PlanItem>,
     /// How many records of the backup are live and in place. They are not listed.
     pub kept: usize,
+    /// The zones that have sales or waiting parties, and no counterpart in the backup.
+    pub unmapped_zones: Vec<String>,
+    /// Whether the trip stays frozen afterwards, because some of its past is unknown.
+    pub leaves_frozen: bool,
     /// The first step, if the trip is missing.
     pub(super) opening: Option<RestoreAction>,
     /// The trip's id, if the command that opened it derived its own from that.

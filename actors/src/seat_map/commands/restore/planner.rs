@@ -3,27 +3,28 @@
 //! 1. A trip that is cancelled, or would be archived at once, is refused.
 //! 2. Live records ask for places (`claims.rs`). Parts of cancelled bundles end instead.
 //! 3. Each ended record asks for its places too, unless [`verdict`] rules its return out.
-//! 4. All of them are seated in the layout of the backup (`seating.rs`).
+//! 4. Their zones and stops go back through the updates (`reversal.rs`), and all are seated in the
+//!    layout of the backup (`seating.rs`).
 //! 5. The steps are tried on a copy, which shows the effects on the waitlist and the whole trip.
 //!
 //! # Example
 //! When the trip was deleted, Ann had booked 1A, Bob held 2A, and Carl had cancelled 3A. Ann
 //! returns to 1A. Bob's hold is listed as lost, but needs no consent. Carl stays cancelled.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use proto::ids::{HoldId, Timestamp, TripId};
+use proto::ids::{Timestamp, TripId};
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::claims::{Bases, Chosen, is_later, live_groups};
+use super::choices::Choices;
+use super::claims::{Chosen, is_later, live_groups};
 use super::entry::{Entry, State};
 use super::group::{Conflict, Group, Presence, Seated, Segment};
 use super::ledger::{Ledger, Sale};
 use super::plan::{BUNDLE_CANCELLED, RestorePlan};
-use super::rearrange::{redefinition, unmoved};
+use super::rearrange::unmoved;
 use super::report::{ItemAction, ItemKind, NamedPlaces, PlanError, PlanItem};
-use super::seater::Prefer;
+use super::reversal::{Bases, Reversal, zones_of};
 use super::seating::seat_all;
 use super::settings::{Settings, ride_times};
 use super::{notes, run};
@@ -31,7 +32,7 @@ use crate::seat_map::commands::update::redefinition::Redefinition;
 use crate::seat_map::encoding::open::Layouts;
 use crate::seat_map::encoding::restore::{put_claim, put_rearrangement};
 use crate::seat_map::model::{
-    Claim, Class, Rearrangement, Record, RestoreAction, Seating, Source, derived_id,
+    Claim, Class, Rearrangement, Record, RestoreAction, Seating, Source, WaitlistEntry, derived_id,
 };
 use crate::seat_map::state::SeatMap;
 
@@ -39,19 +40,11 @@ const UNPAID: &str = "an unconfirmed hold does not return";
 const NEW_PART: &str = "it is a part of a bundle that was sold after the backup";
 const UNTRACEABLE: &str = "its seats cannot be traced through the updates";
 const RETIMED: &str = "it was sold for other times than the backup has";
+const OTHER_ZONE: &str = "its seats are in another zone than it was sold in";
+const OTHER_WISH: &str = "it waits for another zone than it asked for";
 const ID_REUSED: &str = "its id was used for another hold";
 const NEW_PARTY: &str = "it joined the waitlist after the backup";
 const CANNOT_WAIT: &str = "the restored trip cannot serve it, or its waitlist is full";
-
-/// The operator's decisions, and what other trips say.
-#[derive(Clone, Debug, Default)]
-#[non_exhaustive]
-pub struct Choices {
-    /// Who keeps a contested place.
-    pub prefer: Prefer,
-    /// The [parts](Ledger::revoked_parts) whose bundles were cancelled. They end, or stay ended.
-    pub cancelled_bundles: BTreeSet<HoldId>,
-}
 
 impl RestorePlan {
     /// Plans the restore of `trip`, and tries its steps on a copy.
@@ -64,15 +57,13 @@ impl RestorePlan {
         check_restorable(ledger, now)?;
         let backup = ledger.backup;
         let mut plan = Self::without_items(trip, ledger);
-        let source = &plan.rearrangement.source;
-        let new = redefinition(ledger.present.unwrap_or(backup), source)?;
-        let mut bases = Bases::new();
-        for basis in BTreeSet::from_iter(ledger.entries.values().filter_map(|entry| entry.basis)) {
-            bases.insert(basis, redefinition(&ledger.timeline.get(basis).to_map(backup), source)?);
-        }
+        plan.leaves_frozen = ledger.unknown_since.is_some() || choices.is_earlier_history;
+        let reversal = Reversal::new(ledger, &plan.rearrangement.source, &choices.zone_mapping)?;
+        plan.rearrangement.mapping = reversal.for_step(&plan.rearrangement.source)?;
+        let Reversal { present: new, bases, .. } = &reversal;
 
         let mut groups = Vec::new();
-        for group in live_groups(ledger, &bases, &new) {
+        for group in live_groups(ledger, bases, new) {
             let id = group.segments[0].claim.id;
             // An earlier run has brought it back, after the cancellation of its bundle missed it.
             if choices.cancelled_bundles.contains(&id) {
@@ -83,10 +74,11 @@ impl RestorePlan {
                 groups.push(group);
             }
         }
-        groups.extend(plan.sort_ended(ledger, &bases, choices));
-        let seated = seat_all(backup, &new, &groups, choices.prefer);
+        groups.extend(plan.sort_ended(ledger, bases, choices));
+        plan.unmapped_zones = reversal.unmapped_zones(&groups)?;
+        let seated = seat_all(backup, new, &groups, choices.prefer);
         for (group, to) in groups.iter().zip(&seated) {
-            plan.add(ledger, &new, group, to);
+            plan.add(ledger, new, group, to);
         }
 
         let revoked = ledger.waiting.values().filter(|party| party.is_revoked);
@@ -95,7 +87,8 @@ impl RestorePlan {
         let restored = run::try_out(&plan, ledger, now)?;
         plan.add_waitlist(ledger, &restored);
         notes::mark_rebooked(&mut plan.items);
-        plan.notes = notes::all(ledger, &restored);
+        notes::mark_uncertain(&mut plan.items, ledger, choices);
+        plan.notes = notes::all(&plan, ledger, choices, &restored);
         plan.items.sort_by_key(|it| (!it.is_loss, !it.is_conflict, it.action, it.id));
         plan.set_id();
         Ok(plan)
@@ -126,6 +119,8 @@ impl RestorePlan {
             notes: Vec::new(),
             items: Vec::new(),
             kept: 0,
+            unmapped_zones: Vec::new(),
+            leaves_frozen: false,
             opening,
             opened_as: if has_derived_id { Some(trip.clone()) } else { None },
             rearrangement: Rearrangement {
@@ -134,6 +129,7 @@ impl RestorePlan {
                 classes: backup.class_specs(),
                 moves: Vec::new(),
                 ends: Vec::new(),
+                mapping: None,
             },
             returning: Vec::new(),
             rejoining: Vec::new(),
@@ -196,7 +192,8 @@ impl RestorePlan {
 
             // Most bookings of the backup are in place, and listing them would hide the others.
             let is_in_backup = ledger.entries.get(&claim.id).is_some_and(|entry| !entry.is_new);
-            let is_in_place = action == ItemAction::Stays && to.conflict.is_none();
+            let changes_zone = seating.is_some_and(|to| gets_other_zone(group.basis, claim, to));
+            let is_in_place = action == ItemAction::Stays && to.conflict.is_none() && !changes_zone;
             if is_in_backup && is_in_place {
                 self.kept += 1;
                 continue;
@@ -211,13 +208,20 @@ impl RestorePlan {
             let loses_places =
                 seating.is_none_or(|to| to.places.count() < claim.seating.places.count());
             let loses_unit = to.conflict == Some(Conflict::LostUnit);
+            let reason = if is_retimed {
+                RETIMED
+            } else if changes_zone {
+                OTHER_ZONE
+            } else {
+                to.conflict.map_or("", Conflict::reason)
+            };
             self.items.push(PlanItem {
                 is_later: group.is_later,
                 is_conflict: to.conflict.is_some(),
-                is_loss: is_retimed || loses_unit || loses_places,
+                is_loss: is_retimed || changes_zone || loses_unit || loses_places,
                 from,
                 to: seating.map(|to| names(&new.open.layout, &to.places)).unwrap_or_default(),
-                reason: if is_retimed { RETIMED } else { to.conflict.map_or("", Conflict::reason) },
+                reason,
                 ..PlanItem::new(claim, ItemKind::of(claim, group.is_unpaid()), action)
             });
         }
@@ -236,8 +240,13 @@ impl RestorePlan {
 
     /// Lists the parties that leave or rejoin the waitlist in the trial.
     fn add_waitlist(&mut self, ledger: &Ledger<'_>, restored: &SeatMap) {
+        let zone = |entry: &WaitlistEntry| entry.join.request.zone.as_ref().map(|it| it.number());
         for (&id, party) in &ledger.waiting {
             let (action, reason) = match (party.is_revoked, restored.waitlist_entry(id)) {
+                // The mapping for a merged zone suits only some of its parties.
+                (false, Some((_, now))) if party.entry.is_some_and(|it| zone(it) != zone(now)) => {
+                    (ItemAction::Stays, OTHER_WISH)
+                }
                 (false, Some(_)) => continue,
                 (false, None) => (ItemAction::Ends, CANNOT_WAIT),
                 (true, Some(_)) => (ItemAction::Returns, ""),
@@ -245,7 +254,9 @@ impl RestorePlan {
                 (true, None) => (ItemAction::Lost, CANNOT_WAIT),
             };
             let item = PlanItem::without_places(id, &party.buyer, ItemKind::Waitlist, action);
-            self.items.push(PlanItem { reference: party.reference.clone(), reason, ..item });
+            let is_loss = action != ItemAction::Returns;
+            let reference = party.reference.clone();
+            self.items.push(PlanItem { reference, is_loss, reason, ..item });
         }
     }
 
@@ -317,6 +328,15 @@ fn verdict(ledger: &Ledger<'_>, first: &Entry, choices: &Choices) -> Verdict {
         Some(chosen) => Verdict::Asks(chosen),
         None => Verdict::StaysEnded(ItemAction::Lost, UNTRACEABLE),
     }
+}
+
+/// Whether a seat is outside the zones that those of the claim lead back to. An owner can keep
+/// such a seat in an edited hall, or if there is no other.
+fn gets_other_zone(basis: &Redefinition, claim: &Claim, to: &Seating) -> bool {
+    let layouts = basis.layouts();
+    let sold = Vec::from_iter(zones_of(layouts.old, claim).into_iter().map(|it| layouts.zone(it)));
+    let is_outside = |&seat| !sold.contains(&Some(layouts.new.zone_of(seat)));
+    !claim.is_block && to.places.seats().iter().any(is_outside)
 }
 
 /// Whether the restore gives a hold or booking other planned times than its buyer has agreed to.

@@ -15,6 +15,7 @@ use std::sync::Arc;
 
 use proto::ids::{HoldId, Legs};
 
+use super::origins::same_kind;
 use super::room::{is_free, occupy, outdated};
 use crate::seat_map::commands::parts::pins;
 use crate::seat_map::commands::reseat::placement::{Movement, Placed, Placement};
@@ -22,8 +23,8 @@ use crate::seat_map::commands::update;
 use crate::seat_map::commands::update::plan::UpdatePlan;
 use crate::seat_map::commands::update::redefinition::Redefinition;
 use crate::seat_map::model::{
-    Cause, Channel, Class, LayoutMatch, Places, Rearrangement, Receipt, Record, Refusal, SeatMatch,
-    Seating, Source, Update,
+    Cause, Channel, Class, LayoutMatch, Open, Places, Rearrangement, Receipt, Record, Refusal,
+    Renaming, SeatMatch, Seating, Source, TripDetails, TripPolicy, Update,
 };
 use crate::seat_map::state::revisions::map_legs;
 use crate::seat_map::state::{ApplyContext, SeatMap, classes};
@@ -36,7 +37,7 @@ pub(super) fn apply(
     if !classes::are_valid(&all.classes, &all.source.open) {
         return Err(Cause::RestoreMalformed(()).into());
     }
-    let new = redefinition(map, &all.source)?;
+    let new = redefinition(map, &all.source, all.mapping.as_ref())?;
     let placements = place_all(map, &new, all)?;
     check_segments(map, &placements)?;
     if let Some(status) = &mut map.restore {
@@ -64,22 +65,56 @@ pub(super) fn apply(
     Ok(update::execute(map, ctx, plan))
 }
 
-/// Relates the trip's stops, zones and seats to those of the backup, as an update would.
-pub(super) fn redefinition(map: &SeatMap, source: &Source) -> Result<Redefinition, Refusal> {
-    let Source { open, policy, details, .. } = source;
-    let [old_names, names] = [&map.open, open].map(|it| it.stops.iter().map(|stop| &stop.name));
-    let update = Update {
-        title: Some(open.title.clone()),
-        stops: Some(open.stops.clone()),
+/// Relates the trip's stops, zones and seats to those of the backup. The steps of cluster version 6
+/// have no mapping, and are matched as an update would be.
+pub(super) fn redefinition(
+    map: &SeatMap,
+    source: &Source,
+    mapping: Option<&Renaming>,
+) -> Result<Redefinition, Refusal> {
+    let mut update = update_to(&map.open, &source.open, source.policy, &source.details);
+    if let Some(mapping) = mapping {
+        if !is_valid(mapping, &map.open, &source.open) {
+            return Err(Cause::RestoreMalformed(()).into());
+        }
+        // As in a swap, a mapping says where the owners of seats belong.
+        update.zone_mapping.clone_from(&mapping.zones);
+    }
+    Redefinition::with_mapping(map, &update, mapping)
+}
+
+/// The update that replaces all of the definition `old`.
+pub(super) fn update_to(
+    old: &Open,
+    new: &Open,
+    policy: TripPolicy,
+    details: &TripDetails,
+) -> Update {
+    let [old_names, names] = [old, new].map(|it| it.stops.iter().map(|stop| &stop.name));
+    Update {
+        title: Some(new.title.clone()),
+        stops: Some(new.stops.clone()),
         // With the same names, other ids or times must not move anybody to another stop.
         rename_stops: old_names.eq(names),
         stop_details: details.stops.clone(),
-        rules: Some((open.rules.clone(), *policy)),
-        layout: Some(Arc::clone(&open.layout)),
+        rules: Some((new.rules.clone(), policy)),
+        layout: Some(Arc::clone(&new.layout)),
         source: Some(policy.source),
         ..Update::default()
-    };
-    Redefinition::new(map, &update)
+    }
+}
+
+/// Whether the mapping leads from stops and zones of `old` to such of `new`.
+fn is_valid(mapping: &Renaming, old: &Open, new: &Open) -> bool {
+    let kept = Vec::from_iter(mapping.stops.iter().flatten());
+    let covers_stops = mapping.stops.len() == old.stops.len();
+    let stops_exist = kept.iter().all(|&&index| usize::from(index) < new.stops.len());
+    let stops_differ = BTreeSet::from_iter(&kept).len() == kept.len();
+    let zones_exist = mapping.zones.iter().all(|(from, to)| {
+        let is_removed = to.is_empty() && old.layout.find_zone(from).is_some();
+        is_removed || same_kind(&old.layout, from, &new.layout, to).is_some()
+    });
+    covers_stops && stops_exist && stops_differ && zones_exist
 }
 
 /// Where a record is in the new numbering if nothing moves it. Feed readers follow its names.

@@ -174,6 +174,19 @@ pub enum PlanError {
     TooManyMoves(usize),
     /// A trial of the steps was refused.
     Refused(Refusal),
+    /// The backup was made while a restore of the trip was unfinished.
+    HalfRestored,
+    /// A restore is unfinished, and began from an earlier backup than this one.
+    LaterThanUnfinished,
+    /// A sale or waiting party is in a zone that an update has merged. It needs a mapping.
+    MergedZone {
+        /// The zone after the update.
+        zone: String,
+        /// The zones of the backup that it replaced.
+        origins: Vec<String>,
+    },
+    /// An entry of the operator's zone mapping is wrong, for this reason.
+    InvalidMapping(String),
 }
 
 impl fmt::Display for PlanError {
@@ -186,6 +199,16 @@ impl fmt::Display for PlanError {
             Self::DueForArchiving => f.write_str("the trip is over and would be archived at once"),
             Self::TooManyMoves(count) => write!(f, "{count} bookings cannot move in one command"),
             Self::Refused(refusal) => refusal.fmt(f),
+            Self::HalfRestored => f.write_str("the backup has the trip only half restored"),
+            Self::LaterThanUnfinished => {
+                f.write_str("its unfinished restore began from an earlier backup")
+            }
+            Self::MergedZone { zone, origins } => write!(
+                f,
+                "an update merged {} into {zone}, which has later sales or waiting parties",
+                origins.join(" and ")
+            ),
+            Self::InvalidMapping(why) => write!(f, "cannot map {why}"),
         }
     }
 }

@@ -4,7 +4,7 @@
 //! 1. `Rearrange` sets the definition, and moves or ends live records. It cannot be divided.
 //! 2. Each `Return` brings back a batch of bookings, every one with all its segments.
 //! 3. Each `Rejoin` brings back a batch of waiting parties.
-//! 4. `Finish` resumes the sale.
+//! 4. `Finish` resumes the sale, unless the plan leaves the trip frozen.
 //!
 //! # Example
 //! Ann is to return to 1A, which Bob has bought since. `Rearrange` moves Bob to 1B, so that the
@@ -64,7 +64,7 @@ impl RestoreRun {
             .into_iter()
             .chain(returns)
             .chain(rejoins.map(RestoreAction::Rejoin))
-            .chain([RestoreAction::Finish { thaw: true }]);
+            .chain([RestoreAction::Finish { thaw: !plan.leaves_frozen }]);
         let steps = (1..).zip(actions).map(|(number, action)| self.command(number, action));
         opening.into_iter().chain(steps).collect()
     }
@@ -76,7 +76,7 @@ impl RestoreRun {
         let mut step = Rearrangement { moves: Vec::new(), ends, ..plan.rearrangement.clone() };
         // A repeated command must still find its consent.
         step.source.plan_id = present.restore_status().map_or(0, |status| status.plan_id);
-        let finish = self.command(2, RestoreAction::Finish { thaw: true });
+        let finish = self.command(2, RestoreAction::Finish { thaw: !plan.leaves_frozen });
         [self.begin(present), self.command(1, RestoreAction::Rearrange(step)), finish]
     }
 

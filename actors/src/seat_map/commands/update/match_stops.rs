@@ -72,7 +72,7 @@ impl Visit {
 }
 
 /// The new index of each old stop.
-pub(super) fn by_identity(old: Route<'_>, new: Route<'_>) -> Vec<Option<u16>> {
+pub(crate) fn by_identity(old: Route<'_>, new: Route<'_>) -> Vec<Option<u16>> {
     let mut numbers = BTreeMap::new();
     let mut old = visits(old, &mut numbers);
     let new = visits(new, &mut numbers);

@@ -5,7 +5,7 @@ mod apply;
 mod carry_classes;
 mod effects;
 mod match_seats;
-mod match_stops;
+pub(super) mod match_stops;
 mod match_zones;
 pub(super) mod plan;
 mod plan_id;

@@ -16,8 +16,8 @@ use super::{match_seats, match_stops, match_zones};
 use crate::seat_map::model::bounds::{check_update_details, unknown_zone};
 use crate::seat_map::model::limits::MAX_REVISIONS;
 use crate::seat_map::model::{
-    Layout, LayoutMatch, Open, Refusal, Replaced, Route, SeatMatch, StopDetails, TripDetails,
-    TripPolicy, Update, ZoneKind, ZoneMapping, gate, stored_wording,
+    Layout, LayoutMatch, Open, Refusal, Renaming, Replaced, Route, SeatMatch, StopDetails,
+    TripDetails, TripPolicy, Update, ZoneKind, ZoneMapping, gate, stored_wording,
 };
 use crate::seat_map::state::SeatMap;
 
@@ -34,6 +34,15 @@ pub(crate) struct Redefinition {
 
 impl Redefinition {
     pub(crate) fn new(map: &SeatMap, update: &Update) -> Result<Self, Refusal> {
+        Self::with_mapping(map, update, None)
+    }
+
+    /// A `given` mapping replaces the matching of stops and zones. The caller has checked it.
+    pub(crate) fn with_mapping(
+        map: &SeatMap,
+        update: &Update,
+        given: Option<&Renaming>,
+    ) -> Result<Self, Refusal> {
         check_update_details(update)?;
         let old = &map.open;
         let (rules, policy) = update.rules_after(&old.rules, map.policy);
@@ -46,15 +55,20 @@ impl Redefinition {
         });
         open.check().and(policy.check()).map_err(stored_wording::invalid_new_trip)?;
 
-        let stops = match_all_stops(map, update)?;
+        let stops = match given {
+            Some(given) => given.stops.clone(),
+            None => match_all_stops(map, update)?,
+        };
         let has_other_layout = update.layout.is_some() && old.layout != open.layout;
         let seats = if has_other_layout && map.has(gate::SEAT_IDENTITY) {
             match_seats::find(map, &open, policy, update)
         } else {
             SeatMatch::default()
         };
-        // A mapping can merge zones even if the layout is the same.
-        let zones = if update.layout.is_some() && map.has(gate::UPDATE_PLANS) {
+        let zones = if let Some(given) = given {
+            given.zones.clone()
+        } else if update.layout.is_some() && map.has(gate::UPDATE_PLANS) {
+            // A mapping can merge zones even if the layout is the same.
             match_zones::renamed(&old.layout, &open.layout, &update.zone_mapping, &seats)?
         } else {
             ZoneMapping::new()
@@ -81,6 +95,10 @@ impl Redefinition {
             reuses_seat_names,
         };
         Ok(Self { open, policy, details, replaced, seats, is_revision })
+    }
+
+    pub(crate) fn mapping(&self) -> Renaming {
+        Renaming { stops: self.replaced.stops.clone(), zones: self.replaced.zones.clone() }
     }
 
     pub(crate) fn layouts(&self) -> LayoutMatch<'_> {

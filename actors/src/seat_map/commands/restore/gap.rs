@@ -1,0 +1,93 @@
+//! Decides what has become of a backup's bookings if some of the trip's changes are missing.
+//!
+//! 1. The changes up to the gap are followed as usual.
+//! 2. After it, seat numbers have no known meaning. Only what buyers ended or transferred counts.
+//! 3. What is live now stays live. Whatever else was live before the gap is to return.
+//!
+//! The plan then needs consent, and leaves the trip frozen.
+//!
+//! # Example
+//! The backup has Ann on 1A and Carl on 2A. The feed has lost Carl's cancellation and the deletion
+//! of the trip. Both bookings return, and the operator cancels Carl's before the sale resumes.
+
+use super::changes::TripChanges;
+use super::entry::State;
+use super::ledger::{Ledger, Waiting, by_command, check_source, is_by_operator};
+use super::report::PlanError;
+use super::settings::Settings;
+use crate::seat_map::model::{ChangeKind, Claim, Seating, TripChange};
+use crate::seat_map::state::SeatMap;
+
+impl<'a> Ledger<'a> {
+    /// Like [`Ledger::new`], for changes that do not lead from `backup` to `present`.
+    pub fn across_gap(
+        backup: &'a SeatMap,
+        changes: &TripChanges,
+        present: Option<&'a SeatMap>,
+    ) -> Result<Self, PlanError> {
+        check_source(backup, present)?;
+        let (before, after) = changes.around_gap(backup, present);
+        let mut ledger = Self::of_backup(backup, present);
+        by_command(before).for_each(|command| ledger.follow(command));
+        let since = before.last().map_or(backup.clock, |last| last.change.at);
+        ledger.unknown_since = Some(since);
+        for command in by_command(after).filter(|command| !is_by_operator(command)) {
+            command.iter().for_each(|one| ledger.follow_buyer(one));
+        }
+
+        for entry in ledger.entries.values_mut().filter(|entry| entry.state.is_live()) {
+            let is_missing =
+                present.is_none_or(|map| map.registry.live_slot(entry.claim.id).is_none());
+            if is_missing {
+                entry.revoke_at(since);
+            }
+        }
+        ledger.waiting.values_mut().for_each(|party| party.is_revoked = true);
+        match present {
+            Some(present) => ledger.adopt(present),
+            // The restored trip is frozen in any case, and a closed sale stays closed.
+            None => ledger.deleted_sale.closed |= backup.closed,
+        }
+        Ok(ledger)
+    }
+
+    fn follow_buyer(&mut self, one: &TripChange) {
+        use ChangeKind::*;
+        let Some(id) = one.change.hold else { return };
+        match one.change.kind {
+            Cancelled | Unblocked | Transferred | Confirmed => {
+                // The legs of the change may be those of an unknown route.
+                let Some(entry) = self.entries.get(&id) else { return };
+                let legs = entry.moved_to.map_or(entry.claim.seating.legs, |(legs, _)| legs);
+                self.change(id, legs, one, false);
+            }
+            WaitlistOffered | WaitlistLeft | WaitlistDropped => _ = self.waiting.remove(&id),
+            _ => {}
+        }
+    }
+
+    /// Takes the definition, the live records and the waitlist as they are now.
+    fn adopt(&mut self, present: &'a SeatMap) {
+        self.timeline.jump_to(Settings::of(present), self.backup);
+        let is_swapped = present.open.names_id() != self.backup.open.names_id();
+        for (_, record) in present.registry.records() {
+            // The party has had its offer.
+            self.waiting.remove(&record.id);
+            let Some(entry) = self.entries.get_mut(&record.id) else { continue };
+            entry.state = if record.state.can_expire() { State::Held } else { State::Booked };
+            // Without a swap, other seats are its buyer's choice, or that of an earlier restore.
+            if !is_swapped {
+                entry.claim.seating = Seating::of(record);
+                entry.claim.options.split = Claim::of(record).options.split;
+                entry.basis = Some(self.timeline.basis());
+            }
+        }
+        for party in present.waitlist() {
+            let join = &party.join;
+            let entry = self.waiting.get(&join.hold).and_then(|known| known.entry);
+            let buyer = join.request.buyer.clone();
+            let reference = join.options.reference.clone();
+            self.waiting.insert(join.hold, Waiting { entry, buyer, reference, is_revoked: false });
+        }
+    }
+}
