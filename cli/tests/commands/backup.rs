@@ -12,6 +12,7 @@ mod moves;
 mod prune;
 mod restored;
 mod trip_restore;
+mod trip_restore_limits;
 mod undo_under_load;
 
 use std::fs;

@@ -7,6 +7,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use actors::entry::EntryReader;
+use actors::feed::{Cursor, export_changes};
 use actors::machine::ShardMachine;
 use actors::seat_map::SeatMap;
 use actors::seat_map::restore::TripImport;
@@ -37,6 +38,9 @@ const AUDIT_POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// How long to wait for the reason after the actor has stopped.
 const FAILURE_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The changes of all trips that one read of the feed returns.
+const FEED_BATCH: usize = 10_000;
 
 fn failed(shard: u32, why: impl Display) -> RestoreError {
     RestoreError::Shard { shard, why: why.to_string() }
@@ -223,6 +227,33 @@ impl Replay<'_> {
     #[doc(hidden)]
     pub async fn feed_end(&self) -> Result<u64, RestoreError> {
         Ok(self.handle.feed_info().await.map_err(|why| self.unreadable(why))?.end_offset)
+    }
+
+    /// The trip's changes from `offset` to the end of the feed, as far as they are retained.
+    ///
+    /// # Errors
+    /// When the feed cannot be read.
+    #[doc(hidden)]
+    pub async fn trip_changes(&self, trip: &TripId, offset: u64) -> Result<Vec<u8>, RestoreError> {
+        let feed = self.handle.feed_info().await.map_err(|why| self.unreadable(why))?;
+        let mut offset = offset.max(feed.first_offset);
+        let mut own = Vec::new();
+        while offset < feed.end_offset {
+            let batch = self.handle.read_feed(Cursor::Offset(offset), FEED_BATCH).await;
+            let batch = batch.map_err(|why| failed(self.shard, format!("its feed: {why:?}")))?;
+            own.extend(batch.changes.into_iter().filter(|change| change.trip == *trip));
+            offset = batch.next_offset;
+        }
+        Ok(export_changes(own))
+    }
+
+    /// Whether the shard has reached the cluster version of trip restores.
+    ///
+    /// # Errors
+    /// When the actor has stopped.
+    #[doc(hidden)]
+    pub async fn can_restore_trips(&self) -> Result<bool, RestoreError> {
+        self.handle.can_restore_trips().await.map_err(|why| self.unreadable(why))
     }
 
     fn unreadable(&self, why: ReadFailure) -> RestoreError {

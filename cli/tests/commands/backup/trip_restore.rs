@@ -10,22 +10,22 @@ use testkit::blocking::until;
 
 use super::Site;
 
-const MINIBUS: &str = "samples/layouts/minibus.txt";
-const COACH: &str = "samples/layouts/coach-50.json";
+pub(super) const MINIBUS: &str = "samples/layouts/minibus.txt";
+pub(super) const COACH: &str = "samples/layouts/coach-50.json";
 
 impl Site {
-    fn booking(&self, trip: &str, seats: &str) -> String {
+    pub(super) fn booking(&self, trip: &str, seats: &str) -> String {
         self.book(trip, seats)["hold"].as_str().unwrap().to_owned()
     }
 
     /// The seats of a confirmed booking.
-    fn seats_of(&self, trip: &str, hold: &str) -> Value {
+    pub(super) fn seats_of(&self, trip: &str, hold: &str) -> Value {
         let hold = self.run(&format!("lookup {trip} {hold}"));
         assert_eq!(hold["state"], "confirmed", "{hold}");
         hold["seats"].clone()
     }
 
-    fn warns_of_restore(&self) -> bool {
+    pub(super) fn warns_of_restore(&self) -> bool {
         let report = self.scratch.command("cluster health").output().unwrap().stdout;
         String::from_utf8(report).unwrap().contains("trip a is off sale, because its restore")
     }
@@ -45,7 +45,7 @@ impl Site {
     }
 }
 
-fn action<'a>(plan: &'a Value, hold: &str) -> &'a Value {
+pub(super) fn action<'a>(plan: &'a Value, hold: &str) -> &'a Value {
     let mut items = plan["items"].as_array().unwrap().iter();
     &items.find(|item| item["hold"] == hold).unwrap_or_else(|| panic!("{hold}: {plan}"))["action"]
 }
@@ -263,7 +263,10 @@ fn a_restore_that_cannot_be_safe_is_refused() {
     let restored = Site::new("old", &[1]);
     restored.restore(1, &copy);
     let _node = restored.start(1);
-    restored.refuse(&restore, 4, "the backup is of history 0");
+    restored.refuse(&restore, 4, "need --force");
+    let later = restored.location("later");
+    restored.run(&format!("backup create {later}"));
+    twin.refuse(&format!("trip restore load-1 --from {later}"), 4, "but the cluster is in 0");
 
     let older = Site::new("old", &[1]);
     let _node = older.scratch.start("node --id 1 --reserve-mib 0 --max-cluster-version 5");
@@ -279,7 +282,13 @@ fn without_the_feed_later_cancellations_are_unknown() {
     std::fs::write(config, text).unwrap();
     let _node = site.start(1);
     site.run(&format!("trip open a --layout {COACH}"));
+    let booking = site.booking("a", "1A");
     site.run("backup create copy");
-    site.run("trip delete a");
-    site.refuse("trip restore a --from copy", 4, "the change feed no longer reaches back");
+    site.run("trip delete a --force");
+    let refusal = site.refuse("trip restore a --from copy", 4, "need --force");
+    assert!(refusal.contains("--archive"), "{refusal}");
+    let plan = site.run("trip restore a --from copy --force");
+    assert!(plan["notes"].to_string().contains("cancellations and updates are unknown"), "{plan}");
+    assert_eq!(site.seats_of("a", &booking), json!(["1A"]));
+    assert_eq!(site.run("trip show a")["sale"], "frozen");
 }

@@ -1,21 +1,25 @@
 //! The trip in the running cluster: reads it and its changes, plans against them, and sends steps.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::num::NonZeroU64;
 use std::time::Duration;
 
-use actors::seat_map::codec::{DecodeError, Layouts, encode_command};
-use actors::seat_map::restore::{Choices, Ledger, PlanError, RestorePlan, TripChanges, TripImport};
-use actors::seat_map::{Command, SeatMap};
+use actors::seat_map::codec::{Layouts, encode_command};
+use actors::seat_map::restore::{
+    Choices, Ledger, PlanError, RestorePlan, RestoreRun, TripChanges, TripImport,
+};
+use actors::seat_map::{ClusterVersion, Command, SeatMap};
 use bytes::Bytes;
-use client_sdk::ids::{HoldId, Timestamp, TripId};
+use client_sdk::ids::{Timestamp, TripId};
 use client_sdk::pb::Code;
 use client_sdk::{Client, Error, FeedStart, TripView};
 
 use super::Args;
-use super::source::Source;
+use super::source::{Source, undecodable};
+use crate::base::escape;
 use crate::base::failure::{Exit, Failure};
 use crate::operator::backup::errors::BackupError;
-use crate::operator::backup::{now_ms, time_text};
+use crate::operator::backup::now_ms;
 
 /// Times that the trip is read while updates or deletions keep overtaking the read.
 const ATTEMPTS: usize = 5;
@@ -28,12 +32,33 @@ pub(super) struct LiveTrip<'a> {
     id: &'a TripId,
     /// The changes read so far, and the feed offset after them.
     changes: TripChanges,
-    offset: Option<u64>,
+    offset: u64,
+    /// Whether the feed may lack some of the trip's changes.
+    may_have_gap: bool,
+    layouts: Layouts,
 }
 
 impl<'a> LiveTrip<'a> {
     pub(super) fn new(client: &'a Client, id: &'a TripId) -> Self {
-        Self { client, id, changes: TripChanges::default(), offset: None }
+        Self {
+            client,
+            id,
+            changes: TripChanges::default(),
+            offset: 0,
+            may_have_gap: false,
+            layouts: Layouts::ByDigest,
+        }
+    }
+
+    /// Continues with the changes after those that the source has.
+    pub(super) fn start_from(&mut self, source: &Source) {
+        self.changes = source.archived.clone().unwrap_or_default();
+        self.offset = source.feed_offset;
+        // A shard has every layout that its trips ever had, unless a recovery has lost it.
+        if source.is_earlier_history {
+            self.may_have_gap = true;
+            self.layouts = Layouts::Inline;
+        }
     }
 
     /// A copy of the trip; `None` if it does not exist.
@@ -64,24 +89,52 @@ impl<'a> LiveTrip<'a> {
     ) -> Result<(Option<SeatMap>, RestorePlan), Failure> {
         for _ in 0..ATTEMPTS {
             let present = self.read().await?;
-            self.read_changes(source).await?;
+            let read = read_changes(self.client, self.id, self.offset, &mut self.changes).await?;
+            self.offset = read.next_offset;
+            self.may_have_gap |= read.has_skipped;
             let ledger = match Ledger::new(&source.trip, &self.changes, present.as_ref()) {
-                Err(PlanError::Outdated) => continue,
-                ledger => ledger.map_err(refusal)?,
+                Err(PlanError::Outdated) if !self.may_have_gap => continue,
+                Err(PlanError::Outdated | PlanError::ChangesMissing) => {
+                    Ledger::across_gap(&source.trip, &self.changes, present.as_ref())
+                }
+                ledger => ledger,
             };
+            let ledger = ledger.map_err(refusal)?;
             let mut choices = Choices::default();
             choices.prefer = args.prefers();
-            choices.cancelled_bundles = self.cancelled_bundles(&ledger).await?;
+            choices.zone_mapping = args.map_zone.iter().cloned().collect();
+            choices.is_earlier_history = source.is_earlier_history;
+            choices.is_before_version_6 = source.is_before_version_6;
+            self.check_bundles(&ledger, &mut choices).await?;
             let now = Timestamp::from_unix_ms(now_ms());
             let plan = RestorePlan::new(self.id, &ledger, &choices, now).map_err(refusal)?;
+            self.check_version(&plan).await?;
             return Ok((present, plan));
         }
         Err(refusal(PlanError::Outdated))
     }
 
-    /// The trip's shard has every layout that the trip ever had.
+    /// A node lets a step wait for its cluster version, and the trip would be off sale meanwhile.
+    async fn check_version(&self, plan: &RestorePlan) -> Result<(), Failure> {
+        let steps = RestoreRun::new(NonZeroU64::MIN).steps(plan);
+        let needed = steps.iter().map(|step| step.body.min_version()).max().unwrap_or_default();
+        // Reading the trip has checked this version.
+        if needed <= ClusterVersion::V6 {
+            return Ok(());
+        }
+        let trip = self.client.trip(self.id, TripView::default()).await.map_err(failure)?;
+        let needed = needed.get();
+        if trip.cluster_version >= needed {
+            return Ok(());
+        }
+        let message = format!("reversing this mapping needs cluster version {needed}");
+        let hint = "activate it, or first undo the update by hand, such as with `seatgrid trip \
+                    swap-vehicle --map-zone`";
+        Err(Failure::with_exit(Exit::Refused, message).hint(hint))
+    }
+
     pub(super) async fn send(&self, step: &Command) -> Result<(), Failure> {
-        let step = encode_command(step, Layouts::ByDigest).into();
+        let step = encode_command(step, self.layouts).into();
         self.client.restore_trip(self.id, step).await.map_err(failure)
     }
 
@@ -89,62 +142,79 @@ impl<'a> LiveTrip<'a> {
         self.client.trip(self.id, TripView::default()).await.is_ok_and(|trip| trip.frozen)
     }
 
-    async fn read_changes(&mut self, source: &Source) -> Result<(), Failure> {
-        let offset = self.offset.unwrap_or(source.feed_offset);
-        let read = read_changes(self.client, self.id, offset, &mut self.changes).await;
-        let is_expired = |failure: &Failure| failure.has_code(Code::CursorExpired);
-        self.offset = Some(read.map_err(|it| if is_expired(&it) { expired(source) } else { it })?);
-        Ok(())
-    }
-
-    /// The bundles that were cancelled while this trip lacked their parts, as the changes of their
-    /// other trips show.
-    async fn cancelled_bundles(&self, ledger: &Ledger<'_>) -> Result<BTreeSet<HoldId>, Failure> {
+    /// Finds the bundles that were cancelled while this trip lacked their parts, as the changes of
+    /// their other trips show. Where those changes are missing, it is uncertain.
+    async fn check_bundles(
+        &self,
+        ledger: &Ledger<'_>,
+        choices: &mut Choices,
+    ) -> Result<(), Failure> {
         let parts = Vec::from_iter(ledger.revoked_parts());
         let ended_ms = parts.iter().map(|part| part.ended_at.as_unix_ms()).min().unwrap_or(0);
         let since = Timestamp::from_unix_ms(ended_ms.saturating_sub(SKEW_MS));
         let mut others = BTreeSet::from_iter(parts.iter().flat_map(|part| &part.trips));
         others.remove(self.id);
-        let mut cancelled = BTreeSet::new();
         for trip in others {
-            let changes = self.changes_since(trip, since).await?;
+            let mut changes = TripChanges::default();
+            let offset = self.offset_before(trip, since).await?;
+            let read = read_changes(self.client, trip, offset, &mut changes).await?;
             let times = BTreeMap::from_iter(changes.cancelled_bundles());
-            let found = parts.iter().filter(|part| {
-                part.trips.contains(trip) && times.get(&part.id) > Some(&part.transferred_at)
-            });
-            cancelled.extend(found.map(|part| part.id));
+            for part in parts.iter().filter(|part| part.trips.contains(trip)) {
+                if times.get(&part.id) > Some(&part.transferred_at) {
+                    choices.cancelled_bundles.insert(part.id);
+                } else if read.has_skipped {
+                    choices.uncertain_bundles.insert(part.id);
+                }
+            }
         }
-        Ok(cancelled)
+        Ok(())
     }
 
-    async fn changes_since(&self, trip: &TripId, since: Timestamp) -> Result<TripChanges, Failure> {
+    /// The offset of the last change before this time. If it is still in the feed of the trip's
+    /// shard, so are all later ones.
+    async fn offset_before(&self, trip: &TripId, time: Timestamp) -> Result<u64, Failure> {
         let shard = self.client.shard_of(trip);
-        let start = FeedStart::Time(since);
+        let start = FeedStart::Time(time);
         let first =
             self.client.read_feed(shard, start, 1, Duration::ZERO).await.map_err(failure)?;
         let offset = first.changes.first().map_or(first.next_offset, |change| change.offset);
-        let mut changes = TripChanges::default();
-        read_changes(self.client, trip, offset, &mut changes).await?;
-        Ok(changes)
+        Ok(offset.saturating_sub(1))
     }
 }
 
-/// Reads up to where the feed ends now, although other trips keep adding to it. Returns the next
-/// offset.
+/// How far a read of the feed has come.
+struct FeedRead {
+    next_offset: u64,
+    /// Whether it has passed changes that are no longer retained, or that a recovery has lost.
+    has_skipped: bool,
+}
+
+/// Reads up to where the feed ends now, although other trips keep adding to it.
 async fn read_changes(
     client: &Client,
     trip: &TripId,
-    mut offset: u64,
+    offset: u64,
     changes: &mut TripChanges,
-) -> Result<u64, Failure> {
+) -> Result<FeedRead, Failure> {
+    let mut read = FeedRead { next_offset: offset, has_skipped: false };
     let mut end = None;
-    while end.is_none_or(|end| offset < end) {
-        let page = client.export_trip_changes(trip, offset).await.map_err(failure)?;
-        changes.add(&page.changes).map_err(undecodable)?;
-        offset = page.next_offset;
-        end = end.or(Some(page.end_offset));
+    while end.is_none_or(|end| read.next_offset < end) {
+        match client.export_trip_changes(trip, read.next_offset).await {
+            Ok(page) => {
+                changes.add(&page.changes).map_err(undecodable)?;
+                read.next_offset = page.next_offset;
+                end = end.or(Some(page.end_offset));
+            }
+            Err(Error::Refused(refusal))
+                if refusal.code == Code::CursorExpired && refusal.available > read.next_offset =>
+            {
+                read.next_offset = refusal.available;
+                read.has_skipped = true;
+            }
+            Err(error) => return Err(failure(error)),
+        }
     }
-    Ok(offset)
+    Ok(read)
 }
 
 fn failure(error: Error) -> Failure {
@@ -154,27 +224,23 @@ fn failure(error: Error) -> Failure {
     }
 }
 
-fn undecodable(error: DecodeError) -> Failure {
-    Failure::new(format!("cannot read the cluster's copy of the trip: {error}"))
-        .hint("use the `seatgrid` of the release that the nodes run")
-}
-
-fn expired(source: &Source) -> Failure {
-    let time = time_text(source.time_ms);
-    let message = format!(
-        "the change feed no longer reaches back to {time}, so later cancellations are unknown"
-    );
-    let hint = "use a later backup, or the log archive with --to shortly before the mistake";
-    Failure::with_exit(Exit::Refused, message).hint(hint)
-}
-
 fn refusal(error: PlanError) -> Failure {
-    let failure = Failure::with_exit(Exit::Refused, format!("cannot restore the trip: {error}"));
+    let message = escape::inline(&format!("cannot restore the trip: {error}"));
+    let failure = Failure::with_exit(Exit::Refused, message);
     match error {
         PlanError::Cancelled => failure.hint("delete it with `seatgrid trip delete`, and repeat"),
         PlanError::CancelledInBackup => failure.hint("use an earlier backup or --to"),
-        PlanError::ChangesMissing | PlanError::Outdated => {
-            failure.hint("check that the backup is of this cluster")
+        PlanError::Outdated => failure.hint("check that the backup is of this cluster"),
+        PlanError::HalfRestored => failure.hint("use a backup or --to from before the mistake"),
+        PlanError::LaterThanUnfinished => failure.hint(
+            "repeat it with that backup; if this one precedes the mistake too, --abandon it first",
+        ),
+        PlanError::MergedZone { zone, origins } => {
+            let flags = origins.iter().map(|origin| format!("--map-zone '{zone}={origin}'"));
+            failure.hint(escape::inline(&format!("add {}", Vec::from_iter(flags).join(" or "))))
+        }
+        PlanError::InvalidMapping(_) => {
+            failure.hint("--map-zone takes a later zone, and then its zone in the backup")
         }
         PlanError::TooManyMoves(_) => {
             failure.hint("swap the vehicle back with `seatgrid trip swap-vehicle`, and repeat")

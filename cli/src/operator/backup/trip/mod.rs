@@ -21,6 +21,7 @@ use super::location::StoreArg;
 use super::replay::{Target, target};
 use crate::base::failure::{Exit, Failure};
 use crate::base::output::{Output, progress};
+use crate::base::value;
 use crate::context::Context;
 use crate::seller::trips::plan::{id_text, parse_id};
 
@@ -38,8 +39,9 @@ pub(crate) struct Args {
     /// Replay the log archive up to this time before the mistake, such as 2030-01-07T09:30:00Z.
     #[arg(long, value_name = "TIME", value_parser = target)]
     to: Option<Target>,
-    /// The log archive, if it is not in the same place as the backup.
-    #[arg(long, value_name = "SOURCE", requires = "to")]
+    /// The log archive, if it is not in the same place as the backup. It also supplies the changes
+    /// that the feed no longer has.
+    #[arg(long, value_name = "SOURCE", requires = "from")]
     archive: Option<PathBuf>,
     /// Print the plan, and change nothing.
     #[arg(long)]
@@ -51,7 +53,10 @@ pub(crate) struct Args {
     /// booking ends to make room for one that returns.
     #[arg(long, value_name = "SALE")]
     prefer: Option<Side>,
-    /// Accept the plan's losses: what finds no room ends, or does not return.
+    /// The zone of the backup for a later zone that an update has merged or added. Repeatable.
+    #[arg(long, value_name = "LATER=EARLIER", value_parser = value::named_text, requires = "from")]
+    map_zone: Vec<(String, String)>,
+    /// Accept the plan's losses and what it cannot know, and undo more than one command.
     #[arg(long)]
     force: bool,
     /// Where the trip's shard is unpacked for a moment. Default: the temporary directory.
@@ -59,6 +64,7 @@ pub(crate) struct Args {
     work_dir: Option<PathBuf>,
     /// End an interrupted restore without completing it. The trip stays frozen.
     #[arg(long, conflicts_with_all = ["from", "to", "dry_run", "plan", "prefer", "force"])]
+    #[arg(conflicts_with_all = ["archive", "map_zone"])]
     abandon: bool,
     #[command(flatten)]
     key: KeyArg,
@@ -87,7 +93,8 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     // This also fails at once without the role or the cluster version.
     let present = live.read().await?;
     let Some(location) = &args.from else { return abandon(context, &live, present).await };
-    let source = Source::read(&cluster, location, &args).await?;
+    let source = Source::read(&cluster, location, &args, context.output).await?;
+    live.start_from(&source);
     let (present, plan) = live.plan(&source, &args).await?;
     let unfinished = present.as_ref().and_then(unfinished_restore);
     let restore = Restore { context, args: &args, source: &source, unfinished };
@@ -135,7 +142,7 @@ struct Restore<'a> {
 
 impl Restore<'_> {
     fn report(&self, plan: &RestorePlan) -> Report {
-        Report::new(&self.args.trip, self.source.time_ms, plan)
+        Report::new(self.args, self.source, plan)
     }
 
     fn show(&self, plan: &RestorePlan) -> Result<(), Failure> {
@@ -235,7 +242,13 @@ impl Restore<'_> {
             return self.context.print(&report);
         }
         let is_frozen = live.is_frozen().await;
-        let sale = if is_frozen { "; it is frozen, as it was before" } else { "" };
+        let sale = if plan.leaves_frozen {
+            "; it is frozen until you have checked its bookings and run `seatgrid sale thaw`"
+        } else if is_frozen {
+            "; it is frozen, as it was before"
+        } else {
+            ""
+        };
         output.status(&format!("restored {}{sale}", self.args.trip));
         Ok(())
     }

@@ -1,10 +1,11 @@
 //! Prints the plan of a restore.
 
 use actors::seat_map::restore::{ItemAction, PlanItem, RestorePlan};
-use client_sdk::ids::{HoldId, Timestamp, TripId};
+use client_sdk::ids::{HoldId, Timestamp};
 use serde::Serialize;
 
-use super::Side;
+use super::source::Source;
+use super::{Args, Side};
 use crate::base::escape;
 use crate::base::output::{Show, pairs, table, table_text};
 use crate::operator::backup::time_text;
@@ -12,7 +13,6 @@ use crate::seller::trips::plan::id_text;
 
 const CHOOSE: &str = "see each choice with --dry-run and --prefer earlier or --prefer later; a \
                       running shop has refunded the earlier buyers, so it needs later";
-const LATER_BACKUP: &str = "try a later backup or --to shortly before the mistake to lose less";
 
 #[derive(Debug, Serialize)]
 pub(super) struct Report {
@@ -30,6 +30,9 @@ pub(super) struct Report {
     pub(super) losses: usize,
     notes: Vec<Note>,
     items: Vec<Item>,
+    /// How to lose less.
+    #[serde(skip)]
+    advice: Option<String>,
 }
 
 #[derive(Debug, Serialize)]
@@ -73,7 +76,7 @@ impl From<&PlanItem> for Item {
 }
 
 impl Report {
-    pub(super) fn new(trip: &TripId, backup_time_ms: u64, plan: &RestorePlan) -> Self {
+    pub(super) fn new(args: &Args, source: &Source, plan: &RestorePlan) -> Self {
         let notes = plan.notes.iter().map(|note| Note {
             time_ms: note.at.map(Timestamp::as_unix_ms),
             text: note.text.clone(),
@@ -82,10 +85,10 @@ impl Report {
         let losses = plan.items.iter().map(|item| item.is_loss);
         let losses = losses.chain(plan.notes.iter().map(|note| note.is_loss));
         Self {
-            trip: trip.to_string(),
+            trip: args.trip.to_string(),
             applied: false,
             plan_id: id_text(plan.id),
-            backup_time_ms,
+            backup_time_ms: source.time_ms,
             deleted: plan.opens_trip(),
             definition: plan.definition.clone(),
             kept: plan.kept,
@@ -93,6 +96,7 @@ impl Report {
             losses: losses.filter(|is_loss| *is_loss).count(),
             notes: notes.collect(),
             items: plan.items.iter().map(Item::from).collect(),
+            advice: advice(args, source, plan),
         }
     }
 
@@ -108,12 +112,10 @@ impl Report {
         let caution =
             if may_be_refunded { "unless the earlier buyers were refunded, " } else { "" };
         let apply = format!("{caution}apply with --plan {}{side}", self.plan_id);
-        let is_avoidable = self.notes.iter().any(|note| note.loss && note.time_ms.is_some())
-            || self.items.iter().any(|item| item.loss && !item.conflict);
-        match (self.losses, is_avoidable) {
+        match (self.losses, &self.advice) {
             (0, _) => format!("nothing was changed; {apply}"),
-            (_, false) => format!("nothing was changed; {apply} --force"),
-            (_, true) => format!("nothing was changed; {LATER_BACKUP}, or {apply} --force"),
+            (_, None) => format!("nothing was changed; {apply} --force"),
+            (_, Some(advice)) => format!("nothing was changed; {advice}, or {apply} --force"),
         }
     }
 
@@ -128,6 +130,29 @@ impl Report {
 
     fn count(&self, action: ItemAction) -> String {
         count_text(self.items.iter().filter(|item| item.action == action.name()).count())
+    }
+}
+
+/// An option that can avoid some of the plan's losses, and that the operator has not tried.
+fn advice(args: &Args, source: &Source, plan: &RestorePlan) -> Option<String> {
+    if let Some(zone) = plan.unmapped_zones.first() {
+        let advice = format!("give zone {zone} one of the backup with --map-zone '{zone}=ZONE'");
+        return Some(escape::inline(&advice));
+    }
+    if plan.leaves_frozen {
+        // A later backup cannot help with a recovery, and may lack the trip.
+        let lacks_archive = source.archived.is_none() && args.archive.is_none();
+        let can_help = lacks_archive && args.to.is_none() && !source.is_earlier_history;
+        return can_help.then(|| "name a log archive with --archive".to_owned());
+    }
+    let undoes_several = plan.notes.iter().any(|note| note.is_loss && note.at.is_some());
+    let loses_later_state = plan.items.iter().any(|item| item.is_loss && !item.is_conflict);
+    match args.to {
+        Some(_) if undoes_several => Some("move the time past the commands to keep".to_owned()),
+        None if undoes_several || loses_later_state => {
+            Some("try a later backup or --to shortly before the mistake to lose less".to_owned())
+        }
+        _ => None,
     }
 }
 

@@ -3,14 +3,20 @@
 use std::path::Path;
 
 use actors::seat_map::SeatMap;
+use actors::seat_map::codec::DecodeError;
+use actors::seat_map::restore::TripChanges;
+use backup::archive::Archive;
 use backup::manifest::Backup;
-use node::backup::Restore;
+use client_sdk::ids::TripId;
+use client_sdk::pb::Code;
+use futures::TryStreamExt as _;
+use node::backup::{Replay, Restore};
 use node::{Config, StartOptions};
 
 use super::Args;
 use crate::base::escape;
 use crate::base::failure::{Exit, Failure};
-use crate::base::output::progress;
+use crate::base::output::{Output, progress};
 use crate::operator::backup::cluster::Cluster;
 use crate::operator::backup::replay::ReplayPlan;
 use crate::operator::backup::restore::replay_shard;
@@ -22,10 +28,15 @@ const NODE: u64 = 1;
 /// A trip as a backup has it.
 pub(super) struct Source {
     pub(super) trip: SeatMap,
-    /// The offset of the next change in its shard's feed.
+    /// Its later changes from the log archive, if the cluster's feed no longer has them.
+    pub(super) archived: Option<TripChanges>,
+    /// The offset in its shard's feed that follows those.
     pub(super) feed_offset: u64,
     /// The log time of its shard.
     pub(super) time_ms: u64,
+    /// Whether the cluster was restored or recovered since.
+    pub(super) is_earlier_history: bool,
+    pub(super) is_before_version_6: bool,
 }
 
 impl Source {
@@ -33,6 +44,7 @@ impl Source {
         cluster: &Cluster,
         location: &Path,
         args: &Args,
+        output: Output,
     ) -> Result<Self, Failure> {
         let key = args.key.read()?;
         let backup = Backup::open(args.store.open(location).await?, key.as_ref()).await?;
@@ -56,18 +68,71 @@ impl Source {
         let bar = progress(copy.bytes, BYTES_BAR);
         let replayed = replay_shard(&restore, &backup, copy, plan.as_ref(), &bar).await;
         bar.finish_and_clear();
-        let (replay, _) = replayed?;
+        let (mut replay, _) = replayed?;
         let time_ms = replay.time_ms();
         let Some(trip) = replay.trip(args.trip.clone()).await? else {
             let message = format!("there was no trip {} at {}", args.trip, time_text(time_ms));
             let hint = "use a backup or --to from after it was opened and before it was deleted";
             return Err(Failure::with_exit(Exit::NotFound, message).hint(hint));
         };
-        Ok(Self { trip, feed_offset: replay.feed_end().await?, time_ms })
+        let is_before_version_6 = !replay.can_restore_trips().await?;
+
+        let mut source = Self {
+            trip,
+            archived: None,
+            feed_offset: replay.feed_end().await?,
+            time_ms,
+            is_earlier_history: backup.manifest.history < cluster.history,
+            is_before_version_6,
+        };
+
+        let next = cluster.client.export_trip_changes(&args.trip, source.feed_offset).await;
+        let is_feed_short = next.is_err_and(|error| error.code() == Code::CursorExpired);
+        if is_feed_short
+            && let Some(archive) = args.store.archive_of(&backup, archive, key.as_ref()).await?
+        {
+            let read = source.read_archive(&archive, &backup, copy.shard, &mut replay, &args.trip);
+            // The plan reports the gap that this leaves, and can still be forced.
+            if let Err(failure) = read.await {
+                let text = failure.as_text();
+                let cause = text.lines().next().unwrap_or_default();
+                output.warn(&format!("the archive is used only up to this {cause}"));
+            }
+        }
+        Ok(source)
+    }
+
+    /// Replays the rest of the shard's archive, and collects the trip's changes.
+    async fn read_archive(
+        &mut self,
+        archive: &Archive,
+        backup: &Backup,
+        shard: u32,
+        replay: &mut Replay<'_>,
+        trip: &TripId,
+    ) -> Result<(), Failure> {
+        let changes = self.archived.insert(TripChanges::default());
+        let continuations = archive.continuations(backup).await?;
+        let segments = &continuations[shard as usize].segments;
+        let mut chunks = archive.objects.chunks(segments.iter().map(|it| it.name(shard)));
+        while let Some(chunk) = chunks.try_next().await? {
+            let entries = archive.entries_after(shard, replay.last(), chunk.entries)?;
+            replay.apply(entries).await?;
+            // The feed of the replay is limited too, so it is read after each chunk.
+            let later = replay.trip_changes(trip, self.feed_offset).await?;
+            changes.add(&later).map_err(undecodable)?;
+            self.feed_offset = replay.feed_end().await?;
+        }
+        Ok(())
     }
 }
 
-/// Positions, fences and feed offsets mean something only in one history of one cluster.
+pub(super) fn undecodable(error: DecodeError) -> Failure {
+    Failure::new(format!("cannot read the cluster's copy of the trip: {error}"))
+        .hint("use the `seatgrid` of the release that the nodes run")
+}
+
+/// Refuses a backup that the cluster cannot descend from.
 async fn check_origin(cluster: &Cluster, backup: &Backup) -> Result<(), Failure> {
     let client = &cluster.client;
     let manifest = &backup.manifest;
@@ -83,11 +148,11 @@ async fn check_origin(cluster: &Cluster, backup: &Backup) -> Result<(), Failure>
         let message = format!("the backup is of another cluster, named {name}");
         return Err(refused(message).hint("check --from and --endpoints"));
     }
-    if manifest.history != cluster.history {
+    if manifest.history > cluster.history {
         let then = manifest.history;
         let now = cluster.history;
         let message = format!("the backup is of history {then}, but the cluster is in {now}");
-        return Err(refused(message).hint("use a backup from after its last restore or recovery"));
+        return Err(refused(message).hint("check that --endpoints names the restored cluster"));
     }
     Ok(())
 }
