@@ -5,6 +5,7 @@ pub mod changes;
 pub(crate) mod class_edit;
 pub(crate) mod classes;
 pub(crate) mod definitions;
+mod earlier_prices;
 pub mod edit;
 mod event_routes;
 pub mod events;

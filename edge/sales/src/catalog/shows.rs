@@ -19,6 +19,7 @@ use unicode_normalization::UnicodeNormalization as _;
 use utoipa::ToSchema;
 
 use super::classes::{self, ClassPrices, REGULAR};
+use super::earlier_prices::EarlierPrices;
 use super::events::Status;
 use super::fare_tables::BaseFares;
 use super::offer::Basis;
@@ -108,6 +109,8 @@ pub struct Terms {
     /// The zones of earlier layouts and trips, as they were priced last. The latest come first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) dropped_zones: Vec<PricedZone>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) earlier_prices: Vec<EarlierPrices>,
     /// Identifies the latest restore of the trip that the show has followed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) restore_fence: Option<u64>,
@@ -165,6 +168,7 @@ impl Terms {
             names_id: NamesId::from_wire(trip.names_id),
             former_names: FormerNames::new(),
             dropped_zones: Vec::new(),
+            earlier_prices: Vec::new(),
             restore_fence: trip_restore::fence(trip),
             waiting_room: offer.waiting_room,
             min_hold_ttl_ms: rules.min_hold_ttl_ms,

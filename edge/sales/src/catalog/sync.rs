@@ -25,6 +25,7 @@ use client_sdk::ids::TripId;
 use client_sdk::pb;
 
 use super::definitions::{self, Definition};
+use super::earlier_prices::{self, EarlierPrices};
 use super::names::{self, NamesId};
 use super::offer::Basis;
 use super::shows::{self, Offer, Show, Terms, TripState};
@@ -157,6 +158,10 @@ async fn next_terms(
     }
     if trip_restore::is_ahead_of(show, trip) {
         trip_restore::withhold_lower_prices(&show.terms, trip, &mut followed);
+        if let Some(earlier) = EarlierPrices::find(&show.terms, NamesId::from_wire(trip.names_id)) {
+            earlier.withhold_others(&mut followed);
+            former_names.clone_from(&earlier.former_names);
+        }
     }
     // Staff may have made their offer before the latest update, so it follows the zones too.
     let mut offer = offer.cloned().unwrap_or(followed);
@@ -214,6 +219,7 @@ async fn write(
         return Ok(false);
     };
     terms.dropped_zones = trip_restore::dropped_zones(&show.terms, &terms);
+    terms.earlier_prices = earlier_prices::remember(&show.terms, &terms, offer);
     let state = if trip.cancelled {
         TripState::Cancelled
     } else if !terms.unpriced.is_empty() {

@@ -83,12 +83,15 @@ pub(super) fn withhold_lower_prices(terms: &Terms, trip: &pb::GetTripResponse, o
     let source = source_incarnation(trip);
     let was_replaced = source != 0 && Some(source) < terms.published_incarnation;
     for former in terms.dropped_zones.iter().filter(|zone| was_replaced || !has(terms, zone)) {
-        let is_safe =
-            |now: PricedZone| now.is_off_sale || !former.is_off_sale && now.is_at_least(former);
-        if !offer.price_of(&former.name).is_none_or(is_safe) {
+        if offer.price_of(&former.name).is_some_and(|now| !is_safe(&now, former)) {
             offer.unpriced.insert(former.name.clone());
         }
     }
+}
+
+/// Whether no place is sold for less than it was, or although it was not for sale.
+pub(super) fn is_safe(now: &PricedZone, former: &PricedZone) -> bool {
+    now.is_off_sale || !former.is_off_sale && now.is_at_least(former)
 }
 
 fn has(terms: &Terms, zone: &PricedZone) -> bool {

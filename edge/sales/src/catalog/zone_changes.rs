@@ -43,6 +43,9 @@ pub struct ZoneChange {
     zones: Vec<NewZone>,
     /// The old and new zones that a price rule or the fare table names.
     named_elsewhere: BTreeSet<String>,
+    /// The zones that get an earlier name back, although a rule or the fare table knows them only
+    /// by a later one.
+    known_by_undone_name: BTreeSet<String>,
 }
 
 struct NewZone {
@@ -107,7 +110,21 @@ impl ZoneChange {
                 }
             }
         }
-        Ok(Self { zones, named_elsewhere })
+        let mut known_by_undone_name = BTreeSet::new();
+        for zone in &zones {
+            let [old] = &zone.mapped[..] else { continue };
+            let former = show.terms.former_names(old);
+            let Some(at) = former.iter().position(|name| *name == zone.name) else { continue };
+            // The zone keeps this name and the older ones, and forgets the later ones.
+            let mut is_still_known = false;
+            for name in &former[at..] {
+                is_still_known |= is_name_used(app, show, name).await?;
+            }
+            if named_elsewhere.contains(old) && !is_still_known {
+                known_by_undone_name.insert(zone.name.clone());
+            }
+        }
+        Ok(Self { zones, named_elsewhere, known_by_undone_name })
     }
 
     /// Rewrites an offer for the old zones as one for the new.
@@ -149,6 +166,10 @@ impl ZoneChange {
     /// Price rules and fare tables are shared by many trips, so they cannot be rewritten. They find
     /// a zone by a former name, unless several zones were merged or another zone has that name.
     fn can_follow_elsewhere(&self, zone: &NewZone) -> bool {
+        // The rule was either edited for this zone, or is meant for other trips. Only staff know.
+        if self.known_by_undone_name.contains(&zone.name) {
+            return false;
+        }
         for old in zone.others().filter(|old| self.named_elsewhere.contains(*old)) {
             // A rule for the old name would now apply to other places.
             let is_name_reused = self.has(old);
@@ -324,11 +345,14 @@ fn places(plan: &Plan) -> impl Iterator<Item = (Option<String>, &String)> {
 
 async fn is_named_elsewhere(app: &App, show: &Show, zone: &str) -> Result<bool> {
     for name in show.terms.names_of(zone) {
-        if fare_tables::names_zone(app, show, name).await?
-            || app.pricing.names_zone(&show.tenant_id, name).await?
-        {
+        if is_name_used(app, show, name).await? {
             return Ok(true);
         }
     }
     Ok(false)
+}
+
+async fn is_name_used(app: &App, show: &Show, name: &str) -> Result<bool> {
+    Ok(fare_tables::names_zone(app, show, name).await?
+        || app.pricing.names_zone(&show.tenant_id, name).await?)
 }

@@ -4,7 +4,7 @@ use std::num::NonZeroU64;
 
 use actors::seat_map::codec::{Layouts, encode_command};
 use actors::seat_map::restore::{
-    Choices, Ledger, RestorePlan, RestoreRun, TripChanges, TripImport,
+    Choices, Ledger, PlanError, Prefer, RestorePlan, RestoreRun, TripChanges, TripImport,
 };
 use actors::seat_map::{Command, SeatMap};
 use anyhow::{Context as _, Result};
@@ -34,8 +34,34 @@ impl<'a> TripBackup<'a> {
         self.send(&self.steps().await?).await
     }
 
+    /// Prefers the later sales, and maps each merged zone to its first origin. Returns the plan,
+    /// and the zones that needed such a mapping.
+    pub(crate) async fn undo(&self) -> Result<(RestorePlan, Vec<String>)> {
+        let mut choices = Choices::default();
+        choices.prefer = Prefer::Later;
+        loop {
+            match self.plan(&choices).await {
+                Ok((plan, steps)) => {
+                    self.send(&steps).await?;
+                    self.app.settle().await?;
+                    return Ok((plan, choices.zone_mapping.into_keys().collect()));
+                }
+                Err(error) => match error.downcast::<PlanError>()? {
+                    PlanError::MergedZone { zone, mut origins } => {
+                        choices.zone_mapping.insert(zone, origins.remove(0));
+                    }
+                    other => return Err(other.into()),
+                },
+            }
+        }
+    }
+
     /// Earlier bookings keep their seats.
     pub(crate) async fn steps(&self) -> Result<Vec<Command>> {
+        Ok(self.plan(&Choices::default()).await?.1)
+    }
+
+    async fn plan(&self, choices: &Choices) -> Result<(RestorePlan, Vec<Command>)> {
         let present = read(self.app, &self.id).await?;
         let mut changes = TripChanges::default();
         let mut offset = 0;
@@ -49,10 +75,11 @@ impl<'a> TripBackup<'a> {
         }
         let ledger = Ledger::new(&self.trip, &changes, present.as_ref())?;
         let now = Timestamp::from_unix_ms(self.app.clock.now_ms().cast_unsigned());
-        let plan = RestorePlan::new(&self.id, &ledger, &Choices::default(), now)?;
+        let plan = RestorePlan::new(&self.id, &ledger, choices, now)?;
         // Every run adds to the feed, so the offset is a new id.
         let run = RestoreRun::new(NonZeroU64::MIN.saturating_add(offset));
-        Ok(present.iter().map(|trip| run.begin(trip)).chain(run.steps(&plan)).collect())
+        let steps = present.iter().map(|trip| run.begin(trip)).chain(run.steps(&plan)).collect();
+        Ok((plan, steps))
     }
 
     pub(crate) async fn send(&self, steps: &[Command]) -> Result<()> {

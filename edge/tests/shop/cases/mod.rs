@@ -27,6 +27,7 @@ mod seasons;
 mod split_seats;
 mod suspended_sales;
 mod trip_changes;
+mod undone_updates;
 mod waiting_room;
 mod zone_changes;
 

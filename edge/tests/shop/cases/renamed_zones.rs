@@ -8,7 +8,7 @@ use crate::app::org::{Org, Show};
 use crate::app::{TestApp, run, until};
 
 /// Each of the `rows` has the seats A and B in the named zone.
-fn layout(rows: &[&str]) -> Value {
+pub(super) fn layout(rows: &[&str]) -> Value {
     let mut zones = rows.to_vec();
     zones.dedup();
     let zones = Value::from_iter(zones.iter().map(|name| json!({"name": name})));
@@ -21,29 +21,29 @@ fn prices() -> Value {
     json!([{"amount": 2000}, {"zone": "VIP", "amount": 9000}])
 }
 
-struct Coach<'a> {
+pub(super) struct Coach<'a> {
     app: &'a TestApp,
-    org: Org,
-    show: Show,
+    pub(super) org: Org,
+    pub(super) show: Show,
 }
 
 impl<'a> Coach<'a> {
-    async fn open(app: &'a TestApp, rows: &[&str], prices: Value) -> Result<Self> {
+    pub(super) async fn open(app: &'a TestApp, rows: &[&str], prices: Value) -> Result<Self> {
         let org = Org::create(app).await?;
         let show = open_show(app, &org, rows, prices).await?;
         Ok(Self { app, org, show })
     }
 
-    async fn update(&self, rows: &[&str], zone_mapping: Value) -> Result<()> {
+    pub(super) async fn update(&self, rows: &[&str], zone_mapping: Value) -> Result<()> {
         update(self.app, &self.show, rows, zone_mapping).await
     }
 
-    async fn price(&self, seat: &str) -> Result<i64> {
+    pub(super) async fn price(&self, seat: &str) -> Result<i64> {
         Ok(self.app.buyer().await?.reserve(self.show.seats(&[seat])).await?.amount)
     }
 
     /// Checks that it is off sale for want of a price for these zones.
-    async fn assert_unpriced(&self, zones: &[&str]) -> Result<()> {
+    pub(super) async fn assert_unpriced(&self, zones: &[&str]) -> Result<()> {
         let trip = self.org.staff.get(&self.show.console("")).await?.ok()?;
         assert_eq!((&trip["state"], &trip["unpriced_zones"]), (&json!("unpriced"), &json!(zones)));
         let buyer = self.app.buyer().await?;
