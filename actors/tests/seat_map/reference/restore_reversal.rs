@@ -275,3 +275,21 @@ fn a_damaged_mapping_is_undecodable_or_leaves_a_sound_trip() {
         invariants::check(&map).unwrap();
     }
 }
+
+#[test]
+fn a_party_that_is_dropped_when_the_sale_resumes_does_not_return_again() {
+    let mut rig = minibus();
+    rig.book(hold("1A 1B 2A 2B"));
+    rig.ok(join(1, |join| join.request.quantity = 2));
+    // The waitlist is not served before the sale opens, so the party outlasts the new limit.
+    rig.ok(rules(|rules, _| {
+        rules.sale_opens_at = Some(Timestamp::from_unix_ms(1_000));
+        rules.max_seats_per_hold = 1;
+    }));
+    let backup = rig.backup();
+    rig.delete();
+    rig.now = Timestamp::from_unix_ms(2_000);
+    let plan = rig.restore(&backup, Prefer::Earlier);
+    assert_eq!((item(&plan, entry_id(1)).0, rig.map().waitlist().len()), (Returns, 0));
+    assert!(rig.plan(&backup, &Choices::default()).unwrap().is_empty());
+}

@@ -88,6 +88,8 @@ pub struct Ledger<'a> {
     disrupted_at: Option<LogPosition>,
     /// Whether any restore has put the settings of the backup in place.
     was_restored: bool,
+    /// Whether the last update was that of a restore. The next one then marks its end.
+    is_restoring: bool,
     /// The time after which some of the trip's changes are missing.
     pub(super) unknown_since: Option<Timestamp>,
 }
@@ -172,6 +174,7 @@ impl<'a> Ledger<'a> {
             position: backup.position,
             disrupted_at: None,
             was_restored: false,
+            is_restoring: false,
             unknown_since: None,
             timeline: Timeline::new(backup),
         }
@@ -188,6 +191,8 @@ impl<'a> Ledger<'a> {
         if by_operator && ends_or_moves {
             self.disrupted_at.get_or_insert(self.position);
         }
+        let mut definitions = changes.iter().filter_map(|one| one.definition.as_ref());
+        let ends_restore = self.is_restoring && definitions.any(|new| new.restored_from.is_none());
         let opens = has(&[Opened]);
         if opens {
             // Only a restore opens a trip frozen.
@@ -208,7 +213,8 @@ impl<'a> Ledger<'a> {
                 (_, None) => {}
 
                 (WaitlistJoined, Some((id, _))) => self.join(id, one),
-                (WaitlistDropped, Some((id, _))) if by_operator => {
+                // A party that the restored trip cannot serve would be dropped again each time.
+                (WaitlistDropped, Some((id, _))) if by_operator && !ends_restore => {
                     self.waiting.entry(id).and_modify(|party| party.is_revoked = true);
                 }
                 (WaitlistOffered | WaitlistLeft | WaitlistDropped, Some((id, _))) => {
@@ -238,6 +244,7 @@ impl<'a> Ledger<'a> {
 
     fn redefine(&mut self, one: &TripChange, moves_records: bool) {
         let Some(new) = &one.definition else { return };
+        self.is_restoring = new.restored_from.is_some();
         let at = one.change.at;
         match one.change.kind {
             ChangeKind::Opened if self.is_replacement => {
