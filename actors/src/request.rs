@@ -191,7 +191,7 @@ pub enum ReadFailure {
     Damaged(String),
     /// The trip's watcher limit was reached.
     TooManyWatchers,
-    /// The read queue is full.
+    /// The read queue is full, or there is no memory for loading the trip.
     Overloaded,
     /// The replica has stopped.
     Stopped,

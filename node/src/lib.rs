@@ -53,7 +53,8 @@ pub mod simulation {
 pub use clock::test_clock::TestClock;
 pub use config::membership::MembershipOptions;
 pub use config::options::{
-    AuditOptions, ClientOptions, DiskOptions, RetentionOptions, ScrubOptions, StartOptions,
+    AuditOptions, ClientOptions, DiskOptions, MemoryOptions, RetentionOptions, ScrubOptions,
+    StartOptions,
 };
 pub use config::security::{AuthOptions, TlsMode, TlsOptions};
 pub use config::{Config, ConfigError};

@@ -6,6 +6,10 @@ use std::path::Path;
 use toml::Spanned;
 
 use crate::config::Config;
+use crate::config::options::MemoryOptions;
+
+/// The part of the memory limit that the active trips get by default.
+const TRIPS_DIVISOR: u64 = 3;
 
 /// Resident memory of the process in bytes, or 0 if unavailable.
 #[must_use]
@@ -66,6 +70,13 @@ pub fn fit_defaults(config: &mut Config, limit_bytes: u64) {
     }
 }
 
+/// The budget of the active trips: the configured one, or their share of `limit_bytes`.
+#[doc(hidden)]
+#[must_use]
+pub fn trip_budget_bytes(options: &MemoryOptions, limit_bytes: u64) -> u64 {
+    options.trips_mib.map_or(limit_bytes / TRIPS_DIVISOR, |mib| u64::from(mib) << 20)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -97,6 +108,22 @@ mod tests {
         assert_eq!(limit_mib(v1, &[("memory/memory.limit_in_bytes", unlimited)]), Some(8192));
         assert_eq!(limit_mib("garbage", &[]), Some(8192));
         assert_eq!(limit_below(Path::new("/nonexistent")), None);
+    }
+
+    #[test]
+    fn trips_get_a_third_of_the_limit_unless_the_file_sets_their_budget() {
+        let budget_mib = |settings: &str| {
+            let node = "id = 1, client = '[::1]:1', peer = '[::1]:2', admin = '[::1]:3'";
+            let text = format!("[memory]\n{settings}\n[cluster]\nid = 'c'\nnodes = [{{ {node} }}]");
+            Config::parse(Path::new("c.toml"), &text).map_err(|error| error.to_string())?;
+            let options = crate::StartOptions::parse(Path::new("c.toml"), &text).unwrap();
+            Ok::<_, String>(trip_budget_bytes(&options.memory, 3 << 30) >> 20)
+        };
+        assert_eq!(budget_mib("remember_mib = 8"), Ok(1024));
+        assert_eq!(budget_mib("trips_mib = 512"), Ok(512));
+        let error = budget_mib("trips_mib = 0").unwrap_err();
+        assert!(error.starts_with("c.toml:2: the value must be between 1 and"), "{error}");
+        assert!(budget_mib("trip_mib = 512").unwrap_err().contains("unknown field `trip_mib`"));
     }
 
     #[test]

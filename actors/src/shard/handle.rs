@@ -241,8 +241,8 @@ impl ShardHandle {
         self.inspect(move |shard| shard.may_have_holds(&trip)).await
     }
 
-    /// Whether the replica should write a snapshot soon. Spilled records and feed pages stay in memory
-    /// until it does.
+    /// Whether the replica should write a snapshot soon. Spilled records, feed pages and changed
+    /// trips stay in memory until it does.
     #[must_use]
     pub fn wants_snapshot(&self) -> bool {
         self.signals.wants_snapshot.load(Ordering::Relaxed)

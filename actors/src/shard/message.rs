@@ -10,6 +10,7 @@ use super::machine::ApplyPermit;
 use super::read_queue::{Read, ReadPermit};
 use super::restored::Restored;
 use super::snapshot::RecordStep;
+use super::trip_budget::TripBudget;
 use super::{CommandBatch, Counts, TenantLimits};
 use crate::feed::GroupCommand;
 use crate::ids::{LogPosition, Timestamp, TripId};
@@ -76,6 +77,8 @@ pub(crate) enum ShardMessage {
     Measure(oneshot::Sender<(Counts, Box<ShardMetrics>)>),
     /// Replaces the limits of the idempotency records and of the feed, in bytes.
     SetBudgets(usize, usize),
+    /// Counts the shard's trips towards this budget.
+    SetTripBudget(TripBudget),
     /// Requests the next changed records for a snapshot.
     TakeRecords {
         /// The first trip to scan.

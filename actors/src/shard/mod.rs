@@ -48,6 +48,7 @@ mod tenants;
 mod tick;
 mod time;
 mod trace;
+mod trip_budget;
 mod trip_restore;
 mod upgrade;
 
@@ -67,6 +68,8 @@ pub use scheduler::ShardScheduler;
 #[doc(hidden)]
 pub use session::SessionFailure;
 pub use tenants::TenantLimits;
+#[doc(hidden)]
+pub use trip_budget::TripBudget;
 
 use self::admit::Admission;
 use self::answers::Answers;
@@ -229,6 +232,7 @@ impl Shard {
                 self.upkeep.eviction.set_limit(remember_bytes);
                 self.changes.retention.feed_bytes = feed_bytes;
             }
+            ShardMessage::SetTripBudget(budget) => self.upkeep.passivation.join(budget),
             ShardMessage::Measure(reply) => drop(reply.send((self.count(), self.measure()))),
             ShardMessage::TakeRecords { from, max_records, reply } => {
                 drop(reply.send(self.take_records(from, max_records)))

@@ -66,6 +66,9 @@ impl Shard {
         let Some(number) = self.directory.find(trip.as_str()) else {
             return query.run(Err(ReadFailure::NotFound));
         };
+        if !query.is_part_of_sale() && self.sheds_read_of(number) {
+            return query.run(Err(ReadFailure::Overloaded));
+        }
         let tick = self.upkeep.tick;
         let settings = self.progress.read_settings(self.progress.version);
         match self.directory.activate(number) {
@@ -90,6 +93,9 @@ impl Shard {
         queue: WatchQueue,
     ) -> Result<(), ReadFailure> {
         let number = self.directory.find(trip.as_str()).ok_or(ReadFailure::NotFound)?;
+        if self.sheds_read_of(number) {
+            return Err(ReadFailure::Overloaded);
+        }
         let trip = match self.directory.activate(number) {
             Ok(trip) => trip,
             Err(bad) => return Err(unreadable(&self.directory, bad)),

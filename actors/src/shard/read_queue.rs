@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 
 use tokio::sync::oneshot;
 
@@ -64,6 +64,11 @@ pub(crate) trait Query: Send {
     /// Whether the caller is still waiting.
     fn is_wanted(&self) -> bool;
 
+    /// Whether a sale depends on it. Such a query loads its trip even if the budget is used up.
+    fn is_part_of_sale(&self) -> bool {
+        false
+    }
+
     /// Runs the query or reports the failure. Blocks the shard actor, so it must be fast.
     fn run(self: Box<Self>, map: Result<&SeatMap, ReadFailure>);
 }
@@ -90,6 +95,8 @@ pub(crate) struct ReadLimiter {
     waiting: AtomicUsize,
     /// Number of rejected reads.
     refused: AtomicU64,
+    /// Whether the last read was rejected for the trips' memory, rather than for a queue.
+    pub(super) lacked_memory: AtomicBool,
 }
 
 impl ReadLimiter {
@@ -106,6 +113,7 @@ impl ReadLimiter {
 
     pub(super) fn count_refusal(&self) {
         self.refused.fetch_add(1, Ordering::Relaxed);
+        self.lacked_memory.store(false, Ordering::Relaxed);
     }
 
     pub(super) fn waiting(&self) -> usize {

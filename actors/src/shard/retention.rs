@@ -82,6 +82,7 @@ impl Shard {
             + self.directory.removed.len() as u64;
         let wanted = self.upkeep.eviction.needs_snapshot(&usage)
             || self.changes.feed.pages.memory_bytes() > MAX_UNSTORED_FEED_BYTES
+            || self.upkeep.passivation.needs_snapshot()
             || obsolete > MAX_OBSOLETE_RECORDS;
         self.signals.wants_snapshot.store(wanted, Ordering::Relaxed);
     }

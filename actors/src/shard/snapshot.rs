@@ -132,6 +132,7 @@ impl SnapshotWriter {
             }
             _ => return,
         }
+        directory.measure(number);
         self.writing.push(number);
     }
 
@@ -178,6 +179,7 @@ impl Shard {
 
     pub(super) fn snapshot_done(&mut self, committed: bool) {
         self.snapshot.finish(&mut self.directory, committed);
+        self.upkeep.passivation.snapshot_done();
         self.changes.feed.pages.snapshot_done(committed);
         self.directory.spill.lock().snapshot_done(committed);
         self.enforce_retention();
@@ -219,7 +221,7 @@ impl Shard {
         self.directory = Directory::new(self.directory.snapshots().clone(), restored.spill);
         self.upkeep.expiry.deadlines = Default::default();
         self.readers.forget_watched();
-        self.upkeep.passivation.scan_from = 0;
+        self.upkeep.passivation.restart_scan();
         self.snapshot.forget_trips();
         let shard = restored.shard;
         self.progress.applied = Applied {

@@ -93,7 +93,7 @@ impl Shard {
         // A backlog may already hold the commands of the previous scan.
         let may_archive = leads && self.proposer.sequencer.waiting() < MAX_ENTRY_COMMANDS;
         let archive_until = self.clock.trusted_now().filter(|_| may_archive);
-        for number in self.upkeep.passivation.next_scan(self.directory.cells().len()) {
+        for number in self.upkeep.passivation.next_scan(&self.directory) {
             let archive_at = || match &self.directory.cells()[number].slot {
                 Slot::Active(trip) => trip.map().archive_at(),
                 Slot::Passive(passive) => passive.archive_at,
@@ -106,10 +106,9 @@ impl Shard {
                 continue;
             }
             let number = u32::try_from(number).expect("a directory has fewer than 2^32 trips");
-            if self.upkeep.passivation.is_due(&self.directory, number, self.upkeep.tick) {
-                self.upkeep.passivation.due.insert(number);
-            }
+            self.upkeep.passivation.visit(&self.directory, number, self.upkeep.tick);
         }
+        self.upkeep.passivation.end_scan(&self.directory);
         self.start_passivation();
     }
 }

@@ -18,7 +18,7 @@ use crate::limits::LARGE_TRIP_PLACES;
 use crate::seat_map::{Layout, LayoutDigest, SeatMap};
 use crate::storage::spill::{SharedSpill, SpillLog};
 use crate::trips::record::{self, BadRecord, Passive};
-use crate::trips::trip::{Recorded, Trip, long_running_if};
+use crate::trips::trip::{Recorded, Trip, is_large, long_running_if};
 
 /// A trip of the shard, active or not.
 #[repr(align(64))]
@@ -60,6 +60,8 @@ pub(crate) struct Directory {
     restoring: BTreeSet<u32>,
     /// Total over all active trips.
     load: Load,
+    /// The sum of [`Trip::unestimated_bytes`].
+    unestimated_bytes: usize,
 }
 
 /// Memory usage of one or more trips.
@@ -69,6 +71,8 @@ pub(crate) struct Load {
     pub(crate) live_holds: usize,
     /// Bytes of idempotency records.
     pub(crate) remembered_bytes: usize,
+    /// See [`SeatMap::estimated_bytes`].
+    estimated_bytes: usize,
 }
 
 impl Load {
@@ -76,7 +80,8 @@ impl Load {
     #[inline]
     pub(crate) fn of(map: &SeatMap) -> Self {
         let remembered_bytes = map.remembered_bytes();
-        Self { live_holds: map.view().live_holds(), remembered_bytes }
+        let estimated_bytes = map.estimated_bytes();
+        Self { live_holds: map.view().live_holds(), remembered_bytes, estimated_bytes }
     }
 
     /// Replaces a trip's previous contribution with its current one.
@@ -84,6 +89,7 @@ impl Load {
     pub(crate) fn change(&mut self, had: Self, has: Self) {
         self.live_holds = self.live_holds + has.live_holds - had.live_holds;
         self.remembered_bytes = self.remembered_bytes + has.remembered_bytes - had.remembered_bytes;
+        self.estimated_bytes = self.estimated_bytes + has.estimated_bytes - had.estimated_bytes;
     }
 }
 
@@ -103,6 +109,7 @@ impl Directory {
             fenced: 0,
             restoring: BTreeSet::new(),
             load: Load::default(),
+            unestimated_bytes: 0,
         }
     }
 
@@ -187,6 +194,30 @@ impl Directory {
         self.load.change(had, has);
     }
 
+    /// The sum of [`Trip::bytes`] over all active trips.
+    pub(crate) fn active_bytes(&self) -> usize {
+        self.load.estimated_bytes + self.unestimated_bytes
+    }
+
+    /// Measures an active trip. Commands only update an estimate, so this is called wherever all
+    /// records of a trip are visited anyway.
+    pub(crate) fn measure(&mut self, number: u32) {
+        let Slot::Active(trip) = &mut self.cells[number as usize].slot else { return };
+        self.unestimated_bytes -= trip.unestimated_bytes;
+        trip.measure();
+        self.unestimated_bytes += trip.unestimated_bytes;
+    }
+
+    /// Moves the state of an active trip to newly allocated memory.
+    pub(crate) fn reallocate(&mut self, number: u32) {
+        let slot = self.cells.get_mut(number as usize).map(|cell| &mut cell.slot);
+        let Some(Slot::Active(trip)) = slot else { return };
+        let had = Load::of(trip.map());
+        long_running_if(is_large(trip.map()), || *trip.map_mut() = trip.map().clone());
+        self.load.change(had, Load::of(trip.map()));
+        self.measure(number);
+    }
+
     /// Number of trips.
     pub(crate) fn len(&self) -> usize {
         self.ordered.len()
@@ -215,6 +246,7 @@ impl Directory {
         };
         self.active -= 1;
         self.load.change(Load::of(trip.map()), Load::default());
+        self.unestimated_bytes -= trip.unestimated_bytes;
         self.by_id.remove(hash(cell.id.as_str()), number);
         self.ordered.remove(cell.id.as_str());
         self.vacant.push(number);
@@ -254,6 +286,7 @@ impl Directory {
             None => self.cells.push(Cell { id, slot }),
         }
         self.by_id.insert(key, number);
+        self.measure(number);
         self.track_restore(number);
         number
     }
@@ -297,6 +330,7 @@ impl Directory {
         self.load.change(Load::default(), Load::of(trip.map()));
         cell.slot = Slot::Active(Box::new(trip));
         self.active += 1;
+        self.measure(number);
         self.track_restore(number);
         Ok(())
     }
@@ -322,6 +356,7 @@ impl Directory {
     pub(crate) fn passivate(&mut self, number: u32) {
         let cell = &mut self.cells[number as usize];
         let Slot::Active(trip) = &cell.slot else { return };
+        self.unestimated_bytes -= trip.unestimated_bytes;
         self.load.change(Load::of(trip.map()), Load::default());
         cell.slot = Slot::Passive(Box::new(Passive::of(trip.map())));
         self.active -= 1;
@@ -330,7 +365,10 @@ impl Directory {
     /// Fences a trip. The caller must already have subtracted its load.
     pub(crate) fn fence(&mut self, number: u32, why: &str) {
         let cell = &mut self.cells[number as usize];
-        self.active -= usize::from(matches!(cell.slot, Slot::Active(_)));
+        if let Slot::Active(trip) = &cell.slot {
+            self.active -= 1;
+            self.unestimated_bytes -= trip.unestimated_bytes;
+        }
         self.fenced += usize::from(!matches!(cell.slot, Slot::Fenced(..)));
         cell.slot = Slot::Fenced(why.into(), Recorded::No);
     }

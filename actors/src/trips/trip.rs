@@ -46,6 +46,8 @@ pub(crate) struct Trip {
     map: SeatMap,
     /// Tracks which idempotency pages are in the snapshot store.
     pages: KeptPages,
+    /// What the last measurement found beyond [`SeatMap::estimated_bytes`].
+    pub(super) unestimated_bytes: usize,
 }
 
 /// What the log says about a committed command, apart from its content.
@@ -96,7 +98,19 @@ impl Trip {
             pages,
             faulty: false,
             map,
+            unestimated_bytes: 0,
         }
+    }
+
+    /// The memory that counts towards the budget of the node's trips.
+    pub(crate) fn bytes(&self) -> usize {
+        self.map.estimated_bytes() + self.unestimated_bytes
+    }
+
+    /// Corrects [`Trip::bytes`]. This visits every record.
+    pub(super) fn measure(&mut self) {
+        let measured = size_of::<Self>() - size_of::<SeatMap>() + self.map.measured_bytes();
+        self.unestimated_bytes = measured.saturating_sub(self.map.estimated_bytes());
     }
 
     /// Prefetches the hot fields.

@@ -10,6 +10,7 @@ mod overload;
 mod reads;
 mod rig;
 mod session_reads;
+mod trip_budget;
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use actors::ids::{Fence, ShardId};
-use actors::shard::{ShardHandle, ShardScheduler, ShardSettings};
+use actors::shard::{ShardHandle, ShardScheduler, ShardSettings, TripBudget};
 use ractor::ActorCell;
 use raft::runtime::Gate;
 use raft::{Leadership, OpenError, RaftNode, Replica, ReplicaOrigin, ShardLog as _};
@@ -30,6 +30,7 @@ pub(super) struct Launcher {
     pub(super) spindle: Arc<DiskLatency>,
     pub(super) supervisor: ActorCell,
     pub(super) scheduler: ShardScheduler,
+    pub(super) trip_budget: Option<TripBudget>,
     pub(super) exits: Exits,
 }
 
@@ -50,6 +51,9 @@ impl Launcher {
         let supervisor = self.supervisor.clone();
         let handle = ShardHandle::spawn_in(scheduler, settings, retention, supervisor).await;
         let handle = handle.expect("the supervisor runs as long as the process");
+        if let Some(budget) = &self.trip_budget {
+            handle.set_trip_budget(budget.clone());
+        }
         if let Some(history) = world.variant.history {
             handle.set_history(history, Fence::new(0));
         }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use actors::clock::Clock as _;
-use actors::shard::{ShardHandle, ShardScheduler};
+use actors::shard::{ShardHandle, ShardScheduler, TripBudget};
 use ractor::{Actor as _, ActorCell};
 use raft::disk::{Fault, MemDisk, PowerCut};
 use raft::runtime::Gate;
@@ -188,6 +188,7 @@ impl Process {
             spindle: Arc::clone(&hardware.spindle),
             supervisor: supervisor.clone(),
             scheduler: ShardScheduler::start(),
+            trip_budget: world.variant.trip_budget_bytes.map(TripBudget::new),
             exits,
         };
         let shards = start_shards(&launcher, &mut hardware.rng, &mut tasks).await;

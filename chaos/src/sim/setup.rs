@@ -96,6 +96,8 @@ impl Variant {
                 (rng.between(1, plan.nodes), if rng.per_mille(500) { ms } else { -ms })
             }),
             history: None,
+            // From less than one trip to about all of them.
+            trip_budget_bytes: (plan.seed % 7 == 3).then(|| 1 << rng.between(12, 19)),
         }
     }
 }

@@ -52,6 +52,8 @@ pub(crate) struct Variant {
     pub(crate) has_inventory: bool,
     /// Whether changes leave the feed during the run.
     pub(crate) has_short_feed: bool,
+    /// The memory budget of each node's trips, if it has one.
+    pub(crate) trip_budget_bytes: Option<usize>,
     /// The shortest and longest pause of a snapshot after each trip.
     pub(crate) snapshot_pause_ms: (u64, u64),
     /// Whether clock faults may hit a majority, which only the time invariants need not survive.

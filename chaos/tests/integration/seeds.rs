@@ -42,6 +42,13 @@ fn seeds_pass_with_repeatable_and_distinct_traces() {
 }
 
 #[test]
+fn seeds_with_a_memory_budget_for_trips_pass() {
+    for seed in sample::cases(4).map(|n| 3 + 7 * n as u64) {
+        assert_passes(&Plan::lasting(seed, SHORT_MS));
+    }
+}
+
+#[test]
 fn without_faults_every_call_is_answered() {
     let report = assert_passes(&Plan::lasting(11, SHORT_MS).without_faults());
     assert_eq!((report.buyers.unknown, report.buyers.unavailable), (0, 0));

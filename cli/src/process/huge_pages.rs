@@ -5,8 +5,8 @@
 
 use std::time::Duration;
 
-/// Resident memory from which a node uses them.
-const FROM_BYTES: u64 = 96 << 20;
+/// Resident memory from which a node uses them, or its growth after it has returned memory.
+pub(super) const FROM_BYTES: u64 = 96 << 20;
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Huge pages are off until this is dropped. Child processes inherit that.

@@ -4,19 +4,19 @@
 //! A node therefore touches its reserve at startup and stops the allocator from returning memory to
 //! the OS. Beyond the reserve, a low-priority thread prefaults a margin ahead of the allocator,
 //! because a huge-page fault can stall a shard for milliseconds. With a reserve of 0, freed memory
-//! is returned as usual.
+//! is returned as usual. With any reserve, it is [returned](super::memory_release) after a rush.
 
 use std::hint::black_box;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use std::{array, io, mem, thread};
 
-use libmimalloc_sys::{mi_option_set, mi_option_t};
-use node::Config;
+use node::memory::resident_bytes;
+use node::{Config, MemoryOptions};
 use rustix::param::page_size;
 use tracing::{info, warn};
 
-/// `mi_option_purge_delay` in mimalloc.h: milliseconds before freed memory is returned to the OS.
-const PURGE_DELAY: mi_option_t = 15;
+use super::allocator;
 
 /// Allocation size for the reserve: small enough to pack densely, large enough to be fast.
 const BLOCK_BYTES: usize = 64 << 10;
@@ -37,20 +37,45 @@ const MARGIN_NICENESS: i32 = 19;
 /// Smallest reserve that enables the margin. An idle node with a margin uses about this much.
 const MARGIN_FROM_MIB: u32 = 256;
 
+/// Set when the margin has been returned to the OS with all other free memory.
+static MARGIN_WAS_RELEASED: AtomicBool = AtomicBool::new(false);
+
 /// Fits the unset memory settings to the process's limit, and returns the reserve in MiB.
-pub(crate) fn fit(config: &mut Config, reserve_mib: Option<u32>) -> u32 {
+pub(crate) fn fit(config: &mut Config, options: &MemoryOptions, reserve_mib: Option<u32>) -> u32 {
     let limit = node::memory::limit_bytes().unwrap_or(u64::MAX);
     node::memory::fit_defaults(config, limit);
     let reserve_mib = reserve_mib.unwrap_or(*config.memory.reserve_mib.get_ref());
     let remember_mib = *config.memory.remember_mib.get_ref();
     let log_cache_mib = *config.storage.log_cache_mib.get_ref();
     let limit_mib = limit >> 20;
-    info!(limit_mib, reserve_mib, remember_mib, log_cache_mib, "memory settings");
-    // The reserve is reused for the other two.
-    if u64::from(reserve_mib.max(remember_mib + log_cache_mib)) > limit_mib {
+    let trips_mib = node::memory::trip_budget_bytes(options, limit) >> 20;
+    info!(limit_mib, reserve_mib, remember_mib, trips_mib, log_cache_mib, "memory settings");
+    // The reserve is reused for the others, and the trips include some idempotency records.
+    let budgets_mib = trips_mib.max(remember_mib.into()) + u64::from(log_cache_mib);
+    if budgets_mib.max(reserve_mib.into()) > limit_mib {
         warn!("the memory settings exceed the limit; lower them, or remove them to use what fits");
     }
     reserve_mib
+}
+
+/// The memory that a node keeps even if it does not use it.
+#[derive(Clone, Copy)]
+pub(crate) struct Reserve {
+    /// The size of the process once the reserve was touched, or 0 without a reserve.
+    resident_bytes: u64,
+}
+
+impl Reserve {
+    /// Returns free memory to the OS, but does not leave the process smaller than at its start.
+    pub(super) fn release_excess(self) {
+        // The reserve would be returned and touched again, for little gain.
+        if resident_bytes() <= self.resident_bytes + self.resident_bytes / 4 {
+            return;
+        }
+        allocator::release_free_memory();
+        prefault(self.resident_bytes.saturating_sub(resident_bytes()) as usize);
+        MARGIN_WAS_RELEASED.store(true, Ordering::Relaxed);
+    }
 }
 
 /// Prefaults `mib` MiB and retains freed memory, unless `mib` is 0. Reserves of at least
@@ -58,19 +83,22 @@ pub(crate) fn fit(config: &mut Config, reserve_mib: Option<u32>) -> u32 {
 ///
 /// # Errors
 /// If the thread cannot be spawned.
-pub(crate) fn reserve(mib: u32) -> io::Result<()> {
-    if mib > 0 {
-        prefault(mib);
+pub(crate) fn reserve(mib: u32) -> io::Result<Reserve> {
+    allocator::limit_owned_pages();
+    if mib == 0 {
+        return Ok(Reserve { resident_bytes: 0 });
     }
+    allocator::retain_freed_memory();
+    prefault((mib as usize) << 20);
+    let reserve = Reserve { resident_bytes: resident_bytes() };
     if mib >= MARGIN_FROM_MIB {
         thread::Builder::new().name("margin".into()).spawn(keep_margin)?;
     }
-    Ok(())
+    Ok(reserve)
 }
 
-fn prefault(mib: u32) {
-    disable_purging();
-    let blocks = mib as usize * ((1 << 20) / BLOCK_BYTES);
+fn prefault(bytes: usize) {
+    let blocks = bytes / BLOCK_BYTES;
     let taken: Vec<Vec<u8>> =
         (0..blocks).map(|_| touched(Vec::with_capacity(BLOCK_BYTES))).collect();
     // Later allocations reuse these pages.
@@ -84,6 +112,10 @@ fn keep_margin() {
     }
     let mut margin = Margin::default();
     loop {
+        let was_released = MARGIN_WAS_RELEASED.swap(false, Ordering::Relaxed);
+        if was_released {
+            margin = Margin::default();
+        }
         margin.renew();
         thread::sleep(MARGIN_PERIOD);
     }
@@ -114,12 +146,6 @@ fn touched(mut block: Vec<u8>) -> Vec<u8> {
         byte.write(1);
     }
     black_box(block)
-}
-
-#[expect(unsafe_code, reason = "the allocator's options are set by a C function")]
-fn disable_purging() {
-    // SAFETY: this only sets an integer option of the allocator. -1 disables purging.
-    unsafe { mi_option_set(PURGE_DELAY, -1) };
 }
 
 #[cfg(test)]
@@ -159,7 +185,7 @@ mod tests {
     fn reserve_stays_resident_and_margin_avoids_page_faults() {
         let resident = || field("/proc/self/statm", 1) * page_size();
         let before = resident();
-        prefault(64);
+        let kept = reserve(64).expect("no thread is needed");
         thread::sleep(Duration::from_millis(300));
         // Some of it may have been resident already.
         assert!(resident() >= before + (48 << 20), "{} of {before}", resident());
@@ -180,7 +206,12 @@ mod tests {
         (0..100).for_each(|_| margin.renew());
         assert!(resident() < before + 4 * STEP_BYTES, "an idle margin must not grow");
 
+        let peak = resident();
         drop(taken);
+        kept.release_excess();
+        assert!(resident() < peak - 8 * STEP_BYTES, "{} of {peak} are left", resident());
+        assert!(resident() as u64 >= kept.resident_bytes - (16 << 20), "the reserve stays");
+
         reserve(MARGIN_FROM_MIB).expect("a thread can be started");
         let deadline = Instant::now() + Duration::from_secs(30);
         while !a_thread_keeps_the_margin() {

@@ -309,6 +309,7 @@ impl Config {
                 for section in StartOptions::SECTIONS {
                     table.get_mut().remove(section);
                 }
+                options::MemoryOptions::remove_keys(table.get_mut());
                 nodes::reduce_to_members(table.get_mut());
                 Self::deserialize(toml::de::Deserializer::from(table))
             })

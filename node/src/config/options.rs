@@ -6,6 +6,7 @@ use actors::seat_map::gate;
 use actors::shard::Retention;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
+use toml::de::{DeTable, DeValue};
 
 use super::membership::MembershipOptions;
 use super::security::{AuthOptions, TlsOptions};
@@ -47,6 +48,8 @@ pub struct StartOptions {
     pub scrub: ScrubOptions,
     /// The `[disk]` section.
     pub disk: DiskOptions,
+    /// The keys of `[memory]` that [`crate::config::Memory`] lacks.
+    pub memory: MemoryOptions,
     /// The `[clients]` section.
     pub clients: ClientOptions,
     /// See [`StartOptions::nodes`].
@@ -107,6 +110,29 @@ pub struct DiskOptions {
     /// Free space below which the disk counts as full; 0 never does. The default depends on the
     /// sizes of the volume and of a WAL segment.
     pub reserve_mib: Option<u32>,
+}
+
+/// Part of `[memory]`. [`crate::Config`] reads the other keys, and reports unknown ones.
+#[derive(Clone, Debug, Default, Deserialize, PartialEq, Eq)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct MemoryOptions {
+    /// The budget of the trips in memory. The default depends on the process's memory limit.
+    #[serde(deserialize_with = "budget_mib")]
+    pub trips_mib: Option<u32>,
+}
+
+impl MemoryOptions {
+    /// Removes the keys of this type from a parsed file.
+    pub(super) fn remove_keys(file: &mut DeTable<'_>) {
+        if let Some(DeValue::Table(memory)) = file.get_mut("memory").map(|it| it.get_mut()) {
+            memory.remove("trips_mib");
+        }
+    }
+}
+
+fn budget_mib<'de, D: Deserializer<'de>>(value: D) -> Result<Option<u32>, D::Error> {
+    within::<_, 1, 16_777_216>(value).map(Some)
 }
 
 /// `[audit]`

@@ -11,7 +11,7 @@ use super::{Config, StartOptions};
 const MARKER: usize = usize::MAX / 2;
 
 /// The settings that a node reads from `options`, and whether each differs from its default.
-fn settings(options: &StartOptions) -> [(&'static str, bool); 9] {
+fn settings(options: &StartOptions) -> [(&'static str, bool); 10] {
     // The program installs the `[tracing]` exporter, and the last four are not in the file.
     let StartOptions {
         tls,
@@ -21,6 +21,7 @@ fn settings(options: &StartOptions) -> [(&'static str, bool); 9] {
         audit,
         scrub,
         disk,
+        memory,
         clients,
         cluster,
         tracing: _,
@@ -37,6 +38,7 @@ fn settings(options: &StartOptions) -> [(&'static str, bool); 9] {
         ("[audit]", *audit != Default::default()),
         ("[scrub]", *scrub != Default::default()),
         ("[disk]", *disk != Default::default()),
+        ("memory.trips_mib", *memory != Default::default()),
         ("[clients]", *clients != Default::default()),
         ("a node's listen address, zone or weight", cluster.has_optional_keys()),
     ]

@@ -4,7 +4,7 @@
 //! compares that page with a scrape.
 
 use actors::feed::Group;
-use actors::shard::Counts;
+use actors::shard::{Counts, TripBudget};
 use actors::telemetry::metrics::ShardMetrics;
 use metrics::{counter, describe_counter, describe_gauge, gauge};
 use proto::pb;
@@ -31,6 +31,7 @@ pub(crate) struct Reading {
     pub(crate) totals: Totals,
     /// Number of active injected faults.
     pub(crate) faults: usize,
+    pub(crate) trip_budget: TripBudget,
     /// Metrics by shard id.
     pub(crate) shards: Vec<(u32, Counts, Box<ShardMetrics>)>,
 }
@@ -57,6 +58,11 @@ impl Reading {
         gauge!("seatgrid_build_info", "version" => version).set(1.0);
         gauge!("seatgrid_resident_bytes").set(self.status.resident_bytes as f64);
         gauge!("seatgrid_memory_limit_bytes").set(memory::limit_bytes().unwrap_or(0) as f64);
+        let budget = &self.trip_budget;
+        gauge!("seatgrid_trip_memory_bytes").set(budget.used_bytes() as f64);
+        gauge!("seatgrid_trip_memory_budget_bytes").set(budget.limit_bytes() as f64);
+        counter!("seatgrid_trip_memory_evictions_total").absolute(budget.unloaded_early());
+        counter!("seatgrid_trip_memory_shed_reads_total").absolute(budget.shed_reads());
         gauge!("seatgrid_ready").set(f64::from(u8::from(self.ready)));
         gauge!("seatgrid_node_ready").set(f64::from(u8::from(self.can_serve)));
         gauge!("seatgrid_faults_ordered").set(self.faults as f64);
@@ -211,6 +217,14 @@ pub(crate) fn describe() {
     describe_gauge!("seatgrid_resident_bytes", "Resident memory of the process.");
     // A node reports the lowest memory limit that applies, or 0 if it cannot read any.
     describe_gauge!("seatgrid_memory_limit_bytes", "Memory limit of the cgroup or the machine.");
+    // It is an estimate, and includes their idempotency records.
+    describe_gauge!("seatgrid_trip_memory_bytes", "Memory used by the trips in memory.");
+    // The budget is `memory.trips_mib` or its default.
+    describe_gauge!("seatgrid_trip_memory_budget_bytes", "Budget of the trips in memory.");
+    // Early eviction starts at 70% of the budget.
+    describe_counter!("seatgrid_trip_memory_evictions_total", "Trips evicted before their time.");
+    // From 85% of the budget, a read of an evicted trip gets `OVERLOADED`.
+    describe_counter!("seatgrid_trip_memory_shed_reads_total", "Reads shed for the budget.");
     // A stalled node reports 0.
     describe_gauge!(
         "seatgrid_ready",

@@ -207,6 +207,7 @@ impl Monitor {
             wal: self.wal.stats(),
             totals,
             faults: self.faults.list().len(),
+            trip_budget: self.shards.trip_budget().clone(),
             audits: self.audits.lock().clone(),
             shards,
         }

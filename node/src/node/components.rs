@@ -86,6 +86,9 @@ impl Components {
         let directory = &control.directory;
         let metadata = &control.metadata;
         let shards = ShardTable::new(directory.id, directory.shard_count, directory.routing());
+        let limit_bytes = crate::memory::limit_bytes().unwrap_or(u64::MAX);
+        let budget_bytes = crate::memory::trip_budget_bytes(&options.memory, limit_bytes);
+        shards.trip_budget().set_limit(usize::try_from(budget_bytes).unwrap_or(usize::MAX));
         let access = Access::start(&options.auth, metadata, &faults, &shards, tasks);
         let disk = Arc::new(DiskSpace::new(data_dir, config, &options.disk));
         let retention = Arc::new(ArchiveRetention {

@@ -295,6 +295,13 @@ impl Node {
         shard.handle.inject_panic(trip.clone()).await
     }
 
+    /// The memory budget of the node's trips, for the program that owns the allocator.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn trip_budget(&self) -> actors::shard::TripBudget {
+        self.components.shards.trip_budget().clone()
+    }
+
     /// The log of the shards, for tests that block it.
     #[doc(hidden)]
     #[must_use]

@@ -237,6 +237,7 @@ impl Host {
         let scheduler = self.scheduler.clone();
         let handle =
             ShardHandle::spawn_in(scheduler, settings, retention, supervisor.clone()).await?;
+        handle.set_trip_budget(self.resources.shards.trip_budget().clone());
         self.set_history(&handle);
         Ok(handle)
     }

@@ -82,6 +82,18 @@ impl Backend {
         run_query(&self.shards, query?).await
     }
 
+    /// Like [`Backend::run_query`], for a step of a sale. It is not shed for the trips' memory.
+    pub(super) async fn run_sale_query<T: Send + 'static>(
+        &self,
+        Query { trip, freshness, read }: Query<impl ReadFn<T>>,
+    ) -> Result<T, Problem> {
+        let shard = self.shards.shard_of(&trip);
+        let local = self.shards.readable(shard)?;
+        let read = move |map: &SeatMap| read(map, shard);
+        let seen = local.handle.read_for_sale(trip, freshness == Freshness::Stale, read).await;
+        seen.map_err(|failure| self.shards.read_problem(shard, failure))?
+    }
+
     pub(super) async fn get_trip(
         &self,
         request: pb::GetTripRequest,

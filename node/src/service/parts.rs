@@ -77,8 +77,9 @@ impl Leaders {
         request: pb::GetAvailabilityRequest,
     ) -> Result<pb::GetAvailabilityResponse, Problem> {
         let local = |body| async move {
-            let found =
-                self.node().run_query(availability::query(&body, self.node().now())).await?;
+            // Sales of seasons choose their seats from these answers.
+            let query = availability::query(&body, self.node().now())?;
+            let found = self.node().run_sale_query(query).await?;
             Ok(availability::response(&body, found))
         };
         let remote =
@@ -169,7 +170,7 @@ impl Backend {
             bundle::read_part(map, &name, shard, id, executed.unwrap_or_default())
                 .map(|part| bundle::dry_run_response(map, &call, part))
         };
-        self.run_query(Ok(Query { trip, freshness, read })).await
+        self.run_sale_query(Query { trip, freshness, read }).await
     }
 }
 

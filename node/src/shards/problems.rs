@@ -67,9 +67,16 @@ impl ShardTable {
 
     pub(crate) fn read_problem(&self, shard: ShardId, failure: ReadFailure) -> Problem {
         let convert = |failure| wire::read_problem(failure, |leader| self.hint(shard, leader));
+        let lacked_memory =
+            || self.get(shard.get()).is_some_and(|local| local.handle.last_read_lacked_memory());
         match failure {
             ReadFailure::Stopped => self.failure_problem(shard, Failure::Stopped),
             ReadFailure::NotLeader { .. } => self.name_cause(shard, convert(failure)),
+            ReadFailure::Overloaded if lacked_memory() => {
+                let node = self.node();
+                let message = format!("the trips in memory fill memory.trips_mib of node {node}");
+                Problem { message, ..convert(failure) }
+            }
             failure => convert(failure),
         }
     }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use actors::clock::Clock;
 use actors::ids::Timestamp;
 use actors::request::Failure;
-use actors::shard::CommandBatch;
+use actors::shard::{CommandBatch, TripBudget};
 use arc_swap::{ArcSwap, ArcSwapOption};
 use parking_lot::Mutex;
 use proto::ids::{ShardId, TripId};
@@ -30,6 +30,7 @@ struct Inner {
     cache: LeaderCache,
     /// The counters of removed shards, so that the node's totals never decrease.
     removed_totals: Mutex<Totals>,
+    trip_budget: TripBudget,
 }
 
 impl ShardTable {
@@ -41,6 +42,7 @@ impl ShardTable {
             routing: Arc::new(ArcSwap::from_pointee(routing)),
             cache: LeaderCache::default(),
             removed_totals: Mutex::default(),
+            trip_budget: TripBudget::default(),
         }))
     }
 
@@ -58,6 +60,11 @@ impl ShardTable {
             self.0.routing.store(Arc::new(routing));
             self.0.cache.request_refresh();
         }
+    }
+
+    /// The memory budget that the trips of all local shards share.
+    pub(crate) fn trip_budget(&self) -> &TripBudget {
+        &self.0.trip_budget
     }
 
     /// What other nodes have reported about the shards.

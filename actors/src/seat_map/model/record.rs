@@ -114,6 +114,16 @@ impl HoldState {
 }
 
 impl Record {
+    /// Roughly the bytes that it owns on the heap. Short texts count although they are inline.
+    pub(crate) fn heap_bytes(&self) -> usize {
+        let Some(extra) = &self.extra else { return 0 };
+        let options = |options: &KeptOptions| size_of::<KeptOptions>() + options.reference.len();
+        size_of::<Extra>()
+            + extra.history.capacity()
+            + extra.first.as_ref().map_or(0, |_| size_of::<Grant>())
+            + extra.options.as_deref().map_or(0, options)
+    }
+
     /// The state at `at`. An overdue hold counts as expired even before it is swept.
     #[inline]
     pub(crate) fn state_at(&self, at: Timestamp) -> HoldState {

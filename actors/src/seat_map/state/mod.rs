@@ -11,6 +11,7 @@ mod idempotency;
 pub mod invariants;
 mod journal;
 mod map;
+mod memory;
 pub(super) mod mutations;
 mod occupancy;
 #[cfg(test)]

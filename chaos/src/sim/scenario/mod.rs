@@ -122,6 +122,8 @@ impl Scenario {
         world.trace.line(format_args!("SCENARIO {self:?}"));
         // Scripts rely on their holds not being shed. Every scenario begins with a restart.
         nemesis.cluster.world.storage.remember_bytes = AMPLE_MEMORY_BYTES;
+        // They also rely on their reads, and choose when snapshots are written.
+        nemesis.cluster.world.variant.trip_budget_bytes = None;
         let script = || Script::new(&world, rng);
         let result = match self {
             Self::LowerTimeoutsThenIsolate => failover::lower_then_isolate(nemesis).await,

@@ -14,7 +14,7 @@ use crate::process::huge_pages::Suspended;
 use crate::process::node_config::{DEFAULT_CONFIG, start_failure};
 use crate::process::open_files::raise_open_file_limit;
 use crate::process::telemetry::Service;
-use crate::process::{memory, telemetry};
+use crate::process::{memory, memory_release, telemetry};
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
@@ -63,11 +63,11 @@ pub(crate) async fn run(
     crate::base::connection::create_private_files();
     let _flush =
         telemetry::start(Service::Node(args.id), &config.telemetry, None, &options.tracing);
-    let reserve_mib = memory::fit(&mut config, args.reserve_mib);
+    let reserve_mib = memory::fit(&mut config, &options.memory, args.reserve_mib);
     if let Some(small_pages) = small_pages.filter(|_| reserve_mib <= 1) {
         tokio::spawn(small_pages.until_large());
     }
-    memory::reserve(reserve_mib).map_err(|error| {
+    let reserve = memory::reserve(reserve_mib).map_err(|error| {
         let failure = Failure::with_exit(
             Exit::Failed,
             format!("memory.reserve_mib: cannot spawn a thread: {error}"),
@@ -80,6 +80,7 @@ pub(crate) async fn run(
     options.test_clock = args.test_clock.map(|file| node::TestClock::new(file).into());
     let started = Node::start_with(&config, args.id, &args.data_dir, options).await;
     let mut running = started.map_err(start_failure)?;
+    tokio::spawn(memory_release::run(running.trip_budget(), reserve));
     let message = format!("node {} is up; press Ctrl-C to stop it", args.id);
     context.output.done(&message, &json!({ "node": args.id }))?;
     tokio::select! {

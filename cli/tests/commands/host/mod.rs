@@ -11,6 +11,7 @@ mod other_copies;
 mod preload;
 mod repair;
 mod resolver;
+mod trip_memory;
 
 use std::collections::BTreeMap;
 use std::fs;

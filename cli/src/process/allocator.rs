@@ -1,0 +1,42 @@
+//! The options and calls of mimalloc that decide when freed memory returns to the OS.
+
+#![expect(unsafe_code, reason = "the allocator is controlled by C functions")]
+
+use std::ffi::c_long;
+
+use libmimalloc_sys::{mi_collect, mi_option_set, mi_option_t};
+
+/// `mi_option_purge_delay` in mimalloc.h: milliseconds before freed memory is returned to the OS.
+const PURGE_DELAY: mi_option_t = 15;
+
+/// Thousands of years. With -1, mimalloc would not even record which memory it could return.
+const NEVER_MS: c_long = c_long::MAX >> 16;
+
+/// `mi_option_page_max_reclaim`: a thread that frees a block takes over its page, unless it
+/// already owns this many pages of that block size.
+const PAGE_MAX_RECLAIM: mi_option_t = 41;
+
+const MAX_RECLAIMED_PAGES: c_long = 8;
+
+/// Keeps freed memory resident until [`release_free_memory`] is called.
+pub(super) fn retain_freed_memory() {
+    // SAFETY: this only sets an integer option of the allocator.
+    unsafe { mi_option_set(PURGE_DELAY, NEVER_MS) };
+    // An earlier free has scheduled a purge, which would also return what is freed from now on.
+    release_free_memory();
+}
+
+/// Lets any thread free a page by freeing its last block.
+///
+/// Shards move between threads. Only the owner of a page can find out that other threads have
+/// emptied it, and an idle thread does not look.
+pub(super) fn limit_owned_pages() {
+    // SAFETY: this only sets an integer option of the allocator.
+    unsafe { mi_option_set(PAGE_MAX_RECLAIM, MAX_RECLAIMED_PAGES) };
+}
+
+/// Returns all free pages to the OS. Other threads can allocate meanwhile.
+pub(super) fn release_free_memory() {
+    // SAFETY: any thread may call this at any time, and it frees nothing that is in use.
+    unsafe { mi_collect(true) };
+}
