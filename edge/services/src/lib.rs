@@ -5,13 +5,13 @@
 pub mod app;
 mod fleet;
 mod fraud;
+mod hold_acceptance;
 mod hooks;
 pub mod notifications;
 mod orders;
 mod pdfs;
 mod reports;
 mod retention;
-mod sale_state;
 mod search;
 pub mod waiting_room;
 mod waitlist;

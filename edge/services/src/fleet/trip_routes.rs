@@ -28,7 +28,7 @@ use super::crew::{self, CrewMember};
 use super::overlaps::{self, Demand};
 use super::{buses, lines, named_in, sold};
 use crate::app::{App, Routes};
-use crate::sale_state::SaleState;
+use crate::hold_acceptance::HoldAcceptance;
 
 pub(super) fn routes() -> Routes {
     Routes::new()
@@ -58,7 +58,7 @@ pub(super) struct CatalogTrip {
     state: CatalogState,
     /// Whether the cluster accepts holds, which `state` does not consider. Null if the trip is
     /// cancelled or archived, or the cluster did not answer.
-    sale_state: Option<SaleState>,
+    sale_state: Option<HoldAcceptance>,
     /// Null unless the trip's rules have this time.
     sale_opens_at: Option<Time>,
     cancel_reason: Option<String>,
@@ -111,7 +111,7 @@ async fn view(app: &App, show: &Show) -> Result<CatalogTrip> {
             TripState::Open if show.is_listed() => CatalogState::OnSale,
             TripState::Open => CatalogState::Hidden,
         },
-        sale_state: trip.map(|trip| SaleState::of(trip, last_departure)),
+        sale_state: trip.map(|trip| HoldAcceptance::of(trip, last_departure)),
         sale_opens_at: trip.and_then(|trip| Time::from_wire(trip.rules?.sale_opens_at_ms)),
         cancel_reason: show.cancel_reason.clone(),
         prices: show.terms.offer().prices,

@@ -22,7 +22,7 @@ use utoipa::ToSchema;
 
 use super::timetable::Ride;
 use crate::app::App;
-use crate::sale_state::SaleState;
+use crate::hold_acceptance::HoldAcceptance;
 
 /// A shard that is down must not take the other results with it.
 const READ_TIMEOUT: Duration = Duration::from_secs(5);
@@ -288,7 +288,7 @@ fn price_zones<'a>(
 
 fn is_on_sale(trip: &pb::GetTripResponse, departure: Time) -> bool {
     let closes_at_departure = trip.rules.is_some_and(|rules| rules.close_at_departure);
-    SaleState::of(trip, Some(departure)) == SaleState::Open
+    HoldAcceptance::of(trip, Some(departure)) == HoldAcceptance::Open
         && (closes_at_departure || !departure.has_passed())
 }
 

@@ -1,4 +1,6 @@
 //! Whether the cluster accepts holds on a trip.
+//!
+//! This binds every sales channel. `sales::catalog::sale_state` decides whether the shop sells.
 
 use base::time::Time;
 use client_sdk::pb;
@@ -7,7 +9,8 @@ use utoipa::ToSchema;
 
 #[derive(Clone, Copy, PartialEq, Serialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum SaleState {
+#[schema(as = SaleState)]
+pub(crate) enum HoldAcceptance {
     Open,
     /// The trip's rules open the sale later.
     NotYetOpen,
@@ -17,7 +20,7 @@ pub(crate) enum SaleState {
     Closed,
 }
 
-impl SaleState {
+impl HoldAcceptance {
     /// For a ride that starts at `departure`.
     pub(crate) fn of(trip: &pb::GetTripResponse, departure: Option<Time>) -> Self {
         let rules = trip.rules.unwrap_or_default();
