@@ -40,8 +40,8 @@ pub(super) struct Entry {
     pub(super) tenant_id: String,
     pub(super) user_id: String,
     pub(super) show_id: String,
-    /// Changes if the buyer missed an offer through an outage and was added to the list again, and
-    /// if the offer was held again without its fare class.
+    /// Changes if the party joins again after an outage or during a suspension, and if the offer
+    /// was held again without its fare class.
     pub(super) hold_id: HoldId,
     pub(super) party: Party,
     pub(super) quantity: u32,

@@ -20,7 +20,7 @@ use sales::orders::{bookings, cancellation};
 use super::closing::{Cause, close};
 use super::entries::{self, Entry, Status};
 use super::party::{Party, Stops};
-use super::{inventory, offers};
+use super::{inventory, offers, suspension};
 use crate::app::App;
 
 const OFFER_MADE: Code = Code::new("OFFER_MADE", 409);
@@ -31,6 +31,8 @@ pub(super) enum Step {
     Again,
     /// There is nothing to do before the next periodic check, or before this time.
     Wait(Option<Time>),
+    /// The entry needs no further check.
+    Settled,
 }
 
 /// Advances an entry until it waits or is settled, and sets the time of its next check.
@@ -41,12 +43,19 @@ pub(super) async fn run(app: &App, id: &str) -> Result<()> {
         if matches!(entry.status, Status::Left | Status::Closed) {
             withdraw(app, &show, &entry).await?;
         }
-        let mut next = None;
-        if entry.is_open() {
-            let Step::Wait(until) = Box::pin(advance(app, &show, &entry)).await? else { continue };
-            let periodic = Time::now().plus_s(app.config.waitlist.check_interval_s.get());
-            next = Some(until.map_or(periodic, |until| until.min(periodic)));
-        }
+        let step = match entry.status {
+            Status::Joining | Status::Waiting => Box::pin(advance(app, &show, &entry)).await?,
+            Status::Offered => Box::pin(suspension::follow_sent_offer(app, &show, &entry)).await?,
+            Status::Left | Status::Closed => Step::Settled,
+        };
+        let next = match step {
+            Step::Again => continue,
+            Step::Wait(until) => {
+                let periodic = Time::now().plus_s(app.config.waitlist.check_interval_s.get());
+                Some(until.map_or(periodic, |until| until.min(periodic)))
+            }
+            Step::Settled => None,
+        };
         // An entry that was made due again in the meantime stays due.
         let update = "UPDATE waitlist_entries SET check_at = $3 WHERE id = $1 AND revision = $2";
         return sql!(update, id, entry.revision, next).execute(&app.store.writer).await.map(drop);
@@ -194,7 +203,9 @@ pub(super) async fn leave_all(app: App, user: String) -> Result<()> {
     let update = "UPDATE waitlist_entries SET status = 'left', ended_at = $2
         WHERE user_id = $1 AND ended_at IS NULL";
     sql!(update, user, Time::now()).execute(&app.store.writer).await?;
-    let select = "SELECT id FROM waitlist_entries WHERE user_id = $1 AND check_at IS NOT NULL";
+    // A party that has had its offer must not return to the list.
+    let select = "SELECT id FROM waitlist_entries
+        WHERE user_id = $1 AND check_at IS NOT NULL AND status <> 'offered'";
     for (id,) in sql!(select, user).all::<(String,)>(&app.store.reader).await? {
         run(&app, &id).await?;
     }

@@ -1,6 +1,6 @@
 //! A sale that is suspended keeps its waitlist, and the payments that were made in time.
 
-use anyhow::Result;
+use anyhow::{Context as _, Result};
 use serde_json::{Value, json};
 
 use super::{Purchase, morning_trip};
@@ -87,6 +87,16 @@ impl<'a> Sale<'a> {
         Purchase::new(self.app, self.show.seats(&["1B", "2A", "2B"])).await?;
         Purchase::new(self.app, self.show.seats(&["1A"])).await
     }
+
+    /// Returns a waitlist whose first party has been sent an offer for 1A.
+    async fn send_offer(&self, parties: usize) -> Result<Waitlist<'a>> {
+        let sold = self.sell_out().await?;
+        let waitlist = Waitlist::join(self.app, &self.show, parties).await?;
+        sold.buyer.cancel(&sold.booking.id).await?.ok()?;
+        self.app.settle().await?;
+        assert_eq!(waitlist.states().await?[0], "offered");
+        Ok(waitlist)
+    }
 }
 
 async fn set_one_price(org: &Org, show: &Show) -> Result<()> {
@@ -129,6 +139,13 @@ impl<'a> Waitlist<'a> {
         };
         until("the waitlist", async || self.states().await, is_settled).await?;
         self.app.settle().await
+    }
+
+    /// The id of the booking that the first party was offered.
+    async fn first_offer(&self) -> Result<String> {
+        let (buyer, path) = &self.parties[0];
+        let entry = buyer.http.get(path).await?.ok()?;
+        Ok(entry["offer"]["booking_id"].as_str().context("there is no offer")?.to_owned())
     }
 
     fn message_counts(&self) -> Result<Vec<usize>> {
@@ -196,6 +213,91 @@ fn the_order_and_the_seat_outlast_offers_that_expire_during_a_suspension() -> Re
             assert_eq!(reply.code(), "SEAT_TAKEN", "{cause:?}");
             waitlist.await_states(json!(["offered", 1, 2])).await?;
             assert_eq!(waitlist.message_counts()?, [1, 0, 0], "{cause:?}");
+        }
+        Ok(())
+    })
+}
+
+#[test]
+fn a_party_keeps_its_place_if_its_offer_expires_while_it_cannot_pay() -> Result<()> {
+    run(async |app| {
+        let mut all = Vec::new();
+        for cause in CAUSES {
+            let sale = Sale::open(app).await?;
+            let waitlist = sale.send_offer(3).await?;
+            sale.suspend(cause).await?;
+            all.push((cause, sale, waitlist));
+        }
+        let unsuspended = Sale::open(app).await?.send_offer(3).await?;
+        app.advance_to(at(0, "00:50")).await?;
+        unsuspended.await_states(json!(["offered", "offered", 1])).await?;
+
+        for (cause, sale, waitlist) in &all {
+            waitlist.await_states(json!(["waiting", 1, 2])).await?;
+            sale.resume(*cause).await?;
+            waitlist.await_states(json!(["offered", 1, 2])).await?;
+            assert_eq!(waitlist.message_counts()?, [2, 0, 0], "{cause:?}");
+            let buyer = &waitlist.parties[0].0;
+            let order = waitlist.first_offer().await?;
+            buyer.pay(&order).await?;
+            app.settle().await?;
+            let booking = buyer.booking(&order).await?;
+            assert_eq!((&*booking.status, booking.amount), ("confirmed", 2000), "{cause:?}");
+            assert_eq!(booking.seats, ["1A"], "{cause:?}");
+        }
+        Ok(())
+    })
+}
+
+#[test]
+fn an_offer_that_expires_in_a_suspension_waits_for_its_transfer() -> Result<()> {
+    run(async |app| {
+        let mut all = Vec::new();
+        for outcome in ["delay", "decline"] {
+            let sale = Sale::open(app).await?;
+            let waitlist = sale.send_offer(1).await?;
+            let buyer = &waitlist.parties[0].0;
+            let payment = buyer.start_payment(&waitlist.first_offer().await?).await?;
+            buyer.finish_payment(&payment, outcome).await?;
+            sale.suspend(Cause::Draft).await?;
+            all.push((waitlist, payment));
+        }
+        app.advance_to(at(0, "00:50")).await?;
+        let (declined, _) = &all[1];
+        declined.await_states(json!(["waiting"])).await?;
+
+        let (delayed, payment) = &all[0];
+        let buyer = &delayed.parties[0].0;
+        buyer.finish_payment(payment, "succeed").await?;
+        app.settle().await?;
+        assert_eq!(buyer.booking(&delayed.first_offer().await?).await?.status, "confirmed");
+        assert_eq!(app.database.ledger([payment]).await?.refunded, 0);
+        Ok(())
+    })
+}
+
+#[test]
+fn a_transfer_gets_its_seat_if_the_show_is_both_moved_and_suspended() -> Result<()> {
+    run(async |app| {
+        let mut all = Vec::new();
+        for cause in CAUSES {
+            let sale = Sale::open(app).await?;
+            let buyer = app.buyer().await?;
+            let order = buyer.reserve(sale.show.seats(&["1A"])).await?.id;
+            let payment = buyer.start_payment(&order).await?;
+            buyer.finish_payment(&payment, "delay").await?;
+            all.push((cause, sale, buyer, order, payment));
+        }
+        app.advance_to(at(0, "00:50")).await?;
+        for (cause, sale, buyer, order, payment) in all {
+            let times = json!({"starts_at": at(1, "19:00").to_string(),
+                "ends_at": at(1, "21:00").to_string()});
+            sale.org.staff.put(&sale.show.console(""), times).await?.ok()?;
+            sale.suspend(cause).await?;
+            buyer.finish_payment(&payment, "succeed").await?;
+            app.settle().await?;
+            assert_eq!(buyer.booking(&order).await?.status, "confirmed", "{cause:?}");
+            assert_eq!(app.database.ledger([&payment]).await?.refunded, 0, "{cause:?}");
         }
         Ok(())
     })
