@@ -78,8 +78,17 @@ async fn hold_again(app: &App, read: &Read, booking: &Booking) -> Result<Option<
     let fare_class = booking.fare_class.clone().filter(|class| class != REGULAR);
     let override_rules = fare_class.is_none() && read.show.terms.has_selection_rules;
     let if_names = read.show.terms.names_id;
-    let hold =
-        HoldRequest { entitlements, fare_class, override_rules, if_names, ..hold_request(booking) };
+    // The ride has not departed, but its sale can close earlier. The payment was made before that.
+    let can_override_cutoff = read.trip.as_ref().is_some_and(|it| it.cluster_version >= 4);
+    let after_departure = rules.close_at_departure && can_override_cutoff;
+    let hold = HoldRequest {
+        entitlements,
+        fare_class,
+        override_rules,
+        if_names,
+        after_departure,
+        ..hold_request(booking)
+    };
     let mut hold = hold.into_command(trip, booking.hold(), booking.seats.is_empty())?;
     // As with a late confirm, a closed sale does not bind a buyer that has paid.
     let is_closed = read.trip.as_ref().is_some_and(|it| it.closed && it.cluster_version >= 5);

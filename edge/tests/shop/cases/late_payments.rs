@@ -7,7 +7,7 @@ use super::{Purchase, morning_trip};
 use crate::app::buyer::Buyer;
 use crate::app::clock::at;
 use crate::app::http::Reply;
-use crate::app::org::{FARE, Org, Show};
+use crate::app::org::{FARE, Org, Show, layout};
 use crate::app::{TestApp, run, run_with, until};
 
 /// A new buyer's reservation of one seat, whose payment has been started.
@@ -308,6 +308,44 @@ fn the_refund_of_a_late_payment_gives_its_own_reason() -> Result<()> {
             let mail = app.mail(&checkout.buyer)?.concat();
             let mut causes = mail.split("because ").skip(1).filter_map(|it| it.lines().next());
             assert!(causes.any(|cause| cause.contains(reason)), "{mail}");
+        }
+        Ok(())
+    })
+}
+
+#[test]
+fn a_transfer_for_a_retimed_trip_passes_a_cutoff_before_the_departure() -> Result<()> {
+    run(async |app| {
+        let [(_, show, checkout)] = transfers(app).await?;
+        let rules = json!({"rules": {"close_at_departure": true, "close_offset_ms": -1_800_000}});
+        app.gateway.post(&show.inventory("/update"), rules).await?.ok()?;
+        retime(app, &show, [10; 3]).await?;
+        app.advance_to(at(1, "07:50")).await?;
+        checkout.simulate(app, "succeed").await?;
+        assert_eq!(checkout.result(app).await?, ("confirmed".into(), FARE, 0));
+        Ok(())
+    })
+}
+
+#[test]
+fn the_refund_for_a_retimed_trip_names_what_else_has_changed() -> Result<()> {
+    run(async |app| {
+        let [closed, swapped] = transfers(app).await?;
+        let closing = json!({"rules": {"sale_closes_at": at(0, "02:00").to_string()}});
+        let swap = json!({"layout": layout(2..=3, 3), "force": true});
+        for ((_, show, _), update) in [(&closed, closing), (&swapped, swap)] {
+            retime(app, show, [10; 3]).await?;
+            app.gateway.post(&show.inventory("/update"), update).await?.ok()?;
+        }
+        app.advance_to(at(0, "03:00")).await?;
+        for (checkout, reason) in [
+            (closed.2, "because the sale had closed"),
+            (swapped.2, "because the stops or seats had changed"),
+        ] {
+            checkout.simulate(app, "succeed").await?;
+            assert_eq!(checkout.result(app).await?.2, FARE);
+            let mail = app.mail(&checkout.buyer)?.concat();
+            assert!(mail.contains(reason), "{mail}");
         }
         Ok(())
     })

@@ -157,3 +157,23 @@ fn split_tickets_follow_a_vehicle_swap_and_outlast_the_stop_of_their_change() ->
         Ok(())
     })
 }
+
+#[test]
+fn the_refund_of_a_transfer_for_a_delayed_split_ride_names_the_seat_changes() -> Result<()> {
+    run(async |app| {
+        let (org, show) = fragmented_trip(app).await?;
+        let buyer = app.buyer().await?;
+        let order = buyer.reserve(pair(&show)).await?.id;
+        let payment = buyer.start_payment(&order).await?;
+        buyer.finish_payment(&payment, "delay").await?;
+        app.advance_to(at(0, "00:50")).await?;
+        org.staff.post(&show.console("/delay"), json!({"minutes": 10})).await?.ok()?;
+        buyer.finish_payment(&payment, "succeed").await?;
+        app.settle().await?;
+
+        assert_eq!(app.database.ledger([&payment]).await?.refunded, 2 * FARE);
+        let mail = app.mail(&buyer)?.concat();
+        assert!(mail.contains("because a reservation with seat changes could not"), "{mail}");
+        Ok(())
+    })
+}
