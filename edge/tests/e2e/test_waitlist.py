@@ -9,6 +9,7 @@ from harness.crashes import crash_at
 from harness.order import await_idle
 from harness.receivers import body_of
 from harness.shop import PASSWORD, standing, stops
+from harness.tenancy import lift, suspend
 from harness.waiting import concurrently, until, until_equal
 from harness.waitlist import Party, SoldOut
 
@@ -252,6 +253,34 @@ def test_an_offer_that_expired_while_the_edge_was_down_is_repeated(
     booking = party.await_offer()
     assert booking["id"] != missed["hold"]
     assert booking["id"] in body_of(shop.mail.wait(party.user.email))
+
+
+def test_sent_offers_outlast_a_suspension_during_which_the_edge_is_down(
+    cluster, new_shop, backend, clock
+):
+    shop = new_shop(backend, cluster, clock=clock, waitlist={"offer_ttl_s": 60})
+    org = shop.org()
+    sale = SoldOut(shop, org)
+    parties = [sale.join() for _ in range(4)]
+    sale.free("1A")
+    sale.free("1B")
+    expired = [party.await_offer()["id"] for party in parties[:2]]
+    suspend(shop, org.id)
+    stop_edges(shop)
+    clock.advance(60)
+    until_equal(sale.queue, [])
+    shop.edge.start()
+
+    def states():
+        return [(entry["status"], entry["position"]) for entry in map(Party.read, parties)]
+
+    until_equal(states, [("waiting", None), ("waiting", None), ("waiting", 1), ("waiting", 2)])
+    lift(shop, org.id)
+    offers = [party.await_offer() for party in parties[:2]]
+    assert sorted(seat for offer in offers for seat in offer["seats"]) == ["1A", "1B"]
+    assert not any(offer["id"] in expired for offer in offers)
+    assert states()[2:] == [("waiting", 1), ("waiting", 2)]
+    assert [len(subjects(shop, party)) for party in parties[2:]] == [0, 0]
 
 
 def test_an_offer_is_found_without_the_feed(new_shop):
