@@ -150,6 +150,22 @@ fn a_sale_in_a_merged_zone_needs_a_mapping() {
 }
 
 #[test]
+fn the_mapping_of_a_merged_zone_spares_earlier_sales_and_is_needed_once() {
+    let mut rig = coach(["VIP:1A 1B", "Stalls:2A 2B"]);
+    let backup = rig.backup();
+    let mut route = stops("ABC");
+    route[1].boarding = false;
+    rig.ok(update(|it| it.stops = Some(route.clone())));
+    let before = rig.book(hold("1A"));
+    rig.ok(swap(rows(["VIP:1A 1B", "VIP:2A 2B"]), &[("Stalls", "VIP")]));
+    let after = rig.book(hold("2A"));
+    rig.apply(&backup, &mapping("VIP", "Stalls"));
+    assert_eq!([before, after].map(|id| rig.places(id)), ["1A", "2A"]);
+    let again = rig.plan(&backup, &Choices::default()).unwrap();
+    assert!(again.is_empty() && !has_losses(&again), "{:?}", again.items);
+}
+
+#[test]
 fn an_added_zone_is_not_the_zone_that_had_its_name() {
     let mut rig = coach(["VIP:1A 1B", "Stalls:2A 2B"]);
     let backup = rig.backup();

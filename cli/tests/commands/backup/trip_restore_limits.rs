@@ -77,6 +77,8 @@ fn a_backup_from_before_a_restore_of_the_cluster_brings_the_trip_back_frozen() {
         assert_eq!(site.seats_of(trip, booking), json!(["1A"]));
         assert_eq!(site.run(&format!("trip show {trip}"))["sale"], "frozen");
         site.run(&format!("sale thaw {trip}"));
+        let again = site.run(&format!("{restore} --force"));
+        assert!(!again["notes"].to_string().contains("frozen"), "{again}");
     }
     assert!(!site.is_taken("a", "2A"));
 }
@@ -158,6 +160,7 @@ fn a_merged_zone_needs_a_mapping_and_a_reversed_one_cluster_version_7() {
     let restore = "trip restore a --from copy";
     site.refuse(&format!("{restore} --force"), 4, "--map-zone 'All=VIP'");
     site.refuse(&format!("{restore} --map-zone All=Box"), 4, "the backup has no zone Box");
+    site.refuse(&format!("{restore} --map-zone All=VIP --map-zone All=Stalls"), 2, "All twice");
 
     let restore = format!("{restore} --map-zone All=VIP");
     site.refuse(&restore, 4, "needs cluster version 7");
@@ -167,4 +170,27 @@ fn a_merged_zone_needs_a_mapping_and_a_reversed_one_cluster_version_7() {
     until("version 7", || site.scratch.command(&restore).output().unwrap().status.success());
     assert_eq!(site.seats_of("a", &later), json!(["1A"]));
     site.digests();
+}
+
+#[test]
+fn later_buyers_stay_in_their_section_although_its_label_has_passed_to_another() {
+    let (site, _node) = Site::source(&[1]);
+    let write_hall = |sections: [&str; 2]| {
+        let rows = sections.map(|section| format!("{section},A,1-2\n{section},B,1-2\n"));
+        let list = format!("section,row,seat\n{}", rows.concat());
+        fs::write(site.scratch.path("hall.csv"), list).unwrap();
+    };
+    write_hall(["Left", "Right"]);
+    site.run("trip open b --layout hall.csv");
+    let earlier = site.booking("b", "Right-A-1");
+    site.run("backup create copy");
+    for sections in [["West", "Right"], ["West", "Left"]] {
+        write_hall(sections);
+        site.run("trip swap-vehicle b --layout hall.csv");
+    }
+    assert_eq!(site.seats_of("b", &earlier), json!(["Left-A-1"]));
+    let [neighbour, opposite] = ["Left-A-2", "West-A-1"].map(|seat| site.booking("b", seat));
+    site.run("trip restore b --from copy --force");
+    let seats = [&earlier, &neighbour, &opposite].map(|booking| site.seats_of("b", booking));
+    assert_eq!(json!(seats), json!([["Right-A-1"], ["Right-A-2"], ["Left-A-1"]]));
 }

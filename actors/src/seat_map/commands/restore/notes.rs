@@ -57,7 +57,9 @@ pub(super) fn all(
     if choices.is_before_version_6 && !plan.returning.is_empty() {
         notes.push(loss(OLD_VERSION));
     }
-    if plan.leaves_frozen {
+    // An empty plan is not applied, except to end an unfinished restore.
+    let is_applied = !plan.is_empty() || ledger.present.is_some_and(SeatMap::is_restoring);
+    if plan.leaves_frozen && is_applied {
         notes.push(PlanNote { is_loss: false, ..loss(FROZEN) });
     }
     notes.extend(losses(ledger, restored).iter().map(|text| loss(text)));

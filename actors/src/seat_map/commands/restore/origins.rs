@@ -1,8 +1,10 @@
-//! Decides which stop and zone of the backup each stop and zone of a later definition is.
+//! Decides which stop, zone and seat of the backup each one of a later definition is.
 //!
 //! 1. Each update's own mapping passes the origins on, so a restore can apply it backwards.
-//! 2. A stop or zone that an update adds has no origin, unless it brings back one of the backup.
+//! 2. What an update adds has no origin, unless it brings back a stop, zone or seat of the backup.
 //! 3. A zone with several origins, or with none, has no inverse. The operator can give it one.
+//! 4. The feed has no mapping of seats, so each update's layouts are matched again. Comparing only
+//!    the last layout with the backup would confuse sections that have passed a label on.
 //!
 //! # Example
 //! A swap maps First to Business, and merges Front and Rear into Economy. Bob's Business seat
@@ -11,18 +13,23 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use proto::ids::SeatNo;
+
 use super::settings::Settings;
 use crate::seat_map::commands::update::match_stops;
-use crate::seat_map::model::{Layout, Open, Renaming, ZoneKind, ZoneMapping};
+use crate::seat_map::model::{
+    Layout, Open, Renaming, SeatMatch, ZoneKind, ZoneMapping, match_by_labels,
+};
 
 type ZoneOrigins = BTreeMap<String, BTreeSet<String>>;
 
-/// Where the stops and zones of one definition are in the backup.
+/// Where the stops, zones and seats of one definition are in the backup.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Origins {
     stops: Vec<Option<u16>>,
     /// For each zone, the zones of the backup that the updates have mapped to it.
     zones: ZoneOrigins,
+    seats: Vec<Option<SeatNo>>,
 }
 
 /// One update, and the backup that the origins refer to.
@@ -40,12 +47,33 @@ impl Origins {
         Self {
             stops: (0..=open.leg_count()).map(Some).collect(),
             zones: zone_names(&open.layout).map(own).collect(),
+            seats: seat_numbers(&open.layout).map(Some).collect(),
         }
     }
 
     /// The origins of the next definition.
     pub(super) fn after(&self, update: Transition<'_>) -> Self {
-        Self { stops: self.stops_after(update), zones: self.zones_after(update) }
+        Self {
+            stops: self.stops_after(update),
+            zones: self.zones_after(update),
+            seats: self.seats_after(update),
+        }
+    }
+
+    /// Whether this definition has the zone, and it stands for none or several of the backup.
+    pub(super) fn lacks_inverse(&self, zone: &str) -> bool {
+        self.zones.get(zone).is_some_and(|origins| origins.len() != 1)
+    }
+
+    /// The seats of `layout` that are not the backup's seats of their names, with their origins.
+    pub(super) fn renamed_seats(
+        &self,
+        layout: &Layout,
+        backup: &Layout,
+    ) -> BTreeMap<SeatNo, Option<SeatNo>> {
+        let origins = seat_numbers(layout).zip(self.seats.iter().copied());
+        let namesake = |seat| SeatMatch::BY_NAME.find(layout, backup, seat);
+        origins.filter(|&(seat, origin)| origin != namesake(seat)).collect()
     }
 
     /// The zones of the backup that were merged into this one. Empty unless there are several.
@@ -103,6 +131,40 @@ impl Origins {
         stops
     }
 
+    fn seats_after(
+        &self,
+        Transition { backup, old, new, .. }: Transition<'_>,
+    ) -> Vec<Option<SeatNo>> {
+        let [backup, old, new] = [backup, old, new].map(|it| &*it.open.layout);
+        if new == old {
+            return self.seats.clone();
+        }
+        if new == backup {
+            return seat_numbers(backup).map(Some).collect();
+        }
+        let mut seats = vec![None; new.seats().len()];
+        for (same, &origin) in same_seats(old, new).zip(&self.seats) {
+            if let Some(same) = same {
+                seats[same.index()] = origin;
+            }
+        }
+        if !seats.contains(&None) {
+            return seats;
+        }
+        // No update leads to a seat that was removed and is now added again.
+        let mut taken = BTreeSet::from_iter(seats.iter().flatten().copied());
+        for (origin, same) in seats.iter_mut().zip(same_seats(new, backup)) {
+            if let Some(same) = same
+                && origin.is_none()
+                && !taken.contains(&same)
+            {
+                taken.insert(same);
+                *origin = Some(same);
+            }
+        }
+        seats
+    }
+
     fn zones_after(&self, Transition { backup, old, new, mapping }: Transition<'_>) -> ZoneOrigins {
         // Such a mapping only moves bookings. Each zone is still sold as what it was.
         if old.open.names_id() == new.open.names_id() {
@@ -147,6 +209,16 @@ pub(super) fn same_kind<'a>(
     let is = new.zone(new.find_zone(to)?)?;
     let keeps_kind = (was.kind == ZoneKind::Numbered) == (is.kind == ZoneKind::Numbered);
     if keeps_kind { Some(&is.name) } else { None }
+}
+
+/// For each seat of `old`, the same one in `new`, as an update finds it.
+fn same_seats<'a>(old: &'a Layout, new: &'a Layout) -> impl Iterator<Item = Option<SeatNo>> + 'a {
+    let seats = SeatMatch { renamed: match_by_labels(old, new, false), ..SeatMatch::default() };
+    seat_numbers(old).map(move |seat| seats.find(old, new, seat))
+}
+
+fn seat_numbers(layout: &Layout) -> impl Iterator<Item = SeatNo> {
+    (0..).map(SeatNo::new).take(layout.seats().len())
 }
 
 fn zone_names(layout: &Layout) -> impl Iterator<Item = &str> {

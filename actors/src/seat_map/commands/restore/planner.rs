@@ -60,10 +60,10 @@ impl RestorePlan {
         plan.leaves_frozen = ledger.unknown_since.is_some() || choices.is_earlier_history;
         let reversal = Reversal::new(ledger, &plan.rearrangement.source, &choices.zone_mapping)?;
         plan.rearrangement.mapping = reversal.for_step(&plan.rearrangement.source)?;
-        let Reversal { present: new, bases, .. } = &reversal;
+        let Reversal { present, step, bases, .. } = &reversal;
 
         let mut groups = Vec::new();
-        for group in live_groups(ledger, bases, new) {
+        for group in live_groups(ledger, bases, present) {
             let id = group.segments[0].claim.id;
             // An earlier run has brought it back, after the cancellation of its bundle missed it.
             if choices.cancelled_bundles.contains(&id) {
@@ -76,9 +76,9 @@ impl RestorePlan {
         }
         groups.extend(plan.sort_ended(ledger, bases, choices));
         plan.unmapped_zones = reversal.unmapped_zones(&groups)?;
-        let seated = seat_all(backup, new, &groups, choices.prefer);
+        let seated = seat_all(backup, present, &groups, choices.prefer);
         for (group, to) in groups.iter().zip(&seated) {
-            plan.add(ledger, new, group, to);
+            plan.add(ledger, step, group, to);
         }
 
         let revoked = ledger.waiting.values().filter(|party| party.is_revoked);
@@ -192,7 +192,10 @@ impl RestorePlan {
 
             // Most bookings of the backup are in place, and listing them would hide the others.
             let is_in_backup = ledger.entries.get(&claim.id).is_some_and(|entry| !entry.is_new);
-            let changes_zone = seating.is_some_and(|to| gets_other_zone(group.basis, claim, to));
+            // If it has its seats from an earlier restore, the change is not this one's.
+            let has_them_already = group.is_settled() && action == ItemAction::Stays;
+            let changes_zone = !has_them_already
+                && seating.is_some_and(|to| gets_other_zone(group.basis, claim, to));
             let is_in_place = action == ItemAction::Stays && to.conflict.is_none() && !changes_zone;
             if is_in_backup && is_in_place {
                 self.kept += 1;

@@ -1,8 +1,9 @@
 //! Decides how the definitions since the backup lead back to it, and when that needs the operator.
 //!
 //! 1. The operator's mapping must name a zone of an undone layout, and one of the backup.
-//! 2. A sale or waiting party in a merged zone is refused without such a mapping.
-//! 3. One in an added zone has no place. The plan names the zone, so that it can be mapped.
+//! 2. If that zone was merged or added, the mapping leaves other zones of the same name alone.
+//! 3. A sale or waiting party in a merged zone is refused without such a mapping.
+//! 4. One in an added zone has no place. The plan names the zone, so that it can be mapped.
 //!
 //! # Example
 //! A swap merges VIP into Stalls, and Bob buys a seat there. Nothing says whether he has paid for
@@ -17,6 +18,7 @@ use super::ledger::Ledger;
 use super::origins::same_kind;
 use super::rearrange::redefinition;
 use super::report::PlanError;
+use super::timeline::Timeline;
 use crate::seat_map::commands::update::redefinition::Redefinition;
 use crate::seat_map::model::{Claim, Layout, Places, Renaming, Source, ZoneMapping};
 use crate::seat_map::state::SeatMap;
@@ -30,6 +32,8 @@ pub(super) struct Reversal<'a> {
     /// The operator's mapping, with the names as the layouts spell them.
     chosen: ZoneMapping,
     pub(super) present: Redefinition,
+    /// Like `present`, but with the seats as the replicas match them. It says who needs no move.
+    pub(super) step: Redefinition,
     pub(super) bases: Bases,
 }
 
@@ -41,27 +45,30 @@ impl<'a> Reversal<'a> {
     ) -> Result<Self, PlanError> {
         let Ledger { backup, timeline, .. } = ledger;
         let chosen = resolve(ledger, chosen)?;
-        let relate = |map: &SeatMap, basis: usize| {
-            // The zones of the backup are themselves, also when an interrupted restore is repeated.
-            let chosen = if basis == 0 { &ZoneMapping::new() } else { &chosen };
-            let mapping = timeline.origins(basis).reversal(backup.layout(), chosen);
+        let for_replicas = |map: &SeatMap, basis: usize| {
+            let chosen = chosen_for(timeline, basis, &chosen);
+            let mapping = timeline.origins(basis).reversal(backup.layout(), &chosen);
             redefinition(map, source, Some(&mapping))
         };
-        let present = match ledger.present {
-            Some(map) => relate(map, timeline.basis())?,
-            None => relate(backup, 0)?,
+        let relate = |map: &SeatMap, basis: usize| {
+            let seats = timeline.origins(basis).renamed_seats(map.layout(), backup.layout());
+            for_replicas(map, basis).map(|relation| relation.with_renamed_seats(seats))
         };
+        let map = ledger.present.unwrap_or(*backup);
+        let basis = if ledger.present.is_some() { timeline.basis() } else { 0 };
+        let step = for_replicas(map, basis)?;
+        let present = relate(map, basis)?;
         let mut bases = Bases::new();
         for basis in BTreeSet::from_iter(ledger.entries.values().filter_map(|entry| entry.basis)) {
             bases.insert(basis, relate(&timeline.get(basis).to_map(backup), basis)?);
         }
-        Ok(Self { ledger, chosen, present, bases })
+        Ok(Self { ledger, chosen, present, step, bases })
     }
 
     /// The mapping for the replicas. It is left out if they would find the same one, so that such a
     /// restore also works with cluster version 6.
     pub(super) fn for_step(&self, source: &Source) -> Result<Option<Renaming>, PlanError> {
-        let mapping = self.present.mapping();
+        let mapping = self.step.mapping();
         let map = self.ledger.present.unwrap_or(self.ledger.backup);
         let matched = redefinition(map, source, None)?.mapping();
         Ok(if mapping == matched { None } else { Some(mapping) })
@@ -83,7 +90,8 @@ impl<'a> Reversal<'a> {
             }
             Ok(())
         };
-        for group in groups {
+        // An earlier restore has already given the settled ones their zones.
+        for group in groups.iter().filter(|group| !group.is_settled()) {
             let earlier = self.bases.iter().find(|(_, it)| std::ptr::eq(*it, group.basis));
             let basis = earlier.map_or(timeline.basis(), |(&basis, _)| basis);
             for segment in &group.segments {
@@ -108,6 +116,21 @@ pub(super) fn zones_of(layout: &Layout, claim: &Claim) -> BTreeSet<ZoneNo> {
         Places::Seats(seats) => seats.iter().map(|&seat| layout.zone_of(seat)).collect(),
         Places::Quantity { zone, .. } => BTreeSet::from([*zone]),
     }
+}
+
+/// The entries of the operator's mapping that apply to the sales under one basis.
+fn chosen_for(timeline: &Timeline, basis: usize, chosen: &ZoneMapping) -> ZoneMapping {
+    // The zones of the backup are themselves, also when an interrupted restore is repeated.
+    if basis == 0 {
+        return ZoneMapping::new();
+    }
+    let mut applicable = chosen.clone();
+    applicable.retain(|zone, _| {
+        // Who bought VIP before Stalls was merged into it has paid for VIP, whatever the mapping.
+        let is_meant_for_another = timeline.later_origins().any(|it| it.lacks_inverse(zone));
+        timeline.origins(basis).lacks_inverse(zone) || !is_meant_for_another
+    });
+    applicable
 }
 
 /// Checks the operator's mapping against every undone layout that has the zone.

@@ -77,6 +77,11 @@ impl Timeline {
         self.bases[1..].iter().map(|basis| &*basis.settings.open.layout)
     }
 
+    /// The origins of each basis but the backup's.
+    pub(super) fn later_origins(&self) -> impl Iterator<Item = &Origins> {
+        self.bases[1..].iter().map(|basis| &basis.origins)
+    }
+
     /// Whether it can sell places or rides that the backup does not have.
     pub(super) fn has_other_places(&self) -> bool {
         let [now, then] = [&self.current.open, &self.get(0).open];

@@ -10,7 +10,10 @@
 //! A new layout adds 0A before 1A, so the seat number of 1A changes. The old definition is kept,
 //! and a retried hold of 1A is still recognised. A delay changes no meaning, and adds no revision.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
+
+use proto::ids::SeatNo;
 
 use super::{match_seats, match_stops, match_zones};
 use crate::seat_map::model::bounds::{check_update_details, unknown_zone};
@@ -95,6 +98,13 @@ impl Redefinition {
             reuses_seat_names,
         };
         Ok(Self { open, policy, details, replaced, seats, is_revision })
+    }
+
+    /// Replaces the seats that were matched by their labels. This is for planning only, because the
+    /// replicas match the seats themselves.
+    pub(crate) fn with_renamed_seats(mut self, renamed: BTreeMap<SeatNo, Option<SeatNo>>) -> Self {
+        self.seats.renamed = renamed;
+        self
     }
 
     pub(crate) fn mapping(&self) -> Renaming {

@@ -4,6 +4,7 @@ mod live;
 mod report;
 mod source;
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use actors::seat_map::restore::{Prefer, RestorePlan, RestoreRun};
@@ -19,6 +20,7 @@ use super::KeyArg;
 use super::cluster::Cluster;
 use super::location::StoreArg;
 use super::replay::{Target, target};
+use crate::base::escape;
 use crate::base::failure::{Exit, Failure};
 use crate::base::output::{Output, progress};
 use crate::base::value;
@@ -84,9 +86,23 @@ impl Args {
     fn prefers(&self) -> Prefer {
         if self.prefer == Some(Side::Later) { Prefer::Later } else { Prefer::Earlier }
     }
+
+    /// A merged zone cannot be divided again, so only one of two entries for it would apply.
+    fn check_zone_mapping(&self) -> Result<(), Failure> {
+        let mut zones = BTreeSet::new();
+        for (zone, _) in &self.map_zone {
+            let is_first = zones.insert(zone);
+            if !is_first {
+                let message = escape::inline(&format!("--map-zone maps the zone {zone} twice"));
+                return Err(Failure::usage(message).hint("choose one zone for all its later sales"));
+            }
+        }
+        Ok(())
+    }
 }
 
 pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
+    args.check_zone_mapping()?;
     crate::base::connection::create_private_files();
     let cluster = Cluster::connect(context).await?;
     let mut live = LiveTrip::new(&cluster.client, &args.trip);
