@@ -26,6 +26,7 @@ pub fn run(bytes: &[u8]) {
     apply(inventory::trip(), ClusterVersion::V6, &command);
     if let Some(Manage::Restore(_)) = command.body.manage() {
         trip_restore::trips().into_iter().for_each(|map| apply(map, ClusterVersion::V6, &command));
+        apply(trip_restore::renamed_trip(), ClusterVersion::V7, &command);
     }
 }
 

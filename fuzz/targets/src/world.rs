@@ -33,10 +33,15 @@ pub(crate) fn open() -> Arc<Open> {
 
 /// Finds a layout of the trip.
 pub(crate) fn find(digest: LayoutDigest) -> Option<Arc<Layout>> {
-    [&OPEN.layout, &*crate::managed::LAYOUT, &*crate::inventory::LAYOUT]
-        .into_iter()
-        .find(|layout| layout.digest() == digest)
-        .cloned()
+    [
+        &OPEN.layout,
+        &*crate::managed::LAYOUT,
+        &*crate::inventory::LAYOUT,
+        &*crate::trip_restore::LAYOUT,
+    ]
+    .into_iter()
+    .find(|layout| layout.digest() == digest)
+    .cloned()
 }
 
 /// Also finds the layout that the input gave to `map`.
