@@ -309,3 +309,15 @@ fn a_party_that_is_dropped_when_the_sale_resumes_does_not_return_again() {
     assert_eq!((item(&plan, entry_id(1)).0, rig.map().waitlist().len()), (Returns, 0));
     assert!(rig.plan(&backup, &Choices::default()).unwrap().is_empty());
 }
+
+#[test]
+fn a_sale_between_a_swap_and_a_merge_keeps_the_zone_that_it_was_sold_in() {
+    let mut rig = coach(["VIP:1A 1B", "Stalls:2A 2B"]);
+    let backup = rig.backup();
+    rig.ok(vehicle(rows(["VIP:1A 1B", "Stalls:2A 2B 2C"])));
+    let before = rig.book(hold("1A"));
+    rig.ok(swap(rows(["VIP:1A 1B", "VIP:2A 2B"]), &[("Stalls", "VIP")]));
+    let after = rig.book(hold("2A"));
+    rig.apply(&backup, &mapping("VIP", "Stalls"));
+    assert_eq!([before, after].map(|id| rig.places(id)), ["1A", "2A"]);
+}

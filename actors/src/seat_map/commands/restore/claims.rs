@@ -1,6 +1,7 @@
 //! Decides which places each live record asks for in a restore.
 //!
-//! 1. A record that chose its places after the mistake asks for those that it has.
+//! 1. A record that chose its places after the mistake asks for those that it has. If an update
+//!    has merged their zone since, it asks for those that it chose.
 //! 2. A booking whose segments an update has joined asks for all the segments that it chose.
 //! 3. Any other asks for the places that it chose, if these still have its segments and size.
 //! 4. Otherwise it asks for those that it has, and counts as a later one.
@@ -14,7 +15,7 @@ use proto::ids::HoldId;
 use super::entry::Entry;
 use super::group::{Group, Presence, Segment};
 use super::ledger::Ledger;
-use super::reversal::Bases;
+use super::reversal::{Bases, zones_of};
 use crate::seat_map::commands::update::redefinition::Redefinition;
 use crate::seat_map::encoding::history;
 use crate::seat_map::model::{Claim, HoldState, Record};
@@ -107,7 +108,25 @@ fn live_group<'a>(
             return live(chosen.claims, basis, false);
         }
     }
-    live(records.iter().copied().map(Claim::of).collect(), present, true)
+    let claims = Vec::from_iter(records.iter().copied().map(Claim::of));
+    // Its present zone no longer says what its buyer has paid for.
+    if !has_known_zones(ledger, ledger.timeline.basis(), &claims)
+        && let Some(entry) = ledger.entries.get(&first.id)
+        && let Some(chosen) = Chosen::of(ledger, entry)
+        && chosen.suits(&records)
+        && has_known_zones(ledger, chosen.basis, &chosen.claims)
+    {
+        return live(chosen.claims, &bases[&chosen.basis], true);
+    }
+    live(claims, present, true)
+}
+
+/// Whether each zone of these claims stands for exactly one zone of the backup.
+fn has_known_zones(ledger: &Ledger<'_>, basis: usize, claims: &[Claim]) -> bool {
+    let layout = &ledger.timeline.get(basis).open.layout;
+    let origins = ledger.timeline.origins(basis);
+    let mut zones = claims.iter().flat_map(|claim| zones_of(layout, claim));
+    zones.all(|zone| !origins.lacks_inverse(&layout.zones()[zone.index()].name))
 }
 
 /// Whether any of these segments got its places after the mistake, or is unknown.
