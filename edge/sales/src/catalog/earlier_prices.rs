@@ -40,6 +40,11 @@ impl EarlierPrices {
         terms.earlier_prices.iter().find(|it| Some(it.names_id) == names_id)
     }
 
+    /// Whether this has the last price that staff have set for the zone.
+    pub(super) fn has_last_price_of(&self, zone: &str) -> bool {
+        !self.is_repriced && self.zones.iter().any(|earlier| earlier.name == zone)
+    }
+
     /// Takes the price from each zone that would not return as it was.
     pub(super) fn withhold_others(&self, offer: &mut Offer) {
         for earlier in &self.zones {

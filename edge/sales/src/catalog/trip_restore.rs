@@ -6,6 +6,8 @@ use base::store::{Transaction, sql};
 use client_sdk::pb;
 
 use super::definitions;
+use super::earlier_prices::EarlierPrices;
+use super::names::NamesId;
 use super::offer::Offer;
 use super::pricing::PricedZone;
 use super::shows::{Show, Terms};
@@ -82,7 +84,12 @@ pub(super) fn dropped_zones(old: &Terms, new: &Terms) -> Vec<PricedZone> {
 pub(super) fn withhold_lower_prices(terms: &Terms, trip: &pb::GetTripResponse, offer: &mut Offer) {
     let source = source_incarnation(trip);
     let was_replaced = source != 0 && Some(source) < terms.published_incarnation;
+    let earlier = EarlierPrices::find(terms, NamesId::from_wire(trip.names_id));
     for former in terms.dropped_zones.iter().filter(|zone| was_replaced || !has(terms, zone)) {
+        // If zones have traded names, the dropped one can be another than the one that returns.
+        if earlier.is_some_and(|it| it.has_last_price_of(&former.name)) {
+            continue;
+        }
         if offer.price_of(&former.name).is_some_and(|now| !is_safe(&now, former)) {
             offer.unpriced.insert(former.name.clone());
         }

@@ -36,6 +36,20 @@ fn prices_and_buyers_return_with_their_seats_after_zones_have_traded_names() -> 
 }
 
 #[test]
+fn zones_that_traded_names_and_were_then_renamed_return_on_sale() -> Result<()> {
+    run(async |app| {
+        let prices = json!([{"zone": "Cat1", "amount": 9000}, {"zone": "Cat3", "amount": 2000}]);
+        let coach = Coach::open(app, &["Cat1", "Cat3"], prices).await?;
+        let backup = TripBackup::take(app, &coach.show.trip_id).await?;
+        coach.update(&["Cat3", "Cat1"], json!({"Cat1": "Cat3", "Cat3": "Cat1"})).await?;
+        coach.update(&["Front", "Back"], json!({"Cat3": "Front", "Cat1": "Back"})).await?;
+        backup.undo().await?;
+        assert_eq!([coach.price("1A").await?, coach.price("2A").await?], [9000, 2000]);
+        Ok(())
+    })
+}
+
+#[test]
 fn sales_in_the_wrong_coach_keep_their_class_and_are_not_refunded() -> Result<()> {
     run(async |app| {
         let prices = json!([{"amount": 2000}, {"zone": "First", "amount": 5000}]);
