@@ -158,6 +158,15 @@ pub const PASSIVATION_STEP: usize = 512;
 /// Time slice for unloading idle trips. The last trip may overrun it.
 pub(crate) const PASSIVATION_STEP_MICROS: u64 = 500;
 
+/// Time slice for building the summaries that enquiries wait for. The last trip may overrun it.
+pub(crate) const SUMMARY_STEP_MICROS: u64 = 1_000;
+
+/// The share of one core that a node's shards together use for that.
+pub(crate) const SUMMARY_CPU_PERCENT: u32 = 50;
+
+/// Enquiries that may wait for a summary in one shard: two of the largest calls.
+pub(crate) const MAX_AWAITING_SUMMARY: usize = 2 * proto::limits::MAX_ENQUIRY_ITEMS;
+
 /// The share of one core that a node's shards together use to unload idle trips.
 pub(crate) const PASSIVATION_CPU_PERCENT: u32 = 10;
 

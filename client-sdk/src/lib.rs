@@ -21,6 +21,7 @@
 //! - [`Credentials`] sets up TLS and authentication.
 //! - [`HoldGuard`] releases a hold on drop.
 //! - [`HoldBundle`] and [`HoldSeason`] hold places on several trips, all or nothing.
+//! - [`Client::enquire`] counts the free places of many rides in one call.
 //! - [`Watch`] streams a trip's changes, and [`SeatMapView`] applies them.
 //! - [`TripReplica`] rebuilds a trip, leg by leg, from a watch or from the change feed.
 //! - [`Outcome`] tells whether a result was replayed, and whether it still applies.
@@ -59,6 +60,7 @@ pub mod testing;
 mod topology;
 mod watch;
 
+pub use proto::limits::MAX_ENQUIRY_ITEMS;
 pub use proto::pipeline::hold_end::{Ending, HoldEnd};
 pub use proto::pipeline::seat_hold::{SeatHold, pack_seats};
 pub use proto::{code, ids, pb, trace};

@@ -35,6 +35,7 @@ const LARGE: &[&str] = &[
     ".seatgrid.v1.PipelineCommand.command.open_trip",
     ".seatgrid.v1.PipelineReply.reply.problem",
     ".seatgrid.v1.PipelineReply.reply.hold",
+    ".seatgrid.v1.EnquiryResult.result.problem",
     ".seatgrid.v1.FeedChange.definition",
     ".seatgrid.v1.Layout.geometry",
     ".seatgrid.v1.GetTripResponse.geometry",

@@ -27,6 +27,12 @@ pub const MAX_DECODED_LIST_BYTES: usize = 8 * MAX_REQUEST_BYTES;
 /// Maximum in-flight commands per pipeline stream. Further commands fail with `OVERLOADED`.
 pub const PIPELINE_WINDOW: usize = 8_192;
 
+/// Maximum items in one `Enquire` call.
+pub const MAX_ENQUIRY_ITEMS: usize = 256;
+
+/// Maximum items of the enquiries that are in flight on one pipeline stream.
+pub const PIPELINE_ENQUIRY_ITEMS: usize = 16_384;
+
 /// Maximum commands in an atomic batch.
 pub const MAX_BATCH_COMMANDS: usize = 64;
 

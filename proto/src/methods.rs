@@ -67,6 +67,7 @@ methods! {
     Inventory Pipeline Id;
     Inventory GetTrip Read;
     Inventory GetHold Read;
+    Inventory Enquire Read;
     Inventory ListTrips Read;
     Inventory ExplainSeat Read;
     Inventory MapNames Read;

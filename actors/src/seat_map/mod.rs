@@ -41,6 +41,8 @@ pub use commands::{
     WaitlistChange,
 };
 pub use commands::{Availability, Availability as WholeTripAvailability, ClassStatus};
+#[doc(hidden)]
+pub use commands::{ClassPlaces, Enquiry, EnquiryAnswer, SaleStatus, Summary, ZonePlaces};
 #[expect(deprecated)]
 pub use deprecated::{Coming, Few, PlainHold};
 pub use model::*;

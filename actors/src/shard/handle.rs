@@ -49,7 +49,7 @@ pub struct ShardSettings {
 pub struct ShardHandle {
     shard: ShardId,
     actor: ActorRef<ShardMessage>,
-    mailbox: Arc<Mailbox>,
+    pub(super) mailbox: Arc<Mailbox>,
     pub(super) read_limiter: Arc<ReadLimiter>,
     pub(super) signals: Arc<Signals>,
     pub(super) clock: Arc<dyn Clock>,

@@ -53,6 +53,8 @@ pub(crate) enum ShardMessage {
     Read(Read, ReadPermit),
     /// Serves queued reads.
     ReadStep,
+    /// Builds the next summaries that enquiries wait for.
+    SummaryStep,
     /// Sets the node's history id, and the position after which a new history starts.
     SetHistory(u64, LogPosition),
     /// Sets log time back, in a restore.

@@ -15,6 +15,7 @@ mod changes;
 mod cpu_budget;
 mod damage;
 mod deletion;
+mod enquiries;
 mod eviction;
 mod expire;
 mod fairness;
@@ -44,6 +45,7 @@ mod seal;
 mod session;
 mod snapshot;
 mod stalled;
+mod summaries;
 mod tenants;
 mod tick;
 mod time;
@@ -59,6 +61,8 @@ use raft::snapshot::ShardSnapshots;
 use raft::{Leadership, MachineFailed};
 
 pub use batch::CommandBatch;
+#[doc(hidden)]
+pub use enquiries::{EnquiryFailure, EnquiryItem, EnquiryOutcome, EnquirySink, Recency};
 pub use handle::{ShardHandle, ShardSettings};
 #[doc(hidden)]
 pub use mailbox::Overload;
@@ -179,7 +183,10 @@ impl Actor for ShardActor {
     ) -> Result<(), ActorProcessingErr> {
         let is_step = matches!(
             message,
-            ShardMessage::ReadStep | ShardMessage::AuditStep | ShardMessage::PassivationStep
+            ShardMessage::ReadStep
+                | ShardMessage::SummaryStep
+                | ShardMessage::AuditStep
+                | ShardMessage::PassivationStep
         );
         let done = shard.dispatch_or_halt(message);
         shard.answers.send();
@@ -214,6 +221,7 @@ impl Shard {
             ShardMessage::ExpiryStep => self.expiry_step(),
             ShardMessage::Read(read, permit) => self.enqueue_read(read, permit),
             ShardMessage::ReadStep => self.read_step(),
+            ShardMessage::SummaryStep => self.summary_step(),
             ShardMessage::SetHistory(id, after) => self.proposer.want_history(id, after),
             ShardMessage::SetTimeBack(to, reply) => drop(reply.send(self.set_time_back(to))),
             ShardMessage::SetTenants(tenants) => self.admission.tenants.set(tenants),

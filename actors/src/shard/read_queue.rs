@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 
 use tokio::sync::oneshot;
 
+use super::enquiries::EnquiryBatch;
 use super::{ReadFailure, Shard, ShardMessage};
 use crate::ids::{LogPosition, TripId};
 use crate::limits::{MAX_READ_STEP_MICROS, MAX_WAITING_READS, READ_SHARE, READ_STEP_MICROS};
@@ -34,6 +35,8 @@ pub(crate) enum Read {
         /// Is notified instead if that command was lost.
         lost: oneshot::Sender<()>,
     },
+    /// Answer enquiries.
+    Enquiries(EnquiryBatch),
     /// Read the directory or the feed.
     Shard(Box<dyn FnOnce(&Shard) + Send>),
     /// Watch a trip.
@@ -53,6 +56,7 @@ impl Read {
     fn is_wanted(&self) -> bool {
         match self {
             Self::Trip { query, .. } | Self::Session { query, .. } => query.is_wanted(),
+            Self::Enquiries(batch) => batch.is_wanted(),
             Self::Shard(_) => true,
             Self::Watch { reply, .. } => !reply.is_closed(),
         }
@@ -156,9 +160,18 @@ impl Shard {
         let others = now.saturating_sub(self.readers.queue.since);
         let until = now + (others / READ_SHARE).clamp(READ_STEP_MICROS, MAX_READ_STEP_MICROS);
         while let Some((read, permit)) = self.readers.queue.reads.pop_front() {
-            drop(permit);
-            if read.is_wanted() {
-                self.answer_read(read);
+            match read {
+                read if !read.is_wanted() => {}
+                Read::Enquiries(batch) => {
+                    // The rest of a long batch goes last, so that it does not hold up other reads.
+                    if let Some(rest) = self.answer_enquiries(batch, until) {
+                        self.readers.queue.reads.push_back((Read::Enquiries(rest), permit));
+                    }
+                }
+                read => {
+                    drop(permit);
+                    self.answer_read(read);
+                }
             }
             if self.clock.micros() >= until {
                 break;
@@ -182,6 +195,7 @@ impl Shard {
             Read::Session { trip, position, query, lost } => {
                 self.session_read(&trip, position, query, lost);
             }
+            Read::Enquiries(_) => unreachable!("a read step answers them within its time"),
             Read::Shard(read) => read(self),
             Read::Watch { trip, has, queue, reply } => {
                 drop(reply.send(self.watch(&trip, has, queue)));

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use super::read_queue::{ReadLimiter, ReadQueue};
+use super::summaries::AwaitingSummary;
 use crate::seat_map::Journal;
 use crate::trips::directory::{Directory, Slot};
 
@@ -11,13 +12,19 @@ pub(super) struct Readers {
     /// The occupancy of the queue, shared with the handles.
     pub(super) limiter: Arc<ReadLimiter>,
     pub(super) queue: ReadQueue,
+    pub(super) awaiting_summary: AwaitingSummary,
     /// Every trip that has watchers, once. Others leave at the next tick.
     watched: Vec<u32>,
 }
 
 impl Readers {
     pub(super) fn new(limiter: Arc<ReadLimiter>) -> Self {
-        Self { limiter, queue: ReadQueue::default(), watched: Vec::new() }
+        Self {
+            limiter,
+            queue: ReadQueue::default(),
+            awaiting_summary: AwaitingSummary::default(),
+            watched: Vec::new(),
+        }
     }
 
     pub(super) fn note_watched(&mut self, number: u32) {

@@ -19,7 +19,8 @@ use tokio::time::{Instant, interval_at};
 use super::ShardMessage;
 use super::cpu_budget::CpuBudget;
 use crate::limits::{
-    AUDIT_CPU_PERCENT, AUDIT_STEP_MICROS, PASSIVATION_CPU_PERCENT, PASSIVATION_STEP_MICROS, TICK_MS,
+    AUDIT_CPU_PERCENT, AUDIT_STEP_MICROS, PASSIVATION_CPU_PERCENT, PASSIVATION_STEP_MICROS,
+    SUMMARY_CPU_PERCENT, SUMMARY_STEP_MICROS, TICK_MS,
 };
 use crate::log::rounds::{Backlog, CpuClock, Rounds};
 
@@ -36,6 +37,7 @@ struct Shared {
     changed: Notify,
     audit_budget: CpuBudget,
     passivation_budget: CpuBudget,
+    summary_budget: CpuBudget,
 }
 
 struct State {
@@ -83,6 +85,7 @@ impl ShardScheduler {
             changed: Notify::new(),
             audit_budget: CpuBudget::new(AUDIT_STEP_MICROS, AUDIT_CPU_PERCENT),
             passivation_budget: CpuBudget::new(PASSIVATION_STEP_MICROS, PASSIVATION_CPU_PERCENT),
+            summary_budget: CpuBudget::new(SUMMARY_STEP_MICROS, SUMMARY_CPU_PERCENT),
         });
         let mut tasks = JoinSet::new();
         tasks.spawn(Arc::clone(&shared).run_rounds());
@@ -118,6 +121,10 @@ impl Member {
 
     pub(super) fn passivation_budget(&self) -> &CpuBudget {
         &self.scheduler.shared.passivation_budget
+    }
+
+    pub(super) fn summary_budget(&self) -> &CpuBudget {
+        &self.scheduler.shared.summary_budget
     }
 
     /// Notes the time from proposing an entry to applying it, for the next report.

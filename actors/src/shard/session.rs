@@ -72,23 +72,34 @@ impl Shard {
         query: Box<dyn Query>,
         lost: oneshot::Sender<()>,
     ) {
-        let leadership = self.leadership();
+        match self.check_position(position, self.leadership()) {
+            Ok(()) => self.read(trip, true, query),
+            Err(SessionFailure::Read(failure)) => query.run(Err(failure)),
+            // The caller looks for this once the query has been dropped.
+            Err(SessionFailure::Lost) => drop(lost.send(())),
+        }
+    }
+
+    /// Fails unless this replica's state includes the command at `position`.
+    pub(super) fn check_position(
+        &self,
+        position: LogPosition,
+        leadership: Leadership,
+    ) -> Result<(), SessionFailure> {
         // Until the first entry of a new history is applied, that history has no positions yet.
         let awaits_history = self.proposer.sequencer.history.wanted > self.progress.history.id;
         let has_all_commands = leadership.may_answer && !awaits_history;
         let is_beyond_log = has_all_commands && position > self.progress.newest_position();
         let is_skipped = self.progress.has_lost(position);
         if (is_skipped || is_beyond_log) && !FaultMutant::ReadsAfterLostPositions.is_planted() {
-            // The caller looks for this once the query has been dropped.
-            let _ = lost.send(());
-            return;
+            return Err(SessionFailure::Lost);
         }
         let is_included = has_all_commands || position <= self.progress.included_position();
         if is_included || FaultMutant::IgnoresReadPositions.is_planted() {
-            return self.read(trip, true, query);
+            return Ok(());
         }
         let Leadership { leader, leads, .. } = leadership;
-        query.run(Err(ReadFailure::NotLeader { leader, leads }));
+        Err(SessionFailure::Read(ReadFailure::NotLeader { leader, leads }))
     }
 
     /// Wakes the reads that wait for a position.

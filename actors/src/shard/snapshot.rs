@@ -258,7 +258,7 @@ impl Shard {
         for (id, trip) in restored.trips {
             match trip {
                 RestoredTrip::Passive(passive) => {
-                    self.directory.add(id, Slot::Passive(Box::new(passive)));
+                    self.directory.add(id, Slot::Passive(Box::new(passive.into())));
                 }
                 RestoredTrip::Fenced(why) => {
                     self.directory.add(id, Slot::Fenced(why, Recorded::Yes));

@@ -17,7 +17,8 @@ use crate::ids::TripId;
 use crate::limits::LARGE_TRIP_PLACES;
 use crate::seat_map::{Layout, LayoutDigest, SeatMap};
 use crate::storage::spill::{SharedSpill, SpillLog};
-use crate::trips::record::{self, BadRecord, Passive};
+use crate::trips::passive::PassiveTrip;
+use crate::trips::record::{self, BadRecord};
 use crate::trips::trip::{Recorded, Trip, is_large, long_running_if};
 
 /// A trip of the shard, active or not.
@@ -34,7 +35,7 @@ pub(crate) enum Slot {
     /// In memory.
     Active(Box<Trip>),
     /// In its snapshot record.
-    Passive(Box<Passive>),
+    Passive(Box<PassiveTrip>),
     /// Disabled after a panic. Holds the reason and the snapshot status.
     Fenced(Box<str>, Recorded),
     /// The trip was removed.
@@ -308,7 +309,19 @@ impl Directory {
     /// Makes a passive trip active.
     #[cold]
     fn read_back(&mut self, number: u32) -> Result<(), BadRecord> {
-        let cell = &mut self.cells[number as usize];
+        let mut trip = self.decode(number)?;
+        trip.map_mut().spill_to(self.spill.clone());
+        self.load.change(Load::default(), Load::of(trip.map()));
+        self.cells[number as usize].slot = Slot::Active(Box::new(trip));
+        self.active += 1;
+        self.measure(number);
+        self.track_restore(number);
+        Ok(())
+    }
+
+    /// Reads a passive trip from its snapshot record.
+    pub(crate) fn decode(&self, number: u32) -> Result<Trip, BadRecord> {
+        let cell = &self.cells[number as usize];
         let failed =
             |why: String| BadRecord(format!("trip {} cannot be activated: {why}", cell.id));
         let stored = self.snapshots.get(&record::trip_key(&cell.id));
@@ -325,14 +338,7 @@ impl Directory {
             page.ok().flatten().map(|(page, _)| page)
         };
         let trip = Trip::restored(map, &|digest| self.layouts.get(digest), pages, earlier);
-        let mut trip = trip.map_err(|e| failed(broken.unwrap_or(e.0)))?;
-        trip.map_mut().spill_to(self.spill.clone());
-        self.load.change(Load::default(), Load::of(trip.map()));
-        cell.slot = Slot::Active(Box::new(trip));
-        self.active += 1;
-        self.measure(number);
-        self.track_restore(number);
-        Ok(())
+        trip.map_err(|e| failed(broken.unwrap_or(e.0)))
     }
 
     /// Makes the trip's next command panic, if the trip is active.
@@ -358,7 +364,7 @@ impl Directory {
         let Slot::Active(trip) = &cell.slot else { return };
         self.unestimated_bytes -= trip.unestimated_bytes;
         self.load.change(Load::of(trip.map()), Load::default());
-        cell.slot = Slot::Passive(Box::new(Passive::of(trip.map())));
+        cell.slot = Slot::Passive(Box::new(PassiveTrip::of(trip.map())));
         self.active -= 1;
     }
 

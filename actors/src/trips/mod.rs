@@ -3,6 +3,7 @@
 pub mod audit;
 pub(crate) mod directory;
 pub(crate) mod expiry;
+pub(crate) mod passive;
 pub(crate) mod record;
 pub mod salvage;
 pub mod trip;

@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod background;
+mod enquiries;
 mod gaps;
 mod leadership;
 mod long_commands;

@@ -1,4 +1,7 @@
 //! Session reads: reads on any replica that must include an acknowledged command.
+//!
+//! Each read follows an enquiry with the same position, which a passive trip answers from its
+//! summary. The read activates the trip, and compares the two.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -7,9 +10,13 @@ use std::time::Duration;
 use actors::ids::{BuyerId, HoldId, LogPosition, ShardId, TripId};
 use actors::request::Answer;
 use actors::seat_map::{
-    Command, CommandBody, HoldQuantity, HoldState, Reply, SeatMap, Span, ZoneRef,
+    Command, CommandBody, Enquiry, EnquiryAnswer, HoldQuantity, HoldState, Reply, SeatMap, Span,
+    ZoneRef,
 };
-use actors::shard::{ReadFailure, SessionFailure, ShardHandle};
+use actors::shard::{
+    EnquiryFailure, EnquiryItem, EnquiryOutcome, ReadFailure, Recency, SessionFailure, ShardHandle,
+};
+use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
 
 use super::call::{Client, IdUse};
@@ -92,12 +99,37 @@ async fn read_replica(
     if !leads {
         handle.await_position(position).await;
     }
-    match handle.read_after(trip, position, move |map: &SeatMap| command.is_in(map)).await {
+    let answer = match enquire(&handle, &command).await {
+        Some(EnquiryOutcome { result: Ok(answer), .. }) => Some(answer),
+        Some(EnquiryOutcome {
+            result: Err(EnquiryFailure::Read(ReadFailure::NotFound)), ..
+        }) => {
+            return Some(SessionAnswer::Lacks);
+        }
+        _ => None,
+    };
+    let read = move |map: &SeatMap| command.is_in(map) && answer.is_none_or(|it| agrees(&it, map));
+    match handle.read_after(trip, position, read).await {
         Ok(true) => Some(SessionAnswer::Includes),
         Ok(false) | Err(SessionFailure::Read(ReadFailure::NotFound)) => Some(SessionAnswer::Lacks),
         Err(SessionFailure::Lost) => Some(SessionAnswer::Lost),
         Err(_) => None,
     }
+}
+
+async fn enquire(handle: &ShardHandle, command: &Acknowledged) -> Option<EnquiryOutcome> {
+    let trip = command.trip.clone();
+    let item = EnquiryItem { trip, enquiry: Enquiry::default(), after: Some(command.position) };
+    let (sink, mut outcomes) = mpsc::unbounded_channel();
+    handle.enquire(Arc::new(vec![item]), vec![0], Recency::LinearizableOrAfter, sink);
+    outcomes.recv().await?.pop()
+}
+
+/// Whether an earlier answer has the counts of the trip, unless the trip has changed since.
+fn agrees(answer: &EnquiryAnswer, map: &SeatMap) -> bool {
+    let counts = |it: &EnquiryAnswer| Vec::from_iter(it.zones.iter().map(|it| (it.free, it.taken)));
+    let present = map.enquire(map.clock(), &Enquiry::default());
+    answer.version != map.version() || present.is_ok_and(|it| counts(&it) == counts(answer))
 }
 
 /// Holds places on one trip of each shard, and reads them back from random replicas.

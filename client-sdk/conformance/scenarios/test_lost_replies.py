@@ -19,7 +19,8 @@ def test_every_changing_rpc_has_a_case():
     assert with_ids <= CASES.keys()
     envelope = requests[rpcs.PIPELINE].fields_by_name["commands"].message_type
     pipelined = {it.message_type for it in envelope.oneofs_by_name["command"].fields}
-    assert pipelined - {requests[rpc] for rpc in CASES} == {requests["Inventory/GetHold"]}
+    reads = {requests["Inventory/GetHold"], requests["Inventory/Enquire"]}
+    assert pipelined - {requests[rpc] for rpc in CASES} == reads
 
 
 def test_every_rpc_executes_once_when_its_connection_breaks(connect, observer, proxies):

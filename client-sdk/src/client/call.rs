@@ -50,7 +50,7 @@ impl Shared {
     }
 }
 
-/// One attempt at a command, or at the one read that a pipeline carries.
+/// One attempt at a command, or at a read that a pipeline carries.
 pub(super) async fn send(mut attempt: Attempt<Node>, command: &Command) -> Progress<'_, Reply> {
     if attempt.forward {
         return send_unary(attempt, command).await;
@@ -147,5 +147,6 @@ async fn call_rpc(target: Target, command: &Command) -> Result<Reply, tonic::Sta
         Command::OpenTrip(it) => Reply::Opened(rpc!(open_trip, **it)),
         Command::Batch(it) => Reply::Batch(rpc!(batch, it)),
         Command::GetHold(it) => Reply::Hold(rpc!(get_hold, it).into()),
+        Command::Enquire(it) => Reply::Enquired(rpc!(enquire, it)),
     })
 }

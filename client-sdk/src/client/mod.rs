@@ -5,6 +5,7 @@ mod bundles;
 pub(crate) mod call;
 pub(crate) mod cluster;
 mod commands;
+mod enquiries;
 pub(crate) mod faults;
 pub(crate) mod guard;
 mod guarded;
@@ -31,6 +32,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use proto::ids::{ShardId, TripId};
+use tokio::sync::Semaphore;
 
 use crate::client::call::Shared;
 use crate::client::lane::Lane;
@@ -47,6 +49,8 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(30);
 pub struct Client {
     pub(crate) shared: Arc<Shared>,
     guarded: Arc<guarded::GuardedHolds>,
+    /// Bounds the items of enquiries in flight.
+    enquiry_room: Arc<Semaphore>,
     /// Whether its commands get an early second attempt.
     hedges: bool,
     /// See [`Client::with_final_refusal`].
@@ -120,6 +124,7 @@ impl Client {
         tokio::spawn(refresh::keep_fresh(Arc::downgrade(&shared)));
         tokio::spawn(refresh::learn_uid(Arc::downgrade(&shared)));
         Self {
+            enquiry_room: Arc::new(enquiries::room(&shared.options)),
             shared,
             guarded: Arc::default(),
             hedges: true,

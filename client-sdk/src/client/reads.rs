@@ -173,9 +173,12 @@ impl Client {
         self.read_hold(trip, hold, self.min_position(trip, after)?).await
     }
 
-    fn min_position(&self, trip: &TripId, after: Position) -> Result<u64, Error> {
+    pub(super) fn min_position(&self, trip: &TripId, after: Position) -> Result<u64, Error> {
+        if after == Position::default() {
+            return Ok(0);
+        }
         let shard = self.shard_of(trip);
-        if after.shard != shard && after != Position::default() {
+        if after.shard != shard {
             let why = format!("the position is in shard {}, but the trip in {shard}", after.shard);
             return Err(Error::invalid("after", why));
         }

@@ -156,6 +156,7 @@ fn kind(reply: &Reply) -> &'static str {
         Reply::Opened(_) => "opened",
         Reply::Batch(_) => "batch",
         Reply::Hold(_) => "hold",
+        Reply::Enquired(_) => "enquired",
     }
 }
 

@@ -176,7 +176,7 @@ pub(crate) fn status(command: &Command, reply: &Reply) -> Outcome<()> {
         Reply::Opened(r) => plain(r.replayed),
         Reply::Problem(r) => plain(r.replayed),
         Reply::Batch(r) => batch_status(command, r),
-        Reply::Hold(_) => plain(false),
+        Reply::Hold(_) | Reply::Enquired(_) => plain(false),
     }
 }
 

@@ -90,7 +90,7 @@ impl Batch {
         self.id = id;
         let mut replaced = BTreeMap::<Bytes, Bytes>::new();
         let commands = self.commands.iter_mut().filter_map(|part| part.command.as_mut());
-        for (index, (own, target)) in commands.map(Command::ids_mut).enumerate() {
+        for (index, (own, target)) in commands.filter_map(Command::ids_mut).enumerate() {
             if let Some(target) = target
                 && let Some(derived) = replaced.get(&*target)
             {

@@ -11,6 +11,7 @@ mod batch;
 mod bundle;
 mod change;
 mod class;
+mod enquiry;
 mod hold;
 pub(crate) mod id;
 mod manage;
@@ -35,6 +36,7 @@ pub use self::change::{
     BeginPayment, Cancel, CancelWith, Confirm, Extend, Release, Swap, SwapWith,
 };
 pub use self::class::*;
+pub use self::enquiry::Enquiry;
 pub use self::hold::{Hold, HoldBest, HoldQuantity};
 pub use self::manage::*;
 pub use self::options::HoldWith;

@@ -52,6 +52,8 @@ pub(crate) struct Node {
     pub(crate) accepts_pipeline: OnceLock<()>,
     /// Set once the node has turned out to be too old for reads in a pipeline.
     pub(crate) needs_unary_reads: OnceLock<()>,
+    /// Set once the node has refused the credential a pipeline.
+    pub(crate) needs_unary_enquiries: OnceLock<()>,
     /// The window of commands that are not pipelined.
     pub(crate) unary_commands: Semaphore,
     dialer: Dialer,
@@ -86,6 +88,7 @@ impl Node {
             supports_version_4: OnceLock::new(),
             accepts_pipeline: OnceLock::new(),
             needs_unary_reads: OnceLock::new(),
+            needs_unary_enquiries: OnceLock::new(),
             unary_commands: Semaphore::new(options.window.min(MAX_UNARY_COMMANDS)),
             dialer: dialer.clone(),
             runtime: Handle::current(),

@@ -356,6 +356,7 @@ inventory! {
     set_sale SetSaleRequest SetSaleResponse;
     batch BatchRequest BatchResponse;
     get_hold GetHoldRequest GetHoldResponse;
+    enquire EnquireRequest EnquireResponse;
     explain_seat ExplainSeatRequest ExplainSeatResponse;
     map_names MapNamesRequest MapNamesResponse;
 }

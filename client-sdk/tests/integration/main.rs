@@ -7,6 +7,7 @@ mod fake;
 
 mod clock;
 mod closing;
+mod enquiries;
 mod guard_and_watch;
 mod lagging_replica;
 mod layout_formats;

@@ -80,6 +80,7 @@ fn encoded(wire: Wire) -> Vec<u8> {
         Wire::OpenTrip(r) => r.encode_to_vec(),
         Wire::Batch(r) => r.encode_to_vec(),
         Wire::GetHold(r) => r.encode_to_vec(),
+        Wire::Enquire(r) => r.encode_to_vec(),
     }
 }
 

@@ -13,7 +13,7 @@ use tls::clock::unix_ms;
 
 use super::access::Access;
 use super::directory::Tenant;
-use super::rate::Priority;
+use super::rate::{Priority, RateLimiter};
 use super::rules::{DISCOVER, MONITOR, Permissions, READ};
 use crate::wire::RoutedRef;
 
@@ -169,7 +169,7 @@ pub(crate) struct Grant<'a> {
 impl Grant<'_> {
     /// The answer does not depend on whether the trip exists.
     #[inline]
-    pub(super) fn check_trip(&self, trip: &str) -> Result<(), Problem> {
+    pub(crate) fn check_trip(&self, trip: &str) -> Result<(), Problem> {
         match self.tenant.as_ref().map(|tenant| &tenant.settings) {
             Some(tenant) if !trip.starts_with(&tenant.prefix) => {
                 let name = &tenant.name;
@@ -211,14 +211,31 @@ impl Grant<'_> {
         self.charge(Priority::Read, 1)
     }
 
+    /// Checks the role for an enquiry, and charges this many of its items.
+    pub(crate) fn check_enquiry(&self, items: usize) -> Result<(), Problem> {
+        self.caller.require("an enquiry", READ)?;
+        if items == 0 {
+            return Ok(());
+        }
+        self.within_rate(|limiter, rate| limiter.admit_enquiry(rate, items as u64, self.now_nanos))
+    }
+
     /// The error is retryable, so it never contradicts an earlier attempt that was executed.
     pub(super) fn charge(&self, priority: Priority, count: u64) -> Result<(), Problem> {
+        self.within_rate(|limiter, rate| limiter.admit(rate, priority, count, self.now_nanos))
+    }
+
+    /// Runs `admit` with the tenant's limiter and its rate on this node, if it has a limit.
+    fn within_rate(
+        &self,
+        admit: impl FnOnce(&RateLimiter, u64) -> Result<(), Duration>,
+    ) -> Result<(), Problem> {
         let Some(tenant) = self.tenant.as_ref().filter(|tenant| tenant.settings.rate > 0) else {
             return Ok(());
         };
         let name = &tenant.settings.name;
         let rate = self.caller.access.local_rate(tenant.settings.rate);
-        tenant.limiter.admit(rate, priority, count, self.now_nanos).map_err(|wait| {
+        admit(&tenant.limiter, rate).map_err(|wait| {
             let message = format!("tenant {name} exceeds its limit of {rate} calls per second");
             let wait_ms = u64::try_from(wait.as_millis()).unwrap_or(u64::MAX);
             let retry_after_ms = wait_ms.clamp(OVERLOAD_RETRY_MS, MAX_RETRY_AFTER_MS);

@@ -40,6 +40,8 @@ impl Priority {
 pub(super) struct RateLimiter {
     /// The time at which the admitted calls would be done at exactly the rate.
     busy_until_nanos: AtomicU64,
+    /// Likewise for the items of enquiries alone.
+    enquiries_until_nanos: AtomicU64,
     calls: AtomicU64,
     refused: AtomicU64,
 }
@@ -63,6 +65,30 @@ impl RateLimiter {
             self.refused.fetch_add(1, Ordering::Relaxed);
             Duration::from_nanos(busy - latest)
         })
+    }
+
+    /// Like [`Self::admit`], for the items of an enquiry. One call can be worth many seconds of a
+    /// low rate. Later enquiries wait for all of that, but other calls for less than half a second,
+    /// so that it never uses up the burst of the tenant's holds.
+    pub(super) fn admit_enquiry(
+        &self,
+        rate: u64,
+        items: u64,
+        now_nanos: u64,
+    ) -> Result<(), Duration> {
+        let busy = self.enquiries_until_nanos.load(Ordering::Relaxed);
+        let latest = now_nanos + Priority::Read.burst_nanos();
+        if busy >= latest {
+            self.calls.fetch_add(items, Ordering::Relaxed);
+            self.refused.fetch_add(1, Ordering::Relaxed);
+            return Err(Duration::from_nanos(busy - latest));
+        }
+        let shared = items.min(rate / 5 * 2);
+        self.calls.fetch_add(items - shared, Ordering::Relaxed);
+        self.admit(rate, Priority::Read, shared, now_nanos)?;
+        self.enquiries_until_nanos.fetch_max(now_nanos, Ordering::Relaxed);
+        self.enquiries_until_nanos.fetch_add(items * NANOS_PER_SECOND / rate, Ordering::Relaxed);
+        Ok(())
     }
 
     pub(super) fn calls(&self) -> u64 {
@@ -89,6 +115,20 @@ mod tests {
             [300, 150, 100, 100, 100]
         );
         assert_eq!(share_percent(&ClusterMap::default()), 100);
+    }
+
+    #[test]
+    fn large_enquiries_keep_to_the_rate_and_leave_room_for_holds() {
+        let limiter = RateLimiter::default();
+        let mut items = 0;
+        for now_ms in 0..10_000 {
+            let now_nanos = now_ms * 1_000_000;
+            if limiter.admit_enquiry(100, 250, now_nanos).is_ok() {
+                items += 250;
+                assert_eq!(limiter.admit(100, Priority::Command, 1, now_nanos), Ok(()));
+            }
+        }
+        assert_eq!(items, 1_250);
     }
 
     #[test]

@@ -158,6 +158,7 @@ pub(super) fn of(path: &str) -> Option<Rule> {
         ("Inventory", "OpenTripStream") => command(CommandKind::OpenTrip),
         ("Inventory", "Pipeline") => needs(BOOK | MANAGE).stream(),
         ("Inventory", "GetTrip" | "ListTrips" | "ExplainSeat" | "MapNames") => needs(READ),
+        ("Inventory", "Enquire") => needs(READ),
         ("Changes", "Watch") => needs(READ).stream(),
         ("Feed", "ReadFeed" | "DescribeFeed") => needs(READ),
         ("Feed", "UpdateGroup") => needs(CONSUME),
@@ -344,7 +345,7 @@ mod tests {
         {
             for method in service.method.iter().filter(|method| !method.client_streaming()) {
                 let name = method.name();
-                let is_read = ["Get", "List", "Explain", "Preview", "Map"]
+                let is_read = ["Get", "List", "Explain", "Preview", "Map", "Enquire"]
                     .iter()
                     .any(|it| name.starts_with(it));
                 let row = CommandKind::of_rpc(service.name(), name);

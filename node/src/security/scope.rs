@@ -21,6 +21,14 @@ pub(crate) fn caller() -> Option<Arc<Caller>> {
     CALLER.try_with(Arc::clone).ok()
 }
 
+/// Runs the work of a spawned task for `caller`.
+pub(crate) async fn run_as<T>(caller: Option<Arc<Caller>>, work: impl Future<Output = T>) -> T {
+    match caller {
+        Some(caller) => CALLER.scope(caller, work).await,
+        None => work.await,
+    }
+}
+
 /// The caller's tenant. Fails if its credential has been revoked since the call began.
 fn tenant() -> Result<Option<Arc<Tenant>>, Problem> {
     CALLER.try_with(|caller| Ok(caller.grant()?.tenant)).unwrap_or(Ok(None))

@@ -32,7 +32,7 @@ const LEADER_WAIT: Duration = Duration::from_secs(2);
 pub(super) const RETRY_INTERVAL: Duration = Duration::from_millis(25);
 
 /// Timeout of a forwarded call that has no deadline. It exceeds the longest wait of `ReadFeed`.
-const DEFAULT_TIMEOUT: Duration = Duration::from_secs(35);
+pub(super) const DEFAULT_TIMEOUT: Duration = Duration::from_secs(35);
 
 /// Total size of the calls that are being forwarded or are waiting for a leader.
 const MAX_PENDING_BYTES: usize = 64 << 20;
@@ -71,7 +71,7 @@ impl From<ReadMode> for CallKind {
 pub(super) struct Call {
     kind: CallKind,
     pub(super) shard: ShardId,
-    deadline: Instant,
+    pub(super) deadline: Instant,
     may_forward: bool,
     exact_codes: bool,
     pub(super) resent: bool,

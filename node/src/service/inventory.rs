@@ -5,6 +5,7 @@ use std::sync::Arc;
 use futures::StreamExt as _;
 use futures::future::BoxFuture;
 use futures::stream::BoxStream;
+use proto::ids::ShardId;
 use proto::pb::inventory_server::Inventory;
 use proto::pb::pipeline_command::Command as Wire;
 use proto::pb::pipeline_reply::Reply;
@@ -13,7 +14,7 @@ use proto::pipeline::{Commands, Replies};
 use tonic::{Request, Response, Status, Streaming};
 
 use super::backend::Backend;
-use super::forward::{CallKind, Forwarder};
+use super::forward::{Call, CallKind, Forwarder};
 use super::listing::merge_trips;
 use super::local::respond;
 use super::pipeline;
@@ -143,6 +144,23 @@ impl Inventory for InventoryService {
         let local = |body| self.node.get_trip(body);
         let remote = |to: Client, request| async move { to.inventory().get_trip(request).await };
         respond(self.forwarder.run(call, request.into_inner(), local, remote).await)
+    }
+
+    async fn enquire(
+        &self,
+        request: Request<pb::EnquireRequest>,
+    ) -> Result<Response<pb::EnquireResponse>, Status> {
+        // No single shard routes this call.
+        let deadline = Call::new(CallKind::Read, ShardId::new(0), &request).deadline;
+        let request = request.into_inner();
+        wire::enquiry::check_size(&request).map_err(Problem::into_status)?;
+        if let Some(caller) = scope::caller() {
+            // The call itself has been charged as one read.
+            let further = request.items.len().saturating_sub(1);
+            let checked = caller.grant().and_then(|grant| grant.check_enquiry(further));
+            checked.map_err(Problem::into_status)?;
+        }
+        respond(self.forwarder.enquire(request, deadline).await)
     }
 
     async fn get_hold(

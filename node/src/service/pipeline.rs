@@ -26,6 +26,7 @@ use tracing::debug;
 use super::backend::Backend;
 use super::call_limits::decoding_problem;
 use super::forward::Forwarder;
+use super::pipeline_enquiries::{self, StreamEnquiries};
 use super::pipeline_reads::{self, Read};
 use super::refusal_mask::{MarkedRequests, needs_mask};
 use super::reply_sinks::{Attempt, Queue, StreamSink, put, tagged};
@@ -41,6 +42,9 @@ use crate::wire::{Incoming, RoutedRef, Unrouted};
 
 /// Maximum number of replies in one message.
 const MAX_REPLIES_PER_MESSAGE: usize = 2_048;
+
+/// A message of this size takes no further reply. Only the replies to enquiries reach it.
+const FULL_MESSAGE_BYTES: usize = 1 << 20;
 
 /// Capacity of the queue of rejected batches. Rejections bypass the window, so this bound applies
 /// backpressure to a client that does not read them.
@@ -70,6 +74,7 @@ pub(super) fn serve(node: &Backend, request: Request<Streaming<Commands>>) -> Ou
         clock: Arc::clone(&node.clock),
         faults: Arc::clone(&node.faults),
         marked,
+        enquiries: Some(StreamEnquiries::new(Forwarder::new(node.clone()), scope::caller())),
         guard: scope::caller()
             .map(|caller| Guard { caller, forwarder: Forwarder::new(node.clone()) }),
     };
@@ -132,6 +137,8 @@ struct Reader {
     faults: Arc<Faults>,
     /// Only for an SDK that needs the [mask](super::refusal_mask).
     marked: Option<Arc<MarkedRequests>>,
+    /// `None` for a reader without a node, which answers no enquiry.
+    enquiries: Option<StreamEnquiries>,
     /// Only with `[auth]`.
     guard: Option<Guard>,
 }
@@ -160,6 +167,7 @@ struct Admission {
     /// Admitted commands.
     by_shard: BTreeMap<ShardId, CommandBatch>,
     reads: Vec<Read>,
+    enquiries: pipeline_enquiries::Admitted,
     /// Replies to rejected commands.
     refused: Vec<pb::PipelineReply>,
 }
@@ -249,6 +257,7 @@ impl Reader {
             count: 0,
             by_shard: BTreeMap::new(),
             reads: Vec::new(),
+            enquiries: Default::default(),
             refused: Vec::new(),
         }
     }
@@ -260,6 +269,9 @@ impl Reader {
         }
         if !admission.reads.is_empty() {
             self.start_reads(admission.reads);
+        }
+        if let Some(enquiries) = &self.enquiries {
+            enquiries.start(admission.enquiries, &self.refusals);
         }
         admission.refused
     }
@@ -288,6 +300,9 @@ impl Reader {
         let routed = match routed {
             Ok(routed) => routed,
             Err(Unrouted::Invalid(problem)) => return admission.refuse(tag, problem),
+            Err(Unrouted::Enquiry(request)) => {
+                return self.take_enquiry(envelope, request, admission);
+            }
             Err(Unrouted::Read(_)) if admission.count >= self.in_flight.room() => {
                 return admission.refuse(tag, self.window_full());
             }
@@ -308,6 +323,19 @@ impl Reader {
         let new = || CommandBatch::with_capacity(admission.size_hint);
         let batch = admission.by_shard.entry(shard).or_insert_with(new);
         batch.push(routed.trip.clone(), &routed.command, waiter, resent, wanted_until_ms);
+    }
+
+    #[inline(never)]
+    fn take_enquiry(
+        &self,
+        Envelope { tag, timeout_ms, .. }: Envelope,
+        request: pb::EnquireRequest,
+        admission: &mut Admission,
+    ) {
+        let Some(enquiries) = &self.enquiries else { return };
+        if let Err(problem) = enquiries.admit(&mut admission.enquiries, tag, timeout_ms, request) {
+            admission.refuse(tag, problem);
+        }
     }
 
     #[cold]
@@ -430,7 +458,12 @@ fn messages<T>(all: Vec<T>, mut put: impl FnMut(&mut ReplyWriter, T)) -> VecDequ
     let mut messages = VecDeque::new();
     while all.len() > 0 {
         writer.reserve(all.len().min(MAX_REPLIES_PER_MESSAGE));
-        all.by_ref().take(MAX_REPLIES_PER_MESSAGE).for_each(|one| put(&mut writer, one));
+        for one in all.by_ref().take(MAX_REPLIES_PER_MESSAGE) {
+            put(&mut writer, one);
+            if writer.bytes() >= FULL_MESSAGE_BYTES {
+                break;
+            }
+        }
         messages.push_back(writer.finish());
     }
     messages
@@ -462,6 +495,7 @@ mod tests {
             clock: Arc::new(SystemClock::start()),
             faults: Arc::default(),
             marked: None,
+            enquiries: None,
             guard: None,
         };
         let mut reading = std::pin::pin!(reader.run(requests.boxed()));

@@ -7,6 +7,7 @@ mod leader_cache;
 mod local;
 mod problems;
 mod routing;
+mod staleness;
 pub(crate) mod supervisor;
 mod table;
 mod totals;

@@ -5,7 +5,7 @@ use actors::seat_map::limits::{MAX_SEAT_NAME_BYTES, MAX_SEATS_PER_COMMAND};
 use actors::seat_map::{CommandRef, SeatNames};
 use prost::{DecodeError, Message as _};
 use proto::pb::pipeline_command::Command as Wire;
-use proto::pb::{GetHoldRequest, Legs, PipelineCommand, Problem};
+use proto::pb::{EnquireRequest, GetHoldRequest, Legs, PipelineCommand, Problem};
 use proto::pipeline::Envelope;
 use proto::pipeline::hold_end::HoldEnd;
 use proto::pipeline::seat_hold::{OptionalFields, SeatHold};
@@ -25,6 +25,7 @@ pub(crate) struct Incoming<'a> {
 pub(crate) enum Unrouted {
     Invalid(Box<Problem>),
     Read(Box<GetHoldRequest>),
+    Enquiry(EnquireRequest),
 }
 
 impl Incoming<'_> {
@@ -82,6 +83,7 @@ fn decode<T>(command: &[u8], take: impl FnOnce(Incoming<'_>) -> T) -> Result<T, 
     let traceparent = is_traced.then(|| traceparent.into());
     let routed = match command {
         Ok(Wire::GetHold(read)) => Err(Unrouted::Read(read.into())),
+        Ok(Wire::Enquire(enquiry)) => Err(Unrouted::Enquiry(enquiry)),
         command => command.and_then(route).map_err(|it| Unrouted::Invalid(malformed(it).into())),
     };
     Ok(match routed {

@@ -4,6 +4,7 @@ pub(crate) mod availability;
 pub(crate) mod bundle;
 pub(crate) mod bundle_parts;
 mod definition;
+pub(crate) mod enquiry;
 pub(crate) mod feed;
 mod geometry;
 #[cfg(test)]

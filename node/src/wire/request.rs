@@ -91,6 +91,7 @@ fn command(wire: Wire) -> Result<Command, Problem> {
         Wire::OpenTrip(r) => open_trip(*r),
         Wire::Batch(r) => batch(r),
         Wire::GetHold(_) => Err(Problem::invalid("get_hold", "a read cannot be part of a batch")),
+        Wire::Enquire(_) => Err(Problem::invalid("enquire", "a read cannot be part of a batch")),
     }
 }
 

@@ -55,29 +55,40 @@ macro_rules! commands {
 
         #[doc(hidden)]
         impl crate::pb::pipeline_command::Command {
-            /// Its row.
+            /// Its row. An enquiry has none of its own, and counts as the other read.
             #[inline]
             pub fn kind(&self) -> CommandKind {
                 // Naming `$id` selects the rows that have a `pipeline` part.
-                match self { $($(Self::$name(r) => { let _ = r.$id; CommandKind::$name })?)* }
+                match self {
+                    $($(Self::$name(r) => { let _ = r.$id; CommandKind::$name })?)*
+                    Self::Enquire(_) => CommandKind::GetHold,
+                }
             }
 
-            /// The trip that it is for.
+            /// The trip that it is for, or the first trip of an enquiry.
             #[inline]
             pub fn trip_id(&self) -> &str {
-                match self { $($(Self::$name(r) => { let _ = r.$id; &r.trip_id })?)* }
+                match self {
+                    $($(Self::$name(r) => { let _ = r.$id; &r.trip_id })?)*
+                    Self::Enquire(r) => r.items.first().map_or("", |item| &item.trip_id),
+                }
             }
 
             /// Its own id, and that of the existing hold or block that it acts on.
             #[inline]
             pub fn ids(&self) -> (&bytes::Bytes, Option<&bytes::Bytes>) {
-                match self { $($(Self::$name(r) => (&r.$id, None$(.or(Some(&r.$target)))?),)?)* }
+                static NO_ID: bytes::Bytes = bytes::Bytes::new();
+                match self {
+                    $($(Self::$name(r) => (&r.$id, None$(.or(Some(&r.$target)))?),)?)*
+                    Self::Enquire(_) => (&NO_ID, None),
+                }
             }
 
-            /// Like [`Self::ids`], for changing them.
-            pub fn ids_mut(&mut self) -> (&mut bytes::Bytes, Option<&mut bytes::Bytes>) {
+            /// Like [`Self::ids`], for changing them. `None` for an enquiry.
+            pub fn ids_mut(&mut self) -> Option<(&mut bytes::Bytes, Option<&mut bytes::Bytes>)> {
                 match self {
-                    $($(Self::$name(r) => (&mut r.$id, None$(.or(Some(&mut r.$target)))?),)?)*
+                    $($(Self::$name(r) => Some((&mut r.$id, None$(.or(Some(&mut r.$target)))?)),)?)*
+                    Self::Enquire(_) => None,
                 }
             }
         }

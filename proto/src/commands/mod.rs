@@ -32,7 +32,7 @@ generate::commands! {
     Batch         "batch"          PerPart  1 Replay in Inventory pipeline(command_id);
     // Logged and counted as `Freeze`, `Thaw` or `CloseSales`.
     SetSale       "set_sale"       Manage   1 Replay in Inventory pipeline(command_id);
-    // The one read that a pipeline carries. It is never logged.
+    // A read that a pipeline carries. It is never logged.
     GetHold       "get_hold"       Read     1 Rerun  in Inventory pipeline(hold_id);
     Expire        "expire"         Internal 1 Never;
     ExpireNow     "expire_now"     Chaos    1 Replay in Faults;

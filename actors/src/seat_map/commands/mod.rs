@@ -26,7 +26,9 @@ pub use restore::{
     Choices, ItemAction, ItemKind, Ledger, PlanError, PlanItem, PlanNote, Prefer, RestorePlan,
     RestoreRun, RevokedPart, TripChanges,
 };
-pub use sale::{Availability, ClassStatus};
+pub use sale::{
+    Availability, ClassPlaces, ClassStatus, Enquiry, EnquiryAnswer, SaleStatus, Summary, ZonePlaces,
+};
 pub use update::{
     AllocationChange, ClassChange, Move, Retiming, UnitChange, UpdatePreview, WaitlistChange,
 };

@@ -279,7 +279,7 @@ impl InvalidOption {
     }
 
     #[inline]
-    pub(super) fn check_text(field: &'static str, text: &str, max: usize) -> Result<(), Self> {
+    pub(crate) fn check_text(field: &'static str, text: &str, max: usize) -> Result<(), Self> {
         match text.len() <= max && is_ascii_from(b' ', text) {
             true => Ok(()),
             false => Self::check_characters(field, text, max),

@@ -51,6 +51,19 @@ impl Channels {
         Self((!list.is_empty()).then(|| Box::new(Indexed { list, by_seat: by_seat.into() })))
     }
 
+    /// Bytes on the heap, without texts.
+    pub(crate) fn heap_bytes(&self) -> usize {
+        let own = |channel: &ChannelState| {
+            size_of::<ChannelState>()
+                + size_of_val(&*channel.spec.seats)
+                + size_of_val(&*channel.seats)
+                + size_of_val(&*channel.reserved)
+                + channel.counters.heap_bytes()
+        };
+        let by_seat = self.0.as_ref().map_or(0, |indexed| size_of_val(&*indexed.by_seat));
+        by_seat + self.iter().map(own).sum::<usize>()
+    }
+
     fn into_list(self) -> Vec<ChannelState> {
         self.0.map_or_else(Vec::new, |indexed| indexed.list)
     }

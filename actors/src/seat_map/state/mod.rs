@@ -16,6 +16,7 @@ pub(super) mod mutations;
 mod occupancy;
 #[cfg(test)]
 mod occupancy_tests;
+mod packed;
 mod pages;
 #[cfg(feature = "mutants")]
 mod planted;
@@ -30,6 +31,7 @@ mod rewind_tests;
 mod savepoint;
 mod spill;
 pub(super) mod steps;
+mod summary;
 pub(super) mod terms;
 mod view;
 pub(super) mod waitlist;

@@ -12,6 +12,7 @@ use std::ops::Range;
 use mutants::hook;
 use proto::ids::{Legs, SeatNo};
 
+use super::packed::{LegBits, Packed};
 use super::steps::step;
 use crate::collections::prefetch::{fetch, fetch_item};
 use crate::seat_map::model::NONE;
@@ -43,6 +44,8 @@ pub(crate) struct Occupancy {
     lists: Vec<Cell>,
     /// Only on trips with more than [`MAX_UNINDEXED_LEGS`].
     index: Option<Box<CellIndex>>,
+    /// Only in a summary, which has no table and no claims, and never changes.
+    packed: Option<Box<Packed>>,
 }
 
 /// The cell of each listed claim, by seat and first leg.
@@ -109,7 +112,38 @@ impl Occupancy {
         let seats = Box::default();
         let lists = Vec::new();
         let index = (leg_count > MAX_UNINDEXED_LEGS).then(Box::default);
-        Self { words_per_seat, leg_count, seat_count, free: NONE, seats, only: None, lists, index }
+        Self {
+            words_per_seat,
+            leg_count,
+            seat_count,
+            free: NONE,
+            seats,
+            only: None,
+            lists,
+            index,
+            packed: None,
+        }
+    }
+
+    /// A copy without owners. `blocks` has only the seats and legs that are blocked.
+    pub(super) fn without_owners(&self, blocks: Option<&Self>) -> Self {
+        let mut copy = Self::new(self.seat_count as usize, self.leg_count);
+        if self.seats.is_empty() && self.only.is_none() {
+            return copy;
+        }
+        let packed = Packed { occupied: self.leg_bits(), blocked: blocks.map(Self::leg_bits) };
+        copy.packed = Some(Box::new(packed));
+        copy
+    }
+
+    fn leg_bits(&self) -> LegBits {
+        let words = (0..self.seat_count).flat_map(|seat| self.words_of(SeatNo::new(seat)));
+        LegBits::new(self.leg_count, &Vec::from_iter(words))
+    }
+
+    /// What a summary has instead of claims.
+    pub(super) fn packed(&self) -> Option<&Packed> {
+        self.packed.as_deref()
     }
 
     /// Whether the seat is free on all of the legs.
@@ -130,6 +164,9 @@ impl Occupancy {
 
     /// How many of these seats are free on all of the legs.
     pub(crate) fn count_free(&self, seats: Range<u32>, legs: Legs) -> u32 {
+        if let Some(packed) = &self.packed {
+            return packed.occupied.count_clear(seats, legs);
+        }
         if self.seats.is_empty() {
             let taken =
                 |(seat, _): (SeatNo, _)| seats.contains(&seat.get()) && !self.is_free(seat, legs);
@@ -289,6 +326,7 @@ impl Occupancy {
     pub(crate) fn heap_bytes(&self) -> usize {
         size_of_val(&*self.seats)
             + self.lists.capacity() * size_of::<Cell>()
+            + self.packed().map_or(0, Packed::boxed_bytes)
             + self.index.as_ref().map_or(0, |index| index.0.len() * size_of::<(SeatNo, u16, u32)>())
     }
 
@@ -309,6 +347,15 @@ impl Occupancy {
 
     #[inline(never)]
     fn word_without_table(&self, at: usize) -> u64 {
+        if let Some(packed) = &self.packed {
+            let words_per_seat = u32::from(self.words_per_seat);
+            let seat = at as u32 / (words_per_seat + 1);
+            let word = at as u32 % (words_per_seat + 1);
+            if word == words_per_seat {
+                return Claims::None.pack();
+            }
+            return packed.occupied.word(seat as usize, word as usize);
+        }
         let Some((seat, claim)) = self.only else { return 0 };
         match at.wrapping_sub(self.start_of(seat)) {
             word if word == usize::from(self.words_per_seat) => Claims::One(claim).pack(),
@@ -420,7 +467,7 @@ impl Occupancy {
 
 /// The words of a seat in which the legs have bits.
 #[inline]
-fn words_touched(legs: Legs) -> Range<usize> {
+pub(super) fn words_touched(legs: Legs) -> Range<usize> {
     usize::from(legs.from()) / 64..usize::from(legs.to()).div_ceil(64)
 }
 

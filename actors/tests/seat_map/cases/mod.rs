@@ -4,6 +4,7 @@ mod after_close;
 mod availability;
 mod channels;
 mod encodings;
+mod enquiries;
 mod guards;
 mod hall_edits;
 mod inventory;

@@ -5,6 +5,7 @@
 mod availability;
 mod classes;
 mod demand;
+mod enquiries;
 mod generate;
 mod judge;
 mod parts;
@@ -39,6 +40,11 @@ const SITUATIONS: &[&str] = &[
     "class: several refused",
     "class: closed on a leg",
     "availability: held in full",
+    "enquiry: together",
+    "enquiry: enough places, but apart",
+    "enquiry: one more is refused",
+    "enquiry: refused like the hold",
+    "enquiry: with blocks",
     "class: zone renamed",
     "class: zones merged",
     "class: leg limits on new stops",

@@ -241,6 +241,7 @@ impl World {
         if self.trace.len().is_multiple_of(4) {
             self.check_availability(map, after, rides[self.trace.len() / 4 % rides.len()]);
         }
+        self.check_enquiry(map, self.trace.len(), rides[self.trace.len() * 7 % rides.len()]);
         self.check_waitlist(after);
         self.check_segments(map, before, after);
         for (id, record) in after.records.iter().filter(|(id, _)| !before.records.contains_key(id))

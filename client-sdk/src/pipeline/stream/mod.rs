@@ -282,9 +282,8 @@ impl Pipe {
                 Some(Answer::Taken(_) | Answer::Reply(Reply::Held(_))) => (true, true),
                 Some(Answer::Reply(Reply::Problem(problem))) => {
                     // A node sheds reads long before holds.
-                    refused += u64::from(
-                        problem.code() == Code::Overloaded && problem.field != "get_hold",
-                    );
+                    let is_read = matches!(&*problem.field, "get_hold" | "enquire");
+                    refused += u64::from(problem.code() == Code::Overloaded && !is_read);
                     let is_done = meaning(problem.code()).retry != Retry::SameId;
                     (is_done, is_done)
                 }

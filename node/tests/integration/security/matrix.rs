@@ -21,7 +21,7 @@ use crate::support::{hold_request, trip_of};
 const EXPECTED: &str = "
     brioct Cluster.GetTopology
     briot  Inventory.GetTrip Inventory.GetHold Inventory.ListTrips Inventory.ExplainSeat
-    briot  Inventory.MapNames
+    briot  Inventory.MapNames Inventory.Enquire
     briot  Changes.Watch Management.ListHolds Feed.ReadFeed Feed.DescribeFeed Security.GetUsage
     briot  Management.ListBlocks
     briot  Waitlist.GetWaitlistEntry Waitlist.ListWaitlist

@@ -8,7 +8,7 @@ use proto::pb::inventory_client::InventoryClient;
 use proto::pb::pipeline_command::Command;
 use proto::pb::pipeline_reply::Reply;
 use proto::pb::{self, Code, Problem};
-use seatgrid_client_sdk::{Client, FeedStart, GroupOptions, Hold};
+use seatgrid_client_sdk::{Client, Enquiry, FeedStart, GroupOptions, Hold};
 use testkit::{DEADLINE, eventually};
 use tls::Role;
 
@@ -176,5 +176,38 @@ async fn a_tenant_over_its_limits_gets_a_retryable_error_and_others_continue() {
     hold(&b, "b:1", 2, "1B").await.unwrap();
     let read = client.read_feed(admin.shard_of(&trip), FeedStart::Oldest, 0, Duration::ZERO).await;
     assert!(read.unwrap().changes.iter().all(|change| change.trip_id == "a:1"));
+    rig.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_tenant_enquires_only_about_its_own_trips_and_each_item_counts() {
+    let rig = Rig::start(1, &secure_settings()).await;
+    let admin = rig.admin_with_tenants().await;
+    let trips = ["a:1", "b:1"].map(|trip| TripId::new(trip).unwrap());
+    for trip in &trips {
+        open_trip(rig.channel(1, Port::Client, Some("admin")), trip.as_str()).await;
+    }
+    // A read-only credential cannot open a pipeline.
+    for roles in [ROLES, &[Role::ReadOnly]] {
+        let (_, secret) = Rig::token(&admin, roles, Some("a")).await;
+        let client = rig.client(&rig.anonymous().token(&secret)).await;
+        let answers = client.enquire(trips.each_ref().map(Enquiry::new)).await.unwrap();
+        let codes = Vec::from_iter(answers.iter().map(|it| it.as_ref().err().map(|it| it.code())));
+        assert_eq!(codes, [None, Some(Code::PermissionDenied)]);
+    }
+
+    let (_, secret) = Rig::token(&admin, ROLES, Some("a")).await;
+    limit(&admin, pb::UpdateTenantRequest { rate: Some(5), ..Default::default() }).await;
+    let items = vec![pb::Enquiry { trip_id: "a:1".into(), ..Default::default() }; 200];
+    let request = pb::EnquireRequest { items, ..Default::default() };
+    let inventory = InventoryClient::new(rig.channel(1, Port::Client, None));
+    let enquire = async || inventory.clone().enquire(signed(request.clone(), Some(&secret))).await;
+    // At this rate, 200 items take 40 s. If a call counted as one, no wait would exceed 200 ms.
+    let throttled = eventually("the limit", async || {
+        let problem = Problem::from_status(&enquire().await.err()?);
+        (problem.retry_after_ms > 500).then_some(problem)
+    })
+    .await;
+    assert_eq!(throttled.code(), Code::Overloaded);
     rig.stop().await;
 }

@@ -59,6 +59,14 @@ impl ReplyWriter {
         self.count
     }
 
+    /// The size of the message so far.
+    #[doc(hidden)]
+    #[inline]
+    #[must_use]
+    pub fn bytes(&self) -> usize {
+        self.message.len()
+    }
+
     /// Reserves space for `replies` more replies.
     pub fn reserve(&mut self, replies: usize) {
         self.message.reserve(replies * TYPICAL_ELEMENT_BYTES + ROOM_BYTES);

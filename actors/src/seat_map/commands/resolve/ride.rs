@@ -1,12 +1,42 @@
 //! Turns the stops that a hold names into legs.
 
 use proto::ids::Legs;
+use smallvec::{SmallVec, smallvec};
 use unicode_normalization::UnicodeNormalization as _;
 
 use crate::seat_map::model::{
     BodyRef, Conditions, HoldBest, HoldQuantity, HoldRef, OpRef, Refusal, Route, Span,
     stored_wording,
 };
+
+/// The names by which a caller can select the stops of a trip.
+pub(crate) trait StopNames: Copy {
+    fn count(self) -> usize;
+    fn id(&self, index: usize) -> &str;
+    fn station(&self, index: usize) -> &str;
+    fn name(&self, index: usize) -> &str;
+}
+
+impl StopNames for Route<'_> {
+    fn count(self) -> usize {
+        self.stops.len()
+    }
+
+    fn id(&self, index: usize) -> &str {
+        &self.details.stop(index).id
+    }
+
+    fn station(&self, index: usize) -> &str {
+        &self.details.stop(index).station
+    }
+
+    fn name(&self, index: usize) -> &str {
+        &self.stops[index].name
+    }
+}
+
+/// Stop indexes, ascending.
+type Visits = SmallVec<[u16; 4]>;
 
 /// Replaces named stops with legs, also in a batch.
 pub(crate) fn resolve_body(route: Route<'_>, body: &mut BodyRef<'_>) -> Result<(), Refusal> {
@@ -35,61 +65,69 @@ pub(crate) fn resolve(
     if !conditions.names_stops() {
         return Ok(());
     }
-    let Conditions { from_stop, to_stop, .. } = &*conditions;
-    match *span {
-        Span::Whole => *span = Span::Legs(select(route, from_stop, to_stop)?),
-        Span::Legs(legs) => {
-            for (stop, index) in [(from_stop, legs.from()), (to_stop, legs.to())] {
-                if !stop.is_empty() && !visits(route, stop).contains(&index) {
-                    return Err(stored_wording::stop_differs(index, stop));
-                }
-            }
-        }
-    }
+    *span = Span::Legs(legs_of(route, *span, &conditions.from_stop, &conditions.to_stop)?);
     conditions.from_stop = Default::default();
     conditions.to_stop = Default::default();
     Ok(())
 }
 
+/// The legs that the stops select, or those of `span` if the stops agree with them. An empty name
+/// stands for any stop.
+pub(crate) fn legs_of(
+    route: impl StopNames,
+    span: Span,
+    from: &str,
+    to: &str,
+) -> Result<Legs, Refusal> {
+    let Span::Legs(legs) = span else { return select(route, from, to) };
+    for (stop, index) in [(from, legs.from()), (to, legs.to())] {
+        if !stop.is_empty() && !visits(route, stop).contains(&index) {
+            return Err(stored_wording::stop_differs(index, stop));
+        }
+    }
+    Ok(legs)
+}
+
 /// The only ride between two stops.
-fn select(route: Route<'_>, from: &str, to: &str) -> Result<Legs, Refusal> {
+fn select(route: impl StopNames, from: &str, to: &str) -> Result<Legs, Refusal> {
     let find = |stop: &str, default: usize| match stop {
-        "" => Ok(vec![default as u16]),
+        "" => Ok(smallvec![default as u16]),
         _ => Some(visits(route, stop))
             .filter(|visits| !visits.is_empty())
             .ok_or_else(|| stored_wording::unknown_stop(stop)),
     };
     let starts = find(from, 0)?;
-    let ends = find(to, route.stops.len() - 1)?;
+    let ends = find(to, route.count() - 1)?;
     let mut rides = starts.iter().flat_map(|&start| {
         let later = &ends[ends.partition_point(|&end| end <= start)..];
         later.iter().filter_map(move |&end| Legs::new(start, end).ok())
     });
-    let [from, to] = [starts[0], ends[0]].map(|index| &route.stops[usize::from(index)].name);
+    let from = || route.name(starts[0].into());
+    let to = || route.name(ends[0].into());
     match (rides.next(), rides.next()) {
         (Some(legs), None) => Ok(legs),
         (Some(first), Some(second)) => {
-            Err(stored_wording::ambiguous_ride(from, to, [first, second]))
+            Err(stored_wording::ambiguous_ride(from(), to(), [first, second]))
         }
-        (None, _) => Err(stored_wording::no_ride(from, to)),
+        (None, _) => Err(stored_wording::no_ride(from(), to())),
     }
 }
 
 /// The indexes of the stops with this id, else of this station, else with this name.
-fn visits(route: Route<'_>, stop: &str) -> Vec<u16> {
+fn visits(route: impl StopNames, stop: &str) -> Visits {
     let tests: [&dyn Fn(usize) -> bool; 4] = [
-        &|index| route.details.stop(index).id == stop,
-        &|index| route.details.stop(index).station == stop,
-        &|index| *route.stops[index].name == *stop,
+        &|index| route.id(index) == stop,
+        &|index| route.station(index) == stop,
+        &|index| route.name(index) == stop,
         &|index| {
-            let name = &route.stops[index].name;
+            let name = route.name(index);
             !(name.is_ascii() && stop.is_ascii()) && name.nfc().eq(stop.nfc())
         },
     ];
-    let indexes = 0..route.stops.len() as u16;
+    let indexes = 0..route.count() as u16;
     tests
         .iter()
-        .map(|test| Vec::from_iter(indexes.clone().filter(|&index| test(index.into()))))
+        .map(|test| Visits::from_iter(indexes.clone().filter(|&index| test(index.into()))))
         .find(|visits| !visits.is_empty())
         .unwrap_or_default()
 }

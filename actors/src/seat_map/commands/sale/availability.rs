@@ -2,9 +2,8 @@
 //!
 //! The other rules depend on the buyer or on the rest of the choice, so they are not counted.
 
-use std::collections::BTreeMap;
-
 use proto::ids::{Legs, SeatNo, Timestamp, ZoneNo};
+use smallvec::{SmallVec, smallvec};
 
 use super::grant;
 use crate::seat_map::commands::fares::channel::Access;
@@ -12,6 +11,7 @@ use crate::seat_map::commands::fares::class_limits::Fares;
 use crate::seat_map::commands::selection::{Selection, entitlement};
 use crate::seat_map::model::{Attributes, FareClass, HoldOptions, OptionsRef, Refusal};
 use crate::seat_map::state::SeatMap;
+use crate::seat_map::state::classes::ByClass;
 
 /// The places that one seller can hold on some legs.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -99,34 +99,44 @@ impl SeatMap {
             return Ok(Vec::new());
         }
         let supplies: Vec<_> = zones(self).map(|zone| seller.supply(zone)).collect();
-        let total = Supply::total(&supplies);
-        let fares = Fares::new(self, Some(at), None, legs);
-        let statuses = fares.on_sale().map(|(class, left)| ClassStatus {
-            class: &class.spec,
-            used: class.used(legs),
-            available: match class.zone() {
-                Some(zone) => supplies[zone.index()].count(left),
-                None => total.count(left.min(supplies.iter().map(|one| one.count(left)).sum())),
-            },
-        });
-        Ok(statuses.collect())
+        Ok(class_statuses(self, at, legs, &supplies).collect())
     }
 }
 
-fn zones(map: &SeatMap) -> impl Iterator<Item = ZoneNo> + use<> {
+/// The fare classes for a seller who has these supplies, one for each zone.
+pub(super) fn class_statuses<'a>(
+    map: &'a SeatMap,
+    at: Timestamp,
+    legs: Legs,
+    supplies: &[Supply],
+) -> impl Iterator<Item = ClassStatus<'a>> + use<'a> {
+    let total = Supply::total(supplies);
+    let fares = Fares::new(map, Some(at), None, legs);
+    let statuses = fares.on_sale().map(|(class, left)| ClassStatus {
+        class: &class.spec,
+        used: class.used(legs),
+        available: match class.zone() {
+            Some(zone) => supplies[zone.index()].count(left),
+            None => total.count(left.min(supplies.iter().map(|one| one.count(left)).sum())),
+        },
+    });
+    ByClass::from_iter(statuses).into_iter()
+}
+
+pub(super) fn zones(map: &SeatMap) -> impl Iterator<Item = ZoneNo> + use<> {
     (0..).map(ZoneNo::new).take(map.layout().zones().len())
 }
 
 /// The restrictions on one seller, apart from fare classes.
 #[derive(Clone, Copy)]
-struct Seller<'a> {
+pub(super) struct Seller<'a> {
     rules: Selection<'a>,
     /// The entitlements that it lacks.
     missing: Attributes,
 }
 
 impl<'a> Seller<'a> {
-    fn new(
+    pub(super) fn new(
         map: &'a SeatMap,
         at: Timestamp,
         legs: Legs,
@@ -136,17 +146,18 @@ impl<'a> Seller<'a> {
         Ok(Self { rules, missing: entitlement::missing(map, options.entitlements) })
     }
 
-    /// Visits the seats only if some are restricted, because every read of a trip counts classes.
     fn supply(self, zone: ZoneNo) -> Supply {
+        self.supply_of(zone, self.rules.map.view().free(zone, self.rules.legs))
+    }
+
+    /// For a zone with this many free places. Visits the seats only if some are restricted.
+    pub(super) fn supply_of(self, zone: ZoneNo, free: u32) -> Supply {
         let Selection { map, access, legs, whole_units, .. } = self.rules;
         let lists_seats = map.channels.iter().any(|channel| !channel.seats.is_empty());
         if whole_units || lists_seats || !self.missing.is_empty() {
             return self.scan(zone, u32::MAX, &mut |_| ());
         }
-        Supply {
-            quota: access.available(zone, legs),
-            by_size: [(1, map.view().free(zone, legs))].into(),
-        }
+        Supply { quota: access.available(zone, legs), by_size: smallvec![(1, free)] }
     }
 
     /// Calls `offer` for each seat that it may take. Units above `limit` are left out.
@@ -164,42 +175,49 @@ impl<'a> Seller<'a> {
                 offer(seat);
             }
         }
-        let mut by_size = BTreeMap::from([(1, singles)]);
+        let mut supply = Supply { quota, by_size: smallvec![(1, singles)] };
         let mut seats = Vec::new();
         let largest = quota.min(limit).min(map.terms.max_seats_per_hold);
         for unit in layout.units_in(zone).take_while(|_| whole_units) {
             if self.rules.is_for_sale(unit, &suits, &mut seats) && seats.len() as u32 <= largest {
-                *by_size.entry(seats.len() as u32).or_default() += seats.len() as u32;
+                supply.add(seats.len() as u32, seats.len() as u32);
                 seats.iter().for_each(|&seat| offer(seat));
             }
         }
-        Supply { quota, by_size }
+        supply
     }
 }
 
 /// The free places that a seller may take.
-struct Supply {
+pub(super) struct Supply {
     /// The most that channels allow.
     quota: u32,
-    /// Their number by the size of their unit, which is 1 outside units.
-    by_size: BTreeMap<u32, u32>,
+    /// Each size of their units, which is 1 outside units, with their number.
+    by_size: SmallVec<[(u32, u32); 2]>,
 }
 
 impl Supply {
     /// All places together, without their quotas.
     fn total(zones: &[Self]) -> Self {
-        let mut by_size = BTreeMap::new();
-        for (&size, places) in zones.iter().flat_map(|zone| &zone.by_size) {
-            *by_size.entry(size).or_default() += places;
+        let mut total = Self { quota: u32::MAX, by_size: SmallVec::new() };
+        for &(size, places) in zones.iter().flat_map(|zone| &zone.by_size) {
+            total.add(size, places);
         }
-        Self { quota: u32::MAX, by_size }
+        total
+    }
+
+    fn add(&mut self, size: u32, places: u32) {
+        match self.by_size.iter_mut().find(|(known, _)| *known == size) {
+            Some((_, sum)) => *sum += places,
+            None => self.by_size.push((size, places)),
+        }
     }
 
     /// How many can be held under a limit. It is an upper bound if units of several sizes cannot
     /// add up to the limit.
-    fn count(&self, limit: u32) -> u32 {
+    pub(super) fn count(&self, limit: u32) -> u32 {
         let limit = limit.min(self.quota);
-        let fitting = self.by_size.iter().map(|(size, &places)| places.min(limit - limit % size));
+        let fitting = self.by_size.iter().map(|&(size, places)| places.min(limit - limit % size));
         limit.min(fitting.sum())
     }
 }

@@ -32,7 +32,7 @@ pub(crate) fn check(
     at: Timestamp,
     asked: BestRequest<'_>,
 ) -> Result<Choice, Refusal> {
-    let BestRequest { best, options, conditions } = asked;
+    let BestRequest { best, options, .. } = asked;
     let zone = best.zone.as_ref().map(|zone| zone.number());
     if let Some(zone) = zone {
         map.check_zone(zone)?;
@@ -46,6 +46,19 @@ pub(crate) fn check(
     }
     let request = request(best, options);
     grant::check(map, at, &request)?;
+    search(map, at, asked)
+}
+
+/// Selects the seats, whatever the state of the sale and the limits on the buyer.
+#[inline]
+pub(super) fn search(
+    map: &SeatMap,
+    at: Timestamp,
+    asked: BestRequest<'_>,
+) -> Result<Choice, Refusal> {
+    let BestRequest { best, options, conditions } = asked;
+    let zone = best.zone.as_ref().map(|zone| zone.number());
+    let request = request(best, options);
     let access = Access::new(map, at, options.channel)?;
     let fares = Fares::of(map, at, options, request.legs)?;
     let missing = entitlement::missing(map, options.entitlements);

@@ -5,6 +5,7 @@ mod availability;
 pub(super) mod block;
 pub(super) mod cancel;
 pub(super) mod confirm;
+mod enquiry;
 pub(super) mod expire;
 pub(super) mod extend;
 pub(super) mod grant;
@@ -17,7 +18,10 @@ pub(super) mod release;
 pub(super) mod sales;
 pub(super) mod segments;
 mod set_time_back;
+mod summary;
 pub(super) mod swap;
 pub(super) mod transfer;
 
 pub use availability::{Availability, ClassStatus};
+pub use enquiry::{ClassPlaces, Enquiry, EnquiryAnswer, SaleStatus, ZonePlaces};
+pub use summary::Summary;

@@ -8,7 +8,7 @@ use proto::ids::{SeatNo, ZoneNo};
 
 use super::rules::Selection;
 use crate::seat_map::model::limits::MAX_UNIT_SEATS;
-use crate::seat_map::model::{Attributes, HoldState, rank_cost};
+use crate::seat_map::model::{Attributes, rank_cost};
 
 /// The best rank and the first seat of a unit; lower is better.
 type Order = (u32, SeatNo);
@@ -132,10 +132,7 @@ impl Selection<'_> {
 
     /// Whether the seat is taken on some of the legs, and only by blocks.
     fn is_blocked(self, seat: SeatNo) -> bool {
-        let claims = self.map.occupancy.claims_on(seat);
-        let mut claims = claims.filter(|claim| claim.legs.overlaps(self.legs));
-        !self.map.occupancy.is_free(seat, self.legs)
-            && claims.all(|claim| self.map.registry.record(claim.owner).state == HoldState::Blocked)
+        !self.map.occupancy.is_free(seat, self.legs) && !self.map.has_party(seat, self.legs)
     }
 }
 

@@ -1,0 +1,94 @@
+//! What a passive trip keeps in memory, so that an enquiry need not load its bookings.
+
+use proto::ids::Timestamp;
+
+use super::enquiry::{self, Enquiry, EnquiryAnswer};
+use crate::seat_map::commands::resolve::ride::{self, StopNames};
+use crate::seat_map::model::{Open, Refusal};
+use crate::seat_map::state::SeatMap;
+
+/// The occupancy, limits and times of a trip. It answers enquiries like the state that it was made
+/// from, at any later time. It is never stored.
+#[derive(Clone, Debug)]
+pub struct Summary {
+    /// Without records; it is private so that nothing but an enquiry can read it.
+    map: SeatMap,
+    stops: PackedNames,
+    names_id: u64,
+}
+
+impl Summary {
+    /// Summarises a trip.
+    pub fn of(map: &SeatMap) -> Self {
+        Self {
+            map: map.without_records(),
+            stops: PackedNames::of(map.route()),
+            names_id: map.open.names_id(),
+        }
+    }
+
+    /// Like [`SeatMap::enquire`].
+    pub fn enquire(&self, at: Timestamp, enquiry: &Enquiry) -> Result<EnquiryAnswer, Refusal> {
+        let legs = ride::legs_of(&self.stops, enquiry.legs, &enquiry.from_stop, &enquiry.to_stop)?;
+        enquiry::answer(&self.map, at, enquiry, legs, self.names_id)
+    }
+
+    /// Bytes that it takes in memory, without the layout, which trips share.
+    pub fn memory_bytes(&self) -> usize {
+        self.map.memory_bytes()
+            + self.map.channels.heap_bytes()
+            + size_of::<Open>()
+            + size_of_val(&*self.map.open.stops)
+            + size_of::<PackedNames>()
+            + self.stops.text.len()
+            + size_of_val(&*self.stops.bounds)
+    }
+}
+
+/// The id, station and name of each stop, in one text.
+#[derive(Clone, Debug)]
+struct PackedNames {
+    text: Box<str>,
+    /// Where each part of `text` begins, and where the last one ends.
+    bounds: Box<[u32]>,
+}
+
+impl PackedNames {
+    const PARTS_PER_STOP: usize = 3;
+
+    fn of(route: impl StopNames) -> Self {
+        let mut text = String::new();
+        let mut bounds = vec![0];
+        for index in 0..route.count() {
+            for part in [route.id(index), route.station(index), route.name(index)] {
+                text.push_str(part);
+                bounds.push(text.len() as u32);
+            }
+        }
+        // Copies have no spare capacity.
+        Self { text: text.as_str().into(), bounds: bounds.as_slice().into() }
+    }
+
+    fn part(&self, stop: usize, part: usize) -> &str {
+        let at = stop * Self::PARTS_PER_STOP + part;
+        &self.text[self.bounds[at] as usize..self.bounds[at + 1] as usize]
+    }
+}
+
+impl StopNames for &PackedNames {
+    fn count(self) -> usize {
+        self.bounds.len() / PackedNames::PARTS_PER_STOP
+    }
+
+    fn id(&self, index: usize) -> &str {
+        self.part(index, 0)
+    }
+
+    fn station(&self, index: usize) -> &str {
+        self.part(index, 1)
+    }
+
+    fn name(&self, index: usize) -> &str {
+        self.part(index, 2)
+    }
+}

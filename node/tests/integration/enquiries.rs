@@ -1,0 +1,158 @@
+//! Enquiries about trips of all shards: on any node, with each freshness, and after a restart.
+
+use std::time::Duration;
+
+use proto::ids::TripId;
+use proto::pb::enquiry_result::Result as Outcome;
+use proto::pb::pipeline_command::Command;
+use proto::pb::pipeline_reply::Reply;
+use proto::pb::{self, Code, Problem};
+use seatgrid_client_sdk::{Client, Enquiry, Hold, Options};
+use seatgrid_node::StartOptions;
+use testkit::{DEADLINE, eventually};
+
+use crate::calls::TRIP;
+use crate::support::Cluster;
+
+fn item(trip: &str) -> pb::Enquiry {
+    pb::Enquiry { trip_id: trip.into(), ..Default::default() }
+}
+
+fn request(items: impl IntoIterator<Item = pb::Enquiry>) -> pb::EnquireRequest {
+    pb::EnquireRequest { items: items.into_iter().collect(), ..Default::default() }
+}
+
+/// For each item, the places of its first zone or its error.
+fn places(response: pb::EnquireResponse) -> Vec<Result<u32, Code>> {
+    let results = response.results.into_iter().map(|it| match it.result.unwrap() {
+        Outcome::Answer(answer) => Ok(answer.zones[0].available),
+        Outcome::Problem(problem) => Err(problem.code()),
+    });
+    results.collect()
+}
+
+async fn client(cluster: &Cluster) -> Client {
+    Client::connect([cluster.endpoint(1)], Options::default().deadline(DEADLINE)).await.unwrap()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn any_node_answers_for_every_shard_and_an_item_fails_on_its_own() {
+    let mut options = StartOptions::default();
+    options.membership.replication_factor = 2;
+    let cluster = Cluster::with_options("", options).await.with_coach().await;
+    let mut items = Vec::new();
+    let mut expected = Vec::new();
+    for seats in (4..=48).step_by(4) {
+        cluster.open(&format!("t{seats}"), seats).await;
+        items.push(item(&format!("t{seats}")));
+        expected.push(Ok(seats));
+    }
+    let channel = pb::Seller { channel: "agent".into(), ..Default::default() };
+    for (bad, code) in [
+        (item("missing"), Code::TripNotFound),
+        (item(""), Code::InvalidArgument),
+        (pb::Enquiry { party_size: 101, ..item(TRIP) }, Code::InvalidArgument),
+        (pb::Enquiry { legs: Some(pb::Legs { from: 0, to: 99 }), ..item(TRIP) }, Code::InvalidLegs),
+        (pb::Enquiry { seller: Some(channel), ..item(TRIP) }, Code::WrongChannel),
+        (pb::Enquiry { min_position: u64::MAX, ..item(TRIP) }, Code::HistoryChanged),
+    ] {
+        items.insert(1, bad);
+        expected.insert(1, Err(code));
+    }
+    let all = request(items);
+    for node in 1..=3 {
+        assert_eq!(places(rpc!(cluster, Inventory.enquire, all, [node]).unwrap()), expected);
+    }
+    let Reply::Enquired(response) = cluster.pipelined(Command::Enquire(all)).await else {
+        panic!("the call has failed as a whole")
+    };
+    assert_eq!(places(response), expected);
+
+    let too_many = request(vec![item(TRIP); 257]);
+    let refused = cluster.pipelined(Command::Enquire(too_many.clone())).await;
+    assert!(matches!(refused, Reply::Problem(it) if it.field == "items"));
+    let status = cluster.inventory(1).await.enquire(too_many).await.unwrap_err();
+    assert_eq!(Problem::from_status(&status).field, "items");
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_follower_answers_within_the_staleness_and_never_beyond_it() {
+    let mut cluster = Cluster::start().await;
+    cluster.open(TRIP, 4).await;
+    let position = cluster.hold(TRIP, 1, "1A").await.unwrap().position.unwrap();
+    let follower = cluster.leader_of(TRIP).await % 3 + 1;
+    let inventory = cluster.inventory(follower).await;
+    let enquire = async |max_staleness_ms, min_position, local_only| {
+        let items = vec![pb::Enquiry { min_position, ..item(TRIP) }];
+        let request = pb::EnquireRequest { items, max_staleness_ms, local_only };
+        let response = inventory.clone().enquire(request).await;
+        response.map(|it| places(it.into_inner())).map_err(|it| Problem::from_status(&it).code())
+    };
+    const HOUR_MS: u32 = 3_600_000;
+    let three = Ok(vec![Ok(3)]);
+    assert_eq!(enquire(0, 0, true).await, Err(Code::NotLeader));
+    assert_eq!(enquire(HOUR_MS, 0, true).await, Err(Code::NotLeader), "its age is unknown");
+    assert_eq!(enquire(HOUR_MS, 0, false).await, three);
+    for (max_staleness_ms, min_position) in [(HOUR_MS, 0), (0, position.index)] {
+        let local = async || enquire(max_staleness_ms, min_position, true).await.ok();
+        assert_eq!(Ok(eventually("the follower has the hold", local).await), three);
+    }
+
+    for id in (1..=3).filter(|&id| id != follower) {
+        cluster.stop_node(id).await;
+    }
+    assert_eq!(enquire(HOUR_MS, 0, true).await, three);
+    // The first of these is meant for the leader in any case, to renew the position.
+    for _ in 0..2 {
+        assert_eq!(enquire(1, 0, true).await, Err(Code::NotLeader));
+    }
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn after_a_restart_enquiries_activate_no_trip() {
+    let mut cluster = Cluster::start().await.with_coach().await;
+    cluster.book(1, &["1A", "2B"]).await;
+    cluster.audit().await;
+    cluster.snapshot(&[1, 2, 3]).await;
+    cluster.restart(Duration::ZERO).await;
+    let client = client(&cluster).await;
+    let trip = TripId::new(TRIP).unwrap();
+    for max_staleness in [Duration::ZERO, Duration::from_secs(1)] {
+        let items = [Enquiry::new(&trip).party_size(2)];
+        let answer = client.enquire_stale(items, max_staleness).await.unwrap().remove(0).unwrap();
+        let zones = Vec::from_iter(answer.zones.iter().map(|it| (it.available, it.together)));
+        assert_eq!(zones, [(38, Some(true)), (10, Some(true))]);
+    }
+    assert!(!client.list_trips("", 10).await.unwrap()[0].active);
+
+    let held = client.hold(Hold::seats(&trip, ["3A"])).await.unwrap();
+    let answers = client.enquire([Enquiry::new(&trip).after(held.position)]).await.unwrap();
+    assert_eq!(answers[0].as_ref().unwrap().zones[0].available, 37);
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_full_window_of_enquiries_leaves_the_room_for_holds() {
+    let cluster = Cluster::start().await.with_coach().await;
+    let mut commands = vec![Command::Enquire(request(vec![item(TRIP); 256])); 80];
+    commands.push(Command::Hold(crate::support::hold_request(TRIP, 1, "1A")));
+    let tagged = |(tag, command)| pb::PipelineCommand { tag, command, ..Default::default() };
+    let commands = (0..).zip(commands.into_iter().map(Some)).map(tagged).collect();
+    let mut leader = cluster.inventory(cluster.leader_of(TRIP).await).await;
+    let message = tokio_stream::once(pb::PipelineRequest { commands });
+    let mut stream = leader.pipeline(message).await.unwrap().into_inner();
+    let mut kinds = Vec::new();
+    while let Some(message) = stream.message().await.unwrap() {
+        kinds.extend(message.replies.into_iter().map(|it| match it.reply.unwrap() {
+            Reply::Enquired(_) => "answered",
+            Reply::Problem(it) if it.code() == Code::Overloaded && it.field == "enquire" => "shed",
+            Reply::Held(_) => "held",
+            other => panic!("{other:?}"),
+        }));
+    }
+    let count = |kind| kinds.iter().filter(|&&it| it == kind).count();
+    assert_eq!(["answered", "shed", "held"].map(count), [64, 16, 1]);
+    cluster.stop().await;
+}
