@@ -24,7 +24,8 @@ type call struct {
 	class             class
 	// wantsFinalRefusal marks every attempt as resent.
 	wantsFinalRefusal bool
-	// hasPosition is set for a read that any replica may answer once it has applied a position.
+	// hasPosition is set for a read that any replica may answer once it has applied a position,
+	// which is the caller's or follows from a maximum staleness.
 	hasPosition bool
 	// isHedged is set if an attempt is overdue after the hedge delay, and not only after
 	// attemptTimeout.
@@ -96,6 +97,9 @@ func (s *session) newCall(
 	}
 	if read, ok := request.(interface{ GetMinPosition() uint64 }); ok {
 		c.hasPosition = read.GetMinPosition() != 0
+	}
+	if enquiry, ok := request.(*pb.EnquireRequest); ok {
+		c.hasPosition = !needsLeader(enquiry)
 	}
 	c.isHedged, c.attemptTimeout = c.isQuick(), s.options.AttemptTimeout+feedWait(request)
 	if !c.isHedged && c.isLong() {

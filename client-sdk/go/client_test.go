@@ -26,6 +26,7 @@ func TestClient(t *testing.T) {
 		"batch":         aBatchMayEndItsOwnHold,
 		"final-refusal": aFinalRefusalOutlastsItsCause,
 		"names":         aRefusedRideIsTranslated,
+		"enquiry":       anItemOfAnEnquiryFailsOnItsOwn,
 	} {
 		t.Run(name, func(t *testing.T) {
 			cluster.OpenTrip(t, name, "A", "B")
@@ -43,6 +44,27 @@ func check(t *testing.T, err error) {
 
 func hold(trip, seat string) *pb.HoldRequest {
 	return &pb.HoldRequest{TripId: trip, Seats: []string{seat}}
+}
+
+func anItemOfAnEnquiryFailsOnItsOwn(t *testing.T, c *seatgrid.Client, trip string) {
+	_, err := c.Hold(ctx, hold(trip, "A"))
+	check(t, err)
+	for _, maxStalenessMs := range []uint32{0, 1000} {
+		items := []*pb.Enquiry{{TripId: trip, PartySize: 2}, {TripId: "missing"}}
+		response, err := c.Enquire(ctx, &pb.EnquireRequest{Items: items, MaxStalenessMs: maxStalenessMs})
+		check(t, err)
+		answer, err := seatgrid.AnswerOf(response.Results[0])
+		check(t, err)
+		zone := answer.Zones[0]
+		if answer.Sale != pb.SaleStatus_SALE_STATUS_OPEN || zone.Available != 1 || zone.Together == nil || *zone.Together {
+			t.Errorf("got %v", answer)
+		}
+		var refused *seatgrid.RefusedError
+		_, err = seatgrid.AnswerOf(response.Results[1])
+		if !errors.As(err, &refused) || refused.Code != pb.Code_CODE_TRIP_NOT_FOUND {
+			t.Errorf("the missing trip got %v", err)
+		}
+	}
 }
 
 func sendingARequestAgainIsARetry(t *testing.T, c *seatgrid.Client, trip string) {

@@ -26,7 +26,7 @@ const (
 // methodsByClass has the methods that a Client calls. A test compares it with the nodes' table.
 var methodsByClass = map[class][]string{
 	classRead: {
-		"GetTrip", "GetHold", "ListTrips", "ExplainSeat", "MapNames",
+		"GetTrip", "GetHold", "ListTrips", "ExplainSeat", "MapNames", "Enquire",
 		"PreviewUpdate", "ListHolds", "ListBlocks",
 		"GetWaitlistEntry", "ListWaitlist",
 		"GetBundle", "ListSeasons", "GetSeason",

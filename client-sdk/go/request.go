@@ -30,6 +30,8 @@ var (
 			field := commandOneof.Fields().Get(i)
 			numbers[field.Message().FullName()] = field.Number()
 		}
+		// An enquiry uses the connection of unary calls, so that a flood of them delays no hold.
+		delete(numbers, proto.MessageName(&pb.EnquireRequest{}))
 		return numbers
 	}()
 )
@@ -39,6 +41,11 @@ func routingKey(request proto.Message) (trip string) {
 	switch r := request.(type) {
 	case onTrip:
 		return r.GetTripId()
+	case *pb.EnquireRequest:
+		// The node forwards the items of other leaders.
+		if len(r.Items) > 0 {
+			return r.Items[0].GetTripId()
+		}
 	case *pb.HoldBundleRequest:
 		// The trip with the greatest id leads the bundle.
 		for _, part := range r.Parts {

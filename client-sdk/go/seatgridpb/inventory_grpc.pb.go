@@ -57,6 +57,7 @@ const (
 	Inventory_Batch_FullMethodName          = "/seatgrid.v1.Inventory/Batch"
 	Inventory_Pipeline_FullMethodName       = "/seatgrid.v1.Inventory/Pipeline"
 	Inventory_GetTrip_FullMethodName        = "/seatgrid.v1.Inventory/GetTrip"
+	Inventory_Enquire_FullMethodName        = "/seatgrid.v1.Inventory/Enquire"
 	Inventory_GetHold_FullMethodName        = "/seatgrid.v1.Inventory/GetHold"
 	Inventory_ListTrips_FullMethodName      = "/seatgrid.v1.Inventory/ListTrips"
 	Inventory_ExplainSeat_FullMethodName    = "/seatgrid.v1.Inventory/ExplainSeat"
@@ -101,6 +102,9 @@ type InventoryClient interface {
 	Pipeline(ctx context.Context, opts ...grpc.CallOption) (Inventory_PipelineClient, error)
 	// Returns a trip, its totals and optionally its seats.
 	GetTrip(ctx context.Context, in *GetTripRequest, opts ...grpc.CallOption) (*GetTripResponse, error)
+	// Counts the free places of up to 256 rides, on trips of any shards. It loads no bookings, and
+	// costs a small fraction of a `GetTrip` for each. Nodes before 0.5.0 answer with UNIMPLEMENTED.
+	Enquire(ctx context.Context, in *EnquireRequest, opts ...grpc.CallOption) (*EnquireResponse, error)
 	// Returns a hold or booking.
 	GetHold(ctx context.Context, in *GetHoldRequest, opts ...grpc.CallOption) (*GetHoldResponse, error)
 	// Lists the trips of all shards, with pagination and stale reads. Fails with UNAVAILABLE if a
@@ -338,6 +342,16 @@ func (c *inventoryClient) GetTrip(ctx context.Context, in *GetTripRequest, opts 
 	return out, nil
 }
 
+func (c *inventoryClient) Enquire(ctx context.Context, in *EnquireRequest, opts ...grpc.CallOption) (*EnquireResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(EnquireResponse)
+	err := c.cc.Invoke(ctx, Inventory_Enquire_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *inventoryClient) GetHold(ctx context.Context, in *GetHoldRequest, opts ...grpc.CallOption) (*GetHoldResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(GetHoldResponse)
@@ -416,6 +430,9 @@ type InventoryServer interface {
 	Pipeline(Inventory_PipelineServer) error
 	// Returns a trip, its totals and optionally its seats.
 	GetTrip(context.Context, *GetTripRequest) (*GetTripResponse, error)
+	// Counts the free places of up to 256 rides, on trips of any shards. It loads no bookings, and
+	// costs a small fraction of a `GetTrip` for each. Nodes before 0.5.0 answer with UNIMPLEMENTED.
+	Enquire(context.Context, *EnquireRequest) (*EnquireResponse, error)
 	// Returns a hold or booking.
 	GetHold(context.Context, *GetHoldRequest) (*GetHoldResponse, error)
 	// Lists the trips of all shards, with pagination and stale reads. Fails with UNAVAILABLE if a
@@ -483,6 +500,9 @@ func (UnimplementedInventoryServer) Pipeline(Inventory_PipelineServer) error {
 }
 func (UnimplementedInventoryServer) GetTrip(context.Context, *GetTripRequest) (*GetTripResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method GetTrip not implemented")
+}
+func (UnimplementedInventoryServer) Enquire(context.Context, *EnquireRequest) (*EnquireResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method Enquire not implemented")
 }
 func (UnimplementedInventoryServer) GetHold(context.Context, *GetHoldRequest) (*GetHoldResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method GetHold not implemented")
@@ -831,6 +851,24 @@ func _Inventory_GetTrip_Handler(srv interface{}, ctx context.Context, dec func(i
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Inventory_Enquire_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(EnquireRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(InventoryServer).Enquire(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Inventory_Enquire_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(InventoryServer).Enquire(ctx, req.(*EnquireRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Inventory_GetHold_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(GetHoldRequest)
 	if err := dec(in); err != nil {
@@ -969,6 +1007,10 @@ var Inventory_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "GetTrip",
 			Handler:    _Inventory_GetTrip_Handler,
+		},
+		{
+			MethodName: "Enquire",
+			Handler:    _Inventory_Enquire_Handler,
 		},
 		{
 			MethodName: "GetHold",

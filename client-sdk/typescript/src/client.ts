@@ -7,6 +7,7 @@ import { buildBatch, builders } from "./commands/build.js";
 import { openTrip } from "./commands/open-trip.js";
 import type * as api from "./commands/types.js";
 import { Dispatcher } from "./dispatcher.js";
+import { enquire, type EnquiryQuery, type EnquiryResult } from "./enquiries.js";
 import { Consumer, type GroupOptions } from "./feed/consumer.js";
 import * as groups from "./feed/groups.js";
 import { readFeed, type FeedBatch, type FeedQuery, type FeedStart } from "./feed/read.js";
@@ -348,6 +349,11 @@ export class Client implements AsyncDisposable {
   /** Counts the places that a hold with these fields can get. */
   getAvailability(query: AvailabilityQuery, options?: CallOptions): Promise<Availability> {
     return this.#call("getAvailability", getAvailability, query, options);
+  }
+
+  /** Counts the free places of up to 256 rides, on any trips. It loads no bookings. */
+  enquire(query: EnquiryQuery, options?: CallOptions): Promise<EnquiryResult[]> {
+    return this.#call("enquire", enquire, query, options);
   }
 
   /** Returns a hold or booking. Linearizable by default. */

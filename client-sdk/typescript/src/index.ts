@@ -4,6 +4,14 @@
 
 export type { Availability, AvailabilityQuery, Seller } from "./availability.js";
 export type {
+  Enquiry,
+  EnquiryAnswer,
+  EnquiryQuery,
+  EnquiryResult,
+  SaleStatus,
+  ZonePlaces,
+} from "./enquiries.js";
+export type {
   BeginBundlePaymentRequest,
   Bundle,
   BundlePart,

@@ -100,7 +100,7 @@ export async function getHold(
   return state.hold(await dispatcher.call(methods.getHold, request, rpc, options));
 }
 
-function readOf(dispatcher: Dispatcher, tripId: string, after: Position | undefined): Rpc {
+export function readOf(dispatcher: Dispatcher, tripId: string, after: Position | undefined): Rpc {
   const shard = dispatcher.shardOf(tripId);
   if (after && after.shard !== shard) {
     throw invalid(

@@ -33,6 +33,7 @@ from seatgrid._definition import (
     TripUpdate,
     Zone,
 )
+from seatgrid._enquiries import ClassPlaces, Enquiry, EnquiryAnswer, ZonePlaces
 from seatgrid._enums import (
     Attribute,
     ChangeKind,
@@ -40,6 +41,7 @@ from seatgrid._enums import (
     HoldState,
     LatePolicy,
     SaleAction,
+    SaleStatus,
     SeatState,
     ShapeKind,
 )
@@ -132,6 +134,7 @@ __all__ = [
     "Changed",
     "Channel",
     "ClassCarryOver",
+    "ClassPlaces",
     "Client",
     "Code",
     "Command",
@@ -141,6 +144,8 @@ __all__ = [
     "CursorExpiredError",
     "Delivery",
     "Done",
+    "Enquiry",
+    "EnquiryAnswer",
     "Extended",
     "FareClass",
     "FeedBatch",
@@ -178,6 +183,7 @@ __all__ = [
     "Row",
     "SaleAction",
     "SaleRules",
+    "SaleStatus",
     "Season",
     "SeasonAvailability",
     "SeasonZone",
@@ -208,6 +214,7 @@ __all__ = [
     "WaitlistEntry",
     "Watch",
     "Zone",
+    "ZonePlaces",
     "call_deadline",
     "commands",
     "new_id",

@@ -1,7 +1,7 @@
 """The asyncio client."""
 
 import functools
-from collections.abc import Callable, Coroutine, Iterable, Mapping
+from collections.abc import Callable, Coroutine, Iterable, Mapping, Sequence
 from datetime import datetime
 from typing import Any, Concatenate, ParamSpec, Self, TypeVar, cast
 
@@ -24,8 +24,9 @@ from seatgrid._command import Command
 from seatgrid._compatibility import LIST_BLOCKS
 from seatgrid._consumer import AsyncConsumer
 from seatgrid._definition import TripUpdate
+from seatgrid._enquiries import Enquiry, EnquiryAnswer, enquire
 from seatgrid._enums import Attribute, Code, HoldState
-from seatgrid._errors import RefusedError, invalid
+from seatgrid._errors import RefusedError, SeatgridError, invalid
 from seatgrid._feed import AsyncTail, FeedBatch, FeedStart, GroupState, ShardFeed
 from seatgrid._guard import AsyncHoldGuard
 from seatgrid._ids import Id, parse_id
@@ -238,6 +239,16 @@ class AsyncClient:
             trip_id=trip, seats=seats, legs=wire.to_legs(legs), seller=seller
         )
         return availability_of(await read(self._session, _GET_TRIP, request, after))
+
+    @_call
+    async def enquire(
+        self, items: Sequence[Enquiry], *, max_staleness: Duration | None = None
+    ) -> list[EnquiryAnswer | SeatgridError]:
+        """Counts the free places of up to 256 rides. An item that fails has its error as result.
+
+        With `max_staleness`, any replica may answer whose state is at most that old.
+        """
+        return await enquire(self._session, items, max_staleness)
 
     @_call
     async def get_hold(

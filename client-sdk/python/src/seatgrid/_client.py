@@ -142,6 +142,7 @@ class Client:
     history = _blocks(AsyncClient.history)
     get_trip = _blocks(AsyncClient.get_trip)
     get_availability = _blocks(AsyncClient.get_availability)
+    enquire = _blocks(AsyncClient.enquire)
     get_hold = _blocks(AsyncClient.get_hold)
     get_bundle = _blocks(AsyncClient.get_bundle)
     get_season = _blocks(AsyncClient.get_season)

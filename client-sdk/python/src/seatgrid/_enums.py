@@ -81,6 +81,17 @@ class Code(_WireEnum):
     HISTORY_CHANGED = 71
 
 
+class SaleStatus(_WireEnum):
+    """Whether a ride can be held."""
+
+    UNSPECIFIED = 0
+    OPEN = 1
+    NOT_YET_OPEN = 2
+    FROZEN = 3
+    CLOSED = 4
+    CANCELLED = 5
+
+
 class SeatState(_WireEnum):
     """The state of a seat on a leg."""
 

@@ -23,11 +23,18 @@ async def read(
     timeout: float | None = None,
 ) -> R:
     trip = request.trip_id
-    if after is not None:
-        check("after", after, tuple[int, int])
-        request.min_position = wire.to_uint("after", after[1], 64)
-        shard = shard_of(trip, len((await session.connect()).shards))
-        if after[0] != shard:
-            raise invalid("after", f"belongs to shard {after[0]}, but the trip to shard {shard}")
+    request.min_position = await min_position(session, trip, after)
     any_replica = request.min_position > 0
     return await session.call(trip, method, request, timeout=timeout, any_replica=any_replica)
+
+
+async def min_position(session: Session, trip: str, after: tuple[int, int] | None) -> int:
+    """The index of a position, which must belong to the trip's shard; 0 for none."""
+    if after is None:
+        return 0
+    check("after", after, tuple[int, int])
+    index = wire.to_uint("after", after[1], 64)
+    shard = shard_of(trip, len((await session.connect()).shards))
+    if after[0] != shard:
+        raise invalid("after", f"belongs to shard {after[0]}, but the trip to shard {shard}")
+    return index

@@ -3,6 +3,7 @@
 import type { AvailabilityQuery } from "../availability.js";
 import type * as bundles from "../bundles.js";
 import type * as api from "../commands/types.js";
+import type { Enquiry, EnquiryQuery } from "../enquiries.js";
 import type { GroupOptions } from "../feed/consumer.js";
 import type { ResetGroupRequest } from "../feed/groups.js";
 import type { FeedQuery } from "../feed/read.js";
@@ -136,6 +137,11 @@ const classChange = {
   closed: flag,
 };
 const seller = { channel: text, entitlements: names, fareClass: text, cheapestClass: flag };
+const after = object<Position>({ shard: count, index: uint64 }, { required: ["shard", "index"] });
+const enquiry = object<Enquiry>(
+  { ...seller, tripId: text, legs, fromStop: text, toStop: text, partySize: count, after },
+  { required: ["tripId"] },
+);
 const newHold = {
   ...named("tripId", "holdId", "buyerId", "ttlMs", "reference", "channel", "fromStop", "toStop"),
   afterDeparture: flag,
@@ -314,6 +320,10 @@ const schemas = {
     inherits(READ, { seat: ["seats"], fromStop: ["legs"], toStop: ["legs"] }),
   ),
   getAvailability: object<AvailabilityQuery>({ ...seller, tripId: converted, legs, seats: flag }),
+  enquire: object<EnquiryQuery>(
+    { items: list(enquiry), maxStalenessMs: converted },
+    { required: ["items"] },
+  ),
   getHold: holdRef,
   explainSeat: object<SeatQuery>({ ...named("tripId", "seat"), legs }, read),
   mapNames: object<NamesQuery>({ ...trip, namesId: uint64 }, read),
@@ -362,7 +372,7 @@ const schemas = {
   options: object<ReadOptions & GuardOptions & WatchOptions>({
     ...call,
     ...named("autoExtendMs", "maxOutageMs"),
-    after: object<Position>({ shard: count, index: uint64 }, { required: ["shard", "index"] }),
+    after,
   }),
   "tail options": object<CallOptions & TailOptions>({ ...call, largeLayouts: flag }),
 } satisfies Record<string, Check>;

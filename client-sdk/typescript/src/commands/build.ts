@@ -21,12 +21,14 @@ import { feature, type Feature } from "../routing/features.js";
 import type * as api from "./types.js";
 
 export type WireCommand = NonNullable<pb.PipelineCommand["command"]>;
+/** A command for one trip. An enquiry has many, and is always a unary call. */
+type TripCommand = Exclude<WireCommand, { $case: "enquire" }>;
 export type WireReply = NonNullable<pb.PipelineReply["reply"]>;
 
 export interface Command<Result> {
   /** The idempotency key, unless the node derives it from the request. */
   id: string | undefined;
-  wire: WireCommand;
+  wire: TripCommand;
   needs?: Feature;
   /** The attempt timeout of a command that must get no early attempts. */
   timeoutMs?: number;
@@ -202,7 +204,7 @@ export type ReplyOf<Case extends WireReply["$case"]> = Extract<WireReply, { $cas
 
 export function command<Case extends WireReply["$case"], Result>(
   id: string | undefined,
-  wire: WireCommand,
+  wire: TripCommand,
   expected: Case,
   convert: (reply: ReplyOf<Case>) => Result,
 ): Command<Result> {

@@ -77,7 +77,8 @@ function endsSubject(reply: WireReply): boolean {
 /** The id of the hold or block that a command acts on. */
 function subject({ value }: WireCommand): string {
   if ("holdId" in value) return formatId(value.holdId);
-  return formatId("blockId" in value ? value.blockId : value.commandId);
+  if ("blockId" in value) return formatId(value.blockId);
+  return "commandId" in value ? formatId(value.commandId) : "";
 }
 
 function refusal(

@@ -54,6 +54,7 @@ export const methods = {
   openTripStream: method(inventory, inventory.methods.openTripStream, "Id"),
   getTrip: method(inventory, inventory.methods.getTrip, "Read"),
   getHold: method(inventory, inventory.methods.getHold, "Read"),
+  enquire: method(inventory, inventory.methods.enquire, "Read"),
   listTrips: method(inventory, inventory.methods.listTrips, "Read"),
   explainSeat: method(inventory, inventory.methods.explainSeat, "Read"),
   mapNames: method(inventory, inventory.methods.mapNames, "Read"),

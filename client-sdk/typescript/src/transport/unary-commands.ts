@@ -47,6 +47,7 @@ export const unaryCommands: Record<WireCommand["$case"], Endpoint<WireReply>> = 
   openTrip: unary(methods.openTrip, "opened"),
   batch: unary(methods.batch, "batch"),
   getHold: unary(methods.getHold, "hold"),
+  enquire: unary(methods.enquire, "enquired"),
 };
 
 /** Returns the request in an encoded `PipelineCommand` that has only its `command` set. */

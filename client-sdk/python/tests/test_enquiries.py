@@ -1,0 +1,32 @@
+"""Enquiries about many rides in one call."""
+
+import pytest
+
+from seatgrid import Client, Code, Enquiry, InvalidRequestError, Layout, RefusedError, SaleStatus
+
+
+def test_each_item_has_its_own_answer_or_error(client: Client, name: str) -> None:
+    client.open_trip(name, Layout.grid(4), stops=["Bonn", "Mainz", "Ulm"])
+    held = client.hold_best(name, 3, legs=(0, 1))
+    items = [
+        Enquiry(name, party_size=2, after=held.position),
+        Enquiry("missing"),
+        Enquiry(name, from_stop="Mainz"),
+    ]
+    for max_staleness in (None, 1):
+        whole, missing, later = client.enquire(items, max_staleness=max_staleness)
+        assert (whole.sale, whole.legs) == (SaleStatus.OPEN, (0, 2))
+        assert [(it.available, it.taken, it.together) for it in whole.zones.values()] == [
+            (1, 3, False)
+        ]
+        assert (type(missing), missing.code) == (RefusedError, Code.TRIP_NOT_FOUND)
+        assert [(it.available, it.together) for it in later.zones.values()] == [(4, None)]
+        assert later.legs == (1, 2)
+
+
+def test_bad_calls_fail_as_a_whole(client: Client, trip: str) -> None:
+    assert client.enquire([]) == []
+    with pytest.raises(InvalidRequestError, match="at most 256"):
+        client.enquire([Enquiry(trip)] * 257)
+    with pytest.raises(InvalidRequestError, match=r"items\[0\]"):
+        client.enquire([trip])
