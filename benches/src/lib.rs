@@ -17,6 +17,8 @@ pub mod comparison;
 pub mod cost;
 #[cfg(feature = "comparison")]
 mod deprecated;
+#[doc(hidden)]
+pub mod enquiries;
 #[cfg(feature = "comparison")]
 pub mod lane;
 #[cfg(feature = "comparison")]

@@ -7,7 +7,7 @@ use crate::developer::{completions, dev, fault, load};
 use crate::operator::cluster::{member, node, subcommands as cluster};
 use crate::operator::{check, feed};
 use crate::seller::bundles::{bundle, season};
-use crate::seller::inventory::{availability, block, channel, class};
+use crate::seller::inventory::{availability, block, channel, class, enquire};
 use crate::seller::sales::{booking, hold, holds};
 use crate::seller::trips::{
     import, layout, lifecycle, manifest, sale, seat, show, trip, update, watch,
@@ -34,6 +34,10 @@ pub(crate) enum Command {
     /// Draw or validate layout files.
     #[command(subcommand)]
     Layout(layout::LayoutCommand),
+    /// Count the free places of a ride on many trips.
+    ///
+    /// Prints the result of every trip, and exits like the first one that has failed.
+    Enquire(enquire::Args),
     /// Hold seats on a trip.
     Hold(hold::Args),
     /// Extend a hold.

@@ -12,7 +12,7 @@ use crate::operator::cluster::{member, node, subcommands as cluster};
 use crate::operator::security::{audit_log, certs, tenant, token};
 use crate::operator::{data, debug, feed};
 use crate::seller::bundles::{bundle, season};
-use crate::seller::inventory::{availability, block, channel, class};
+use crate::seller::inventory::{availability, block, channel, class, enquire};
 use crate::seller::sales::{booking, hold, holds, waitlist};
 use crate::seller::trips::{
     import, layout, lifecycle, manifest, sale, seat, show, trip, update, watch,
@@ -25,6 +25,7 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<(), Failu
         Command::Trip(TripCommand::Import(args)) => import::run(context, args).await,
         Command::Trip(TripCommand::List(args)) => trip::list(context, args).await,
         Command::Trip(TripCommand::Show(args)) => show::run(context, args).await,
+        Command::Enquire(args) => enquire::run(context, args).await,
         Command::Trip(TripCommand::Availability(args)) => availability::run(context, args).await,
         Command::Trip(TripCommand::Watch(args)) => watch::run(context, args).await,
         #[cfg(feature = "edge")]

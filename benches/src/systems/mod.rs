@@ -8,6 +8,7 @@ pub mod null;
 pub mod null_call;
 mod ports;
 pub mod postgres;
+mod postgres_places;
 pub mod redis;
 pub mod seatgrid;
 mod server;

@@ -18,6 +18,20 @@ fn json(output: &Output) -> Value {
 }
 
 #[test]
+fn enquiries_are_measured_beside_bookings() {
+    let line = "bench --enquiries --systems seatgrid --trips 20 --trip-seats 64 --shards 2 \
+                --rounds 1 --duration 500ms --callers 4 --bookings 50 -o json";
+    let report = json(&seatgrid(&Vec::from_iter(line.split_whitespace())));
+    assert_eq!(report["absent"], serde_json::json!([]));
+    let trials = report["trials"].as_array().unwrap();
+    assert_eq!(Vec::from_iter(trials.iter().map(|it| &it["enquiries"]["trips_per_call"])), [1, 30]);
+    for load in trials.iter().flat_map(|trial| [&trial["enquiries"], &trial["bookings"]]) {
+        assert!(load["trips"].as_u64() > Some(0), "{load}");
+        assert_eq!(load["failed"], serde_json::json!({}));
+    }
+}
+
+#[test]
 fn every_client_mode_is_measured_and_reported() {
     let folder = tempfile::tempdir().unwrap();
     let path = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();

@@ -41,6 +41,7 @@ class close t Saver
 class open t Saver
 class apply t samples/classes.json
 trip availability t
+enquire t --party 2
 class remove t Saver
 bundle hold --trips t 7A
 bundle extend t ID --ttl 20m

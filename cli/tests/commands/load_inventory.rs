@@ -47,3 +47,30 @@ async fn selling_out_before_the_measurement_is_reported() {
     }
     cluster.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn enquiries_run_alone_and_beside_buyers() {
+    let cluster = small_cluster().await;
+    let alone = "load --workload enquiry --trips-per-call 3 --party 2 --duration 500ms --warmup 0s";
+    let beside = "load --buyers 2 --enquiry-rate 200 --max-staleness 1s --duration 1s --warmup 0s";
+    for line in [alone, beside] {
+        let report = json(&run(&cluster, line, 0).await);
+        assert!(report["enquiries"]["trips"].as_u64() > Some(0), "{report}");
+        assert_eq!(report["enquiries"]["failed"], serde_json::json!({}));
+        assert_eq!(report["commands"].is_array(), line == beside);
+    }
+    run(&cluster, "load --party 2", 2).await;
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn enquire_prints_every_trip_and_exits_like_the_first_that_failed() {
+    let cluster = small_cluster().await;
+    run(&cluster, "hold trip 1A", 0).await;
+    let results = json(&run(&cluster, "enquire trip missing --party 2", 3).await);
+    assert_eq!((&results[0]["trip"], &results[0]["sale"]), (&"trip".into(), &"open".into()));
+    assert_eq!(results[0]["zones"][0]["available"], SEATS - 1);
+    assert_eq!(results[0]["zones"][0]["together"], true);
+    assert_eq!(results[1]["error"]["code"], "TRIP_NOT_FOUND");
+    cluster.stop().await;
+}

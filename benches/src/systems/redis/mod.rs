@@ -3,6 +3,7 @@
 //! Requests are pipelined. With a replica, each write ends in one `WAIT`, which covers all
 //! preceding commands.
 
+mod counts;
 mod group;
 mod quorum;
 mod quorum_client;

@@ -194,6 +194,12 @@ impl Seatgrid {
         Ok(SdkSeller { client, epoch: self.epoch })
     }
 
+    /// Like [`Self::seller`], with the ids of the first `count` trips.
+    pub(crate) async fn client_and_trips(&self, count: usize) -> io::Result<(Client, Vec<TripId>)> {
+        let trips = (0..).map(|number| trip(self.epoch, number)).take(count).collect();
+        Ok((self.seller().await?.client, trips))
+    }
+
     /// Connects a lane to the edge.
     pub(crate) async fn http_lane(&self, depth: u32) -> io::Result<HttpLane> {
         let edge = self.edge.as_ref().ok_or_else(|| io::Error::other("no edge is running"))?;

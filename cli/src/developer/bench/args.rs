@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use benches::comparison::{Driver, Load, Setup};
+use benches::enquiries::trial;
 use benches::load_driver::MAX_SLICES;
 use benches::results::Size;
 use benches::system::{Caller, System};
@@ -28,6 +29,10 @@ const MAX_ROUND_TRIP: Duration = Duration::from_millis(200);
 /// The systems that support `--sale`.
 const SALE_SYSTEMS: &[SystemChoice] = &[SystemChoice::Seatgrid, SystemChoice::RedisWaitaof];
 
+/// The systems that support `--enquiries`.
+const ENQUIRY_SYSTEMS: &[SystemChoice] =
+    &[SystemChoice::Seatgrid, SystemChoice::Redis, SystemChoice::Postgres];
+
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
     /// Workload to run.
@@ -38,6 +43,8 @@ pub(crate) struct Args {
     #[arg(long, conflicts_with_all = ["workload", "seats", "drivers", "loads", "rounds", "slice",
           "rest", "baseline", "save", "only_report", "report", "markdown"])]
     pub(super) sale: bool,
+    #[command(flatten)]
+    pub(super) enquiry: super::enquiry_args::Options,
     /// Seats per hold.
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=4))]
     seats: u16,
@@ -314,6 +321,31 @@ impl Args {
         cases
     }
 
+    /// The systems of `--enquiries`.
+    pub(super) fn enquiry_subjects(&self) -> Vec<trial::Subject> {
+        let mut setup = Setup::default();
+        setup.workers = self.workers;
+        let seatgrid = trial::Subject::Seatgrid {
+            shards: self.shards[0],
+            passivate_after_s: self.passivate_after_s,
+            setup,
+            max_staleness: self.enquiry.max_staleness.unwrap_or_default(),
+        };
+        let wanted = if self.systems.is_empty() { ENQUIRY_SYSTEMS } else { &self.systems };
+        let subject = |choice: &SystemChoice| match choice {
+            SystemChoice::Redis => trial::Subject::Redis,
+            SystemChoice::Postgres => trial::Subject::Postgres,
+            _ => seatgrid,
+        };
+        wanted.iter().map(subject).collect()
+    }
+
+    /// The inventory of `--enquiries`: by default 2,000 long-distance trains.
+    pub(super) fn enquiry_size(&self) -> Size {
+        let trips = self.trips.first().copied().unwrap_or(2_000);
+        Size { trips, seats: self.trip_seats.first().copied().unwrap_or(404) }
+    }
+
     /// The selected workload at its default size.
     fn workload(&self) -> Workload {
         match self.workload {
@@ -345,6 +377,16 @@ impl Args {
     pub(super) fn usage_error(&self) -> Option<String> {
         if self.sale && !self.systems.iter().all(|it| SALE_SYSTEMS.contains(it)) {
             return Some("--sale supports only --systems seatgrid,redis-waitaof".to_owned());
+        }
+        if self.enquiry.enquiries {
+            if !self.systems.iter().all(|it| ENQUIRY_SYSTEMS.contains(it)) {
+                return Some("--enquiries supports only --systems seatgrid,redis,postgres".into());
+            }
+            if self.trips.len().max(self.trip_seats.len()).max(self.shards.len()) > 1 {
+                return Some(
+                    "--enquiries takes one value of --trips, --trip-seats and --shards".into(),
+                );
+            }
         }
         if let Some(path) = self.baseline.as_ref().filter(|path| !path.is_file()) {
             return Some(format!("--baseline {} is not a file", path.display()));

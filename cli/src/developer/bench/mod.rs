@@ -1,6 +1,8 @@
 //! `seatgrid bench`: runs one workload against Seatgrid and other systems in interleaved trials.
 
 mod args;
+mod enquiries;
+mod enquiry_args;
 mod metadata;
 mod sale;
 mod subject;
@@ -31,6 +33,9 @@ const ROUND_TRIP: &str = "round trip of";
 pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     if let Some(message) = args.usage_error() {
         return Err(Failure::usage(message));
+    }
+    if args.enquiry.enquiries {
+        return context.print(&enquiries::measure(context, &args).await?);
     }
     if args.sale {
         return context.print(&sale::measure(context, &args).await?);

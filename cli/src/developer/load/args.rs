@@ -74,6 +74,8 @@ pub(crate) struct Args {
     /// Pipeline streams per node.
     #[arg(long, default_value_t = 2)]
     pub(crate) streams: usize,
+    #[command(flatten)]
+    pub(super) enquiry: super::enquiry_args::Options,
     /// Write every acknowledged command to this file, for `check --ledger`.
     #[arg(long, value_name = "FILE")]
     pub(crate) ledger: Option<PathBuf>,
@@ -106,6 +108,8 @@ pub(crate) enum Workload {
     Hot,
     /// Request seats that are already sold.
     Refusal,
+    /// No buyers, only enquiries; see --enquirers and --enquiry-rate.
+    Enquiry,
 }
 
 /// Distribution of buyers across trips.
@@ -161,7 +165,7 @@ impl Args {
     pub(crate) fn pick(&self) -> Pick {
         self.pick.unwrap_or(match self.workload() {
             Workload::HoldOnly | Workload::Life => Pick::Fresh,
-            Workload::Hot | Workload::Refusal => Pick::Random,
+            Workload::Hot | Workload::Refusal | Workload::Enquiry => Pick::Random,
         })
     }
 
@@ -180,6 +184,17 @@ impl Args {
         if self.mode == Mode::Closed && self.rate.is_some() {
             return Some("--rate requires --mode open");
         }
+        if self.workload() == Workload::Enquiry && self.rate.is_some() {
+            return Some("--rate counts buyers; use --enquiry-rate for --workload enquiry");
+        }
+        if self.enquiry.has_details() && !self.has_enquiries() {
+            return Some("enquiries need --workload enquiry, --enquirers or --enquiry-rate");
+        }
         None
+    }
+
+    /// Whether the run makes enquiries, alone or beside its buyers.
+    pub(crate) fn has_enquiries(&self) -> bool {
+        self.workload() == Workload::Enquiry || self.enquiry.has_load()
     }
 }

@@ -2,6 +2,8 @@
 
 pub(crate) mod args;
 mod buyer;
+mod enquiries;
+mod enquiry_args;
 mod history;
 mod outcome;
 mod report;
@@ -24,6 +26,7 @@ use tokio::task::JoinSet;
 
 use self::args::{Args, Mode, Pick, Workload};
 use self::buyer::{Buyer, IdGenerator};
+use self::enquiries::{Both, Enquirers};
 use self::report::Report;
 use self::seat_pool::{Demand, SeatPool, Share, Trip};
 use self::stats::Stats;
@@ -45,6 +48,23 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
         return Err(Failure::usage(message));
     }
     let options = Options { streams_per_node: args.streams, window: WINDOW, ..Options::default() };
+    let plan = args.enquiry.plan(args.warmup, args.duration, args.seed);
+    let mut enquirers = None;
+    if args.has_enquiries() {
+        // A client of their own, as a search service has.
+        let client = context.client_with(options.clone()).await?;
+        let prefix = args.trips.as_deref().unwrap_or_default();
+        enquirers = Some(Enquirers::prepare(client, &args.enquiry, prefix, args.max_trips).await?);
+    }
+    if args.workload() == Workload::Enquiry {
+        settle(args.settle).await;
+        let report = enquirers.expect("this workload has enquiries").run(plan).await;
+        context.print(&report)?;
+        if report.enquiries.trips == 0 {
+            return Err(Failure::with_exit(Exit::Unavailable, "no enquiry was answered"));
+        }
+        return Ok(());
+    }
     let client = context.client_with(options).await?;
     let mut trips = read_trips(&client, &args).await?;
     if args.workload() == Workload::Hot {
@@ -70,6 +90,7 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
         history::write_header(&mut history.buffer());
     }
     let (state, workers, ticker) = prepare(context, &client, args, trips, &records);
+    let enquiries = enquirers.map(|enquirers| tokio::spawn(enquirers.run(plan)));
     let mut tasks: JoinSet<Stats> = JoinSet::new();
     workers.into_iter().for_each(|worker| drop(tasks.spawn(worker.run())));
     let stats = join_workers(&state, tasks).await?;
@@ -82,7 +103,13 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     let sold_out = ended < state.end && !interrupted && outcome::all_seats_taken(&stats);
     let measured = ended.saturating_duration_since(state.measured_from);
     let report = Report::new(&stats, measured, sold_out);
-    context.print(&report)?;
+    match enquiries {
+        Some(enquiries) if !interrupted => {
+            let enquiries = enquiries.await.map_err(|error| Failure::new(error.to_string()))?;
+            context.print(&Both { buyers: &report, enquiries })?;
+        }
+        _ => context.print(&report)?,
+    }
     if interrupted {
         Err(Failure::interrupted())
     } else if report.is_empty() {

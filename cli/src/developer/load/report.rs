@@ -126,13 +126,13 @@ impl Show for Report {
     }
 }
 
-fn counts(by_name: &BTreeMap<&'static str, u64>) -> String {
+pub(super) fn counts(by_name: &BTreeMap<&'static str, u64>) -> String {
     let parts: Vec<String> = by_name.iter().map(|(name, n)| format!("{name} {n}")).collect();
     parts.join(", ")
 }
 
 /// Formats a duration in a suitable unit.
-fn us_text(us: u64) -> String {
+pub(super) fn us_text(us: u64) -> String {
     match us {
         0..1_000 => format!("{us} µs"),
         1_000..1_000_000 => format!("{:.2} ms", us as f64 / 1e3),

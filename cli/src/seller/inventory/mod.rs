@@ -5,3 +5,4 @@ pub(crate) mod block;
 pub(crate) mod channel;
 pub(crate) mod class;
 pub(crate) mod class_file;
+pub(crate) mod enquire;
