@@ -1,11 +1,12 @@
 //! The SDK clients, each behind one circuit breaker per shard and bound to one history.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use client_sdk::ids::{HoldId, TripId};
-use client_sdk::{Client, TripView, pb};
+use client_sdk::{Client, Enquiry, MAX_ENQUIRY_ITEMS, TripView, pb};
+use futures::future::join_all;
 use futures::{TryFutureExt as _, TryStreamExt as _};
 use parking_lot::RwLock;
 use tokio::sync::watch;
@@ -18,6 +19,8 @@ use crate::time::Time;
 pub const RECONCILING: Code = Code::new("RECONCILING", 503);
 /// How long a call waits for its trip. A process learns late that another one has unblocked it.
 const BLOCKED_WAIT: Duration = Duration::from_secs(1);
+/// How long the enquiries of one shard can delay the answers of the others.
+const ENQUIRY_TIMEOUT: Duration = Duration::from_secs(5);
 
 tokio::task_local! {
     static RECONCILED_HISTORY: u64;
@@ -196,6 +199,46 @@ impl Cluster {
         F: Future<Output = Result<T, client_sdk::Error>>,
     {
         Ok(Box::pin(call(self.client_for_all(trips).await?)).await?)
+    }
+
+    /// The answers to enquiries, in their order. The trips of one tenant and shard share a call, so
+    /// that a shard which is down, or a trip which is blocked, fails only its own items.
+    #[crate::boxed]
+    pub async fn enquire(
+        &self,
+        items: Vec<(TripId, Enquiry)>,
+        max_staleness: Duration,
+    ) -> Vec<Result<pb::EnquiryAnswer>> {
+        let mut groups = BTreeMap::<_, Vec<usize>>::new();
+        for (index, (trip, _)) in items.iter().enumerate() {
+            let blocked = self.gate().blocked.contains(trip).then_some(trip);
+            let key = (tenant::of_trip(trip), self.client.shard_of(trip), blocked);
+            groups.entry(key).or_default().push(index);
+        }
+        let mut calls = Vec::new();
+        for indexes in groups.values().flat_map(|group| group.chunks(MAX_ENQUIRY_ITEMS)) {
+            calls.push(self.enquire_together(&items, indexes, max_staleness));
+        }
+        let mut answers = Vec::from_iter(join_all(calls).await.into_iter().flatten());
+        answers.sort_by_key(|(index, _)| *index);
+        answers.into_iter().map(|(_, answer)| answer).collect()
+    }
+
+    async fn enquire_together(
+        &self,
+        items: &[(TripId, Enquiry)],
+        indexes: &[usize],
+        max_staleness: Duration,
+    ) -> Vec<(usize, Result<pb::EnquiryAnswer>)> {
+        let own = Vec::from_iter(indexes.iter().map(|&index| items[index].1.clone()));
+        let trip = &items[indexes[0]].0;
+        let call = self.call(trip, |client| client.enquire_stale(own, max_staleness));
+        let answered = tokio::time::timeout(ENQUIRY_TIMEOUT, call).await;
+        let answers = match answered.unwrap_or_else(|_| Err(Error::timed_out())) {
+            Ok(answers) => answers.into_iter().map(|it| it.map_err(Error::from)).collect(),
+            Err(error) => vec![Err(error); indexes.len()],
+        };
+        indexes.iter().copied().zip(answers).collect()
     }
 
     async fn client_for_all(&self, trips: &[TripId]) -> Result<&Client> {

@@ -98,6 +98,27 @@ def test_classes_change_together_and_count_what_a_seller_can_hold(shop):
     assert invalid(trip.get("availability", entitlements="vip"))["field"] == "entitlements"
 
 
+def test_each_item_of_an_enquiry_has_its_own_answer_or_error(shop) -> None:
+    trip = open_trip(shop.gateway, layout=PAIR, stops=[{"name": it} for it in "ABC"])
+    ok(trip.post("holds", seats=["1A"], from_stop=0, to_stop=1), 201)
+    items = [
+        {"trip_id": trip.id, "party_size": 2},
+        {"trip_id": "missing"},
+        {"trip_id": trip.id, "from": "B", "party_size": 2},
+        {"trip_id": trip.id, "from_stop": 1},
+    ]
+    for freshness in ({}, {"max_staleness_ms": 1}):
+        whole, missing, later, bad = ok(shop.gateway.post("enquiries", items=items, **freshness))
+        zone = {"name": "Standard", "available": 1, "free": 1, "taken": 1, "together": False}
+        assert (whole["answer"]["sale"], whole["answer"]["zones"]) == ("open", [zone])
+        assert (missing["trip_id"], missing["error"]["code"]) == ("missing", "TRIP_NOT_FOUND")
+        assert (later["answer"]["from_stop"], later["answer"]["zones"][0]["together"]) == (1, True)
+        assert "to_stop" in bad["error"]["message"]
+    assert invalid(shop.gateway.post("enquiries", items=items[:1] * 257))["field"] == "items"
+    (foreign,) = ok(OrgKey(shop.org()).client.post("enquiries", items=items[:1]))
+    assert foreign["error"]["code"] == "FORBIDDEN"
+
+
 def test_only_a_managing_key_swaps_past_the_gap_rule(shop):
     trip = open_trip(shop.gateway, rules={"no_single_gaps": True})
     hold, swap = trip.hold("2A", "2B"), {"give": ["2A"], "take": ["2C"]}

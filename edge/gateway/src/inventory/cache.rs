@@ -70,11 +70,6 @@ impl ReadQuery {
         Self { min_version: Some(version), ..self }
     }
 
-    #[must_use]
-    pub fn since(self, version: u64) -> Self {
-        Self { min_version: Some(version), ..self }
-    }
-
     pub fn legs(self) -> Result<Option<Legs>> {
         holds::legs(self.from_stop, self.to_stop)
     }

@@ -11,6 +11,7 @@ pub mod classes;
 mod command_routes;
 mod commands;
 pub(crate) mod definition;
+mod enquiry_routes;
 mod feed_routes;
 mod final_refusal;
 pub mod general_sale;
@@ -53,6 +54,7 @@ fn routes() -> Routes {
         .merge(management_routes::routes())
         .merge(class_routes::routes())
         .merge(availability_routes::routes())
+        .merge(enquiry_routes::routes())
         .merge(bundle_routes::routes())
         .merge(season_routes::routes())
         .merge(update_routes::routes())

@@ -1,18 +1,17 @@
 //! The seats that a ride has for a party that accepts seat changes.
 
 use std::collections::HashMap;
+use std::time::Duration;
 
 use base::error::Result;
 use client_sdk::ids::Legs;
-use client_sdk::pb;
-use futures::future::try_join_all;
-use gateway::inventory::cache::{Audience, Detail, ReadQuery};
+use client_sdk::{Enquiry, pb};
 
 use super::shows::Show;
 use super::versions;
 use crate::app::App;
 
-/// Each leg is a read. A longer ride gets no offer, nor does a zone with this many free seats.
+/// Each leg is an enquiry. A longer ride gets no offer, nor does a zone with this many free seats.
 const MAX_LEGS: u16 = 64;
 const ENOUGH_SEATS: u32 = 10;
 
@@ -25,7 +24,7 @@ pub struct SplitOffers {
     pub(crate) classes: Vec<pb::FareClass>,
 }
 
-/// A hold can still be refused, if it would need too many changes or one at a restricted stop.
+/// A hold can still be refused, if it would need too many changes.
 #[base::boxed]
 pub async fn free_with_changes(
     app: &App,
@@ -44,16 +43,17 @@ pub async fn free_with_changes(
         return Ok(SplitOffers::default());
     }
     let trip = &show.trip_id;
-    let mut reads = Vec::new();
-    for leg in legs.from()..legs.to() {
-        let query = ReadQuery::of_legs(Legs::new(leg, leg + 1)?).since(whole.version);
-        reads.push(app.trips.get(trip, query, Detail::Totals, Audience::Public));
+    let mut enquiries = Vec::new();
+    for stretch in between_changes(show, legs)? {
+        enquiries.push((trip.clone(), Enquiry::new(trip).legs(stretch)));
     }
-    let reads = try_join_all(reads).await?;
-    let by_leg = Vec::from_iter(reads.iter().map(|read| totals_by_zone(&read.trip)));
+    let answers = app.cluster.enquire(enquiries, Duration::ZERO).await;
+    let answers = answers.into_iter().collect::<Result<Vec<_>>>()?;
     let mut more = HashMap::new();
     for zone in short {
-        let free = by_leg.iter().map(|leg| leg.get(zone.zone.as_str()).map_or(0, |it| it.free));
+        let free = answers.iter().map(|answer| {
+            answer.zones.iter().find(|it| it.zone == zone.zone).map_or(0, |it| it.available)
+        });
         let free = free.min().filter(|&free| free > zone.totals.unwrap_or_default().free);
         more.extend(free.map(|free| (zone.zone.clone(), free)));
     }
@@ -62,14 +62,31 @@ pub async fn free_with_changes(
     }
     let mut classes = whole.classes.clone();
     for class in &mut classes {
-        let on_legs = reads.iter().map(|read| {
-            let mut all = read.trip.classes.iter();
+        let on_legs = answers.iter().map(|answer| {
+            let mut all = answer.classes.iter();
             all.find(|it| it.name == class.name && it.zone == class.zone)
                 .map_or(0, |it| it.available)
         });
         class.available = on_legs.min().unwrap_or(0);
     }
     Ok(SplitOffers { free: more, classes })
+}
+
+/// Divides a ride at each stop where a party can change seats: one that it may leave and board.
+fn between_changes(show: &Show, legs: Legs) -> Result<Vec<Legs>> {
+    let allows_change = |stop: u16| {
+        let stop = show.terms.stops.get(usize::from(stop));
+        stop.is_some_and(|stop| !stop.no_boarding && !stop.no_alighting)
+    };
+    let mut stretches = Vec::new();
+    let mut from = legs.from();
+    for to in legs.from() + 1..=legs.to() {
+        if to == legs.to() || allows_change(to) {
+            stretches.push(Legs::new(from, to)?);
+            from = to;
+        }
+    }
+    Ok(stretches)
 }
 
 pub fn totals_by_zone(trip: &pb::GetTripResponse) -> HashMap<&str, pb::Totals> {

@@ -6,6 +6,7 @@
 mod connections;
 mod names;
 mod offers;
+mod places;
 mod routes;
 mod stations;
 mod timetable;

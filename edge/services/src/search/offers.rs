@@ -1,6 +1,7 @@
 //! Completes timetable results with free seats and prices.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use base::error::Result;
@@ -9,7 +10,6 @@ use base::time::Time;
 use client_sdk::ids::Legs;
 use client_sdk::pb;
 use futures::future::try_join_all;
-use gateway::inventory::cache::{Audience, Detail, ReadQuery};
 use identity::orgs;
 use sales::catalog::fare_tables::BaseFares;
 use sales::catalog::names::NamesId;
@@ -20,12 +20,12 @@ use sales::pricing::{Passenger, SplitOffers, Tariff, free_with_changes, totals_b
 use serde::Serialize;
 use utoipa::ToSchema;
 
+use super::places::{self, Places};
 use super::timetable::Ride;
 use crate::app::App;
-use crate::hold_acceptance::HoldAcceptance;
 
 /// A shard that is down must not take the other results with it.
-const READ_TIMEOUT: Duration = Duration::from_secs(5);
+const SPLIT_OFFERS_TIMEOUT: Duration = Duration::from_secs(5);
 const ITINERARIES_IN_FLIGHT: usize = 32;
 const MAX_ZONES_PER_PART: usize = 64;
 
@@ -126,22 +126,50 @@ pub(super) async fn complete(
     let mut all = Vec::new();
     let trips = journeys.iter().map(Vec::len).sum();
     for batch in journeys.chunks(ITINERARIES_IN_FLIGHT) {
-        let reads = Vec::from_iter(batch.iter().map(|rides| itinerary(app, rides, party, trips)));
-        all.extend(try_join_all(reads).await?.into_iter().flatten());
+        let mut read = read_rides(app, batch).await?.into_iter();
+        let mut itineraries = Vec::new();
+        for rides in batch {
+            let own = Vec::from_iter(read.by_ref().take(rides.len()));
+            itineraries.push(itinerary(app, own, party, trips));
+        }
+        all.extend(try_join_all(itineraries).await?.into_iter().flatten());
     }
     Ok(all)
+}
+
+/// A ride with its show and its free places.
+struct ReadRide<'a> {
+    ride: &'a Ride,
+    show: Arc<Show>,
+    legs: Legs,
+    places: Places,
+}
+
+/// Reads the rides of all the journeys together, in their order.
+async fn read_rides<'a>(app: &App, journeys: &'a [Vec<Ride>]) -> Result<Vec<ReadRide<'a>>> {
+    let rides = Vec::from_iter(journeys.iter().flatten());
+    let shows = Vec::from_iter(rides.iter().map(|ride| app.shows.get(&ride.show_id)));
+    let mut read = Vec::new();
+    for (show, ride) in try_join_all(shows).await?.into_iter().zip(rides) {
+        let legs = Legs::new(ride.from_stop, ride.to_stop)?;
+        read.push(ReadRide { ride, show, legs, places: Places::Unknown });
+    }
+    let wanted = Vec::from_iter(read.iter().map(|it| (it.show.trip_id.clone(), it.legs)));
+    for (places, ride) in places::read(app, wanted).await.into_iter().zip(&mut read) {
+        ride.places = places;
+    }
+    Ok(read)
 }
 
 /// `trips` is the number of trips that the whole search prices.
 async fn itinerary(
     app: &App,
-    rides: &[Ride],
+    rides: Vec<ReadRide<'_>>,
     party: &Party<'_>,
     trips: usize,
 ) -> Result<Option<Itinerary>> {
-    let parts =
-        try_join_all(Vec::from_iter(rides.iter().map(|ride| part(app, ride, party, trips))))
-            .await?;
+    let parts = Vec::from_iter(rides.into_iter().map(|ride| part(app, ride, party, trips)));
+    let parts = try_join_all(parts).await?;
     let parts: Vec<Part> = parts.into_iter().collect::<Option<_>>().unwrap_or_default();
     let (Some(first), Some(last)) = (parts.first(), parts.last()) else { return Ok(None) };
     let worst = parts.iter().map(|part| part.availability).max();
@@ -157,21 +185,24 @@ async fn itinerary(
     }))
 }
 
-async fn part(app: &App, ride: &Ride, party: &Party<'_>, trips: usize) -> Result<Option<Part>> {
-    let show = app.shows.get(&ride.show_id).await?;
+async fn part(
+    app: &App,
+    read: ReadRide<'_>,
+    party: &Party<'_>,
+    trips: usize,
+) -> Result<Option<Part>> {
+    let ReadRide { ride, show, legs, places } = read;
     let (Some(from), Some(to)) = (call(app, &show, ride, true), call(app, &show, ride, false))
     else {
         return Ok(None);
     };
-    let legs = Legs::new(ride.from_stop, ride.to_stop)?;
-    let read =
-        app.trips.get(&show.trip_id, ReadQuery::of_legs(legs), Detail::Totals, Audience::Public);
-    let read = match tokio::time::timeout(READ_TIMEOUT, Box::pin(read)).await {
-        Ok(Ok(read)) if read.trip.cancelled => return Ok(None),
-        Ok(Err(error)) if error.status() < 429 => return Ok(None),
-        read => read.ok().and_then(Result::ok),
+    let answer = match places {
+        Places::Known(answer) => Some(answer),
+        Places::Unknown => None,
+        Places::Gone => return Ok(None),
     };
-    let trip = read.as_ref().map(|read| &read.trip);
+    let totals = answer.as_ref().map(|answer| places::as_totals(&show, answer));
+    let trip = totals.as_ref();
     let tariff = match trip {
         Some(trip) => Some(Tariff::with_read(app, &show, legs, trip).await?.one_of(trips)),
         None => None,
@@ -188,9 +219,9 @@ async fn part(app: &App, ride: &Ride, party: &Party<'_>, trips: usize) -> Result
     let Some(cheapest) = zones.iter().min_by_key(rank) else {
         return Ok(None);
     };
-    let availability = match trip {
+    let availability = match &answer {
         None => Availability::Unknown,
-        Some(trip) if !is_on_sale(trip, from.time) => Availability::NotOnSale,
+        Some(answer) if answer.sale() != pb::SaleStatus::Open => Availability::NotOnSale,
         Some(_) if party.fits(cheapest.free) => Availability::Available,
         Some(_) => Availability::SoldOut,
     };
@@ -224,7 +255,7 @@ async fn split_offers(
     trip: Option<&pb::GetTripResponse>,
 ) -> SplitOffers {
     let Some(trip) = trip else { return SplitOffers::default() };
-    let read = tokio::time::timeout(READ_TIMEOUT, free_with_changes(app, show, legs, trip));
+    let read = tokio::time::timeout(SPLIT_OFFERS_TIMEOUT, free_with_changes(app, show, legs, trip));
     read.await.ok().and_then(Result::ok).unwrap_or_default()
 }
 
@@ -284,12 +315,6 @@ fn price_zones<'a>(
         (index, Zone { name: zone.name.clone(), price, estimated, free })
     });
     BTreeMap::from_iter(priced).into_values().collect()
-}
-
-fn is_on_sale(trip: &pb::GetTripResponse, departure: Time) -> bool {
-    let closes_at_departure = trip.rules.is_some_and(|rules| rules.close_at_departure);
-    HoldAcceptance::of(trip, Some(departure)) == HoldAcceptance::Open
-        && (closes_at_departure || !departure.has_passed())
 }
 
 async fn operator_name(app: &App, id: Option<&str>) -> Result<Option<String>> {

@@ -18,6 +18,9 @@ class Resources(routes.Resources):
     def parts(self):
         return [{"trip_id": trip, "hold": SEATS} for trip in self.trips()]
 
+    def enquiries(self) -> list[dict[str, str]]:
+        return [{"trip_id": trip} for trip in self.trips()]
+
     def names_id(self) -> str:
         return ok(self.shop.gateway.get(self.inventory.path))["names_id"]
 
@@ -38,6 +41,7 @@ class Resources(routes.Resources):
 RULES = [
     Rule("GET trips/{trip}/classes", READ),
     Rule("GET trips/{trip}/availability", READ),
+    Rule("POST enquiries", READ, {"items": Resources.enquiries}),
     Rule("GET trips/{trip}/names/{names_id}", READ),
     Rule("POST trips/{trip}/classes", MANAGE, {"changes": [{"name": "saver"}]}),
     Rule("PUT trips/{trip}/classes/{new_name}", MANAGE, {"limit": 2}),
