@@ -6,7 +6,7 @@ from seatgrid import Client, Code, Enquiry, InvalidRequestError, Layout, Refused
 
 
 def test_each_item_has_its_own_answer_or_error(client: Client, name: str) -> None:
-    client.open_trip(name, Layout.grid(4), stops=["Bonn", "Mainz", "Ulm"])
+    client.open_trip(name, Layout.grid(1), stops=["Bonn", "Mainz", "Ulm"])
     held = client.hold_best(name, 3, legs=(0, 1))
     items = [
         Enquiry(name, party_size=2, after=held.position),
