@@ -115,7 +115,11 @@ def test_each_item_of_an_enquiry_has_its_own_answer_or_error(shop) -> None:
         assert (later["answer"]["from_stop"], later["answer"]["zones"][0]["together"]) == (1, True)
         assert "to_stop" in bad["error"]["message"]
     assert invalid(shop.gateway.post("enquiries", items=items[:1] * 257))["field"] == "items"
-    (foreign,) = ok(OrgKey(shop.org()).client.post("enquiries", items=items[:1]))
+
+
+def test_an_organisation_enquires_only_about_its_own_trips(sqlite_shop) -> None:
+    items = [{"trip_id": open_trip(sqlite_shop.gateway).id}]
+    (foreign,) = ok(OrgKey(sqlite_shop.org()).client.post("enquiries", items=items))
     assert foreign["error"]["code"] == "FORBIDDEN"
 
 
