@@ -130,6 +130,20 @@ def test_seats_and_prices_are_those_of_the_legs(shop, line):
     until_equal(lambda: found(shop.public, central, coast)[0]["availability"], "not_on_sale")
 
 
+def test_a_sold_out_ride_is_offered_with_seat_changes(shop, line) -> None:
+    fleet, (central, _, coast), ids = line
+    inventory = shop.inventory(fleet.trip(**ids))
+    inventory.hold("9A", from_stop=0, to_stop=1)
+    inventory.hold("9B", from_stop=1, to_stop=2)
+
+    def first_class(passengers: int) -> list[tuple[str, bool]]:
+        results = found(shop.public, central, coast, zone="first", passengers=passengers)
+        return [(it["availability"], it["parts"][0]["with_seat_changes"]) for it in results]
+
+    until_equal(lambda: first_class(1), [("sold_out", True)])
+    assert first_class(2) == [("sold_out", False)]
+
+
 def test_filters_order_and_pages(shop, line):
     fleet, (central, _, coast), ids = line
     fares = {"07:00": 3000, "12:00": 1000, "19:00": 2000}
