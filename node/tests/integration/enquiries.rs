@@ -78,7 +78,7 @@ async fn any_node_answers_for_every_shard_and_an_item_fails_on_its_own() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_follower_answers_within_the_staleness_and_never_beyond_it() {
-    let mut cluster = Cluster::start().await;
+    let cluster = Cluster::start().await;
     cluster.open(TRIP, 4).await;
     let position = cluster.hold(TRIP, 1, "1A").await.unwrap().position.unwrap();
     let follower = cluster.leader_of(TRIP).await % 3 + 1;
@@ -99,9 +99,8 @@ async fn a_follower_answers_within_the_staleness_and_never_beyond_it() {
         assert_eq!(Ok(eventually("the follower has the hold", local).await), three);
     }
 
-    for id in (1..=3).filter(|&id| id != follower) {
-        cluster.stop_node(id).await;
-    }
+    // Nothing has been forwarded since, so the follower's knowledge ages with every round trip.
+    cluster.audit().await;
     assert_eq!(enquire(HOUR_MS, 0, true).await, three);
     // The first of these is meant for the leader in any case, to renew the position.
     for _ in 0..2 {
