@@ -52,7 +52,8 @@ const EXPECTED: &str = "
 ";
 
 /// The RPCs that name no trip and are still open to tenants. `tenants.rs` tests what they return.
-const FILTERED: [&str; 5] = ["GetTopology", "Pipeline", "ReadFeed", "DescribeFeed", "UpdateGroup"];
+const FILTERED: [&str; 6] =
+    ["GetTopology", "Enquire", "Pipeline", "ReadFeed", "DescribeFeed", "UpdateGroup"];
 
 const OWN: &str = "a:trip";
 const FOREIGN: &str = "b:trip";
