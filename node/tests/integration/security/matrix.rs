@@ -289,7 +289,7 @@ async fn check_commands(callers: &[Caller]) {
     let files = descriptors();
     let kinds =
         message(&files, "PipelineCommand").field.iter().filter(|it| it.oneof_index.is_some());
-    assert_eq!(kinds.count(), commands(OWN).len() + 2, "all but a batch and a read are listed");
+    assert_eq!(kinds.count(), commands(OWN).len() + 3, "all but a batch and the reads are listed");
     for (caller, trip) in callers.iter().flat_map(|caller| [(caller, OWN), (caller, FOREIGN)]) {
         let read = pb::GetHoldRequest {
             trip_id: trip.into(),
