@@ -33,6 +33,7 @@ UNARY_FORMS: dict[str, tuple[Method[Any], str]] = {
     "set_sale": (Method("Inventory/SetSale", pb.SetSaleResponse), "sale_set"),
     "open_trip": (Method("Inventory/OpenTrip", pb.OpenTripResponse), "opened"),
     "batch": (Method("Inventory/Batch", pb.BatchResponse), "batch"),
+    "enquire": (Method("Inventory/Enquire", pb.EnquireResponse), "enquired"),
 }
 
 
