@@ -312,7 +312,9 @@ fn seats_that_a_swap_adds_wait_for_their_price_and_an_undo_closes_no_party() -> 
         let backup = TripBackup::take(app, &sale.show.trip_id).await?;
         sale.merge_zones(3).await?;
         assert_eq!(waitlist.states().await?, json!(["waiting", "waiting", 1, 2]));
-        backup.restore().await?;
+        // The two offers are holds in the merged zone, so the undo needs a mapping for it.
+        let (_, mapped_zones) = backup.undo().await?;
+        assert_eq!(mapped_zones, ["Stalls"]);
         waitlist.await_states(json!([1, 2, 3, 4])).await?;
 
         sale.merge_zones(3).await?;
