@@ -92,6 +92,13 @@ fn a_hung_flush_does_not_block_other_tasks_of_its_thread() {
     let hosted = Hosted::open(&disk);
     let gate = disk.hang_syncs();
     let hangs = hosted.submit(0);
+    // The fsync of a spare segment can hang first, so wait until the flush has written its batch.
+    let has_entry = |bytes: Vec<u8>| bytes.windows(6).any(|it| it == b"hosted");
+    let began = Instant::now();
+    while !files(&disk).iter().filter_map(|path| disk.contents(path)).any(has_entry) {
+        assert!(began.elapsed() < TIMEOUT, "the entry is not written");
+        std::thread::yield_now();
+    }
     gate.wait_until_hung();
     for _ in 0..10 {
         hosted.runs();
