@@ -5,6 +5,8 @@ use std::io::Read as _;
 use std::net::TcpStream;
 use std::time::{Duration, Instant};
 
+use client_sdk::ids::HoldId;
+use client_sdk::pb::cluster_client::ClusterClient;
 use client_sdk::pb::inventory_client::InventoryClient;
 use client_sdk::{Cancel, Client, Options, pb};
 use rustix::process::{Pid, Resource, Rlimit, Signal, prlimit};
@@ -12,7 +14,7 @@ use testkit::Process;
 use testkit::blocking::until;
 use tonic::transport::Endpoint;
 
-use super::{Hosts, SECURE, book};
+use super::{Hosts, SECURE, book, trips};
 
 const DAY_S: i64 = 86_400;
 
@@ -59,9 +61,13 @@ fn unread_log_output_blocks_neither_sales_nor_the_exit() {
 #[test]
 fn leaked_connections_leave_descriptors_for_a_snapshot() {
     let hosts = Hosts::running(1, "");
-    let client = hosts.client();
     let mut bookings = Vec::new();
-    hosts.runtime.block_on(book(&client, &mut bookings)).unwrap();
+    hosts.book(&mut bookings);
+    // The SDK replaces its connection after one slow fsync, and the node would refuse the new one.
+    let url = format!("http://{}", hosts.endpoint(1));
+    let channel = hosts.runtime.block_on(Endpoint::new(url).unwrap().connect()).unwrap();
+    let mut cluster = ClusterClient::new(channel.clone());
+    hosts.runtime.block_on(cluster.get_topology(pb::GetTopologyRequest::default())).unwrap();
     let limit = Rlimit { current: Some(256), maximum: Some(256) };
     prlimit(Some(Pid::from_child(&hosts.nodes[&1].child)), Resource::Nofile, limit).unwrap();
     let leak = || TcpStream::connect(hosts.endpoint(1)).unwrap();
@@ -75,8 +81,25 @@ fn leaked_connections_leave_descriptors_for_a_snapshot() {
     until("connections are refused", || {
         hosts.metric(1, "seatgrid_connections_refused_total") > 200.0
     });
-    hosts.runtime.block_on(client.snapshot_now(&hosts.endpoint(1))).unwrap();
-    hosts.runtime.block_on(book(&client, &mut bookings)).unwrap();
+    hosts.runtime.block_on(cluster.snapshot_now(pb::SnapshotNowRequest {})).unwrap();
+    let mut inventory = InventoryClient::new(channel);
+    for trip in trips() {
+        let hold = HoldId::from_u128(1).unwrap();
+        let request = pb::HoldBestRequest {
+            trip_id: trip.to_string(),
+            hold_id: hold.as_bytes().to_vec().into(),
+            quantity: 1,
+            ..Default::default()
+        };
+        let confirm = pb::ConfirmRequest {
+            trip_id: request.trip_id.clone(),
+            hold_id: request.hold_id.clone(),
+            ..Default::default()
+        };
+        hosts.runtime.block_on(inventory.hold_best(request)).unwrap();
+        hosts.runtime.block_on(inventory.confirm(confirm)).unwrap();
+        bookings.push((trip, hold));
+    }
     drop(leaked);
     assert_eq!(hosts.missing(&bookings), []);
 }
