@@ -72,6 +72,10 @@ pub enum JobKind {
     Redeliver,
     /// Reads a payment that no buyer waits for, and cancels an intent that is no longer needed.
     WatchPayment,
+    /// Checks a show's waitlist once its sale is no longer suspended.
+    AwaitSale,
+    /// Removes the former ids of parties that join a waitlist again.
+    LeaveWaitlist,
 }
 text_enum!(JobKind);
 

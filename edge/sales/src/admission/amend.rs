@@ -21,6 +21,7 @@ use super::reserve::{Grant, label_seats};
 use crate::app::App;
 use crate::catalog::classes::REGULAR;
 use crate::catalog::names;
+use crate::catalog::sale_state;
 use crate::orders::amendments::{AmendRequest, Amendment, Amendments, changed};
 use crate::orders::bookings::{self, Booking};
 use crate::orders::deadlines;
@@ -120,7 +121,7 @@ async fn item(app: &App, booking: &Booking, amendment: &Amendment) -> Result<Ite
     let show = app.shows.get(&booking.show_id).await?;
     let mut item = Item::new(names::as_seen(app, show, amendment.names_id).await?, request)?;
     if item.show.terms.currency != booking.currency {
-        return Err(bookings::departed());
+        return Err(sale_state::departed());
     }
     item.reserved = booking.quantity;
     item.ttl_ms = Some(amendment.ttl_ms);

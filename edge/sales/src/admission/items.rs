@@ -19,8 +19,8 @@ use crate::app::App;
 use crate::catalog::classes::{REGULAR, is_discount};
 use crate::catalog::names::{self, NamesId};
 use crate::catalog::pricing::PricedZone;
+use crate::catalog::sale_state;
 use crate::catalog::shows::{self, Show};
-use crate::orders::bookings;
 use crate::orders::ride::Ride;
 use crate::payments::records::PaymentMethod;
 use crate::pricing::season::SeasonDate;
@@ -146,7 +146,7 @@ impl Item {
         NamesId::check(request.if_names, show.terms.names_id)?;
         let legs = show.terms.legs(holds::legs(request.from_stop, request.to_stop)?)?;
         if is_too_late(&show, legs) {
-            return Err(bookings::departed());
+            return Err(sale_state::departed());
         }
         let passengers = request.passengers.len() as u32;
         if request.seats.is_empty() && passengers > 0 {

@@ -12,12 +12,11 @@
 //!
 //! The cluster applies a trip's own sale times, freeze and closure to each command.
 
-use base::error::{Code, Result};
+use base::error::{Code, Error, Result};
 use client_sdk::pb;
 
 use super::events::Status;
 use super::shows::{Show, TripState};
-use crate::orders::bookings;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum SaleState {
@@ -44,9 +43,14 @@ impl SaleState {
                 let message = "the sale is suspended; try again later";
                 Err(Code::from(pb::Code::SaleClosed).error(message))
             }
-            Self::Ended(_) => Err(bookings::departed()),
+            Self::Ended(_) => Err(departed()),
         }
     }
+}
+
+/// The refusal of a sale that has ended.
+pub(crate) fn departed() -> Error {
+    Code::from(pb::Code::SaleClosed).error("the sale has ended")
 }
 
 impl SaleEnd {

@@ -182,10 +182,6 @@ pub fn cancelled() -> Error {
     Code::BOOKING_CANCELLED.error("the booking was cancelled")
 }
 
-pub fn departed() -> Error {
-    Code::from(pb::Code::SaleClosed).error("the sale has ended")
-}
-
 pub async fn get(store: &Store, id: HoldId) -> Result<Booking> {
     let booking = sql!("SELECT * FROM bookings WHERE id = $1", id).optional(&store.reader).await?;
     booking.ok_or_else(|| Error::not_found("booking"))

@@ -20,9 +20,9 @@ use crate::admission::items::{Item, ReserveRequest, in_trip};
 use crate::admission::reserve_routes::Buyer;
 use crate::app::{App, Routes};
 use crate::catalog::names::{self, NamesId};
+use crate::catalog::sale_state;
 use crate::catalog::shows::Show;
 use crate::journeys::routes::{JourneyView, respond};
-use crate::orders::bookings;
 
 const AVAILABILITY_TTL: Duration = Duration::from_secs(1);
 const MAX_CACHED_SEASONS: u64 = 100;
@@ -111,7 +111,7 @@ async fn read_availability(app: &App, id: &str) -> Result<SeasonAvailability> {
     let remaining = season.on_sale(app).await?;
     let trips = Vec::from_iter(remaining.iter().map(|(_, show)| show.trip_id.clone()));
     if trips.is_empty() {
-        return Err(bookings::departed());
+        return Err(sale_state::departed());
     }
     let request = pb::GetSeasonRequest {
         name: season.name(),
@@ -193,7 +193,7 @@ async fn resolve(app: &App, season: &Arc<Season>, body: &SeasonTicketRequest) ->
     }
     let dates = season.on_sale(app).await?;
     if dates.is_empty() {
-        return Err(bookings::departed());
+        return Err(sale_state::departed());
     }
     NamesId::check(body.if_names, names_id(&dates))?;
     let mut items = Vec::new();

@@ -21,7 +21,9 @@ use client_sdk::pb::HoldState;
 use sales::catalog::sale_state::SaleState;
 use sales::catalog::shows::{self, Show};
 use sales::orders::bookings;
+use sales::orders::reads::{self, STATUSES};
 use serde::{Deserialize, Serialize};
+use sqlx::AssertSqlSafe;
 
 use super::checks::CheckWaitlist;
 use super::entries::{Entry, Status};
@@ -101,8 +103,7 @@ pub(super) async fn follow_sent_offer(app: &App, show: &Show, entry: &Entry) -> 
         return Ok(Step::Settled);
     }
     // A new offer would take the places from the party's own transfer.
-    let count = "SELECT COUNT(*) FROM payments WHERE booking_id = $1 AND status <> 'failed'";
-    if sql!(count, booking.id).count(&app.store.reader).await? > 0 {
+    if reads::has_live_payment(&app.store, &booking).await? {
         return Ok(Step::Wait(Some(Time::now().plus_s(POLL_INTERVAL_S))));
     }
     // A buyer has at most one open entry for a show.
@@ -118,10 +119,12 @@ pub(super) async fn follow_sent_offer(app: &App, show: &Show, entry: &Entry) -> 
 /// Gives `first`, whose offer has ended, and all later entries new ids to join with.
 pub(super) async fn requeue_from(app: &App, show: &Show, first: &Entry) -> Result<()> {
     // An offer that has become a booking is no longer in the queue.
-    let select = "SELECT * FROM waitlist_entries
+    let select = AssertSqlSafe(format!(
+        "SELECT * FROM waitlist_entries
         WHERE show_id = $1 AND ended_at IS NULL AND (id = $3 OR created_at >= $2
-            AND NOT EXISTS (SELECT 1 FROM bookings WHERE bookings.id = waitlist_entries.hold_id))
-        ORDER BY created_at DESC, id DESC";
+            AND NOT EXISTS (SELECT 1 FROM {STATUSES} b WHERE b.id = waitlist_entries.hold_id))
+        ORDER BY created_at DESC, id DESC"
+    ));
     let update = "UPDATE waitlist_entries
         SET status = 'joining', hold_id = $3, check_at = 0, revision = revision + 1
         WHERE id = $1 AND hold_id = $2 AND ended_at IS NULL";

@@ -17,6 +17,7 @@ use crate::admission::items::{Item, ReserveRequest, in_trip};
 use crate::admission::surplus::Surplus;
 use crate::admission::{incarnation, reserve};
 use crate::app::App;
+use crate::catalog::sale_state;
 use crate::catalog::{names, shows};
 use crate::ids::{HoldIds, OrderId};
 use crate::orders::bookings;
@@ -82,7 +83,7 @@ async fn place(app: &App, request: &Request, trips: &[ReserveRequest]) -> Result
         let show = app.shows.get(&trip.show_id()?).await.map_err(failed)?;
         let accepted = request.incarnations.0.get(position).copied().flatten();
         if !incarnation::is_current(accepted, &show) {
-            return Err(failed(bookings::departed()));
+            return Err(failed(sale_state::departed()));
         }
         let accepted = request.incarnations.names_id(position, trips.len());
         let show = names::as_seen(app, show, accepted).await.map_err(failed)?;

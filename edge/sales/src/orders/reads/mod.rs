@@ -15,6 +15,7 @@ use identity::accounts::guests;
 use sqlx::AssertSqlSafe;
 
 pub use self::selection::{Key, Selection};
+use super::bookings::Booking;
 
 /// A subquery for the `id` and `status` of each booking, to be joined by `id`.
 pub const STATUSES: &str = "(SELECT id, status FROM bookings)";
@@ -61,6 +62,12 @@ pub async fn has_ended(tx: &mut Transaction, booking: Option<HoldId>) -> Result<
     let select =
         "SELECT COUNT(*) FROM bookings WHERE id = $1 AND status IN ('cancelled', 'expired')";
     Ok(sql!(select, booking).count(&mut **tx).await? > 0)
+}
+
+/// Whether a payment of the booking has succeeded, or still can.
+pub async fn has_live_payment(store: &Store, booking: &Booking) -> Result<bool> {
+    let select = "SELECT COUNT(*) FROM payments WHERE booking_id = $1 AND status <> 'failed'";
+    Ok(sql!(select, booking.id).count(&store.reader).await? > 0)
 }
 
 /// A buyer's payments and bookings with one organisation.
