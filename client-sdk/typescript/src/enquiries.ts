@@ -2,7 +2,7 @@
 
 import { wireSeller, type Seller } from "./availability.js";
 import type { Dispatcher } from "./dispatcher.js";
-import type { AnyError } from "./errors.js";
+import { invalid, type AnyError } from "./errors.js";
 import * as pb from "./generated/seatgrid/v1/inventory.js";
 import {
   enumNames,
@@ -77,6 +77,8 @@ export async function enquire(
   query: EnquiryQuery,
   options?: CallOptions,
 ): Promise<EnquiryResult[]> {
+  // Checked here, so that an unknown option is reported first, as by the other methods.
+  if (!(query as Partial<EnquiryQuery>).items) throw invalid("items", "is required");
   const items = [...query.items];
   const routes = items.map((item) => readOf(dispatcher, item.tripId, item.after));
   const first = routes.at(0);

@@ -35,6 +35,7 @@ test("each item has its own answer or error", async () => {
 
 test("bad calls fail as a whole", async () => {
   assert.deepEqual(await client.enquire({ items: [] }), []);
+  await assert.rejects(client.enquire({}), { kind: "invalid", field: "items" });
   const items = Array.from({ length: 257 }, () => ({ tripId: "trip" }));
   await assert.rejects(client.enquire({ items }), /at most 256/);
   await assert.rejects(client.enquire({ items: [{ tripId: "trip", party: 2 }] }), /unknown option/);

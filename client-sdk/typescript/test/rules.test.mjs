@@ -43,7 +43,7 @@ test("every method has its class of the Rust table", async () => {
     assert.equal(method.class, classes.get(method.path), method.path);
   }
   for (const [name, { path }] of Object.entries(unaryCommands)) {
-    assert.equal(classes.get(path), name === "getHold" ? "Read" : "Id", path);
+    assert.equal(classes.get(path), ["getHold", "enquire"].includes(name) ? "Read" : "Id", path);
   }
 });
 

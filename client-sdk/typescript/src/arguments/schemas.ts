@@ -320,10 +320,7 @@ const schemas = {
     inherits(READ, { seat: ["seats"], fromStop: ["legs"], toStop: ["legs"] }),
   ),
   getAvailability: object<AvailabilityQuery>({ ...seller, tripId: converted, legs, seats: flag }),
-  enquire: object<EnquiryQuery>(
-    { items: list(enquiry), maxStalenessMs: converted },
-    { required: ["items"] },
-  ),
+  enquire: object<EnquiryQuery>({ items: list(enquiry), maxStalenessMs: converted }),
   getHold: holdRef,
   explainSeat: object<SeatQuery>({ ...named("tripId", "seat"), legs }, read),
   mapNames: object<NamesQuery>({ ...trip, namesId: uint64 }, read),
