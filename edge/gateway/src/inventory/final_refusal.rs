@@ -14,7 +14,7 @@ const HEADER: &str = "Final-Refusal";
 #[derive(Clone, Copy, Deserialize, IntoParams)]
 #[into_params(parameter_in = Header)]
 pub(super) struct FinalRefusal {
-    /// Stores a refusal under the `Idempotency-Key`, so that no earlier request with that key can
+    /// Stores a refusal under the idempotency key, so that no earlier request with that key can
     /// succeed later.
     #[serde(default, rename = "Final-Refusal")]
     pub(super) is_wanted: bool,
