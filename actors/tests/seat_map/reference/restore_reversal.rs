@@ -271,6 +271,32 @@ fn across_a_gap_known_cancellations_and_live_sales_stay_and_the_trip_is_frozen()
 }
 
 #[test]
+fn a_reopened_trip_whose_versions_continue_those_of_the_backup_leaves_a_gap() {
+    for (sells, deletes) in [(false, true), (true, false), (true, true)] {
+        let mut rig = minibus();
+        let booked = rig.book(hold("1A"));
+        let backup = rig.backup();
+        rig.is_dropping = true;
+        rig.reopen(rows(["5A 5B", "6A 6B", "7A 7B"]));
+        let unpaid = rig.ok(hold("5A"));
+        rig.ok(release(unpaid));
+        assert_eq!(rig.map().version(), backup.version());
+        rig.is_dropping = false;
+        if sells {
+            rig.book(hold("7B"));
+        }
+        if deletes {
+            rig.delete();
+        }
+        assert!(Ledger::new(&backup, &rig.with_gap, rig.map.as_ref()).is_err());
+
+        let plan = rig.apply_across_gap(&backup);
+        assert!(plan.leaves_frozen && has_losses(&plan));
+        assert_eq!(rig.places(booked), "1A");
+    }
+}
+
+#[test]
 fn a_damaged_mapping_is_undecodable_or_leaves_a_sound_trip() {
     let mut rig = coach(["A:1A 1B", "B:2A 2B"]);
     let backup = rig.backup();

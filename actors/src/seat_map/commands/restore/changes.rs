@@ -62,21 +62,21 @@ impl TripChanges {
         Ok(changes)
     }
 
-    /// The changes that continue `backup` without a gap, and the others up to `present`.
+    /// The changes up to `present`, and how many of them have the versions that follow `backup`.
     pub(super) fn around_gap(
         &self,
         backup: &SeatMap,
         present: Option<&SeatMap>,
-    ) -> (&[TripChange], &[TripChange]) {
+    ) -> (&[TripChange], usize) {
         let changes = self.range(backup, present).unwrap_or_default();
         let mut reached = Some(Progress::of(backup));
         for (index, change) in changes.iter().enumerate() {
             match advance(reached, change) {
                 Ok(next) => reached = next,
-                Err(_) => return changes.split_at(index),
+                Err(_) => return (changes, index),
             }
         }
-        (changes, &[])
+        (changes, changes.len())
     }
 
     /// `None` if the present trip is older than the backup.
@@ -101,7 +101,7 @@ impl Progress {
 
 /// The progress after one more change. It is `None` while the trip is deleted.
 fn advance(before: Option<Progress>, next: &TripChange) -> Result<Option<Progress>, PlanError> {
-    let Change { version, pos, kind, hold, .. } = next.change;
+    let Change { version, pos, kind, .. } = next.change;
     let before = match before {
         Some(before) => before,
         None if kind == ChangeKind::Opened => Progress { incarnation: pos, version: 0 },
@@ -115,10 +115,14 @@ fn advance(before: Option<Progress>, next: &TripChange) -> Result<Option<Progres
     if redefines && next.definition.is_none() {
         return Err(PlanError::ChangesMissing);
     }
-    // Archiving also has a change for each booking.
-    let removes_trip = matches!(kind, ChangeKind::Deleted | ChangeKind::Archived) && hold.is_none();
-    if removes_trip {
+    if removes_trip(next) {
         return Ok(None);
     }
     Ok(Some(Progress { version, ..before }))
+}
+
+pub(super) fn removes_trip(one: &TripChange) -> bool {
+    // Archiving also has a change for each booking.
+    let is_of_trip = one.change.hold.is_none();
+    is_of_trip && matches!(one.change.kind, ChangeKind::Deleted | ChangeKind::Archived)
 }

@@ -26,9 +26,10 @@ impl<'a> Ledger<'a> {
         present: Option<&'a SeatMap>,
     ) -> Result<Self, PlanError> {
         check_source(backup, present)?;
-        let (before, after) = changes.around_gap(backup, present);
+        let (changes, in_sequence) = changes.around_gap(backup, present);
         let mut ledger = Self::of_backup(backup, present);
-        by_command(before).for_each(|command| ledger.follow(command));
+        let followed = ledger.follow_all(&changes[..in_sequence]);
+        let (before, after) = changes.split_at(followed);
         let since = before.last().map_or(backup.clock, |last| last.change.at);
         ledger.unknown_since = Some(since);
         for command in by_command(after).filter(|command| !is_by_operator(command)) {
@@ -58,8 +59,8 @@ impl<'a> Ledger<'a> {
             Cancelled | Unblocked | Transferred | Confirmed => {
                 // The legs of the change may be those of an unknown route.
                 let Some(entry) = self.entries.get(&id) else { return };
-                let legs = entry.moved_to.map_or(entry.claim.seating.legs, |(legs, _)| legs);
-                self.change(id, legs, one, false);
+                let chosen = (entry.claim.seating.legs, entry.basis.unwrap_or_default());
+                self.change(id, entry.moved_to.unwrap_or(chosen), one, false);
             }
             WaitlistOffered | WaitlistLeft | WaitlistDropped => _ = self.waiting.remove(&id),
             _ => {}

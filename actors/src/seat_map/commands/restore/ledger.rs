@@ -121,7 +121,10 @@ impl<'a> Ledger<'a> {
         check_source(backup, present)?;
         let changes = changes.between(backup, present)?;
         let mut ledger = Self::of_backup(backup, present);
-        by_command(changes).for_each(|command| ledger.follow(command));
+        let followed = ledger.follow_all(changes);
+        if followed < changes.len() {
+            return Err(PlanError::ChangesMissing);
+        }
         Ok(ledger)
     }
 
@@ -180,8 +183,21 @@ impl<'a> Ledger<'a> {
         }
     }
 
+    /// Applies the changes up to the first command that cannot follow. Returns their number.
+    pub(super) fn follow_all(&mut self, changes: &[TripChange]) -> usize {
+        let mut followed = 0;
+        for command in by_command(changes) {
+            if !self.can_follow(command) {
+                break;
+            }
+            self.follow(command);
+            followed += command.len();
+        }
+        followed
+    }
+
     /// Applies the changes of one command.
-    pub(super) fn follow(&mut self, changes: &[TripChange]) {
+    fn follow(&mut self, changes: &[TripChange]) {
         use ChangeKind::*;
         let has = |kinds: &[ChangeKind]| changes.iter().any(|one| kinds.contains(&one.change.kind));
         let by_operator = is_by_operator(changes);
@@ -229,7 +245,9 @@ impl<'a> Ledger<'a> {
                 (Released, Some((id, _))) if !by_operator => {
                     self.entries.remove(&id);
                 }
-                (_, Some((id, legs))) => self.change(id, legs, one, by_operator),
+                (_, Some((id, legs))) => {
+                    self.change(id, (legs, self.timeline.basis()), one, by_operator);
+                }
             }
         }
     }
@@ -344,8 +362,14 @@ impl<'a> Ledger<'a> {
         self.entries.insert(id, entry);
     }
 
-    /// Follows any other change of a record.
-    pub(super) fn change(&mut self, id: HoldId, legs: Legs, one: &TripChange, by_operator: bool) {
+    /// Follows any other change of a record, whose legs are those of this basis.
+    pub(super) fn change(
+        &mut self,
+        id: HoldId,
+        (legs, basis): (Legs, usize),
+        one: &TripChange,
+        by_operator: bool,
+    ) {
         use ChangeKind::*;
         let Some(entry) = self.entries.get_mut(&id) else { return };
         let is_disrupted = self.disrupted_at.is_some();
@@ -360,7 +384,7 @@ impl<'a> Ledger<'a> {
             SwappedOut => entry.last.remove(&places),
             SwappedIn => {
                 entry.last.add(places);
-                entry.moved_to = Some((legs, self.timeline.basis()));
+                entry.moved_to = Some((legs, basis));
                 // An update that moves anybody is a disruption, unless it is the restore that ends
                 // one.
                 let is_by_restore = by_operator && !is_disrupted;
@@ -372,7 +396,7 @@ impl<'a> Ledger<'a> {
         }
         if is_chosen_anew {
             entry.is_later |= is_disrupted;
-            entry.choose_last(legs, self.timeline.basis(), &self.timeline);
+            entry.choose_last(legs, basis, &self.timeline);
         }
     }
 }

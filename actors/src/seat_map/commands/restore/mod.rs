@@ -6,6 +6,7 @@ mod changes;
 mod choices;
 mod chosen_units;
 mod claims;
+mod continuity;
 mod entry;
 mod gap;
 mod group;
