@@ -22,3 +22,36 @@ impl GroupState {
         end_offset.saturating_sub(self.offset).saturating_sub(self.skipped_offsets)
     }
 }
+
+impl TripProgress {
+    /// The index of the last stop that the trip has left; `None` before it departs.
+    #[must_use]
+    pub fn last_stop_left(&self) -> Option<u32> {
+        self.departed_stops.checked_sub(1)
+    }
+
+    /// Whether the trip has left the stop with this index.
+    #[must_use]
+    pub fn has_left(&self, stop: u32) -> bool {
+        stop < self.departed_stops
+    }
+
+    /// Whether the trip has left the stop at which a ride ends.
+    #[must_use]
+    pub fn is_over(&self, legs: Legs) -> bool {
+        self.has_left(legs.to)
+    }
+
+    /// When a stop counts as left, in Unix milliseconds; `None` if no time tells.
+    #[must_use]
+    pub fn left_at(&self, stop: u32) -> Option<u64> {
+        self.left_at_ms.get(stop as usize).copied()
+    }
+
+    /// The progress at another time, if the trip does not change.
+    #[must_use]
+    pub fn at(&self, now_ms: u64) -> Self {
+        let departed_stops = self.left_at_ms.partition_point(|&left_at| left_at <= now_ms) as u32;
+        Self { departed_stops, ..self.clone() }
+    }
+}
