@@ -37,8 +37,8 @@ mod state;
 
 pub use crate::collections::InlineVec;
 pub use commands::{
-    AllocationChange, ClassChange, Move, NameMapping, Retiming, UnitChange, UpdatePreview,
-    WaitlistChange,
+    AllocationChange, ClassChange, Departures, Move, NameMapping, Retiming, UnitChange,
+    UpdatePreview, WaitlistChange,
 };
 pub use commands::{Availability, Availability as WholeTripAvailability, ClassStatus};
 #[doc(hidden)]

@@ -23,6 +23,13 @@ fn check_record(plan: &UpdatePreview<'_>, old: &HoldView, [before, after]: [&Sea
     let new = after.view().hold(old.id).unwrap();
     match plan.moves.iter().find(|one| one.from.hold.id == old.id) {
         Some(one) if one.to.is_err() || one.joined => return assert_eq!(new.state.class(), None),
+        Some(one) if one.ride_over => {
+            let kept = after.hold_details(old.id).unwrap();
+            let names = |layout, own| places(layout, own, &ZoneMapping::new());
+            assert!(kept.options.is_unseated());
+            assert_eq!(names(kept.layout, &new.places), names(before.layout(), &old.places));
+            return assert_eq!((new.state, new.fence), (old.state, old.fence));
+        }
         Some(one) => assert_eq!((Ok(&new.places), Some(new.legs)), (one.to.as_ref(), one.legs)),
         None => assert_eq!(
             places(after.layout(), &new.places, &ZoneMapping::new()),
@@ -43,6 +50,10 @@ fn check_record(plan: &UpdatePreview<'_>, old: &HoldView, [before, after]: [&Sea
     }
     check_units(plan, HoldIn { map: before, hold: old }, HoldIn { map: after, hold: &new });
     let segments = before.hold_details(old.id).unwrap().segments;
+    let is_own = |id| id == old.id || segments.iter().any(|one| one.hold == id);
+    if plan.moves.iter().any(|one| one.shortened && is_own(one.from.hold.id)) {
+        return assert!(after.hold_details(old.id).unwrap().options.booked_to().is_some());
+    }
     let differs = times(before, old.id) != times(after, old.id);
     match segments.is_empty() {
         true => assert_eq!(is_retimed(old.id), differs),
@@ -59,6 +70,9 @@ struct HoldIn<'a> {
 
 fn check_units(plan: &UpdatePreview<'_>, old: HoldIn<'_>, new: HoldIn<'_>) {
     if !old.map.policy().whole_units || !new.map.policy().whole_units {
+        return;
+    }
+    if plan.departures.as_ref().is_some_and(|it| it.progress.is_over(new.hold.legs)) {
         return;
     }
     let listed = plan.units.iter().find(|one| one.hold == old.hold.id);
@@ -134,6 +148,8 @@ fn check_waitlist(plan: &UpdatePreview<'_>, before: &SeatMap, after: &SeatMap) {
     );
     let [old, new] =
         [before, after].map(|map| BTreeSet::from_iter(map.view().live().iter().map(|it| it.id)));
+    // An unseated record that gets places again is not new.
+    let old = &old | &plan.moves.iter().map(|one| one.from.hold.id).collect();
     let offers = plan.waitlist.iter().filter(|one| one.drop_reason.is_none());
     assert_eq!(&new - &old, offers.map(|one| one.entry.join.hold).collect());
 }

@@ -296,6 +296,10 @@ impl SeatMap {
             Manage::CancelTripIf(guard) => {
                 lifecycle::check_guard(self, *guard).and_then(|()| lifecycle::cancel(self, ctx))
             }
+            Manage::CancelNotDeparted(guard) => {
+                lifecycle::check_guard(self, *guard)?;
+                lifecycle::cancel_not_departed(self, ctx)
+            }
             Manage::Delete { archive, force } => lifecycle::delete(self, ctx, *archive, *force),
             Manage::ArchiveIfDue => lifecycle::archive_if_due(self, ctx),
             Manage::SetChannel(spec) => channel::set(self, ctx, spec),

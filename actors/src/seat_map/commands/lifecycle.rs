@@ -1,8 +1,12 @@
 //! CancelTrip, Delete and ArchiveIfDue: the end of a trip.
 
+use std::sync::Arc;
+
 use super::parts::pins;
 use super::waitlist;
-use crate::seat_map::model::{ChangeKind, HoldState, Receipt, Refusal, TripGuard, stored_wording};
+use crate::seat_map::model::{
+    ChangeKind, Correction, HoldState, Receipt, Record, Refusal, TripGuard, stored_wording,
+};
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
 /// Refuses a trip that has changed, or was deleted and opened again.
@@ -23,13 +27,37 @@ pub(super) fn check_version(map: &SeatMap, expected: u64) -> Result<(), Refusal>
 /// Closes the sale and ends every hold, booking, block and waitlist entry.
 pub(super) fn cancel(map: &mut SeatMap, ctx: ApplyContext) -> Result<Receipt, Refusal> {
     check_unpinned(map)?;
+    let rides_over = count_rides_over(map, ctx);
     if !std::mem::replace(&mut map.closed, true) {
         map.record_trip_change(ctx.at, ctx.pos, ChangeKind::SalesClosed);
     }
     if !std::mem::replace(&mut map.cancelled, true) {
         map.record_trip_change(ctx.at, ctx.pos, ChangeKind::TripCancelled);
     }
-    Ok(end_all(map, ctx, false))
+    Ok(Receipt { rides_over, ..end_all(map, ctx, false) })
+}
+
+/// Cancels a trip that never left. Feed readers learn that before any booking ends.
+pub(super) fn cancel_not_departed(
+    map: &mut SeatMap,
+    ctx: ApplyContext,
+) -> Result<Receipt, Refusal> {
+    check_unpinned(map)?;
+    if map.trip_details.correction != Some(Correction::NEVER_DEPARTED) {
+        Arc::make_mut(&mut map.trip_details).correction = Some(Correction::NEVER_DEPARTED);
+        map.record_update(ctx, None, Vec::new());
+    }
+    cancel(map, ctx)
+}
+
+/// The bookings whose ride is over. A split booking counts once, by its last segment.
+fn count_rides_over(map: &SeatMap, ctx: ApplyContext) -> u32 {
+    let Some(progress) = map.progress(ctx.at) else { return 0 };
+    let is_over = |record: &Record| {
+        let ends_ride = record.split().is_none_or(|split| split.index + 1 == split.count);
+        record.state == HoldState::Sold && ends_ride && progress.is_over(map.legs_of(record))
+    };
+    map.registry.records().filter(|(_, record)| is_over(record)).count() as u32
 }
 
 /// Reports what is left and marks the trip for removal by its shard.

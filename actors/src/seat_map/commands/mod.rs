@@ -30,5 +30,6 @@ pub use sale::{
     Availability, ClassPlaces, ClassStatus, Enquiry, EnquiryAnswer, SaleStatus, Summary, ZonePlaces,
 };
 pub use update::{
-    AllocationChange, ClassChange, Move, Retiming, UnitChange, UpdatePreview, WaitlistChange,
+    AllocationChange, ClassChange, Departures, Move, Retiming, UnitChange, UpdatePreview,
+    WaitlistChange,
 };

@@ -56,8 +56,8 @@ impl SeatMap {
         let has_moved = |record: &Record| history::items(record.history()).any(is_move);
         record.state.counts_for_buyer().then(|| HoldPlaces {
             places: record.places.clone(),
-            legs: record.legs,
-            layout: Arc::clone(&self.open.layout),
+            legs: self.legs_of(record),
+            layout: Arc::clone(&self.definition_of(record).layout),
             moved: has_moved(record) || self.segment_records(record).any(|one| has_moved(&one)),
             segments: self.segments_of(record),
         })

@@ -50,6 +50,12 @@ struct StoredUpdate {
     keep_seats: Option<bool>,
     #[prost(fixed64, optional, tag = "14")]
     if_plan: Option<u64>,
+    #[prost(uint32, optional, tag = "16")]
+    departed_stops: Option<u32>,
+    #[prost(bool, tag = "17")]
+    keep_past_departures: bool,
+    #[prost(bool, tag = "18")]
+    shorten_rides: bool,
 }
 
 #[derive(prost::Message)]
@@ -236,6 +242,10 @@ pub(crate) fn put(out: &mut Vec<u8>, manage: &Manage, layouts: Layouts) {
             out.push(tag::CANCEL_TRIP_IF);
             put_message(out, guard);
         }
+        Manage::CancelNotDeparted(guard) => {
+            out.push(tag::CANCEL_NOT_DEPARTED);
+            put_message(out, guard);
+        }
         Manage::SetClass(update) => {
             out.push(tag::SET_CLASS);
             put_message(out, update);
@@ -294,6 +304,7 @@ pub(crate) fn get(reader: &mut Reader<'_>, resolver: Resolver<'_>) -> Result<Man
             Arc::new(reader.message()?),
         ),
         tag::CANCEL_TRIP_IF => Manage::CancelTripIf(reader.message()?),
+        tag::CANCEL_NOT_DEPARTED => Manage::CancelNotDeparted(reader.message()?),
         tag::SET_CLASS => Manage::SetClass(reader.message()?),
         tag::BUNDLE => Manage::Bundle(reader.message::<StoredStep>()?.load()?),
         tag::RESTORE => Manage::Restore(Box::new(restore::get(reader, resolver)?)),
@@ -319,6 +330,9 @@ fn store_update(update: &Update) -> StoredUpdate {
         source_key,
         zone_mapping,
         if_plan,
+        departed_stops,
+        keep_past_departures,
+        shorten_rides,
     } = update;
     StoredUpdate {
         title: title.as_deref().map(String::from),
@@ -340,6 +354,9 @@ fn store_update(update: &Update) -> StoredUpdate {
         source_key: source_key.clone(),
         zone_mapping: zone_mapping.clone(),
         if_plan: *if_plan,
+        departed_stops: *departed_stops,
+        keep_past_departures: *keep_past_departures,
+        shorten_rides: *shorten_rides,
     }
 }
 
@@ -373,5 +390,8 @@ fn load_update(stored: StoredUpdate) -> Result<Update, DecodeError> {
         source_key: stored.source_key,
         zone_mapping: stored.zone_mapping,
         if_plan: stored.if_plan,
+        departed_stops: stored.departed_stops,
+        keep_past_departures: stored.keep_past_departures,
+        shorten_rides: stored.shorten_rides,
     })
 }

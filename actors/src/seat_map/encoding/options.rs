@@ -39,6 +39,7 @@ pub(crate) fn write(out: &mut Writer<'_>, options: &OptionsRef<'_>) {
         split,
         after_close,
         override_buyer_limit,
+        ride,
     } = options;
     out.bytes(delimited(option::REFERENCE), reference.as_bytes());
     out.bytes(delimited(option::CHANNEL), channel.as_bytes());
@@ -56,6 +57,9 @@ pub(crate) fn write(out: &mut Writer<'_>, options: &OptionsRef<'_>) {
     }
     out.number(varint(option::AFTER_CLOSE), (*after_close).into());
     out.number(varint(option::OVERRIDE_BUYER_LIMIT), (*override_buyer_limit).into());
+    if let Some(ride) = ride {
+        out.element(delimited(option::RIDE), &ride.encode_to_vec());
+    }
 }
 
 /// Reads non-empty options, exactly as [`put`] writes them. The caller validates their values.
@@ -85,8 +89,8 @@ fn merge<'a>(reader: &mut Reader<'a>, options: &mut OptionsRef<'a>) -> Result<()
         let key = reader.number()?;
         let tag = key >> 3;
         // Only a message is written when it is empty.
-        let is_default =
-            reader.rest().first() == Some(&0) && !matches!(tag, option::BUNDLE | option::SPLIT);
+        let is_default = reader.rest().first() == Some(&0)
+            && !matches!(tag, option::BUNDLE | option::SPLIT | option::RIDE);
         if tag <= last_tag || is_default {
             return invalid(WHAT);
         }
@@ -106,6 +110,7 @@ fn merge<'a>(reader: &mut Reader<'a>, options: &mut OptionsRef<'a>) -> Result<()
             (option::OVERRIDE_BUYER_LIMIT, VARINT) => {
                 options.override_buyer_limit = reader.flag(WHAT)?
             }
+            (option::RIDE, BYTES) => options.ride = Some(Arc::new(reader.message()?)),
             _ => return invalid(WHAT),
         }
     }
@@ -141,12 +146,13 @@ mod tests {
             split: has(10).then(Box::default),
             after_close: has(11),
             override_buyer_limit: has(12),
+            ride: has(13).then(Box::default),
         }
     }
 
     #[test]
     fn every_combination_of_fields_has_the_bytes_of_prost() {
-        for options in (1..1 << 12).flat_map(|fields| [sample(fields, 1), sample(fields, 64)]) {
+        for options in (1..1 << 13).flat_map(|fields| [sample(fields, 1), sample(fields, 64)]) {
             let bytes = encoded(&options);
             assert_eq!(bytes, options.encode_length_delimited_to_vec());
             assert_eq!(from_bytes(&bytes, get), Ok(options.borrowed()));
@@ -155,7 +161,7 @@ mod tests {
 
     #[test]
     fn damaged_bytes_are_accepted_only_if_prost_would_write_them() {
-        for fields in (0..12).map(|bit| 1 << bit).chain([0xfff]) {
+        for fields in (0..13).map(|bit| 1 << bit).chain([0x1fff]) {
             let bytes = encoded(&sample(fields, 1));
             for (at, byte) in (0..bytes.len()).flat_map(|at| (0..=255).map(move |byte| (at, byte)))
             {

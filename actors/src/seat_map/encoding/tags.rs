@@ -52,6 +52,7 @@ pub(super) mod manage {
     pub(crate) const BUNDLE: u8 = 13;
     pub(crate) const SET_CLASSES: u8 = 20;
     pub(crate) const RESTORE: u8 = 21;
+    pub(crate) const CANCEL_NOT_DEPARTED: u8 = 22;
 }
 
 /// The action of a step of a restore.
@@ -134,6 +135,7 @@ pub(super) mod option {
     pub(crate) const SPLIT: u64 = 10;
     pub(crate) const AFTER_CLOSE: u64 = 11;
     pub(crate) const OVERRIDE_BUYER_LIMIT: u64 = 12;
+    pub(crate) const RIDE: u64 = 13;
 }
 
 /// Whether a command succeeded.

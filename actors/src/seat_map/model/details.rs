@@ -4,6 +4,7 @@ use proto::ids::{Legs, Timestamp};
 
 use super::limits::MAX_STOP_NAME_BYTES;
 use super::open::Stop;
+use super::progress::Correction;
 use super::refusal::Refusal;
 use super::stored_wording;
 
@@ -54,13 +55,16 @@ pub struct TripDetails {
     /// When an update last changed the planned times of each stop, in Unix milliseconds, or 0.
     #[prost(uint64, repeated, tag = "3")]
     pub(crate) retimed_at_ms: Vec<u64>,
+    /// The latest correction of the trip's progress. Needs cluster version 7.
+    #[prost(message, optional, tag = "4")]
+    pub(crate) correction: Option<Correction>,
 }
 
 impl TripDetails {
     /// `stops` is indexed like the trip's stops, and may be shorter.
     pub fn new(mut stops: Vec<StopDetails>, source_key: String) -> Self {
         while stops.pop_if(|last| last == StopDetails::NONE).is_some() {}
-        Self { stops, source_key, retimed_at_ms: Vec::new() }
+        Self { stops, source_key, retimed_at_ms: Vec::new(), correction: None }
     }
 
     /// Whether no field is set.

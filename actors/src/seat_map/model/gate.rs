@@ -91,3 +91,7 @@ pub const RETENTION_LAG: ClusterVersion = ClusterVersion::V6;
 pub const LOST_POSITIONS: ClusterVersion = ClusterVersion::V7;
 /// The restore of a trip can say which stop and zone of the backup each present one becomes.
 pub const RESTORE_MAPPING: ClusterVersion = ClusterVersion::V7;
+/// A trip knows the last stop that it has left. Sales, updates and cancellations respect it.
+pub const TRIP_PROGRESS: ClusterVersion = ClusterVersion::V7;
+/// Of several rides between two named stops, a hold gets the only one that can be booked.
+pub const BOOKABLE_RIDE: ClusterVersion = ClusterVersion::V7;

@@ -59,6 +59,8 @@ pub enum Manage {
     SetClasses(ClassChanges),
     /// A step of restoring the trip from a backup. Not deduplicated.
     Restore(Box<RestoreStep>),
+    /// Like [`Manage::CancelTripIf`], for a trip that never left, whatever its times say.
+    CancelNotDeparted(TripGuard),
 }
 
 impl Manage {
@@ -75,7 +77,9 @@ impl Manage {
         match self {
             Self::Open(..) | Self::OpenDetailed(..) => CommandKind::OpenTrip,
             Self::Update(_) => CommandKind::UpdateTrip,
-            Self::CancelTrip | Self::CancelTripIf(_) => CommandKind::CancelTrip,
+            Self::CancelTrip | Self::CancelTripIf(_) | Self::CancelNotDeparted(_) => {
+                CommandKind::CancelTrip
+            }
             Self::Delete { .. } => CommandKind::DeleteTrip,
             Self::ArchiveIfDue => CommandKind::ArchiveIfDue,
             Self::SetChannel(_) => CommandKind::SetChannel,
@@ -112,6 +116,7 @@ impl Manage {
             Self::Bundle(_) => Err(stored_wording::malformed_bundle_step()),
             Self::CancelTrip
             | Self::CancelTripIf(_)
+            | Self::CancelNotDeparted(_)
             | Self::Delete { .. }
             | Self::ArchiveIfDue
             | Self::Transfer(_)
@@ -218,6 +223,13 @@ pub struct Update {
     pub keep_seats: Option<bool>,
     /// Refuse unless a preview has this plan id.
     pub if_plan: Option<u64>,
+    /// Corrects how many of the new stops the trip has left. Needs cluster version 7, like the
+    /// following fields.
+    pub departed_stops: Option<u32>,
+    /// Whether new planned times are a delay, which leaves past departures alone.
+    pub keep_past_departures: bool,
+    /// Whether rides are shortened if the trip ends before their destination.
+    pub shorten_rides: bool,
 }
 
 impl Update {
@@ -296,4 +308,11 @@ pub struct Receipt {
     /// The position of a party that joined the waitlist, from 1; 0 if it got its hold at once.
     #[prost(uint32, tag = "4")]
     pub queue_position: u32,
+    /// Holds and bookings whose ride was shortened.
+    #[prost(uint32, tag = "5")]
+    pub shortened: u32,
+    /// The records that an update has unseated, or the bookings whose ride was over when their trip
+    /// was cancelled. 0 before cluster version 7.
+    #[prost(uint32, tag = "6")]
+    pub rides_over: u32,
 }

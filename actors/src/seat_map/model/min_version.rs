@@ -17,6 +17,7 @@ impl CommandBody {
 impl BodyRef<'_> {
     pub(crate) fn min_version(&self) -> ClusterVersion {
         let fields = match &self.op {
+            OpRef::Manage(manage) if manage.needs_progress() => gate::TRIP_PROGRESS,
             _ if self.conditions().if_names != 0 => gate::NAMES_ID,
             _ if self.joins_with_names_id() => gate::NAMES_ID,
             _ if self.needs_bundle_links() => gate::BUNDLE_LINKS,
@@ -67,7 +68,23 @@ fn of_manage(manage: &Manage) -> ClusterVersion {
     }
 }
 
+impl Manage {
+    fn needs_progress(&self) -> bool {
+        match self {
+            Self::Update(update) => update.needs_progress(),
+            Self::CancelNotDeparted(_) => true,
+            Self::Restore(step) => step.needs_progress(),
+            _ => false,
+        }
+    }
+}
+
 impl Update {
+    /// Whether it sets a field that came with [`gate::TRIP_PROGRESS`].
+    pub(crate) fn needs_progress(&self) -> bool {
+        self.departed_stops.is_some() || self.keep_past_departures || self.shorten_rides
+    }
+
     /// Whether it sets a field that came with [`gate::UPDATE_PLANS`].
     pub(crate) fn needs_plans(&self) -> bool {
         !self.stop_details.is_empty()

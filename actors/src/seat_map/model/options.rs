@@ -13,6 +13,7 @@ use smol_str::SmolStr;
 
 use super::bundle::BundleMark;
 use super::limits::{MAX_CHANNEL_NAME_BYTES, MAX_CLASS_NAME_BYTES};
+use super::ride_note::RideNote;
 use super::split::Split;
 use super::version::ClusterVersion;
 
@@ -59,6 +60,9 @@ pub struct HoldOptions {
     /// Grants the hold although its buyer then has more places than allowed. It is not kept.
     #[prost(bool, tag = "12")]
     pub override_buyer_limit: bool,
+    /// Set by the seat map when an update shortens its ride or unseats it.
+    #[prost(message, optional, boxed, tag = "13")]
+    pub(crate) ride: Option<Box<RideNote>>,
 }
 
 impl HoldOptions {
@@ -71,6 +75,17 @@ impl HoldOptions {
     /// For a later segment of a split booking, the id of the booking.
     pub fn split_of(&self) -> Option<HoldId> {
         self.split.as_ref().filter(|split| split.index > 0).map(|split| split.booking())
+    }
+
+    /// If an update has shortened its ride, the name of the stop that it was booked to.
+    pub fn booked_to(&self) -> Option<&str> {
+        self.ride.as_ref()?.booked_to.as_deref()
+    }
+
+    /// Whether its ride was over when an update took its places away. It keeps them as a record,
+    /// and occupies none in the present layout.
+    pub fn is_unseated(&self) -> bool {
+        self.ride.as_ref().is_some_and(|note| note.is_unseated)
     }
 
     /// Checks the lengths and characters of the texts, and that the fields agree.
@@ -93,6 +108,7 @@ impl HoldOptions {
             override_buyer_limit: self.override_buyer_limit,
             bundle: self.bundle.clone().map(Arc::from),
             split: self.split.clone().map(Arc::from),
+            ride: self.ride.clone().map(Arc::from),
         }
     }
 }
@@ -114,6 +130,7 @@ pub struct Options<T> {
     pub override_buyer_limit: bool,
     pub bundle: Option<Arc<BundleMark>>,
     pub split: Option<Arc<Split>>,
+    pub ride: Option<Arc<RideNote>>,
 }
 
 /// The options of a command. Their texts stay in the request or log entry.
@@ -140,6 +157,7 @@ impl<T: Deref<Target = str>> Options<T> {
             override_buyer_limit: self.override_buyer_limit,
             bundle: self.bundle.clone(),
             split: self.split.clone(),
+            ride: self.ride.clone(),
         }
     }
 
@@ -158,6 +176,7 @@ impl<T: Deref<Target = str>> Options<T> {
             override_buyer_limit: self.override_buyer_limit,
             bundle: self.bundle.as_deref().cloned().map(Box::new),
             split: self.split.as_deref().cloned().map(Box::new),
+            ride: self.ride.as_deref().cloned().map(Box::new),
         }
     }
 
@@ -177,6 +196,7 @@ impl<T: Deref<Target = str>> Options<T> {
             override_buyer_limit,
             bundle,
             split,
+            ride,
         } = self;
         // Without short-circuiting, this compiles to one branch.
         (reference.len() | channel.len() | fare_class.len() | *entitlements as usize == 0)
@@ -184,6 +204,7 @@ impl<T: Deref<Target = str>> Options<T> {
             & !(after_close | override_buyer_limit)
             & bundle.is_none()
             & split.is_none()
+            & ride.is_none()
     }
 
     /// Whether it names a fare class or asks for the cheapest.
@@ -205,6 +226,7 @@ impl<T: Deref<Target = str>> Options<T> {
             split_seats,
             bundle,
             split: _,
+            ride: _,
             after_close,
             override_buyer_limit,
         } = self;
@@ -232,12 +254,16 @@ impl<T: Deref<Target = str>> Options<T> {
         if self.split.as_ref().is_some_and(|split| !split.is_valid()) {
             return Err(InvalidOption { field: "split", reason: "is malformed".into() });
         }
+        if self.ride.as_ref().is_some_and(|note| !note.is_valid()) {
+            return Err(InvalidOption { field: "ride", reason: "is malformed".into() });
+        }
         self.bundle.as_ref().map_or(Ok(()), |mark| mark.validate())
     }
 
     /// Like [`Options::validate`], and refuses the fields that only the seat map sets.
     pub(crate) fn validate_request(&self) -> Result<(), InvalidOption> {
-        if self.split.is_some() || self.bundle.as_ref().is_some_and(|mark| !mark.is_new()) {
+        let has_own_state = self.split.is_some() || self.ride.is_some();
+        if has_own_state || self.bundle.as_ref().is_some_and(|mark| !mark.is_new()) {
             let reason = "contain the state of an existing hold".into();
             return Err(InvalidOption { field: "options", reason });
         }

@@ -11,6 +11,7 @@ use super::limits::PIN_CHECK_MS;
 use super::options::{KeptOptions, OptionsRef};
 use super::refusal::Class;
 use super::reply::{Grant, Places, Reply};
+use super::ride_note::RideNote;
 use super::split::Split;
 
 /// Sentinel for an absent slot or index.
@@ -41,7 +42,8 @@ pub(crate) struct Record {
     pub(crate) fingerprint: u64,
     /// The trip version of its grant; 0 before cluster version 3.
     pub(crate) version: u64,
-    /// The revision of the trip that its places and legs refer to.
+    /// The revision of the trip that its places and legs refer to. For a live record it is the
+    /// current one, unless the record is unseated.
     pub(crate) revision: u32,
     pub(crate) extra: Option<Box<Extra>>,
 }
@@ -201,6 +203,28 @@ impl Record {
     #[inline]
     pub(crate) fn is_continuation(&self) -> bool {
         self.split().is_some_and(|split| split.index > 0)
+    }
+
+    /// See [`RideNote::is_unseated`].
+    #[inline]
+    pub(crate) fn is_unseated(&self) -> bool {
+        self.ride_note().is_some_and(|note| note.is_unseated)
+    }
+
+    #[inline]
+    pub(crate) fn ride_note(&self) -> Option<&RideNote> {
+        self.stored_options()?.ride.as_deref()
+    }
+
+    /// A note in which no field remains set is removed.
+    pub(crate) fn edit_ride_note(&mut self, edit: impl FnOnce(&mut RideNote)) {
+        let mut note = self.ride_note().cloned().unwrap_or_default();
+        edit(&mut note);
+        let note = if note == RideNote::default() { None } else { Some(note) };
+        // Most records have no options, and must not allocate them here.
+        if note.as_ref() != self.ride_note() {
+            self.options_mut().ride = note.map(Arc::new);
+        }
     }
 
     /// The current grant.

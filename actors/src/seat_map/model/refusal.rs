@@ -205,7 +205,7 @@ pub struct Rejection {
     #[prost(uint32, tag = "7")]
     pub available: u32,
     /// Takes the place of `message` in refusals that are newer than cluster version 5.
-    #[prost(oneof = "Cause", tags = "8, 9, 10")]
+    #[prost(oneof = "Cause", tags = "8, 9, 10, 11, 12, 13")]
     pub(super) cause: Option<Cause>,
 }
 
@@ -224,6 +224,15 @@ pub(crate) enum Cause {
     /// A step of a restore is invalid whatever the trip's state.
     #[prost(message, tag = "10")]
     RestoreMalformed(()),
+    /// A correction counts more stops as left than the trip has. It has this many.
+    #[prost(uint32, tag = "11")]
+    TooManyDepartedStops(u32),
+    /// The command names places of an unseated record.
+    #[prost(message, tag = "12")]
+    Unseated(()),
+    /// A dry run sets a field that needs cluster version 7.
+    #[prost(message, tag = "13")]
+    NeedsProgress(()),
 }
 
 impl From<Cause> for Refusal {
@@ -231,7 +240,10 @@ impl From<Cause> for Refusal {
         let code = match cause {
             Cause::NamesChanged(()) => RejectionCode::NamesChanged,
             Cause::RestoreOutdated(()) => RejectionCode::VersionMismatch,
-            Cause::RestoreMalformed(()) => RejectionCode::InvalidArgument,
+            Cause::RestoreMalformed(())
+            | Cause::TooManyDepartedStops(_)
+            | Cause::NeedsProgress(()) => RejectionCode::InvalidArgument,
+            Cause::Unseated(()) => RejectionCode::NotSupported,
         };
         let rejection = Rejection { code: code.into(), cause: Some(cause), ..Rejection::default() };
         debug_assert!(

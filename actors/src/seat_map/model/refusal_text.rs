@@ -125,6 +125,15 @@ impl fmt::Display for Cause {
                 f.write_str("the trip has changed since the plan, or another restore has begun")
             }
             Self::RestoreMalformed(()) => f.write_str("the step of the restore is malformed"),
+            Self::TooManyDepartedStops(stops) => {
+                write!(f, "departed_stops: the trip has only {stops} stops")
+            }
+            Self::Unseated(()) => f.write_str(
+                "the ride is over and its places were in an earlier vehicle; it can end only as a whole",
+            ),
+            Self::NeedsProgress(()) => f.write_str(
+                "departed_stops, keep_past_departures and shorten_rides need cluster version 7",
+            ),
         }
     }
 }

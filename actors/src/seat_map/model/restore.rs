@@ -192,6 +192,14 @@ impl RestoreStep {
         matches!(self.action, RestoreAction::Rearrange(Rearrangement { mapping: Some(_), .. }))
     }
 
+    /// Whether it carries a correction of the progress or a shortened ride from the backup.
+    pub(super) fn needs_progress(&self) -> bool {
+        match &self.action {
+            RestoreAction::Return(claims) => claims.iter().any(|it| it.options.ride.is_some()),
+            _ => self.source().is_some_and(|source| source.details.correction.is_some()),
+        }
+    }
+
     pub(super) fn opening(&self) -> Option<Opening<'_>> {
         let RestoreAction::Open { source, .. } = &self.action else { return None };
         Some(source.opening())
@@ -237,6 +245,11 @@ impl Claim {
             mark.intents = Vec::new();
             mark.check_at_ms = 0;
         }
+        // A claim asks for places.
+        if let Some(note) = &mut options.ride {
+            note.is_unseated = false;
+        }
+        options.ride.take_if(|note| note.booked_to.is_none());
         Self {
             id: record.id,
             buyer: record.buyer.clone(),
@@ -300,6 +313,7 @@ impl Claim {
 
     fn is_valid(&self) -> bool {
         self.options.validate().is_ok()
+            && !self.options.is_unseated()
             && self.options.bundle.as_ref().is_none_or(|mark| mark.intents.is_empty())
     }
 }

@@ -2,10 +2,13 @@
 //!
 //! Each segment is a record of its own, so indexes, feed readers and reseating see ordinary holds.
 
+use std::sync::Arc;
+
 use proto::ids::{HoldId, Legs};
 
 use super::arguments::SeatList;
 use super::derived_id;
+use super::layout::Layout;
 use super::limits::MAX_SEGMENTS;
 
 /// Makes a record one segment of a split booking.
@@ -54,4 +57,7 @@ pub struct SeatSegment {
     pub seats: SeatList,
     /// Its legs.
     pub legs: Legs,
+    /// The layout that its seats refer to, if that is not the one of the record that was asked
+    /// for. One of the two is then unseated.
+    pub other_layout: Option<Arc<Layout>>,
 }

@@ -26,7 +26,34 @@ impl SeatMap {
         places: Places,
     ) {
         self.version += 1;
-        self.publish_change(at, pos, kind, slot, &places);
+        // Readers would take the places of an unseated record for those of the present layout.
+        let lists_places = !self.registry.record(slot).is_unseated();
+        self.publish_change(at, pos, kind, slot, &places, lists_places);
+        if lists_places {
+            self.add_to_history(at, pos, kind, slot, places);
+        }
+    }
+
+    /// Unseats a record, before the update that takes its places away.
+    pub(in crate::seat_map) fn record_unseating(&mut self, ctx: ApplyContext, slot: u32) {
+        let record = self.registry.record_mut(slot);
+        record.edit_ride_note(|note| note.is_unseated = true);
+        let places = record.places.clone();
+        self.version += 1;
+        self.publish_change(ctx.at, ctx.pos, ChangeKind::SwappedOut, slot, &places, true);
+        self.add_to_history(ctx.at, ctx.pos, ChangeKind::SwappedOut, slot, places);
+    }
+
+    /// Adds the change that has the trip's present version to the history of its record.
+    #[inline]
+    fn add_to_history(
+        &mut self,
+        at: Timestamp,
+        pos: LogPosition,
+        kind: ChangeKind,
+        slot: u32,
+        places: Places,
+    ) {
         let record = self.registry.record(slot);
         let version = self.version;
         // The grant is derived from the record, and extensions are unbounded in number.
@@ -54,6 +81,7 @@ impl SeatMap {
         kind: ChangeKind,
         slot: u32,
         places: &Places,
+        lists_places: bool,
     ) {
         hook!(return super::planted::drop_change(self.version));
         let record = self.registry.record(slot);
@@ -63,6 +91,7 @@ impl SeatMap {
                 && places.count() == record.places.count()
                 && self.has(gate::TRIP_RESTORE);
         let summary = may_return.then(|| encode_history(&history::summarize(record)));
+        let no_places = Places::none();
         let change = NewChange {
             version,
             pos,
@@ -70,8 +99,8 @@ impl SeatMap {
             kind,
             hold: Some(record.id),
             buyer: record.buyer.borrowed(),
-            legs: Some(record.legs),
-            places,
+            legs: Some(self.legs_of(record)),
+            places: if lists_places { places } else { &no_places },
             before: record.state.class(),
             owner: self.has(gate::SELF_CONTAINED_CHANGES).then(|| owner_state(record, kind)),
             options: record.reported_options(),

@@ -204,7 +204,7 @@ impl SeatMap {
     fn resolve_channels(&self, specs: Vec<Channel>) -> Channels {
         let resolve = |spec| ChannelState::new(spec, &self.open);
         let mut channels = Channels::new(specs.into_iter().map(resolve).collect());
-        for (_, record) in self.registry.records() {
+        for (_, record) in self.registry.seated_records() {
             channels.count(&self.open.layout, record, &record.places, Counters::add);
         }
         channels

@@ -230,7 +230,7 @@ impl SeatMap {
         let resolve = |spec| ClassState::new(spec, &self.open);
         let mut classes = Classes::new(specs.into_iter().map(resolve).collect());
         if !classes.is_empty() {
-            for (_, record) in self.registry.records() {
+            for (_, record) in self.registry.seated_records() {
                 classes.count(&self.open.layout, record, &record.places, 1);
             }
         }

@@ -111,7 +111,7 @@ fn check_records(map: &SeatMap) -> Result<(), Violation> {
     for (live, record) in live.chain(finished) {
         let ascending = record.places.seats().is_sorted_by(|a, b| a < b);
         let in_trip = record.legs.to() <= map.definition_of(&record).leg_count()
-            && (!live || record.revision == map.revision());
+            && (!live || map.has_ride_of(&record));
         if live != record.state.class().is_some()
             || !ascending
             || !in_trip
@@ -134,13 +134,13 @@ pub(in crate::seat_map) fn is_in_step_with_segments(map: &SeatMap, record: &Reco
     map.has_splits
         && segments.is_sorted_by(|a, b| {
             (a.state, a.deadline, &a.buyer) == (b.state, b.deadline, &b.buyer)
-                && a.legs.to() == b.legs.from()
+                && map.legs_of(a).to() == map.legs_of(b).from()
         })
 }
 
 fn check_seats(map: &SeatMap) -> Result<(), Violation> {
     let mut owned = Vec::new();
-    for (owner, record) in map.registry.records() {
+    for (owner, record) in map.registry.seated_records() {
         let claim = Claim { owner, legs: record.legs };
         owned.extend(record.places.seats().iter().map(|&seat| (seat, claim)));
     }
@@ -167,7 +167,7 @@ fn check_counters(map: &SeatMap) -> Result<(), Violation> {
     let layout = &map.open.layout;
     let leg_count = map.open.leg_count();
     let mut counters = Counters::new(layout.zones().len(), leg_count);
-    for (_, record) in map.registry.records() {
+    for (_, record) in map.registry.seated_records() {
         let Some(class) = record.state.class() else { continue };
         match &record.places {
             Places::Seats(seats) => {

@@ -17,8 +17,8 @@ use super::revisions::Revision;
 use super::terms::Terms;
 use super::waitlist::Waitlist;
 use crate::seat_map::model::{
-    ClusterVersion, EntrySettings, Layout, Open, RestoreStatus, Route, TripDetails, TripPolicy,
-    gate,
+    ClusterVersion, EntrySettings, Layout, Open, Progress, RestoreStatus, Route, TripDetails,
+    TripPolicy, gate,
 };
 
 /// The state of one trip. Fields used by every hold come first, to reduce cache misses.
@@ -204,6 +204,11 @@ impl SeatMap {
 
     pub(in crate::seat_map) fn route(&self) -> Route<'_> {
         Route { stops: &self.open.stops, details: &self.trip_details }
+    }
+
+    /// How far the trip has come at `at`; `None` before cluster version 7.
+    pub fn progress(&self, at: Timestamp) -> Option<Progress> {
+        self.has(gate::TRIP_PROGRESS).then(|| self.route().progress(at))
     }
 
     /// Whether the trip was cancelled.

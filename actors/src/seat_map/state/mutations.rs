@@ -104,6 +104,9 @@ impl SeatMap {
     /// Marks places, which are free, as taken by a live record.
     pub(in crate::seat_map) fn take_places(&mut self, slot: u32, places: &Places) {
         let record = self.registry.record(slot);
+        if record.is_unseated() {
+            return;
+        }
         let legs = record.legs;
         let class = live_class(record);
         if self.counts(record) {
@@ -127,6 +130,9 @@ impl SeatMap {
     /// Marks places of a live record as free.
     pub(in crate::seat_map) fn free_places(&mut self, slot: u32, places: &Places) {
         let record = self.registry.record(slot);
+        if record.is_unseated() {
+            return;
+        }
         let legs = record.legs;
         let class = live_class(record);
         match places {
@@ -161,6 +167,7 @@ impl SeatMap {
             return;
         }
         match &record.places {
+            _ if record.is_unseated() => {}
             Places::Seats(seats) => {
                 for &seat in seats {
                     let zone = self.terms.layout.zone_of(seat);
@@ -230,6 +237,7 @@ impl SeatMap {
             && !record.buyer.is_anonymous()
             && record.state.counts_for_buyer()
             && !record.is_continuation()
+            && !record.is_unseated()
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use proto::ids::{BuyerId, HoldId, Legs, SeatNo};
 
@@ -39,7 +40,7 @@ pub struct HoldDetails<'a> {
     pub hold: HoldView,
     /// Its optional fields.
     pub options: HoldOptions,
-    /// The layout that its places refer to. For a finished hold it may be an earlier one.
+    /// The layout that its places refer to. For a finished or unseated hold it may be an earlier one.
     pub layout: &'a Layout,
     /// All segments, if it is one of a split booking.
     pub segments: Vec<SeatSegment>,
@@ -117,7 +118,7 @@ impl SeatMap {
 
     pub(in crate::seat_map) fn details(&self, record: &Record) -> HoldDetails<'_> {
         HoldDetails {
-            hold: hold_view(record),
+            hold: HoldView { legs: self.legs_of(record), ..hold_view(record) },
             options: record.options().map(|it| it.to_hold_options()).unwrap_or_default(),
             layout: &self.definition_of(record).layout,
             segments: self.segments_of(record),
@@ -125,12 +126,19 @@ impl SeatMap {
     }
 
     pub(in crate::seat_map) fn segments_of(&self, record: &Record) -> Vec<SeatSegment> {
+        let revision = record.revision;
         let segment = |record: Cow<'_, Record>| SeatSegment {
             hold: record.id,
             seats: record.places.seats().into(),
-            legs: record.legs,
+            legs: self.legs_of(&record),
+            other_layout: self.other_layout(&record, revision),
         };
         self.segment_records(record).map(segment).collect()
+    }
+
+    /// The layout of a segment, unless it is that of `revision`.
+    fn other_layout(&self, segment: &Record, revision: u32) -> Option<Arc<Layout>> {
+        (segment.revision != revision).then(|| Arc::clone(&self.definition_of(segment).layout))
     }
 
     /// The retained records of all segments, if `record` is one of a split booking.

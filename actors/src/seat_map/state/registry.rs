@@ -92,6 +92,11 @@ impl Registry {
         self.records.iter().map(|(slot, record)| (slot as u32, &**record))
     }
 
+    /// The live records that occupy their places: all but the unseated ones.
+    pub(crate) fn seated_records(&self) -> impl Iterator<Item = (u32, &Record)> {
+        self.records().filter(|(_, record)| !record.is_unseated())
+    }
+
     /// How many live records there are.
     pub(crate) fn record_count(&self) -> usize {
         self.records.len()

@@ -75,9 +75,28 @@ impl SeatMap {
         (legs.to() <= self.terms.leg_count).then_some(legs)
     }
 
+    /// The legs of a live record in the current numbering. Those of a finished one stay in its own.
+    #[inline]
+    pub(in crate::seat_map) fn legs_of(&self, record: &Record) -> Legs {
+        if !record.is_unseated() || record.state.class().is_none() {
+            return record.legs;
+        }
+        self.current_legs(record.revision as usize, record.legs)
+            .expect("an update that removes the stop of a record ends it")
+    }
+
+    /// Whether a record refers to the current definition as a live one has to.
+    pub(in crate::seat_map) fn has_ride_of(&self, record: &Record) -> bool {
+        if record.is_unseated() {
+            return self.current_legs(record.revision as usize, record.legs).is_some();
+        }
+        record.revision == self.revision()
+    }
+
     /// A finished record in the current numbering, if its places and stops still exist.
     pub(in crate::seat_map) fn renumber(&self, record: &Record) -> Option<Record> {
         let mut current = record.clone();
+        current.edit_ride_note(|note| note.is_unseated = false);
         if record.revision != self.revision() {
             let mut later = self.revisions[record.revision as usize..].iter();
             if !record.places.seats().is_empty()
@@ -108,8 +127,8 @@ impl SeatMap {
             && names.any(|name| other.find_seat(name).is_none())
     }
 
-    /// The current names of a finished record's zones.
-    fn zones_since(&self, record: &Record) -> ZoneMapping {
+    /// The current names of the zones of a finished or unseated record.
+    pub(in crate::seat_map) fn zones_since(&self, record: &Record) -> ZoneMapping {
         let layout = &self.definition_of(record).layout;
         let mut zones = ZoneMapping::new();
         for (zone, _) in by_zone(layout, &record.places) {

@@ -29,7 +29,7 @@ impl Rewind {
         map.opened_at = now.opened_at;
         map.trip_details = Arc::clone(&now.trip_details);
         map.settings.version = now.settings.version;
-        let owners = now.registry.records().filter_map(|(_, record)| {
+        let owners = now.registry.seated_records().filter_map(|(_, record)| {
             Some((record.id, (record.state.class()?, record.legs, record.places.clone())))
         });
         Self { map, owners: owners.collect() }
@@ -41,6 +41,8 @@ impl Rewind {
         self.map.version =
             change.version.checked_sub(1).filter(|_| change.version == self.map.version)?;
         match change.kind {
+            // The change of an unseated record has no effect on the occupancy.
+            _ if change.hold.is_some() && change.places.count() == 0 => {}
             Held | Blocked | Reacquired => drop(self.owners.remove(&change.hold?)),
             Paying | Confirmed => self.owners.get_mut(&change.hold?)?.0 = detail.before?,
             Released | Expired | Cancelled | Unblocked | SwappedOut => {

@@ -18,7 +18,7 @@ impl SeatMap {
         let stops = self.open.stops.iter().enumerate().map(|(index, stop)| Stop {
             name: Box::default(),
             arrives_at: None,
-            departs_at: self.route().departure(index),
+            departs_at: self.route().leaving_time(index),
             boarding: stop.boarding,
             alighting: stop.alighting,
         });
@@ -53,7 +53,7 @@ impl SeatMap {
             return None;
         }
         let mut blocked = Occupancy::new(self.layout().seats().len(), self.terms.leg_count);
-        for (_, record) in self.registry.records() {
+        for (_, record) in self.registry.seated_records() {
             if record.state == HoldState::Blocked {
                 record
                     .places

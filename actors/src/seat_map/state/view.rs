@@ -203,10 +203,10 @@ impl<'a> View<'a> {
         found.and_then(|found| Some(found.record.options()?.to_hold_options())).unwrap_or_default()
     }
 
-    /// All live holds, bookings and blocks, in order of their grants.
+    /// All holds, bookings and blocks that occupy places, in order of their grants.
     pub fn live(&self) -> Vec<HoldView> {
         let mut views: Vec<_> =
-            self.0.registry.records().map(|(_, record)| hold_view(record)).collect();
+            self.0.registry.seated_records().map(|(_, record)| hold_view(record)).collect();
         views.sort_unstable_by_key(|hold| (hold.fence, hold.id));
         views
     }

@@ -164,6 +164,12 @@ fn encodings_and_derived_ids_are_stable() {
         line(state, &codec::encode_state(&trip.map));
     }
     line("id-segment", derived_id::of_segment(hold, 1).as_bytes());
+    let (trip, commands) = super::travel::fixture();
+    for (name, command) in commands {
+        assert_eq!(command.body.min_version(), ClusterVersion::V7, "{name}");
+        line(name, &codec::encode_command(&command, codec::Layouts::Inline));
+    }
+    line("travel-state", &codec::encode_state(&trip.map));
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/seat_map/cases/golden.txt");
     if std::env::var_os("UPDATE_GOLDEN").is_some() {
         std::fs::write(path, &text).unwrap();
@@ -181,7 +187,13 @@ fn bit_flips(bytes: Vec<u8>) -> impl Iterator<Item = Vec<u8>> {
 
 #[test]
 fn damaged_input_is_rejected_or_keeps_the_invariants() {
-    for (trip, commands) in [fixture(), waitlist_fixture(), v4_fixture(), inventory::fixture()] {
+    for (trip, commands) in [
+        fixture(),
+        waitlist_fixture(),
+        v4_fixture(),
+        inventory::fixture(),
+        super::travel::fixture(),
+    ] {
         damage(trip, commands);
     }
 }

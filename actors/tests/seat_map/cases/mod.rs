@@ -1,4 +1,4 @@
-//! Scenarios for the rules of cluster versions 3 to 6.
+//! Scenarios for the rules of cluster versions 3 to 7.
 
 mod after_close;
 mod availability;
@@ -15,6 +15,7 @@ mod sale_rules;
 mod seating;
 mod selection;
 mod stops;
+mod travel;
 mod trip;
 mod updates;
 mod vehicle_swaps;

@@ -47,6 +47,8 @@ impl Consumer {
             WaitlistOffered | WaitlistLeft | WaitlistDropped => {
                 self.waiting.retain(|&other| Some(other) != hold);
             }
+            // Only an unseated record has changes without places.
+            _ if one.change.places.count() == 0 => assert!(one.options.is_unseated()),
             _ => self.change_owner(one),
         }
     }

@@ -20,6 +20,7 @@ mod restore_reversal;
 mod restore_rig;
 mod restore_rights;
 mod rules;
+mod travel;
 mod waitlist;
 
 use std::collections::BTreeMap;
@@ -301,6 +302,7 @@ proptest! {
             1 => Just(ClusterVersion::V4),
             2 => Just(ClusterVersion::V5),
             2 => Just(ClusterVersion::V6),
+            3 => Just(ClusterVersion::V7),
         ],
     ) {
         plans::run(&setting, &steps, version);
@@ -327,6 +329,13 @@ proptest! {
         story in restore::story(),
     ) {
         restore::run(&setting, &steps, &story);
+    }
+
+    #[test]
+    fn updates_at_any_point_of_a_ride_respect_its_progress(
+        events in prop::collection::vec(travel::event(), 10..50),
+    ) {
+        travel::run(&events);
     }
 
     #[test]

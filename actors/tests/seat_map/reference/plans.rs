@@ -37,6 +37,9 @@ pub(crate) fn run(setting: &Setting, steps: &[(Step, u64)], version: ClusterVers
             if version >= ClusterVersion::V5 {
                 update.keep_seats = [None, Some(false), Some(true)][(bits >> 56) as usize % 3];
             }
+            if version >= ClusterVersion::V7 {
+                vary_progress(update, bits >> 48);
+            }
             plan = before.preview(update).ok().map(|plan| (plan, update.force));
             update.if_plan = plan.as_ref().and_then(|(plan, _)| plan.plan_id);
         }
@@ -99,4 +102,10 @@ pub(crate) fn vary(update: &mut Update, old: &Layout, mut bits: u64) {
         }
         update.stop_details.push(details);
     }
+}
+
+pub(crate) fn vary_progress(update: &mut Update, bits: u64) {
+    update.shorten_rides = bits & 1 == 1;
+    update.keep_past_departures = bits & 2 == 2;
+    update.departed_stops = Some((bits >> 2 & 7) as u32).filter(|&count| count <= 3);
 }

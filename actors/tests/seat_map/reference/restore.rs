@@ -11,7 +11,7 @@ use seatgrid_actors::seat_map::restore::*;
 use seatgrid_actors::seat_map::*;
 
 use super::commands::{START_MS, Setting, Step};
-use super::plans::vary;
+use super::plans::{vary, vary_progress};
 use super::restore_rig::{Rig, preferring};
 use crate::venue::commands::{confirm, with};
 
@@ -27,20 +27,17 @@ pub(crate) struct Story {
     restore_at: usize,
     reopens: bool,
     prefers_later: bool,
+    /// Whether the trip has arrived when it is opened, so that updates unseat its records.
+    has_arrived: bool,
     /// How many of its commands each interrupted run applies.
     crashes: Vec<usize>,
 }
 
 pub(crate) fn story() -> impl Strategy<Value = Story> {
     let crashes = prop::collection::vec(0..4_usize, 0..3);
-    (0..15_usize, 5..50_usize, 10..40_usize, any::<[bool; 2]>(), crashes).prop_map(
-        |(backup_at, delete_at, restore_at, [reopens, prefers_later], crashes)| Story {
-            backup_at,
-            delete_at,
-            restore_at,
-            reopens,
-            prefers_later,
-            crashes,
+    (0..15_usize, 5..50_usize, 10..40_usize, any::<[bool; 3]>(), crashes).prop_map(
+        |(backup_at, delete_at, restore_at, [reopens, prefers_later, has_arrived], crashes)| {
+            Story { backup_at, delete_at, restore_at, reopens, prefers_later, has_arrived, crashes }
         },
     )
 }
@@ -65,7 +62,11 @@ struct World {
 }
 
 pub(crate) fn run(setting: &Setting, steps: &[(Step, u64)], story: &Story) {
-    let rig = Rig::new(setting.open(), Timestamp::from_unix_ms(START_MS));
+    let mut open = setting.open();
+    for stop in open.stops.iter_mut().filter(|_| !story.has_arrived) {
+        stop.departs_at = stop.departs_at.map(|at| at.plus_ms(2 * START_MS));
+    }
+    let rig = Rig::new(open.clone(), Timestamp::from_unix_ms(START_MS));
     let mut world = World {
         rig,
         sent: Default::default(),
@@ -87,7 +88,7 @@ pub(crate) fn run(setting: &Setting, steps: &[(Step, u64)], story: &Story) {
             world.send(Manage::Delete { archive: index % 2 == 0, force: true }.into());
         }
         if world.rig.map.is_none() && story.reopens {
-            world.rig.ok(CommandBody::Open(setting.open().into()));
+            world.rig.ok(CommandBody::Open(open.clone().into()));
         }
         world.step(step);
     }
@@ -111,6 +112,7 @@ impl World {
                     update.force = true;
                     if bits & 1 == 0 {
                         vary(update, map.layout(), bits >> 8);
+                        vary_progress(update, bits >> 56);
                     }
                 }
             }
@@ -151,7 +153,9 @@ impl World {
     }
 
     fn sold(&self) -> BTreeMap<HoldId, HoldView> {
-        let live = self.rig.map.iter().flat_map(|map| map.view().live());
+        let live =
+            self.rig.map.iter().flat_map(|map| map.list_holds(&HoldFilter::default(), usize::MAX));
+        let live = live.map(|details| details.hold);
         live.filter(|hold| hold.state == HoldState::Sold).map(|hold| (hold.id, hold)).collect()
     }
 

@@ -410,3 +410,25 @@ fn a_damaged_step_is_undecodable_or_leaves_a_sound_trip() {
         rig.send(&step).unwrap();
     }
 }
+
+#[test]
+fn a_restore_undoes_a_swap_and_an_early_end_during_the_ride() {
+    let mut rig = minibus();
+    let past = rig.book(hold_on("2A", 0, 1));
+    let on_board = rig.book(hold("2B"));
+    let backup = rig.backup();
+    rig.ok(edited(&vehicle(rows(["1A"])), |update| update.departed_stops = Some(2)));
+    rig.ok(update(|update| {
+        update.stops = Some(stops("AB"));
+        update.shorten_rides = true;
+    }));
+    let options = |rig: &Rig, id| rig.map().hold_details(id).unwrap().options;
+    assert!(options(&rig, past).is_unseated());
+    assert_eq!(options(&rig, on_board).booked_to(), Some("C"));
+
+    rig.restore(&backup, Prefer::Earlier);
+    assert_eq!([past, on_board].map(|id| rig.places(id)), ["2A", "2B"]);
+    assert_eq!([past, on_board].map(|id| options(&rig, id).is_empty()), [true; 2]);
+    assert_eq!(rig.get(on_board).legs, legs(0, 2));
+    assert_eq!(rig.map().progress(rig.now).unwrap().departed_stops, 2);
+}

@@ -77,6 +77,12 @@ fn log_time_that_is_ahead_is_reported_and_set_back_with_all_bookings() {
     let booking = old.book("a", "2A");
     let held = old.run("hold a 3A --ttl 10m");
     old.refuse("hold t 2A", 4, "sale");
+    // By the right time, the sale of this trip has closed, and it is still to depart.
+    let departure = format!("--departure Ash={closes_at} --close-offset=-4h");
+    old.run(&format!(
+        "trip open late --layout samples/layouts/coach-50.json --stops Ash,Birch {departure}"
+    ));
+    old.run("trip update late --not-departed");
     old.run("backup create after");
     old.run("season set second --trips a");
     old.run("backup archive entries");
@@ -106,6 +112,7 @@ fn log_time_that_is_ahead_is_reported_and_set_back_with_all_bookings() {
         let _nodes = new.start_all();
         assert!(new.is_taken("t", "1A") && new.is_taken("a", "1A") && new.is_taken("a", "2A"));
         assert_eq!(new.seasons(), json!(["first", "second"]));
+        new.refuse("hold late 1A", 4, "sale");
         let hold = held["hold"].as_str().unwrap();
         assert!(time(&new.run(&format!("lookup a {hold}"))["expires_at_ms"]) < now + HOUR);
         new.run(&format!("confirm a {hold} --late refuse"));

@@ -50,7 +50,8 @@ pub fn export_page(map: &SeatMap, after: Option<HoldId>) -> TripPage {
     let full = bytes.len() + PAGE_BYTES;
     let mut count = 0;
     while count < records.len() && bytes.len() < full {
-        let mut record = Record { revision: 0, ..records[count].clone() };
+        let legs = map.legs_of(records[count]);
+        let mut record = Record { revision: 0, legs, ..records[count].clone() };
         let summary = history::summarize(&record);
         record.clear_history();
         if let Some(extra) = &mut record.extra {
@@ -144,8 +145,15 @@ impl TripImport {
     fn build(&self) -> SeatMap {
         let mut map = self.head.clone();
         for record in self.records.iter().filter(|record| record.state.class().is_some()) {
-            let _ = state::check_record(&map, record)
-                .and_then(|()| state::restore_live(&mut map, record.clone()));
+            // The copy has no earlier layouts, so the places of an unseated record only tell its size.
+            let is_valid = if record.is_unseated() {
+                record.revision == 0 && map.has_ride_of(record)
+            } else {
+                state::check_record(&map, record).is_ok()
+            };
+            if is_valid {
+                let _ = state::restore_live(&mut map, record.clone());
+            }
         }
         map
     }

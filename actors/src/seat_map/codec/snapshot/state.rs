@@ -86,7 +86,7 @@ pub(crate) fn get(
     for _ in 0..reader.number()? {
         let record = get_record(reader)?;
         check_record(&map, &record)?;
-        if record.state.class().is_none() || record.revision != map.revision() {
+        if record.state.class().is_none() || !map.has_ride_of(&record) {
             return invalid("live record");
         }
         restore_live(&mut map, record)?;
@@ -102,6 +102,7 @@ pub(crate) fn get(
 pub(super) fn restore_live(map: &mut SeatMap, record: Record) -> Result<(), DecodeError> {
     check_new(map, record.id.into())?;
     let free = match &record.places {
+        _ if record.is_unseated() => true,
         Places::Seats(seats) => seats.iter().all(|&seat| map.occupancy.is_free(seat, record.legs)),
         Places::Quantity { zone, count } => {
             let taken = map.counters.most_taken(*zone, record.legs);

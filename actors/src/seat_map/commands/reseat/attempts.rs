@@ -3,10 +3,12 @@
 //! Reseating is attempted up to four times. A later attempt wins only if it loses less.
 //!
 //! 1. All records are placed together, so that everybody who can stay does.
-//! 2. If a booking or payment has no place, bookings are placed first, then payments, then holds
-//!    and blocks.
+//! 2. If a booking or payment has no place, the bookings of those on board are placed first. Other
+//!    bookings follow, then payments, then holds and blocks.
 //! 3. If any record still has no place, both attempts are repeated without regard to tables and
 //!    compartments.
+//!
+//! In each attempt, the records whose legs are over come last (`past.rs`).
 //!
 //! # Example
 //! Ann holds 1A, Bob has booked 2A, and the new vehicle has only 1A. In the first attempt Ann stays
@@ -16,6 +18,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::companions;
+use super::journey::Journey;
 use super::occupants::Occupants;
 use super::placement::Placed;
 use super::planner::{Planner, Task};
@@ -25,6 +28,8 @@ use crate::seat_map::state::SeatMap;
 /// Who comes first when there is too little room.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Tier {
+    /// A booking whose party has boarded, from cluster version 7 on.
+    OnBoard,
     Booking,
     /// A hold whose payment has begun, from cluster version 4 on.
     Payment,
@@ -33,8 +38,10 @@ enum Tier {
 }
 
 impl Tier {
-    fn of(map: &SeatMap, slot: u32) -> Self {
-        match map.registry.record(slot).state {
+    fn of(map: &SeatMap, journey: Journey<'_>, slot: u32) -> Self {
+        let record = map.registry.record(slot);
+        match record.state {
+            HoldState::Sold if journey.is_on_board(record) => Self::OnBoard,
             HoldState::Sold => Self::Booking,
             HoldState::Paying if map.has(gate::RESEAT_BY_NEEDS) => Self::Payment,
             _ => Self::Other,
@@ -45,18 +52,20 @@ impl Tier {
 /// The records without a place. Compared field by field, so one booking outweighs all holds.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Losses {
+    on_board: usize,
     bookings: usize,
     payments: usize,
     others: usize,
 }
 
 impl Losses {
-    const NONE: Self = Self { bookings: 0, payments: 0, others: 0 };
+    const NONE: Self = Self { on_board: 0, bookings: 0, payments: 0, others: 0 };
 
-    fn of(map: &SeatMap, placed: &[Placed]) -> Self {
+    fn of(task: Task<'_>, placed: &[Placed]) -> Self {
         let mut losses = Self::NONE;
         for (slot, _) in placed.iter().filter(|(_, to)| to.is_err()) {
-            match Tier::of(map, *slot) {
+            match Tier::of(task.old, task.journey, *slot) {
+                Tier::OnBoard => losses.on_board += 1,
                 Tier::Booking => losses.bookings += 1,
                 Tier::Payment => losses.payments += 1,
                 Tier::Other => losses.others += 1,
@@ -76,12 +85,14 @@ pub(crate) fn place_all(
     old: &SeatMap,
     open: &Arc<Open>,
     policy: TripPolicy,
-    stops: &[Option<u16>],
+    journey: Journey<'_>,
     layouts: LayoutMatch<'_>,
 ) -> Result<Vec<Placed>, Refusal> {
     // The sort is stable, so older records come first within a tier.
     let mut slots = old.live_slots();
-    slots.sort_by_cached_key(|&slot| Tier::of(old, slot));
+    let past =
+        Vec::from_iter(slots.extract_if(.., |slot| journey.is_past(old.registry.record(*slot))));
+    slots.sort_by_cached_key(|&slot| Tier::of(old, journey, slot));
 
     let may_separate_pairs = old.has(gate::RESEAT_BY_NEEDS) && layouts.old != layouts.new;
     let partners = if may_separate_pairs {
@@ -89,18 +100,18 @@ pub(crate) fn place_all(
     } else {
         BTreeMap::new()
     };
-    let task = Task { old, open, policy, stops, layouts, partners: &partners };
+    let task = Task { old, open, policy, journey, layouts, partners: &partners, past: &past };
 
     let regards_units = old.has(gate::RESEAT_UNITS) && open.layout.has_units();
     if !regards_units {
         return protect_paid(task, &slots, None);
     }
     let with_units = protect_paid(task, &slots, Some(&Occupants::of(old)))?;
-    let losses = Losses::of(old, &with_units);
+    let losses = Losses::of(task, &with_units);
     // No record ends for the sake of a unit.
     if losses != Losses::NONE
         && let Ok(without_units) = protect_paid(task, &slots, None)
-        && Losses::of(old, &without_units) < losses
+        && Losses::of(task, &without_units) < losses
     {
         return Ok(without_units);
     }
@@ -113,17 +124,17 @@ fn protect_paid(
     slots: &[u32],
     occupants: Option<&Occupants<'_>>,
 ) -> Result<Vec<Placed>, Refusal> {
-    let old = task.old;
+    let tier = |slot: &u32| Tier::of(task.old, task.journey, *slot);
     let together = attempt(task, &[slots], occupants)?;
-    let paid_losses = Losses::of(old, &together).paid();
-    let tiers = Vec::from_iter(slots.chunk_by(|&a, &b| Tier::of(old, a) == Tier::of(old, b)));
+    let paid_losses = Losses::of(task, &together).paid();
+    let tiers = Vec::from_iter(slots.chunk_by(|a, b| tier(a) == tier(b)));
     // With a single tier, the second attempt would equal the first.
     if paid_losses == Losses::NONE || tiers.len() == 1 {
         return Ok(together);
     }
     // This can take seats from holds that could stay, so it must save something that is paid.
     let by_tier = attempt(task, &tiers, occupants)?;
-    let saves_paid = Losses::of(old, &by_tier).paid() < paid_losses;
+    let saves_paid = Losses::of(task, &by_tier).paid() < paid_losses;
     Ok(if saves_paid { by_tier } else { together })
 }
 
@@ -136,6 +147,9 @@ fn attempt(
     let mut planner = Planner::new(task, occupants);
     for slots in tiers {
         planner.place(slots)?;
+    }
+    for &slot in task.past {
+        planner.place_past(slot);
     }
     Ok(planner.finish())
 }

@@ -43,6 +43,7 @@ pub(crate) fn separated(
 ) -> BTreeMap<u32, Partner> {
     let old = layouts.old;
     let records = slots.iter().map(|&slot| (slot, map.registry.record(slot)));
+    let records = records.filter(|(_, record)| !record.is_unseated());
     // Nothing says that two anonymous records belong to one buyer.
     let records = records.filter(|(_, record)| !record.buyer.is_anonymous());
 

@@ -38,7 +38,7 @@ impl<'a> Occupants<'a> {
 
     pub(crate) fn of(map: &'a SeatMap) -> Self {
         let mut occupants = Self::none(map.layout(), map.open.leg_count());
-        for (_, record) in map.registry.records() {
+        for (_, record) in map.registry.seated_records() {
             occupants.add(record, record.places.seats(), record.legs);
         }
         occupants
@@ -67,7 +67,7 @@ impl<'a> Occupants<'a> {
 
     /// The units that a party has to itself.
     pub(crate) fn private_units(&self, record: &Record) -> Vec<Share> {
-        if record.state.is_block() {
+        if record.state.is_block() || record.is_unseated() {
             return Vec::new();
         }
         let mut shares = self.shares(record.places.seats(), record.legs);

@@ -4,7 +4,8 @@
 //! Each record meets the first of these rules that applies:
 //!
 //! 1. A split booking that loses the stop of a seat change gets new segments (`split.rs`).
-//! 2. A record that can no longer board or alight does not fit.
+//! 2. A record that can no longer board or alight does not fit, unless its ride is shortened
+//!    (`journey.rs`). Closing a stop that the trip has left affects nobody.
 //! 3. General admission stays in its zone, and a block keeps the seats that exist. Neither gets
 //!    other places.
 //! 4. A party keeps its seats, unless that separates it, its companion or a unit.
@@ -23,6 +24,7 @@ use std::sync::Arc;
 use proto::ids::{Legs, SeatNo};
 
 use super::companions::{self, Partner};
+use super::journey::Journey;
 use super::occupants::Occupants;
 use super::party::Party;
 use super::placement::{Movement, Placed, Placement};
@@ -44,9 +46,11 @@ pub(super) struct Task<'a> {
     pub(super) old: &'a SeatMap,
     pub(super) open: &'a Arc<Open>,
     pub(super) policy: TripPolicy,
-    pub(super) stops: &'a [Option<u16>],
+    pub(super) journey: Journey<'a>,
     pub(super) layouts: LayoutMatch<'a>,
     pub(super) partners: &'a BTreeMap<u32, Partner>,
+    /// The slots of the records whose legs are over.
+    pub(super) past: &'a [u32],
 }
 
 /// The order in which parties choose. Compared field by field; lower and `false` come first.
@@ -69,8 +73,7 @@ pub(super) struct Planner<'a> {
     pub(super) old: &'a SeatMap,
     /// Only its rules, occupancy bits and counters are filled.
     pub(super) new: SeatMap,
-    /// The new index of each old stop.
-    pub(super) stops: &'a [Option<u16>],
+    pub(super) journey: Journey<'a>,
     /// `None` if units are disregarded.
     units: Option<UnitSeating<'a>>,
     pub(super) layouts: LayoutMatch<'a>,
@@ -84,7 +87,7 @@ pub(super) struct Planner<'a> {
 impl<'a> Planner<'a> {
     /// `occupants` are those of the old units, or `None` to disregard units.
     pub(super) fn new(task: Task<'a>, occupants: Option<&'a Occupants<'a>>) -> Self {
-        let Task { old, open, policy, stops, layouts, partners } = task;
+        let Task { old, open, policy, journey, layouts, partners, .. } = task;
         let mut new = SeatMap::empty(Arc::clone(open), old.opened_by);
         new.policy = policy;
         new.settings = old.settings;
@@ -92,7 +95,7 @@ impl<'a> Planner<'a> {
         Self {
             old,
             new,
-            stops,
+            journey,
             units: occupants.map(|old| UnitSeating::new(old, open, policy.whole_units)),
             layouts,
             partners,
@@ -109,21 +112,32 @@ impl<'a> Planner<'a> {
     pub(super) fn place(&mut self, slots: &[u32]) -> Result<(), Refusal> {
         let mut rides = Vec::new();
         let mut moving = Vec::new();
+        let mut unseated = Vec::new();
         let mut searched_seats = 0;
         for &slot in slots {
             let record = self.old.registry.record(slot);
             if let Some(ride) = self.interrupted_ride(record) {
-                // The first segment stands for the whole booking.
-                if !record.is_continuation() {
+                // The first remaining segment stands for the whole booking.
+                if ride.begins_with(slot) {
                     searched_seats += ride.searches() * record.places.seats().len();
                     rides.push(ride);
                 }
+                continue;
+            }
+            if self.journey.is_cut_off(record) {
+                // Like any segment that is left over, it gets no places.
+                self.commit(slot, Ok((Places::none(), self.new.legs())));
                 continue;
             }
             let Some(legs) = self.legs(record) else {
                 self.commit(slot, Err(NO_STOP));
                 continue;
             };
+            if record.is_unseated() {
+                searched_seats += record.places.seats().len();
+                unseated.push((slot, legs));
+                continue;
+            }
             if !self.moves_as_pair(slot)
                 && let Some(kept) = self.keep(record, legs)
             {
@@ -157,13 +171,27 @@ impl<'a> Planner<'a> {
                 Some(remaining) => self.complete(slot, legs, &remaining),
                 None => self.reseat(slot, legs),
             };
-            if let Ok(Places::Seats(seats)) = &found {
-                let zone = self.layout().zone_of(seats[0]);
-                together::count_search(&mut self.new, Some(zone), seats);
-            }
-            self.commit(slot, found.map(|places| (places, legs)));
+            self.commit_search(slot, legs, found);
+        }
+        for (slot, legs) in unseated {
+            let found = self.seat_again(self.old.registry.record(slot), legs);
+            self.commit_search(slot, legs, found);
         }
         Ok(())
+    }
+
+    /// Like [`Planner::commit`], and counts the work of the search.
+    fn commit_search(&mut self, slot: u32, legs: Legs, found: Result<Places, &'static str>) {
+        if let Ok(Places::Seats(seats)) = &found {
+            let zone = self.layout().zone_of(seats[0]);
+            together::count_search(&mut self.new, Some(zone), seats);
+        }
+        self.commit(slot, found.map(|places| (places, legs)));
+    }
+
+    /// Leaves a past record without places. `legs` are in the new numbering.
+    pub(super) fn unseat(&mut self, slot: u32, legs: Legs) {
+        self.placed.push((slot, Ok(Placement::unseated(self.old.registry.record(slot), legs))));
     }
 
     fn priority(&self, slot: u32, legs: Legs) -> Priority {
@@ -216,9 +244,14 @@ impl<'a> Planner<'a> {
     }
 
     fn movement(&self, record: &Record, places: &Places, legs: Legs) -> Movement {
-        let is_same_ride = map_legs(self.stops, record.legs) == Some(legs);
+        if record.is_unseated() {
+            return Movement::Reseated;
+        }
+        let is_same_ride = map_legs(self.journey.stops, record.legs) == Some(legs);
         if !is_same_ride {
-            Movement::Reseated
+            let is_only_shorter =
+                self.journey.is_shortened(record) && self.are_same_seats(&record.places, places);
+            if is_only_shorter { Movement::SameSeats } else { Movement::Reseated }
         } else if self.is_only_renumbered(&record.places, places) {
             Movement::None
         } else if self.are_same_seats(&record.places, places) {
@@ -267,14 +300,14 @@ impl<'a> Planner<'a> {
     }
 
     /// The record's legs in the new numbering; `None` if the trip no longer has its ride.
-    fn legs(&self, record: &Record) -> Option<Legs> {
+    pub(super) fn legs(&self, record: &Record) -> Option<Legs> {
+        let old_legs = self.old.legs_of(record);
         if record.state.is_block() {
-            return self.legs_of_block(record.legs);
+            return self.legs_of_block(old_legs);
         }
-        let legs = map_legs(self.stops, record.legs)?;
-        let stops = &self.new.open.stops;
-        let mut can_begin = stops[usize::from(legs.from())].boarding;
-        let mut can_end = stops[usize::from(legs.to())].alighting;
+        let legs = self.journey.new_legs(record, old_legs)?;
+        let mut can_begin = self.can_board(legs.from());
+        let mut can_end = self.new.open.stops[usize::from(legs.to())].alighting;
         // A party stays on board where it changes seats.
         if self.old.has(gate::RESEAT_SPLITS)
             && let Some(split) = record.split()
@@ -283,6 +316,12 @@ impl<'a> Planner<'a> {
             can_end |= split.index + 1 < split.count;
         }
         if can_begin && can_end { Some(legs) } else { None }
+    }
+
+    /// Those who boarded at a stop that the trip has left are not affected by its closure.
+    pub(super) fn can_board(&self, new_stop: u16) -> bool {
+        self.new.open.stops[usize::from(new_stop)].boarding
+            || self.journey.progress.has_left(new_stop)
     }
 
     /// A block of the whole trip stays one. Other blocks shrink to their remaining stops.
@@ -297,7 +336,7 @@ impl<'a> Planner<'a> {
     }
 
     fn stop_of_block(&self, stop: u16) -> Option<u16> {
-        let matched = self.stops[usize::from(stop)];
+        let matched = self.journey.stops[usize::from(stop)];
         if matched.is_some() || !self.old.has(gate::ROUTE_ENDS) {
             return matched;
         }

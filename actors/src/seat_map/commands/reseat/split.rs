@@ -6,7 +6,8 @@
 //! 4. Consecutive segments on the same seats are joined. The ids of segments derive from their
 //!    position, so the last records are left over, without places.
 //!
-//! Rules 2 and 4 apply from cluster version 5 on.
+//! Rules 2 and 4 apply from cluster version 5 on. Segments that are past get no new legs, and an
+//! unseated one is not joined.
 //!
 //! # Example
 //! Ann rides from Aachen to Bonn on 1A, and on to Celle on 2A. An update removes Bonn. She gets 1A
@@ -23,7 +24,6 @@ use super::planner::Planner;
 use crate::seat_map::model::stored_wording::OTHER_SEGMENT;
 use crate::seat_map::model::{Places, Record, Stop, gate};
 use crate::seat_map::state::SeatMap;
-use crate::seat_map::state::revisions::map_legs;
 
 /// A split booking that keeps its origin and destination, but needs new segments.
 pub(super) struct Ride {
@@ -34,6 +34,10 @@ pub(super) struct Ride {
 }
 
 impl Ride {
+    pub(super) fn begins_with(&self, slot: u32) -> bool {
+        self.slots.first() == Some(&slot)
+    }
+
     /// The most searches that [`Planner::place_ride`] makes.
     pub(super) fn searches(&self) -> usize {
         self.slots.len() * (self.legs.count().ilog2() as usize + 2)
@@ -46,16 +50,22 @@ impl Planner<'_> {
         if !self.old.has(gate::RESEAT_SPLITS) {
             return None;
         }
-        let ids = record.split()?.ids();
-        let legs = map_legs(self.stops, whole_ride(self.old, record)?)?;
-        let stops = &self.new.open.stops;
+        let segment = |slot: &u32| self.old.registry.record(*slot);
+        let slots = record.split()?.ids().filter_map(|id| self.old.registry.live_slot(id));
+        let slots = Vec::from_iter(slots.skip_while(|slot| self.journey.is_past(segment(slot))));
+        // The seats of an unseated segment are not in the old layout, so each is placed by itself.
+        if slots.iter().any(|slot| segment(slot).is_unseated()) {
+            return None;
+        }
+        let first = segment(slots.first()?);
+        let rest = Legs::new(first.legs.from(), segment(slots.last()?).legs.to()).ok()?;
+        let legs = self.journey.new_legs(record, rest)?;
         let keeps_ends =
-            stops[usize::from(legs.from())].boarding && stops[usize::from(legs.to())].alighting;
+            self.can_board(legs.from()) && self.new.open.stops[usize::from(legs.to())].alighting;
         if !keeps_ends {
             return None;
         }
-        let slots = Vec::from_iter(ids.filter_map(|id| self.old.registry.live_slot(id)));
-        if slots.iter().all(|&slot| self.is_intact(self.old.registry.record(slot), legs)) {
+        if slots.iter().all(|slot| self.is_intact(segment(slot), legs)) {
             return None;
         }
         Some(Ride { slots, legs })
@@ -63,7 +73,10 @@ impl Planner<'_> {
 
     /// Whether a segment can still end at its stop. `ride` is in the new numbering.
     fn is_intact(&self, segment: &Record, ride: Legs) -> bool {
-        let Some(legs) = map_legs(self.stops, segment.legs) else { return false };
+        if self.journey.is_cut_off(segment) {
+            return true;
+        }
+        let Some(legs) = self.journey.new_legs(segment, segment.legs) else { return false };
         let is_last = legs.to() == ride.to();
         if is_last {
             return true;
@@ -148,7 +161,7 @@ pub(crate) fn whole_ride(map: &SeatMap, segment: &Record) -> Option<Legs> {
     let mut all = map.segment_records(segment);
     let first = all.next()?;
     let last = all.last()?;
-    Legs::new(first.legs.from(), last.legs.to()).ok()
+    Legs::new(map.legs_of(&first).from(), map.legs_of(&last).to()).ok()
 }
 
 /// Marks every segment as unfit whose booking has one that is.
@@ -177,7 +190,10 @@ pub(crate) fn join_segments(map: &SeatMap, placements: &mut [Placed]) {
             bookings.entry(split.booking()).or_default().insert(split.index, to);
         }
     }
-    for segments in bookings.into_values() {
+    for mut segments in bookings.into_values() {
+        // Only the segments after the last unseated one are consecutive in the new layout.
+        let last_unseated = segments.iter().rfind(|(_, to)| to.is_unseated()).map(|(&at, _)| at);
+        segments.retain(|&index, _| Some(index) > last_unseated);
         let mut joined = Vec::<(Places, Legs)>::new();
         for to in segments.values().filter(|to| !to.is_joined()) {
             match joined.last_mut() {

@@ -42,7 +42,7 @@ impl SeatMap {
         let mut with_legs;
         if body.names_stops() {
             with_legs = body.clone();
-            ride::resolve_body(self.route(), &mut with_legs)?;
+            ride::resolve_body(self.route(), self.served_stops(), &mut with_legs)?;
             body = &with_legs;
         }
         Ok(copy.insert(self.resolver(&self.terms, &self.open).canonical_body(body)?))

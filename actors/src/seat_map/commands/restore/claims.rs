@@ -1,10 +1,11 @@
 //! Decides which places each live record asks for in a restore.
 //!
 //! 1. A record that chose its places after the mistake asks for those that it has. If an update
-//!    has merged their zone since, it asks for those that it chose.
+//!    has merged their zone or unseated it since, it asks for those that it chose.
 //! 2. A booking whose segments an update has joined asks for all the segments that it chose.
 //! 3. Any other asks for the places that it chose, if these still have its segments and size.
-//! 4. Otherwise it asks for those that it has, and counts as a later one.
+//! 4. Otherwise it asks for those that it has, and counts as a later one. An unseated record has
+//!    none, and asks for nothing.
 //!
 //! # Example
 //! A wrong swap moved Ann from 12A to 3C, and she asks for 12A. It moved Bob from 12B to 3D, but he
@@ -71,7 +72,8 @@ pub(super) fn live_groups<'a>(
     let mut firsts = Vec::from_iter(map.registry.records().map(|(_, record)| record));
     firsts.retain(|record| !record.is_continuation());
     firsts.sort_unstable_by_key(|record| (record.granted_at, record.id));
-    firsts.into_iter().map(|first| live_group(ledger, map, first, bases, present)).collect()
+    let groups = firsts.into_iter().map(|first| live_group(ledger, map, first, bases, present));
+    groups.filter(|group| !group.segments.is_empty()).collect()
 }
 
 fn live_group<'a>(
@@ -84,13 +86,21 @@ fn live_group<'a>(
     let ids = Claim::of(first).segment_ids();
     let slots = ids.iter().filter_map(|&id| map.registry.live_slot(id));
     let records = Vec::from_iter(slots.map(|slot| map.registry.record(slot)));
-    let live = |claims: Vec<Claim>, basis, is_later| {
-        let pairs = claims.into_iter().zip(&records);
+    let live = |claims: Vec<Claim>, records: &[&'a Record], basis, is_later| {
+        let pairs = claims.into_iter().zip(records);
         let segments = pairs.map(|(claim, &it)| Segment { claim, present: Some(it) }).collect();
         let is_unpaid = first.state.can_expire();
         let presence = Presence::Live { is_unpaid, is_settled: ledger.is_settled() };
         Group { segments, basis, is_later, presence }
     };
+
+    let seated = Vec::from_iter(records.iter().copied().filter(|record| !record.is_unseated()));
+    let claims = Vec::from_iter(seated.iter().copied().map(Claim::of));
+    let is_unseated = seated.len() < records.len();
+    // An earlier restore has found no places for it, and a repeated one must change nothing.
+    if is_unseated && ledger.is_settled() {
+        return live(claims, &seated, present, true);
+    }
 
     if !is_later(ledger, &ids)
         && let Some(entry) = ledger.entries.get(&first.id)
@@ -105,20 +115,19 @@ fn live_group<'a>(
             return Group { segments, basis, is_later: false, presence: Presence::Joined(records) };
         }
         if chosen.suits(&records) {
-            return live(chosen.claims, basis, false);
+            return live(chosen.claims, &records, basis, false);
         }
     }
-    let claims = Vec::from_iter(records.iter().copied().map(Claim::of));
-    // Its present zone no longer says what its buyer has paid for.
-    if !has_known_zones(ledger, ledger.timeline.basis(), &claims)
+    // Its present zone, if it has one, no longer says what its buyer has paid for.
+    if (is_unseated || !has_known_zones(ledger, ledger.timeline.basis(), &claims))
         && let Some(entry) = ledger.entries.get(&first.id)
         && let Some(chosen) = Chosen::of(ledger, entry)
         && chosen.suits(&records)
         && has_known_zones(ledger, chosen.basis, &chosen.claims)
     {
-        return live(chosen.claims, &bases[&chosen.basis], true);
+        return live(chosen.claims, &records, &bases[&chosen.basis], true);
     }
-    live(claims, present, true)
+    live(claims, &seated, present, true)
 }
 
 /// Whether each zone of these claims stands for exactly one zone of the backup.

@@ -71,10 +71,13 @@ impl State {
 impl Entry {
     /// A live record of the backup.
     pub(super) fn of_backup(layout: &Layout, record: &Record) -> Self {
+        // The backup's layout does not have the places of an unseated record.
+        let is_seated = !record.is_unseated();
+        let places = if is_seated { record.places.clone() } else { Places::none() };
         Self {
             claim: Claim::of(record),
-            basis: Some(0),
-            last: NamedPlaces::of(layout, &record.places),
+            basis: is_seated.then_some(0),
+            last: NamedPlaces::of(layout, &places),
             state: if record.state.can_expire() { State::Held } else { State::Booked },
             is_new: false,
             is_later: false,

@@ -77,7 +77,7 @@ impl<'a> Ledger<'a> {
             let Some(entry) = self.entries.get_mut(&record.id) else { continue };
             entry.state = if record.state.can_expire() { State::Held } else { State::Booked };
             // Without a swap, other seats are its buyer's choice, or that of an earlier restore.
-            if !is_swapped {
+            if !is_swapped && !record.is_unseated() {
                 entry.claim.seating = Seating::of(record);
                 entry.claim.options.split = Claim::of(record).options.split;
                 entry.basis = Some(self.timeline.basis());

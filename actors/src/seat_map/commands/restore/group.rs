@@ -51,6 +51,11 @@ impl Group<'_> {
         matches!(self.presence, Presence::Live { is_settled: true, .. })
     }
 
+    /// Whether it is live, and none of its segments occupies a place.
+    pub(super) fn is_unseated(&self) -> bool {
+        self.segments.iter().all(|one| one.present.is_some_and(Record::is_unseated))
+    }
+
     pub(super) fn is_booking(&self) -> bool {
         !self.is_unpaid() && !self.segments[0].claim.is_block
     }

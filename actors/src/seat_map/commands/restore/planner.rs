@@ -11,6 +11,7 @@
 //! When the trip was deleted, Ann had booked 1A, Bob held 2A, and Carl had cancelled 3A. Ann
 //! returns to 1A. Bob's hold is listed as lost, but needs no consent. Carl stays cancelled.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use proto::ids::{Timestamp, TripId};
@@ -31,10 +32,12 @@ use super::{notes, run};
 use crate::seat_map::commands::update::redefinition::Redefinition;
 use crate::seat_map::encoding::open::Layouts;
 use crate::seat_map::encoding::restore::{put_claim, put_rearrangement};
+use crate::seat_map::model::stored_wording::{NO_STOP, OTHER_SEGMENT};
 use crate::seat_map::model::{
     Claim, Class, Rearrangement, Record, RestoreAction, Seating, Source, WaitlistEntry, derived_id,
 };
 use crate::seat_map::state::SeatMap;
+use crate::seat_map::state::revisions::map_legs;
 
 const UNPAID: &str = "an unconfirmed hold does not return";
 const NEW_PART: &str = "it is a part of a bundle that was sold after the backup";
@@ -78,8 +81,13 @@ impl RestorePlan {
         plan.unmapped_zones = reversal.unmapped_zones(&groups)?;
         let seated = seat_all(backup, present, &groups, choices.prefer);
         for (group, to) in groups.iter().zip(&seated) {
-            plan.add(ledger, step, group, to);
+            // Its ride is over, so it does not end for lack of room.
+            let stays_unseated = to.seatings.is_none() && group.is_unseated();
+            if !stays_unseated {
+                plan.add(ledger, step, group, to);
+            }
         }
+        plan.end_unseated(ledger, step);
 
         let revoked = ledger.waiting.values().filter(|party| party.is_revoked);
         plan.rejoining = revoked.filter_map(|party| party.entry.cloned()).collect();
@@ -204,6 +212,7 @@ impl RestorePlan {
 
             let names = |layout, places| NamedPlaces::of(layout, places).texts();
             let from = match present {
+                Some(record) if record.is_unseated() => Vec::new(),
                 Some(record) => names(&new.replaced.open.layout, &record.places),
                 None => names(&group.basis.replaced.open.layout, &claim.seating.places),
             };
@@ -230,6 +239,38 @@ impl RestorePlan {
         }
         if !returning.is_empty() {
             self.returning.push(returning);
+        }
+    }
+
+    /// Ends the records that would stay unseated, if the backup lacks their stops or another
+    /// segment of their booking ends. The other segments of such a record end with it.
+    fn end_unseated(&mut self, ledger: &Ledger<'_>, new: &Redefinition) {
+        let Some(map) = ledger.present else { return };
+        let mut ended = BTreeSet::from_iter(self.rearrangement.ends.iter().map(|(id, _)| *id));
+        let moved = BTreeSet::from_iter(self.rearrangement.moves.iter().map(|(id, _)| *id));
+        for slot in map.live_slots() {
+            let record = map.registry.record(slot);
+            if !record.is_unseated() || moved.contains(&record.id) {
+                continue;
+            }
+            let ids = record.split().map_or_else(|| vec![record.id], |it| it.ids().collect());
+            let has_stops = map_legs(&new.replaced.stops, map.legs_of(record)).is_some();
+            if has_stops && !ids.iter().any(|id| ended.contains(id)) {
+                continue;
+            }
+            let reason = if has_stops { OTHER_SEGMENT } else { NO_STOP };
+            for id in ids {
+                let is_new_end = ended.insert(id);
+                if !is_new_end {
+                    continue;
+                }
+                self.rearrangement.ends.extend(record.state.class().map(|class| (id, class)));
+                let claim = Claim { id, ..Claim::of(record) };
+                let kind = ItemKind::of(&claim, record.state.can_expire());
+                let item = PlanItem::new(&claim, kind, ItemAction::Ends);
+                self.items.retain(|other| other.id != id);
+                self.items.push(PlanItem { is_loss: true, reason, ..item });
+            }
         }
     }
 
@@ -358,8 +399,9 @@ fn gets_other_times(
     let restored = ride_times(&new.open, to.legs);
     let sold = ride_times(&ledger.timeline.get(basis).open, entry.claim.seating.legs);
     // If it has these times already, the change is not this restore's.
-    let has_them_already =
-        segment.present.is_some_and(|it| ride_times(&new.replaced.open, it.legs) == restored);
+    let has_them_already = segment.present.zip(ledger.present).is_some_and(|(record, map)| {
+        ride_times(&new.replaced.open, map.legs_of(record)) == restored
+    });
     sold != restored && !has_them_already
 }
 

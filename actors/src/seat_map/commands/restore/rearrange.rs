@@ -4,6 +4,7 @@
 //! 1. A booking that the step ends must still be live. Any other listed record may have ended.
 //! 2. A record that it ends must be unpinned, and in the state that the plan saw.
 //! 3. A record that it moves must have as many places as planned. All others stay by their names.
+//!    An unseated one stays so, unless it is moved.
 //! 4. No two records may share a place, and split bookings must remain whole.
 //!
 //! # Example
@@ -19,9 +20,9 @@ use super::origins::same_kind;
 use super::room::{is_free, occupy, outdated};
 use crate::seat_map::commands::parts::pins;
 use crate::seat_map::commands::reseat::placement::{Movement, Placed, Placement};
-use crate::seat_map::commands::update;
 use crate::seat_map::commands::update::plan::UpdatePlan;
 use crate::seat_map::commands::update::redefinition::Redefinition;
+use crate::seat_map::commands::update::{self, Departures};
 use crate::seat_map::model::{
     Cause, Channel, Class, LayoutMatch, Open, Places, Rearrangement, Receipt, Record, Refusal,
     Renaming, SeatMatch, Seating, Source, TripDetails, TripPolicy, Update,
@@ -39,6 +40,8 @@ pub(super) fn apply(
     }
     let new = redefinition(map, &all.source, all.mapping.as_ref())?;
     let placements = place_all(map, &new, all)?;
+    // A restore undoes the mistakes of an operator, and the trip has still come as far as it has.
+    let correction = new.details.correction;
     check_segments(map, &placements)?;
     if let Some(status) = &mut map.restore {
         let Source { incarnation, position, plan_id, .. } = all.source;
@@ -51,7 +54,7 @@ pub(super) fn apply(
     let plan = UpdatePlan {
         open: new.open,
         policy: new.policy,
-        details: Arc::clone(&all.source.details),
+        details: Arc::new(TripDetails { correction, ..TripDetails::clone(&all.source.details) }),
         replaced: new.replaced,
         is_revision: new.is_revision,
         keeps_all: false,
@@ -61,6 +64,8 @@ pub(super) fn apply(
         class_changes: Vec::new(),
         unit_changes: Vec::new(),
         displaced: BTreeSet::new(),
+        shortened: BTreeMap::new(),
+        departures: Departures::default(),
     };
     Ok(update::execute(map, ctx, plan))
 }
@@ -119,6 +124,9 @@ fn is_valid(mapping: &Renaming, old: &Open, new: &Open) -> bool {
 
 /// Where a record is in the new numbering if nothing moves it. Feed readers follow its names.
 pub(super) fn unmoved(new: &Redefinition, record: &Record) -> Option<Seating> {
+    if record.is_unseated() {
+        return None;
+    }
     let layouts = new.layouts();
     let places = LayoutMatch { seats: SeatMatch::BY_NAME, ..layouts }.places(&record.places)?;
     let legs = map_legs(&new.replaced.stops, record.legs)?;
@@ -155,6 +163,11 @@ fn place_all(
                 return Err(outdated());
             }
             placements.push((slot, Err("a restore ends it")));
+            continue;
+        }
+        if record.is_unseated() && !moves.contains_key(&record.id) {
+            let legs = map_legs(&new.replaced.stops, map.legs_of(record)).ok_or_else(outdated)?;
+            placements.push((slot, Ok(Placement::unseated(record, legs))));
             continue;
         }
         let (seating, movement) = match moves.get(&record.id) {

@@ -194,8 +194,10 @@ impl<'a> Seater<'a> {
 
     /// `None` unless the group is live, and the backup has its places.
     fn present_seatings(&self, group: &Group<'a>) -> Option<Vec<Seating>> {
-        let present =
-            |one: &Segment<'_>| self.carry_over(self.present, &Claim::of(one.present?)).ok();
+        let present = |one: &Segment<'_>| {
+            let record = one.present.filter(|record| !record.is_unseated())?;
+            self.carry_over(self.present, &Claim::of(record)).ok()
+        };
         group.segments.iter().map(present).collect()
     }
 
@@ -229,6 +231,9 @@ impl<'a> Seater<'a> {
         let stops = &self.room.open.stops;
         let mut can_begin = stops[usize::from(legs.from())].boarding;
         let mut can_end = stops[usize::from(legs.to())].alighting;
+        // A stop can have been closed after the trip had left it.
+        can_begin |= !replaced.open.stops[usize::from(claim.seating.legs.from())].boarding;
+        can_end |= !replaced.open.stops[usize::from(claim.seating.legs.to())].alighting;
         // A party stays on board where it changes seats.
         if let Some(split) = &claim.options.split {
             can_begin |= split.index > 0;

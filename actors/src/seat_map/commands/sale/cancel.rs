@@ -5,7 +5,7 @@ use proto::ids::{Fence, Timestamp};
 use super::{confirm, lookup};
 use crate::seat_map::commands::parts::pins;
 use crate::seat_map::model::{
-    Cancel, Conditions, HoldState, Outcome, Part, Places, Record, Refusal, Reply,
+    Cancel, Cause, Conditions, HoldState, Outcome, Part, Places, Record, Refusal, Reply,
 };
 use crate::seat_map::state::mutations::Ending;
 use crate::seat_map::state::{ApplyContext, SeatMap};
@@ -44,6 +44,8 @@ pub(crate) fn apply(
 pub(crate) fn part_of(record: &Record, part: &Part) -> Result<Places, Refusal> {
     match (part, &record.places) {
         (Part::All, places) => Ok(places.clone()),
+        // The command names places of the present layout, and the record has those of another.
+        _ if record.is_unseated() => Err(Cause::Unseated(()).into()),
         (Part::Seats(seats), Places::Seats(own)) => {
             let seats = seats.numbers();
             match seats.iter().find(|seat| own.binary_search(seat).is_err()) {

@@ -122,7 +122,13 @@ impl SeatMap {
     /// Answers an enquiry at `at`. Refuses a ride, channel or class that a hold could not name.
     #[doc(hidden)]
     pub fn enquire(&self, at: Timestamp, enquiry: &Enquiry) -> Result<EnquiryAnswer, Refusal> {
-        let legs = ride::legs_of(self.route(), enquiry.legs, &enquiry.from_stop, &enquiry.to_stop)?;
+        let legs = ride::legs_of(
+            self.route(),
+            self.served_stops(),
+            enquiry.legs,
+            &enquiry.from_stop,
+            &enquiry.to_stop,
+        )?;
         answer(self, at, enquiry, legs, self.open.names_id())
     }
 }

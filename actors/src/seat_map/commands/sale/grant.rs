@@ -103,16 +103,25 @@ pub(crate) fn check_records(map: &SeatMap) -> Result<(), Refusal> {
     Err(stored_wording::too_many_records())
 }
 
-/// A stop without a time counts as left at the next known one.
+/// Whether the boarding stop has closed, if the trip closes at departure.
 fn has_departed(map: &SeatMap, at: Timestamp, legs: Legs) -> bool {
-    let mut stops = usize::from(legs.from())..map.open.stops.len();
-    stops.find_map(|stop| closes_at(map, stop)).is_some_and(|time| time <= at)
+    let stop = usize::from(legs.from());
+    let has_passed = |left_at| closing_time(map, left_at) <= at;
+    if !map.has(gate::TRIP_PROGRESS) {
+        // A late departure from an earlier stop did not hold this one back.
+        return map.route().next_leaving_time(stop).is_some_and(has_passed);
+    }
+    map.route().has_left(stop, has_passed)
 }
 
-/// When a stop with a known time closes, if the trip closes at departure.
-pub(crate) fn closes_at(map: &SeatMap, stop: usize) -> Option<Timestamp> {
-    let departure_ms = map.route().departure(stop)?.as_unix_ms();
-    Some(Timestamp::from_unix_ms(departure_ms.saturating_add_signed(map.policy.close_offset_ms)))
+/// The times at which stops can close, if the trip closes at departure.
+pub(crate) fn closing_times(map: &SeatMap) -> impl Iterator<Item = Timestamp> {
+    let stops = (0..map.open.stops.len()).filter(|_| map.policy.close_at_departure);
+    stops.filter_map(|stop| map.route().leaving_time(stop)).map(|time| closing_time(map, time))
+}
+
+fn closing_time(map: &SeatMap, left_at: Timestamp) -> Timestamp {
+    Timestamp::from_unix_ms(left_at.as_unix_ms().saturating_add_signed(map.policy.close_offset_ms))
 }
 
 /// Refuses to board or alight where that is not possible.

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use proto::ids::Timestamp;
 
 use super::expire;
+use crate::seat_map::model::Correction;
 use crate::seat_map::state::SeatMap;
 
 impl SeatMap {
@@ -43,8 +44,15 @@ impl SeatMap {
                 channel.spec.release_at_ms = channel.spec.release_at_ms.min(to_ms);
             }
         });
-        for at_ms in &mut Arc::make_mut(&mut self.trip_details).retimed_at_ms {
+        let details = Arc::make_mut(&mut self.trip_details);
+        for at_ms in &mut details.retimed_at_ms {
             *at_ms = to_ms.min(*at_ms);
+        }
+        // A correction from the future would invalidate all departures up to its time.
+        if let Some(correction) = &mut details.correction
+            && *correction != Correction::NEVER_DEPARTED
+        {
+            correction.at_ms = to_ms.min(correction.at_ms);
         }
         if let Some(waitlist) = &mut self.waitlist {
             waitlist.set_time_back(to);

@@ -29,7 +29,13 @@ impl Summary {
 
     /// Like [`SeatMap::enquire`].
     pub fn enquire(&self, at: Timestamp, enquiry: &Enquiry) -> Result<EnquiryAnswer, Refusal> {
-        let legs = ride::legs_of(&self.stops, enquiry.legs, &enquiry.from_stop, &enquiry.to_stop)?;
+        let legs = ride::legs_of(
+            &self.stops,
+            self.map.served_stops(),
+            enquiry.legs,
+            &enquiry.from_stop,
+            &enquiry.to_stop,
+        )?;
         enquiry::answer(&self.map, at, enquiry, legs, self.names_id)
     }
 

@@ -45,6 +45,10 @@ pub(crate) fn check(map: &SeatMap, at: Timestamp, transfer: &Transfer) -> Result
     if transfer.buyer != record.buyer && !record.is_continuation() {
         grant::check_buyer(map, transfer.buyer.borrowed(), record.places.count())?;
     }
+    // Its seats are not in the present layout.
+    if record.is_unseated() {
+        return Ok(slot);
+    }
     let party = Party {
         buyer: transfer.buyer.borrowed(),
         entitlements: transfer.entitlements.bits(),

@@ -25,10 +25,12 @@ use super::plan::UpdatePlan;
 use crate::seat_map::commands::dedup::definition_fingerprint;
 use crate::seat_map::commands::fares::channel;
 use crate::seat_map::commands::parts::pins;
+use crate::seat_map::commands::reseat::journey::whole_ride;
 use crate::seat_map::commands::reseat::placement::{Placed, Placement};
 use crate::seat_map::commands::{lifecycle, waitlist};
 use crate::seat_map::model::{
-    ChangeKind, Channel, Open, Places, Receipt, Refusal, Replaced, Update, gate, stored_wording,
+    ChangeKind, Channel, Open, Places, Receipt, Refusal, Replaced, Stop, Update, gate,
+    stored_wording,
 };
 use crate::seat_map::state::revisions::Revision;
 use crate::seat_map::state::{ApplyContext, SeatMap};
@@ -38,15 +40,15 @@ pub(crate) fn apply(
     ctx: ApplyContext,
     update: &Update,
 ) -> Result<Receipt, Refusal> {
-    let plan = check(map, update)?;
+    let plan = check(map, ctx.at, update)?;
     Ok(execute(map, ctx, plan))
 }
 
-fn check(map: &SeatMap, update: &Update) -> Result<UpdatePlan, Refusal> {
+fn check(map: &SeatMap, at: Timestamp, update: &Update) -> Result<UpdatePlan, Refusal> {
     if let Some(version) = update.if_version {
         lifecycle::check_version(map, version)?;
     }
-    let plan = UpdatePlan::new(map, update)?;
+    let plan = UpdatePlan::new(map, at, update)?;
     if let Some(accepted) = update.if_plan
         && accepted != plan.id(map)
     {
@@ -87,6 +89,7 @@ fn check_lossless(map: &SeatMap, plan: &UpdatePlan) -> Result<(), Refusal> {
 
 /// Changes the trip as planned. Nothing can refuse this any more.
 pub(crate) fn execute(map: &mut SeatMap, ctx: ApplyContext, plan: UpdatePlan) -> Receipt {
+    let shortened_rides = plan.shortened_rides(map) as u32;
     let UpdatePlan {
         open,
         policy,
@@ -97,6 +100,7 @@ pub(crate) fn execute(map: &mut SeatMap, ctx: ApplyContext, plan: UpdatePlan) ->
         placements,
         channels,
         classes,
+        shortened,
         ..
     } = plan;
 
@@ -106,7 +110,9 @@ pub(crate) fn execute(map: &mut SeatMap, ctx: ApplyContext, plan: UpdatePlan) ->
         placements.into_iter().partition(|(_, to)| to.as_ref().is_ok_and(Placement::is_joined));
     drop_joined(map, ctx, &joined);
     let revision = map.revision() + u32::from(is_revision);
-    let Renumbered { moved, ended } = renumber_records(map, ctx, placements, revision);
+    let remaining = placements.iter().filter(|(_, to)| to.is_ok()).map(|(slot, _)| *slot);
+    let remaining = Vec::from_iter(remaining);
+    let Renumbered { moved, ended, unseated } = renumber_records(map, ctx, placements, revision);
 
     // A retry of the command that opened the trip must still be recognised.
     map.first_definition.get_or_insert_with(|| {
@@ -132,13 +138,40 @@ pub(crate) fn execute(map: &mut SeatMap, ctx: ApplyContext, plan: UpdatePlan) ->
     }
 
     // Under the new definition.
+    for slot in remaining {
+        let old_destination = shortened.get(&slot).map(|&it| &replaced.open.stops[usize::from(it)]);
+        note_destination(map, slot, old_destination);
+    }
     map.record_update(ctx, Some(replaced), channels);
-    let receipt =
-        Receipt { moved: (moved.len() + joined.len()) as u32, ended, ..Receipt::default() };
+    let receipt = Receipt {
+        moved: (moved.len() + joined.len()) as u32 + unseated,
+        ended,
+        shortened: shortened_rides,
+        rides_over: unseated,
+        ..Receipt::default()
+    };
     for (slot, places) in moved {
         map.record_change(ctx.at, ctx.pos, ChangeKind::SwappedIn, slot, places);
     }
     receipt
+}
+
+/// Keeps the stop that a shortened ride was booked to, until a restore lets it end there again.
+fn note_destination(map: &mut SeatMap, slot: u32, shortened_from: Option<&Stop>) {
+    if let Some(stop) = shortened_from {
+        map.registry.record_mut(slot).edit_ride_note(|note| {
+            note.booked_to.get_or_insert_with(|| stop.name.to_string());
+        });
+        return;
+    }
+    let record = map.registry.record(slot);
+    let Some(booked_to) = record.ride_note().and_then(|note| note.booked_to.as_deref()) else {
+        return;
+    };
+    let ride = whole_ride(map, record).unwrap_or_else(|| map.legs_of(record));
+    if *map.open.stops[usize::from(ride.to())].name == *booked_to {
+        map.registry.record_mut(slot).edit_ride_note(|note| note.booked_to = None);
+    }
 }
 
 /// Removes the segments that their bookings no longer need, each booking's last one first.
@@ -154,6 +187,7 @@ struct Renumbered {
     /// The slots and new places of the records that have left their old ones.
     moved: Vec<(u32, Places)>,
     ended: u32,
+    unseated: u32,
 }
 
 /// Ends the records that do not fit, and gives the others their new places and legs. They keep
@@ -164,16 +198,30 @@ fn renumber_records(
     placements: Vec<Placed>,
     revision: u32,
 ) -> Renumbered {
-    let mut result = Renumbered { moved: Vec::new(), ended: 0 };
+    let mut result = Renumbered { moved: Vec::new(), ended: 0, unseated: 0 };
     for (slot, placement) in placements {
         let Ok(to) = placement else {
             map.revoke(ctx, slot);
             result.ended += 1;
             continue;
         };
+        // It keeps the places, legs and revision that it has.
+        if to.is_unseated() {
+            if to.is_move() {
+                map.record_unseating(ctx, slot);
+                result.unseated += 1;
+            }
+            continue;
+        }
         if to.is_move() {
-            let places = map.registry.record(slot).places.clone();
-            map.record_change(ctx.at, ctx.pos, ChangeKind::SwappedOut, slot, places);
+            let record = map.registry.record_mut(slot);
+            if record.is_unseated() {
+                // The feed has had its `SwappedOut` already.
+                record.edit_ride_note(|note| note.is_unseated = false);
+            } else {
+                let places = record.places.clone();
+                map.record_change(ctx.at, ctx.pos, ChangeKind::SwappedOut, slot, places);
+            }
             result.moved.push((slot, to.places.clone()));
         }
         let record = map.registry.record_mut(slot);

@@ -3,6 +3,7 @@
 
 mod apply;
 mod carry_classes;
+mod departures;
 mod effects;
 mod match_seats;
 pub(super) mod match_stops;
@@ -15,5 +16,6 @@ pub(super) mod redefinition;
 mod unit_changes;
 
 pub(super) use apply::{apply, execute};
+pub use departures::Departures;
 pub use effects::{AllocationChange, ClassChange, Retiming, UnitChange, WaitlistChange};
 pub use preview::{Move, UpdatePreview};

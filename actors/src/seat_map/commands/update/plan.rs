@@ -1,6 +1,6 @@
 //! Decides what an update does, without changing the trip. A preview and its update share this.
 //!
-//! 1. `redefinition.rs` works out the new definition.
+//! 1. `redefinition.rs` works out the new definition, and `departures.rs` the progress in it.
 //! 2. The update's [`Scope`] says whether the records all end, all stay, or must be placed.
 //! 3. Fare classes follow their zones and stops.
 //! 4. The records are placed, and the segments of split bookings are brought in step.
@@ -12,14 +12,16 @@
 //! placements: Ann stays on 1A, and Bob moves from 12A to 3C. The channel that had 12B then gets a
 //! seat that is still free.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use proto::ids::{HoldId, Legs, ZoneNo};
+use proto::ids::{HoldId, Legs, Timestamp, ZoneNo};
 
+use super::departures::{self, Departures};
 use super::effects::{AllocationChange, ClassChange, Retiming, UnitChange};
 use super::redefinition::Redefinition;
 use super::{carry_classes, reallocate, unit_changes};
+use crate::seat_map::commands::reseat::journey::{Journey, whole_ride};
 use crate::seat_map::commands::reseat::occupants::Occupants;
 use crate::seat_map::commands::reseat::placement::{Placed, Placement};
 use crate::seat_map::commands::reseat::split;
@@ -53,6 +55,10 @@ pub(crate) struct UpdatePlan {
     pub(crate) unit_changes: Vec<UnitChange>,
     /// The waiting parties that only a forced update drops.
     pub(crate) displaced: BTreeSet<HoldId>,
+    /// The records of the shortened rides, by slot, with the old index of their destination.
+    pub(crate) shortened: BTreeMap<u32, u16>,
+    /// Empty before cluster version 7.
+    pub(crate) departures: Departures,
 }
 
 /// What an update does with all of the trip's records.
@@ -67,10 +73,13 @@ enum Scope {
 }
 
 impl Scope {
-    fn of(map: &SeatMap, new: &Redefinition) -> Self {
+    fn of(map: &SeatMap, new: &Redefinition, departures: &Departures) -> Self {
+        // A ride that was over may need places again. Other updates do not visit the records.
+        let may_seat_again = !departures.reopened.is_empty()
+            && map.registry.records().any(|(_, record)| record.is_unseated());
         if map.has(gate::UPDATE_PLANS) && archives_early(map, new) {
             Self::Ends
-        } else if !new.is_revision && keeps_records(map, &new.open) {
+        } else if !new.is_revision && !may_seat_again && keeps_records(map, &new.open) {
             Self::Keeps
         } else {
             Self::Places
@@ -79,11 +88,16 @@ impl Scope {
 }
 
 impl UpdatePlan {
-    pub(super) fn new(map: &SeatMap, update: &Update) -> Result<Self, Refusal> {
-        let new = Redefinition::new(map, update)?;
+    pub(super) fn new(map: &SeatMap, at: Timestamp, update: &Update) -> Result<Self, Refusal> {
+        let mut new = Redefinition::new(map, update)?;
+        let departures = departures::settle(map, at, update, &mut new)?;
         let Redefinition { open, replaced, .. } = &new;
         let layouts = new.layouts();
-        let scope = Scope::of(map, &new);
+        let scope = Scope::of(map, &new, &departures);
+        let mut journey = Journey::new(map, &replaced.stops, &departures.progress);
+        if update.shorten_rides {
+            journey = journey.shortening(open);
+        }
 
         let (classes, class_changes) = match scope {
             Scope::Keeps => Default::default(),
@@ -93,16 +107,17 @@ impl UpdatePlan {
         let mut placements = match scope {
             Scope::Ends => map.live_slots().into_iter().map(|it| (it, Err(ARCHIVED))).collect(),
             Scope::Keeps => Vec::new(),
-            Scope::Places => reseat::place_all(map, open, new.policy, &replaced.stops, layouts)?,
+            Scope::Places => reseat::place_all(map, open, new.policy, journey, layouts)?,
         };
         split::end_together(map, &mut placements);
         split::join_segments(map, &mut placements);
+        let shortened = shortened_records(map, journey, &placements);
 
         let mut unit_changes = Vec::new();
         let mut displaced = BTreeSet::new();
         if map.has(gate::RESEAT_UNITS) {
             let occupants = Occupants::none(&open.layout, open.leg_count());
-            unit_changes = unit_changes::find(map, occupants, new.policy, &placements);
+            unit_changes = unit_changes::find(map, occupants, new.policy, journey, &placements);
             displaced = waitlist::displaced(map, open, replaced);
         }
 
@@ -128,12 +143,19 @@ impl UpdatePlan {
             class_changes,
             unit_changes,
             displaced,
+            shortened,
+            departures,
         })
     }
 
     /// The records that move or do not fit.
     pub(super) fn moves(&self) -> impl Iterator<Item = &Placed> {
         self.placements.iter().filter(|(_, to)| to.as_ref().map_or(true, Placement::is_move))
+    }
+
+    /// How many holds and bookings are shortened. A split booking counts once.
+    pub(super) fn shortened_rides(&self, map: &SeatMap) -> usize {
+        self.shortened.keys().filter(|&&slot| !map.registry.record(slot).is_continuation()).count()
     }
 
     /// The channels that change, and then the blocks that lose seats.
@@ -153,8 +175,8 @@ impl UpdatePlan {
         }
         for (slot, to) in self.moves() {
             let record = map.registry.record(*slot);
-            let Ok(Placement { places, .. }) = to else { continue };
-            let shrinks = places.count() < record.places.count();
+            let Ok(to @ Placement { places, .. }) = to else { continue };
+            let shrinks = places.count() < record.places.count() && !to.is_unseated();
             if record.state.is_block() && shrinks {
                 let seats =
                     places.seats().iter().map(|seat| &self.open.layout.seats()[seat.index()]);
@@ -173,7 +195,7 @@ impl UpdatePlan {
     /// The holds and bookings that remain, and depart or arrive at another time.
     pub(super) fn retimings(&self, map: &SeatMap) -> impl Iterator<Item = Retiming> {
         let kept = if self.keeps_all { map.live_slots() } else { Vec::new() };
-        let kept = kept.into_iter().map(|slot| (slot, map.registry.record(slot).legs));
+        let kept = kept.into_iter().map(|slot| (slot, map.legs_of(map.registry.record(slot))));
         let placed =
             self.placements.iter().filter_map(|(slot, to)| Some((*slot, to.as_ref().ok()?.legs)));
         let redivided = self.redivided(map);
@@ -183,15 +205,19 @@ impl UpdatePlan {
             if record.state.is_block() {
                 return None;
             }
+            // The plan lists it as a move, and its new arrival is at another stop.
+            if self.shortened.contains_key(&slot) {
+                return None;
+            }
             let is_redivided = record.split().is_some_and(|it| redivided.contains(&it.booking()));
             if !is_redivided {
-                return self.retiming(map, record, record.legs, new_legs);
+                return self.retiming(map, record, map.legs_of(record), new_legs);
             }
             // Only the whole rides are comparable, and the first segment stands for them.
             if record.is_continuation() {
                 return None;
             }
-            let ride = split::whole_ride(map, record)?;
+            let ride = whole_ride(map, record)?;
             self.retiming(map, record, ride, map_legs(&self.replaced.stops, ride)?)
         })
     }
@@ -211,13 +237,25 @@ impl UpdatePlan {
         for (slot, to) in self.moves() {
             let record = map.registry.record(*slot);
             if let (Some(split), Ok(to)) = (record.split(), to)
-                && map_legs(&self.replaced.stops, record.legs) != Some(to.legs)
+                && map_legs(&self.replaced.stops, map.legs_of(record)) != Some(to.legs)
             {
                 bookings.insert(split.booking());
             }
         }
         bookings
     }
+}
+
+/// See [`UpdatePlan::shortened`].
+fn shortened_records(map: &SeatMap, journey: Journey<'_>, placed: &[Placed]) -> BTreeMap<u32, u16> {
+    let mut shortened = BTreeMap::new();
+    for (slot, to) in placed {
+        let record = map.registry.record(*slot);
+        if to.is_ok() && journey.is_shortened(record) {
+            shortened.insert(*slot, journey.ride(record).to());
+        }
+    }
+    shortened
 }
 
 /// For a definition with the same seats, zones and stops: whether every record is certain to fit,

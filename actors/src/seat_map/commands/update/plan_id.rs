@@ -14,7 +14,7 @@ use super::effects::{ClassChange, Retiming, UnitChange};
 use super::plan::UpdatePlan;
 use crate::seat_map::encoding::open::{self, Layouts};
 use crate::seat_map::encoding::wire::{put_legs, put_message, put_moment, put_places, put_text};
-use crate::seat_map::model::gate;
+use crate::seat_map::model::{TripDetails, gate};
 use crate::seat_map::state::SeatMap;
 
 impl UpdatePlan {
@@ -60,7 +60,12 @@ impl UpdatePlan {
         open::put_replaced(out, &self.replaced);
         open::put(out, &self.open, Layouts::ByDigest);
         put_message(out, &self.policy);
-        put_message(out, &*self.details);
+        let mut details = TripDetails::clone(&self.details);
+        // The time of a new correction differs between the preview and the update.
+        if let Some(correction) = &mut details.correction {
+            correction.at_ms = 0;
+        }
+        put_message(out, &details);
         for (old, new) in &self.channels {
             put_message(out, old);
             put_message(out, new);

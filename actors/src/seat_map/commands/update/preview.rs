@@ -10,16 +10,18 @@
 
 use std::sync::Arc;
 
-use proto::ids::{Legs, SeatNo};
+use proto::ids::{Legs, SeatNo, Timestamp};
 
 use super::apply;
+use super::departures::Departures;
 use super::effects::{AllocationChange, ClassChange, Retiming, UnitChange, WaitlistChange};
 use super::plan::UpdatePlan;
 use crate::seat_map::commands::reseat::placement::{Movement, Placed};
 use crate::seat_map::commands::waitlist;
 use crate::seat_map::commands::waitlist::offer;
 use crate::seat_map::model::{
-    Attributes, Layout, Open, Places, Refusal, Update, ZoneMapping, gate, stored_wording,
+    Attributes, Cause, Layout, Open, Places, Refusal, TripDetails, Update, ZoneMapping, gate,
+    stored_wording,
 };
 use crate::seat_map::state::{ApplyContext, HoldDetails, SeatMap};
 
@@ -49,6 +51,12 @@ pub struct UpdatePreview<'a> {
     pub waitlist_dropped: usize,
     /// The value for [`Update::if_plan`]; `None` before cluster version 4.
     pub plan_id: Option<u64>,
+    /// The rest of the new definition.
+    pub details: Arc<TripDetails>,
+    /// How many holds and bookings are shortened.
+    pub shortened: usize,
+    /// The effect on the trip's progress; `None` before cluster version 7.
+    pub departures: Option<Departures>,
 }
 
 impl UpdatePreview<'_> {
@@ -75,13 +83,23 @@ pub struct Move<'a> {
     pub joined: bool,
     /// The restricted attributes of which it gets fewer seats.
     pub lost_attributes: Attributes,
-    /// Whether it stays on its seats, and only their names, zones or attributes change.
+    /// Whether it stays on its seats, and only their names, zones or attributes change, or its ride
+    /// is shortened.
     pub same_seats: bool,
+    /// Whether its ride ends at an earlier stop.
+    pub shortened: bool,
+    /// Whether its ride is over and it is unseated. It then gets no places, and does not end.
+    pub ride_over: bool,
 }
 
 impl SeatMap {
-    /// Plans an update without applying it.
+    /// Plans an update at the time of the last command, without applying it.
     pub fn preview(&self, update: &Update) -> Result<UpdatePreview<'_>, Refusal> {
+        self.preview_at(self.clock, update)
+    }
+
+    /// Like [`SeatMap::preview`] at a later time, by which the trip may have left more stops.
+    pub fn preview_at(&self, at: Timestamp, update: &Update) -> Result<UpdatePreview<'_>, Refusal> {
         let update = &mut update.clone();
         // Admission does the same to the update itself.
         update.may_omit_selection_rules &= self.has(gate::KEPT_SELECTION_RULES);
@@ -89,9 +107,11 @@ impl SeatMap {
         if update.needs_plans() && !self.has(gate::UPDATE_PLANS) {
             return Err(stored_wording::update_needs_version_4());
         }
-        let plan = UpdatePlan::new(self, update)?;
-        let mut moves =
-            Vec::from_iter(plan.moves().map(|one| self.describe(one, &plan.open.layout)));
+        if update.needs_progress() && !self.has(gate::TRIP_PROGRESS) {
+            return Err(Cause::NeedsProgress(()).into());
+        }
+        let plan = UpdatePlan::new(self, at.max(self.clock), update)?;
+        let mut moves = Vec::from_iter(plan.moves().map(|one| self.describe(one, &plan)));
         moves.sort_by_key(|one| one.to.is_ok());
         let plan_id = if self.has(gate::UPDATE_PLANS) { Some(plan.id(self)) } else { None };
         let mut preview = UpdatePreview {
@@ -104,6 +124,9 @@ impl SeatMap {
             units: plan.unit_changes.clone(),
             zone_mapping: plan.replaced.zones.clone(),
             trip: Arc::clone(&plan.open),
+            details: Arc::clone(&plan.details),
+            shortened: plan.shortened_rides(self),
+            departures: self.has(gate::TRIP_PROGRESS).then(|| plan.departures.clone()),
             waitlist: self.waitlist_changes(plan),
             waitlist_dropped: 0,
         };
@@ -112,7 +135,7 @@ impl SeatMap {
         Ok(preview)
     }
 
-    fn describe(&self, (slot, placement): &Placed, new: &Layout) -> Move<'_> {
+    fn describe(&self, (slot, placement): &Placed, plan: &UpdatePlan) -> Move<'_> {
         let record = self.registry.record(*slot);
         let mut described = Move {
             from: self.details(record),
@@ -121,8 +144,15 @@ impl SeatMap {
             joined: false,
             lost_attributes: Attributes::NONE,
             same_seats: false,
+            shortened: plan.shortened.contains_key(slot),
+            ride_over: false,
         };
         let Ok(to) = placement else { return described };
+        if to.is_unseated() {
+            described.ride_over = true;
+            described.legs = Some(to.legs);
+            return described;
+        }
         described.same_seats = to.movement != Movement::Reseated;
         if to.is_joined() {
             // Its party stays on the seats of another segment, so it loses nothing.
@@ -131,9 +161,9 @@ impl SeatMap {
         }
         described.legs = Some(to.legs);
         if !record.state.is_block() {
-            let old = RestrictedSeats::among(self.layout(), record.places.seats());
+            let old = RestrictedSeats::among(described.from.layout, record.places.seats());
             described.lost_attributes =
-                old.lost_in(&RestrictedSeats::among(new, to.places.seats()));
+                old.lost_in(&RestrictedSeats::among(&plan.open.layout, to.places.seats()));
         }
         described
     }

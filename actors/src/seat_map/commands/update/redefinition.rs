@@ -19,8 +19,8 @@ use super::{match_seats, match_stops, match_zones};
 use crate::seat_map::model::bounds::{check_update_details, unknown_zone};
 use crate::seat_map::model::limits::MAX_REVISIONS;
 use crate::seat_map::model::{
-    Layout, LayoutMatch, Open, Refusal, Renaming, Replaced, Route, SeatMatch, StopDetails,
-    TripDetails, TripPolicy, Update, ZoneKind, ZoneMapping, gate, stored_wording,
+    Correction, Layout, LayoutMatch, Open, Refusal, Renaming, Replaced, Route, SeatMatch,
+    StopDetails, TripDetails, TripPolicy, Update, ZoneKind, ZoneMapping, gate, stored_wording,
 };
 use crate::seat_map::state::SeatMap;
 
@@ -28,7 +28,7 @@ use crate::seat_map::state::SeatMap;
 pub(crate) struct Redefinition {
     pub(crate) open: Arc<Open>,
     pub(crate) policy: TripPolicy,
-    pub(super) details: Arc<TripDetails>,
+    pub(crate) details: Arc<TripDetails>,
     pub(crate) replaced: Replaced,
     seats: SeatMatch,
     /// Whether the old definition must be kept.
@@ -88,7 +88,8 @@ impl Redefinition {
         let name_remains =
             |seat| SeatMatch::BY_NAME.find(&old.layout, &open.layout, seat).is_some();
         let reuses_seat_names = seats.renamed.keys().copied().any(name_remains);
-        let details = Arc::new(new_details(map, update, &stops));
+        let correction = map.trip_details.correction.map(|old| carry_over(old, &stops));
+        let details = Arc::new(TripDetails { correction, ..new_details(map, update, &stops) });
         let replaced = Replaced {
             open: Arc::clone(old),
             policy: map.policy,
@@ -109,6 +110,10 @@ impl Redefinition {
 
     pub(crate) fn mapping(&self) -> Renaming {
         Renaming { stops: self.replaced.stops.clone(), zones: self.replaced.zones.clone() }
+    }
+
+    pub(super) fn route(&self) -> Route<'_> {
+        Route { stops: &self.open.stops, details: &self.details }
     }
 
     pub(crate) fn layouts(&self) -> LayoutMatch<'_> {
@@ -169,6 +174,12 @@ fn new_details(map: &SeatMap, update: &Update, matched: &[Option<u16>]) -> TripD
         }
     }
     TripDetails::new(details, source_key)
+}
+
+/// The same correction for the new stops: it counts them up to the last one that was left.
+fn carry_over(old: Correction, matched: &[Option<u16>]) -> Correction {
+    let last_left = matched.iter().take(old.departed_stops as usize).flatten().max();
+    Correction { departed_stops: last_left.map_or(0, |&stop| u32::from(stop) + 1), ..old }
 }
 
 /// Whether a name or default of a command means something else under the new definition.

@@ -11,6 +11,7 @@
 use proto::ids::SeatNo;
 
 use super::effects::UnitChange;
+use crate::seat_map::commands::reseat::journey::Journey;
 use crate::seat_map::commands::reseat::occupants::{Occupants, Share, seat_count};
 use crate::seat_map::commands::reseat::placement::Placed;
 use crate::seat_map::model::TripPolicy;
@@ -21,6 +22,7 @@ pub(super) fn find(
     map: &SeatMap,
     mut new: Occupants<'_>,
     policy: TripPolicy,
+    journey: Journey<'_>,
     placed: &[Placed],
 ) -> Vec<UnitChange> {
     let was_whole = map.policy.whole_units && map.layout().has_units();
@@ -40,7 +42,9 @@ pub(super) fn find(
     let mut changes = Vec::new();
     for (record, to) in placed {
         let is_party = !record.state.is_block() && !to.is_joined();
-        if !is_party {
+        // Neither has a unit to lose in the present layout.
+        let is_past_or_unseated = journey.is_past(record) || record.is_unseated();
+        if !is_party || is_past_or_unseated {
             continue;
         }
         let mut change = UnitChange { hold: record.id, needs_force: false, unsellable: Vec::new() };

@@ -45,14 +45,15 @@ pub(crate) fn check_join(
     if has_joined(map, at, id, join)? {
         return Ok(Admission::Known);
     }
-    let HoldOptions { override_rules, after_close, split_seats, bundle, split, .. } = &join.options;
+    let HoldOptions { override_rules, after_close, split_seats, bundle, split, ride, .. } =
+        &join.options;
     let overrides = *override_rules || *after_close || join.options.override_buyer_limit;
-    if overrides || *split_seats || bundle.is_some() || split.is_some() {
+    if overrides || *split_seats || bundle.is_some() || split.is_some() || ride.is_some() {
         return Err(stored_wording::unsupported_waitlist_option());
     }
     let mut join = join.clone();
     join.conditions.unavailable.clear();
-    ride::resolve(map.route(), &mut join.conditions, &mut join.request.legs)?;
+    ride::resolve(map.route(), map.served_stops(), &mut join.conditions, &mut join.request.legs)?;
     map.canonical_best(&mut join.request)?;
     match offer::find_places(map, at, &join) {
         Ok(places) => return Ok(Admission::Offer(join, places)),

@@ -247,8 +247,7 @@ pub(crate) fn next_wake(map: &SeatMap, at: Timestamp) -> Option<Timestamp> {
     let releases =
         map.channels.iter().map(|channel| Timestamp::from_unix_ms(channel.spec.release_at_ms));
     let window = [rules.sale_opens_at, rules.sale_closes_at].into_iter().flatten();
-    let departures = (0..map.open.stops.len()).filter(|_| map.policy.close_at_departure);
-    let departures = departures.filter_map(|stop| grant::closes_at(map, stop));
+    let departures = grant::closing_times(map);
     let classes = map.classes.iter().map(|class| Timestamp::from_unix_ms(class.spec.opens_at_ms));
     releases.chain(classes).chain(window).chain(departures).filter(|&time| time > at).min()
 }
