@@ -92,7 +92,7 @@ pub use self::deprecated::SNAPSHOT_PATIENCE;
 pub use self::error::{Error, Invalid, Refusal};
 pub use self::feed::{Consumer, Delivery, FeedBatch, FeedStart, FeedTail, GroupOptions};
 pub use self::layout::wire::{attribute_bits, attribute_names, layout_seats, wire_layout};
-pub use self::manifest::{Manifest, seat_changes, text_cell};
+pub use self::manifest::{Manifest, ride_note, seat_changes, text_cell};
 pub use self::options::Options;
 pub use self::position::Position;
 pub use self::replica::event::{Event, Gap};

@@ -113,6 +113,10 @@ impl Manifest {
     /// A booking's labels in one line, with those of its seat changes. Empty if it has none.
     #[must_use]
     pub fn label_text(&self, booking: &pb::GetHoldResponse) -> String {
+        // The labels are those of the present layout.
+        if booking.former_places {
+            return String::new();
+        }
         let text = |seats: &[String]| self.seat_labels(seats).map(|labels| labels.join("; "));
         let segments = Vec::from_iter(booking.segments.iter().map(|segment| pb::SeatSegment {
             seats: text(&segment.seats).map_or_else(|| segment.seats.clone(), |text| vec![text]),
@@ -127,11 +131,18 @@ impl Manifest {
     }
 
     /// Renders one row per booking. Text that a spreadsheet would evaluate or convert starts with
-    /// an apostrophe. A trip whose plan has labels gets a last column, `seat_labels`.
+    /// an apostrophe. A trip whose plan has labels gets the column `seat_labels`. If an
+    /// update has shortened a ride or taken its places away, a last column `note` says so.
     #[must_use]
     pub fn to_csv(&self) -> String {
         let has_labels = !self.labels.is_empty();
-        let header = format!("{CSV_HEADER}{}\n", if has_labels { ",seat_labels" } else { "" });
+        let note = |it: &pb::GetHoldResponse| ride_note(&it.booked_to_stop, it.former_places);
+        let has_notes = self.bookings.iter().any(|booking| !note(booking).is_empty());
+        let header = format!(
+            "{CSV_HEADER}{}{}\n",
+            if has_labels { ",seat_labels" } else { "" },
+            if has_notes { ",note" } else { "" }
+        );
         let mut writer = csv::WriterBuilder::new()
             .quote_style(csv::QuoteStyle::NonNumeric)
             .from_writer(header.into_bytes());
@@ -152,7 +163,8 @@ impl Manifest {
                 text_cell(&booking.fare_class),
             ];
             let labels = has_labels.then(|| text_cell(&self.label_text(booking)));
-            let row = row.into_iter().chain(labels);
+            let note = has_notes.then(|| text_cell(&note(booking)));
+            let row = row.into_iter().chain(labels).chain(note);
             writer.write_record(row).expect("rows of equal length are written to memory");
         }
         let bytes = writer.into_inner().expect("the writer flushes to memory");
@@ -171,6 +183,20 @@ pub fn seat_changes(segments: &[pb::SeatSegment], stops: &[pb::Stop]) -> Vec<Str
         format!("change to {} at {stop}", segment.seats.join(" "))
     };
     segments.chunk_by(|a, b| a.seats == b.seats).skip(1).map(|run| describe(&run[0])).collect()
+}
+
+/// Describes the fields of these names of a hold or a change, as in `shortened, booked to Bonn`.
+/// Empty if neither is set.
+#[must_use]
+pub fn ride_note(booked_to_stop: &str, former_places: bool) -> String {
+    let mut notes = Vec::new();
+    if !booked_to_stop.is_empty() {
+        notes.push(format!("shortened, booked to {booked_to_stop}"));
+    }
+    if former_places {
+        notes.push("places of an earlier vehicle".to_owned());
+    }
+    notes.join("; ")
 }
 
 /// Prefixes an apostrophe if a spreadsheet would read a formula, number, date or boolean.

@@ -12,7 +12,7 @@ use proto::pb::{self, Code, Problem};
 
 use crate::client::Client;
 use crate::client::operation::Operation;
-use crate::client::support::selection_field;
+use crate::client::support::{lacks_progress, progress_field, selection_field};
 use crate::credentials::Channel;
 use crate::error::Error;
 use crate::reply::Transferred;
@@ -121,14 +121,15 @@ impl Client {
         mut request: pb::PreviewUpdateRequest,
     ) -> Result<pb::PreviewUpdateResponse, Error> {
         request.update.iter_mut().for_each(|update| update.knows_selection_rules = true);
-        call!(
-            self,
-            PreviewUpdate,
-            preview_update,
-            self.shard_of(&TripId::new(&request.trip_id)?),
-            None,
-            request
-        )
+        let field = request.update.as_ref().and_then(progress_field);
+        let shard = self.shard_of(&TripId::new(&request.trip_id)?);
+        let page: pb::PreviewUpdateResponse =
+            call!(self, PreviewUpdate, preview_update, shard, None, request)?;
+        match field {
+            // An older node has ignored the field.
+            Some(field) if page.progress.is_none() => Err(lacks_progress(field)),
+            _ => Ok(page),
+        }
     }
 
     /// Streams the matching holds and bookings, ordered by trip id and hold id. Each page is read
@@ -212,6 +213,9 @@ impl Operation for UpdateTrip {
         if let Some(field) = selection_field(self.update.rules, self.update.layout.as_ref()) {
             client.require_support(&self.trip, field).await?;
         }
+        if let Some(field) = progress_field(&self.update) {
+            client.require_progress(&self.trip, field).await?;
+        }
         outcome(
             call!(client, UpdateTrip, update_trip, shard, Some(self.id), self.into_request())?
                 .receipt,
@@ -226,6 +230,9 @@ impl Operation for CancelTrip {
         let shard = client.shard_of(&self.trip);
         if self.if_version != 0 || self.if_incarnation != 0 {
             client.require_support(&self.trip, "if_version").await?;
+        }
+        if self.not_departed {
+            client.require_progress(&self.trip, "not_departed").await?;
         }
         outcome(
             call!(client, CancelTrip, cancel_trip, shard, Some(self.id), self.into_request())?

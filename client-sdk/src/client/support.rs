@@ -7,8 +7,12 @@ use proto::pb::management_client::ManagementClient;
 use proto::pb::pipeline_command::Command;
 
 use crate::client::Client;
+use crate::client::reads::TripView;
 use crate::client::unary::Target;
 use crate::error::Error;
+
+/// The cluster version from which a trip knows how far it has come.
+const PROGRESS_VERSION: u32 = 7;
 
 impl Client {
     /// Fails if the trip's leader predates cluster version 4, which also added `ListBlocks`. A newer
@@ -46,6 +50,34 @@ impl Client {
             _ => Ok(()),
         }
     }
+
+    /// Fails if the trip's shard is below cluster version 7. Its leader may then be a node that
+    /// would ignore `field`.
+    pub(super) async fn require_progress(&self, trip: &TripId, field: &str) -> Result<(), Error> {
+        match Box::pin(self.trip(trip, TripView::default())).await {
+            Ok(found) if found.cluster_version < PROGRESS_VERSION => Err(lacks_progress(field)),
+            // An earlier call with the same id may have executed.
+            Err(error) if error.is_retryable() => {
+                Err(Error::Unknown { message: error.to_string() })
+            }
+            // The request itself reports a missing trip or permission.
+            _ => Ok(()),
+        }
+    }
+}
+
+pub(super) fn lacks_progress(field: &str) -> Error {
+    Error::invalid(field, format!("{field} needs cluster version {PROGRESS_VERSION}"))
+}
+
+/// A field of the update that needs cluster version 7.
+pub(super) fn progress_field(update: &pb::TripUpdate) -> Option<&'static str> {
+    let fields = [
+        ("departed_stops", update.departed_stops.is_some()),
+        ("keep_past_departures", update.keep_past_departures),
+        ("shorten_rides", update.shorten_rides),
+    ];
+    fields.into_iter().find(|(_, is_set)| *is_set).map(|(name, _)| name)
 }
 
 /// A field of the command that needs cluster version 4.

@@ -113,13 +113,21 @@ pub struct CancelTrip {
     pub if_version: u64,
     /// The incarnation that the trip must have, or 0 to skip the check.
     pub if_incarnation: u64,
+    /// Whether the trip never left its first stop, whatever its times say.
+    pub not_departed: bool,
 }
 
 impl CancelTrip {
     /// Creates the request with a new id.
     #[must_use]
     pub fn new(trip: &TripId) -> Self {
-        Self { trip: trip.clone(), id: new_command_id(), if_version: 0, if_incarnation: 0 }
+        Self {
+            trip: trip.clone(),
+            id: new_command_id(),
+            if_version: 0,
+            if_incarnation: 0,
+            not_departed: false,
+        }
     }
 
     /// Sets the id, for example to retry an earlier request.
@@ -145,12 +153,21 @@ impl CancelTrip {
         self
     }
 
+    /// Says that the trip never left its first stop, so that no ride counts as over. Needs cluster
+    /// version 7.
+    #[must_use]
+    pub fn not_departed(mut self, not_departed: bool) -> Self {
+        self.not_departed = not_departed;
+        self
+    }
+
     pub(crate) fn into_request(self) -> pb::CancelTripRequest {
         pb::CancelTripRequest {
             trip_id: self.trip.as_str().to_owned(),
             command_id: command_bytes(self.id),
             if_version: self.if_version,
             if_incarnation: self.if_incarnation,
+            not_departed: self.not_departed,
         }
     }
 }

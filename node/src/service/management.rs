@@ -136,7 +136,7 @@ impl Management for ManagementService {
     ) -> Result<Response<pb::PreviewUpdateResponse>, Status> {
         self.apply_client_options(request.get_mut().update.as_mut());
         let call = self.forwarder.call(CallKind::Read, &request.get_ref().trip_id, &request)?;
-        let local = |body| self.node.run_query(preview::query(body));
+        let local = |body| self.node.run_query(preview::query(body, self.node.now()));
         let remote =
             |to: Client, request| async move { to.management().preview_update(request).await };
         let plan = self.forwarder.run(call, request.into_inner(), local, remote).await;

@@ -3,8 +3,8 @@
 use actors::feed::Definition;
 use actors::ids::SeatNo;
 use actors::seat_map::{
-    ChangeKind, Channel, FareClass, LatePolicy, Layout, Rules, Stop, StopDetails, TripDetails,
-    TripPolicy, ZoneKind, ZoneMapping,
+    Change, ChangeKind, Channel, FareClass, LatePolicy, Layout, Progress, Rules, Stop, StopDetails,
+    TripDetails, TripPolicy, ZoneKind, ZoneMapping,
 };
 use proto::pb;
 
@@ -15,12 +15,13 @@ const MAX_DEFAULT_LAYOUT_SEATS: usize = 10_000;
 
 pub(super) fn of_change(
     new: Definition,
-    kind: ChangeKind,
+    change: &Change,
     large_layouts: bool,
 ) -> pb::TripDefinition {
-    let has_layout = kind == ChangeKind::Opened || new.is_layout_replaced;
+    let has_layout = change.kind == ChangeKind::Opened || new.is_layout_replaced;
     let may_send = large_layouts || new.open.layout.seats().len() <= MAX_DEFAULT_LAYOUT_SEATS;
     pb::TripDefinition {
+        progress: Some(progress(&Progress::of(&new.open, &new.details, change.at))),
         title: new.open.title.into(),
         stops: stops(&new.open.stops, &new.details),
         rules: Some(rules(&new.open.rules, new.policy)),
@@ -55,6 +56,14 @@ pub(super) fn stops(stops: &[Stop], details: &TripDetails) -> Vec<pb::Stop> {
         }
     };
     stops.iter().enumerate().map(stop).collect()
+}
+
+pub(super) fn progress(progress: &Progress) -> pb::TripProgress {
+    pb::TripProgress {
+        departed_stops: progress.departed_stops.into(),
+        left_at_ms: progress.left_at.iter().map(|at| at.as_unix_ms()).collect(),
+        corrected: progress.is_corrected,
+    }
 }
 
 pub(super) fn rules(rules: &Rules, policy: TripPolicy) -> pb::SaleRules {

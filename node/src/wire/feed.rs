@@ -42,9 +42,11 @@ pub fn change(mut one: FeedChange, shard: ShardId, large_layouts: bool) -> pb::F
         change: Some(with_owner(change_in_zone(&one.change, shard, zone, quantity), one.owner)),
         definition: one
             .definition
-            .map(|new| Box::new(definition::of_change(*new, one.change.kind, large_layouts))),
+            .map(|new| Box::new(definition::of_change(*new, &one.change, large_layouts))),
         seat_names: one.names,
         split_of: one.options.split_of().map(id).unwrap_or_default(),
+        booked_to_stop: one.options.booked_to().unwrap_or_default().to_owned(),
+        former_places: one.options.is_unseated(),
         bundle_trip_id: one.options.bundle.map(|mark| mark.lead_trip).unwrap_or_default(),
         fare_class: one.options.fare_class,
         reference: one.options.reference,

@@ -63,6 +63,8 @@ pub(super) fn describe(
         fence: hold.fence.get(),
         segments: segments.iter().map(|one| segment(one, layout)).collect(),
         split_of: options.split_of().map(id).unwrap_or_default(),
+        booked_to_stop: options.booked_to().unwrap_or_default().to_owned(),
+        former_places: options.is_unseated(),
         bundle_trip_id: options.bundle.map(|mark| mark.lead_trip).unwrap_or_default(),
         fare_class: options.fare_class,
         reference: options.reference,
@@ -85,6 +87,7 @@ pub(super) fn places(status: &ReplyStatus) -> Option<Box<pb::HoldPlaces>> {
 }
 
 fn segment(segment: &SeatSegment, layout: &Layout) -> pb::SeatSegment {
+    let layout = segment.other_layout.as_deref().unwrap_or(layout);
     pb::SeatSegment {
         hold_id: id(segment.hold),
         seats: segment.seats.iter().map(|&seat| seat_name(Some(layout), seat).into()).collect(),

@@ -32,7 +32,13 @@ pub(crate) fn cancel_trip(r: pb::CancelTripRequest) -> Result<Routed, Problem> {
     guard.version = (r.if_version > 0).then_some(r.if_version);
     guard.incarnation = (r.if_incarnation > 0).then_some(r.if_incarnation);
     let is_guarded = guard != TripGuard::default();
-    let cancel = if is_guarded { Manage::CancelTripIf(guard) } else { Manage::CancelTrip };
+    let cancel = if r.not_departed {
+        Manage::CancelNotDeparted(guard)
+    } else if is_guarded {
+        Manage::CancelTripIf(guard)
+    } else {
+        Manage::CancelTrip
+    };
     route(&r.trip_id, &r.command_id, cancel)
 }
 
@@ -125,6 +131,9 @@ pub(super) fn update(wire: Option<pb::TripUpdate>) -> Result<Update, Problem> {
     update.layout = wire.layout.map(layout::layout).transpose()?;
     update.source = wire.source;
     update.source_key = wire.source_key;
+    update.departed_stops = wire.departed_stops;
+    update.keep_past_departures = wire.keep_past_departures;
+    update.shorten_rides = wire.shorten_rides;
     for pb::ZoneMapping { old_zone, new_zone } in wire.zone_mapping {
         [&old_zone, &new_zone]
             .iter()
@@ -137,11 +146,19 @@ pub(super) fn update(wire: Option<pb::TripUpdate>) -> Result<Update, Problem> {
 }
 
 pub(crate) fn receipt(
-    Receipt { version, moved, ended, .. }: Receipt,
+    Receipt { version, moved, ended, shortened, rides_over, .. }: Receipt,
     origin: Origin,
     status: &ReplyStatus,
 ) -> pb::Receipt {
-    pb::Receipt { position: Some(origin.wire()), replayed: status.replayed, version, moved, ended }
+    pb::Receipt {
+        position: Some(origin.wire()),
+        replayed: status.replayed,
+        version,
+        moved,
+        ended,
+        shortened,
+        rides_over,
+    }
 }
 
 pub(crate) fn transferred(

@@ -19,6 +19,7 @@ use super::{definition, manage, refusal_problem, trip_id};
 /// Queries a dry run. A page token is the number of items to skip, over all lists.
 pub(crate) fn query(
     r: pb::PreviewUpdateRequest,
+    now: Timestamp,
 ) -> Result<Query<impl ReadFn<pb::PreviewUpdateResponse>>, Problem> {
     let trip = trip_id(&r.trip_id)?;
     let update = manage::update(r.update)?;
@@ -29,7 +30,8 @@ pub(crate) fn query(
     let id = trip.clone();
     let read = move |map: &SeatMap, shard| {
         raft::runtime::long_running(|| {
-            let plan = map.preview(&update).map_err(|it| refusal_problem(&it, None, true))?;
+            let plan =
+                map.preview_at(now, &update).map_err(|it| refusal_problem(&it, None, true))?;
             Ok(page(map, &id, shard, plan, Pager { next: skip, total: 0, bytes: 0 }))
         })
     };
@@ -48,7 +50,16 @@ fn page(
     let labels = SeatLabels::new(map.layout());
     let new_labels = SeatLabels::new(new_layout);
     let lists = Lists { map, trip, shard, new_layout, labels, new_labels };
+    let departures = plan.departures.as_ref();
+    let stops = departures.map(|_| definition::stops(&plan.trip.stops, &plan.details));
+    let reopened = departures.iter().flat_map(|it| &it.reopened);
     pb::PreviewUpdateResponse {
+        progress: departures.map(|it| definition::progress(&it.progress)),
+        stops: stops.unwrap_or_default(),
+        kept_departures: departures.map_or(0, |it| it.kept.into()),
+        reopened_stops: reopened.map(|&stop| stop.into()).collect(),
+        shortened: plan.shortened as u32,
+        rides_over: plan.moves.iter().filter(|one| one.ride_over).count() as u32,
         version: map.version(),
         plan_id: plan.plan_id.unwrap_or(0),
         kept: plan.kept as u32,
@@ -96,13 +107,21 @@ struct Lists<'a> {
 impl Lists<'_> {
     fn moved(&self, one: Move<'_>) -> pb::Move {
         let to = one.to.as_ref().ok();
+        let seats = one.from.hold.places.seats();
+        let seat_labels = if one.from.options.is_unseated() {
+            SeatLabels::new(one.from.layout).of(seats)
+        } else {
+            self.labels.of(seats)
+        };
         pb::Move {
             zones: zone_names(&one.from.hold.places, one.from.layout),
             new_zones: to.map(|to| zone_names(to, self.new_layout)).unwrap_or_default(),
             new_legs: one.legs.map(legs_out),
             joined: one.joined,
             same_seats: one.same_seats,
-            seat_labels: self.labels.of(one.from.hold.places.seats()),
+            shortened: one.shortened,
+            ride_over: one.ride_over,
+            seat_labels,
             hold: Some(holds::describe(self.map, self.trip, self.shard, one.from)),
             new_seats: to.map(|to| holds::seat_names(to, self.new_layout)).unwrap_or_default(),
             new_seat_labels: to.map(|to| self.new_labels.of(to.seats())).unwrap_or_default(),

@@ -8,7 +8,7 @@ use proto::ids::ShardId;
 use proto::limits::{MAX_PAGE_SIZE, MAX_SEAT_PAGE_SIZE};
 use proto::pb::{self, Code, Problem, ReadMode};
 
-use super::definition::zone_mapping;
+use super::definition::{progress, zone_mapping};
 use super::view::seat_states;
 use super::{availability, explain, geometry, hold_id, holds, legs, trip_id, trip_view};
 
@@ -78,6 +78,11 @@ pub(crate) fn get_trip(
     let read = move |map: &SeatMap, shard| {
         let geometry = with_geometry.then(|| geometry::of(map.layout())).flatten();
         let mut trip = trip_view(map, &id, shard, span, page, classes_at)?;
+        if request.as_of_ms != 0 || seller.is_some() {
+            let as_of = Some(request.as_of_ms).filter(|&ms| ms != 0).map(Timestamp::from_unix_ms);
+            let at = as_of.unwrap_or(now.max(map.clock()));
+            trip.progress = map.progress(at).as_ref().map(progress);
+        }
         if request.seat_states {
             trip.seat_states = seat_states(map, span)?;
             trip.layout_id = map.layout().digest().to_string();

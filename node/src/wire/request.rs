@@ -145,6 +145,7 @@ macro_rules! hold_options {
             // Only a bundle's coordinator and the seat map set these.
             bundle: None,
             split: None,
+            ride: None,
         };
         let mut conditions = stops(str::to_owned(from_stop), str::to_owned(to_stop));
         conditions.if_names = *if_names;

@@ -12,7 +12,7 @@ use bytes::Bytes;
 use proto::ids::{ShardId, TripId, ZoneNo};
 use proto::pb::{self, Code, Problem};
 
-use super::definition::{channel, fare_class, rules, stops};
+use super::definition::{channel, fare_class, progress, rules, stops};
 use super::problem::legs_out;
 use super::reply::Origin;
 
@@ -84,6 +84,7 @@ pub(crate) fn trip_view(
         cluster_version: 0,
         seat_states: Bytes::new(),
         layout_id: String::new(),
+        progress: map.progress(now.unwrap_or_default().max(map.clock())).as_ref().map(progress),
         names_id: map.names_id().unwrap_or(0),
         restore: map.restore_status().map(|status| pb::TripRestoreStatus {
             running: status.running,

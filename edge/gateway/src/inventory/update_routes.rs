@@ -87,6 +87,7 @@ impl UpdateRequest {
             source: None,
             source_key: self.source_key,
             zone_mapping: self.zone_mapping.into_iter().map(mapping).collect(),
+            ..Default::default()
         };
         if update == pb::TripUpdate::default() {
             return Err(Error::invalid(
