@@ -108,6 +108,10 @@ pub(crate) struct Outcome {
     pub(crate) moved: Option<u32>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) ended: Option<u32>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) shortened: Option<u32>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) rides_over: Option<u32>,
     pub(crate) shard: u32,
     pub(crate) position: u64,
     #[serde(flatten)]
@@ -126,6 +130,8 @@ impl Outcome {
             version: Some(receipt.version),
             moved: Some(receipt.moved),
             ended: Some(receipt.ended),
+            shortened: Some(receipt.shortened).filter(|&count| count > 0),
+            rides_over: Some(receipt.rides_over).filter(|&count| count > 0),
             ..Self::new(done, receipt.position.into(), status)
         }
     }
@@ -144,6 +150,8 @@ impl Show for Outcome {
             ("version", optional(self.version)),
             ("moved", optional(self.moved.filter(|&count| count > 0))),
             ("ended", optional(self.ended.filter(|&count| count > 0))),
+            ("shortened", optional(self.shortened)),
+            ("rides over", optional(self.rides_over)),
         ])
     }
 }

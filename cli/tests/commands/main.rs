@@ -54,6 +54,7 @@ mod shop;
 mod stop_changes;
 mod timetables;
 mod top;
+mod travel;
 mod unsafe_recover;
 mod vehicle_swaps;
 mod waitlist;

@@ -11,7 +11,7 @@ use crate::base::failure::Failure;
 use crate::base::output::{Output, Show, try_line};
 use crate::base::value::unix_ms_text;
 use crate::context::Context;
-use crate::seller::sales::holds::Links;
+use crate::seller::sales::holds::{Links, RideNote};
 use crate::seller::trips::definition::DefinitionView;
 use crate::seller::trips::watch::NamedChange;
 
@@ -178,6 +178,8 @@ struct Line {
     fare_class: String,
     #[serde(flatten)]
     links: Links,
+    #[serde(flatten)]
+    ride: RideNote,
     #[serde(skip_serializing_if = "Option::is_none")]
     definition: Option<DefinitionView>,
 }
@@ -194,6 +196,10 @@ impl Line {
             channel: record.channel,
             fare_class: record.fare_class,
             links: Links::new(&record.split_of, record.bundle_trip_id),
+            ride: RideNote {
+                booked_to_stop: record.booked_to_stop,
+                former_places: record.former_places,
+            },
             definition: record.definition.map(|definition| (*definition).into()),
         }
     }
@@ -206,7 +212,9 @@ impl Show for Line {
             if fare_class.is_empty() { String::new() } else { format!("class {fare_class}") };
         let mut line =
             format!("{shard}/{offset:<6} {} {}", escape::inline(trip), self.change.text());
-        for note in [class, self.links.text()].iter().filter(|note| !note.is_empty()) {
+        for note in
+            [class, self.links.text(), self.ride.text()].iter().filter(|note| !note.is_empty())
+        {
             line = format!("{line}  {}", escape::inline(note));
         }
         line

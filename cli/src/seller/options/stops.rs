@@ -82,6 +82,12 @@ impl Stops {
         Ok(stops)
     }
 
+    /// The first stop that `--expected-departure` gives a time after `now_ms`.
+    pub(crate) fn first_expected_after(&self, stops: &[Stop], now_ms: u64) -> Option<usize> {
+        let future = self.expected_departure.iter().filter(|(_, at)| value::unix_ms(*at) > now_ms);
+        future.filter_map(|(stop, _)| find(stops, stop).ok()).min()
+    }
+
     /// Probable mistakes in the options, given the stops that they led to.
     pub(crate) fn warnings(&self, stops: &[Stop]) -> Vec<String> {
         let times =
@@ -173,7 +179,7 @@ pub(crate) fn delay(stops: &mut [Stop], from: Option<&str>, delay: Delay) -> Res
 }
 
 /// Finds a stop by its name, or else by its number, or else by its id.
-fn find(stops: &[Stop], wanted: &str) -> Result<usize, Failure> {
+pub(crate) fn find(stops: &[Stop], wanted: &str) -> Result<usize, Failure> {
     let matching = |key: fn(&Stop) -> &str| {
         Vec::from_iter(
             (0..stops.len()).filter(|&at| !wanted.is_empty() && key(&stops[at]) == wanted),

@@ -83,6 +83,28 @@ pub(crate) struct HoldView {
     pub(crate) changes: Vec<String>,
     #[serde(flatten)]
     links: Links,
+    #[serde(flatten)]
+    ride: RideNote,
+}
+
+/// What updates on the day of travel have done to a hold.
+#[derive(Debug, Default, Serialize)]
+pub(crate) struct RideNote {
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub(crate) booked_to_stop: String,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) former_places: bool,
+}
+
+impl RideNote {
+    pub(crate) fn text(&self) -> String {
+        client_sdk::ride_note(&self.booked_to_stop, self.former_places)
+    }
+}
+
+/// Joins the notes that are not empty.
+fn join_notes(notes: [String; 2]) -> String {
+    Vec::from_iter(notes.into_iter().filter(|note| !note.is_empty())).join("; ")
 }
 
 /// The split booking or bundle that a hold belongs to.
@@ -126,7 +148,7 @@ impl Show for HoldView {
             ("legs", self.legs.clone().unwrap_or_default()),
             ("segments", segments_text(&self.segments)),
             ("changes", self.changes.join("; ")),
-            ("note", self.links.text()),
+            ("note", join_notes([self.links.text(), self.ride.text()])),
             ("fence", positive(self.fence, self.fence.to_string())),
             match self.state.as_str() {
                 "held" | "paying" => ("expires", unix_ms_text(self.expires_at_ms)),
@@ -158,6 +180,10 @@ impl From<pb::GetHoldResponse> for HoldView {
             segments: hold.segments.into_iter().map(SegmentView::from).collect(),
             changes: Vec::new(),
             links: Links::new(&hold.split_of, hold.bundle_trip_id),
+            ride: RideNote {
+                booked_to_stop: hold.booked_to_stop,
+                former_places: hold.former_places,
+            },
         }
     }
 }
@@ -184,16 +210,17 @@ impl HoldView {
         optional(self.legs.as_ref())
     }
 
-    /// Where to change seats, or else what the hold belongs to.
+    /// Where to change seats, or else what the hold belongs to, and what has become of its ride.
     pub(crate) fn note(&self) -> String {
         let links = self.links.text();
-        if !self.changes.is_empty() {
+        let seats = if !self.changes.is_empty() {
             self.changes.join("; ")
         } else if links.is_empty() && !self.segments.is_empty() {
             format!("split: {}", segments_text(&self.segments))
         } else {
             links
-        }
+        };
+        join_notes([seats, self.ride.text()])
     }
 }
 

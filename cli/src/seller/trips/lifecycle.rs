@@ -1,7 +1,7 @@
 //! `seatgrid trip cancel`, `delete` and `archive`.
 
 use client_sdk::ids::TripId;
-use client_sdk::{CancelTrip, DeleteTrip, TripView, pb};
+use client_sdk::{CancelTrip, Client, DeleteTrip, TripView, pb};
 use futures::TryStreamExt as _;
 use proto::limits::MAX_PAGE_SIZE;
 use serde::Serialize;
@@ -26,6 +26,9 @@ pub(crate) struct CancelArgs {
     /// Cancel only if the trip has not been deleted and opened again since --dry-run.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     if_incarnation: Option<u64>,
+    /// The trip never left its first stop, whatever its times say. No ride then counts as over.
+    #[arg(long)]
+    not_departed: bool,
     #[command(flatten)]
     key: Key,
 }
@@ -55,42 +58,119 @@ struct CancelPlan {
     holds: Vec<HoldView>,
     #[serde(flatten)]
     blocks: block::Listing,
+    #[serde(flatten)]
+    over: RidesOver,
 }
 
 impl Show for CancelPlan {
     fn text(&self) -> String {
-        format!("{}\n\n{}", holds_text(&self.holds), self.blocks.text())
+        self.over.after(format!("{}\n\n{}", holds_text(&self.holds), self.blocks.text()))
     }
 }
 
-async fn preview_cancel(context: &Context, trip: &TripId) -> Result<(), Failure> {
-    let client = context.client().await?;
-    // The version is read first, so that its guard fails if the lists miss a change.
-    let pb::GetTripResponse { version, incarnation, .. } =
-        client.trip(trip, TripView::default()).await?;
+#[derive(Debug, Serialize)]
+struct Cancelled {
+    #[serde(flatten)]
+    outcome: Outcome,
+    #[serde(flatten)]
+    over: RidesOver,
+}
+
+impl Show for Cancelled {
+    fn text(&self) -> String {
+        self.over.after(self.outcome.text())
+    }
+}
+
+/// The bookings whose ride is over, and which a shop therefore does not refund.
+#[derive(Debug, Default, Serialize)]
+struct RidesOver {
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    bookings_over: Vec<HoldView>,
+}
+
+impl RidesOver {
+    fn among(holds: &[pb::GetHoldResponse], progress: &pb::TripProgress) -> Self {
+        let is_over = |hold: &&pb::GetHoldResponse| {
+            let is_booking = hold.state() == pb::HoldState::Confirmed && hold.split_of.is_empty();
+            let last_legs = hold.segments.last().map_or(hold.legs, |segment| segment.legs);
+            is_booking && last_legs.is_some_and(|legs| progress.is_over(legs))
+        };
+        Self { bookings_over: holds.iter().filter(is_over).cloned().map(HoldView::from).collect() }
+    }
+
+    fn after(&self, head: String) -> String {
+        if self.bookings_over.is_empty() {
+            return head;
+        }
+        let list = holds_text(&self.bookings_over);
+        format!("{head}\n\nThese rides count as over, so a shop does not refund them:\n{list}")
+    }
+}
+
+const NOT_DEPARTED_HINT: &str = "if the trip never left, cancel it with --not-departed";
+
+async fn live_holds(client: &Client, trip: &TripId) -> Result<Vec<pb::GetHoldResponse>, Failure> {
     let request = pb::ListHoldsRequest {
         trip_id: trip.to_string(),
         page_size: MAX_PAGE_SIZE,
         ..Default::default()
     };
-    let holds = client.list_holds(request).map_ok(HoldView::from).try_collect().await?;
-    let blocks = block::Listing::read(&client, trip).await?;
-    context.print(&CancelPlan { version, incarnation, holds, blocks })?;
+    Ok(client.list_holds(request).try_collect().await?)
+}
+
+async fn preview_cancel(context: &Context, args: &CancelArgs) -> Result<(), Failure> {
+    let client = context.client().await?;
+    // The version is read first, so that its guard fails if the lists miss a change.
+    let pb::GetTripResponse { version, incarnation, progress, .. } =
+        client.trip(&args.trip, TripView::default()).await?;
+    let holds = live_holds(&client, &args.trip).await?;
+    let progress = progress.filter(|_| !args.not_departed).unwrap_or_default();
+    let over = RidesOver::among(&holds, &progress);
+    let has_rides_over = !over.bookings_over.is_empty();
+    let holds = holds.into_iter().map(HoldView::from).collect();
+    let blocks = block::Listing::read(&client, &args.trip).await?;
+    context.print(&CancelPlan { version, incarnation, holds, blocks, over })?;
+    if has_rides_over {
+        context.output.status(NOT_DEPARTED_HINT);
+    }
     let guards = format!("--if-version {version} --if-incarnation {incarnation}");
     context.output.status(&format!("nothing was changed; end exactly these with {guards}"));
     Ok(())
 }
 
+/// Reads the bookings whose ride is over, which the cancellation is about to end.
+async fn rides_over(client: &Client, trip: &TripId) -> Result<RidesOver, Failure> {
+    let progress = client.trip(trip, TripView::default()).await?.progress.unwrap_or_default();
+    // No ride ends at the first stop.
+    if !progress.has_left(1) {
+        return Ok(RidesOver::default());
+    }
+    Ok(RidesOver::among(&live_holds(client, trip).await?, &progress))
+}
+
 pub(crate) async fn cancel(context: &Context, args: CancelArgs) -> Result<(), Failure> {
     if args.dry_run {
-        return preview_cancel(context, &args.trip).await;
+        return preview_cancel(context, &args).await;
     }
     let request = CancelTrip::new(&args.trip)
         .id(args.key.or_new())
         .if_version(args.if_version.unwrap_or(0))
-        .if_incarnation(args.if_incarnation.unwrap_or(0));
-    let result = send(&context.client().await?, Some(request.id), request).await?;
-    context.print(&Outcome::managed("trip cancelled", result))
+        .if_incarnation(args.if_incarnation.unwrap_or(0))
+        .not_departed(args.not_departed);
+    let client = context.client().await?;
+    let mut over = RidesOver::default();
+    if !args.not_departed {
+        // A failed read must not prevent the cancellation, whose receipt still has the count.
+        over = rides_over(&client, &args.trip).await.unwrap_or_default();
+    }
+    let result = send(&client, Some(request.id), request).await?;
+    let has_rides_over = result.0.rides_over > 0;
+    context.print(&Cancelled { outcome: Outcome::managed("trip cancelled", result), over })?;
+    if has_rides_over {
+        context.output.status(NOT_DEPARTED_HINT);
+    }
+    Ok(())
 }
 
 pub(crate) async fn delete(context: &Context, args: RemoveArgs) -> Result<(), Failure> {

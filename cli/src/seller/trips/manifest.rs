@@ -89,7 +89,7 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
         places += booking.seats.len().max(booking.quantity as usize);
         let mut view = HoldView::from(booking.clone());
         view.changes = seat_changes(&booking.segments, &manifest.trip.stops);
-        let seat_labels = manifest.seat_labels(&booking.seats);
+        let seat_labels = manifest.seat_labels(&booking.seats).filter(|_| !booking.former_places);
         let label_text = manifest.label_text(booking);
         bookings.push(Entry { booking: view, origin, destination, seat_labels, label_text });
     }

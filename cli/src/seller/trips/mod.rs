@@ -8,6 +8,7 @@ pub(crate) mod lifecycle;
 pub(crate) mod manifest;
 pub(crate) mod plan;
 pub(crate) mod plan_effects;
+mod progress;
 pub(crate) mod sale;
 pub(crate) mod sale_state;
 pub(crate) mod seat;

@@ -7,6 +7,7 @@ use serde::Serialize;
 
 use super::definition::zone_names;
 use super::plan_effects::{Effects, labels_or};
+use super::progress::ProgressView;
 use crate::base::output::{Show, Table, optional, pairs, table, table_text};
 use crate::base::value;
 use crate::base::value::{non_zero, unix_ms_text};
@@ -36,6 +37,12 @@ pub(crate) struct UpdatePreview {
     retimed: u32,
     shrunk: u32,
     waitlist_dropped: u32,
+    shortened: u32,
+    rides_over: u32,
+    /// After the update.
+    progress: Option<ProgressView>,
+    kept_departures: u32,
+    reopened_stops: Vec<u32>,
     moves: Vec<Move>,
     allocations: Vec<Allocation>,
     retimings: Vec<Retiming>,
@@ -60,6 +67,11 @@ struct Move {
     zones: Vec<String>,
     new_zones: Vec<String>,
     joined: bool,
+    shortened: bool,
+    /// The name of the stop at which a shortened ride ends.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    new_destination: Option<String>,
+    ride_over: bool,
 }
 
 #[derive(Debug, Serialize)]
@@ -86,8 +98,10 @@ struct Retiming {
     new_arrival_ms: Option<u64>,
 }
 
-impl From<pb::Move> for Move {
-    fn from(one: pb::Move) -> Self {
+impl Move {
+    /// `stops` are those after the update.
+    fn new(one: pb::Move, stops: &[pb::Stop]) -> Self {
+        let end = one.new_legs.filter(|_| one.shortened).and_then(|it| stops.get(it.to as usize));
         let hold = one.hold.unwrap_or_default();
         let is_block = hold.state() == pb::HoldState::Unspecified;
         let mut hold = HoldView::from(hold);
@@ -106,11 +120,12 @@ impl From<pb::Move> for Move {
             zones: one.zones,
             new_zones: one.new_zones,
             joined: one.joined,
+            shortened: one.shortened,
+            new_destination: end.map(|stop| stop.name.clone()),
+            ride_over: one.ride_over,
         }
     }
-}
 
-impl Move {
     fn before(&self) -> String {
         labels_or(&self.seat_labels, self.hold.places())
     }
@@ -119,10 +134,19 @@ impl Move {
         if let Some(reason) = &self.unfit_reason {
             return format!("does not fit: {reason}");
         }
+        if self.ride_over {
+            return "its ride is over; it stays on record".to_owned();
+        }
+        if self.joined && self.shortened {
+            return "its ride ends before this segment".to_owned();
+        }
         if self.joined {
             return "no seat change needed".to_owned();
         }
         let mut notes = Vec::new();
+        if let Some(stop) = &self.new_destination {
+            notes.push(format!("shortened to {stop}"));
+        }
         if !self.lost_attributes.is_empty() {
             notes.push(format!("no longer {}", self.lost_attributes.join(", ")));
         }
@@ -186,7 +210,12 @@ impl From<pb::PreviewUpdateResponse> for UpdatePreview {
             retimed: plan.retimed,
             shrunk: plan.shrunk,
             waitlist_dropped: plan.waitlist_dropped,
-            moves: plan.moves.into_iter().map(Into::into).collect(),
+            shortened: plan.shortened,
+            rides_over: plan.rides_over,
+            progress: plan.progress.map(|progress| ProgressView::new(&progress, &plan.stops)),
+            kept_departures: plan.kept_departures,
+            reopened_stops: plan.reopened_stops,
+            moves: plan.moves.into_iter().map(|one| Move::new(one, &plan.stops)).collect(),
             allocations: plan.allocations.into_iter().map(Into::into).collect(),
             retimings: plan.retimings.into_iter().map(Into::into).collect(),
             zone_mapping: zone_names(plan.zone_mapping),
@@ -290,8 +319,11 @@ impl Show for UpdatePreview {
             ("kept", self.kept.to_string()),
             ("moved", self.moved_text()),
             ("do not fit", self.unfit.to_string()),
+            ("shortened", optional(non_zero(self.shortened.into()))),
+            ("rides over", optional(non_zero(self.rides_over.into()))),
             ("retimed", optional(non_zero(self.retimed.into()))),
             ("shrunk", optional(non_zero(self.shrunk.into()))),
+            ("progress", optional(self.progress.as_ref().map(Show::text))),
             ("plan", optional(self.plan_id.as_ref())),
         ]))
     }

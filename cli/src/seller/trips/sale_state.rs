@@ -32,7 +32,7 @@ impl Sale {
             [rules.sale_opens_at_ms, rules.sale_closes_at_ms].map(|ms| (ms > 0).then_some(ms));
         let first = rules
             .close_at_departure
-            .then(|| first_stop_on_sale(&trip.stops, rules.close_offset_ms, now_ms));
+            .then(|| first_stop_on_sale(trip, rules.close_offset_ms, now_ms));
         let departed = first == Some(None);
         let sale = if trip.closed || departed || closes.is_some_and(|at| at <= now_ms) {
             "closed"
@@ -79,21 +79,24 @@ impl Show for Sale {
     }
 }
 
-/// The first stop that can still be boarded. A stop without a time is left at the next known one.
-fn first_stop_on_sale(stops: &[pb::Stop], offset_ms: i64, now_ms: u64) -> Option<usize> {
-    (0..stops.len().saturating_sub(1)).find(|&index| {
-        let mut times = stops[index..].iter().flat_map(|stop| {
-            [
-                stop.expected_departure_ms,
-                stop.departure_ms,
-                stop.expected_arrival_ms,
-                stop.arrival_ms,
-            ]
-        });
-        let departure = times.find(|&ms| ms > 0);
-        !stops[index].no_boarding
-            && departure.is_none_or(|ms| ms.saturating_add_signed(offset_ms) > now_ms)
+/// The first stop that can still be boarded.
+fn first_stop_on_sale(trip: &pb::GetTripResponse, offset_ms: i64, now_ms: u64) -> Option<usize> {
+    (0..trip.stops.len().saturating_sub(1)).find(|&index| {
+        let left_at = match &trip.progress {
+            Some(progress) => progress.left_at(index as u32),
+            None => next_known_time(&trip.stops[index..]),
+        };
+        !trip.stops[index].no_boarding
+            && left_at.is_none_or(|ms| ms.saturating_add_signed(offset_ms) > now_ms)
     })
+}
+
+/// When the first of these stops is left in a cluster below version 7, which reports no progress.
+fn next_known_time(stops: &[pb::Stop]) -> Option<u64> {
+    let mut times = stops.iter().flat_map(|stop| {
+        [stop.expected_departure_ms, stop.departure_ms, stop.expected_arrival_ms, stop.arrival_ms]
+    });
+    times.find(|&ms| ms > 0)
 }
 
 /// The rules that are off by default.

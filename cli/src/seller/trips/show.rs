@@ -5,6 +5,7 @@ use client_sdk::{TripView, pb};
 use serde::Serialize;
 
 use super::definition::SeatView;
+use super::progress::ProgressView;
 use super::sale_state::{RulesView, Sale};
 use super::seat_drawing::draw;
 use super::timetable;
@@ -47,6 +48,7 @@ pub(crate) struct TripDetails {
     as_of_ms: Option<u64>,
     #[serde(flatten)]
     sale: Sale,
+    progress: Option<ProgressView>,
     live_holds: u32,
     rules: RulesView,
     channels: Vec<String>,
@@ -99,6 +101,7 @@ impl TripDetails {
         });
         Self {
             sale,
+            progress: trip.progress.map(|progress| ProgressView::new(&progress, &trip.stops)),
             trip: trip.trip_id,
             title: trip.title,
             version: trip.version,
@@ -128,6 +131,7 @@ impl Show for TripDetails {
             ("title", self.title.clone()),
             ("as of", optional(self.as_of_ms.map(unix_ms_text))),
             ("sale", self.sale.text()),
+            ("progress", optional(self.progress.as_ref().map(Show::text))),
             ("rules", self.rules.text()),
             ("channels", self.channels.join(", ")),
             ("version", self.version.to_string()),

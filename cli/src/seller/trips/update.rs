@@ -8,10 +8,11 @@ use client_sdk::{Client, TripView, UpdateTrip};
 use serde::Serialize;
 
 use super::plan::UpdatePreview;
-use super::{geometry, plan};
+use super::progress::Correction;
+use super::{geometry, plan, progress};
 use crate::base::failure::Failure;
 use crate::base::output::{Output, Show};
-use crate::base::value;
+use crate::base::{cluster_time, value};
 use crate::context::Context;
 use crate::seller::options::names::Names;
 use crate::seller::options::rules::Rules;
@@ -45,6 +46,9 @@ pub(crate) struct UpdateArgs {
     /// First stop that --delay or --expected-delay applies to.
     #[arg(long, value_name = "STOP", requires = "delays")]
     delay_from: Option<String>,
+    /// If the trip now ends before their destination, shorten rides instead of ending them.
+    #[arg(long)]
+    shorten_rides: bool,
     /// Capacity of a general-admission zone. Repeatable.
     #[arg(long, value_name = "ZONE=N", value_parser = value::named::<u32>)]
     capacity: Vec<(String, u32)>,
@@ -75,6 +79,8 @@ pub(crate) struct SwapArgs {
 struct Target {
     /// Trip id.
     trip: TripId,
+    #[command(flatten)]
+    correction: Correction,
     /// List everything that would change, and change nothing.
     #[arg(long)]
     dry_run: bool,
@@ -105,6 +111,15 @@ pub(crate) async fn update(context: &Context, args: UpdateArgs) -> Result<(), Fa
         stops::delay(&mut stops, args.delay_from.as_deref(), delay)?;
     }
     args.stops.warnings(&stops).iter().for_each(|warning| context.output.status(warning));
+    let new_stops = if stops.is_empty() { &old.stops } else { &stops };
+    let mut departed_stops = args.target.correction.departed_stops(new_stops)?;
+    if departed_stops.is_none() && old.progress.as_ref().is_some_and(|it| it.has_left(0)) {
+        // Whoever expects a departure from a stop says that the trip has not left it.
+        let now_ms = cluster_time::now_ms(&client).await;
+        let awaited = args.stops.first_expected_after(new_stops, now_ms);
+        let was_left = |&stop: &usize| has_left(&old, &new_stops[stop]);
+        departed_stops = awaited.filter(was_left).map(|stop| stop as u32);
+    }
     let base = old.rules.filter(|_| !args.reset_rules).unwrap_or_default();
     let has_rules = args.reset_rules || args.rules != Rules::default();
     let capacity = |(zone, capacity)| pb::ZoneCapacity { zone, capacity };
@@ -114,12 +129,23 @@ pub(crate) async fn update(context: &Context, args: UpdateArgs) -> Result<(), Fa
         rename_stops: args.rename_stops,
         rules: has_rules.then(|| args.rules.apply_to(base)),
         capacities: args.capacity.into_iter().map(capacity).collect(),
+        departed_stops,
+        // Any other trip, or an event, may be moved to another day.
+        keep_past_departures: args.delay.is_some() && progress::is_under_way(&old),
+        shorten_rides: args.shorten_rides,
         ..Default::default()
     };
     if update == pb::TripUpdate::default() {
         return Err(Failure::usage("nothing to change").hint("see `seatgrid trip update --help`"));
     }
     apply(context, &client, args.target, update).await
+}
+
+/// Whether the trip has left the stop with this name and planned departure.
+fn has_left(trip: &pb::GetTripResponse, stop: &pb::Stop) -> bool {
+    let departed = trip.progress.as_ref().map_or(0, |progress| progress.departed_stops);
+    let mut left = trip.stops.iter().take(departed as usize);
+    left.any(|old| old.name == stop.name && old.departure_ms == stop.departure_ms)
 }
 
 pub(crate) async fn swap_vehicle(context: &Context, args: SwapArgs) -> Result<(), Failure> {
@@ -129,9 +155,18 @@ pub(crate) async fn swap_vehicle(context: &Context, args: SwapArgs) -> Result<()
     let trip = args.target.trip.clone();
     let mapping = |(old_zone, new_zone)| pb::ZoneMapping { old_zone, new_zone };
     let zone_mapping = args.map_zone.into_iter().map(mapping).collect();
-    let update =
-        pb::TripUpdate { layout, zone_mapping, keep_seats: args.keep_seats, ..Default::default() };
     let client = context.client().await?;
+    let mut stops = Vec::new();
+    if args.target.correction.names_stop() {
+        stops = client.trip(&trip, TripView::default()).await?.stops;
+    }
+    let update = pb::TripUpdate {
+        layout,
+        zone_mapping,
+        keep_seats: args.keep_seats,
+        departed_stops: args.target.correction.departed_stops(&stops)?,
+        ..Default::default()
+    };
     apply(context, &client, args.target, update).await?;
     if sends_geometry {
         geometry::warn_if_dropped(context.output, &client, &trip, &args.layout).await;
@@ -147,9 +182,12 @@ async fn apply(
 ) -> Result<(), Failure> {
     if target.dry_run {
         let plan = preview(client, &target.trip, &update).await?;
+        let mut notes = progress::warnings(&update, &plan);
+        notes.extend(shortening_hint(client, &target.trip, &update, &plan).await);
         let can_stay = more_could_stay(client, &target.trip, update, &plan).await;
         let plan = UpdatePreview::from(plan);
         context.print(&plan)?;
+        notes.iter().for_each(|note| context.output.status(note));
         if can_stay {
             context.output.status("some of these seats still exist; --keep-seats keeps them");
         }
@@ -182,6 +220,10 @@ async fn apply(
             .if_plan(if_plan);
         match send(client, Some(id), request).await {
             Ok((receipt, status)) => {
+                for plan in plan.iter().filter(|_| !receipt.replayed) {
+                    let warnings = progress::warnings(&update, plan);
+                    warnings.iter().for_each(|warning| context.output.status(warning));
+                }
                 let plan = plan
                     .filter(|plan| was_applied(plan, if_plan, &receipt))
                     .map(UpdatePreview::from);
@@ -202,7 +244,15 @@ async fn apply(
                 let plan = plan::id_text(if_plan);
                 return Err(failure.hint(format!("retry with --id {id} --plan {plan}")));
             }
-            Err(failure) => return Err(explain(context, failure, plan.map(UpdatePreview::from))?),
+            Err(failure) => {
+                if let Some(plan) =
+                    plan.as_ref().filter(|_| failure.has_code(Code::BookingsAffected))
+                    && let Some(hint) = shortening_hint(client, &target.trip, &update, plan).await
+                {
+                    context.output.status(&hint);
+                }
+                return Err(explain(context, failure, plan.map(UpdatePreview::from))?);
+            }
         }
     }
 }
@@ -246,13 +296,33 @@ async fn more_could_stay(
     client.preview_update(trip, &keeping).await.is_ok_and(|it| displaced(&it) < displaced(plan))
 }
 
+/// Names `--shorten-rides` if it would save a booking that the plan ends.
+async fn shortening_hint(
+    client: &Client,
+    trip: &TripId,
+    update: &pb::TripUpdate,
+    plan: &pb::PreviewUpdateResponse,
+) -> Option<String> {
+    if update.shorten_rides || update.stops.is_empty() || plan.unfit == 0 {
+        return None;
+    }
+    let shortening = pb::TripUpdate { shorten_rides: true, ..update.clone() };
+    let saved = client.preview_update(trip, &shortening).await.ok()?.shortened;
+    (saved > 0).then(|| format!("--shorten-rides keeps {saved} of these, up to the trip's new end"))
+}
+
 /// Whether the node checked the plan's id, or made only the plan's own changes since the preview.
 fn was_applied(plan: &pb::PreviewUpdateResponse, if_plan: u64, receipt: &pb::Receipt) -> bool {
     if if_plan != 0 {
         return plan.plan_id == if_plan;
     }
-    let joined = plan.moves.iter().filter(|one| one.joined).count() as u64;
-    let changes = 1 + u64::from(plan.unfit) + 2 * u64::from(plan.moved) - joined;
+    // These are swapped only out, or only in.
+    let has_one_change = |one: &&pb::Move| {
+        let is_seated_again = one.hold.as_ref().is_some_and(|hold| hold.former_places);
+        one.unfit_reason.is_empty() && (one.joined || one.ride_over || is_seated_again)
+    };
+    let single = plan.moves.iter().filter(has_one_change).count() as u64;
+    let changes = 1 + u64::from(plan.unfit) + 2 * u64::from(plan.moved) - single;
     (receipt.version, receipt.ended, receipt.moved)
         == (plan.version + changes, plan.unfit, plan.moved)
 }

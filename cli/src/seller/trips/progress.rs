@@ -1,0 +1,101 @@
+//! How far a trip has come: the options that correct it, and its output form.
+
+use client_sdk::pb;
+use serde::Serialize;
+
+use crate::base::failure::Failure;
+use crate::base::output::Show;
+use crate::seller::options::stops;
+
+/// Corrects the last stop that a trip has left.
+#[derive(Debug, clap::Args)]
+pub(super) struct Correction {
+    /// The last stop that the trip has left, whatever its times say. By name, else number, else id.
+    #[arg(long, value_name = "STOP")]
+    last_stop_left: Option<String>,
+    /// The trip has not left its first stop, whatever its times say.
+    #[arg(long, conflicts_with = "last_stop_left")]
+    not_departed: bool,
+}
+
+impl Correction {
+    pub(super) fn names_stop(&self) -> bool {
+        self.last_stop_left.is_some()
+    }
+
+    /// How many of these stops the trip has left, if the options say so.
+    pub(super) fn departed_stops(&self, stops: &[pb::Stop]) -> Result<Option<u32>, Failure> {
+        match &self.last_stop_left {
+            Some(stop) => Ok(Some(stops::find(stops, stop)? as u32 + 1)),
+            None => Ok(self.not_departed.then_some(0)),
+        }
+    }
+}
+
+/// Whether the trip has departed, and is still to arrive at a known time.
+pub(super) fn is_under_way(trip: &pb::GetTripResponse) -> bool {
+    let Some(progress) = &trip.progress else { return false };
+    let last = trip.stops.len().saturating_sub(1) as u32;
+    progress.has_left(0) && !progress.has_left(last) && progress.left_at(last).is_some()
+}
+
+/// What an update does to the stops that were left, where the caller may not expect it.
+pub(super) fn warnings(update: &pb::TripUpdate, plan: &pb::PreviewUpdateResponse) -> Vec<String> {
+    let name = |index: u32| plan.stops.get(index as usize).map_or("", |stop| &stop.name);
+    let mut warnings = Vec::new();
+    if let Some(last) = plan.kept_departures.checked_sub(1) {
+        warnings.push(format!(
+            "the trip has left {}, so the times up to there stay; if it has not, add \
+             --not-departed or --last-stop-left",
+            name(last)
+        ));
+    }
+    // Nobody boards at the last stop.
+    let reopened = plan.reopened_stops.iter().filter(|&&stop| stop as usize + 1 < plan.stops.len());
+    let reopened = Vec::from_iter(reopened.map(|&stop| name(stop))).join(", ");
+    if !reopened.is_empty() {
+        warnings.push(format!("warning: the trip no longer counts as having left {reopened}"));
+    }
+    if plan.rides_over > 0 && update.departed_stops.is_none() {
+        let last = plan.progress.as_ref().and_then(pb::TripProgress::last_stop_left);
+        warnings.push(format!(
+            "rides up to {} count as over; if the trip has not left there, add --last-stop-left \
+             or --not-departed",
+            name(last.unwrap_or(0))
+        ));
+    }
+    warnings
+}
+
+#[derive(Debug, Serialize)]
+pub(crate) struct ProgressView {
+    departed_stops: u32,
+    last_stop_left: Option<String>,
+    arrived: bool,
+    corrected: bool,
+}
+
+impl ProgressView {
+    pub(crate) fn new(progress: &pb::TripProgress, stops: &[pb::Stop]) -> Self {
+        let last = progress.last_stop_left().and_then(|index| stops.get(index as usize));
+        Self {
+            departed_stops: progress.departed_stops,
+            last_stop_left: last.map(|stop| stop.name.clone()),
+            arrived: progress.departed_stops as usize == stops.len(),
+            corrected: progress.corrected,
+        }
+    }
+}
+
+impl Show for ProgressView {
+    /// Empty for a trip that is simply still to depart.
+    fn text(&self) -> String {
+        let text = match &self.last_stop_left {
+            Some(stop) if self.arrived => format!("has arrived at {stop}"),
+            Some(stop) => format!("has left {stop}"),
+            None if self.corrected => "has not left its first stop".to_owned(),
+            None => String::new(),
+        };
+        if self.corrected { format!("{text} (corrected)") } else { text }
+    }
+}

@@ -1,0 +1,64 @@
+//! Changes on the day of travel. Times in 2020 are past, and those in 2090 are to come.
+
+use crate::operator::Operator;
+
+/// The trip `t` has left Ash and Birch.
+const OPEN: &str = "trip open t --layout ~/four-seats.txt --stops Ash,Birch,Cedar,Dale \
+    --departure Ash=2020-01-01T08:00Z --departure Birch=2020-01-01T09:00Z \
+    --departure Cedar=2090-01-01T10:00Z --arrival Dale=2090-01-01T11:00Z";
+
+/// Ann and Bob have got off at Birch, and Cy is on board.
+const SALES: &str = "hold t 1A --to Birch --buyer ann --id #1
+    confirm t #1
+    hold t 1B --to Birch --buyer bob --id #2
+    confirm t #2
+    hold t 2A --buyer cy --id #3
+    confirm t #3
+    trip update t --close-at-departure";
+
+async fn under_way() -> Operator {
+    let operator = Operator::start().await;
+    operator.script(OPEN);
+    operator.script(SALES);
+    operator
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_breakdown_and_an_early_end_keep_the_passenger_on_board() {
+    under_way().await.script(
+        "trip show t | 0 | progress has left Birch
+        trip swap-vehicle t --layout ~/two-seats.txt --not-departed | 4 | does not fit
+        trip swap-vehicle t --layout ~/two-seats.txt | 0 | cy 2A 1A | ann 1A its ride is over
+        lookup t #1 | 0 | confirmed | seats 1A | places of an earlier vehicle
+        trip update t --stops Ash,Birch,Cedar | 4 | --shorten-rides keeps 1
+        trip update t --stops Ash,Birch,Cedar --shorten-rides | 0 | 1A (shortened to Cedar)
+        trip manifest t | 0 | bookings 3 | 1A Ash Cedar cy | shortened, booked to Dale
+        trip manifest t --csv | 0 | class,note | shortened, booked to Dale
+        hold t 1A --from Birch --after-departure -o json | 4 | SEAT_TAKEN",
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_delay_reopens_a_stop_only_if_the_trip_has_not_left_it() {
+    under_way().await.script(
+        "trip update t --expected-delay 500000h | 0 | has left Birch, so the times up to there stay
+        trip update t --delay 500000h | 0 | has left Birch, so the times up to there stay
+        hold t 2B --from Birch -o json | 4 | SALE_CLOSED
+        trip update t --expected-delay 500000h --last-stop-left Ash | 0 | having left Birch
+        hold t 2B --from Birch
+        trip update t --last-stop-left Cedar
+        trip show t | 0 | closed (departed) | has left Cedar (corrected)
+        trip update t --last-stop-left Elm | 2 | no stop named",
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_cancellation_names_the_rides_that_are_over() {
+    under_way().await.script(
+        "trip cancel t --dry-run | 0 | does not refund | --not-departed
+        trip cancel t --dry-run --not-departed | 0 | !does not refund
+        trip cancel t | 0 | ended 3 | rides over 2 | 0..1 ann | 0..1 bob | !0..3 cy
+        trip cancel t --not-departed | 0 | !rides over
+        trip show t | 0 | has not left its first stop",
+    );
+}
