@@ -100,6 +100,9 @@ pub(crate) fn vehicle(rows: Range<u32>) -> Arc<Layout> {
 /// Begins the id of every trip that the manager changes and deletes.
 pub(crate) const MANAGED_PREFIX: &str = "managed-";
 
+/// Begins the id of every trip of the dispatcher. They count as managed ones.
+pub(crate) const RIDE_PREFIX: &str = "managed-ride-";
+
 /// Whether a trip belongs to the manager.
 pub(crate) fn is_managed(trip: &TripId) -> bool {
     trip.as_str().starts_with(MANAGED_PREFIX)

@@ -31,6 +31,7 @@ mod log_time;
 mod names;
 mod observation;
 mod offers;
+mod on_board;
 mod one_answer;
 mod one_leader;
 mod one_owner;
@@ -341,6 +342,7 @@ impl Default for InvariantChecker {
                 Box::<grants::Checked<class_limits::ClassLimits>>::default(),
                 Box::<grants::Checked<whole_units::WholeUnits>>::default(),
                 Box::<split_segments::SplitSegments>::default(),
+                Box::<on_board::OnBoard>::default(),
                 Box::new(typed_answers::TypedAnswers),
                 Box::new(liveness::Liveness),
             ],

@@ -38,6 +38,8 @@ struct Held {
     sold: bool,
     /// Whether the hold currently owns its places.
     owns: bool,
+    /// Whether they are those of an earlier vehicle, so that it occupies none.
+    is_unseated: bool,
 }
 
 impl Invariant for OneOwner {
@@ -139,8 +141,8 @@ impl Ledger {
         let mut owners: Vec<_> =
             self.holds.iter().filter(|(_, held)| held.owns).map(|(id, _)| *id).collect();
         owners.iter().for_each(|&hold| self.give_back(hold));
-        let live = map.view().live();
-        let ended = owners.extract_if(.., |id| live.iter().all(|hold| hold.id != *id)).count();
+        let class = |id| map.view().hold(id).and_then(|hold| hold.state.class());
+        let ended = owners.extract_if(.., |id| class(*id).is_none()).count();
         if ended != receipt.ended as usize {
             return Err(format!("{ended} holds ended, but the reply is {receipt:?}"));
         }
@@ -156,6 +158,7 @@ impl Ledger {
             Some((held, now)) if held.places.count() == now.places.count() => {
                 held.places = now.places;
                 held.legs = now.legs;
+                held.is_unseated = map.view().hold_options(hold).is_unseated();
                 Ok(())
             }
             _ => Err(format!("an update changed the size of hold {hold}")),
@@ -173,7 +176,10 @@ impl Ledger {
         let places = grant.places.clone();
         let legs = grant.legs;
         let deadline = grant.expires_at;
-        self.holds.insert(grant.hold, Held { places, legs, deadline, sold, owns: false });
+        self.holds.insert(
+            grant.hold,
+            Held { places, legs, deadline, sold, owns: false, is_unseated: false },
+        );
         self.take_again(grant.hold)
     }
 
@@ -181,6 +187,9 @@ impl Ledger {
         let unknown = || format!("hold {hold} was never granted");
         let held = self.holds.get_mut(&hold).ok_or_else(unknown)?;
         held.owns = true;
+        if held.is_unseated {
+            return Ok(());
+        }
         let places = held.places.clone();
         let legs = held.legs;
         for seat in places.seats() {
@@ -212,7 +221,7 @@ impl Ledger {
     /// Checks the capacity of general admission zones.
     fn fits(&self, map: &SeatMap) -> Result<(), String> {
         let mut taken: BTreeMap<_, u32> = BTreeMap::new();
-        for held in self.holds.values().filter(|held| held.owns) {
+        for held in self.holds.values().filter(|held| held.owns && !held.is_unseated) {
             if let Places::Quantity { zone, count } = held.places {
                 for leg in held.legs.from()..held.legs.to() {
                     *taken.entry((zone, leg)).or_default() += count;

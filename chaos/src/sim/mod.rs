@@ -33,7 +33,7 @@ pub use shrink::{Shrunk, shrink};
 pub use crate::devices::{clock, disk, network, rng, trace};
 pub use crate::oracle::{Recording, recording};
 pub use crate::world::transport;
-pub use crate::world::variant::{INVENTORY_SEEDS, RESTORE_SEEDS};
+pub use crate::world::variant::{INVENTORY_SEEDS, RESTORE_SEEDS, TRAVEL_SEEDS};
 
 #[allow(deprecated)]
 pub use crate::deprecated::{Manner, chance};

@@ -27,7 +27,8 @@ use crate::invariant::Observation;
 use crate::oracle::{Called, Explained, Oracle, Recording};
 use crate::trips::{HOLD_CAP_MS, coach, trip_id};
 use crate::workload::{
-    Buyer, Client, Consumer, Manager, Restorer, SessionReader, Tally, inventory, start_service,
+    Buyer, Client, Consumer, Dispatcher, Manager, Restorer, SessionReader, Tally, inventory,
+    start_service,
 };
 use crate::world::World;
 use crate::world::placement::{keep_moving, keep_splitting};
@@ -326,6 +327,9 @@ impl Simulation {
         }
         if world.variant.has_restores {
             self.buyers.spawn(Restorer(client()).run(open.clone()));
+        }
+        if world.variant.has_dispatcher {
+            self.buyers.spawn(Dispatcher::new(client()).run(open.clone()));
         }
         if world.variant.has_inventory {
             self.buyers.spawn(inventory::run(client(), open.clone()));

@@ -14,7 +14,7 @@ use crate::world::replica_status::StartingReplicas;
 use crate::world::timing::Timing;
 use crate::world::transport::Network;
 use crate::world::variant::{
-    INVENTORY_SEEDS, MOVING_NODES, RESTORE_SEEDS, Variant, has_moves, has_shared_log,
+    INVENTORY_SEEDS, MOVING_NODES, RESTORE_SEEDS, TRAVEL_SEEDS, Variant, has_moves, has_shared_log,
 };
 
 /// Capacity of the queue of fatal errors.
@@ -83,6 +83,7 @@ impl Variant {
             has_consumers: rng.per_mille(500),
             has_restores: RESTORE_SEEDS.contains(&plan.seed),
             has_inventory: INVENTORY_SEEDS.contains(&plan.seed),
+            has_dispatcher: TRAVEL_SEEDS.contains(&plan.seed),
             has_short_feed: rng.per_mille(300),
             snapshot_pause_ms: if rng.per_mille(300) {
                 (0, 1_500)

@@ -5,6 +5,7 @@
 mod buyer;
 mod call;
 mod consumer;
+mod dispatcher;
 pub(crate) mod inventory;
 mod manager;
 mod misuse;
@@ -17,6 +18,7 @@ mod subscriber;
 pub use buyer::{Buyer, PERSONAS, Persona, Tally};
 pub use call::{Client, MAX_COPIES};
 pub(crate) use consumer::Consumer;
+pub(crate) use dispatcher::Dispatcher;
 pub(crate) use manager::Manager;
 pub(crate) use restorer::Restorer;
 pub use service::{Service, start_service};

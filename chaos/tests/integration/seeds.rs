@@ -6,7 +6,8 @@ use seatgrid_chaos::sim::fault::Fault;
 use seatgrid_chaos::sim::run::simulate_scenario;
 use seatgrid_chaos::sim::scenario::Scenario;
 use seatgrid_chaos::sim::{
-    INVENTORY_SEEDS, Plan, RESTORE_SEEDS, Report, RunMode, simulate, simulate_recorded,
+    INVENTORY_SEEDS, Plan, RESTORE_SEEDS, Report, RunMode, TRAVEL_SEEDS, simulate,
+    simulate_recorded,
 };
 use testkit::sample;
 
@@ -154,6 +155,17 @@ fn trips_are_restored_under_faults() {
         refused_meanwhile += report.answers.get("TRIP_FROZEN").unwrap_or(&0);
     }
     assert!(refused_meanwhile > 0, "no command met a running restore");
+}
+
+#[test]
+fn trips_are_changed_during_their_ride_under_faults() {
+    let mut refused_for_losses = 0;
+    for seed in [1, 3].map(|n| TRAVEL_SEEDS.start + n) {
+        let plan = Plan::lasting(seed, 30_000);
+        let report = assert_passes(&Plan { buyers: plan.buyers[..1].to_vec(), ..plan });
+        refused_for_losses += report.answers.get("BOOKINGS_AFFECTED").unwrap_or(&0);
+    }
+    assert!(refused_for_losses > 0, "no vehicle was too small");
 }
 
 #[test]

@@ -1,0 +1,87 @@
+//! An update ends no booking whose ride is over. It ends none of a passenger on board either, if the
+//! zone has a place for each of them.
+//!
+//! Only the dispatcher's trips are checked, because their stops keep their indexes.
+
+use std::collections::BTreeMap;
+
+use actors::ids::{HoldId, Legs, TripId, ZoneNo};
+use actors::seat_map::{HoldFilter, HoldState, Manage, Places, Progress, SeatMap};
+
+use super::{Event, Invariant, Subject};
+use crate::trips::RIDE_PREFIX;
+
+#[derive(Default)]
+pub(super) struct OnBoard {
+    /// The bookings of each trip after its last command.
+    trips: BTreeMap<TripId, BTreeMap<HoldId, Booking>>,
+}
+
+struct Booking {
+    legs: Legs,
+    zone: ZoneNo,
+    count: u32,
+}
+
+impl Invariant for OnBoard {
+    fn name(&self) -> &'static str {
+        "on_board"
+    }
+
+    fn demands(&self) -> &'static str {
+        "no passenger on board loses a place while the vehicle has room"
+    }
+
+    fn subject(&self) -> Subject {
+        Subject::Decision
+    }
+
+    fn look(&mut self, event: &Event<'_>) -> Result<(), String> {
+        let Event::Decided { trip, position, command, map, .. } = *event else { return Ok(()) };
+        if !trip.as_str().starts_with(RIDE_PREFIX) {
+            return Ok(());
+        }
+        let before = self.trips.insert(trip.clone(), bookings(map)).unwrap_or_default();
+        let is_update = matches!(command.body.manage(), Some(Manage::Update(_)));
+        let Some(progress) = map.progress(map.clock()).filter(|_| is_update) else { return Ok(()) };
+        let after = &self.trips[trip];
+        for (id, lost) in before.iter().filter(|(id, _)| !after.contains_key(id)) {
+            if let Some(why) = must_stay(map, &progress, lost, &before) {
+                return Err(format!("trip {trip} at {position}: booking {id} has ended, {why}"));
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Why an update had to keep one of the bookings that the trip had before it.
+fn must_stay(
+    map: &SeatMap,
+    progress: &Progress,
+    lost: &Booking,
+    before: &BTreeMap<HoldId, Booking>,
+) -> Option<&'static str> {
+    if progress.is_over(lost.legs) {
+        return Some("but its ride is over");
+    }
+    // Nobody boards at a stop that has become the last one.
+    let has_boarded =
+        |it: &Booking| progress.has_left(it.legs.from()) && it.legs.from() < map.trip().leg_count();
+    let is_on_board = |it: &Booking| has_boarded(it) && !progress.is_over(it.legs);
+    let on_board = before.values().filter(|it| it.zone == lost.zone && is_on_board(it));
+    let has_room = on_board.map(|it| it.count).sum::<u32>() <= map.layout().capacity(lost.zone);
+    (is_on_board(lost) && has_room).then_some("but its party is on board and the vehicle has room")
+}
+
+fn bookings(map: &SeatMap) -> BTreeMap<HoldId, Booking> {
+    let mut filter = HoldFilter::default();
+    filter.states = vec![HoldState::Sold];
+    let bookings = map.list_holds(&filter, usize::MAX).into_iter().map(|one| {
+        let zone = match &one.hold.places {
+            Places::Seats(seats) => one.layout.seats()[seats[0].index()].zone,
+            Places::Quantity { zone, .. } => *zone,
+        };
+        (one.hold.id, Booking { legs: one.hold.legs, zone, count: one.hold.places.count() })
+    });
+    bookings.collect()
+}
