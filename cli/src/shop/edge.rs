@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
 use client_sdk::Client;
+use config_errors::Mistake;
 use edge::{Config, Database, Operator, Server};
 use node::config::{HostPort, NodeSpec};
 use node::telemetry::TracingOptions;
@@ -92,7 +93,8 @@ fn read_tracing(path: &Path) -> Result<TracingOptions, Failure> {
     }
     let invalid = |reason: String| Failure::usage(format!("{}: {reason}", path.display()));
     let text = node::text_file::read(path, MAX_FILE_BYTES).map_err(|e| invalid(e.to_string()))?;
-    let file: File = toml::from_str(&text).map_err(|e| invalid(e.message().to_owned()))?;
+    let file: File =
+        toml::from_str(&text).map_err(|e| invalid(Mistake::of_toml(&text, &e).to_string()))?;
     Ok(file.tracing)
 }
 

@@ -149,3 +149,17 @@ fn cluster_init_writes_a_configuration_that_starts() {
         assert!(error.contains(cause), "{line}: {error}");
     }
 }
+
+#[test]
+fn an_error_in_the_configuration_file_shows_no_secret() {
+    let scratch = Scratch::new();
+    let secret = "9f86d081884c7d659a2feaa0c55ad015";
+    let commands = ["node --id 1"].into_iter().chain(cfg!(feature = "gateway").then_some("edge"));
+    std::fs::write(scratch.path("bad.toml"), format!("[edge.http]\nmetrics_token = {secret}\n"))
+        .unwrap();
+    for command in commands {
+        let error = stderr(&scratch, &format!("{command} --config bad.toml"), 2);
+        assert!(error.contains("2: ") && error.contains("edge.http.metrics_token"), "{error}");
+        assert!(!error.contains(secret), "{error}");
+    }
+}

@@ -27,3 +27,38 @@ fn errors_name_the_key() {
         assert!(error.contains(key), "{error}");
     }
 }
+
+#[test]
+fn errors_name_the_line_and_never_a_secret() {
+    const SECRET: &str = "9f86d081884c7d659a2feaa0c55ad015";
+    const DIGITS: &str = "98608188476592055015340822156150081234";
+    for (lines, line, key) in [
+        ("[edge.encryption]\nkeys = 'SECRET'", 2, "edge.encryption.keys"),
+        ("[edge.encryption]\nkeys = 'SECRET, expected SECRET'", 2, "edge.encryption.keys"),
+        ("[edge.encryption]\nkeys = [\n  SECRET,\n]", 3, "edge.encryption.keys"),
+        ("[edge.encryption]\nkeys = [['SECRET']]", 2, "edge.encryption.keys"),
+        ("[edge.encryption]\nkey = ['SECRET']", 2, "`key`"),
+        ("[edge.encryption]\nkeys = []\nkeys = ['SECRET']", 3, "`keys`"),
+        ("[edge.encryption]\nkeys = []\nSECRET==", 3, ""),
+        ("[edge.http]\nmetrics_token = SECRET", 2, "edge.http.metrics_token"),
+        ("[edge.http]\nmetrics_token = \"SECRET\n", 2, "edge.http.metrics_token"),
+        ("[edge.http]\nmetrics_token = \"\\qSECRET\"", 2, "edge.http.metrics_token"),
+        ("[edge.http]\r\nmetrics_token = DIGITS\r\n", 2, "edge.http.metrics_token"),
+        ("\u{feff}[edge.http]\n\ntimeout_ms = 'SECRET'", 3, "edge.http.timeout_ms"),
+        ("[edge]\nstripe = 'SECRET'", 2, "edge.stripe"),
+        ("[edge.stripe]\nsecret_key = 'SECRET'", 1, "edge.stripe.webhook_secret"),
+        ("[edge.payments]\nprovider = 'SECRET'", 2, "edge.payments.provider"),
+        ("[edge]\n\nexternal = { url = 'SECRET', secret = 'SECRET' }", 3, "edge.external.url"),
+    ] {
+        let file = lines.replace("SECRET", SECRET).replace("DIGITS", DIGITS);
+        let error = Config::parse(&file, []).unwrap_err().to_string();
+        assert!(error.starts_with(&format!("line {line}: ")), "{lines}: {error}");
+        assert!(error.contains(key), "{lines}: {error}");
+        assert!(!error.contains(&SECRET[..8]) && !error.contains(&DIGITS[..8]), "{error}");
+    }
+
+    let name = "SEATGRID_EDGE__HTTP__TIMEOUT_MS";
+    let env = [(name.to_owned(), SECRET.to_owned())];
+    let error = Config::parse("[edge.http]\ntimeout_ms = 5", env).unwrap_err().to_string();
+    assert!(error.starts_with(name) && !error.contains(SECRET), "{error}");
+}

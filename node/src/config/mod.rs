@@ -16,6 +16,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use config_errors::{Mistake, line_of};
 use proto::ring::MAX_SHARDS;
 use serde::Deserialize;
 use toml::Spanned;
@@ -41,6 +42,11 @@ pub struct ConfigError {
 }
 
 impl ConfigError {
+    /// An error of the TOML library, without the value that it may quote.
+    pub(crate) fn of_toml(path: &Path, text: &str, error: &toml::de::Error) -> Self {
+        Self::at(path, text, error.span(), Mistake::of_toml(text, error).reason)
+    }
+
     pub(crate) fn at(
         path: &Path,
         text: &str,
@@ -300,7 +306,6 @@ impl Config {
     /// # Errors
     /// See [`Config::read`].
     pub fn parse(path: &Path, text: &str) -> Result<Self, ConfigError> {
-        let error = |span, reason| ConfigError::at(path, text, span, reason);
         let options = StartOptions::parse(path, text)?;
         let mut config = toml::de::DeTable::parse(text)
             .and_then(|mut table| {
@@ -313,12 +318,12 @@ impl Config {
                 nodes::reduce_to_members(table.get_mut());
                 Self::deserialize(toml::de::Deserializer::from(table))
             })
-            .map_err(|e| error(e.span(), e.message().to_owned()))?;
+            .map_err(|error| ConfigError::of_toml(path, text, &error))?;
         config.raft.fit_default_minimum();
         let checked = config.check().and_then(|()| options.check_addresses(&config));
         checked
             .map(|()| config.requiring(&options))
-            .map_err(|(span, reason)| error(Some(span), reason))
+            .map_err(|(span, reason)| ConfigError::at(path, text, Some(span), reason))
     }
 
     /// Looks up a member by node id.
@@ -440,10 +445,6 @@ impl Config {
 pub(crate) fn read_text(path: &Path) -> Result<String, ConfigError> {
     text_file::read(path, MAX_FILE_BYTES)
         .map_err(|e| ConfigError::at(path, "", None, format!("cannot be read: {e}")))
-}
-
-fn line_of(text: &str, at: usize) -> usize {
-    1 + text.bytes().take(at).filter(|&byte| byte == b'\n').count()
 }
 
 #[cfg(test)]

@@ -81,8 +81,8 @@ impl StartOptions {
 
     /// Like [`StartOptions::read`], for the text of the file.
     pub fn parse(path: &Path, text: &str) -> Result<Self, ConfigError> {
-        let mut options: Self = toml::from_str(text)
-            .map_err(|e| ConfigError::at(path, text, e.span(), e.message().to_owned()))?;
+        let mut options: Self =
+            toml::from_str(text).map_err(|error| ConfigError::of_toml(path, text, &error))?;
         options.tls.iter_mut().for_each(|tls| tls.resolve(path));
         Ok(options)
     }

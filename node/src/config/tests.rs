@@ -71,3 +71,16 @@ fn errors_report_their_line() {
     let twice = format!("[cluster]\nid = \"a\"\n{NODE}{NODE}");
     assert!(parse(&twice).unwrap_err().contains("c.toml:9: node id 1 is used twice"));
 }
+
+#[test]
+fn errors_name_the_key_and_not_its_value() {
+    for (lines, key) in [
+        ("[edge.http]\nmetrics_token = S3CRET", "edge.http.metrics_token"),
+        ("[faults]\nenabled = 'S3CRET'", "faults.enabled"),
+        ("[telemetry]\nlog_format = 'S3CRET'", "telemetry.log_format"),
+    ] {
+        let error = parse(&format!("{lines}\n[cluster]\nid = \"a\"\n{NODE}")).unwrap_err();
+        assert!(error.starts_with("c.toml:2: ") && error.contains(key), "{error}");
+        assert!(!error.contains("S3CRET"), "{error}");
+    }
+}

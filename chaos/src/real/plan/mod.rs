@@ -172,9 +172,10 @@ pub(crate) fn parse_with<F: DeserializeOwned, P>(
     check: fn(F) -> Result<P, Invalid>,
 ) -> Result<P, PlanError> {
     let error = |line, reason| PlanError { path: path.to_owned(), line, reason };
-    let line = |at: usize| 1 + text.bytes().take(at).filter(|&byte| byte == b'\n').count();
+    let line = |at| config_errors::line_of(text, at);
     let file = toml::from_str(text)
-        .map_err(|e| error(e.span().map_or(0, |span| line(span.start)), e.message().to_owned()))?;
+        .map_err(|e| config_errors::Mistake::of_toml(text, &e))
+        .map_err(|mistake| error(mistake.line, mistake.reason))?;
     check(file).map_err(|wrong| error(wrong.at.map_or(0, line), wrong.reason))
 }
 

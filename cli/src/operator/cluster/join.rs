@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use config_errors::Mistake;
 use node::config::HostPort;
 use node::{Config, ConfigError, StartOptions, text_file};
 use toml::{Table, Value};
@@ -81,7 +82,9 @@ impl JoinArgs {
             Err(error) => return Err(Failure::usage(format!("{}: {error}", path.display()))),
         };
         let options = with_seeds(StartOptions::parse(path, &text))?;
-        let mut file: Table = text.parse().map_err(|e| Failure::usage(format!("{e}")))?;
+        let mut file: Table = text.parse().map_err(|error| {
+            Failure::usage(format!("{}: {}", path.display(), Mistake::of_toml(&text, &error)))
+        })?;
         let mut parse = |cluster_id: String, shards: u32| {
             file.insert("cluster".to_owned(), self.cluster_section(id, cluster_id, shards));
             let text = file.to_string();

@@ -40,7 +40,8 @@ pub(super) fn settings(path: &Path) -> io::Result<Value> {
     if let Err(error) = node::Config::parse(path, &text) {
         return Ok(json!({ "invalid_at_line": error.line }));
     }
-    let file: toml::Table = toml::from_str(&text).map_err(io::Error::other)?;
+    let file: toml::Table = toml::from_str(&text)
+        .map_err(|error| io::Error::other(config_errors::Mistake::of_toml(&text, &error)))?;
     let section = |name: &'static str| {
         let keys = file.get(name)?.as_table()?.iter().map(|(key, value)| {
             let is_plain = value.is_integer() || value.is_float() || value.is_bool();

@@ -9,6 +9,7 @@ pub mod reserve_queue;
 pub mod retention;
 mod sections;
 pub mod sinks;
+mod sources;
 pub mod tickets;
 pub mod waitlist;
 
@@ -20,25 +21,10 @@ use jiff::tz::TimeZone;
 use secrecy::SecretString;
 use serde::Deserialize;
 
-use crate::error::{Code, Error, Result};
+use self::sources::Sources;
+use crate::error::{Error, Result};
 
 pub use self::sections::*;
-
-const ENV_PREFIX: &str = "SEATGRID_EDGE__";
-/// The last parts of the keys whose values are lists.
-const LIST_KEYS: &[&str] = &[
-    "endpoints",
-    "trusted_proxies",
-    "cors_origins",
-    "fallback_fonts",
-    "font_directories",
-    "webhook_origins",
-    "keys",
-    "payment_methods",
-    "kinds",
-    "secrets",
-    "servers",
-];
 
 /// The settings of an edge process.
 #[derive(Clone, Debug, Deserialize)]
@@ -227,17 +213,22 @@ impl Config {
     /// # Errors
     /// If a key is unknown or a value is invalid.
     pub fn parse(toml: &str, env: impl IntoIterator<Item = (String, String)>) -> Result<Self> {
-        let File { mut edge, cluster } = merge(toml, env)
-            .map_err(|error| Code::VALIDATION_ERROR.error(error.to_string().trim_end()))?;
+        let sources = Sources::new(toml, env);
+        let File { mut edge, cluster } = sources.read()?;
         if let Some(cluster) = cluster.filter(|_| edge.endpoints.is_empty()) {
             edge.endpoints
                 .extend(cluster.nodes.iter().map(|node| format!("http://{}", node.client)));
         }
-        edge.time_zone()?;
-        edge.check_urls()?;
-        edge.database.check()?;
-        edge.orgs.check_plan("edge.orgs.default_plan", &edge.orgs.default_plan)?;
+        edge.check().map_err(|error| sources.locate(error))?;
         Ok(edge)
+    }
+
+    fn check(&self) -> Result<()> {
+        self.time_zone()?;
+        self.check_urls()?;
+        self.database.check()?;
+        self.orgs.check_plan("edge.orgs.default_plan", &self.orgs.default_plan)?;
+        Ok(())
     }
 
     fn check_urls(&self) -> Result<()> {
@@ -283,25 +274,4 @@ impl Config {
         time_zones::get(&self.time_zone)
             .map_err(|_| Error::invalid("edge.time_zone", "must be a name such as Europe/Berlin"))
     }
-}
-
-fn merge(
-    toml: &str,
-    env: impl IntoIterator<Item = (String, String)>,
-) -> Result<File, config::ConfigError> {
-    let file = config::File::from_str(toml, config::FileFormat::Toml);
-    let mut builder = config::Config::builder().add_source(file);
-    // `config::Environment` splits lists only if it also guesses types, which would turn the phone
-    // number +15550100 into an integer.
-    for (name, text) in env {
-        let Some(key) = name.strip_prefix(ENV_PREFIX) else { continue };
-        let key = key.to_ascii_lowercase().replace("__", ".");
-        let value: config::Value = if LIST_KEYS.iter().any(|last| key.ends_with(last)) {
-            Vec::from_iter(text.split(',').map(str::trim).filter(|item| !item.is_empty())).into()
-        } else {
-            text.into()
-        };
-        builder = builder.set_override(format!("edge.{key}"), value)?;
-    }
-    builder.build()?.try_deserialize()
 }
