@@ -2,6 +2,7 @@
 
 use std::net::IpAddr;
 use std::path::Path;
+use std::time::Duration;
 
 use x509_parser::extensions::GeneralName;
 
@@ -12,6 +13,12 @@ use crate::store::{FileError, PemFile};
 pub(crate) const NODE_URN: &str = "urn:seatgrid:node:";
 pub(crate) const ROLE_URN: &str = "urn:seatgrid:role:";
 pub(crate) const TENANT_URN: &str = "urn:seatgrid:tenant:";
+
+/// Starts the name of each CA that Seatgrid creates.
+pub(crate) const CA_NAME: &str = "Seatgrid CA ";
+
+/// Such a CA starts a validity this much in the past, for hosts whose clocks are behind.
+pub(crate) const BACKDATING: Duration = Duration::from_hours(1);
 
 /// The holder of a certificate.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -40,6 +47,9 @@ pub struct Certificate {
     pub identity: Identity,
     /// The DNS names and IP addresses for which it is valid.
     pub hosts: Vec<String>,
+    /// When it was issued, in Unix seconds. A renewal for a tenant has the time of the first
+    /// certificate, and one of another CA has the start of its validity.
+    pub issued_at_s: i64,
     /// The end of its validity, in Unix seconds.
     pub expires_at_s: i64,
     /// Whether it belongs to a certificate authority.
@@ -80,11 +90,15 @@ impl Certificate {
             }
         }
         let name = parsed.subject().iter_common_name().find_map(|name| name.as_str().ok());
+        let issuer = parsed.issuer().iter_common_name().find_map(|name| name.as_str().ok());
+        let is_backdated = issuer.is_some_and(|issuer| issuer.starts_with(CA_NAME));
+        let backdated_s = if is_backdated { BACKDATING.as_secs().cast_signed() } else { 0 };
         Ok(Self {
             name: name.unwrap_or_default().to_owned(),
             serial: hex::encode(parsed.serial.to_bytes_be()),
             identity: identity(&uris)?,
             hosts,
+            issued_at_s: parsed.validity().not_before.timestamp() + backdated_s,
             expires_at_s: parsed.validity().not_after.timestamp(),
             is_ca: parsed.is_ca(),
         })

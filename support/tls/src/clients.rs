@@ -75,6 +75,7 @@ mod tests {
             serial: format!("{name}{expires_at_s}"),
             identity: Identity::Client { roles: Vec::new(), tenant: None },
             hosts: Vec::new(),
+            issued_at_s: 0,
             expires_at_s,
             is_ca: false,
         }

@@ -6,6 +6,7 @@
 
 use std::fs;
 use std::io::Write as _;
+use std::ops::Range;
 use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -17,7 +18,9 @@ use rcgen::{
 };
 use rustls::pki_types::{CertificateDer, ServerName};
 
-use crate::certificate::{Certificate, Identity, NODE_URN, ROLE_URN, TENANT_URN};
+use crate::certificate::{
+    BACKDATING, CA_NAME, Certificate, Identity, NODE_URN, ROLE_URN, TENANT_URN,
+};
 use crate::holder::HolderId;
 use crate::store::{FileError, PemFile};
 
@@ -27,9 +30,6 @@ const CA_KEY_FILE: &str = "ca.key";
 const NEXT_KEY_FILE: &str = "ca-next.key";
 
 const CA_LIFETIME: Duration = Duration::from_hours(3_650 * 24);
-
-/// Validity starts this much in the past, for hosts whose clocks are behind.
-const CLOCK_SKEW: Duration = Duration::from_hours(1);
 
 /// A directory with a CA and the certificates that it has issued.
 #[derive(Clone, Debug)]
@@ -80,10 +80,10 @@ impl Authority {
         self.issue_to(None, name, identity, hosts, expires)
     }
 
-    /// [`Self::issue`], for a new holder or as a renewal.
+    /// [`Self::issue`], for a new holder or as the renewal of `old`.
     fn issue_to(
         &self,
-        holder: Option<HolderId>,
+        old: Option<&Certificate>,
         name: &str,
         identity: &Identity,
         hosts: &[String],
@@ -102,9 +102,17 @@ impl Authority {
         }
         check_hosts(hosts).map_err(|why| FileError::new(&path, why))?;
         let (ca, ca_key) = self.signer(CA_KEY_FILE)?;
+        let holder = old.map(|old| HolderId::of_serial(&old.serial));
+        // A renewal must not look newer than the deletion of its tenant, which has ended the old one.
+        let issued = match (old, identity) {
+            (Some(old), Identity::Client { tenant: Some(_), .. }) => {
+                UNIX_EPOCH + Duration::from_secs(u64::try_from(old.issued_at_s).unwrap_or(0))
+            }
+            _ => SystemTime::now(),
+        };
         let sign = || {
             let key = KeyPair::generate()?;
-            let mut params = leaf(name, identity, hosts, expires)?;
+            let mut params = leaf(name, identity, hosts, issued..expires)?;
             let serial = holder.map(|holder| holder.renewal_serial(key.public_key_raw()));
             params.serial_number = serial.as_deref().map(rcgen::SerialNumber::from_slice);
             let signed = params.signed_by(&key, &Issuer::from_ca_cert_der(&ca, ca_key)?)?;
@@ -141,8 +149,7 @@ impl Authority {
     /// See [`Self::issue`].
     pub fn renew_all(&self, expires: SystemTime) -> Result<(), FileError> {
         self.issued()?.iter().try_for_each(|(name, old)| {
-            let holder = HolderId::of_serial(&old.serial);
-            self.issue_to(Some(holder), name, &old.identity, &old.hosts, expires).map(drop)
+            self.issue_to(Some(old), name, &old.identity, &old.hosts, expires).map(drop)
         })
     }
 
@@ -209,8 +216,9 @@ impl Authority {
         let failed = |error: rcgen::Error| FileError::new(&self.dir, error);
         let key = KeyPair::generate().map_err(failed)?;
         // Some TLS libraries try only the first CA of a name.
-        let name = format!("Seatgrid CA {}", hex::encode(&key.public_key_raw()[1..5]));
-        let mut params = params(&name, SystemTime::now() + CA_LIFETIME);
+        let name = format!("{CA_NAME}{}", hex::encode(&key.public_key_raw()[1..5]));
+        let now = SystemTime::now();
+        let mut params = params(&name, now..now + CA_LIFETIME);
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
         bundle.push(params.self_signed(&key).map_err(failed)?.der().clone());
@@ -243,14 +251,14 @@ pub fn check_hosts(hosts: &[String]) -> Result<(), String> {
     }
 }
 
-fn params(name: &str, expires: SystemTime) -> CertificateParams {
+fn params(name: &str, lifetime: Range<SystemTime>) -> CertificateParams {
     let date = |time: SystemTime| {
         rcgen::date_time_ymd(1970, 1, 1) + time.duration_since(UNIX_EPOCH).unwrap_or_default()
     };
     let mut params = CertificateParams::default();
     params.distinguished_name.push(DnType::CommonName, name);
-    params.not_before = date(expires.min(SystemTime::now()) - CLOCK_SKEW);
-    params.not_after = date(expires);
+    params.not_before = date(lifetime.start.min(lifetime.end) - BACKDATING);
+    params.not_after = date(lifetime.end);
     params
 }
 
@@ -258,9 +266,9 @@ fn leaf(
     name: &str,
     identity: &Identity,
     hosts: &[String],
-    expires: SystemTime,
+    lifetime: Range<SystemTime>,
 ) -> Result<CertificateParams, rcgen::Error> {
-    let mut params = params(name, expires);
+    let mut params = params(name, lifetime);
     params.subject_alt_names = CertificateParams::new(hosts.to_vec())?.subject_alt_names;
     params.is_ca = IsCa::ExplicitNoCa;
     params.use_authority_key_identifier_extension = true;
