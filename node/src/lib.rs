@@ -23,6 +23,7 @@ pub mod fuzzing;
 #[doc(hidden)]
 pub mod health;
 mod history;
+mod keyed_lock;
 mod lifecycle;
 pub mod memory;
 mod metadata;
@@ -36,6 +37,7 @@ mod scrub;
 mod security;
 mod service;
 pub mod shards;
+mod share;
 pub mod telemetry;
 pub mod text_file;
 mod wire;

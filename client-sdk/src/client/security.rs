@@ -76,7 +76,8 @@ impl Client {
         required(call!(self, UpdateTenant, update_tenant, request).await?.tenant)
     }
 
-    /// Deletes a tenant but not its trips. Returns the number of tokens that this revoked.
+    /// Deletes a tenant with its credentials and consumer groups, but not its trips. Returns the
+    /// number of tokens that this revoked.
     pub async fn delete_tenant(&self, name: &str) -> Result<u32, Error> {
         let request = pb::DeleteTenantRequest { name: name.to_owned() };
         Ok(call!(self, DeleteTenant, delete_tenant, request).await?.revoked_tokens)
@@ -126,7 +127,16 @@ impl Client {
         Ok(pb::GetUsageResponse {
             trips: all.iter().map(|usage| usage.trips).sum(),
             idempotency_records: all.iter().map(|usage| usage.idempotency_records).sum(),
+            reserved_trips: all.iter().map(|usage| usage.reserved_trips).sum(),
         })
+    }
+
+    /// Like [`Self::audit_log`] from any node, preceded by the older entries that the log keeps for
+    /// each tenant. Those have gaps, so the result is not one hash chain.
+    pub async fn audit_history(&self, log: pb::AuditLog) -> Result<Vec<pb::AuditLogEntry>, Error> {
+        let request = pb::ListAuditLogRequest { log: log.into() };
+        let listed = call!(self, ListAuditLog, list_audit_log, request).await?;
+        Ok([listed.kept_entries, listed.entries].concat())
     }
 
     /// Reads an audit log, oldest entry first, from the node at `endpoint` or from any node.

@@ -3,5 +3,6 @@
 pub mod coordinator;
 pub(crate) mod pause;
 pub(crate) mod recovery;
+pub(crate) mod season_limits;
 pub(crate) mod season_store;
 pub(crate) mod stuck;

@@ -2,6 +2,8 @@
 //!
 //! Reads use the local copy. A write waits for the other nodes, so that its client can read it
 //! anywhere. A node that has just started, or lacks a season, first catches up with the group.
+//!
+//! A tenant neither finds nor changes a season that has a foreign trip.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,18 +15,18 @@ use proto::pb::{self, Code, Problem};
 use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout};
 
-use crate::metadata::{Metadata, State, Transaction};
+use super::season_limits::{KEY_PREFIX, check_room, check_share};
+use crate::keyed_lock::KeyedLock;
+use crate::metadata::{Metadata, ProposeError, State, Transaction};
 use crate::peers::Peers;
 use crate::placement::map;
+use crate::security::{Tenant, scope};
 use crate::wire::holds::fill_page;
 use crate::wire::query::page_size;
 use crate::wire::season::check_trips;
 
-pub(crate) const KEY_PREFIX: &str = "season/";
-
-/// Maximum seasons in a cluster, and their total size. Tokens and tenants share the space.
-const MAX_SEASONS: usize = 4_096;
-const MAX_SEASONS_BYTES: usize = 2 << 20;
+/// How long a tenant's write is repeated while its writes through other nodes come first.
+const CONFLICT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// How long a write waits for another node.
 const PUBLISH_TIMEOUT: Duration = Duration::from_secs(1);
@@ -38,6 +40,8 @@ pub(crate) struct SeasonStore {
     caught_up_to: parking_lot::Mutex<Option<Instant>>,
     /// Lets concurrent reads share a catch-up.
     catching_up: Mutex<()>,
+    /// By tenant, held during its write.
+    writing: KeyedLock,
 }
 
 impl SeasonStore {
@@ -48,16 +52,17 @@ impl SeasonStore {
             peers,
             caught_up_to: Default::default(),
             catching_up: Mutex::default(),
+            writing: KeyedLock::default(),
         }
     }
 
     pub(crate) async fn get(&self, name: &str) -> Result<pb::Season, Problem> {
         let key = key(name);
         if let Some(stored) = self.state().await?.get(&key) {
-            return decode(stored);
+            return decode_own(stored);
         }
         let state = self.catch_up().await?;
-        decode(state.get(&key).ok_or_else(|| Problem {
+        decode_own(state.get(&key).ok_or_else(|| Problem {
             field: "name".into(),
             ..Problem::new(Code::UnknownSeason, format!("there is no season {name}"))
         })?)
@@ -73,7 +78,10 @@ impl SeasonStore {
         let prefix = key(&request.prefix);
         let after = key(&request.page_token);
         let stored = state.scan(&prefix).filter(|(key, _)| *key > after.as_str());
-        let found = stored.take(size + 1).map(|(_, season)| decode(season));
+        let reach = scope::reach();
+        let is_hidden = |season: &pb::Season| !season.trip_ids.iter().all(|trip| reach.has(trip));
+        let found = stored.map(|(_, season)| decode(season));
+        let found = found.filter(|season| !season.as_ref().is_ok_and(is_hidden)).take(size + 1);
         let found = found.collect::<Result<Vec<_>, _>>()?;
         let count = found.len();
         let seasons = fill_page(found.into_iter().take(size));
@@ -82,12 +90,9 @@ impl SeasonStore {
         Ok(pb::ListSeasonsResponse { seasons, next_page_token })
     }
 
-    /// Concurrent writes can exceed the limits slightly.
     pub(crate) async fn set(&self, season: &pb::Season) -> Result<(), Problem> {
-        let key = key(&season.name);
-        let value = Bytes::from(season.encode_to_vec());
-        check_room(&*self.state().await?, &key, &value)?;
-        self.write(Transaction::default().put(key, value)).await
+        self.write(Write { key: key(&season.name), value: Some(encode(season)), if_value: None })
+            .await
     }
 
     /// Fails with `UNAVAILABLE` if the season has changed since it was read.
@@ -96,13 +101,11 @@ impl SeasonStore {
         mut season: pb::Season,
         trip: &str,
     ) -> Result<pb::Season, Problem> {
-        let key = key(&season.name);
-        let old = Bytes::from(season.encode_to_vec());
+        let if_value = Some(encode(&season));
         season.trip_ids.push(trip.to_owned());
         check_trips(&season.trip_ids)?;
-        let value = Bytes::from(season.encode_to_vec());
-        check_room(&*self.state().await?, &key, &value)?;
-        self.write(Transaction::default().expect(key.clone(), Some(old)).put(key, value)).await?;
+        self.write(Write { key: key(&season.name), value: Some(encode(&season)), if_value })
+            .await?;
         Ok(season)
     }
 
@@ -123,12 +126,18 @@ impl SeasonStore {
     }
 
     pub(crate) async fn delete(&self, name: &str) -> Result<(), Problem> {
-        self.write(Transaction::default().delete(key(name))).await
+        self.write(Write { key: key(name), value: None, if_value: None }).await
     }
 
-    async fn write(&self, transaction: Transaction) -> Result<(), Problem> {
+    async fn write(&self, write: Write) -> Result<(), Problem> {
         let cluster = self.metadata.adopted_map()?;
-        self.metadata.transact(transaction).await?;
+        match scope::tenant()? {
+            Some(tenant) => self.commit_for(&tenant, &write).await?,
+            None => {
+                let transaction = write.transaction(&*self.state().await?)?;
+                self.metadata.transact(transaction).await?;
+            }
+        }
         let index = self.metadata.state().index;
         let mut waits = Vec::new();
         for member in map::present(&cluster).filter(|member| member.node_id != self.node) {
@@ -140,6 +149,34 @@ impl SeasonStore {
         // The write stands even if a node cannot be reached.
         join_all(waits).await;
         Ok(())
+    }
+
+    /// Commits `write` only if neither the season nor the tenant's usage has changed since its check.
+    async fn commit_for(&self, tenant: &Tenant, write: &Write) -> Result<(), Problem> {
+        let _turn = self.writing.lock(tenant.settings.name.clone()).await;
+        let revision_key = tenant.seasons_revision_key();
+        let deadline = Instant::now() + CONFLICT_TIMEOUT;
+        loop {
+            let state = self.state().await?;
+            let old = state.get(&write.key);
+            old.map(decode_own).transpose()?;
+            if write.if_value.as_ref().is_some_and(|value| Some(value) != old) {
+                return Err(ProposeError::Conflict.into());
+            }
+            let transaction = write.transaction(&state)?;
+            if let Some(value) = &write.value {
+                check_share(&state, &key(&tenant.settings.prefix), &write.key, value)?;
+            }
+            let revision = Bytes::copy_from_slice(&rand::random::<[u8; 8]>());
+            let transaction = transaction
+                .expect(&write.key, old.cloned())
+                .expect(&revision_key, state.get(&revision_key).cloned())
+                .put(&revision_key, revision);
+            match self.metadata.transact(transaction).await {
+                Err(ProposeError::Conflict) if Instant::now() < deadline => {}
+                result => return Ok(result?),
+            }
+        }
     }
 
     async fn state(&self) -> Result<Arc<State>, Problem> {
@@ -172,6 +209,39 @@ impl SeasonStore {
     }
 }
 
+/// A change to one season.
+struct Write {
+    key: String,
+    /// `None` deletes the season.
+    value: Option<Bytes>,
+    /// What the season must be now, if that matters.
+    if_value: Option<Bytes>,
+}
+
+impl Write {
+    /// Concurrent writes can exceed the cluster's limits slightly.
+    fn transaction(&self, state: &State) -> Result<Transaction, Problem> {
+        let mut transaction = Transaction::default();
+        if self.if_value.is_some() {
+            transaction = transaction.expect(&self.key, self.if_value.clone());
+        }
+        let Some(value) = &self.value else { return Ok(transaction.delete(&self.key)) };
+        check_room(state, &self.key, value)?;
+        Ok(transaction.put(&self.key, value.clone()))
+    }
+}
+
+fn encode(season: &pb::Season) -> Bytes {
+    season.encode_to_vec().into()
+}
+
+/// Fails if the caller is a tenant that does not own all the trips.
+fn decode_own(stored: &Bytes) -> Result<pb::Season, Problem> {
+    let season = decode(stored)?;
+    scope::check_season(&season)?;
+    Ok(season)
+}
+
 fn key(name: &str) -> String {
     format!("{KEY_PREFIX}{name}")
 }
@@ -179,17 +249,4 @@ fn key(name: &str) -> String {
 fn decode(stored: &Bytes) -> Result<pb::Season, Problem> {
     let damaged = |_| Problem::new(Code::Internal, "a stored season is damaged; set it again");
     pb::Season::decode(&stored[..]).map_err(damaged)
-}
-
-fn check_room(state: &State, key: &str, value: &Bytes) -> Result<(), Problem> {
-    let all = state.scan(KEY_PREFIX).filter(|(other, _)| *other != key).chain([(key, value)]);
-    let sizes: Vec<_> = all.map(|(key, value)| key.len() + value.len()).collect();
-    if sizes.len() <= MAX_SEASONS && sizes.iter().sum::<usize>() <= MAX_SEASONS_BYTES {
-        return Ok(());
-    }
-    let why = format!(
-        "a cluster has at most {MAX_SEASONS} seasons of {MAX_SEASONS_BYTES} bytes in all; delete \
-         past seasons"
-    );
-    Err(Problem::new(Code::TooLarge, why))
 }

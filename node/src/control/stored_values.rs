@@ -3,7 +3,7 @@
 use prost::Message as _;
 
 use crate::backup::Records;
-use crate::bundle::season_store;
+use crate::bundle::season_limits;
 use crate::security;
 
 /// Whether `value` has the type that belongs to `key`. Unknown keys are those of a newer release.
@@ -11,7 +11,7 @@ pub(super) fn decodes(key: &str, value: &[u8]) -> bool {
     if key == Records::KEY {
         return Records::decode(value).is_ok();
     }
-    if key.starts_with(season_store::KEY_PREFIX) {
+    if key.starts_with(season_limits::KEY_PREFIX) {
         return proto::pb::Season::decode(value).is_ok();
     }
     security::is_decodable(key, value)
@@ -27,7 +27,9 @@ mod tests {
     #[test]
     fn a_value_that_does_not_decode_is_named() {
         let known = ["backup/records", "season/a", "auth/token/a", "auth/revoked/a"];
-        for key in known.into_iter().chain(["auth/tenant/a", "audit/head/trips"]) {
+        for key in
+            known.into_iter().chain(["auth/tenant/a", "auth/deleted-tenant/a", "audit/head/trips"])
+        {
             assert!(decodes(key, &[]));
             let write = Transaction::default().put(key, Bytes::from_static(&[0xff]));
             let command = Command::Transact(write);

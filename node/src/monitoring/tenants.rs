@@ -96,7 +96,7 @@ async fn usage(
     if leader == shards.node() {
         let (trips, idempotency_records) =
             shards.get(shard.get())?.handle.usage(prefix).await.ok()?;
-        return Some(pb::GetUsageResponse { trips, idempotency_records });
+        return Some(pb::GetUsageResponse { trips, idempotency_records, reserved_trips: 0 });
     }
     let request = pb::GetUsageRequest { shard: shard.get(), prefix };
     Some(peers.client(leader)?.security().get_usage(request).await.ok()?.into_inner())

@@ -23,12 +23,10 @@ use tracing::debug;
 
 use super::connection::Connection;
 use super::task_group::{Spawner, TaskGroup};
-use crate::net::closed;
+use crate::net::{KEEP_ALIVE_INTERVAL, closed};
 
 /// HTTP/2 stream limit. Each pipeline and each unary call uses one stream.
 const MAX_STREAMS_PER_CONNECTION: u32 = 16_384;
-
-const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Only these calls join their connection's task. Others can take long, such as opening a stadium.
 const PIPELINE_PATH: &str = "/seatgrid.v1.Inventory/Pipeline";
@@ -74,6 +72,13 @@ async fn serve_connection(
     let socket = Connection::new(stream);
     let executor = Executor::new(group);
     let info = socket.connect_info();
+    let own = info.clone();
+    let stop = async {
+        tokio::select! {
+            () = closed(closing) => {}
+            () = own.closing() => {}
+        }
+    };
     let next = executor.clone();
     let service = service_fn(move |mut request: Request<Incoming>| {
         let is_pipeline = request.uri().path() == PIPELINE_PATH;
@@ -99,7 +104,7 @@ async fn serve_connection(
     let ended = tokio::select! {
         biased;
         ended = &mut connection => ended,
-        () = closed(closing) => {
+        () = stop => {
             connection.as_mut().graceful_shutdown();
             connection.await
         }

@@ -11,10 +11,15 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::task::{Context, Poll, ready};
 
+use parking_lot::Mutex;
 use raft::network::grpc::Sender;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::sync::Notify;
 use tonic::Request;
 use tonic::transport::server::Connected;
+
+use super::preface::Preface;
+use crate::share::Taken;
 
 /// A socket that coalesces writes. With TLS it wraps the encrypting stream, so that coalesced
 /// replies also share a record.
@@ -25,6 +30,8 @@ pub(crate) struct Connection<S, I> {
     info: I,
     /// Whether the task has yielded since the last write.
     has_yielded: bool,
+    /// `None` once it has arrived.
+    preface: Option<Preface>,
 }
 
 /// The number of in-flight calls on a connection.
@@ -35,12 +42,40 @@ struct OpenCalls(Arc<AtomicUsize>);
 #[derive(Clone)]
 pub(crate) struct ClientInfo {
     calls: OpenCalls,
+    tenancy: Arc<Tenancy>,
     pub(crate) certificate: Option<Arc<tls::Certificate>>,
+}
+
+#[derive(Default)]
+struct Tenancy {
+    /// The connection's part of a tenant's share.
+    slot: Mutex<Option<Taken>>,
+    close: Notify,
 }
 
 impl ClientInfo {
     pub(super) fn of(socket: &tls::Stream) -> Self {
-        Self { calls: OpenCalls::default(), certificate: socket.certificate().cloned() }
+        let certificate = socket.certificate().cloned();
+        Self { calls: OpenCalls::default(), tenancy: Arc::default(), certificate }
+    }
+
+    /// Keeps the result of `take` while the connection is open, unless it has a slot already.
+    /// Returns whether it has one now.
+    pub(crate) fn occupy(&self, take: impl FnOnce() -> Option<Taken>) -> bool {
+        let mut slot = self.tenancy.slot.lock();
+        if slot.is_none() {
+            *slot = take();
+        }
+        slot.is_some()
+    }
+
+    /// Makes the client port close the connection once its open calls have ended.
+    pub(crate) fn close(&self) {
+        self.tenancy.close.notify_one();
+    }
+
+    pub(super) async fn closing(&self) {
+        self.tenancy.close.notified().await;
     }
 }
 
@@ -65,14 +100,16 @@ impl Drop for OpenCall {
 impl Connection<tls::Stream, ClientInfo> {
     pub(crate) fn new(socket: tls::Stream) -> Self {
         let info = ClientInfo::of(&socket);
-        Self { socket, calls: info.calls.clone(), info, has_yielded: false }
+        let preface = Some(Preface::new());
+        Self { socket, calls: info.calls.clone(), info, has_yielded: false, preface }
     }
 }
 
 impl Connection<tls::Stream, Sender> {
     pub(crate) fn from_peer(socket: tls::Stream) -> Self {
         let info = Sender::new(socket.certificate().and_then(|it| it.node()));
-        Self { socket, calls: OpenCalls::default(), info, has_yielded: false }
+        let preface = Some(Preface::new());
+        Self { socket, calls: OpenCalls::default(), info, has_yielded: false, preface }
     }
 }
 
@@ -103,7 +140,18 @@ impl<S: AsyncRead + Unpin, I: Unpin> AsyncRead for Connection<S, I> {
         cx: &mut Context<'_>,
         into: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.socket).poll_read(cx, into)
+        let Self { socket, preface, .. } = &mut *self;
+        let filled_before = into.filled().len();
+        let read = Pin::new(socket).poll_read(cx, into);
+        let Some(awaited) = preface else { return read };
+        if read.is_pending() {
+            return awaited.poll_deadline(cx);
+        }
+        awaited.count(into.filled().len() - filled_before);
+        if awaited.is_complete() {
+            *preface = None;
+        }
+        read
     }
 }
 
@@ -145,9 +193,7 @@ impl<S: AsyncWrite + Unpin, I: Unpin> AsyncWrite for Connection<S, I> {
 mod tests {
     use std::task::{Wake, Waker};
 
-    use parking_lot::Mutex;
     use tokio::io::{AsyncWriteExt as _, duplex, sink};
-    use tokio::sync::Notify;
 
     use super::*;
 
@@ -161,8 +207,9 @@ mod tests {
     }
 
     fn connect<S>(socket: S) -> Connection<S, ClientInfo> {
-        let info = ClientInfo { calls: OpenCalls::default(), certificate: None };
-        Connection { socket, calls: info.calls.clone(), info, has_yielded: false }
+        let info =
+            ClientInfo { calls: OpenCalls::default(), tenancy: Arc::default(), certificate: None };
+        Connection { socket, calls: info.calls.clone(), info, has_yielded: false, preface: None }
     }
 
     fn call<S>(connection: &Connection<S, ClientInfo>) -> OpenCall {

@@ -4,9 +4,7 @@ use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use axum::extract::connect_info::Connected;
-use axum::serve::IncomingStream;
-use tls::{Acceptor, Listener, Stream};
+use tls::{Acceptor, Listener};
 use tokio::net::{TcpSocket, TcpStream};
 use tokio::runtime::Handle;
 use tokio::sync::watch;
@@ -16,8 +14,8 @@ use tracing::warn;
 
 use crate::config::HostPort;
 use crate::error::StartError;
-use crate::net::connection::{ClientInfo, Connection};
-use crate::net::{client_port, closed, descriptors};
+use crate::net::connection::Connection;
+use crate::net::{admin_port, client_port, closed, descriptors};
 
 /// TCP listen backlog.
 const BACKLOG: u32 = 1_024;
@@ -126,35 +124,6 @@ pub(crate) fn serve_admin(
     at: Address,
     closing: watch::Receiver<bool>,
 ) -> Result<(), StartError> {
-    let address = at.address;
-    let listener = AdminListener(at.listen()?);
-    let router = routes.into_make_service_with_connect_info::<ClientInfo>();
-    tasks.spawn(async move {
-        let served = axum::serve(listener, router).with_graceful_shutdown(closed(closing)).await;
-        if let Err(error) = served {
-            warn!(%address, %error, "admin listener failed");
-        }
-    });
+    tasks.spawn(admin_port::serve(at.listen()?, routes, closing));
     Ok(())
-}
-
-struct AdminListener(Listener);
-
-impl Connected<IncomingStream<'_, AdminListener>> for ClientInfo {
-    fn connect_info(stream: IncomingStream<'_, AdminListener>) -> Self {
-        Self::of(stream.io())
-    }
-}
-
-impl axum::serve::Listener for AdminListener {
-    type Io = Stream;
-    type Addr = SocketAddr;
-
-    async fn accept(&mut self) -> (Stream, SocketAddr) {
-        self.0.accept().await
-    }
-
-    fn local_addr(&self) -> std::io::Result<SocketAddr> {
-        self.0.local_addr()
-    }
 }

@@ -107,6 +107,7 @@ impl Components {
             traffic: Arc::default(),
             bundle_pause: Arc::new(BundlePause::new(shards.clone())),
             marked: Arc::default(),
+            trip_reservations: Arc::default(),
             clients: options.clients.clone(),
             closing,
         };

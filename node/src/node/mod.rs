@@ -263,6 +263,7 @@ impl Node {
             .initial_stream_window_size(STREAM_WINDOW_BYTES)
             .initial_connection_window_size(CONNECTION_WINDOW_BYTES)
             .max_frame_size(FRAME_BYTES)
+            .http2_keepalive_interval(Some(crate::net::KEEP_ALIVE_INTERVAL))
             .add_service(PeerService::server(self.raft.peers()))
             .add_service(ControlService::server(control, self.metadata.is_some()))
             .add_optional_service(self.metadata.as_ref().map(MetadataGroup::service));

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
+use actors::limits::OVERLOAD_RETRY_MS;
 use actors::shard::TenantLimits;
 use aws_lc_rs::constant_time::verify_slices_are_equal;
 use metrics::{counter, describe_counter};
@@ -23,7 +24,10 @@ use super::{rate, registry};
 use crate::config::security::AuthOptions;
 use crate::faults::Faults;
 use crate::metadata::Metadata;
+use crate::net::connection::ClientInfo;
+use crate::net::descriptors;
 use crate::shards::ShardTable;
+use crate::share::Pool;
 
 /// The original caller of a forwarded call. It is accepted only with a node certificate.
 pub(super) const CALLER_KEY: &str = "seatgrid-caller-bin";
@@ -41,6 +45,8 @@ pub(crate) struct Access {
     pub(super) audit: AuditWriter,
     pub(super) expired_tokens: ExpiredTokens,
     faults: Arc<Faults>,
+    /// The client connections on which a tenant has called.
+    connections: Pool,
     directory: Mutex<Arc<Directory>>,
     /// This node's part of a tenant's rate; see [`rate::share_percent`].
     rate_percent: AtomicU64,
@@ -60,9 +66,10 @@ impl Access {
         let access = Arc::new(Self {
             is_enabled: options.enabled,
             metadata: metadata.clone(),
-            audit: AuditWriter::start(shards.node(), metadata.clone(), tasks),
+            audit: AuditWriter::start(shards.node(), metadata, tasks),
             expired_tokens: ExpiredTokens::default(),
             faults: Arc::clone(faults),
+            connections: Pool::default(),
             directory: Mutex::default(),
             rate_percent: AtomicU64::new(100),
             started: Instant::now(),
@@ -112,6 +119,29 @@ impl Access {
     pub(super) fn denied(&self, why: impl Into<String>) -> Problem {
         self.denied.fetch_add(1, Ordering::Relaxed);
         Problem::new(Code::PermissionDenied, why.into())
+    }
+
+    /// Counts a connection towards the first tenant that calls on it, and closes one that exceeds
+    /// that tenant's share of the open files.
+    pub(super) fn admit_connection(
+        &self,
+        connection: &ClientInfo,
+        tenant: &str,
+    ) -> Result<(), Problem> {
+        let take = || {
+            let capacity = usize::try_from(descriptors::client_limit()).unwrap_or(usize::MAX);
+            self.connections.take(capacity, Some(tenant.to_owned()), 1)
+        };
+        let has_slot = connection.occupy(take);
+        if has_slot {
+            return Ok(());
+        }
+        connection.close();
+        let message = format!("tenant {tenant} has too many connections to this node");
+        Err(Problem {
+            retry_after_ms: OVERLOAD_RETRY_MS,
+            ..Problem::new(Code::Overloaded, message)
+        })
     }
 
     /// Identifies a caller by a forwarded identity, a token or its certificate, in this order.
@@ -210,18 +240,21 @@ impl Access {
     pub(crate) fn publish(&self) {
         const DENIED: &str = "seatgrid_auth_denied_total";
         const THROTTLED: &str = "seatgrid_tenant_throttled_total";
+        const REFUSED: &str = "seatgrid_tenant_refused_actions_total";
         if !self.is_enabled {
             return;
         }
         // The label `reason` names an invalid `credential` or a missing `permission`.
         describe_counter!(DENIED, "Calls and commands rejected by access control.");
         describe_counter!(THROTTLED, "Calls and commands rejected by a tenant's rate limit.");
+        describe_counter!(REFUSED, "A tenant's refused actions, which the audit log leaves out.");
         for (reason, count) in [("credential", &self.unauthenticated), ("permission", &self.denied)]
         {
             counter!(DENIED, "reason" => reason).absolute(count.load(Ordering::Relaxed));
         }
         for (name, tenant) in &self.directory().tenants {
             counter!(THROTTLED, "tenant" => name.clone()).absolute(tenant.limiter.refused());
+            counter!(REFUSED, "tenant" => name.clone()).absolute(tenant.actions.refused());
         }
     }
 }
@@ -235,6 +268,7 @@ fn certificate_claims(certificate: &Certificate) -> Claims {
         serial: certificate.serial.clone(),
         roles: roles.iter().map(|role| role.name().to_owned()).collect(),
         tenant: tenant.clone().unwrap_or_default(),
+        issued_at_ms: Some(u64::try_from(certificate.issued_at_s).unwrap_or(0) * 1_000),
         ..Claims::default()
     }
 }

@@ -1,27 +1,31 @@
-//! Appends administrative actions to the audit logs in the metadata group.
+//! Records an administrative action before it runs, and again with its result.
+//!
+//! A tenant's action that is refused is only counted. [`super::audit_store`] says how.
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use bytes::Bytes;
-use prost::Message as _;
+use proto::code::meaning;
 use proto::pb::{AuditLog, AuditLogEntry, Code, Problem};
 use tls::clock::unix_ms;
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
-use tracing::{info, warn};
+use tracing::warn;
 
-use super::audit_chain::{RETAINED_ENTRIES, link};
-use super::directory::{CHECKED, HEADS};
-use crate::metadata::{Metadata, ProposeError, State, Transaction};
+use super::audit_queue::{MAX_QUEUED, Queue};
+use super::audit_store::{Change, Record};
+use crate::metadata::Metadata;
 
-/// Entries that wait to be written; further actions are rejected.
-const MAX_QUEUED: usize = 1_024;
+/// Running actions of one tenant on a node. Further ones wait.
+const MAX_ACTIONS_OF_TENANT: usize = 32;
 
-/// Entries per transaction, which must stay under 256 KiB.
-const MAX_BATCH: usize = 128;
+/// Likewise for all tenants. An action queues at most two changes, so half of the queue remains
+/// for the other callers.
+const MAX_ACTIONS_OF_TENANTS: usize = MAX_QUEUED / 4;
 
-/// Limits of an entry's actor and detail. Both full logs then take under 5 MiB of the metadata.
+/// Limits of an entry's actor and detail, which bound the logs' part of the metadata.
 const MAX_ACTOR_BYTES: usize = 128;
 const MAX_DETAIL_BYTES: usize = 256;
 
@@ -32,133 +36,152 @@ const RESULT_WAIT: Duration = Duration::from_millis(250);
 #[derive(Clone)]
 pub(crate) struct AuditNote(pub(crate) String);
 
-pub(super) struct Action {
-    log: AuditLog,
-    entry: AuditLogEntry,
+/// What a node tracks about the actions of one tenant.
+pub(super) struct TenantActions {
+    room: Arc<Semaphore>,
+    refused: AtomicU64,
 }
 
-impl Action {
-    pub(super) fn new(log: AuditLog, actor: String, action: String, detail: String) -> Self {
-        Self { log, entry: AuditLogEntry { actor, action, detail, ..Default::default() } }
+impl Default for TenantActions {
+    fn default() -> Self {
+        Self { room: Arc::new(Semaphore::new(MAX_ACTIONS_OF_TENANT)), refused: AtomicU64::new(0) }
     }
 }
 
-struct Queued {
-    action: Action,
-    written: oneshot::Sender<Result<(), String>>,
+impl TenantActions {
+    pub(super) fn refused(&self) -> u64 {
+        self.refused.load(Ordering::Relaxed)
+    }
 }
 
 pub(super) struct AuditWriter {
     node_id: u64,
-    queue: mpsc::Sender<Queued>,
+    cluster: Queue,
+    trips: Queue,
+    room_for_tenants: Arc<Semaphore>,
 }
 
 impl AuditWriter {
-    pub(super) fn start(node_id: u64, metadata: Metadata, tasks: &mut JoinSet<()>) -> Self {
-        let (queue, queued) = mpsc::channel(MAX_QUEUED);
-        tasks.spawn(write_all(metadata, queued));
-        Self { node_id, queue }
-    }
-
-    /// Records a request. The action must not run if this fails.
-    pub(super) async fn begin(&self, action: &Action) -> Result<(), Problem> {
-        self.append(action.log, action.entry.clone(), "REQUESTED").await.map_err(|why| {
-            let message = format!("nothing was done, because the audit log is unavailable: {why}");
-            Problem::new(Code::Unavailable, message)
-        })
-    }
-
-    pub(super) async fn finish(&self, mut action: Action, outcome: &str, note: Option<AuditNote>) {
-        if let Some(AuditNote(note)) = note {
-            action.entry.detail = format!("{note}: {}", action.entry.detail);
+    pub(super) fn start(node_id: u64, metadata: &Metadata, tasks: &mut JoinSet<()>) -> Self {
+        Self {
+            node_id,
+            cluster: Queue::start(AuditLog::Cluster, metadata.clone(), tasks),
+            trips: Queue::start(AuditLog::Trips, metadata.clone(), tasks),
+            room_for_tenants: Arc::new(Semaphore::new(MAX_ACTIONS_OF_TENANTS)),
         }
-        if let Ok(Err(why)) =
-            timeout(RESULT_WAIT, self.append(action.log, action.entry, outcome)).await
+    }
+
+    /// Records a request, which has its actor, action and detail. It must not run if this fails.
+    pub(super) async fn begin(
+        &self,
+        log: AuditLog,
+        mut request: Record,
+        tenant: Option<Arc<TenantActions>>,
+    ) -> Result<Action, Problem> {
+        request.entry.node_id = self.node_id;
+        let queue = if log == AuditLog::Trips { &self.trips } else { &self.cluster };
+        let mut action = Action { queue: queue.clone(), request, pending: None };
+        let change = match tenant {
+            None => Change::Append(action.record("REQUESTED")),
+            Some(tenant) => {
+                let id = rand::random();
+                let room = self.wait_for_room(&tenant).await;
+                action.pending = Some(Pending { id, tenant, room });
+                Change::Announce { id, request: action.record("REQUESTED") }
+            }
+        };
+        let Err(why) = queue.push(change, Vec::new()).await else { return Ok(action) };
+        action.withdraw();
+        let message = format!("nothing was done, because the audit log is unavailable: {why}");
+        Err(Problem::new(Code::Unavailable, message))
+    }
+
+    /// A tenant waits for its own room first, so that few of its calls wait ahead of other tenants.
+    async fn wait_for_room(&self, tenant: &TenantActions) -> Vec<OwnedSemaphorePermit> {
+        let mut room = Vec::new();
+        for semaphore in [&tenant.room, &self.room_for_tenants] {
+            room.push(Arc::clone(semaphore).acquire_owned().await.expect("it is never closed"));
+        }
+        room
+    }
+}
+
+/// An action that may run.
+pub(super) struct Action {
+    queue: Queue,
+    request: Record,
+    /// Set while the request of a tenant is outside the chain.
+    pending: Option<Pending>,
+}
+
+struct Pending {
+    id: u64,
+    tenant: Arc<TenantActions>,
+    room: Vec<OwnedSemaphorePermit>,
+}
+
+/// How an action has ended.
+pub(super) struct Outcome {
+    /// `None` for success.
+    pub(super) error: Option<Code>,
+    /// Whether the handler has made a change, even if it then failed.
+    pub(super) has_changed: bool,
+    pub(super) note: Option<AuditNote>,
+}
+
+impl Outcome {
+    /// Whether the action is known to have had no effect.
+    fn is_refusal(&self) -> bool {
+        use Code::{DeadlineExceeded, Internal, ShuttingDown, TripFenced, Unavailable};
+        let Some(code) = self.error else { return false };
+        let is_unknown =
+            matches!(code, Code::UnknownOutcome | DeadlineExceeded | Unavailable | ShuttingDown);
+        let is_bug = matches!(code, Internal | TripFenced | Code::Unspecified);
+        !is_unknown && !is_bug && !self.has_changed
+    }
+}
+
+impl Action {
+    pub(super) async fn finish(mut self, outcome: Outcome) {
+        if let Some(pending) = &self.pending
+            && outcome.is_refusal()
         {
+            pending.tenant.refused.fetch_add(1, Ordering::Relaxed);
+            return self.withdraw();
+        }
+        if let Some(AuditNote(note)) = outcome.note {
+            self.request.entry.detail = format!("{note}: {}", self.request.entry.detail);
+        }
+        let result = self.record(outcome.error.map_or("OK", |code| meaning(code).name));
+        let (change, room) = match self.pending.take() {
+            Some(Pending { id, room, .. }) => (Change::Publish { id, result: Some(result) }, room),
+            None => (Change::Append(result), Vec::new()),
+        };
+        if let Ok(Err(why)) = timeout(RESULT_WAIT, self.queue.push(change, room)).await {
             warn!(why, "the result of an action is missing from the audit log");
         }
     }
 
-    async fn append(
-        &self,
-        log: AuditLog,
-        mut entry: AuditLogEntry,
-        outcome: &str,
-    ) -> Result<(), String> {
-        entry.time_ms = unix_ms();
-        entry.node_id = self.node_id;
-        entry.outcome = outcome.into();
+    fn withdraw(&mut self) {
+        if let Some(Pending { id, room, .. }) = self.pending.take() {
+            drop(self.queue.push(Change::Withdraw { id }, room));
+        }
+    }
+
+    fn record(&self, outcome: &str) -> Record {
+        let request = self.request.entry.clone();
+        let mut entry = AuditLogEntry { time_ms: unix_ms(), outcome: outcome.into(), ..request };
         entry.actor.truncate(entry.actor.floor_char_boundary(MAX_ACTOR_BYTES));
         entry.detail.truncate(entry.detail.floor_char_boundary(MAX_DETAIL_BYTES));
-        let (written, result) = oneshot::channel();
-        let queued = Queued { action: Action { log, entry }, written };
-        self.queue.try_send(queued).map_err(|_| "too many entries are waiting".to_owned())?;
-        result.await.map_err(|_| "the node is stopping".to_owned())?
+        Record { entry, tenant: self.request.tenant.clone() }
     }
 }
 
-fn name(log: AuditLog) -> &'static str {
-    if log == AuditLog::Trips { "trips" } else { "cluster" }
-}
-
-fn entry_key(log: AuditLog, sequence: u64) -> String {
-    format!("audit/{}/{sequence:020}", name(log))
-}
-
-/// This node's copy of a log. An undecodable entry is blank, which fails verification.
-pub(crate) fn entries(state: &State, log: AuditLog) -> Vec<AuditLogEntry> {
-    let decode =
-        |(_, value): (&str, &Bytes)| AuditLogEntry::decode(value.clone()).unwrap_or_default();
-    state.scan(&format!("audit/{}/", name(log))).map(decode).collect()
-}
-
-async fn write_all(metadata: Metadata, mut queue: mpsc::Receiver<Queued>) {
-    let mut batch = Vec::new();
-    while queue.recv_many(&mut batch, MAX_BATCH).await > 0 {
-        let result = loop {
-            let (transaction, linked) = extend(&metadata.state(), &batch);
-            match metadata.transact(transaction).await {
-                // Another node has appended first.
-                Err(ProposeError::Conflict) => {}
-                Err(error) => break Err(Problem::from(error).message),
-                Ok(()) => break Ok(linked),
-            }
-        };
-        // A log collector then has a copy that the cluster cannot change.
-        for (log, entry) in result.iter().flatten() {
-            let AuditLogEntry { sequence, actor, action, detail, outcome, hash, .. } = entry;
-            let log = name(*log);
-            let hash = hex::encode(hash);
-            info!(log, sequence, actor, action, detail, outcome, hash, "audit log entry");
-        }
-        let result = result.map(drop);
-        // The caller may have stopped waiting.
-        batch.drain(..).for_each(|queued| drop(queued.written.send(result.clone())));
-    }
-}
-
-/// The transaction that appends `batch`, and the resulting entries.
-fn extend(state: &State, batch: &[Queued]) -> (Transaction, Vec<(AuditLog, AuditLogEntry)>) {
-    let mut transaction = Transaction::default();
-    let mut linked = Vec::new();
-    for log in [AuditLog::Cluster, AuditLog::Trips] {
-        let head_key = format!("{HEADS}{}", name(log));
-        let stored = state.get(&head_key).cloned();
-        let mut head = AuditLogEntry::decode(stored.clone().unwrap_or_default()).expect(CHECKED);
-        let before = head.sequence;
-        for queued in batch.iter().filter(|queued| queued.action.log == log) {
-            head = link(&head, queued.action.entry.clone());
-            transaction =
-                transaction.put(entry_key(log, head.sequence), head.encode_to_vec().into());
-            if head.sequence > RETAINED_ENTRIES {
-                transaction = transaction.delete(entry_key(log, head.sequence - RETAINED_ENTRIES));
-            }
-            linked.push((log, head.clone()));
-        }
-        if head.sequence > before {
-            transaction = transaction.expect(&head_key, stored);
-            transaction = transaction.put(head_key, head.encode_to_vec().into());
+impl Drop for Action {
+    /// The call was cancelled, and the action may still take effect.
+    fn drop(&mut self) {
+        if let Some(Pending { id, room, .. }) = self.pending.take() {
+            drop(self.queue.push(Change::Publish { id, result: None }, room));
         }
     }
-    (transaction, linked)
 }

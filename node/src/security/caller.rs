@@ -2,6 +2,7 @@
 
 use std::fmt;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use actors::limits::OVERLOAD_RETRY_MS;
@@ -14,6 +15,7 @@ use tls::clock::unix_ms;
 use super::access::Access;
 use super::directory::Tenant;
 use super::rate::{Priority, RateLimiter};
+use super::reach::Reach;
 use super::rules::{DISCOVER, MONITOR, Permissions, READ};
 use crate::wire::RoutedRef;
 
@@ -41,6 +43,9 @@ pub(super) struct Claims {
     pub(super) roles: Vec<String>,
     #[prost(string, tag = "6")]
     pub(super) tenant: String,
+    /// Set for a client certificate, unless a node of an earlier release forwards the call.
+    #[prost(uint64, optional, tag = "7")]
+    pub(super) issued_at_ms: Option<u64>,
 }
 
 impl fmt::Display for Claims {
@@ -60,6 +65,8 @@ pub(crate) struct Caller {
     /// Another node has authenticated, charged and audited the call.
     pub(super) is_forwarded: bool,
     pub(super) access: Arc<Access>,
+    /// See [`super::scope::mark_changed`].
+    pub(super) has_changed: AtomicBool,
     permissions: Permissions,
     /// Set for a client certificate.
     holder: Option<HolderId>,
@@ -72,7 +79,16 @@ impl Caller {
             None => Permissions::of(&claims.roles, !claims.tenant.is_empty()),
         };
         let holder = (!claims.serial.is_empty()).then(|| HolderId::of_serial(&claims.serial));
-        Self { claims, is_forwarded, access, permissions, holder }
+        let has_changed = AtomicBool::new(false);
+        Self { claims, is_forwarded, access, has_changed, permissions, holder }
+    }
+
+    pub(crate) fn reach(&self) -> Reach {
+        if self.claims.tenant.is_empty() {
+            return Reach::All;
+        }
+        let tenant = self.access.directory().tenants.get(&self.claims.tenant).cloned();
+        tenant.map_or(Reach::Nothing, Reach::Tenant)
     }
 
     /// Checks that the credential is still valid.
@@ -101,6 +117,11 @@ impl Caller {
         let tenant = directory.tenants.get(&claims.tenant).cloned();
         if tenant.is_none() && !claims.tenant.is_empty() {
             return rejected(&format!("belongs to the unknown tenant {}", claims.tenant));
+        }
+        if claims.issued_at_ms.is_some_and(|ms| directory.is_of_deleted_tenant(&claims.tenant, ms))
+        {
+            let name = &claims.tenant;
+            return rejected(&format!("belongs to a deleted tenant {name}; issue a new one"));
         }
         let now_nanos = if tenant.is_some() { self.access.uptime_nanos() } else { 0 };
         Ok(Grant { caller: self, tenant, now_nanos })

@@ -5,11 +5,10 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use prost::Message;
-use proto::ids::TripId;
 use proto::pb;
 use tls::HolderId;
-use tokio::time::Instant;
 
+use super::audit_log::TenantActions;
 use super::rate::RateLimiter;
 use crate::metadata::State;
 
@@ -18,6 +17,10 @@ pub(super) const REVISION: &str = "auth/revision";
 pub(super) const TOKENS: &str = "auth/token/";
 pub(super) const REVOKED: &str = "auth/revoked/";
 pub(super) const TENANTS: &str = "auth/tenant/";
+pub(super) const DELETED_TENANTS: &str = "auth/deleted-tenant/";
+
+/// Precedes a tenant's name to form a key that changes with each of its writes to seasons.
+const SEASONS_REVISIONS: &str = "share/seasons/";
 
 /// Precedes the name of an audit log to form the key of its newest entry.
 pub(super) const HEADS: &str = "audit/head/";
@@ -33,11 +36,25 @@ pub(super) struct StoredToken {
     pub(super) hash: Vec<u8>,
 }
 
+/// The last deletion of a tenant with some name.
+#[derive(Clone, PartialEq, prost::Message)]
+pub(super) struct DeletedTenant {
+    #[prost(uint64, tag = "1")]
+    pub(super) at_ms: u64,
+}
+
+impl DeletedTenant {
+    /// Certificates count in seconds. One of the same second may be older than the deletion.
+    pub(super) fn valid_certificates_from_ms(&self) -> u64 {
+        (self.at_ms / 1_000 + 1) * 1_000
+    }
+}
+
 pub(crate) struct Tenant {
     pub(crate) settings: pb::Tenant,
     /// This node's counters, which outlive a change of the settings.
     pub(super) limiter: Arc<RateLimiter>,
-    pub(crate) trips: Arc<tokio::sync::Mutex<TripCount>>,
+    pub(super) actions: Arc<TenantActions>,
 }
 
 impl Tenant {
@@ -46,19 +63,14 @@ impl Tenant {
         self.limiter.calls()
     }
 
+    pub(crate) fn seasons_revision_key(&self) -> String {
+        format!("{SEASONS_REVISIONS}{}", self.settings.name)
+    }
+
     /// 0 if there is no limit.
     pub(crate) fn max_records_per_shard(&self, shards: u32) -> u64 {
         self.settings.max_idempotency_records.div_ceil(shards.into())
     }
-}
-
-/// What this node knows about a tenant's number of trips.
-#[derive(Default)]
-pub(crate) struct TripCount {
-    /// The last count, and when it was taken.
-    pub(crate) counted: Option<(u64, Instant)>,
-    /// Trips that were admitted and may be missing from that count.
-    pub(crate) opening: BTreeMap<TripId, Instant>,
 }
 
 #[derive(Default)]
@@ -74,6 +86,8 @@ pub(super) struct Directory {
     pub(super) revoked_holders: BTreeSet<HolderId>,
     /// By name.
     pub(super) tenants: BTreeMap<String, Arc<Tenant>>,
+    /// By name, which a new tenant may have taken since.
+    pub(super) deleted_tenants: BTreeMap<String, DeletedTenant>,
 }
 
 impl Directory {
@@ -81,12 +95,18 @@ impl Directory {
         self.is_loaded == state.is_adopted() && self.revision.as_ref() == state.get(REVISION)
     }
 
+    /// Whether a certificate for `tenant` was issued for an earlier tenant of that name.
+    pub(super) fn is_of_deleted_tenant(&self, tenant: &str, issued_at_ms: u64) -> bool {
+        let deleted = self.deleted_tenants.get(tenant);
+        deleted.is_some_and(|deleted| issued_at_ms < deleted.valid_certificates_from_ms())
+    }
+
     pub(super) fn updated(&self, state: &State) -> Self {
         let tenant = |(name, settings): (String, pb::Tenant)| {
             let old = self.tenants.get(&name).filter(|old| old.settings.prefix == settings.prefix);
-            let (limiter, trips) =
-                old.map(|old| (old.limiter.clone(), old.trips.clone())).unwrap_or_default();
-            (name, Arc::new(Tenant { settings, limiter, trips }))
+            let (limiter, actions) =
+                old.map(|old| (old.limiter.clone(), old.actions.clone())).unwrap_or_default();
+            (name, Arc::new(Tenant { settings, limiter, actions }))
         };
         let revoked = decode(state, REVOKED);
         Self {
@@ -96,6 +116,7 @@ impl Directory {
             revoked_holders: revoked.keys().map(|serial| HolderId::of_serial(serial)).collect(),
             revoked,
             tenants: decode(state, TENANTS).into_iter().map(tenant).collect(),
+            deleted_tenants: decode(state, DELETED_TENANTS),
         }
     }
 }
@@ -107,6 +128,7 @@ pub(crate) fn is_decodable(key: &str, value: &[u8]) -> bool {
         _ if key.starts_with(TOKENS) => StoredToken::decode(value).is_ok(),
         _ if key.starts_with(REVOKED) => pb::RevokedCertificate::decode(value).is_ok(),
         _ if key.starts_with(TENANTS) => pb::Tenant::decode(value).is_ok(),
+        _ if key.starts_with(DELETED_TENANTS) => DeletedTenant::decode(value).is_ok(),
         _ if key.starts_with(HEADS) => pb::AuditLogEntry::decode(value).is_ok(),
         _ => true,
     }

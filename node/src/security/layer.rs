@@ -1,6 +1,7 @@
 //! Applies the rule table to every call on the client port, and guards the admin port.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::task::{Context, Poll};
 
 use axum::extract::{ConnectInfo, State};
@@ -12,7 +13,7 @@ use futures::FutureExt as _;
 use futures::future::{BoxFuture, Either};
 use proto::code::meaning;
 use proto::limits::MAX_REQUEST_BYTES;
-use proto::pb::{Code, Problem};
+use proto::pb::{AuditLogEntry, Code, Problem};
 use tls::Certificate;
 use tonic::body::Body;
 use tonic::codec::{CompressionEncoding, DecodeBuf, Decoder};
@@ -22,8 +23,10 @@ use tonic::{Status, Streaming};
 use tower::{Layer, Service};
 
 use super::access::{Access, CALLER_KEY};
-use super::audit_log::{Action, AuditNote};
+use super::audit_log::{Action, AuditNote, Outcome};
+use super::audit_store::Record;
 use super::caller::Caller;
+use super::directory::Tenant;
 use super::rate::Priority;
 use super::rules::{self, Audited, MONITOR, Rule};
 use super::scope::CALLER;
@@ -87,12 +90,12 @@ where
             let mut response = CALLER.scope(Arc::clone(&caller), handler).await?;
             let failure = Status::from_header_map(response.headers());
             if let Some(action) = action {
-                let code = failure.as_ref().map(|status| Problem::from_status(status).code());
-                let note = response.extensions_mut().remove::<AuditNote>();
-                access
-                    .audit
-                    .finish(action, code.map_or("OK", |code| meaning(code).name), note)
-                    .await;
+                let outcome = Outcome {
+                    error: failure.as_ref().map(|status| Problem::from_status(status).code()),
+                    has_changed: caller.has_changed.load(Ordering::Relaxed),
+                    note: response.extensions_mut().remove::<AuditNote>(),
+                };
+                action.finish(outcome).await;
             }
             if rule.streams && failure.is_none() {
                 let revoked = caller.revoked().boxed();
@@ -127,13 +130,18 @@ async fn admit(
     };
     let method = request.uri().path().rsplit('/').next().unwrap_or_default();
     let grant = caller.authorize(method, needs).map_err(Problem::into_status)?;
+    if let Some(tenant) = grant.tenant.as_ref().filter(|_| !caller.is_forwarded)
+        && let Some(connection) = request.extensions().get::<ClientInfo>()
+    {
+        access.admit_connection(connection, &tenant.settings.name).map_err(Problem::into_status)?;
+    }
     if rule.is_charged() && !caller.is_forwarded {
         grant.charge(Priority::Read, 1).map_err(Problem::into_status)?;
     }
     let mut action = None;
     if let Some(audit) = rule.audit.filter(|_| !caller.is_forwarded) {
         let method = method.to_owned();
-        action = Some(record(&caller, method, audit, &mut request).await?);
+        action = Some(record(&caller, grant.tenant.as_deref(), method, audit, &mut request).await?);
     }
     Ok(Admitted { request, caller, rule, action })
 }
@@ -152,6 +160,7 @@ fn credentials(all: &HeaderMap) -> MetadataMap {
 /// Reads a unary request into the audit log and leaves it in place for its handler.
 async fn record(
     caller: &Caller,
+    tenant: Option<&Tenant>,
     method: String,
     audit: Audited,
     request: &mut Request<Body>,
@@ -166,14 +175,15 @@ async fn record(
     let encoding = is_gzip.then_some(CompressionEncoding::Gzip);
     let mut messages = Streaming::new_request(Undecoded, body, encoding, Some(MAX_REQUEST_BYTES));
     let detail = (audit.describe)(messages.message().await?.unwrap_or_default());
-    let action = Action::new(
-        audit.log,
-        caller.claims.to_string(),
-        method,
-        detail.map_err(Problem::into_status)?,
-    );
-    caller.access.audit.begin(&action).await.map_err(Problem::into_status)?;
-    Ok(action)
+    let entry = AuditLogEntry {
+        actor: caller.claims.to_string(),
+        action: method,
+        detail: detail.map_err(Problem::into_status)?,
+        ..Default::default()
+    };
+    let request = Record { entry, tenant: caller.claims.tenant.clone() };
+    let actions = tenant.map(|tenant| Arc::clone(&tenant.actions));
+    caller.access.audit.begin(audit.log, request, actions).await.map_err(Problem::into_status)
 }
 
 struct Undecoded;

@@ -6,18 +6,23 @@
 mod access;
 pub mod audit_chain;
 mod audit_log;
+mod audit_queue;
+mod audit_store;
 mod caller;
 mod directory;
 mod expiry;
 mod layer;
 mod rate;
+mod reach;
 mod registry;
 mod rules;
 pub(crate) mod scope;
 
 pub(crate) use access::Access;
-pub(crate) use audit_log::{AuditNote, entries as audit_entries};
+pub(crate) use audit_log::AuditNote;
+pub(crate) use audit_store::{entries as audit_entries, kept_entries as kept_audit_entries};
 pub(crate) use caller::Caller;
-pub(crate) use directory::{Tenant, TripCount, is_decodable};
+pub(crate) use directory::{Tenant, is_decodable};
 pub(crate) use layer::{AccessLayer, guard_admin_port};
 pub(crate) use rate::Priority;
+pub(crate) use reach::Reach;

@@ -1,5 +1,7 @@
 //! Creates, changes and lists tokens, revoked certificates and tenants.
 
+use std::time::Duration;
+
 use aws_lc_rs::digest::{SHA256, digest};
 use prost::Message;
 use proto::ids::TripId;
@@ -8,13 +10,18 @@ use tls::Role;
 use tls::clock::unix_ms;
 
 use super::access::Access;
-use super::directory::{Directory, REVISION, REVOKED, StoredToken, TENANTS, TOKENS};
+use super::directory::{
+    DELETED_TENANTS, DeletedTenant, Directory, REVISION, REVOKED, StoredToken, TENANTS, TOKENS,
+};
 use crate::metadata::{ProposeError, Transaction};
 
 /// Limits that keep the metadata small. At a limit, a record that no longer matters is dropped.
 const MAX_TOKENS: usize = 2_000;
 const MAX_REVOKED: usize = 2_000;
 const MAX_TENANTS: usize = 1_000;
+
+/// Names whose old certificates are rejected. Beyond it, the oldest deletion is forgotten.
+const MAX_DELETED_TENANTS: usize = 2_000;
 
 /// Tokens of one tenant. Deleting it revokes them all in one transaction.
 const MAX_TENANT_TOKENS: usize = 256;
@@ -152,6 +159,20 @@ impl Access {
         .await
     }
 
+    /// Whether `name` is that of a deleted tenant, and of no present one. If so, waits until a new
+    /// certificate for it can be told from the old ones, which takes at most a second.
+    pub(crate) async fn await_reuse(&self, name: &str) -> Result<bool, Problem> {
+        self.metadata.catch_up().await?;
+        let directory = self.directory();
+        let is_present = directory.tenants.contains_key(name);
+        let Some(deleted) = directory.deleted_tenants.get(name).filter(|_| !is_present) else {
+            return Ok(false);
+        };
+        let left_ms = deleted.valid_certificates_from_ms().saturating_sub(unix_ms());
+        tokio::time::sleep(Duration::from_millis(left_ms.min(1_000))).await;
+        Ok(true)
+    }
+
     pub(crate) async fn create_tenant(&self, tenant: &pb::Tenant) -> Result<(), Problem> {
         let is_plain =
             |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-';
@@ -200,7 +221,9 @@ impl Access {
     /// Returns the number of revoked tokens.
     pub(crate) async fn delete_tenant(&self, name: &str) -> Result<u32, Problem> {
         self.update(|directory, mut transaction| {
-            directory.tenants.get(name).ok_or_else(|| unknown_tenant("name"))?;
+            let tenant = directory.tenants.get(name).ok_or_else(|| unknown_tenant("name"))?;
+            transaction = transaction.delete(tenant.seasons_revision_key());
+            transaction = remember_deletion(directory, transaction, name);
             let mut revoked = 0;
             for (id, stored) in &directory.tokens {
                 if stored.token.tenant == name && is_live(&stored.token) {
@@ -229,6 +252,20 @@ impl Access {
     pub(crate) fn tenants(&self) -> Vec<pb::Tenant> {
         self.directory().tenants.values().map(|tenant| tenant.settings.clone()).collect()
     }
+}
+
+/// Certificates name only their tenant, so it takes the time of its deletion to reject them later.
+fn remember_deletion(
+    directory: &Directory,
+    mut transaction: Transaction,
+    name: &str,
+) -> Transaction {
+    let all = &directory.deleted_tenants;
+    let is_full = all.len() >= MAX_DELETED_TENANTS && !all.contains_key(name);
+    if is_full && let Some((oldest, _)) = all.iter().min_by_key(|(_, deleted)| deleted.at_ms) {
+        transaction = transaction.delete(format!("{DELETED_TENANTS}{oldest}"));
+    }
+    put(transaction, DELETED_TENANTS, name, &DeletedTenant { at_ms: unix_ms() })
 }
 
 fn new_token(request: pb::CreateTokenRequest) -> Result<pb::Token, Problem> {

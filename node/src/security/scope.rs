@@ -2,6 +2,7 @@
 //! caller, and they allow everything.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use prost::Message as _;
 use proto::pb::{self, Problem};
@@ -11,6 +12,7 @@ use super::access::CALLER_KEY;
 use super::caller::Caller;
 use super::directory::Tenant;
 use super::rate::Priority;
+use super::reach::Reach;
 
 tokio::task_local! {
     pub(super) static CALLER: Arc<Caller>;
@@ -30,8 +32,25 @@ pub(crate) async fn run_as<T>(caller: Option<Arc<Caller>>, work: impl Future<Out
 }
 
 /// The caller's tenant. Fails if its credential has been revoked since the call began.
-fn tenant() -> Result<Option<Arc<Tenant>>, Problem> {
+pub(crate) fn tenant() -> Result<Option<Arc<Tenant>>, Problem> {
     CALLER.try_with(|caller| Ok(caller.grant()?.tenant)).unwrap_or(Ok(None))
+}
+
+/// The name of the caller's tenant, towards whose share its work counts.
+pub(crate) fn tenant_name() -> Option<String> {
+    let name = CALLER.try_with(|caller| caller.claims.tenant.clone()).ok();
+    name.filter(|name| !name.is_empty())
+}
+
+pub(crate) fn reach() -> Reach {
+    CALLER.try_with(|caller| caller.reach()).unwrap_or(Reach::All)
+}
+
+/// Notes that the call has had an effect, so that the audit log records it even if it then fails.
+pub(crate) fn mark_changed() {
+    if let Some(caller) = caller() {
+        caller.has_changed.store(true, Ordering::Relaxed);
+    }
 }
 
 /// Makes the receiving node check a request as the current caller.
@@ -45,6 +64,17 @@ pub(crate) fn forward(metadata: &mut MetadataMap) {
 
 pub(crate) fn check_trip(trip: &str) -> Result<(), Problem> {
     CALLER.try_with(|caller| caller.grant()?.check_trip(trip)).unwrap_or(Ok(()))
+}
+
+/// A tenant can use a stored season only if it owns all the trips.
+pub(crate) fn check_season(season: &pb::Season) -> Result<(), Problem> {
+    let reach = reach();
+    let Some(caller) = caller() else { return Ok(()) };
+    if season.trip_ids.iter().all(|trip| reach.has(trip)) {
+        return Ok(());
+    }
+    let name = &season.name;
+    Err(caller.access.denied(format!("season {name} has a trip that is not the tenant's")))
 }
 
 /// Checks the trips of a bundle or season, and charges each to the tenant's rate.
@@ -68,15 +98,19 @@ pub(crate) fn narrow(prefix: &mut String) -> Result<(), Problem> {
     check_trip(prefix)
 }
 
-/// Removes the changes of other tenants' trips.
+/// Removes the changes of other tenants' trips, and the ids of those trips.
 pub(crate) fn filter_changes(changes: &mut Vec<pb::FeedChange>) -> Result<(), Problem> {
-    if let Some(tenant) = tenant()? {
-        changes.retain(|change| change.trip_id.starts_with(&tenant.settings.prefix));
-    }
+    let Some(reach) = tenant()?.map(Reach::Tenant) else { return Ok(()) };
+    changes.retain(|change| reach.has(&change.trip_id));
+    changes.iter_mut().for_each(|change| reach.hide(&mut change.bundle_trip_id));
     Ok(())
 }
 
 /// What precedes the stored names of the caller's consumer groups. Empty without a tenant.
 pub(crate) fn group_prefix() -> Result<String, Problem> {
-    Ok(tenant()?.map(|tenant| format!("tenant.{}.", tenant.settings.name)).unwrap_or_default())
+    Ok(tenant()?.map(|tenant| group_prefix_of(&tenant.settings.name)).unwrap_or_default())
+}
+
+pub(crate) fn group_prefix_of(tenant: &str) -> String {
+    format!("tenant.{tenant}.")
 }

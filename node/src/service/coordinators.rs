@@ -7,13 +7,13 @@ use std::sync::Arc;
 
 use actors::limits::OVERLOAD_RETRY_MS;
 use proto::pb::{Code, Problem};
-use tokio::sync::Semaphore;
 use tracing::Instrument as _;
 
 use super::backend::Backend;
 use super::parts::Leaders;
 use crate::net::closed;
-use crate::security::Priority;
+use crate::security::{Priority, scope};
+use crate::share::Pool;
 
 /// Maximum running calls of each priority, so that reads and holds cannot crowd out confirms.
 const MAX_RUNNING: usize = 1_024;
@@ -21,13 +21,12 @@ const MAX_RUNNING: usize = 1_024;
 pub(crate) struct Coordinators {
     leaders: Arc<Leaders>,
     /// By priority.
-    slots: [Arc<Semaphore>; 3],
+    slots: [Pool; 3],
 }
 
 impl Coordinators {
     pub(crate) fn new(node: Backend) -> Self {
-        let slots = std::array::from_fn(|_| Arc::new(Semaphore::new(MAX_RUNNING)));
-        Self { leaders: Arc::new(Leaders::new(node)), slots }
+        Self { leaders: Arc::new(Leaders::new(node)), slots: Default::default() }
     }
 
     pub(super) async fn run<T, F>(
@@ -39,8 +38,8 @@ impl Coordinators {
         T: Send + 'static,
         F: Future<Output = Result<T, Problem>> + Send + 'static,
     {
-        let slot = Arc::clone(&self.slots[priority as usize]).try_acquire_owned();
-        let slot = slot.map_err(|_| Problem {
+        let slot = self.slots[priority as usize].take(MAX_RUNNING, scope::tenant_name(), 1);
+        let slot = slot.ok_or_else(|| Problem {
             retry_after_ms: OVERLOAD_RETRY_MS,
             ..Problem::new(Code::Overloaded, "too many calls for bundles and seasons are running")
         })?;

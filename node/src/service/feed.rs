@@ -8,13 +8,14 @@ use actors::shard::ShardHandle;
 use proto::ids::ShardId;
 use proto::pb::feed_cursor::At;
 use proto::pb::feed_server::{Feed, FeedServer};
-use proto::pb::{self, Code, Problem};
+use proto::pb::{self, Problem};
 use tokio::time::{Instant, sleep};
 use tonic::{Request, Response, Status};
 
 use super::backend::Backend;
 use super::forward::{CallKind, Forwarder};
 use super::local::respond;
+use crate::keyed_lock::KeyedLock;
 use crate::net::closed;
 use crate::peers::Client;
 use crate::security::scope;
@@ -25,20 +26,24 @@ const DEFAULT_CHANGES: u32 = 1_000;
 const MAX_CHANGES: u32 = 10_000;
 const MAX_WAIT_MS: u32 = 30_000;
 
-/// Consumer groups of one tenant on a shard, which has room for 256.
-const MAX_TENANT_GROUPS: usize = 32;
-
 /// Serves `seatgrid.v1.Feed`.
+#[derive(Clone)]
 pub(crate) struct FeedService {
-    node: Backend,
-    forwarder: Forwarder,
+    pub(super) node: Backend,
+    pub(super) forwarder: Forwarder,
+    /// Held while a tenant's group may be created.
+    pub(super) group_locks: Arc<KeyedLock>,
 }
 
 pub(crate) fn server(node: Backend) -> FeedServer<FeedService> {
-    FeedServer::new(FeedService { forwarder: Forwarder::new(node.clone()), node })
+    FeedServer::new(FeedService::new(node))
 }
 
 impl FeedService {
+    pub(super) fn new(node: Backend) -> Self {
+        Self { forwarder: Forwarder::new(node.clone()), node, group_locks: Arc::default() }
+    }
+
     async fn read(
         &self,
         shard: &ShardHandle,
@@ -91,29 +96,7 @@ impl FeedService {
         }
     }
 
-    /// Like [`Self::update`], within the groups of the caller's tenant.
-    async fn update_own(
-        &self,
-        mut request: pb::UpdateGroupRequest,
-    ) -> Result<pb::UpdateGroupResponse, Problem> {
-        let prefix = scope::group_prefix()?;
-        if prefix.is_empty() || request.group.is_empty() {
-            return self.update(request).await;
-        }
-        if matches!(request.action(), pb::GroupAction::Claim | pb::GroupAction::Reset) {
-            let local = self.node.shards.readable(ShardId::new(request.shard))?;
-            let own = self.describe(vec![local]).await?.shards.swap_remove(0).groups;
-            if own.len() >= MAX_TENANT_GROUPS && own.iter().all(|it| it.name != request.group) {
-                let message = format!("a tenant can have {MAX_TENANT_GROUPS} consumer groups");
-                return Err(Problem::new(Code::QuotaExceeded, message));
-            }
-        }
-        request.group.insert_str(0, &prefix);
-        let group = self.update(request).await?.group;
-        Ok(pb::UpdateGroupResponse { group: group.and_then(|group| unprefixed(group, &prefix)) })
-    }
-
-    async fn update(
+    pub(super) async fn update(
         &self,
         request: pb::UpdateGroupRequest,
     ) -> Result<pb::UpdateGroupResponse, Problem> {
@@ -137,7 +120,7 @@ impl FeedService {
         Ok(pb::UpdateGroupResponse { group: group.map(feed::group) })
     }
 
-    async fn describe(
+    pub(super) async fn describe(
         &self,
         local: Vec<Arc<LocalShard>>,
     ) -> Result<pb::DescribeFeedResponse, Problem> {
@@ -167,7 +150,7 @@ impl FeedService {
 }
 
 /// The group as its tenant names it, or `None` if it is not that tenant's.
-fn unprefixed(group: pb::GroupState, prefix: &str) -> Option<pb::GroupState> {
+pub(super) fn unprefixed(group: pb::GroupState, prefix: &str) -> Option<pb::GroupState> {
     Some(pb::GroupState { name: group.name.strip_prefix(prefix)?.to_owned(), ..group })
 }
 

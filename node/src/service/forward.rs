@@ -15,7 +15,6 @@ use proto::metadata::{
 };
 use proto::pb::{Code, LeaderHint, Problem, ReadMode};
 use proto::problem::PROBLEM_KEY;
-use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::{Instant, sleep, timeout_at};
 use tonic::{ConnectError, Request, Response, Status};
 
@@ -24,6 +23,7 @@ use super::call_limits::{Deadline, deadline_exceeded};
 use super::older_sdks::downgrade;
 use crate::peers::Client;
 use crate::security::scope;
+use crate::share::{Pool, Taken};
 use crate::wire;
 use crate::wire::query::Freshness;
 
@@ -78,14 +78,15 @@ pub(super) struct Call {
 }
 
 /// Runs calls on the local shard or on its leader.
+#[derive(Clone)]
 pub(super) struct Forwarder {
     pub(super) node: Backend,
-    pending_bytes: Semaphore,
+    pending_bytes: Pool,
 }
 
 impl Forwarder {
     pub(super) fn new(node: Backend) -> Self {
-        Self { node, pending_bytes: Semaphore::new(MAX_PENDING_BYTES) }
+        Self { node, pending_bytes: Pool::default() }
     }
 
     /// Reads the routing parameters of a request for `trip`.
@@ -219,10 +220,10 @@ impl Forwarder {
         Instant::now() + RETRY_INTERVAL > retry_until || *self.node.closing.borrow()
     }
 
-    fn reserve(&self, bytes: usize) -> Result<SemaphorePermit<'_>, Problem> {
-        let bytes =
-            u32::try_from(bytes.clamp(MIN_CALL_BYTES, MAX_PENDING_BYTES)).expect("it is clamped");
-        self.pending_bytes.try_acquire_many(bytes).map_err(|_| Problem {
+    fn reserve(&self, bytes: usize) -> Result<Taken, Problem> {
+        let bytes = bytes.clamp(MIN_CALL_BYTES, MAX_PENDING_BYTES);
+        let taken = self.pending_bytes.take(MAX_PENDING_BYTES, scope::tenant_name(), bytes);
+        taken.ok_or_else(|| Problem {
             retry_after_ms: OVERLOAD_RETRY_MS,
             ..Problem::new(Code::Overloaded, "too many calls are waiting for the leader")
         })

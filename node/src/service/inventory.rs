@@ -172,7 +172,9 @@ impl Inventory for InventoryService {
         let call = self.forwarder.call(freshness.into(), &body.trip_id, &request)?;
         let local = |body| self.node.run_query(query::get_hold(&body));
         let remote = |to: Client, request| async move { to.inventory().get_hold(request).await };
-        respond(self.forwarder.run(call, request.into_inner(), local, remote).await)
+        let mut hold = self.forwarder.run(call, request.into_inner(), local, remote).await;
+        scope::reach().hide_lead_trips(&mut hold);
+        respond(hold)
     }
 
     async fn list_trips(

@@ -69,6 +69,20 @@ impl ManagementService {
     }
 }
 
+fn holds_of_plan(
+    plan: &mut pb::PreviewUpdateResponse,
+) -> impl Iterator<Item = &mut pb::GetHoldResponse> {
+    let moved = plan.moves.iter_mut().filter_map(|it| it.hold.as_mut());
+    let retimed = plan.retimings.iter_mut().filter_map(|it| it.hold.as_mut());
+    let in_units = plan.units.iter_mut().filter_map(|it| it.hold.as_mut());
+    moved.chain(retimed).chain(in_units)
+}
+
+fn within_reach(mut page: pb::ListHoldsResponse) -> pb::ListHoldsResponse {
+    scope::reach().hide_lead_trips(&mut page.holds);
+    page
+}
+
 /// Generates the handler of a command that returns only a receipt. `wire::manage::$method` converts
 /// the request. `async_trait` expands before this macro, so the signature is in its desugared form.
 macro_rules! handler {
@@ -139,7 +153,8 @@ impl Management for ManagementService {
         let local = |body| self.node.run_query(preview::query(body, self.node.now()));
         let remote =
             |to: Client, request| async move { to.management().preview_update(request).await };
-        let plan = self.forwarder.run(call, request.into_inner(), local, remote).await;
+        let mut plan = self.forwarder.run(call, request.into_inner(), local, remote).await;
+        scope::reach().hide_lead_trips(plan.iter_mut().flat_map(holds_of_plan));
         respond(if call.is_from_older_sdk() { plan.map(list_losses_as_allocations) } else { plan })
     }
 
@@ -167,10 +182,11 @@ impl Management for ManagementService {
             let local =
                 |body, shards: Vec<_>| async move { self.node.search_holds(body, &shards).await };
             let pages = self.forwarder.fan_out(request, local, remote).await;
-            return respond(pages.and_then(|pages| merge_holds(pages, size)));
+            return respond(pages.and_then(|pages| merge_holds(pages, size)).map(within_reach));
         }
         let call = self.forwarder.call(body.mode().into(), &body.trip_id, &request)?;
         let local = |body| self.node.run_query(holds::list(&body));
-        respond(self.forwarder.run(call, request.into_inner(), local, remote).await)
+        let page = self.forwarder.run(call, request.into_inner(), local, remote).await;
+        respond(page.map(within_reach))
     }
 }

@@ -37,8 +37,10 @@ mod season_hold;
 mod seasons;
 mod security;
 mod spans;
+mod tenant_groups;
 mod test_clock;
 mod trip_limit;
+mod trip_reservations;
 mod trip_restore;
 mod waitlist;
 

@@ -34,7 +34,7 @@ use super::spans;
 use crate::faults::{Faults, Injection, Late, overloaded};
 use crate::net::closed;
 use crate::net::task_group::Spawner;
-use crate::security::{Caller, scope};
+use crate::security::{Caller, Reach, scope};
 use crate::shards::ShardTable;
 use crate::telemetry::traces;
 use crate::telemetry::traffic::{OpenPipeline, Timed, Traffic};
@@ -281,8 +281,9 @@ impl Reader {
         let shards = self.shards.clone();
         let writer = self.refusals.clone();
         let in_flight = Arc::clone(&self.in_flight);
+        let reach = self.guard.as_ref().map_or(Reach::All, |guard| guard.caller.reach());
         tokio::spawn(async move {
-            let replies = pipeline_reads::replies(&shards, reads);
+            let replies = pipeline_reads::replies(&shards, &reach, reads);
             let mut replies = std::pin::pin!(replies.take_until(writer.closed()));
             while let Some(replies) = replies.next().await
                 && let Ok(room) = writer.reserve().await

@@ -8,6 +8,7 @@ use proto::pb::{self, Code, Problem, pipeline_reply::Reply};
 
 use super::local::run_query;
 use super::reply_sinks::tagged;
+use crate::security::Reach;
 use crate::shards::ShardTable;
 use crate::wire::query;
 
@@ -22,11 +23,13 @@ pub(super) struct Read {
 }
 
 /// Yields replies as they are ready, so that a slow shard delays only its own reads.
-pub(super) fn replies(
-    shards: &ShardTable,
+pub(super) fn replies<'a>(
+    shards: &'a ShardTable,
+    reach: &'a Reach,
     reads: Vec<Read>,
 ) -> impl Stream<Item = Vec<pb::PipelineReply>> {
-    let replies = FuturesUnordered::from_iter(reads.into_iter().map(|read| read.answer(shards)));
+    let replies = reads.into_iter().map(|read| read.answer(shards, reach));
+    let replies = FuturesUnordered::from_iter(replies);
     replies.ready_chunks(MAX_REPLIES_PER_MESSAGE)
 }
 
@@ -39,8 +42,10 @@ pub(super) fn refusal(mut problem: Problem) -> Box<Problem> {
 }
 
 impl Read {
-    async fn answer(self, shards: &ShardTable) -> pb::PipelineReply {
-        match self.run(shards).await {
+    async fn answer(self, shards: &ShardTable, reach: &Reach) -> pb::PipelineReply {
+        let mut hold = self.run(shards).await;
+        reach.hide_lead_trips(&mut hold);
+        match hold {
             Ok(hold) => tagged(self.tag, Reply::Hold(hold.into())),
             Err(problem) => tagged(self.tag, Reply::Problem(refusal(problem))),
         }

@@ -12,7 +12,7 @@ use super::parts::Leaders;
 use super::season_availability::{check_layouts, read_layouts};
 use crate::bundle::coordinator::{self, DateNames, DateState, Joined, NewDate};
 use crate::bundle::season_store::SeasonStore;
-use crate::security::{Priority, scope};
+use crate::security::{Priority, Reach, scope};
 use crate::wire::bundle::bundle_id;
 use crate::wire::holds::invalid_page_token;
 use crate::wire::season::check_name;
@@ -69,6 +69,7 @@ pub(super) async fn add(
         coordinators.run(Priority::Command, check).await?;
         // Tickets that are held from now on include the date.
         season = store.add_trip(season, &request.trip_id).await?;
+        scope::mark_changed();
     }
     let date = new_date(store, coordinators, season.clone(), trip).await?;
     let old = date.season.trip_ids.clone();
@@ -85,7 +86,8 @@ pub(super) async fn add(
         for ticket in chunk {
             let (id, trips) = ticket.clone();
             let date = date.clone();
-            let work = move |leaders| join(leaders, id, trips, date);
+            let reach = scope::reach();
+            let work = move |leaders| join(leaders, id, trips, date, reach);
             joins.push(coordinators.run(Priority::Command, work));
         }
         for joined in join_all(joins).await {
@@ -212,15 +214,33 @@ async fn join(
     id: HoldId,
     trips: Vec<TripId>,
     date: NewDate,
+    reach: Reach,
 ) -> Result<Joined, Problem> {
     for trip in &trips {
-        match coordinator::join(&*leaders, trip, id, date.clone()).await {
+        match join_through(&leaders, trip, id, date.clone(), &reach).await {
             // The trip was removed after it listed the ticket.
             Err(why) if matches!(why.code(), Code::TripNotFound | Code::UnknownHold) => {}
             result => return result,
         }
     }
     Ok(Joined::Skipped)
+}
+
+/// A ticket has a foreign trip if the season had one when it was sold. A tenant cannot change it.
+async fn join_through(
+    leaders: &Leaders,
+    trip: &TripId,
+    id: HoldId,
+    date: NewDate,
+    reach: &Reach,
+) -> Result<Joined, Problem> {
+    if !matches!(reach, Reach::All) {
+        let links = coordinator::locate(leaders, trip, id).await?;
+        if !links.trips().all(|trip| reach.has(trip)) {
+            return Ok(Joined::Skipped);
+        }
+    }
+    coordinator::join(leaders, trip, id, date).await
 }
 
 /// Other errors would promise that nothing was changed.

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use actors::ids::HoldId;
+use actors::seat_map::BundleLinks;
 use futures::future::join_all;
 use proto::limits::{MAX_REQUEST_BYTES, MAX_RESPONSE_BYTES};
 use proto::metadata::is_resent;
@@ -111,22 +112,22 @@ impl SeasonsService {
         scope::admit_trips(&candidates, priority)?;
         let id = bundle_id(&request.bundle_id)?;
         let find = move |leaders: Arc<Leaders>| async move {
-            earlier_trips(&leaders, &candidates, id).await
+            earlier_links(&leaders, &candidates, id).await
         };
-        let Some(trips) = self.coordinators.run(priority, find).await? else {
+        let Some(links) = self.coordinators.run(priority, find).await? else {
             return Ok((defined?, false));
         };
-        trips.iter().try_for_each(|trip| scope::check_trip(trip))?;
-        Ok((trips, true))
+        links.trips().try_for_each(scope::check_trip)?;
+        Ok((links.held().map(str::to_owned).collect(), true))
     }
 }
 
-/// The trips on which the bundle `id` was held, if it has a part on one of the `candidates`.
-async fn earlier_trips(
+/// The trips of the bundle `id`, if it has a part on one of the `candidates`.
+async fn earlier_links(
     leaders: &Leaders,
     candidates: &[String],
     id: HoldId,
-) -> Result<Option<Vec<String>>, Problem> {
+) -> Result<Option<BundleLinks>, Problem> {
     let trips = candidates.iter().map(|trip| trip_id(trip)).collect::<Result<Vec<_>, _>>()?;
     let mut reads = Vec::new();
     for trip in &trips {
@@ -138,8 +139,7 @@ async fn earlier_trips(
     else {
         return Ok(None);
     };
-    let links = coordinator::locate(leaders, &trips[index], id).await?;
-    Ok(Some(links.held().map(str::to_owned).collect()))
+    coordinator::locate(leaders, &trips[index], id).await.map(Some)
 }
 
 #[tonic::async_trait]

@@ -1,24 +1,32 @@
 //! `Security`: tokens, revoked certificates, tenants and the audit log.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use proto::pb::security_server::{Security, SecurityServer};
-use proto::pb::{self, Problem};
+use proto::pb::{self, Code, Problem};
+use tokio::time::timeout;
 use tonic::{Request, Response, Status};
+use tracing::warn;
 
 use super::backend::Backend;
+use super::feed::FeedService;
 use super::forward::{CallKind, Forwarder};
 use super::local::respond;
 use crate::metadata::Metadata;
-use crate::security::{Access, AuditNote, audit_entries, scope};
+use crate::security::{Access, AuditNote, audit_entries, kept_audit_entries, scope};
 
 type Reply<T> = Result<Response<T>, Status>;
+
+/// How long the deletion of a tenant waits for that of its consumer groups.
+const GROUPS_WAIT: Duration = Duration::from_secs(1);
 
 /// Serves `seatgrid.v1.Security`.
 pub(crate) struct SecurityService {
     access: Arc<Access>,
     metadata: Metadata,
     forwarder: Forwarder,
+    feed: FeedService,
 }
 
 pub(crate) fn server(
@@ -26,7 +34,37 @@ pub(crate) fn server(
     access: Arc<Access>,
     metadata: Metadata,
 ) -> SecurityServer<SecurityService> {
-    SecurityServer::new(SecurityService { access, metadata, forwarder: Forwarder::new(node) })
+    let feed = FeedService::new(node.clone());
+    SecurityServer::new(SecurityService { access, metadata, forwarder: Forwarder::new(node), feed })
+}
+
+impl SecurityService {
+    /// A tenant inherits no consumer group, even if a shard was down when its name was freed.
+    async fn create(&self, tenant: &pb::Tenant) -> Result<(), Problem> {
+        let is_reuse = self.access.await_reuse(&tenant.name).await?;
+        if is_reuse {
+            self.feed.delete_groups_of(&tenant.name).await.map_err(|why| {
+                let cause = why.sentence();
+                let message = format!("cannot delete the groups of the earlier tenant: {cause}");
+                Problem::new(Code::Unavailable, message)
+            })?;
+        }
+        self.access.create_tenant(tenant).await
+    }
+
+    /// Ending a tenant's access must not depend on every shard, so its groups go second.
+    async fn delete(&self, tenant: String) -> Result<u32, Problem> {
+        let revoked_tokens = self.access.delete_tenant(&tenant).await?;
+        let feed = self.feed.clone();
+        let deletion = tokio::spawn(async move {
+            if let Err(why) = feed.delete_groups_of(&tenant).await {
+                let why = why.sentence();
+                warn!(tenant, %why, "consumer groups of a deleted tenant remain");
+            }
+        });
+        drop(timeout(GROUPS_WAIT, deletion).await);
+        Ok(revoked_tokens)
+    }
 }
 
 #[tonic::async_trait]
@@ -78,7 +116,7 @@ impl Security for SecurityService {
         request: Request<pb::CreateTenantRequest>,
     ) -> Reply<pb::CreateTenantResponse> {
         let tenant = request.into_inner().tenant.unwrap_or_default();
-        let created = self.access.create_tenant(&tenant).await;
+        let created = self.create(&tenant).await;
         respond(created.map(|()| pb::CreateTenantResponse { tenant: Some(tenant) }))
     }
 
@@ -94,7 +132,7 @@ impl Security for SecurityService {
         &self,
         request: Request<pb::DeleteTenantRequest>,
     ) -> Reply<pb::DeleteTenantResponse> {
-        let revoked = self.access.delete_tenant(&request.into_inner().name).await;
+        let revoked = self.delete(request.into_inner().name).await;
         respond(revoked.map(|revoked_tokens| pb::DeleteTenantResponse { revoked_tokens }))
     }
 
@@ -118,7 +156,10 @@ impl Security for SecurityService {
         &self,
         request: Request<pb::ListAuditLogRequest>,
     ) -> Reply<pb::ListAuditLogResponse> {
-        let entries = audit_entries(&self.metadata.state(), request.get_ref().log());
-        Ok(Response::new(pb::ListAuditLogResponse { entries }))
+        let state = self.metadata.state();
+        let log = request.get_ref().log();
+        let entries = audit_entries(&state, log);
+        let kept_entries = kept_audit_entries(&state, log);
+        Ok(Response::new(pb::ListAuditLogResponse { entries, kept_entries }))
     }
 }

@@ -1,31 +1,36 @@
 //! A tenant's limit on trips.
 //!
-//! Its trips are spread over all shards, so the leader that opens one asks the other leaders for
-//! their counts. Far from the limit it reuses a recent count. Leaders do not coordinate, so opens
-//! that race on different nodes can exceed the limit.
+//! Its trips are spread over all shards. The leader that opens one first claims it, and then asks
+//! every leader for its trips and reservations. Of two leaders that race, at least one therefore
+//! sees the other's claim. Far from the limit, a leader also claims spare trips, which it admits
+//! without asking again.
+//!
+//! Example: the limit is 10, and 9 trips exist. Two leaders claim one each, and both count 11. Both
+//! withdraw and answer `OVERLOADED`. The first retry counts 10, and opens the last trip.
 
 use std::time::Duration;
 
 use actors::limits::OVERLOAD_RETRY_MS;
 use actors::shard::ReadFailure;
-use futures::future::try_join_all;
-use proto::ids::TripId;
+use futures::future::{join_all, try_join_all};
+use proto::ids::{ShardId, TripId};
 use proto::pb::{self, Code, Problem};
-use tokio::time::{Instant, timeout};
+use tokio::time::{sleep, timeout};
 use tonic::Request;
 
 use super::forward::{Call, CallKind, Forwarder};
+use super::trip_reservations::Reservations;
 use crate::peers::Client;
-use crate::security::{Tenant, TripCount};
-
-/// How long a count is reused.
-const COUNT_LIFETIME: Duration = Duration::from_secs(1);
-
-/// After this time, an admitted trip either exists or has failed to open.
-const OPENING_TIME: Duration = Duration::from_secs(2);
+use crate::security::Tenant;
 
 /// Time limit of the check, including the wait for other checks of the tenant.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// Longest pause after a lost race, in which another leader can count without this one's claim.
+const MAX_BACKOFF_MS: u64 = 20;
+
+/// Admitted trips that are looked up at once.
+const CONCURRENT_LOOKUPS: usize = 64;
 
 impl Forwarder {
     /// What a prefix uses on the shard of `call`, according to its leader if it has one.
@@ -36,13 +41,30 @@ impl Forwarder {
     ) -> Result<pb::GetUsageResponse, Problem> {
         let table = &self.node.shards;
         let local = |body: pb::GetUsageRequest| async move {
-            let usage = table.readable(call.shard)?.handle.usage(body.prefix).await;
+            let local = table.readable(call.shard)?;
+            // In this order, a trip that opens meanwhile is counted twice instead of not at all.
+            let reserved_trips = self.reserved_trips(&body.prefix, call.shard).await;
+            let usage = local.handle.usage(body.prefix).await;
             let (trips, idempotency_records) =
                 usage.map_err(|failure| table.read_problem(call.shard, failure))?;
-            Ok(pb::GetUsageResponse { trips, idempotency_records })
+            Ok(pb::GetUsageResponse { trips, idempotency_records, reserved_trips })
         };
         let remote = |to: Client, request| async move { to.security().get_usage(request).await };
         self.run(call, request, local, remote).await
+    }
+
+    async fn reserved_trips(&self, prefix: &str, shard: ShardId) -> u64 {
+        let Some(reservations) = self.node.trip_reservations.get(prefix) else { return 0 };
+        for trips in reservations.opening(shard).chunks(CONCURRENT_LOOKUPS) {
+            let mut lookups = Vec::new();
+            for trip in trips {
+                lookups.push(self.exists(trip));
+            }
+            let found = join_all(lookups).await;
+            let opened = trips.iter().zip(found).filter(|(_, found)| matches!(found, Ok(true)));
+            reservations.opened(shard, &Vec::from_iter(opened.map(|(trip, _)| trip.clone())));
+        }
+        reservations.count(shard)
     }
 
     /// Checks that `tenant` may open `trip`, whose shard this node leads.
@@ -52,14 +74,20 @@ impl Forwarder {
         trip: &TripId,
         resent: bool,
     ) -> Result<(), Problem> {
+        let tenant = &tenant.settings;
+        let reservations = self.node.trip_reservations.of(&tenant.prefix);
         let check = async {
-            let mut known = tenant.trips.lock().await;
+            let mut room = reservations.room.lock().await;
             // Opening an existing trip adds none, and a retry must get its first answer.
-            if !known.opening.contains_key(trip) && !self.exists(trip).await? {
-                self.reserve_trip(&tenant.settings, &mut known, resent).await?;
-                known.opening.insert(trip.clone(), Instant::now());
+            if self.exists(trip).await? {
+                return Ok(());
             }
-            Ok(())
+            let shard = self.node.shards.shard_of(trip);
+            let is_admitted = reservations.try_admit(shard, trip, tenant.max_trips);
+            if is_admitted {
+                return Ok(());
+            }
+            self.reserve_trip(tenant, trip, &reservations, &mut room, resent).await
         };
         let late = |_| Err(retry_later("cannot count the tenant's trips in time".into()));
         timeout(CHECK_TIMEOUT, check).await.unwrap_or_else(late)
@@ -68,32 +96,35 @@ impl Forwarder {
     async fn reserve_trip(
         &self,
         tenant: &pb::Tenant,
-        known: &mut TripCount,
+        trip: &TripId,
+        reservations: &Reservations,
+        room: &mut u64,
         resent: bool,
     ) -> Result<(), Problem> {
         let name = &tenant.name;
         let limit = tenant.max_trips;
-        // Every shard's leader may be doing the same, and half of the room stays in reserve.
-        let share =
-            |count: u64| limit.saturating_sub(count) / u64::from(2 * self.node.shards.count());
-        let recent = known.counted.filter(|(_, at)| at.elapsed() < COUNT_LIFETIME);
-        if recent.is_some_and(|(count, _)| (known.opening.len() as u64) < share(count)) {
+        // Every shard's leader may be doing the same, and half of the room stays unclaimed.
+        let spare = *room / u64::from(2 * self.node.shards.count());
+        let claim = reservations.claim(self.node.shards.shard_of(trip), 1 + spare);
+        let usage = self.count_trips(&tenant.prefix).await?;
+        let with_spare = usage.trips + usage.reserved_trips;
+        let without_spare = with_spare.saturating_sub(spare);
+        *room = limit.saturating_sub(without_spare);
+        // The count lacks the claim if this node has just lost the shard.
+        if usage.trips < limit && without_spare <= limit {
+            claim.grant(trip, if with_spare <= limit { spare } else { 0 }, limit);
             return Ok(());
         }
-        known.counted = None;
-        for (trip, since) in known.opening.clone() {
-            if since.elapsed() > OPENING_TIME || matches!(self.exists(&trip).await, Ok(true)) {
-                known.opening.remove(&trip);
-            }
-        }
-        let count = self.count_trips(&tenant.prefix).await?;
-        known.counted = Some((count, Instant::now()));
-        if count + (known.opening.len() as u64) < limit {
-            return Ok(());
-        }
+        drop(claim);
         let message = format!("tenant {name} has reached its limit of {limit} trips");
+        // The other reservations may end without a trip.
+        if usage.trips < limit {
+            let backoff_ms = rand::random_range(0..=MAX_BACKOFF_MS);
+            sleep(Duration::from_millis(backoff_ms)).await;
+            return Err(retry_later(message));
+        }
         // An earlier copy of a resent command may still be on its way, and succeed.
-        if count < limit || resent {
+        if resent {
             return Err(retry_later(message));
         }
         Err(Problem { requested: 1, ..Problem::new(Code::QuotaExceeded, message) })
@@ -109,7 +140,8 @@ impl Forwarder {
         }
     }
 
-    async fn count_trips(&self, prefix: &str) -> Result<u64, Problem> {
+    /// The trips and reservations on all shards.
+    async fn count_trips(&self, prefix: &str) -> Result<pb::GetUsageResponse, Problem> {
         let counts = self.node.shards.ids().map(|shard| {
             let request = pb::GetUsageRequest { shard: shard.get(), prefix: prefix.to_owned() };
             self.usage(Call::new(CallKind::Read, shard, &Request::new(())), request)
@@ -119,7 +151,11 @@ impl Forwarder {
             let message = format!("cannot count the tenant's trips: {}", problem.sentence());
             Problem::new(Code::Unavailable, message)
         })?;
-        Ok(counts.iter().map(|usage| usage.trips).sum())
+        Ok(pb::GetUsageResponse {
+            trips: counts.iter().map(|usage| usage.trips).sum(),
+            reserved_trips: counts.iter().map(|usage| usage.reserved_trips).sum(),
+            ..Default::default()
+        })
     }
 }
 

@@ -2,6 +2,7 @@
 
 use proto::limits::{MAX_REQUEST_BYTES, MAX_RESPONSE_BYTES};
 use proto::pb;
+use proto::pb::get_waitlist_entry_response::Status as Entry;
 use proto::pb::waitlist_server::{Waitlist, WaitlistServer};
 use tonic::{Request, Response, Status};
 
@@ -9,6 +10,7 @@ use super::backend::Backend;
 use super::forward::{CallKind, Forwarder};
 use super::local::respond;
 use crate::peers::Client;
+use crate::security::scope;
 use crate::wire::{manage, waitlist};
 
 /// Serves `seatgrid.v1.Waitlist`.
@@ -62,7 +64,13 @@ impl Waitlist for WaitlistService {
         let local = |body| self.node.run_query(waitlist::get(&body));
         let remote =
             |to: Client, request| async move { to.waitlist().get_waitlist_entry(request).await };
-        respond(self.forwarder.run(call, request.into_inner(), local, remote).await)
+        let mut found = self.forwarder.run(call, request.into_inner(), local, remote).await;
+        if let Ok(pb::GetWaitlistEntryResponse { status: Some(Entry::Offer(hold)), .. }) =
+            &mut found
+        {
+            scope::reach().hide(&mut hold.bundle_trip_id);
+        }
+        respond(found)
     }
 
     async fn list_waitlist(

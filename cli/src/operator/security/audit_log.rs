@@ -21,7 +21,7 @@ pub(crate) enum AuditCommand {
         /// Which log to read.
         #[arg(long, value_enum, default_value_t = Log::Cluster)]
         log: Log,
-        /// Number of entries. A log retains 4,096.
+        /// Number of entries. A log retains 4,096, and the trips log up to 2,048 older ones.
         #[arg(long, default_value_t = 100)]
         last: usize,
     },
@@ -59,7 +59,7 @@ pub(crate) async fn run(context: &Context, command: AuditCommand) -> Result<(), 
     let client = context.client().await?;
     match command {
         AuditCommand::List { log, last } => {
-            let all = client.audit_log(log.wire(), None).await?;
+            let all = client.audit_history(log.wire()).await?;
             let skipped = all.len().saturating_sub(last);
             context
                 .print(&Entries { entries: all.into_iter().skip(skipped).map(Row::from).collect() })

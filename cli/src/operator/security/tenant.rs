@@ -42,7 +42,7 @@ pub(crate) enum TenantCommand {
         /// The tenant.
         name: String,
     },
-    /// Delete a tenant and revoke its tokens. Its trips remain.
+    /// Delete a tenant with its tokens, certificates and consumer groups. Its trips remain.
     ///
     /// Exits with 5 if a node has not confirmed the change within --timeout.
     Delete {
@@ -154,7 +154,10 @@ pub(crate) async fn run(context: &Context, command: TenantCommand) -> Result<(),
             enforced.map_err(|failure| {
                 failure.with_field("retryable", &false).with_field("revoked_tokens", &revoked)
             })?;
-            let message = format!("deleted tenant {name} and revoked {revoked} tokens");
+            let message = format!(
+                "deleted tenant {name} and revoked {revoked} tokens; its certificates stay \
+                 invalid, even for a new tenant of that name"
+            );
             context.output.done(&message, &json!({ "name": name, "revoked_tokens": revoked }))
         }
     }

@@ -1,7 +1,7 @@
 //! Hosts that would freeze or mislead a node.
 
 use std::fs;
-use std::io::Read as _;
+use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
 use std::time::{Duration, Instant};
 
@@ -70,7 +70,12 @@ fn leaked_connections_leave_descriptors_for_a_snapshot() {
     hosts.runtime.block_on(cluster.get_topology(pb::GetTopologyRequest::default())).unwrap();
     let limit = Rlimit { current: Some(256), maximum: Some(256) };
     prlimit(Some(Pid::from_child(&hosts.nodes[&1].child)), Resource::Nofile, limit).unwrap();
-    let leak = || TcpStream::connect(hosts.endpoint(1)).unwrap();
+    let leak = || {
+        let mut socket = TcpStream::connect(hosts.endpoint(1)).unwrap();
+        // Without its preface, the node would soon close it. A refused connection is closed already.
+        drop(socket.write_all(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"));
+        socket
+    };
     let mut leaked = Vec::new();
     while hosts.metric(1, "seatgrid_open_files") < 150.0 {
         leaked.extend((0..10).map(|_| leak()));
@@ -102,6 +107,42 @@ fn leaked_connections_leave_descriptors_for_a_snapshot() {
     }
     drop(leaked);
     assert_eq!(hosts.missing(&bookings), []);
+}
+
+#[test]
+fn the_connections_of_one_tenant_leave_room_for_others() {
+    let mut hosts = Hosts::new(1, SECURE);
+    hosts.text("certs init", 0);
+    hosts.start_all();
+    let admin = "--tls-ca certs/ca.crt --tls-cert certs/admin.crt";
+    hosts.open_trips(admin);
+    for tenant in ["a", "b"] {
+        hosts.json(&format!("tenant create {tenant} {admin}"), 0);
+        hosts.json(&format!("certs client {tenant} --role booking --tenant {tenant}"), 0);
+    }
+    // Clients may have 192 files, and one tenant a quarter of those.
+    let limit = Rlimit { current: Some(256), maximum: Some(256) };
+    prlimit(Some(Pid::from_child(&hosts.nodes[&1].child)), Resource::Nofile, limit).unwrap();
+    let endpoint = Endpoint::new(format!("https://{}", hosts.endpoint(1))).unwrap();
+    let connect = |name: &str| {
+        let [ca, cert, key] = ["ca.crt".into(), format!("{name}.crt"), format!("{name}.key")]
+            .map(|file: String| hosts.path(&format!("certs/{file}")));
+        let store = tls::CertStore::open(Some(&ca), Some((&cert, &key))).unwrap();
+        hosts.runtime.block_on(async {
+            let mut client = ClusterClient::new(tls::Connector::new(store).channel(&endpoint));
+            let answer = client.get_topology(pb::GetTopologyRequest::default()).await;
+            (client, answer.err().map(|status| pb::Problem::from_status(&status).code()))
+        })
+    };
+    // The client keeps the refused connections too, which together would exceed the limit.
+    let mut connections = Vec::from_iter((0..220).map(|_| connect("a")));
+    let errors = Vec::from_iter(connections.iter().map(|(_, error)| *error));
+    assert_eq!(errors[..48], [None; 48]);
+    assert_eq!(errors[48..], [Some(pb::Code::Overloaded); 172]);
+    assert_eq!(["b", "admin"].map(|name| connect(name).1), [None; 2]);
+
+    connections.swap_remove(0);
+    until("a closed connection frees its slot", || connect("a").1.is_none());
 }
 
 #[test]

@@ -107,7 +107,7 @@ async fn callers(rig: &Rig) -> Vec<Caller> {
 }
 
 #[derive(Clone, Copy)]
-struct Raw;
+pub(super) struct Raw;
 
 impl Codec for Raw {
     type Encode = Vec<u8>;
@@ -144,7 +144,7 @@ impl Decoder for Raw {
     }
 }
 
-fn descriptors() -> Vec<FileDescriptorProto> {
+pub(super) fn descriptors() -> Vec<FileDescriptorProto> {
     FileDescriptorSet::decode(pb::DESCRIPTORS).unwrap().file
 }
 
@@ -154,7 +154,7 @@ fn message<'a>(files: &'a [FileDescriptorProto], name: &str) -> &'a DescriptorPr
 }
 
 /// Requests that name `trip`, one for each field that can, and are otherwise empty.
-fn requests_for(files: &[FileDescriptorProto], input: &str, trip: &str) -> Vec<Vec<u8>> {
+pub(super) fn requests_for(files: &[FileDescriptorProto], input: &str, trip: &str) -> Vec<Vec<u8>> {
     let mut all = Vec::new();
     for field in &message(files, input).field {
         let tag = field.number() as u32;

@@ -4,6 +4,8 @@ mod after_close;
 mod bundles;
 mod credentials;
 mod matrix;
+mod noisy_tenant;
 mod rig;
+mod shares;
 mod tenants;
 mod transport;

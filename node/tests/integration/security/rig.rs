@@ -17,6 +17,7 @@ use tls::{CertStore, Connector, Identity, Role};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio::task::JoinHandle;
+use tokio_rustls::client::TlsStream;
 use tokio_rustls::rustls::pki_types::pem::PemObject as _;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio_rustls::rustls::{ClientConfig, RootCertStore, crypto};
@@ -30,6 +31,21 @@ pub(super) const TLS: &str = "[tls]\nca_file = 'certs/ca.crt'\n\
 pub(super) fn secure_settings() -> String {
     format!("{TLS}[auth]\nenabled = true\n")
 }
+
+/// Calls until the answer is final, and reduces an error to its code.
+macro_rules! call {
+    ($channel:expr, $service:ident.$method:ident, $request:expr) => {
+        testkit::eventually("a final answer", async || {
+            use proto::code::{Retry, meaning};
+            let mut client = crate::calls::$service::new($channel.clone());
+            let result = client.$method($request).await.map(tonic::Response::into_inner);
+            let result = result.map_err(|status| proto::pb::Problem::from_status(&status).code());
+            (!matches!(result, Err(code) if meaning(code).retry == Retry::SameId)).then_some(result)
+        })
+        .await
+    };
+}
+pub(super) use call;
 
 /// A request with a bearer token.
 pub(super) fn signed<T>(message: T, token: Option<&str>) -> tonic::Request<T> {
@@ -175,14 +191,20 @@ impl Rig {
         Connector::new(self.store(name)).channel(&self.endpoint(id, port))
     }
 
-    /// The response of the admin port to a GET request with further `headers`.
-    pub(super) async fn get(
+    /// Issues a certificate that books and manages for `tenant`. Returns a channel to each node.
+    pub(super) fn tenant_channels(&self, tenant: &str) -> Vec<Channel> {
+        let identity = client_identity(&[Role::Booking, Role::InventoryAdmin], Some(tenant));
+        self.ca.issue(tenant, &identity, &[], in_days(1)).unwrap();
+        self.ids().map(|id| self.channel(id, Port::Client, Some(tenant))).collect()
+    }
+
+    /// A connection that has finished its TLS handshake, with the certificate `name`.
+    pub(super) async fn socket(
         &self,
         id: u64,
+        port: Port,
         name: Option<&str>,
-        path: &str,
-        headers: &str,
-    ) -> String {
+    ) -> std::io::Result<TlsStream<TcpStream>> {
         let certificates = |path| CertificateDer::pem_file_iter(path).unwrap().map(Result::unwrap);
         let mut roots = RootCertStore::empty();
         roots.add_parsable_certificates(certificates(self.ca.path("ca.crt")));
@@ -198,11 +220,22 @@ impl Rig {
                 config.with_client_auth_cert(certificates(cert).collect(), key).unwrap()
             }
         };
+        let socket = TcpStream::connect(self.address(id, port)).await?;
+        let connector = tokio_rustls::TlsConnector::from(Arc::new(config));
+        connector.connect("127.0.0.1".try_into().unwrap(), socket).await
+    }
+
+    /// The response of the admin port to a GET request with further `headers`.
+    pub(super) async fn get(
+        &self,
+        id: u64,
+        name: Option<&str>,
+        path: &str,
+        headers: &str,
+    ) -> String {
         let mut response = String::new();
         let exchange = async {
-            let socket = TcpStream::connect(self.address(id, Port::Admin)).await?;
-            let connector = tokio_rustls::TlsConnector::from(Arc::new(config));
-            let mut socket = connector.connect("127.0.0.1".try_into().unwrap(), socket).await?;
+            let mut socket = self.socket(id, Port::Admin, name).await?;
             let request =
                 format!("GET {path} HTTP/1.1\r\nHost: a\r\nConnection: close\r\n{headers}\r\n");
             socket.write_all(request.as_bytes()).await?;

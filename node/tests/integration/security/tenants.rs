@@ -9,10 +9,10 @@ use proto::pb::pipeline_command::Command;
 use proto::pb::pipeline_reply::Reply;
 use proto::pb::{self, Code, Problem};
 use seatgrid_client_sdk::{Client, Enquiry, FeedStart, GroupOptions, Hold};
-use testkit::{DEADLINE, eventually};
+use testkit::{DEADLINE, eventually, until};
 use tls::Role;
 
-use super::rig::{Port, Rig, open_trip, secure_settings, signed};
+use super::rig::{Port, Rig, client_identity, in_days, open_trip, secure_settings, signed};
 use crate::support::{hold_request, trip_of};
 
 const ROLES: &[Role] = &[Role::Booking, Role::InventoryAdmin];
@@ -209,5 +209,49 @@ async fn a_tenant_enquires_only_about_its_own_trips_and_each_item_counts() {
     })
     .await;
     assert_eq!(throttled.code(), Code::Overloaded);
+    rig.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_new_tenant_inherits_no_certificate_token_or_group_with_a_name() {
+    let rig = Rig::start(3, &secure_settings()).await;
+    let admin = rig.admin_with_tenants().await;
+    let identity = client_identity(ROLES, Some("a"));
+    rig.ca.issue("old", &identity, &[], in_days(1)).unwrap();
+    let (_, token) = Rig::token(&admin, ROLES, Some("a")).await;
+    let old = rig.client(&rig.credentials("old")).await;
+    let other =
+        rig.client(&rig.anonymous().token(Rig::token(&admin, ROLES, Some("b")).await.1)).await;
+    for shard in [0, 1].map(ShardId::new) {
+        old.reset_group("mail", shard, FeedStart::End).await.unwrap();
+        other.reset_group("mail", shard, FeedStart::End).await.unwrap();
+    }
+    let only_the_other_group_remains = async || {
+        let feeds = admin.describe_feed().await.unwrap();
+        let groups = feeds.into_iter().flat_map(|feed| feed.groups).map(|group| group.name);
+        groups.eq(["tenant.b.mail"; 2])
+    };
+
+    admin.delete_tenant("a").await.unwrap();
+    until("the groups are deleted", only_the_other_group_remains).await;
+    // A group remains like this if its shard is down during the deletion.
+    admin.reset_group("tenant.a.mail", ShardId::new(1), FeedStart::End).await.unwrap();
+    let tenant = pb::Tenant { name: "a".into(), prefix: "new:".into(), ..Default::default() };
+    admin.create_tenant(tenant.clone()).await.unwrap();
+    until("the remaining group is deleted", only_the_other_group_remains).await;
+
+    rig.ca.issue("new", &identity, &[], in_days(1)).unwrap();
+    let new = rig.client(&rig.credentials("new")).await;
+    new.reset_group("own", ShardId::new(0), FeedStart::End).await.unwrap();
+    rig.rejects(&rig.credentials("old"), "belongs to a deleted tenant a").await;
+    rig.rejects(&rig.anonymous().token(token), "has been revoked").await;
+    let on_open_connection = old.list_holds_page(Default::default()).await.unwrap_err();
+    assert_eq!(on_open_connection.code(), Code::Unauthenticated);
+
+    rig.ca.renew_all(in_days(2)).unwrap();
+    rig.rejects(&rig.credentials("old"), "belongs to a deleted tenant a").await;
+    let renewed = rig.client(&rig.credentials("new")).await;
+    admin.create_tenant(tenant).await.unwrap();
+    assert!(renewed.delete_group("own").await.unwrap(), "a repeated creation deletes no group");
     rig.stop().await;
 }

@@ -8,8 +8,9 @@ use proto::pb::cluster_client::ClusterClient;
 use proto::pb::peer_client::PeerClient;
 use proto::pb::{self, install_snapshot_request::Part};
 use seatgrid_client_sdk::{Client, Credentials, Options};
-use testkit::eventually;
+use testkit::{DEADLINE, eventually};
 use tls::{Connector, Identity, Role};
+use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tonic::transport::Channel;
 
@@ -188,4 +189,45 @@ async fn a_plaintext_cluster_moves_to_tls_by_rolling_restarts() {
     let once = Options::default().deadline(Duration::ZERO);
     Client::connect([rig.address(1, Port::Client)], once).await.unwrap_err();
     rig.stop().await;
+}
+
+/// Sends `bytes`, and waits until the node closes the connection.
+async fn assert_closed_after(mut socket: impl AsyncRead + AsyncWrite + Unpin, bytes: &str) {
+    socket.write_all(bytes.as_bytes()).await.unwrap();
+    let ended = tokio::time::timeout(DEADLINE, socket.read_to_end(&mut Vec::new())).await.is_ok();
+    assert!(ended, "the connection is still open after {bytes:?}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn every_port_closes_a_connection_that_sends_no_request() {
+    let secure = Rig::start(1, TLS).await;
+    let plain = Rig::start(1, "").await;
+    let mut in_use = plain_socket(&plain, Port::Admin).await;
+    in_use.write_all(b"GET /healthz HTTP/1.1\r\nHost: a\r\n\r\n").await.unwrap();
+    let mut closings = Vec::new();
+    for (port, name, half) in [
+        (Port::Client, None, "PRI * HTTP/2.0"),
+        (Port::Peer, Some("node-1"), "PRI * HTTP/2.0"),
+        (Port::Admin, None, "GET /healthz HTTP/1.1\r\nHo"),
+    ] {
+        for bytes in ["", half] {
+            let encrypted = secure.socket(1, port, name).await.unwrap();
+            closings.push(tokio::spawn(assert_closed_after(encrypted, bytes)));
+            let unencrypted = plain_socket(&plain, port).await;
+            closings.push(tokio::spawn(assert_closed_after(unencrypted, bytes)));
+        }
+    }
+    futures::future::try_join_all(closings).await.unwrap();
+
+    let last = b"GET /healthz HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n";
+    in_use.write_all(last).await.unwrap();
+    let mut responses = String::new();
+    in_use.read_to_string(&mut responses).await.unwrap();
+    assert_eq!(responses.matches("200 OK").count(), 2, "{responses}");
+    secure.stop().await;
+    plain.stop().await;
+}
+
+async fn plain_socket(rig: &Rig, port: Port) -> TcpStream {
+    TcpStream::connect(rig.address(1, port)).await.unwrap()
 }
