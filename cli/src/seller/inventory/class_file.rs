@@ -9,6 +9,7 @@ use client_sdk::layout::json_without_comments;
 use client_sdk::{SetClass, SetClasses};
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
+use serde_json::Value;
 
 use crate::base::failure::Failure;
 use crate::base::value;
@@ -23,14 +24,17 @@ pub(crate) struct ClassFile(Vec<Change>);
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Change {
+    #[serde(deserialize_with = "name")]
     name: String,
-    #[serde(default)]
+    #[serde(default, deserialize_with = "name")]
     zone: String,
+    #[serde(default, deserialize_with = "whole_number")]
     limit: Option<u32>,
     #[serde(default, deserialize_with = "legs")]
     legs: Option<Legs>,
     #[serde(default)]
     unlimited: bool,
+    #[serde(default, deserialize_with = "whole_number")]
     rank: Option<u32>,
     nested: Option<bool>,
     #[serde(default, deserialize_with = "optional_bound")]
@@ -80,6 +84,38 @@ impl ClassFile {
         };
         SetClasses::new(trip, self.0.iter().map(change))
     }
+}
+
+/// Spreadsheets and scripts write 6 as `6.0` or `"6"`.
+fn whole_number<'de, D: Deserializer<'de>>(from: D) -> Result<Option<u32>, D::Error> {
+    let Some(found) = Option::<Value>::deserialize(from)? else { return Ok(None) };
+    let number = match &found {
+        // In a text, `6.000` may also be six thousand.
+        Value::String(text) => text.trim().strip_suffix(".0").unwrap_or(text.trim()).parse().ok(),
+        _ => as_u32(&found),
+    };
+    let expected = format!("a whole number from 0 to {}", u32::MAX);
+    number.map(Some).ok_or_else(|| unexpected(&found, &expected))
+}
+
+/// They also write the name `2` as a number.
+fn name<'de, D: Deserializer<'de>>(from: D) -> Result<String, D::Error> {
+    match Value::deserialize(from)? {
+        Value::String(text) => Ok(text),
+        found => {
+            as_u32(&found).map(|it| it.to_string()).ok_or_else(|| unexpected(&found, "a name"))
+        }
+    }
+}
+
+fn as_u32(found: &Value) -> Option<u32> {
+    let is_whole = |number: &f64| number.fract() == 0.0;
+    let number = found.as_f64().filter(is_whole)?;
+    u32::try_from(number as i64).ok()
+}
+
+fn unexpected<E: serde::de::Error>(found: &Value, expected: &str) -> E {
+    E::custom(format!("found {:.80}, expected {expected}", found.to_string()))
 }
 
 fn legs<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Legs>, D::Error> {

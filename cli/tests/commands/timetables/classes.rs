@@ -135,3 +135,22 @@ fn a_class_file_may_have_comments_and_trailing_commas() {
     let error = cluster.text(&network(THROUGH), option, 2);
     assert!(error.contains("unknown field `limits`") && error.contains("line 4"), "{error}");
 }
+
+#[test]
+fn a_class_file_may_write_numbers_as_decimals_or_text() {
+    let cluster = Cluster::start();
+    let option = cluster.template(r#"[{"name": 2, "limit": 5.0, "rank": "1"}]"#);
+    cluster.sync(&network(THROUGH), option, 0);
+    assert_eq!(cluster.limits(FIRST), [Some(5)]);
+    let apply = format!("class apply {FIRST} classes.json");
+    for (limit, expected) in [("6.0", 6), (r#""7""#, 7), (r#"" 8.0 ""#, 8), ("null", 8)] {
+        cluster.template(&format!(r#"[{{"name": "2", "limit": {limit}, "rank": 2.0}}]"#));
+        cluster.cli.json(&apply, 0);
+        assert_eq!(cluster.limits(FIRST), [Some(expected)], "{limit}");
+    }
+    for limit in ["6.5", "-1", "4294967296", "1e+300", r#""6.000""#, r#""six""#, "true"] {
+        let option = cluster.template(&format!("[\n{{\"name\": 2, \"limit\": {limit}}}]"));
+        let error = cluster.text(&network(THROUGH), option, 2);
+        assert!(error.contains("expected a whole number") && error.contains("line 2"), "{error}");
+    }
+}
