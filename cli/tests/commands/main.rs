@@ -48,6 +48,7 @@ mod scratch;
 mod sdk_changes;
 mod sdk_feed;
 mod season_changes;
+mod seat_lists;
 mod secure;
 #[cfg(feature = "edge")]
 mod shop;

@@ -117,7 +117,8 @@ impl Drawing {
                 Problem::MissingKey(vec!["zone: …"])
             } else {
                 let allowed = "`{` to begin JSON, or `name: …` and `zone: …` to begin a \
-                               drawing, or the headings `row` and `seat` of a seat list";
+                               drawing, or the headings `row` and `seat` of a seat list, or \
+                               `coach` and `seat`";
                 Problem::WrongType { found: format!("{line:?}"), allowed }
             };
             return Err(ParseError::new(at.clone(), problem));

@@ -32,6 +32,22 @@ fn a_seat_list_has_names_labels_and_zones() {
 }
 
 #[test]
+fn the_seats_of_a_train_are_shown_with_their_coach_deck_and_compartment() {
+    let list = "Coach,Deck,Compartment,Seat\n1,L,,11\n1,Upper,,61\n2,,3,31";
+    assert_eq!(rows(list), ["1-L-11", "1-Upper-61", "2-3-31"]);
+    let plan = read(list).plan();
+    assert_eq!(plan.seat_text(0), "Coach 1, Deck L, seat 11");
+    assert_eq!(plan.seat_text(1), "Coach 1, Upper, seat 61");
+    assert_eq!(plan.seat_text(2), "Coach 2, Compartment 3, seat 31");
+}
+
+#[test]
+fn a_train_that_earlier_releases_read_keeps_its_labels() {
+    let plan = read("Coach,Row,Seat\n5,1,A\n6,1,A").plan();
+    assert_eq!(plan.seat_text(1), "Section 6, row 1, seat A");
+}
+
+#[test]
 fn every_way_of_saving_it_gives_the_same_layout() {
     let utf16 = |bytes: fn(u16) -> [u8; 2]| {
         Vec::from_iter(

@@ -60,6 +60,10 @@ pub fn seeds() -> Vec<Seed> {
     let totals = "Section;Row;Seat;Capacity\nS;R1;1 à 12\nS;R10;A1\nS;R10;A10\nS;R10;A2\nS;R2;1\n\
         Pit;;;200\nTotal capacity;;;216\n";
     let ends = "zone,row,start,end\nStalls,A,1,4\nCircle,A,1,4\n";
+    let train = "Wagen;Deck;Abteil;Platz;Lage\n1;oben;;11;Fenster\n1;oben;;12;Gang\n\
+        1;unten;;21-26\n2;;3;31-36\n";
+    let aisles = "Coach,Deck,Row,Seat,Aisle\n1,L,1,A\n1,L,1,B-C,x\n1,L,1,D\n2,L,1,E\n";
+    let berths = "Car,Bay,Berth,Type\nS1,1,1,LB\nS1,1,2,upper\nS1,1,7,side lower\n";
     let utf16 = "\u{feff}row\tseat\nA\t1\n".encode_utf16().flat_map(u16::to_le_bytes);
     let sample = |name| {
         let bytes: &[u8] = name;
@@ -78,6 +82,9 @@ pub fn seeds() -> Vec<Seed> {
         ("seat-list-columns", columns.into()),
         ("seat-list-totals", totals.into()),
         ("seat-list-ends", ends.into()),
+        ("seat-list-train", train.into()),
+        ("seat-list-aisles", aisles.into()),
+        ("seat-list-berths", berths.into()),
         ("seat-list-utf16", utf16.collect()),
     ]
 }

@@ -2,6 +2,8 @@
 
 use std::borrow::Cow;
 
+use unicode_normalization::UnicodeNormalization as _;
+
 use crate::layout::attribute::Attribute;
 use crate::layout::builder::{canonical, check_count};
 use crate::layout::cursor::{ParseError, Place};
@@ -20,8 +22,10 @@ const MONTHS: &str = "jan feb mar apr may jun jul aug sep oct nov dec mrz mai ok
 /// The longest number at an end of a range.
 const MAX_DIGITS: usize = 9;
 const PLACEHOLDERS: &str = "aisle gangway gap gang stairs pillar empty none n/a nan";
+/// As a heading, these may also be the entrance through which a seat is reached.
+pub(super) const AISLES: &str = "aisle gang couloir pasillo corridoio gangpad";
 /// The keywords of each attribute, in a heading or a cell.
-const ATTRIBUTES: [(Attribute, &str); 6] = [
+const ATTRIBUTES: [(Attribute, &str); 10] = [
     (
         Attribute::Accessible,
         "accessible accessibility wheelchair wheelchairspace wheelchairplace wheelchairseat \
@@ -30,13 +34,25 @@ const ATTRIBUTES: [(Attribute, &str); 6] = [
     (Attribute::Companion, "companion companionseat carer begleitung begleitplatz"),
     (Attribute::LimitedView, "limitedview restrictedview obstructedview"),
     (Attribute::ExtraLegroom, "extralegroom"),
-    (Attribute::Aisle, "aisleseat"),
-    (Attribute::Window, "window windowseat"),
+    (Attribute::Aisle, "aisleseat gangplatz"),
+    (Attribute::Aisle, AISLES),
+    (
+        Attribute::Window,
+        "window windowseat fenster fensterplatz fenêtre ventana ventanilla finestrino raam",
+    ),
+    (Attribute::BerthLower, "lowerberth"),
+    (Attribute::BerthMiddle, "middleberth"),
+    (Attribute::BerthUpper, "upperberth"),
 ];
 
 /// A cell in lower case, without spaces and punctuation.
 pub(super) fn keyword(cell: &str) -> String {
     canonical(cell).chars().filter(|it| it.is_alphanumeric()).flat_map(char::to_lowercase).collect()
+}
+
+/// Ignores case and compatibility forms such as full width.
+pub(super) fn folded(name: &str) -> String {
+    name.nfkc().collect::<String>().to_lowercase()
 }
 
 pub(super) fn attribute(keyword: &str) -> Option<Attribute> {
@@ -77,13 +93,24 @@ pub(super) fn may_be_range(cell: &str) -> bool {
     cell.trim_matches(|it| !is_digit(it)).contains(|it| !is_digit(it) && !is_joiner(it))
 }
 
-/// Refuses a cell that names several rows.
-pub(super) fn check_row(cell: &str, is_range: bool, at: &Place) -> Result<(), ParseError> {
+/// Refuses a cell that names several rows, coaches or compartments.
+pub(super) fn check_single(
+    [noun, plural]: [&'static str; 2],
+    cell: &str,
+    is_range: bool,
+    at: &Place,
+) -> Result<(), ParseError> {
     if is_range || names_several(cell) {
-        let why = "looks like several rows or a date; expected one row per line";
-        return Err(bad_cell("row", cell, why, at));
+        let why = format!("looks like several {plural} or a date; expected one {noun} per line");
+        return Err(bad_cell(noun, cell, &why, at));
     }
     Ok(())
+}
+
+/// A cell without surrounding space. The whole number `12.0` is `12`.
+pub(super) fn value(cell: &str) -> &str {
+    let cell = cell.trim();
+    cell.strip_suffix(".0").filter(|digits| number(digits).is_some()).unwrap_or(cell)
 }
 
 /// The labels of the seats that a cell names.

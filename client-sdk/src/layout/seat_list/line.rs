@@ -5,7 +5,9 @@ use std::collections::HashSet;
 
 use csv::StringRecord;
 
+use super::attributes::{self, NO};
 use super::cells::{self, is_among, keyword, number};
+use super::columns::Vocabulary;
 use super::header::{Header, Release};
 use super::totals;
 use super::warnings::{Warnings, quoted};
@@ -15,14 +17,17 @@ use crate::layout::cursor::{ParseError, Place};
 use crate::layout::error::Problem;
 use crate::layout::limits::{MAX_CAPACITY, MAX_DISPLAY_LABEL_BYTES, MAX_SEAT_NAME_BYTES};
 
-const YES: &str = "yes y x 1 true ja j wahr oui sí si ✓ ✔";
-const NO: &str = "no n 0 false nein falsch non - none standard regular normal seat";
 const STANDING: &str = "standing ga generaladmission stehplatz stehplätze";
 
 pub(super) struct Line<'a> {
     pub(super) number: u32,
     pub(super) section: &'a str,
+    pub(super) deck: &'a str,
     pub(super) row: &'a str,
+    /// Whether `row` is a compartment.
+    pub(super) is_compartment: bool,
+    /// The cells that name its coach, deck and compartment.
+    pub(super) parts: Vec<&'a str>,
     pub(super) zone: &'a str,
     pub(super) content: Content,
 }
@@ -42,7 +47,7 @@ pub(super) struct LineReader<'a> {
 
 impl<'a> LineReader<'a> {
     pub(super) fn new(header: &'a Header<'a>) -> Self {
-        Self { header, used: header.used_columns(), reported: HashSet::new() }
+        Self { header, used: header.columns.used(), reported: HashSet::new() }
     }
 
     /// `None` for a line that adds nothing to the layout.
@@ -56,7 +61,8 @@ impl<'a> LineReader<'a> {
         let cells = Cells { header, record, line, warnings };
         // The header may be repeated on each page.
         let is_heading = |column: usize| cells.get(column) == header.headings[column];
-        if line == header.line || is_heading(header.row) && is_heading(header.seat) {
+        let columns = &header.columns;
+        if line == header.line || columns.row.is_none_or(is_heading) && is_heading(columns.seat) {
             return Ok(None);
         }
         let mut has_content = false;
@@ -67,9 +73,13 @@ impl<'a> LineReader<'a> {
                 let heading = header.headings.get(column).filter(|it| !it.is_empty());
                 let (line, text) =
                     heading.map_or((line, cell.trim()), |it| (header.line, it.as_str()));
-                let is_second_table = heading == header.headings.get(header.seat);
-                let hint =
-                    if is_second_table { "; move a second table below the first" } else { "" };
+                let hint = if heading == header.headings.get(columns.seat) {
+                    "; move a second table below the first"
+                } else if columns.dividers.contains(&column) {
+                    " in seat names"
+                } else {
+                    ""
+                };
                 let message = format!("column {} ({}) is not used{hint}", column + 1, quoted(text));
                 cells.warnings.add(line, &message);
             }
@@ -86,10 +96,14 @@ struct Cells<'a, 'r> {
 }
 
 impl<'r> Cells<'_, 'r> {
-    /// A cell without surrounding space. The whole number `12.0` is `12`.
     fn get(&self, column: impl Into<Option<usize>>) -> &'r str {
-        let cell = column.into().and_then(|it| self.record.get(it)).unwrap_or_default().trim();
-        cell.strip_suffix(".0").filter(|digits| number(digits).is_some()).unwrap_or(cell)
+        cells::value(column.into().and_then(|it| self.record.get(it)).unwrap_or_default())
+    }
+
+    /// Empty if the cell says that there is none, as `-` and `no` do.
+    fn get_part(&self, column: impl Into<Option<usize>>) -> &'r str {
+        let cell = self.get(column);
+        if cells::is_placeholder(cell) || is_among(NO, cell) { "" } else { cell }
     }
 
     fn warn(&mut self, message: &str) {
@@ -104,11 +118,15 @@ impl<'r> Cells<'_, 'r> {
     }
 
     fn into_line(mut self) -> Result<Option<Line<'r>>, ParseError> {
-        let header = self.header;
+        let columns = &self.header.columns;
         let at = &Place::Line(self.line);
-        let [row, seat] = [header.row, header.seat].map(|it| self.get(it));
-        let [section, zone, capacity] =
-            [header.section, header.zone, header.capacity].map(|it| self.get(it));
+        let section = self.get(columns.section);
+        let seat = self.get(columns.seat);
+        let zone = self.get(columns.zone);
+        let capacity = self.get(columns.capacity);
+        let compartment = self.get_part(columns.compartment);
+        let is_compartment = self.get(columns.row).is_empty() && !compartment.is_empty();
+        let row = if is_compartment { compartment } else { self.get(columns.row) };
         let is_unnumbered = |it| cells::is_placeholder(it) || is_among(STANDING, &keyword(it));
         let is_standing = !capacity.is_empty() && is_unnumbered(row) && is_unnumbered(seat);
         let has_seat = !row.is_empty() && !seat.is_empty();
@@ -131,15 +149,24 @@ impl<'r> Cells<'_, 'r> {
         for cell in [section, row, zone].into_iter().filter(|it| cells::is_formula_error(it)) {
             self.warn(&format!("the formula error {} is read as a name", quoted(cell)));
         }
-        let content =
-            if is_standing { self.standing(capacity, at)? } else { self.seats(row, seat, at)? };
-        Ok(Some(Line { number: self.line, section, row, zone, content }))
+        let content = if is_standing {
+            self.standing(capacity, at)?
+        } else {
+            self.check_names(row, is_compartment, seat, at)?;
+            self.seats(row, seat, at)?
+        };
+        // A deck may be named `0`.
+        let deck = self.get(columns.deck);
+        let deck = if cells::is_placeholder(deck) { "" } else { deck };
+        let parts = Vec::from_iter(columns.dividers.iter().map(|it| self.get_part(*it)));
+        let number = self.line;
+        Ok(Some(Line { number, section, deck, row, is_compartment, parts, zone, content }))
     }
 
     fn standing(&mut self, capacity: &str, at: &Place) -> Result<Content, ParseError> {
-        let header = self.header;
-        let attributes = header.attributes.iter().map(|(column, _)| Some(*column));
-        for column in [header.last_seat, header.rank].into_iter().chain(attributes) {
+        let columns = &self.header.columns;
+        let attributes = columns.attributes.iter().map(|(column, _)| Some(*column));
+        for column in [columns.last_seat, columns.rank].into_iter().chain(attributes) {
             let cell = self.get(column);
             if !is_among(NO, cell) && !is_among(STANDING, &keyword(cell)) {
                 self.warn_unused(column, cell);
@@ -151,15 +178,43 @@ impl<'r> Cells<'_, 'r> {
         Ok(Content::Standing { capacity })
     }
 
-    fn seats(&mut self, row: &str, seat: &str, at: &Place) -> Result<Content, ParseError> {
-        if row.is_empty() && seat.is_empty() {
-            let found = "no row and no seat".into();
-            let allowed = "both, or the `capacity` of a standing area";
-            return Err(ParseError::new(at.clone(), Problem::WrongType { found, allowed }));
+    fn check_names(
+        &self,
+        row: &str,
+        is_compartment: bool,
+        seat: &str,
+        at: &Place,
+    ) -> Result<(), ParseError> {
+        let columns = &self.header.columns;
+        let missing = |found: &str, allowed| {
+            Err(ParseError::new(at.clone(), Problem::WrongType { found: found.into(), allowed }))
+        };
+        let check_single = |nouns, cell| {
+            cells::check_single(nouns, cell, cells::is_range(&self.with_hyphen(cell)), at)
+        };
+        if columns.row.is_some() && row.is_empty() && seat.is_empty() {
+            return missing("no row and no seat", "both, or the `capacity` of a standing area");
         }
-        check_name("row", row, MAX_DISPLAY_LABEL_BYTES, at)?;
+        let nouns = if is_compartment { ["compartment", "compartments"] } else { ["row", "rows"] };
+        if columns.row.is_some() || !row.is_empty() {
+            check_name(nouns[0], row, MAX_DISPLAY_LABEL_BYTES, at)?;
+        }
         check_name("seat", seat, MAX_SEAT_NAME_BYTES, at)?;
-        cells::check_row(row, cells::is_range(&self.with_hyphen(row)), at)?;
+        check_single(nouns, row)?;
+        if columns.vocabulary == Vocabulary::Extended && columns.has_coaches {
+            let coach = self.get(columns.section);
+            if coach.is_empty() {
+                return missing(
+                    "a seat without a coach",
+                    "one on every line; fill in merged cells",
+                );
+            }
+            check_single(["coach", "coaches"], coach)?;
+        }
+        Ok(())
+    }
+
+    fn seats(&mut self, row: &str, seat: &str, at: &Place) -> Result<Content, ParseError> {
         if cells::may_be_range(row) {
             self.warn("a row with two numbers is read as one row; list one row per line");
         }
@@ -167,24 +222,24 @@ impl<'r> Cells<'_, 'r> {
             self.warn(&format!("{} is read as a gap, not as a seat", quoted(seat)));
             return Ok(Content::Gap);
         }
-        let header = self.header;
+        let columns = &self.header.columns;
         let labels = self.labels(seat, at)?;
-        if header.zone.is_some() && self.get(header.zone).is_empty() {
+        if columns.zone.is_some() && self.get(columns.zone).is_empty() {
             self.warn("the zone is empty and is read as \"Standard\"; fill in merged cells");
         }
-        if number(self.get(header.capacity)) != Some(labels.len() as u32) {
-            self.warn_unused(header.capacity, self.get(header.capacity));
+        if number(self.get(columns.capacity)) != Some(labels.len() as u32) {
+            self.warn_unused(columns.capacity, self.get(columns.capacity));
         }
         let is_one =
             |&(column, own): &(usize, Option<Attribute>)| own.is_some() && self.get(column) == "1";
-        if labels.len() > 1 && header.attributes.iter().any(is_one) {
+        if labels.len() > 1 && columns.attributes.iter().any(is_one) {
             self.warn("a 1 marks every seat of the range; it is not read as a count");
         }
         let mut attributes = self.attributes();
-        let rank = self.get(header.rank);
+        let rank = self.get(columns.rank);
         attributes.rank = number(rank).and_then(|it| it.try_into().ok()).unwrap_or(0);
         if attributes.rank == 0 {
-            self.warn_unused(header.rank, rank);
+            self.warn_unused(columns.rank, rank);
         }
         Ok(Content::Seats { labels, attributes })
     }
@@ -195,13 +250,13 @@ impl<'r> Cells<'_, 'r> {
 
     fn labels(&mut self, seat: &str, at: &Place) -> Result<Vec<String>, ParseError> {
         let header = self.header;
-        let last = self.get(self.header.last_seat);
+        let last = self.get(header.columns.last_seat);
         if !last.is_empty() && last != seat {
             let range = format!("{seat}-{last}");
             if cells::is_range(&range) {
                 return cells::seats(&range, at);
             }
-            self.warn_unused(header.last_seat, last);
+            self.warn_unused(header.columns.last_seat, last);
         }
         let labels = cells::seats(&self.with_hyphen(seat), at)?;
         if labels == [seat] && cells::may_be_range(seat) {
@@ -209,7 +264,7 @@ impl<'r> Cells<'_, 'r> {
         }
         let is_word = (seat.chars().count() > 3 || seat.starts_with('.'))
             && !seat.contains(|it: char| it.is_ascii_digit());
-        let may_be_count = header.headings[header.seat].eq_ignore_ascii_case("seats");
+        let may_be_count = header.headings[header.columns.seat].eq_ignore_ascii_case("seats");
         if labels.len() == 1 && (is_word || may_be_count || is_among(STANDING, seat)) {
             self.warn(&format!("{} is read as the name of one seat", quoted(seat)));
         }
@@ -217,16 +272,18 @@ impl<'r> Cells<'_, 'r> {
     }
 
     fn attributes(&mut self) -> Attributes {
-        let mut attributes = Attributes::NONE;
-        for &(column, own) in &self.header.attributes {
-            for word in self.get(column).split([',', ';', '|']).map(str::trim) {
-                match own.filter(|_| is_among(YES, word)).or(cells::attribute(&keyword(word))) {
-                    Some(attribute) => attributes.insert(attribute),
-                    None if is_among(NO, word) => {}
-                    None => self.warn_unused(Some(column), word),
+        let columns = &self.header.columns;
+        let mut result = Attributes::NONE;
+        for &(column, own) in &columns.attributes {
+            for word in attributes::words(self.get(column)) {
+                let found = attributes::meaning(columns, column, own, word);
+                match found.map(|found| result.union(found)) {
+                    // A berth has one level.
+                    Some(all) if attributes::berth_levels(all) <= 1 => result = all,
+                    _ => self.warn_unused(Some(column), word),
                 }
             }
         }
-        attributes
+        result
     }
 }

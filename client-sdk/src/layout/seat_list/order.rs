@@ -12,7 +12,15 @@ pub(super) struct Listed {
     pub(super) seat: Seat,
     pub(super) label: String,
     pub(super) line: u32,
+    /// Its coach, deck and compartment.
+    pub(super) parts: Vec<String>,
     pub(super) gap_follows: bool,
+}
+
+#[derive(Default)]
+pub(super) struct ListedRow {
+    pub(super) is_compartment: bool,
+    pub(super) seats: Vec<Listed>,
 }
 
 /// Sorts numbered rows, and those that were sorted as text. Returns a warning.
@@ -49,6 +57,21 @@ pub(super) fn arrange(seats: &mut [Listed]) -> Option<&'static str> {
         seat.gap_follows |= step > usual;
     }
     (is_text_order || sorts && !is_monotonic(&listed)).then_some(SEATS_SORTED)
+}
+
+/// Sorts seats by number if a spreadsheet has sorted them as text.
+pub(super) fn undo_text_order(seats: &mut [Listed]) {
+    let labels = Vec::from_iter(seats.iter().map(|seat| seat.label.as_str()));
+    let has_gaps = seats.iter().any(|seat| seat.gap_follows);
+    if !has_gaps && are_numbers_in_text_order(&labels) {
+        seats.sort_by(|a, b| split_number(&a.label).cmp(&split_number(&b.label)));
+    }
+}
+
+/// `false` if their numbers differ by more than 2.
+pub(super) fn are_near(first: &Listed, second: &Listed) -> bool {
+    let parts = split_number(&first.label).zip(split_number(&second.label));
+    parts.is_none_or(|(a, b)| a.1.abs_diff(b.1) <= 2)
 }
 
 /// The last number of a label, with the text before and after it.

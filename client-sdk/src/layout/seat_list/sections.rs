@@ -2,34 +2,44 @@
 
 use std::collections::HashMap;
 
-use unicode_normalization::UnicodeNormalization as _;
-
-use super::cells::bad_cell;
+use super::cells::{bad_cell, folded};
+use super::columns::Columns;
 use super::line::{Content, Line};
-use super::order::{self, Listed};
+use super::order::{Listed, ListedRow};
+use super::rows::RowWriter;
 use super::warnings::{Warnings, quoted};
 use crate::layout::attribute::Attributes;
 use crate::layout::builder::{Builder, canonical, check_count, check_name};
 use crate::layout::cursor::{ParseError, Place};
 use crate::layout::document::LayoutDocument;
 use crate::layout::error::Problem;
-use crate::layout::geometry::{DeckGeometry, SeatGeometry, Source, default_label};
+use crate::layout::geometry::{DeckGeometry, Source, default_label};
 use crate::layout::limits::{
     MAX_CAPACITY, MAX_DISPLAY_LABEL_BYTES, MAX_SEAT_NAME_BYTES, MAX_ZONES,
 };
-use crate::layout::model::{Row, Seat, ZoneKind};
+use crate::layout::model::{Seat, ZoneKind};
 
-#[derive(Default)]
-pub(super) struct Sections {
+pub(super) struct Sections<'a> {
+    columns: &'a Columns,
     builder: Builder,
-    /// By folded name, with their rows by canonical name.
-    sections: Groups<Groups<Vec<Listed>>>,
+    /// By folded name.
+    sections: Groups<Section>,
     /// The first spelling of each numbered zone, by folded name.
     zones: HashMap<String, String>,
     /// The capacity and last line of each standing area, by folded name.
     standing: Groups<(u32, u32)>,
     /// The line of each seat name, by canonical form.
     lines: HashMap<String, u32>,
+    /// Whether the first seat of each coach has a deck, by folded name.
+    has_deck: HashMap<String, bool>,
+}
+
+#[derive(Default)]
+struct Section {
+    label: String,
+    line: u32,
+    /// By canonical name, which is empty for the seats that have no row.
+    rows: Groups<ListedRow>,
 }
 
 /// Groups in order of first appearance, each with the first spelling of its name.
@@ -53,9 +63,17 @@ impl<T: Default> Groups<T> {
     }
 }
 
-impl Sections {
-    pub(super) fn new(builder: Builder) -> Self {
-        Self { builder, ..Self::default() }
+impl<'a> Sections<'a> {
+    pub(super) fn new(columns: &'a Columns, builder: Builder) -> Self {
+        Self {
+            columns,
+            builder,
+            sections: Groups::default(),
+            zones: HashMap::new(),
+            standing: Groups::default(),
+            lines: HashMap::new(),
+            has_deck: HashMap::new(),
+        }
     }
 
     pub(super) fn add(
@@ -65,17 +83,29 @@ impl Sections {
     ) -> Result<(), ParseError> {
         match &line.content {
             Content::Seats { labels, attributes } => {
+                self.check_deck(line, warnings);
                 labels.iter().try_for_each(|label| self.add_seat(line, label, *attributes))
             }
             Content::Standing { capacity } => self.add_standing(line, *capacity, warnings),
             Content::Gap => {
-                let rows = self.sections.get_mut(&folded(line.section));
-                if let Some(seat) = rows.and_then(|it| it.get_mut(&canonical(line.row))?.last_mut())
-                {
+                let section = self.sections.get_mut(&folded(&section_name(line)));
+                let row = section.and_then(|it| it.rows.get_mut(&canonical(line.row)));
+                if let Some(seat) = row.and_then(|it| it.seats.last_mut()) {
                     seat.gap_follows = true;
                 }
                 Ok(())
             }
+        }
+    }
+
+    fn check_deck(&mut self, line: &Line<'_>, warnings: &mut Warnings) {
+        let has_deck = !line.deck.is_empty();
+        let first_has_deck = *self.has_deck.entry(folded(line.section)).or_insert(has_deck);
+        if has_deck != first_has_deck {
+            let coach = quoted(line.section);
+            let message =
+                format!("{coach} has seats with and without a deck; fill in merged cells");
+            warnings.add(line.number, &message);
         }
     }
 
@@ -99,10 +129,12 @@ impl Sections {
 
     fn add_seat(
         &mut self,
-        &Line { number: line, section, row, zone, .. }: &Line<'_>,
+        listed: &Line<'_>,
         label: &str,
         attributes: Attributes,
     ) -> Result<(), ParseError> {
+        let &Line { number: line, row, zone, .. } = listed;
+        let section = &*section_name(listed);
         let at = &Place::Line(line);
         check_count("seats", self.lines.len() + 1, self.builder.max_seats(), at)?;
         let first = self.sections.groups.first().map_or(section, |(name, _)| name);
@@ -118,19 +150,26 @@ impl Sections {
         let zone = if zone.is_empty() { "Standard" } else { zone };
         let zone = self.zones.entry(folded(zone)).or_insert_with(|| zone.to_owned());
         let zone = self.builder.numbered_or_new(zone, at)?;
-        let (index, (section, rows)) = self.sections.entry(folded(section), section);
-        let name = match format!("{section}-{row}-{label}") {
-            _ if section.is_empty() => format!("{row}-{label}"),
-            name if name.len() <= MAX_SEAT_NAME_BYTES => name,
-            _ => format!("S{}-{row}-{label}", index + 1),
-        };
+        let (index, (section, group)) = self.sections.entry(folded(section), section);
+        if group.rows.groups.is_empty() {
+            group.label = section_label(self.columns.section_noun, listed);
+            group.line = line;
+        }
+        let mut name = joined(&[section, row, label]);
+        if !section.is_empty() && name.len() > MAX_SEAT_NAME_BYTES {
+            name = joined(&[&format!("S{}", index + 1), row, label]);
+        }
         check_name("seat name", &name, MAX_SEAT_NAME_BYTES, at)?;
         if let Some(first) = self.lines.insert(canonical(&name).into_owned(), line) {
             return Err(bad_cell("seat", &name, &format!("is already listed on line {first}"), at));
         }
-        let (_, (_, seats)) = rows.entry(canonical(row).into_owned(), row);
+        let (_, (_, row)) = group.rows.entry(canonical(row).into_owned(), row);
+        if row.seats.is_empty() {
+            row.is_compartment = listed.is_compartment;
+        }
         let seat = Seat { name, zone, attributes };
-        seats.push(Listed { seat, label: label.to_owned(), line, gap_follows: false });
+        let parts = parts_in_row(listed, row);
+        row.seats.push(Listed { seat, label: label.to_owned(), line, parts, gap_follows: false });
         Ok(())
     }
 
@@ -151,18 +190,12 @@ impl Sections {
             }
             builder.declare(&name, ZoneKind::GeneralAdmission { capacity }, at)?;
         }
-        let names = self.sections.groups.iter().map(|(name, it)| (name, it.groups[0].1[0].line));
-        warn_of_spellings("section", names, warnings);
-        for (deck, Groups { groups: mut rows, .. }) in self.sections.groups {
-            warn_of_spellings("row", rows.iter().map(|(name, it)| (name, it[0].line)), warnings);
-            let line = rows[0].1[0].line;
-            if let Some(message) = order::arrange_rows(&mut rows) {
-                warnings.add(line, message);
-            }
-            for (name, seats) in rows {
-                push_row(&mut builder, &deck, name, seats, warnings)?;
-            }
-            let label = default_label("Section", &deck);
+        let names = self.sections.groups.iter().map(|(name, section)| (name, section.line));
+        warnings.add_spellings("section", names);
+        let has_coaches = self.columns.has_coaches;
+        for (deck, Section { label, line, rows }) in self.sections.groups {
+            let writer = RowWriter { builder: &mut builder, warnings, deck: &deck, has_coaches };
+            writer.push_rows(rows.groups, line)?;
             let geometry = DeckGeometry { label, ..DeckGeometry::default() };
             builder.geometry.end_deck(&deck, &geometry, &Place::File)?;
         }
@@ -170,50 +203,37 @@ impl Sections {
     }
 }
 
-fn push_row(
-    builder: &mut Builder,
-    deck: &str,
-    name: String,
-    mut seats: Vec<Listed>,
-    warnings: &mut Warnings,
-) -> Result<(), ParseError> {
-    let line = seats[0].line;
-    warn_of_spellings("seat", seats.iter().map(|it| (&it.label, it.line)), warnings);
-    if let Some(message) = order::arrange(&mut seats) {
-        warnings.add(line, message);
-    }
-    let mut places = Vec::new();
-    let mut labels = Vec::new();
-    for Listed { seat, label, gap_follows, .. } in seats {
-        places.push(Some(seat));
-        places.extend(gap_follows.then_some(None));
-        labels.push(SeatGeometry { label, at: [0.0, 0.0] });
-    }
-    builder
-        .push_row(Row { name: name.clone(), deck: deck.to_owned(), places }, &Place::Line(line))?;
-    builder.geometry.push_row(name, labels.into_iter());
-    Ok(())
-}
-
-/// Reports names, given with their lines, that differ only in case, leading zeros or a final dot.
-fn warn_of_spellings<'a>(
-    noun: &str,
-    names: impl Iterator<Item = (&'a String, u32)>,
-    warnings: &mut Warnings,
-) {
-    let mut spellings = HashMap::new();
-    for (name, line) in names {
-        let key = folded(name).trim_start_matches('0').trim_end_matches('.').to_owned();
-        let first = *spellings.entry(key).or_insert(name);
-        if first != name {
-            let name = quoted(name);
-            let first = quoted(first);
-            warnings.add(line, &format!("{name} and {first} are sold as two different {noun}s"));
+/// The folded coach, deck and compartment of the next seat of a row.
+fn parts_in_row(line: &Line<'_>, row: &ListedRow) -> Vec<String> {
+    let mut parts = Vec::from_iter(line.parts.iter().copied().map(folded));
+    // A merged cell is empty below its first line. A row that only shares its name with a
+    // compartment is not in it.
+    if let Some(previous) = row.seats.last()
+        && !row.is_compartment
+    {
+        for (part, above) in parts.iter_mut().zip(&previous.parts) {
+            if part.is_empty() {
+                part.clone_from(above);
+            }
         }
     }
+    parts
 }
 
-/// Ignores case and compatibility forms such as full width.
-fn folded(name: &str) -> String {
-    name.nfkc().collect::<String>().to_lowercase()
+/// Each deck of a coach is a section.
+fn section_name(line: &Line<'_>) -> String {
+    if line.section.is_empty() { String::new() } else { joined(&[line.section, line.deck]) }
+}
+
+/// As in `Coach 5, Upper`.
+fn section_label(noun: &str, line: &Line<'_>) -> String {
+    let mut label = default_label(noun, line.section);
+    if !line.section.is_empty() && !line.deck.is_empty() {
+        label = format!("{label}, {}", default_label("Deck", line.deck));
+    }
+    if label.len() <= MAX_DISPLAY_LABEL_BYTES { label } else { section_name(line) }
+}
+
+fn joined(parts: &[&str]) -> String {
+    Vec::from_iter(parts.iter().copied().filter(|part| !part.is_empty())).join("-")
 }

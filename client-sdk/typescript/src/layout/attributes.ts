@@ -33,8 +33,8 @@ export function attributeBit(name: string): number {
   return BITS.get(name) ?? 0;
 }
 
-const WINDOW = attributeBit("window");
-const AISLE = attributeBit("aisle");
+export const WINDOW = attributeBit("window");
+export const AISLE = attributeBit("aisle");
 
 /** The attributes that can follow from a seat's position. */
 export const DERIVABLE = WINDOW | AISLE;

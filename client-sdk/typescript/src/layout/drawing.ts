@@ -59,7 +59,7 @@ class Drawing {
     if (zone === undefined) {
       const expected =
         "`{` to begin JSON, `name: …` and `zone: …` to begin a drawing, " +
-        "or the headings `row` and `seat` of a seat list";
+        "or the headings `row` and `seat` of a seat list, or `coach` and `seat`";
       throw this.name ? at.error("`zone: …` is missing") : unexpected(at, line, expected);
     }
     this.deck.rows++;

@@ -68,7 +68,7 @@ class _Drawing:
         if self._zone is None:
             allowed = (
                 "`{` to begin JSON, `name: …` and `zone: …` to begin a drawing, "
-                "or the headings `row` and `seat` of a seat list"
+                "or the headings `row` and `seat` of a seat list, or `coach` and `seat`"
             )
             raise ParseError(f"found {content!r}, expected {allowed}", line)
         self._rows_of_deck += 1

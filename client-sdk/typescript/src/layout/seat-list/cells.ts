@@ -3,7 +3,7 @@
 import { attributeBit } from "../attributes.js";
 import { checkRange, type Source } from "../error.js";
 import { MAX_PLACES_PER_ROW } from "../limits.js";
-import { unsigned } from "../strings.js";
+import { trim, unsigned } from "../strings.js";
 
 /** `1 A 12` may be the name of one seat, so the words are in lower case. */
 const RANGE_WORDS = "to|a|al|au|bis|tot|t/m|til|till|do|hasta|até|ate\u0301";
@@ -17,6 +17,8 @@ const CONJUNCTION = /^(?:to|thru|through|and|bis|und)$/i;
 /** A spreadsheet turns `1-12` into a date such as `12-Jan`. */
 const MONTH = /^(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec|mrz|mai|okt|dez)$/i;
 const PLACEHOLDERS = "aisle gangway gap gang stairs pillar empty none n/a nan";
+/** As a heading, these may also be the entrance through which a seat is reached. */
+export const AISLES = "aisle gang couloir pasillo corridoio gangpad";
 /** The keywords of each attribute, in a heading or a cell. */
 const KEYWORDS = {
   accessible:
@@ -25,8 +27,11 @@ const KEYWORDS = {
   companion: "companion companionseat carer begleitung begleitplatz",
   limited_view: "limitedview restrictedview obstructedview",
   extra_legroom: "extralegroom",
-  aisle: "aisleseat",
-  window: "window windowseat",
+  aisle: `aisleseat gangplatz ${AISLES}`,
+  window: "window windowseat fenster fensterplatz fenêtre ventana ventanilla finestrino raam",
+  berth_lower: "lowerberth",
+  berth_middle: "middleberth",
+  berth_upper: "upperberth",
 };
 const ATTRIBUTES = new Map(
   Object.entries(KEYWORDS).flatMap(([name, words]) =>
@@ -56,6 +61,13 @@ export function numberOf(text: string): number | undefined {
   return text.startsWith("+") ? undefined : unsigned(text);
 }
 
+/** A cell without surrounding space. The whole number `12.0` is `12`. */
+export function valueOf(cell: string): string {
+  const text = trim(cell);
+  const digits = text.replace(/\.0$/, "");
+  return numberOf(digits) === undefined ? text : digits;
+}
+
 /** Such as `#N/A`, `#REF!` or `###`. */
 export function isFormulaError(cell: string): boolean {
   return cell.startsWith("#") && (/[!?#]$/.test(cell) || isAmong("#n/a #nv", cell));
@@ -76,9 +88,10 @@ export function mayBeRange(cell: string): boolean {
   return between.some((text) => /[^-./_A-Z]/.test(text));
 }
 
-export function checkRow(at: Source, cell: string): void {
-  const why = "looks like several rows or a date; expected one row per line";
-  if (isRange(cell) || namesSeveral(cell)) throw at.error(`row ${JSON.stringify(cell)} ${why}`);
+/** Refuses a cell that names several rows, coaches or compartments. */
+export function checkSingle(at: Source, noun: string, plural: string, cell: string): void {
+  const why = `looks like several ${plural} or a date; expected one ${noun} per line`;
+  if (isRange(cell) || namesSeveral(cell)) throw at.error(`${noun} ${JSON.stringify(cell)} ${why}`);
 }
 
 /** The labels of the seats that a cell names. */

@@ -4,9 +4,9 @@ import { checkName } from "../builder.js";
 import type { Source } from "../error.js";
 import * as limits from "../limits.js";
 import { trim } from "../strings.js";
+import { berthLevels, meaningOf, NO, wordsOf } from "./attributes.js";
 import {
-  attributeOf,
-  checkRow,
+  checkSingle,
   isAmong,
   isFormulaError,
   isPlaceholder,
@@ -15,13 +15,13 @@ import {
   mayBeRange,
   numberOf,
   seatsOf,
+  valueOf,
 } from "./cells.js";
-import { usedColumns, type Header } from "./header.js";
+import { usedColumns } from "./columns.js";
+import type { Header } from "./header.js";
 import { endsInTotal, isLabel, NOT_USED } from "./totals.js";
 import { quoted, type Warnings } from "./warnings.js";
 
-const YES = "yes y x 1 true ja j wahr oui sí si ✓ ✔";
-const NO = "no n 0 false nein falsch non - none standard regular normal seat";
 const STANDING = "standing ga generaladmission stehplatz stehplätze";
 
 export interface Seats {
@@ -36,7 +36,12 @@ type Content = Seats | { kind: "gap" } | { kind: "standing"; capacity: number };
 export interface Line {
   number: number;
   section: string;
+  deck: string;
   row: string;
+  /** Whether `row` is a compartment. */
+  isCompartment: boolean;
+  /** The cells that name its coach, deck and compartment. */
+  parts: string[];
   zone: string;
   content: Content;
 }
@@ -60,7 +65,7 @@ export class LineReader {
     const { row, seat, headings } = this.header;
     [this.#cells, this.#line] = [cells.map(trim), line];
     // The header may be repeated on each page.
-    const isHeader = [row, seat].every((column) => this.#get(column) === headings[column]);
+    const isHeader = [row, seat].every((column) => this.#get(column) === (headings[column] ?? ""));
     if (line === this.header.line || isHeader) return undefined;
     let hasContent = false;
     for (const [column, cell] of this.#cells.entries()) {
@@ -73,18 +78,23 @@ export class LineReader {
 
   #reportColumn(column: number, cell: string): void {
     this.#reported.add(column);
-    const { headings, seat, line } = this.header;
+    const { headings, seat, dividers, line } = this.header;
     const heading = headings[column] ?? "";
-    const hint = heading === headings[seat] ? "; move a second table below the first" : "";
+    let hint = "";
+    if (heading === headings[seat]) hint = "; move a second table below the first";
+    else if (dividers.includes(column)) hint = " in seat names";
     const message = `column ${column + 1} (${quoted(heading || cell)}) is not used${hint}`;
     this.warnings.add(heading ? line : this.#line, message);
   }
 
-  /** The whole number `12.0` is `12`. */
   #get(column: number): string {
-    const cell = this.#cells[column] ?? "";
-    const digits = cell.replace(/\.0$/, "");
-    return numberOf(digits) === undefined ? cell : digits;
+    return valueOf(this.#cells[column] ?? "");
+  }
+
+  /** Empty if the cell says that there is none, as `-` and `no` do. */
+  #getPart(column: number): string {
+    const cell = this.#get(column);
+    return isPlaceholder(cell) || isAmong(NO, cell) ? "" : cell;
   }
 
   #warn(message: string): void {
@@ -99,7 +109,10 @@ export class LineReader {
   #interpret(at: Source): Line | undefined {
     const { header } = this;
     const [section, zone] = [this.#get(header.section), this.#get(header.zone)];
-    const [row, seat] = [this.#get(header.row), this.#get(header.seat)];
+    const compartment = this.#getPart(header.compartment);
+    const isCompartment = this.#get(header.row) === "" && compartment !== "";
+    const row = isCompartment ? compartment : this.#get(header.row);
+    const seat = this.#get(header.seat);
     const capacity = this.#get(header.capacity);
     const isStanding = capacity !== "" && isUnnumbered(row) && isUnnumbered(seat);
     const total = [section, row, seat, zone, this.#get(0)].find(
@@ -116,8 +129,12 @@ export class LineReader {
     }
     for (const cell of [section, row, zone].filter(isFormulaError))
       this.#warn(`the formula error ${quoted(cell)} is read as a name`);
+    if (!isStanding) this.#checkNames(at, row, isCompartment, seat);
     const content = isStanding ? this.#standing(at, capacity) : this.#seats(at, row, seat);
-    return { number: this.#line, section, row, zone, content };
+    // A deck may be named `0`.
+    const deck = isPlaceholder(this.#get(header.deck)) ? "" : this.#get(header.deck);
+    const parts = header.dividers.map((column) => this.#getPart(column));
+    return { number: this.#line, section, deck, row, isCompartment, parts, zone, content };
   }
 
   #standing(at: Source, text: string): Content {
@@ -132,14 +149,25 @@ export class LineReader {
     throw at.error(`capacity ${JSON.stringify(text.slice(0, 80))} ${why}`);
   }
 
-  #seats(at: Source, row: string, seat: string): Content {
-    if (row === "" && seat === "") {
+  #checkNames(at: Source, row: string, isCompartment: boolean, seat: string): void {
+    const { header } = this;
+    if (header.row >= 0 && row === "" && seat === "") {
       const expected = "both, or the `capacity` of a standing area";
       throw at.error(`found no row and no seat, expected ${expected}`);
     }
-    checkName(at, "row", row, limits.MAX_DISPLAY_LABEL_BYTES);
+    const noun = isCompartment ? "compartment" : "row";
+    if (header.row >= 0 || row !== "") checkName(at, noun, row, limits.MAX_DISPLAY_LABEL_BYTES);
     checkName(at, "seat", seat, limits.MAX_SEAT_NAME_BYTES);
-    checkRow(at, row);
+    checkSingle(at, noun, `${noun}s`, row);
+    if (header.vocabulary === "extended" && header.hasCoaches) {
+      const coach = this.#get(header.section);
+      const expected = "one on every line; fill in merged cells";
+      if (coach === "") throw at.error(`found a seat without a coach, expected ${expected}`);
+      checkSingle(at, "coach", "coaches", coach);
+    }
+  }
+
+  #seats(at: Source, row: string, seat: string): Content {
     if (mayBeRange(row))
       this.#warn("a row with two numbers is read as one row; list one row per line");
     if (isPlaceholder(seat)) {
@@ -177,11 +205,12 @@ export class LineReader {
 
   #attributes(): number {
     let bits = 0;
-    for (const [column, own] of this.header.attributes) {
-      for (const word of this.#get(column).split(/[,;|]/).map(trim).filter(Boolean)) {
-        const bit = isAmong(YES, word) ? own : attributeOf(keyword(word));
-        if (bit === 0 && !isAmong(NO, word)) this.#warnUnused(column, word);
-        bits |= bit;
+    for (const column of this.header.attributes.keys()) {
+      for (const word of wordsOf(this.#get(column))) {
+        const found = meaningOf(this.header, column, word);
+        // A berth has one level.
+        if (found === undefined || berthLevels(bits | found) > 1) this.#warnUnused(column, word);
+        else bits |= found;
       }
     }
     return bits;

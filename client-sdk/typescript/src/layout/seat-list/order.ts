@@ -16,6 +16,8 @@ export interface Listed {
   seat: Seat;
   label: string;
   line: number;
+  /** Its coach, deck and compartment. */
+  parts: string[];
   gapFollows: boolean;
 }
 
@@ -48,6 +50,19 @@ export function arrange(seats: Listed[]): string | undefined {
   const usual = 2 * steps.filter((step) => step === 2).length > steps.length ? 2 : 1;
   for (const [index, step] of steps.entries()) seats[index]!.gapFollows ||= step > usual;
   return isTextOrder || (sorts && !runs(listed, 1) && !runs(listed, -1)) ? SEATS_SORTED : undefined;
+}
+
+/** Sorts seats by number if a spreadsheet has sorted them as text. */
+export function undoTextOrder(seats: Listed[]): void {
+  const hasGaps = seats.some(({ gapFollows }) => gapFollows);
+  if (!hasGaps && areNumbersInTextOrder(seats)) seats.sort(byNumber);
+}
+
+/** False if their numbers differ by more than 2. */
+export function areNear(first: Listed, second: Listed): boolean {
+  const a = splitNumber(first);
+  const b = splitNumber(second);
+  return a === undefined || b === undefined || Math.abs(a.number - b.number) <= 2;
 }
 
 /** The last number of a label, with the text before and after it. */

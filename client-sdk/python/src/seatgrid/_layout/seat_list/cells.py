@@ -20,6 +20,8 @@ _CONJUNCTION = re.compile("to|thru|through|and|bis|und", re.I | re.A)
 # A spreadsheet turns `1-12` into a date such as `12-Jan`.
 _MONTH = re.compile("jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec|mrz|mai|okt|dez", re.I | re.A)
 _PLACEHOLDERS = "aisle gangway gap gang stairs pillar empty none n/a nan"
+# As a heading, these may also be the entrance through which a seat is reached.
+AISLES = "aisle gang couloir pasillo corridoio gangpad"
 # The keywords of each attribute, in a heading or a cell.
 _KEYWORDS = {
     "accessible": (
@@ -29,8 +31,11 @@ _KEYWORDS = {
     "companion": "companion companionseat carer begleitung begleitplatz",
     "limited_view": "limitedview restrictedview obstructedview",
     "extra_legroom": "extralegroom",
-    "aisle": "aisleseat",
-    "window": "window windowseat",
+    "aisle": f"aisleseat gangplatz {AISLES}",
+    "window": "window windowseat fenster fensterplatz fenêtre ventana ventanilla finestrino raam",
+    "berth_lower": "lowerberth",
+    "berth_middle": "middleberth",
+    "berth_upper": "upperberth",
 }
 _ATTRIBUTES = {word: ATTRIBUTES[name] for name, it in _KEYWORDS.items() for word in it.split()}
 
@@ -51,6 +56,12 @@ def attribute(word: str) -> Attribute:
 
 def number(text: str) -> int | None:
     return int(text) if re.fullmatch("[0-9]{1,64}", text) and int(text) < 2**32 else None
+
+
+def value(cell: str) -> str:
+    """A cell without surrounding space. The whole number `12.0` is `12`."""
+    cell = cell.strip()
+    return cell[:-2] if cell.endswith(".0") and number(cell[:-2]) is not None else cell
 
 
 def is_formula_error(cell: str) -> bool:
@@ -74,10 +85,11 @@ def may_be_range(cell: str) -> bool:
     return any(re.search("[^-./_A-Z]", it) for it in between)
 
 
-def check_row(cell: str, line: int) -> None:
+def check_single(noun: str, plural: str, cell: str, line: int) -> None:
+    """Refuses a cell that names several rows, coaches or compartments."""
     if is_range(cell) or _names_several(cell):
-        reason = "looks like several rows or a date; expected one row per line"
-        raise ParseError(f"row {cell!r} {reason}", line)
+        reason = f"looks like several {plural} or a date; expected one {noun} per line"
+        raise ParseError(f"{noun} {cell!r} {reason}", line)
 
 
 def seats(cell: str, line: int) -> list[str]:
@@ -86,7 +98,7 @@ def seats(cell: str, line: int) -> list[str]:
         values = _inclusive(int(numbers[1]), int(numbers[2]))
         check_count("seats in the range", len(values), limits.PLACES_PER_ROW, line)
         width = len(min(numbers[1], numbers[2], key=int))
-        return [str(value).zfill(width) for value in values]
+        return [str(it).zfill(width) for it in values]
     if _LETTERS.fullmatch(cell):
         return list(map(chr, _inclusive(ord(cell[0]), ord(cell[-1]))))
     if _names_several(cell):

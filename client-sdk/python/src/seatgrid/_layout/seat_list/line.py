@@ -7,14 +7,13 @@ from typing import NamedTuple
 from seatgrid._enums import Attribute
 from seatgrid._layout import limits
 from seatgrid._layout.problem import ParseError, check_name
-from seatgrid._layout.seat_list import cells
+from seatgrid._layout.seat_list import attributes, cells
+from seatgrid._layout.seat_list.attributes import BERTHS, NO
 from seatgrid._layout.seat_list.cells import is_among, keyword, number
 from seatgrid._layout.seat_list.header import Header
 from seatgrid._layout.seat_list.totals import NOT_USED, ends_in_total, is_label
 from seatgrid._layout.seat_list.warnings import Warnings, quoted
 
-_YES = "yes y x 1 true ja j wahr oui sí si ✓ ✔"
-_NO = "no n 0 false nein falsch non - none standard regular normal seat"
 _STANDING = "standing ga generaladmission stehplatz stehplätze"
 
 
@@ -25,6 +24,11 @@ class Line(NamedTuple):
     section: str
     row: str
     zone: str
+    deck: str
+    #: Whether `row` is a compartment.
+    is_compartment: bool
+    #: The cells that name its coach, deck and compartment.
+    parts: list[str]
     labels: Sequence[str] = ()
     attributes: Attribute = Attribute.NONE
     rank: int = 0
@@ -33,7 +37,10 @@ class Line(NamedTuple):
 
 class LineReader:
     def __init__(self, header: Header, warnings: Warnings) -> None:
-        self._header, self._warnings, self._used = header, warnings, header.used_columns()
+        self._header = header
+        self._columns = header.columns
+        self._warnings = warnings
+        self._used = header.columns.used()
         #: The columns that have been reported as unused.
         self._reported: set[int] = set()
         #: The cells of the current line that are not empty, by column.
@@ -45,7 +52,8 @@ class LineReader:
         header, self._line = self._header, line
         self._cells = {at: cell for at, cell in enumerate(map(str.strip, record)) if cell}
         # The header may be repeated on each page.
-        is_header = all(self._get(at) == header.headings[at] for at in (header.row, header.seat))
+        named = self._columns.row, self._columns.seat
+        is_header = all(self._get(at) == header.heading(at) for at in named)
         if line == header.line or is_header:
             return None
         for column, cell in self._cells.items():
@@ -58,14 +66,19 @@ class LineReader:
         headings = self._header.headings
         heading = headings[column] if column < len(headings) else ""
         message = f"column {column + 1} ({quoted(heading or cell)}) is not used"
-        if heading == headings[self._header.seat]:
+        if heading == headings[self._columns.seat]:
             message += "; move a second table below the first"
+        elif column in self._columns.dividers:
+            message += " in seat names"
         self._warnings.add(self._header.line if heading else self._line, message)
 
     def _get(self, column: int | None) -> str:
-        """The whole number `12.0` is `12`."""
-        cell = "" if column is None else self._cells.get(column, "")
-        return cell[:-2] if cell.endswith(".0") and number(cell[:-2]) is not None else cell
+        return "" if column is None else cells.value(self._cells.get(column, ""))
+
+    def _get_part(self, column: int | None) -> str:
+        """Empty if the cell says that there is none, as `-` and `no` do."""
+        cell = self._get(column)
+        return "" if cells.is_placeholder(cell) or is_among(NO, cell) else cell
 
     def _warn(self, message: str) -> None:
         self._warnings.add(self._line, message)
@@ -76,9 +89,16 @@ class LineReader:
             self._warn(f"{quoted(text)} in column {heading} is not used")
 
     def _interpret(self) -> Line | None:
-        header = self._header
-        columns = header.section, header.row, header.seat, header.zone, header.capacity
-        section, row, seat, zone, capacity = map(self._get, columns)
+        columns = self._columns
+        section = self._get(columns.section)
+        seat = self._get(columns.seat)
+        zone = self._get(columns.zone)
+        capacity = self._get(columns.capacity)
+        row = self._get(columns.row)
+        compartment = self._get_part(columns.compartment)
+        is_compartment = not row and bool(compartment)
+        if is_compartment:
+            row = compartment
         is_standing = bool(capacity) and _is_unnumbered(row) and _is_unnumbered(seat)
         named = section, row, seat, zone, self._get(0)
         total = next(filter(ends_in_total, named), "")
@@ -94,69 +114,88 @@ class LineReader:
             return None
         for cell in filter(cells.is_formula_error, (section, row, zone)):
             self._warn(f"the formula error {quoted(cell)} is read as a name")
-        line = Line(self._line, section, row, zone)
+        # A deck may be named `0`.
+        deck = "" if cells.is_placeholder(self._get(columns.deck)) else self._get(columns.deck)
+        parts = list(map(self._get_part, columns.dividers))
+        line = Line(self._line, section, row, zone, deck, is_compartment, parts)
         return self._standing(line, capacity) if is_standing else self._seats(line, seat)
 
     def _standing(self, line: Line, capacity: str) -> Line:
-        for column in (self._header.last_seat, self._header.rank, *self._header.attributes):
+        for column in (self._columns.last_seat, self._columns.rank, *self._columns.attributes):
             cell = self._get(column)
-            if not is_among(_NO, cell) and not is_among(_STANDING, keyword(cell)):
+            if not is_among(NO, cell) and not is_among(_STANDING, keyword(cell)):
                 self._warn_unused(column, cell)
         if not 1 <= (places := number(capacity) or 0) <= limits.CAPACITY:
             reason = f"is not a number from 1 to {limits.CAPACITY} without separators"
             raise ParseError(f"capacity {capacity[:80]!r} {reason}", self._line)
         return line._replace(capacity=places)
 
-    def _seats(self, line: Line, seat: str) -> Line:
-        if not line.row and not seat:
+    def _check_names(self, line: Line, seat: str) -> None:
+        columns = self._columns
+        if columns.row is not None and not line.row and not seat:
             expected = "both, or the `capacity` of a standing area"
             raise ParseError(f"found no row and no seat, expected {expected}", self._line)
-        check_name("row", line.row, limits.DISPLAY_LABEL_BYTES, self._line)
+        noun = "compartment" if line.is_compartment else "row"
+        if columns.row is not None or line.row:
+            check_name(noun, line.row, limits.DISPLAY_LABEL_BYTES, self._line)
         check_name("seat", seat, limits.SEAT_NAME_BYTES, self._line)
-        cells.check_row(line.row, self._line)
+        cells.check_single(noun, f"{noun}s", line.row, self._line)
+        if columns.is_extended and columns.has_coaches:
+            if not line.section:
+                expected = "one on every line; fill in merged cells"
+                raise ParseError(f"found a seat without a coach, expected {expected}", self._line)
+            cells.check_single("coach", "coaches", line.section, self._line)
+
+    def _seats(self, line: Line, seat: str) -> Line:
+        self._check_names(line, seat)
         if cells.may_be_range(line.row):
             self._warn("a row with two numbers is read as one row; list one row per line")
         if cells.is_placeholder(seat):
             self._warn(f"{quoted(seat)} is read as a gap, not as a seat")
             return line
-        header, labels = self._header, self._labels(seat)
-        if header.zone is not None and not line.zone:
+        columns = self._columns
+        labels = self._labels(seat)
+        if columns.zone is not None and not line.zone:
             self._warn('the zone is empty and is read as "Standard"; fill in merged cells')
-        if number(self._get(header.capacity)) != len(labels):
-            self._warn_unused(header.capacity, self._get(header.capacity))
-        flags = (self._get(column) for column, own in header.attributes.items() if own)
+        if number(self._get(columns.capacity)) != len(labels):
+            self._warn_unused(columns.capacity, self._get(columns.capacity))
+        flags = (self._get(column) for column, own in columns.attributes.items() if own)
         if len(labels) > 1 and "1" in flags:
             self._warn("a 1 marks every seat of the range; it is not read as a count")
-        attributes, rank = self._attributes(), number(self._get(header.rank)) or 0
+        found = self._attributes()
+        rank = number(self._get(columns.rank)) or 0
         if not 1 <= rank <= limits.RANK:
-            self._warn_unused(header.rank, self._get(header.rank))
+            self._warn_unused(columns.rank, self._get(columns.rank))
             rank = 0
-        return line._replace(labels=labels, attributes=attributes, rank=rank)
+        return line._replace(labels=labels, attributes=found, rank=rank)
 
     def _labels(self, seat: str) -> list[str]:
-        header, last = self._header, self._get(self._header.last_seat)
+        columns = self._columns
+        last = self._get(columns.last_seat)
         if last and last != seat:
             if cells.is_range(f"{seat}-{last}"):
                 return cells.seats(f"{seat}-{last}", self._line)
-            self._warn_unused(header.last_seat, last)
+            self._warn_unused(columns.last_seat, last)
         labels = cells.seats(seat, self._line)
         if labels == [seat] and cells.may_be_range(seat):
             self._warn("a seat with two numbers is read as one seat; write a range as 1-12")
         is_word = re.fullmatch("[^0-9]{4,}|[.][^0-9]*", seat)
-        may_be_count = is_among("seats", header.headings[header.seat])
+        may_be_count = is_among("seats", self._header.headings[columns.seat])
         if len(labels) == 1 and (is_word or may_be_count or is_among(_STANDING, seat)):
             self._warn(f"{quoted(seat)} is read as the name of one seat")
         return labels
 
     def _attributes(self) -> Attribute:
-        attributes = Attribute.NONE
-        for column, own in self._header.attributes.items():
-            for word in map(str.strip, re.split("[,;|]", self._get(column))):
-                if found := own if is_among(_YES, word) else cells.attribute(keyword(word)):
-                    attributes |= found
-                elif not is_among(_NO, word):
+        result = Attribute.NONE
+        for column in self._columns.attributes:
+            for word in attributes.words(self._get(column)):
+                found = attributes.meaning(self._columns, column, word)
+                # A berth has one level.
+                if found is None or len((result | found) & BERTHS) > 1:
                     self._warn_unused(column, word)
-        return attributes
+                else:
+                    result |= found
+        return result
 
 
 def _is_unnumbered(cell: str) -> bool:

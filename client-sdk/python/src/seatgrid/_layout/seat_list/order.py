@@ -20,16 +20,26 @@ class Listed:
     seat: Place
     label: str
     line: int
+    #: Its coach, deck and compartment.
+    parts: list[str]
     gap_follows: bool = False
 
 
-def arrange_rows(rows: list[tuple[str, list[Listed]]]) -> str | None:
+@dataclass(slots=True)
+class ListedRow:
+    #: Empty for the seats that have no row.
+    name: str
+    is_compartment: bool
+    seats: list[Listed]
+
+
+def arrange_rows(rows: list[ListedRow]) -> str | None:
     """Sorts numbered rows, and those that were sorted as text. Returns a warning."""
-    names = [name for name, _ in rows]
+    names = [row.name for row in rows]
     are_numbers = all(number(name) is not None for name in names)
     if not are_numbers and not _are_numbers_in_text_order(names):
         return _LETTERS_KEPT if _are_letters_in_text_order(names) else None
-    rows.sort(key=lambda row: _split_number(row[0]) or ())
+    rows.sort(key=lambda row: _split_number(row.name) or ())
     return None if are_numbers else _ROWS_SORTED
 
 
@@ -54,6 +64,18 @@ def arrange(seats: list[Listed]) -> str | None:
     for seat, step in zip(seats, steps, strict=False):
         seat.gap_follows |= step > usual
     return _SEATS_SORTED if is_text_order or (sorts and not _is_monotonic(listed)) else None
+
+
+def undo_text_order(seats: list[Listed]) -> None:
+    """Sorts seats by number if a spreadsheet has sorted them as text."""
+    has_gaps = any(it.gap_follows for it in seats)
+    if not has_gaps and _are_numbers_in_text_order([it.label for it in seats]):
+        seats.sort(key=lambda it: _split_number(it.label) or ())
+
+
+def are_near(first: Listed, second: Listed) -> bool:
+    """False if their numbers differ by more than 2."""
+    return all(step <= 2 for step in _steps(_numbers([first, second])))
 
 
 def _split_number(label: str) -> tuple[str, int, str] | None:
