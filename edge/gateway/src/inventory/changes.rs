@@ -8,7 +8,7 @@ use utoipa::ToSchema;
 
 use super::definition::TripDefinition;
 use super::names::NamesId;
-use super::views::{HoldLinks, Places, id_text, non_empty};
+use super::views::{HoldLinks, Places, RideChanges, id_text, non_empty};
 
 #[derive(Serialize, ToSchema)]
 pub(crate) struct Change {
@@ -85,6 +85,8 @@ pub(crate) struct FeedChange {
     channel: Option<String>,
     #[serde(flatten)]
     links: HoldLinks,
+    #[serde(flatten)]
+    ride: RideChanges,
     /// For `opened` and `updated`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub definition: Option<TripDefinition>,
@@ -106,6 +108,7 @@ impl FeedChange {
             reference: non_empty(&record.reference),
             channel: non_empty(&record.channel),
             links: HoldLinks::new(&record.fare_class, &record.split_of, bundle_id),
+            ride: RideChanges::new(&record.booked_to_stop, record.former_places),
             definition: record.definition.map(|definition| (*definition).into()),
             definition_omitted: None,
         }

@@ -7,6 +7,7 @@ use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::classes::ClassDefinition;
+use super::progress::TripProgress;
 use super::views::{Channel, Rules, Seat, Stop, non_empty};
 
 /// Owners keep their seat names. Their stops and general-admission zones follow the mappings.
@@ -16,6 +17,8 @@ pub(crate) struct TripDefinition {
     incarnation: u64,
     source_key: Option<String>,
     stops: Vec<Stop>,
+    /// At the time of the change. Null before cluster version 7.
+    progress: Option<TripProgress>,
     rules: Rules,
     /// Null if it is unchanged or omitted.
     layout: Option<TripLayout>,
@@ -44,6 +47,7 @@ impl From<pb::TripDefinition> for TripDefinition {
             incarnation: trip.incarnation,
             source_key: non_empty(&trip.source_key),
             stops: trip.stops.iter().map(Stop::from).collect(),
+            progress: trip.progress.as_ref().map(Into::into),
             rules: trip.rules.unwrap_or_default().into(),
             layout: trip.layout.map(TripLayout::from),
             layout_omitted: trip.layout_omitted,

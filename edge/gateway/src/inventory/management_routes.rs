@@ -79,7 +79,7 @@ impl Management {
     where
         F: Future<Output = Result<pb::Receipt, client_sdk::Error>>,
     {
-        let pb::Receipt { replayed, version, moved, ended, .. } =
+        let pb::Receipt { replayed, version, moved, ended, shortened, rides_over, .. } =
             self.app.cluster.call(&self.trip, command).await?;
         self.app.trips.record_update(&self.trip).await;
         if !replayed {
@@ -87,7 +87,9 @@ impl Management {
             details["ended"] = ended.into();
             record(&self.app, &self.api_key, action, &self.trip, details).await;
         }
-        Ok(Outcome::new(replayed, TripReceipt { replayed, version, moved, ended, warning: None }))
+        let receipt =
+            TripReceipt { replayed, version, moved, ended, shortened, rides_over, warning: None };
+        Ok(Outcome::new(replayed, receipt))
     }
 }
 
@@ -115,6 +117,11 @@ pub(super) struct TripReceipt {
     moved: u32,
     /// Holds, bookings and blocks that were ended or archived.
     ended: u32,
+    /// The part of `moved` whose ride was shortened.
+    shortened: u32,
+    /// For an update: the part of `moved` whose ride is over, and that got no new places. For a
+    /// cancellation: the bookings of `ended` whose ride was over. 0 before cluster version 7.
+    rides_over: u32,
     /// Present if the positions and labels of the layout were not stored.
     /// Also names the parts of a seat list that were not used.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -127,6 +134,10 @@ struct TripGuard {
     /// The version that the trip must have, so that only the owners in that snapshot end.
     if_version: Option<u64>,
     if_incarnation: Option<u64>,
+    /// The trip never left its first stop, whatever its times say, so no ride is over. It also
+    /// applies to a trip that is cancelled already. Needs cluster version 7.
+    #[serde(default)]
+    not_departed: bool,
 }
 
 /// Cancel a trip with all its holds and bookings
@@ -139,8 +150,10 @@ async fn cancel_trip(
     let cancel = CancelTrip::new(&call.trip)
         .id(call.id)
         .if_version(body.if_version.unwrap_or(0))
-        .if_incarnation(body.if_incarnation.unwrap_or(0));
-    call.run("trip.cancel", |client| client.cancel_trip(cancel)).await
+        .if_incarnation(body.if_incarnation.unwrap_or(0))
+        .not_departed(body.not_departed);
+    let details = if body.not_departed { json!({"not_departed": true}) } else { json!({}) };
+    call.run_with_details("trip.cancel", details, |client| client.cancel_trip(cancel)).await
 }
 
 #[derive(Deserialize, IntoParams, ToSchema)]

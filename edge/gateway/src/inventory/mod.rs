@@ -23,6 +23,7 @@ pub mod names;
 pub mod open;
 mod owner_routes;
 mod plan;
+pub mod progress;
 mod read_routes;
 mod receipt;
 mod season_routes;

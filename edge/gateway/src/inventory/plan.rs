@@ -10,7 +10,8 @@ use utoipa::ToSchema;
 
 use super::classes::ClassDefinition;
 use super::definition::zone_names;
-use super::views::{Entitlement, Hold, id_text, labels, non_empty};
+use super::progress::TripProgress;
+use super::views::{Entitlement, Hold, Stop, id_text, labels, non_empty};
 
 /// What an update would do. The totals cover all pages.
 #[derive(Serialize, ToSchema)]
@@ -22,6 +23,9 @@ pub(super) struct UpdatePlan {
     moved: u32,
     /// The part of `moved` that stays on its seats.
     same_seats: u32,
+    /// The parts of `moved` whose ride is shortened, and whose ride is over.
+    shortened: u32,
+    rides_over: u32,
     unfit: u32,
     retimed: u32,
     /// Channels and blocks that lose places, and items with `needs_force`. The update needs `force`
@@ -38,6 +42,14 @@ pub(super) struct UpdatePlan {
     waitlist: Vec<WaitlistChange>,
     /// New zone names by old name.
     zone_mapping: BTreeMap<String, String>,
+    /// After the update. Null before cluster version 7.
+    progress: Option<TripProgress>,
+    /// As they will be stored. Empty before cluster version 7.
+    stops: Vec<Stop>,
+    /// How many of the first stops keep their times, because the trip has left them.
+    kept_departures: u32,
+    /// The indexes in `stops` of those that the trip has left, and will not have left afterwards.
+    reopened_stops: Vec<u32>,
     next_page_token: Option<String>,
     /// The parts of the layout file that are not used or may be misread.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -66,6 +78,10 @@ struct Move {
     new_zones: Vec<String>,
     /// A segment that its split booking no longer needs.
     joined: bool,
+    /// Its ride ends at an earlier stop, `new_to_stop`.
+    shortened: bool,
+    /// Its ride is over, and its places are gone or needed. It gets no others, and does not end.
+    ride_over: bool,
 }
 
 /// The entry of a fare class that gets another zone or other limits, or ends with its zone.
@@ -146,6 +162,8 @@ impl From<pb::PreviewUpdateResponse> for UpdatePlan {
             zones: one.zones,
             new_zones: one.new_zones,
             joined: one.joined,
+            shortened: one.shortened,
+            ride_over: one.ride_over,
         });
         let classes = plan.classes.into_iter().map(|one| ClassCarryOver {
             old_class: (&one.old_class.unwrap_or_default()).into(),
@@ -190,6 +208,8 @@ impl From<pb::PreviewUpdateResponse> for UpdatePlan {
             kept: plan.kept,
             moved: plan.moved,
             same_seats: plan.same_seats,
+            shortened: plan.shortened,
+            rides_over: plan.rides_over,
             unfit: plan.unfit,
             retimed: plan.retimed,
             shrunk: plan.shrunk,
@@ -201,6 +221,10 @@ impl From<pb::PreviewUpdateResponse> for UpdatePlan {
             retimings: retimings.collect(),
             waitlist: waitlist.collect(),
             zone_mapping: zone_names(plan.zone_mapping),
+            progress: plan.progress.as_ref().map(Into::into),
+            stops: plan.stops.iter().map(Stop::from).collect(),
+            kept_departures: plan.kept_departures,
+            reopened_stops: plan.reopened_stops,
             next_page_token: non_empty(&plan.next_page_token),
             warning: None,
         }

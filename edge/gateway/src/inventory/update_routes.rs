@@ -50,6 +50,15 @@ struct UpdateRequest {
     /// an edited hall. Ignored before cluster version 5.
     keep_seats: Option<bool>,
     source_key: Option<String>,
+    /// Corrects how many of the new stops the trip has left; 0 if it has not departed. This and the
+    /// next two fields need cluster version 7.
+    departed_stops: Option<u32>,
+    /// Treats new planned times as a delay, which leaves past departures alone.
+    #[serde(default)]
+    keep_past_departures: bool,
+    /// If the trip ends before a booking's destination, shortens its ride instead of ending it.
+    #[serde(default)]
+    shorten_rides: bool,
     /// Ends the holds, bookings and blocks that do not fit, and accepts the plan's other losses.
     #[serde(default)]
     force: bool,
@@ -87,12 +96,14 @@ impl UpdateRequest {
             source: None,
             source_key: self.source_key,
             zone_mapping: self.zone_mapping.into_iter().map(mapping).collect(),
-            ..Default::default()
+            departed_stops: self.departed_stops,
+            keep_past_departures: self.keep_past_departures,
+            shorten_rides: self.shorten_rides,
         };
         if update == pb::TripUpdate::default() {
             return Err(Error::invalid(
                 "body",
-                "give a title, stops, rules, capacities or a layout",
+                "give a title, stops, rules, capacities, a layout or departed_stops",
             ));
         }
         Ok((update, warnings.unwrap_or_default()))

@@ -16,6 +16,7 @@ use utoipa::ToSchema;
 use super::SeatMap;
 use crate::inventory::cache::Viewer;
 use crate::inventory::names::NamesId;
+use crate::inventory::progress;
 use crate::inventory::seat_map::state_letters;
 use crate::inventory::seats::Seats;
 use crate::inventory::views::{Stop, non_empty};
@@ -239,12 +240,8 @@ fn is_on_sale(trip: &pb::GetTripResponse, from: usize) -> bool {
 /// Whether the rule `close_at_departure` has ended the sale from this stop.
 pub(crate) fn has_departed(trip: &pb::GetTripResponse, from: usize) -> bool {
     let rules = trip.rules.unwrap_or_default();
-    let times = trip.stops.iter().skip(from).flat_map(|stop| {
-        [stop.expected_departure_ms, stop.departure_ms, stop.expected_arrival_ms, stop.arrival_ms]
-    });
-    let departure = times.filter(|_| rules.close_at_departure).find(|&time| time > 0);
-    let departure = departure.map_or(0, |time| time.saturating_add_signed(rules.close_offset_ms));
-    Time::from_wire(departure).is_some_and(Time::has_passed)
+    let departure = progress::left_at(trip, from).filter(|_| rules.close_at_departure);
+    departure.is_some_and(|at| Time(at.0.saturating_add(rules.close_offset_ms)).has_passed())
 }
 
 /// In the order in which the cluster tries them. The cap hides the seller's limits, and keeps the

@@ -34,6 +34,8 @@ pub(crate) struct Hold {
     /// All segments of a split booking. `seats` and the stops are those of the first.
     #[serde(skip_serializing_if = "Option::is_none")]
     segments: Option<Vec<SeatSegment>>,
+    #[serde(flatten)]
+    ride: RideChanges,
 }
 
 impl From<pb::GetHoldResponse> for Hold {
@@ -45,6 +47,7 @@ impl From<pb::GetHoldResponse> for Hold {
             state: state_word(hold.state()).unwrap_or_else(|| "blocked".into()),
             links: HoldLinks::new(&hold.fare_class, &hold.split_of, bundle_id),
             segments: SeatSegment::all(&hold.segments),
+            ride: RideChanges::new(&hold.booked_to_stop, hold.former_places),
             trip_id: hold.trip_id,
             hold_id: id_text(&hold.hold_id).unwrap_or_default(),
             buyer_id: non_empty(&hold.buyer_id),
@@ -65,11 +68,33 @@ impl From<pb::GetHoldResponse> for Hold {
 
 impl Hold {
     pub(crate) fn with_labels(mut self, labels: impl Fn(&[String]) -> Option<Vec<String>>) -> Self {
-        self.seat_labels = labels(&self.seats);
+        // The present layout can have other seats with these names.
+        self.seat_labels = labels(&self.seats).filter(|_| self.ride.former_places.is_none());
         for segment in self.segments.iter_mut().flatten() {
             segment.seat_labels = labels(&segment.seats);
         }
         self
+    }
+}
+
+/// What updates on the day of travel have done to a hold.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct RideChanges {
+    /// If an update has shortened its ride: the name of the stop that it was booked to.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    booked_to_stop: Option<String>,
+    /// True if its ride was over when an update took its places away. It has not ended, and takes
+    /// no place in the present layout.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    former_places: Option<bool>,
+}
+
+impl RideChanges {
+    pub(crate) fn new(booked_to_stop: &str, former_places: bool) -> Self {
+        Self {
+            booked_to_stop: non_empty(booked_to_stop),
+            former_places: former_places.then_some(true),
+        }
     }
 }
 

@@ -2,7 +2,7 @@
 
 mod hold;
 
-pub(crate) use self::hold::{Hold, HoldLinks, SeatSegment, state_word};
+pub(crate) use self::hold::{Hold, HoldLinks, RideChanges, SeatSegment, state_word};
 
 use base::error::{Result, enum_word};
 use base::time::Time;
@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::names::NamesId;
+use super::progress::TripProgress;
 use super::seating::Directory;
 
 pub(crate) fn id_text(bytes: &[u8]) -> Option<String> {
@@ -47,6 +48,8 @@ pub struct Trip {
     source_key: Option<String>,
     channels: Vec<Channel>,
     stops: Vec<Stop>,
+    /// At the time of the read. Null before cluster version 7.
+    progress: Option<TripProgress>,
     rules: Rules,
     totals: Totals,
     zones: Vec<ZoneTotals>,
@@ -84,6 +87,7 @@ impl Trip {
             source_key: non_empty(&trip.source_key),
             channels: trip.channels.iter().map(Channel::from).collect(),
             stops: trip.stops.iter().map(Stop::from).collect(),
+            progress: trip.progress.as_ref().map(Into::into),
             rules: trip.rules.unwrap_or_default().into(),
             totals: trip.totals.into(),
             zones: trip.zones.iter().map(zone).collect(),
