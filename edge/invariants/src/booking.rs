@@ -20,6 +20,8 @@ pub struct Booking {
     pub quantity: u32,
     pub origin: String,
     pub destination: String,
+    /// Present if the ride was shortened.
+    pub booked_to_stop: Option<String>,
     /// In Unix milliseconds, like the other times.
     #[serde(deserialize_with = "unix_ms")]
     pub departs_at: i64,

@@ -85,6 +85,11 @@ impl Follower<'_> {
                 self.outdated.insert(trip.parse()?);
             }
             self.sync_outdated().await?;
+            for record in &read.changes {
+                if let Some(definition) = &record.definition {
+                    sync::keep_correction(app, &record.trip_id, definition).await?;
+                }
+            }
             app.hooks()?.changed(&read.changes).await?;
             for record in &read.changes {
                 follow_booking(app, record).await?;
@@ -166,8 +171,9 @@ async fn follow_booking(app: &App, record: &pb::FeedChange) -> Result<()> {
     let row = bookings::by_hold(&app.store, &shows::id_of(&record.trip_id), hold).await?;
     let Some(row) = row.filter(|row| !row.has_ended()) else { return Ok(()) };
     // An archived trip has run, unless its times say otherwise.
-    if change.kind() == ChangeKind::Archived && row.ride.starts_at <= Time::from_wire(change.at_ms)
-    {
+    let has_run = row.ride.starts_at.is_none()
+        || Time::from_wire(change.at_ms).is_some_and(|at| row.ride.has_started(at));
+    if change.kind() == ChangeKind::Archived && has_run {
         return Ok(());
     }
     FollowBooking { booking: row.id, ended_at_ms }.job(&row.tenant_id).submit(&app.store).await

@@ -37,6 +37,9 @@ pub trait Hooks: Send + Sync {
     /// repeat.
     fn lost_order_refunded(self: Arc<Self>, hold: HoldId) -> Hook<'static, ()>;
 
+    /// Names the bookings of a cancelled show that get no refund, if there are any.
+    fn refund_warning(self: Arc<Self>, show: &Show) -> Hook<'_, Option<String>>;
+
     /// Sees every change of the cluster at least once, after the catalog has.
     fn changed(self: Arc<Self>, changes: &[pb::FeedChange]) -> Hook<'_, ()>;
 }

@@ -9,6 +9,7 @@ use sales::admission::limits::BuyerLimits;
 use sales::catalog::shows::Show;
 use sales::hooks::{Hook, Hooks, Screening};
 use sales::ids::OrderId;
+use sales::orders::unrefunded::Unrefunded;
 use sales::orders::{Order, Purchase};
 
 use crate::app::Services;
@@ -38,6 +39,10 @@ impl Hooks for Services {
 
     fn lost_order_refunded(self: Arc<Self>, hold: HoldId) -> Hook<'static, ()> {
         Box::pin(async move { waitlist::close_refunded(&self, hold).await })
+    }
+
+    fn refund_warning(self: Arc<Self>, show: &Show) -> Hook<'_, Option<String>> {
+        Box::pin(async move { Ok(Unrefunded::of(&self, show).await?.map(|it| it.warning())) })
     }
 
     fn changed(self: Arc<Self>, changes: &[pb::FeedChange]) -> Hook<'_, ()> {

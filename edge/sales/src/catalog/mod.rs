@@ -22,6 +22,7 @@ pub(crate) mod offsets;
 pub mod performances;
 pub mod plan;
 pub mod pricing;
+pub(crate) mod progress;
 pub mod publish;
 pub mod refund_policy;
 pub mod retention;

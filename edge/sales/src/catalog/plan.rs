@@ -28,6 +28,9 @@ pub struct ChangePlan {
     moved: u32,
     /// The part of `moved` that stays on its seats.
     same_seats: u32,
+    /// The parts of `moved` whose ride is shortened, and whose ride is over.
+    shortened: u32,
+    rides_over: u32,
     unfit: u32,
     retimed: u32,
     /// Allocations that lose places, and items with `needs_force`. The change needs `force` if
@@ -76,6 +79,10 @@ struct SwapMove {
     new_zones: Vec<String>,
     /// A segment that its split booking no longer needs.
     joined: bool,
+    /// Its ride ends at an earlier stop.
+    shortened: bool,
+    /// Its ride is over. It gets no place in the new vehicle, and stays as it is.
+    ride_over: bool,
 }
 
 #[derive(Serialize, ToSchema)]
@@ -172,6 +179,8 @@ impl From<pb::PreviewUpdateResponse> for ChangePlan {
             zones: one.zones,
             new_zones: one.new_zones,
             joined: one.joined,
+            shortened: one.shortened,
+            ride_over: one.ride_over,
         });
         let units = plan.units.into_iter().map(|one| ChangedUnit {
             seats: one.hold.unwrap_or_default().seats,
@@ -206,6 +215,8 @@ impl From<pb::PreviewUpdateResponse> for ChangePlan {
             kept: plan.kept,
             moved: plan.moved,
             same_seats: plan.same_seats,
+            shortened: plan.shortened,
+            rides_over: plan.rides_over,
             unfit: plan.unfit,
             retimed: plan.retimed,
             shrunk: plan.shrunk,

@@ -154,7 +154,10 @@ async fn cancel_show(
 ) -> Result<Data<ShowView>> {
     let show = managed(&app, &user, &id).await?;
     edit::cancel(&app, Actor::user(&show.tenant_id, &user.id), &show, body).await?;
-    Ok(ShowView::load(&app, &show).await?.into())
+    let show = shows::get(&app.store, &id).await?;
+    let mut view = ShowView::load(&app, &show).await?;
+    view.warning = app.hooks()?.refund_warning(&show).await?;
+    Ok(view.into())
 }
 
 /// Read a show's seat map

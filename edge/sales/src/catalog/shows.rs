@@ -24,6 +24,7 @@ use super::events::Status;
 use super::fare_tables::BaseFares;
 use super::offer::Basis;
 use super::pricing::{Price, PricedZone};
+use super::progress::Progress;
 use super::refund_policy::RefundPolicy;
 use super::seating::SeatingHash;
 use super::spelling;
@@ -93,6 +94,9 @@ text_enum!(TripState);
 pub struct Terms {
     /// At least two.
     pub stops: Vec<Stop>,
+    /// Absent before cluster version 7.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) progress: Option<Progress>,
     pub currency: String,
     /// Those that are for sale.
     pub zones: Vec<PricedZone>,
@@ -160,6 +164,7 @@ impl Terms {
         Self {
             time_zones: offer.time_zones.of_stops(&stops),
             stops,
+            progress: trip.progress.as_ref().map(Progress::from),
             capacity: trip.totals.unwrap_or_default().capacity,
             currency: offer.currency.clone(),
             zones,
@@ -305,7 +310,8 @@ impl Terms {
         Ok(legs)
     }
 
-    /// When sales from this stop end. A stop without times uses the next stop that has one.
+    /// When the trip is due to leave this stop. A stop without times uses the next stop that has
+    /// one. [`Self::left_at`] tells whether it has.
     pub fn boarding_ends(&self, stop: u16) -> Option<Time> {
         self.stops.iter().skip(stop.into()).find_map(|stop| stop.departure.or(stop.arrival))
     }
@@ -366,10 +372,6 @@ impl Show {
         let threshold = self.auto_per_minute.unwrap_or(config.waiting_room.auto_per_minute);
         (threshold > 0 && !self.terms.waiting_room).then_some(threshold)
     }
-
-    pub fn has_departed(&self, stop: u16) -> bool {
-        self.terms.boarding_ends(stop).is_some_and(Time::has_passed)
-    }
 }
 
 #[derive(Clone, Serialize, ToSchema)]
@@ -384,6 +386,9 @@ pub struct ShowView {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) description: Option<String>,
     stops: Vec<Stop>,
+    /// When each stop counts as left, which ends the sale from there. It differs from the stop's
+    /// times if staff have corrected the trip's progress.
+    left_at: Vec<Option<Time>>,
     /// Send it as `if_names` with the seats, zone and stops that a buyer has chosen. Null before
     /// cluster version 6.
     names_id: Option<NamesId>,
@@ -400,7 +405,8 @@ pub struct ShowView {
     /// Null is a full refund and a free exchange until the start.
     refund_policy: Option<RefundPolicy>,
     /// After the show got a layout: present if its positions and labels were not stored.
-    /// Also names the parts of a seat list that were not used.
+    /// Also names the parts of a seat list that were not used. After a cancellation: names the
+    /// orders that get no refund.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub warning: Option<String>,
 }
@@ -432,6 +438,7 @@ impl ShowView {
             venue: show.venue.clone(),
             description: None,
             stops: terms.stops.clone(),
+            left_at: (0..=terms.leg_count()).map(|stop| terms.left_at(stop)).collect(),
             names_id: terms.names_id,
             time_zones: terms.stops.iter().map(zone).collect(),
             starts_at: terms.stops.first().and_then(|stop| stop.departure),

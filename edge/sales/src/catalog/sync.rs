@@ -117,6 +117,35 @@ pub(crate) async fn set_incarnation(app: &App, id: &str, incarnation: u64) -> Re
     }
 }
 
+/// Takes a correction of the progress from the feed, if the trip was removed before the show could
+/// read it. The trip's bookings would otherwise count as travelled, and lose their refund.
+pub(crate) async fn keep_correction(
+    app: &App,
+    trip: &str,
+    definition: &pb::TripDefinition,
+) -> Result<()> {
+    let Some(progress) = definition.progress.as_ref().filter(|it| it.corrected) else {
+        return Ok(());
+    };
+    let update =
+        "UPDATE shows SET revision = revision + 1, terms = $3 WHERE id = $1 AND revision = $2";
+    while let Some(mut show) = shows::find(&app.store, &shows::id_of(trip)).await? {
+        let has_same_stops = show.terms.incarnation == Some(definition.incarnation)
+            && show.terms.stops.len() == definition.stops.len();
+        if show.trip_state != TripState::Removed || !has_same_stops {
+            break;
+        }
+        show.terms.progress = Some(progress.into());
+        let update = sql!(update, show.id, show.revision, show.terms);
+        let updated_rows = update.execute(&app.store.writer).await?;
+        if updated_rows == 1 {
+            app.shows.invalidate();
+            break;
+        }
+    }
+    Ok(())
+}
+
 /// Returns false if another task has written the show since it was read.
 async fn remove(app: &App, show: &Show) -> Result<bool> {
     let update = "UPDATE shows SET revision = revision + 1, trip_state = 'removed'
@@ -268,7 +297,9 @@ async fn write(
     let has_other_title = show.event_id.is_none() && title != show.title;
     // A booking stores the stops, places and title that its tickets show.
     let has_other_ride = terms.stops != show.terms.stops || has_other_places || has_other_title;
-    if is_restored || has_other_state || has_other_ride {
+    // It also stores when its ride begins and is over, which decides on refunds.
+    let has_other_progress = terms.correction() != show.terms.correction();
+    if is_restored || has_other_state || has_other_ride || has_other_progress {
         FollowShow(show.id.clone()).job(&show.tenant_id).unique().enqueue(&mut tx).await?;
     }
     if has_other_state || to_json(&terms) != to_json(&show.terms) {

@@ -146,6 +146,10 @@ impl Booking {
         if self.status != BookingStatus::Confirmed || !self.owns(hold) {
             return 0;
         }
+        // A finished ride without a place in the present vehicle has nothing to free.
+        if hold.former_places {
+            return 0;
+        }
         hold.quantity.max(hold.seats.len() as u32).saturating_sub(self.quantity)
     }
 

@@ -284,6 +284,8 @@ impl Change {
                 self.spend(&mut funds, ticket.id.into(), ticket.price);
             }
             self.order.tickets.extend(tickets);
+            // The ride may have been shortened since it was priced.
+            self.update_shortened_issue(&booking);
             self.effects.push(Effect::Announce(booking.id, Notice::Confirmed));
             self.effects.push(Effect::RenderTickets(booking.id));
         }
@@ -321,7 +323,10 @@ impl Change {
         match booking.status {
             Paying => self.cancel_intents(),
             Confirming | Review => self.effects.push(Effect::WithdrawReviews(booking.purchase())),
-            Confirmed => self.effects.push(Effect::RenderTickets(booking.id)),
+            Confirmed => {
+                self.effects.push(Effect::RenderTickets(booking.id));
+                self.close_shortened_issue(booking.id);
+            }
             _ => {}
         }
         for ticket in self.order.tickets.iter_mut().filter(|it| it.id.booking == booking.id) {
@@ -339,6 +344,7 @@ impl Change {
     }
 
     pub(super) fn replace(&mut self, booking: Booking) {
+        self.update_shortened_amount(&booking);
         if let Some(old) = self.order.bookings.iter_mut().find(|old| old.id == booking.id) {
             *old = booking;
         }

@@ -145,7 +145,7 @@ impl Order {
     pub fn exchange_deadline(&self, new: &Booking) -> Option<Time> {
         let exchange = new.exchange.as_ref().filter(|exchange| exchange.follows_policy)?;
         let old = self.booking(exchange.from).ok()?;
-        Some(old.refund_policy.unwrap_or_default().deadline(old.ride.starts_at?))
+        Some(old.refund_policy.unwrap_or_default().deadline(old.ride.begins_at()?))
     }
 
     /// What the exchange of these old tickets would add to the season's other dates now.

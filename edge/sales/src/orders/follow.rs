@@ -65,7 +65,7 @@ pub(super) enum Hold {
 pub(super) struct Place {
     /// `None` for general admission.
     pub(super) seat: Option<String>,
-    /// `None` if the zone has no price.
+    /// `None` if the zone has no price, or the seat is one of an earlier vehicle.
     pub(super) zone: Option<String>,
 }
 
@@ -195,17 +195,23 @@ impl Change {
         }
         // Another seating plan matters to an event's visitors only if their seats move.
         let swapped = old.ride.was_swapped_for(&new.ride) && !seen.is_event;
+        let rerouted = has_other_end(&old, &new);
+        if rerouted {
+            self.update_shortened_issue(&new);
+        }
         let matters = swapped
             || former_seats != new.seats
             || former_texts != new.ride.seat_labels.texts(&new.seats)
             || !old.changes_like(&new)
             || !old.ride.has_times_of(&new.ride)
             || old.ride.venue != new.ride.venue;
-        if matters && !(old.ride.is_over(self.now) && new.ride.is_over(self.now)) {
+        let is_past = old.ride.is_over(self.now) && new.ride.is_over(self.now);
+        // A buyer who was set down early is told even afterwards.
+        if rerouted || matters && !is_past {
             let later_seats = new.seat_changes.iter().map(|it| &it.seats);
             let changes_moved = later_seats.ne(old.seat_changes.iter().map(|it| &it.seats));
             let former = old.ride.into();
-            let notice = Notice::Changed { former, former_texts, swapped, changes_moved };
+            let notice = Notice::Changed { former, former_texts, swapped, changes_moved, rerouted };
             self.effects.push(Effect::Announce(old.id, notice));
         }
         self.replace(new);
@@ -268,6 +274,18 @@ impl Change {
             Notice::Voided { seats, quantity: part.quantity, reason: reason.into(), guessed };
         self.effects.push(Effect::Announce(booking.id, notice));
     }
+}
+
+/// Whether the ride has been shortened, or a restore of its trip has undone that.
+fn has_other_end(old: &Booking, new: &Booking) -> bool {
+    let is_shortened = new.ride.booked_to.is_some();
+    if old.ride.booked_to.is_some() != is_shortened {
+        return true;
+    }
+    // A renamed stop keeps its index, and a renumbered one its name.
+    is_shortened
+        && old.to_stop != new.to_stop
+        && old.ride.destination.name != new.ride.destination.name
 }
 
 /// Such as "ticket 1 (40.00 EUR), tickets 2 to 4 (10.00 EUR)".

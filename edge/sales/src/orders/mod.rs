@@ -57,6 +57,7 @@ pub(crate) mod testing;
 pub mod tickets;
 mod trip_restore;
 mod unknown;
+pub mod unrefunded;
 mod unsold;
 mod views;
 

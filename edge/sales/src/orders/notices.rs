@@ -20,6 +20,8 @@ pub(super) enum Notice {
         former_texts: Vec<String>,
         swapped: bool,
         changes_moved: bool,
+        /// The ride ends at another stop.
+        rerouted: bool,
     },
     Cancelled {
         whole_trip: bool,
@@ -102,10 +104,14 @@ impl Notice {
         };
         match self {
             Self::Confirmed => message("booking_confirmed"),
-            Self::Changed { former, former_texts, swapped, changes_moved } => {
+            Self::Changed { former, former_texts, swapped, changes_moved, rerouted } => {
+                // The time at another stop is no former time of this one.
+                let former_arrival = if rerouted { &ride.destination } else { &former.destination };
                 message("trip_changed")
                     .value("departure", call(&ride.origin, &former.origin))
-                    .value("arrival", call(&ride.destination, &former.destination))
+                    .value("arrival", call(&ride.destination, former_arrival))
+                    .value("former_destination", rerouted.then_some(&former.destination.name))
+                    .value("shortened", rerouted && ride.booked_to.is_some())
                     .value("seats", ride.seat_labels.texts(&booking.seats))
                     .value("former_seats", former_texts)
                     .value("retimed", !former.has_times_of(ride))

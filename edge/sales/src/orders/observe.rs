@@ -54,8 +54,9 @@ impl Read {
             // Other seats can mean a vehicle swap that the catalog has not seen yet.
             let is_unexplained = booking.ride.vehicle == show.vehicle()
                 && hold.as_ref().is_some_and(|hold| is_live(hold) && !booking.matches(hold));
-            let is_current =
-                show.terms.stops == shows::stops_of(own) && !names::is_behind(app, &show, own);
+            let is_current = show.terms.stops == shows::stops_of(own)
+                && show.terms.has_correction_of(own)
+                && !names::is_behind(app, &show, own);
             if is_current && (synced || !is_unexplained) {
                 return Ok(Self { show, trip, hold });
             }
@@ -107,10 +108,7 @@ impl Read {
         ended_at: Option<Time>,
     ) -> Result<Observation> {
         let show = &self.show;
-        let mut ride = Ride::new(show, booking.from_stop, booking.to_stop, &app.config);
-        if !booking.ride.is_on(ride.incarnation) || !booking.ride.has_stops_of(&ride) {
-            ride = booking.ride.clone();
-        }
+        let mut ride = booking.present_ride(show, &app.config);
         let trip = self.trip.as_ref().filter(|_| !self.is_replaced(booking));
         let is_cancelled = self.hold.as_ref().is_some_and(|it| it.state() == HoldState::Cancelled);
         let mut cancelled_seats = Vec::new();
@@ -121,11 +119,16 @@ impl Read {
                 let from_stop = legs.from as u16;
                 let to_stop = legs.to as u16;
                 ride = Ride::new(show, from_stop, to_stop, &app.config);
+                ride.booked_to = booked_destination(booking, hold, &ride);
                 let mut seat_changes = split::changes(show, &hold.segments);
                 if !hold.seats.is_empty() {
                     let labels = app.shows.seat_labels(&app.cluster, show).await?;
                     ride.seat_labels = labels.only(&hold.seats);
                     split::label(&mut seat_changes, &labels);
+                }
+                // The labels of the present vehicle say nothing about the seats of an earlier one.
+                if hold.former_places {
+                    ride.seat_labels.clone_from(&booking.ride.seat_labels);
                 }
                 // A returned seat that is not free yet can hide a cancellation from the count.
                 let may_be_hidden = order.tickets_of(booking.id).any(|ticket| ticket.is_void())
@@ -160,12 +163,33 @@ pub(crate) fn is_live(hold: &pb::GetHoldResponse) -> bool {
     matches!(hold.state(), HoldState::Held | HoldState::Paying | HoldState::Confirmed)
 }
 
+/// The stop that a shortened ride was booked to.
+fn booked_destination(
+    booking: &Booking,
+    hold: &pb::GetHoldResponse,
+    ride: &Ride,
+) -> Option<String> {
+    let booked = if !hold.booked_to_stop.is_empty() {
+        Some(hold.booked_to_stop.clone())
+    } else if booking.ride.destination.name == ride.destination.name {
+        // A booking that reconciliation has made again was never longer in the cluster.
+        booking.ride.booked_to.clone()
+    } else {
+        None
+    };
+    booked.filter(|name| *name != ride.destination.name)
+}
+
 async fn places(app: &App, show: &Show, hold: &pb::GetHoldResponse) -> Result<Vec<Place>> {
     if hold.seats.is_empty() {
         return Ok(vec![
             Place { seat: None, zone: Some(hold.zone.clone()) };
             hold.quantity as usize
         ]);
+    }
+    if hold.former_places {
+        let place = |seat: &String| Place { seat: Some(seat.clone()), zone: None };
+        return Ok(hold.seats.iter().map(place).collect());
     }
     let zones = app.shows.seat_zones(&app.cluster, show).await?;
     let place = |seat: &String| {

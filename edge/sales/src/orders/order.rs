@@ -147,7 +147,12 @@ impl Order {
         let before = others.iter().copied().rfind(|it| self.position(it) < position);
         let after = others.iter().copied().find(|it| self.position(it) > position);
         let overlap = |first: &Booking, second: &Booking| {
-            second.ride.starts_at.zip(first.ride.ends_at).is_some_and(|(start, end)| start < end)
+            let ends_elsewhere = first.ride.booked_to.is_some()
+                && first.ride.destination.name != second.ride.origin.name;
+            let times = second.ride.starts_at.zip(first.ride.ends_at);
+            // The dates of a season ticket are no connection.
+            ends_elsewhere && first.season_title.is_none()
+                || times.is_some_and(|(start, end)| start < end)
         };
         before.filter(|it| overlap(it, own)).or(after.filter(|it| overlap(own, it)))
     }

@@ -7,8 +7,10 @@ use gateway::inventory::views::Stop;
 use jiff::tz::TimeZone;
 use serde::{Deserialize, Serialize};
 
+use super::bookings::Booking;
+use crate::catalog::progress::Progress;
 use crate::catalog::seat_labels::SeatLabels;
-use crate::catalog::shows::Show;
+use crate::catalog::shows::{Show, Terms};
 use crate::catalog::time_zones;
 
 /// How long a ride or show without an end time is taken to last.
@@ -26,12 +28,53 @@ pub struct Ride {
     /// Unlike the calls' own times, these fall back on the next known time.
     pub starts_at: Option<Time>,
     pub ends_at: Option<Time>,
+    /// Set if the trip's progress overrides those times, after a correction or a late departure
+    /// from an earlier stop.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub corrected: Option<Span>,
+    /// The name of the destination that was booked, if the trip ends before it. [`Self::new`]
+    /// leaves it empty.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub booked_to: Option<String>,
     pub vehicle: Option<u64>,
     /// Of the booking's seats and void tickets. [`Self::new`] leaves them empty.
     #[serde(default, skip_serializing_if = "SeatLabels::is_empty")]
     pub seat_labels: SeatLabels,
 }
 stored_as!(Ride, String, to_json, from_json);
+
+/// From when a ride counts as begun, and as over. `None` is never.
+#[derive(Clone, Copy, PartialEq, Serialize, Deserialize)]
+pub struct Span {
+    begins_at: Option<Time>,
+    over_at: Option<Time>,
+}
+
+impl Span {
+    const NEVER: Self = Self { begins_at: None, over_at: None };
+
+    fn new(begins_at: Option<Time>, ends_at: Option<Time>) -> Self {
+        let assumed = begins_at.map(|start| start.plus_s(ASSUMED_DURATION_S));
+        Self { begins_at, over_at: ends_at.or(assumed) }
+    }
+
+    /// For a ride that is due to arrive at `arrival`.
+    fn by_progress(terms: &Terms, from: u16, to: u16, arrival: Option<Time>) -> Self {
+        let begins_at = terms.left_at(from);
+        // The arrival time proves nothing if the trip was late for this stop or the previous one.
+        if terms.is_overdue_at(to) {
+            return Self { begins_at, over_at: terms.left_at(to) };
+        }
+        let previous = to.saturating_sub(1);
+        if terms.is_overdue_at(previous) {
+            let not_before = |left: Time| arrival.map_or(left, |due| due.max(left));
+            return Self { begins_at, over_at: terms.left_at(previous).map(not_before) };
+        }
+        // A trip that is reported to be early has arrived once it has left the stop.
+        let reported = terms.correction().and(terms.left_at(to));
+        Self::new(begins_at, arrival.into_iter().chain(reported).min())
+    }
+}
 
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
 pub struct Call {
@@ -51,7 +94,10 @@ impl Ride {
         let stop = |index: u16| &show.terms.stops[usize::from(index.min(show.terms.leg_count()))];
         let ride = Self::between(show, [from, to].map(stop), config);
         let ends_at = ride.ends_at.or_else(|| show.terms.boarding_ends(to));
-        Self { starts_at: show.terms.boarding_ends(from), ends_at, ..ride }
+        let starts_at = show.terms.boarding_ends(from);
+        let span = Span::by_progress(&show.terms, from, to, ends_at);
+        let corrected = (span != Span::new(starts_at, ends_at)).then_some(span);
+        Self { starts_at, ends_at, corrected, ..ride }
     }
 
     pub(super) fn between(show: &Show, [origin, destination]: [&Stop; 2], config: &Config) -> Self {
@@ -68,18 +114,28 @@ impl Ride {
             destination: call(destination, destination.arrival),
             starts_at: origin.departure.or(origin.arrival),
             ends_at: destination.arrival.or(destination.departure),
+            corrected: None,
+            booked_to: None,
             vehicle: show.vehicle(),
             seat_labels: SeatLabels::default(),
         }
     }
 
+    fn span(&self) -> Span {
+        self.corrected.unwrap_or_else(|| Span::new(self.starts_at, self.ends_at))
+    }
+
+    /// When the trip leaves the origin. Deadlines for returns and exchanges count from then.
+    pub fn begins_at(&self) -> Option<Time> {
+        self.span().begins_at
+    }
+
     pub fn has_started(&self, at: Time) -> bool {
-        self.starts_at.is_some_and(|start| start <= at)
+        self.begins_at().is_some_and(|start| start <= at)
     }
 
     pub fn is_over(&self, at: Time) -> bool {
-        let assumed = self.starts_at.map(|start| start.plus_s(ASSUMED_DURATION_S));
-        self.ends_at.or(assumed).is_some_and(|end| end <= at)
+        self.span().over_at.is_some_and(|end| end <= at)
     }
 
     pub fn is_on(&self, incarnation: Option<u64>) -> bool {
@@ -105,5 +161,23 @@ impl Ride {
 
     pub(super) fn was_swapped_for(&self, newer: &Self) -> bool {
         self.vehicle.is_some() && self.vehicle != newer.vehicle
+    }
+}
+
+impl Booking {
+    /// Its ride as the show has it now, or the stored one if its trip or its stops are gone.
+    pub(super) fn present_ride(&self, show: &Show, config: &Config) -> Ride {
+        let ride = Ride::new(show, self.from_stop, self.to_stop, config);
+        if !self.ride.is_on(ride.incarnation) {
+            return self.ride.clone();
+        }
+        if self.ride.has_stops_of(&ride) {
+            return ride;
+        }
+        // A trip that never departs carries nobody, whichever stops they had booked.
+        if show.terms.correction().is_some_and(Progress::never_departs) {
+            return Ride { corrected: Some(Span::NEVER), ..self.ride.clone() };
+        }
+        self.ride.clone()
     }
 }

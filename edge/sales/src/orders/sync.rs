@@ -152,6 +152,7 @@ pub(super) async fn with_show(driver: &mut Driver<'_>, id: HoldId) -> Result<()>
     let show = driver.show(booking)?;
     let mut ride = Ride::new(&show, booking.from_stop, booking.to_stop, &app.config);
     ride.seat_labels.clone_from(&booking.ride.seat_labels);
+    ride.booked_to.clone_from(&booking.ride.booked_to);
     if ride == booking.ride
         || booking.ensure_live().is_err()
         || !booking.ride.is_on(ride.incarnation)

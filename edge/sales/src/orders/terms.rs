@@ -31,7 +31,7 @@ impl Conditions {
     pub(super) fn with(chargeable: Chargeable, booking: &Booking, is_overridden: bool) -> Self {
         Self {
             policy: booking.refund_policy.filter(|_| !is_overridden).unwrap_or_default(),
-            start: booking.ride.starts_at.filter(|_| !is_overridden),
+            start: booking.ride.begins_at().filter(|_| !is_overridden),
             chargeable,
             is_overridden,
         }

@@ -38,10 +38,16 @@ pub struct BookingView {
     to_stop: u16,
     origin: String,
     destination: String,
+    /// The destination that was booked, if the trip ends before it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    booked_to_stop: Option<String>,
     /// Of the origin and the destination.
     time_zones: Vec<String>,
     pub departs_at: Option<Time>,
     arrives_at: Option<Time>,
+    /// When the ride counts as begun, which ends returns and exchanges. It differs from
+    /// `departs_at` if staff have corrected the trip's progress.
+    begins_at: Option<Time>,
     seats: Vec<String>,
     /// What to show for `seats`, such as "Stalls, row C, seat 12". Absent if they have no labels.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -167,6 +173,7 @@ impl Order {
             show_id: show.id.clone(),
             event_id: show.event_id.clone(),
             trip_id: show.trip_id.to_string(),
+            begins_at: ride.begins_at(),
             title: ride.title,
             season_title: booking.season_title.clone(),
             venue: ride.venue,
@@ -174,6 +181,7 @@ impl Order {
             to_stop: booking.to_stop,
             origin: ride.origin.name,
             destination: ride.destination.name,
+            booked_to_stop: ride.booked_to,
             time_zones: vec![ride.origin.time_zone, ride.destination.time_zone],
             departs_at: ride.origin.time,
             arrives_at: ride.destination.time,

@@ -213,8 +213,10 @@ impl Check<'_> {
 fn is_today(ride: &Ride) -> bool {
     let now = Time::now();
     let date = |at: Time| at.timestamp().to_zoned(ride.origin.zone()).date();
-    ride.starts_at.is_none_or(|start| date(start) == date(now))
-        || ride.has_started(now.plus_s(BOARDING_S)) && !ride.is_over(now)
+    let Some(start) = ride.starts_at else { return true };
+    // A trip that is overdue is still boarding, and one that is early is under way.
+    let is_due = start <= now.plus_s(BOARDING_S) || ride.has_started(now);
+    date(start) == date(now) || is_due && !ride.is_over(now)
 }
 
 /// Makes a ticket usable again after it was admitted by mistake. With `only`, no check-in from

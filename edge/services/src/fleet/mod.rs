@@ -15,6 +15,7 @@ mod layouts;
 mod line_routes;
 mod lines;
 mod overlaps;
+mod progress_routes;
 mod refund_policy_routes;
 mod schedule_routes;
 mod schedules;
@@ -83,6 +84,7 @@ fn routes() -> Routes {
         .merge(schedule_routes::routes())
         .merge(trip_routes::routes())
         .merge(trip_change_routes::routes())
+        .merge(progress_routes::routes())
         .merge(hall_routes::routes())
         .merge(import_routes::routes())
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use axum::extract::State;
 use base::error::{Code, Error, Result};
 use base::http::{Data, IdempotencyKey, Json, Path};
-use client_sdk::{UpdateTrip, new_command_id, pb};
+use client_sdk::{UpdateTrip, new_command_id};
 use gateway::inventory::views::Stop;
 use identity::audit;
 use identity::orgs::plans::{self, Resource};
@@ -17,6 +17,7 @@ use sales::catalog::names::NamesId;
 use sales::catalog::plan::{self, ChangePlan};
 use sales::catalog::pricing::Price;
 use sales::catalog::shows::{self, Show};
+use sales::orders::unrefunded::Unrefunded;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use utoipa::ToSchema;
@@ -92,8 +93,7 @@ impl DelayRequest {
             not_departed: self.not_departed || show.event_id.is_some(),
             by_ms: i64::from(self.minutes) * 60_000,
         };
-        let change = pb::TripUpdate { stops: delay.apply(&trip)?, ..Default::default() };
-        Ok(UpdateTrip::new(&show.trip_id, change).if_names(trip.names_id))
+        Ok(UpdateTrip::new(&show.trip_id, delay.to_update(&trip)?).if_names(trip.names_id))
     }
 }
 
@@ -116,8 +116,11 @@ async fn preview_delay(
 ) -> Result<Data<DelayPlan>> {
     let show = own(&app, &staff, &id).await?;
     let change = body.to_update(&app, &show).await?.update;
-    let stops = change.stops.iter().map(|stop| Stop::from(&shows::as_expected(stop))).collect();
-    Ok(DelayPlan { plan: plan::preview(&app, &show.trip_id, change).await?.into(), stops }.into())
+    let plan = plan::preview(&app, &show.trip_id, change.clone()).await?;
+    // Before cluster version 7, a plan has no stops, and the cluster stores those that it gets.
+    let stops = if plan.stops.is_empty() { &change.stops } else { &plan.stops };
+    let stops = stops.iter().map(|stop| Stop::from(&shows::as_expected(stop))).collect();
+    Ok(DelayPlan { plan: plan.into(), stops }.into())
 }
 
 /// Delay a trip and notify its passengers
@@ -260,5 +263,7 @@ async fn cancel_catalog_trip(
     Json(body): Json<ShowCancellation>,
 ) -> Result<Data<CatalogTrip>> {
     edit::cancel(&app, staff.actor(), &own(&app, &staff, &id).await?, body).await?;
-    Ok(present(&app, &staff, &id).await?.into())
+    let mut trip = present(&app, &staff, &id).await?;
+    trip.show.warning = trip.unrefunded.as_ref().map(Unrefunded::warning);
+    Ok(trip.into())
 }

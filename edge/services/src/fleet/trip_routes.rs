@@ -19,6 +19,7 @@ use sales::catalog::publish::{self, Origin};
 use sales::catalog::shows::{self, Show, ShowView, TripState};
 use sales::catalog::{free_fares, time_zones};
 use sales::orders::reads;
+use sales::orders::unrefunded::Unrefunded;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use utoipa::{IntoParams, ToSchema};
@@ -61,7 +62,13 @@ pub(super) struct CatalogTrip {
     sale_state: Option<HoldAcceptance>,
     /// Null unless the trip's rules have this time.
     sale_opens_at: Option<Time>,
+    /// How many stops the trip has left. The last stop counts as left on arrival.
+    departed_stops: usize,
     cancel_reason: Option<String>,
+    /// Present if the trip is cancelled, and the ride of some bookings was over by then. A list of
+    /// trips leaves it out.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) unrefunded: Option<Unrefunded>,
     prices: Vec<Price>,
     zones: Vec<String>,
     /// The zones that keep the trip off sale until they get a price. They are not in `zones`.
@@ -99,7 +106,7 @@ async fn view(app: &App, show: &Show) -> Result<CatalogTrip> {
     let live = sold::read(app, show).await;
     let trip = live.as_ref().map(|it| &it.0);
     let tickets = live.as_ref().map(|it| it.1);
-    let last_departure = show.terms.boarding_ends(show.terms.leg_count() - 1);
+    let last_departure = show.terms.left_at(show.terms.leg_count() - 1);
     let overrides = overrides::of(&app.store, show).await?;
     Ok(CatalogTrip {
         show: ShowView::load(app, show).await?,
@@ -113,7 +120,9 @@ async fn view(app: &App, show: &Show) -> Result<CatalogTrip> {
         },
         sale_state: trip.map(|trip| HoldAcceptance::of(trip, last_departure)),
         sale_opens_at: trip.and_then(|trip| Time::from_wire(trip.rules?.sale_opens_at_ms)),
+        departed_stops: show.departed_stops(),
         cancel_reason: show.cancel_reason.clone(),
+        unrefunded: None,
         prices: show.terms.offer().prices,
         zones: show.terms.all_zones().map(|it| it.name.clone()).collect(),
         unpriced_zones: show.terms.unpriced.iter().cloned().collect(),
@@ -138,7 +147,9 @@ pub(super) async fn own(app: &App, staff: &Member, id: &str) -> Result<Show> {
 }
 
 pub(super) async fn present(app: &App, staff: &Member, id: &str) -> Result<CatalogTrip> {
-    view(app, &own(app, staff, id).await?).await
+    let show = own(app, staff, id).await?;
+    let unrefunded = Unrefunded::of(app, &show).await?;
+    Ok(CatalogTrip { unrefunded, ..view(app, &show).await? })
 }
 
 #[derive(Deserialize, IntoParams)]

@@ -50,6 +50,10 @@ pub(super) fn is_relevant(record: &pb::FeedChange) -> bool {
     let of_booking =
         [Kind::Confirmed, Kind::Reacquired, Kind::Cancelled, Kind::SwappedOut, Kind::SwappedIn];
     let of_trip = [Kind::Opened, Kind::Updated, Kind::TripCancelled, Kind::Archived, Kind::Deleted];
+    // A ride that is over stays counted, although a new vehicle has no place for it.
+    if record.former_places && kind != Kind::Cancelled {
+        return false;
+    }
     of_booking.contains(&kind) || of_trip.contains(&kind)
 }
 
@@ -184,6 +188,10 @@ async fn with_show(
         }
         Kind::SwappedIn => sql!(add, trip, hold, places),
         Kind::SwappedOut => sql!(add, trip, hold, -places),
+        // The booking had no place in the present vehicle, so the change does not count its places.
+        Kind::Cancelled if places == 0 && state != Some(State::Withdrawn) => {
+            return Ok(Some(State::Stale));
+        }
         Kind::Cancelled => {
             sql!(add, trip, hold, -places).execute(&mut **tx).await?;
             let delete = "DELETE FROM report_bookings

@@ -265,7 +265,9 @@ fn call(app: &App, show: &Show, ride: &Ride, boards: bool) -> Option<Call> {
     let (index, time) =
         if boards { (ride.from_stop, ride.departure) } else { (ride.to_stop, ride.arrival) };
     let stop = show.terms.stops.get(usize::from(index))?;
-    if !show.is_listed() || ![stop.arrival, stop.departure].contains(&Some(time)) {
+    // The timetable does not know of a trip that has left before its time.
+    let has_left = boards && show.has_departed(index);
+    if !show.is_listed() || has_left || ![stop.arrival, stop.departure].contains(&Some(time)) {
         return None;
     }
     let zone = show.time_zone(&stop.name, &app.config);

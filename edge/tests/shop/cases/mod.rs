@@ -5,6 +5,7 @@ mod after_sale;
 mod buyer_limits;
 mod check_in;
 mod classes;
+mod day_of_travel;
 mod default_policy;
 mod duplicate_payments;
 mod finished_rides;

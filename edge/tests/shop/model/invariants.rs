@@ -6,7 +6,7 @@ use shop_invariants::places;
 use super::observation::{Observation, Sale};
 use super::suspension::Suspension;
 use super::world::{LIMITS, World};
-use super::{check_in, counter, money, prices, seller, suspension};
+use super::{check_in, counter, money, prices, seller, suspension, travel};
 
 /// Hold expiry and abandoned requests are not jobs, so this one can take longer. The others get no
 /// second attempt: reading a booking updates it, which would hide a missing job.
@@ -21,6 +21,8 @@ pub(super) async fn check_round(world: &World<'_>, now: &Observation) -> Result<
     prices::match_classes(world, now).context(prices::INVARIANT)?;
     limits_hold(world, now).context("buyer limits hold")?;
     buyers_were_told(world, now).context("each affected buyer is told")?;
+    travel::cancelled_trips_are_refunded(world, now).context(travel::NEVER_CAME)?;
+    travel::shortened_rides_are_listed(world, now).await.context(travel::LISTED)?;
     check_in::void_tickets_are_refused(world, now).await.context("void tickets are refused")?;
     let suspension = suspension::takes_nothing(world, now).await.context(suspension::INVARIANT)?;
     holds_have_bookings(world, now, suspension.as_ref()).context(EVENTUAL)

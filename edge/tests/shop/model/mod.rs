@@ -25,6 +25,7 @@ mod staff;
 mod steps;
 mod support;
 mod suspension;
+mod travel;
 mod updates;
 mod world;
 

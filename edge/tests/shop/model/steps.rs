@@ -16,6 +16,7 @@ use super::seller::{self, SellerAction};
 use super::staff::{self, StaffAction};
 use super::support::{self, SupportAction};
 use super::suspension::{self, SuspensionAction};
+use super::travel::{self, TravelAction};
 
 /// The day and time of each round. They are fixed so that scenarios can share a clock, and are at
 /// least five minutes from any departure, arrival or expiry.
@@ -50,6 +51,7 @@ pub(super) enum Action {
     Hall(HallAction),
     Change(ChangeAction),
     Suspension(SuspensionAction),
+    Travel(TravelAction),
 }
 
 impl Action {
@@ -125,6 +127,9 @@ pub(super) fn generate(seed: u64) -> Vec<Step> {
     }
     if seed % 5 == 2 {
         steps.extend(suspension::steps(seed));
+    }
+    if seed % 4 >= 2 {
+        steps.extend(travel::steps(seed));
     }
     steps.extend(rounds.into_iter().cycle().zip(actions));
     steps.sort_by_key(|step| step.0);

@@ -57,6 +57,10 @@ pub(super) struct World<'a> {
     pub(super) prices: Prices,
     /// Trips that were deleted or archived at any time.
     pub(super) removed: BTreeSet<usize>,
+    /// Trips that staff have reported as overdue, so that their times do not tell what is over.
+    pub(super) overdue: BTreeSet<usize>,
+    /// Trips that were cancelled as never departed, each with the title of that incarnation.
+    pub(super) never_came: BTreeSet<(usize, String)>,
     /// The departure for which each used ticket was admitted.
     pub(super) admitted: BTreeMap<String, i64>,
     pub(super) announced: Announced,
@@ -121,6 +125,8 @@ impl<'a> World<'a> {
             hall: None,
             prices: Prices::default(),
             removed: BTreeSet::new(),
+            overdue: BTreeSet::new(),
+            never_came: BTreeSet::new(),
             admitted: BTreeMap::new(),
             announced: Announced::default(),
             suspension: None,
@@ -139,6 +145,7 @@ impl<'a> World<'a> {
             Action::Hall(action) => Box::pin(action.apply(self)).await,
             Action::Change(action) => Box::pin(action.apply(self)).await,
             Action::Suspension(action) => Box::pin(action.apply(self)).await,
+            Action::Travel(action) => Box::pin(action.apply(self)).await,
             Action::Bank(action) => Box::pin(action.apply(self)).await,
             Action::Gateway(action) => Box::pin(action.apply(self)).await,
         };
@@ -157,7 +164,7 @@ impl<'a> World<'a> {
             self.suspension = Some(Suspension::read(self, true).await?);
         }
         self.foreign_holds.retain(|key| now.holds.contains_key(key));
-        self.announced = Announced::default();
+        self.announced = Announced { retimed: self.overdue.clone(), ..Announced::default() };
         self.prices.forget_earlier_rules();
         self.sales.clone_from(&now.sales);
         self.before = now;

@@ -3,6 +3,7 @@
 pub mod overrides;
 pub mod times;
 
+use base::crash;
 use base::error::{Code, Error, Result};
 use base::jobs::Payload as _;
 use base::store::sql;
@@ -21,6 +22,7 @@ use self::overrides::Aspect;
 use super::names::NamesId;
 use super::plan::{self, ChangePlan};
 use super::pricing::{self, Price};
+use super::progress::Progress;
 use super::shows::{self, Offer, Show, TripState};
 use super::sync::{self, FollowShow};
 use super::{fare_tables, free_fares};
@@ -46,6 +48,10 @@ pub struct ShowEdit {
     /// Ends and refunds the bookings that do not fit the new stops.
     #[serde(default)]
     force: bool,
+    /// If the new stops end before a booking's destination, shortens its ride instead. Needs
+    /// cluster version 7.
+    #[serde(default)]
+    shorten_rides: bool,
     /// The `plan_id` of a preview. The edit is refused if it would have other effects.
     plan_id: Option<String>,
     /// The `names_id` of the show whose zones and stops the edit names.
@@ -69,7 +75,8 @@ impl ShowEdit {
             stops = self.rescheduled(trip)?;
         }
         let title = self.title.as_ref().map(|title| validate::line("title", title, 1..=200));
-        Ok(pb::TripUpdate { title: title.transpose()?, stops, ..Default::default() })
+        let shorten_rides = self.shorten_rides && !stops.is_empty();
+        Ok(pb::TripUpdate { title: title.transpose()?, stops, shorten_rides, ..Default::default() })
     }
 
     fn rescheduled(&self, trip: &pb::GetTripResponse) -> Result<Vec<pb::Stop>> {
@@ -89,13 +96,19 @@ impl ShowEdit {
     }
 }
 
-/// The show's trip as it is now, unless it has ended.
-pub async fn live_trip(app: &App, show: &Show) -> Result<pb::GetTripResponse> {
+/// The show's trip as it is now.
+async fn own_trip(app: &App, show: &Show) -> Result<pb::GetTripResponse> {
     let id = &show.trip_id;
     let trip = app.cluster.call(id, |client| client.trip(id, TripView::default())).await?;
     if !show.terms.describe(&trip) {
         return Err(Error::not_found("trip"));
     }
+    Ok(trip)
+}
+
+/// The show's trip as it is now, unless it has ended.
+pub async fn live_trip(app: &App, show: &Show) -> Result<pb::GetTripResponse> {
+    let trip = own_trip(app, show).await?;
     if trip.cancelled {
         return Err(Code::TRIP_CANCELLED.error("the trip is cancelled"));
     }
@@ -242,6 +255,10 @@ pub struct ShowCancellation {
     /// Shown to the passengers.
     #[schema(max_length = 200)]
     reason: Option<String>,
+    /// The trip never left, or the show never began, so bookings whose times have passed are
+    /// refunded too. It can follow a cancellation without it. Needs cluster version 7.
+    #[serde(default)]
+    not_departed: bool,
 }
 
 /// Repeating it changes nothing.
@@ -252,20 +269,31 @@ pub async fn cancel(
     body: ShowCancellation,
 ) -> Result<()> {
     let reason = validate::line("reason", body.reason.as_deref().unwrap_or(""), 0..=200)?;
-    if show.trip_state == TripState::Cancelled {
+    let is_cancelled = show.trip_state == TripState::Cancelled;
+    let never_departs = show.terms.correction().is_some_and(Progress::never_departs);
+    if is_cancelled && (never_departs || !body.not_departed) {
         return Ok(());
     }
-    match live_trip(app, show).await {
-        Err(error) if error.code != Code::TRIP_CANCELLED => return Err(error),
-        _ => {}
+    let trip = own_trip(app, show).await?;
+    let mut details = json!({"reason": reason});
+    if body.not_departed {
+        if trip.progress.is_none() {
+            let hint = "needs cluster version 7; before you cancel, report a delay with \
+                not_departed that moves the departure into the future";
+            return Err(Error::invalid("not_departed", hint));
+        }
+        details["not_departed"] = true.into();
     }
-    // Stored first, because any process may be the one that notifies the passengers.
-    let update = "UPDATE shows SET cancel_reason = NULLIF($2, '') WHERE id = $1";
     let mut tx = app.store.begin().await?;
-    sql!(update, show.id, reason).execute(&mut *tx).await?;
-    audit::record(&mut tx, actor, "show.cancel", &show.id, json!({"reason": reason})).await?;
+    let keeps_reason = is_cancelled && reason.is_empty();
+    if !keeps_reason {
+        // Stored first, because any process may be the one that notifies the passengers.
+        let update = "UPDATE shows SET cancel_reason = NULLIF($2, '') WHERE id = $1";
+        sql!(update, show.id, reason).execute(&mut *tx).await?;
+    }
+    audit::record(&mut tx, actor, "show.cancel", &show.id, details).await?;
     tx.commit().await?;
-    cancel_trip(app, &show.trip_id).await
+    send_cancellation(app, CancelTrip::new(&show.trip_id).not_departed(body.not_departed)).await
 }
 
 pub async fn cancel_trip(app: &App, trip: &TripId) -> Result<()> {
@@ -278,6 +306,7 @@ pub async fn send_cancellation(app: &App, request: CancelTrip) -> Result<()> {
         Err(error) if error.code != Code::TRIP_CANCELLED => return Err(error),
         _ => app.trips.record_update(trip).await,
     }
+    crash::point("trip_cancelled");
     sync::run(app, trip, None).await
 }
 

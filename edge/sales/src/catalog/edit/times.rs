@@ -3,6 +3,7 @@
 use base::error::{Error, Result};
 use base::time::Time;
 use client_sdk::pb;
+use gateway::inventory::progress;
 
 use super::overrides::Aspect;
 use crate::catalog::shows;
@@ -18,38 +19,74 @@ pub struct Delay {
 }
 
 impl Delay {
-    /// The trip's new stops. A trip from a timetable gets expected times, because the next sync
-    /// would undo a change to its planned ones.
-    pub fn apply(&self, trip: &pb::GetTripResponse) -> Result<Vec<pb::Stop>> {
+    /// The cluster keeps the departures from the stops that were left, unless `not_departed`
+    /// corrects its progress.
+    pub fn to_update(&self, trip: &pb::GetTripResponse) -> Result<pb::TripUpdate> {
         let present = Vec::from_iter(trip.stops.iter().map(shows::as_expected));
         let mut late = present.clone();
-        shift(&mut late, self.kept_times(&present), self.by_ms);
+        shift(&mut late, self.kept_times(trip), self.by_ms);
         check("minutes", trip, &late)?;
-        if trip.source_key.is_empty() && present == trip.stops {
-            return Ok(late);
-        }
-        let expected = |time, planned| if time == planned { 0 } else { time };
-        let stops = trip.stops.iter().zip(late).map(|(stop, late)| pb::Stop {
-            expected_arrival_ms: expected(late.arrival_ms, stop.arrival_ms),
-            expected_departure_ms: expected(late.departure_ms, stop.departure_ms),
-            ..stop.clone()
-        });
-        Ok(stops.collect())
+        let has_progress = trip.progress.is_some();
+        let departed_stops = self.first_reopened_stop(trip, &late).filter(|_| has_progress);
+        // A trip from a timetable gets expected times, because the next sync would undo a change to
+        // its planned ones.
+        let has_own_times = trip.source_key.is_empty() && present == trip.stops;
+        Ok(pb::TripUpdate {
+            stops: if has_own_times { late } else { with_expected_times(&trip.stops, late) },
+            keep_past_departures: has_progress && !self.not_departed,
+            departed_stops: departed_stops.map(|stops| stops as u32),
+            ..Default::default()
+        })
     }
 
-    /// How many of the first times stay, at two per stop.
-    fn kept_times(&self, stops: &[pb::Stop]) -> usize {
-        let last = stops.len() - 1;
+    /// How many of the first times the update leaves out, at two per stop.
+    fn kept_times(&self, trip: &pb::GetTripResponse) -> usize {
+        let last = trip.stops.len() - 1;
         let keeps_arrival = !self.from_arrival && (1..last).contains(&self.stop);
-        // Sales and refunds would reopen if a past departure moved into the future.
-        let is_fixed = |stop: &pb::Stop| {
-            let [_, departure] = known_times(stop);
-            has_passed(departure)
-                && (self.by_ms < 0 || !has_passed(departure.saturating_add_signed(self.by_ms)))
+        let before_delay = 2 * self.stop + usize::from(keeps_arrival);
+        if self.not_departed {
+            return before_delay;
+        }
+        let left = progress::departed_stops(trip).min(last);
+        let fixed_stops = if self.by_ms < 0 {
+            // Making up time does not change a departure that has taken place.
+            left
+        } else if trip.progress.is_some() {
+            0
+        } else {
+            // Before cluster version 7, the cluster would reopen sales and refunds at such a stop.
+            let would_reopen = |stop: &pb::Stop| {
+                let [_, departure] = known_times(stop);
+                departure != 0 && !has_passed(departure.saturating_add_signed(self.by_ms))
+            };
+            trip.stops[..left].iter().rposition(would_reopen).map_or(0, |stop| stop + 1)
         };
-        let left = stops[..last].iter().rposition(is_fixed).filter(|_| !self.not_departed);
-        (2 * self.stop + usize::from(keeps_arrival)).max(left.map_or(0, |stop| 2 * stop + 2))
+        before_delay.max(2 * fixed_stops)
     }
+
+    /// The first stop that was left, and that `not_departed` gives a departure in the future. A new
+    /// departure that has passed too reopens nothing.
+    fn first_reopened_stop(&self, trip: &pb::GetTripResponse, late: &[pb::Stop]) -> Option<usize> {
+        if !self.not_departed {
+            return None;
+        }
+        let is_ahead = |&stop: &usize| {
+            let departure = late[stop..].iter().find_map(|it| Time::from_wire(known_times(it)[1]));
+            departure.is_some_and(|at| !at.has_passed())
+        };
+        (self.stop..progress::departed_stops(trip)).find(is_ahead)
+    }
+}
+
+/// The planned stops, with the times of `late` as expected ones where they differ.
+fn with_expected_times(planned: &[pb::Stop], late: Vec<pb::Stop>) -> Vec<pb::Stop> {
+    let expected = |time, planned| if time == planned { 0 } else { time };
+    let stops = planned.iter().zip(late).map(|(stop, late)| pb::Stop {
+        expected_arrival_ms: expected(late.arrival_ms, stop.arrival_ms),
+        expected_departure_ms: expected(late.departure_ms, stop.departure_ms),
+        ..stop.clone()
+    });
+    stops.collect()
 }
 
 /// Moves all but the first `kept` times.

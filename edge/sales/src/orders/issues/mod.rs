@@ -3,6 +3,7 @@
 mod detect;
 pub mod resolve;
 pub(super) mod routes;
+mod shortened;
 
 use base::error::{Error, Result};
 use base::store::{Step, Store, Transaction, Write, Writes, fields, row, sql, text_enum};
@@ -81,6 +82,9 @@ pub enum IssueKind {
     LostAction,
     /// A restore of its trip brought back a booking that was refunded. It gets no tickets.
     RefundedBooking,
+    /// The trip ends before a booking's destination. Its tickets stay valid, and nothing is
+    /// refunded unless staff do so.
+    ShortenedRide,
 }
 text_enum!(IssueKind);
 

@@ -46,7 +46,8 @@ impl Rebooking<'_> {
         for booking in &paid {
             self.confirm(booking, fence(booking)).await?;
         }
-        self.trip.redefine(&self.target.definition, self.findings).await?;
+        let shortens = bookings.iter().any(|booking| booking.ride.booked_to.is_some());
+        self.trip.redefine(&self.target.definition, shortens, self.findings).await?;
         self.trip.restore_classes(&self.target.definition.trip.classes, self.findings).await?;
         let read = self.trip.read(TripView::with_seats()).await?;
         let vehicle = show.vehicle_of(&read);

@@ -128,7 +128,7 @@ impl Repair<'_> {
             self.adopt(target).await?;
         }
         if wanted.trip.cancelled {
-            trip.cancel(self.findings).await?;
+            trip.cancel(wanted, self.findings).await?;
         }
         self.sync_open_payments().await?;
         let Difference { surplus, lacking } = self.compare().await?;

@@ -15,11 +15,13 @@ use client_sdk::{
     new_command_id,
 };
 use gateway::history::blocked;
+use gateway::inventory::progress::departed_stops;
 
 use super::findings::Findings;
 use super::target::Target;
 use crate::app::App;
 use crate::catalog::definitions::{self, Definition};
+use crate::catalog::progress;
 
 /// The year 9000. Keeps a new trip off sale until it is frozen.
 const NEVER_MS: u64 = 221_845_392_000_000;
@@ -83,9 +85,17 @@ impl<'a> Trip<'a> {
         Ok(())
     }
 
-    pub(super) async fn cancel(self, findings: &mut Findings) -> Result<()> {
-        if !self.read(TripView::default()).await?.cancelled {
-            self.call(|client| client.cancel_trip(CancelTrip::new(self.id))).await?;
+    pub(super) async fn cancel(self, wanted: &Definition, findings: &mut Findings) -> Result<()> {
+        let present = self.read(TripView::default()).await?;
+        let never_departs = |trip: &pb::GetTripResponse| {
+            progress::correction_of(trip).is_some_and(|it| it.never_departs())
+        };
+        // Without it, the bookings whose times have passed would get no refund.
+        let not_departed =
+            present.progress.is_some() && never_departs(&wanted.trip) && !never_departs(&present);
+        if !present.cancelled || not_departed {
+            let cancel = CancelTrip::new(self.id).not_departed(not_departed);
+            self.call(|client| client.cancel_trip(cancel)).await?;
             findings.repaired(format!("trip {}: back on sale; cancelled again", self.id));
         }
         Ok(())
@@ -130,11 +140,18 @@ impl<'a> Trip<'a> {
         self.set_sale(SaleAction::Thaw).await
     }
 
-    /// Repeats lost changes of the stops and the layout.
-    pub(super) async fn redefine(self, wanted: &Definition, findings: &mut Findings) -> Result<()> {
+    /// Repeats lost changes of the stops and the layout. `shortens` if they had shortened rides.
+    pub(super) async fn redefine(
+        self,
+        wanted: &Definition,
+        shortens: bool,
+        findings: &mut Findings,
+    ) -> Result<()> {
         let present = self.definition().await?;
         let mut plans = Vec::new();
-        for update in updates(&present, wanted) {
+        for mut update in updates(&present, wanted) {
+            update.departed_stops = lost_progress(&present, wanted);
+            update.shorten_rides = shortens && present.trip.progress.is_some();
             match self.call(|client| client.preview_update(self.id, &update)).await {
                 Ok(plan) => plans.push((update, plan)),
                 Err(error) if is_temporary(&error) => return Err(error),
@@ -167,8 +184,10 @@ impl<'a> Trip<'a> {
         let trip = &wanted.trip;
         // An update clears the expected times of the stops whose planned times it changes.
         let mut is_restored = present.layout == wanted.layout;
-        if present.trip.stops != trip.stops {
-            let update = pb::TripUpdate { stops: trip.stops.clone(), ..Default::default() };
+        let departed_stops = lost_progress(&present, wanted);
+        if present.trip.stops != trip.stops || departed_stops.is_some() {
+            let stops = trip.stops.clone();
+            let update = pb::TripUpdate { stops, departed_stops, ..Default::default() };
             is_restored &= refusal(self.update(update).await)?.is_none();
         }
         if !is_restored {
@@ -246,7 +265,16 @@ pub(super) fn is_defined_as(present: &Definition, wanted: &Definition) -> bool {
         && (a.source, &a.source_key) == (b.source, &b.source_key)
         && (a.frozen, a.closed, a.cancelled) == (b.frozen, b.closed, b.cancelled)
         && a.classes == b.classes
+        && lost_progress(present, wanted).is_none()
         && present.layout == wanted.layout
+}
+
+/// How many stops the wanted trip has left by now, if the present one differs in that. The cluster
+/// would otherwise keep a departure that a lost delay had moved before it was due.
+fn lost_progress(present: &Definition, wanted: &Definition) -> Option<u32> {
+    let left = departed_stops(&wanted.trip);
+    let can_correct = present.trip.progress.is_some();
+    (can_correct && left != departed_stops(&present.trip)).then_some(left as u32)
 }
 
 /// The updates that lead to the wanted stops and layout. Stops and zones may have been renamed.

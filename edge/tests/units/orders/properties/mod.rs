@@ -4,13 +4,14 @@
 mod actions;
 mod world;
 
-use sales::orders::Order;
+use sales::orders::bookings::BookingStatus;
 use sales::orders::issues::IssueKind;
 use sales::orders::ledger::Kind;
 use sales::orders::refunds::{RefundKind, RefundState};
+use sales::orders::{Order, Purchase};
 use sales::testing::{
-    self, IssueInternals as _, KindInternals as _, LedgerInternals as _, OrderInternals as _,
-    issues, ledger,
+    self, ChangeInternals as _, IssueInternals as _, KindInternals as _, LedgerInternals as _,
+    OrderInternals as _, issues, ledger,
 };
 
 use self::actions::{ALL, Action, BUYERS};
@@ -22,6 +23,23 @@ fn seeds() -> std::ops::Range<u64> {
     let number = |name, default| std::env::var(name).map_or(default, |text| text.parse().unwrap());
     let first = number("SEATGRID_SAMPLE", 0) << 24;
     first..first + number("SEATGRID_ORDER_SEQUENCES", 300)
+}
+
+#[test]
+fn a_shortened_booking_without_a_payment_is_listed_for_its_seller() {
+    for seed in 0..8 {
+        let mut world = World::new(seed, false);
+        for booking in &mut world.order.bookings {
+            booking.status = BookingStatus::Confirming;
+            booking.amount = 0;
+            booking.fares.0[0].price = 0;
+            booking.ride.booked_to = Some("Coast".into());
+        }
+        world.change(|change| change.seats_decided(Purchase::Original, None, false));
+        let listed = issues(&world.order).iter().map(|it| (it.kind, &it.tenant_id));
+        let sold = world.order.bookings.iter().map(|it| (IssueKind::ShortenedRide, &it.tenant_id));
+        assert_eq!(Vec::from_iter(listed), Vec::from_iter(sold));
+    }
 }
 
 #[test]

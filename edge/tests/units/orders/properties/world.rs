@@ -375,6 +375,8 @@ fn reservation(
         destination: call,
         starts_at: Some(starts_at),
         ends_at: Some(Time(100 * HOUR_MS)),
+        corrected: None,
+        booked_to: None,
         vehicle: None,
         seat_labels: Default::default(),
     };

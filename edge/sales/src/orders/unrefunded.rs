@@ -1,0 +1,88 @@
+//! The bookings of a cancelled trip that get no refund, because their ride was over.
+
+use std::collections::HashMap;
+
+use base::error::Result;
+use base::store::sql;
+use base::time::Time;
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use super::bookings::Booking;
+use crate::app::App;
+use crate::catalog::shows::{Show, TripState};
+
+const MAX_LISTED: usize = 100;
+const MAX_NAMED_IN_WARNING: usize = 10;
+
+/// The bookings of a cancelled trip that get no refund, because their ride was over.
+#[derive(Serialize, ToSchema)]
+#[schema(as = UnrefundedBookings)]
+pub struct Unrefunded {
+    count: usize,
+    /// The first 100, by the time of their reservation.
+    bookings: Vec<UnrefundedBooking>,
+}
+
+#[derive(Serialize, ToSchema)]
+struct UnrefundedBooking {
+    id: String,
+    order_id: String,
+    order_reference: Option<String>,
+    origin: String,
+    destination: String,
+    /// In minor units.
+    amount: i64,
+    currency: String,
+}
+
+impl Unrefunded {
+    /// `None` unless the trip is cancelled and has such bookings.
+    #[base::boxed]
+    pub async fn of(app: &App, show: &Show) -> Result<Option<Self>> {
+        if show.trip_state != TripState::Cancelled || !show.has_departed(0) {
+            return Ok(None);
+        }
+        let select = "SELECT * FROM bookings WHERE show_id = $1 AND status = 'confirmed'
+            ORDER BY created_at, id";
+        let mut bookings: Vec<Booking> = sql!(select, show.id).all(&app.store.reader).await?;
+        let now = Time::now();
+        // The others are confirmed only until their job has run.
+        bookings.retain(|booking| {
+            booking.ride.is_on(show.terms.incarnation)
+                && booking.present_ride(show, &app.config).is_over(now)
+        });
+        if bookings.is_empty() {
+            return Ok(None);
+        }
+        let select = "SELECT b.id, o.reference FROM bookings b
+            JOIN orders o ON o.id = COALESCE(b.journey_id, b.id)
+            WHERE b.show_id = $1 AND b.status = 'confirmed' AND o.reference IS NOT NULL";
+        let rows: Vec<(String, String)> = sql!(select, show.id).all(&app.store.reader).await?;
+        let references: HashMap<String, String> = rows.into_iter().collect();
+        let count = bookings.len();
+        let listed = bookings.into_iter().take(MAX_LISTED).map(|booking| UnrefundedBooking {
+            id: booking.id.to_string(),
+            order_id: booking.order_id().to_string(),
+            order_reference: references.get(&booking.id.to_string()).cloned(),
+            origin: booking.ride.origin.name,
+            destination: booking.ride.destination.name,
+            amount: booking.amount,
+            currency: booking.currency,
+        });
+        Ok(Some(Self { count, bookings: listed.collect() }))
+    }
+
+    pub fn warning(&self) -> String {
+        let named = self.bookings.iter().take(MAX_NAMED_IN_WARNING);
+        let named = named.map(|it| it.order_reference.as_deref().unwrap_or(&it.order_id));
+        let mut orders = Vec::from_iter(named).join(", ");
+        if self.count > MAX_NAMED_IN_WARNING {
+            orders += &format!(" and {} more", self.count - MAX_NAMED_IN_WARNING);
+        }
+        format!(
+            "these orders get no refund, because their ride or show was over: {orders}; \
+            if it never took place, cancel it again with not_departed"
+        )
+    }
+}

@@ -1,0 +1,119 @@
+"""A trip under way, across crashes, a restore of the cluster, and an older cluster version."""
+
+import shutil
+
+from harness.client import invalid, ok, refused
+from harness.crashes import crash_at, recover, run_until
+from harness.order import await_idle, await_saga
+from harness.restore import await_followed, restore_cluster
+from harness.shop import stops
+from harness.tickets import Purchase, org_show
+from harness.waiting import from_now, until
+
+SANDBOX = {"provider": "sandbox"}
+
+
+def sold_and_moved(shop, *hours):
+    """A purchase on a trip whose stops then get these times."""
+    sale = Purchase(shop, org_show(shop, stops=stops(1, 2, 3)), "1A")
+    ok(shop.inventory(sale.show).post("update", stops=stops(*hours)))
+    until(lambda: ok(sale.user.get(sale.path))["departs_at"] < from_now())
+    return sale, f"catalog/trips/{sale.show['id']}"
+
+
+def refunded(sale):
+    return ok(sale.user.get(f"payments/{sale.payment['id']}"))["refunded_amount"]
+
+
+def issues(shop):
+    return [it["kind"] for it in ok(shop.shared_org.owner.get("operator/payment-issues"))]
+
+
+def test_a_trip_that_never_came_is_refunded_once_after_a_crash(new_shop, backend):
+    shop = new_shop(backend, payments=SANDBOX)
+    sale, path = sold_and_moved(shop, -3, -2, -1)
+    staff = shop.shared_org.owner
+    assert ok(staff.post(f"{path}/cancel"))["unrefunded"]["count"] == 1
+    with crash_at(shop, "trip_cancelled"):
+        staff.post(f"{path}/cancel", not_departed=True)
+    sale.user.await_status(f"payments/{sale.payment['id']}", "refunded")
+    assert "unrefunded" not in ok(staff.post(f"{path}/cancel", not_departed=True))
+    await_saga(shop)
+    assert (refunded(sale), issues(shop)) == (sale.amount, [])
+
+
+def test_a_shortened_ride_is_listed_once_after_a_crash(new_shop, backend):
+    shop = new_shop(backend, payments=SANDBOX)
+    sale, _ = sold_and_moved(shop, -1, 1, 2)
+    names = [stop["name"] for stop in sale.show["stops"]]
+    await_saga(shop)
+    shop.edge.kill()
+    shop.other_edge.kill()
+    trip = sale.show["trip_id"]
+    shop.cluster.cli("trip", "update", trip, "--stops", ",".join(names[:2]), "--shorten-rides")
+    run_until(shop, "cancellation_announced")
+    recover(shop)
+    booking = ok(sale.user.get(sale.path))
+    assert (booking["status"], booking["booked_to_stop"]) == ("confirmed", names[2])
+    assert (refunded(sale), issues(shop)) == (0, ["shortened_ride"])
+
+
+def test_reconciliation_repeats_what_a_cluster_restore_has_lost(run_cluster, run_shop, tmp_path):
+    with run_cluster() as cluster, run_shop(cluster=cluster, payments=SANDBOX) as shop:
+        staff = shop.shared_org.owner
+        (short, ended), (late, delayed) = (sold_and_moved(shop, -1, 1, 2) for _ in range(2))
+        missed, cancelled = sold_and_moved(shop, -3, -2, -1)
+        cluster.cli("backup", "create", tmp_path / "backup")
+        ok(staff.post(f"{ended}/end", last_stop=1))
+        ok(staff.post(f"{delayed}/progress", departed_stops=0))
+        ok(staff.post(f"{cancelled}/cancel", not_departed=True))
+        await_followed(shop)
+        await_idle(shop)
+        shop.edge.kill()
+        restore_cluster(cluster, tmp_path / "backup")
+
+        report = shop.cli("saga", "reconcile", "--after-restore", status=None)
+        (open_issue,) = report["unresolved"]
+        assert "ends at Riverside instead of Coast" in open_issue
+        shop.edge.start()
+        await_saga(shop)
+        sales = short, late, missed
+        progress = [ok(shop.inventory(it.show).get("seats"))["progress"] for it in sales]
+        assert [it["departed_stops"] for it in progress] == [1, 0, 0]
+        (booking,) = ok(shop.inventory(short.show).get("manifest"))["bookings"]
+        assert (booking["to_stop"], booking["seats"]) == (1, ["1A"])
+        assert ([refunded(it) for it in sales], issues(shop)) == (
+            [0, 0, missed.amount],
+            ["shortened_ride"],
+        )
+
+
+def test_before_cluster_version_7_the_shop_guards_delays_itself(run_cluster, run_shop):
+    with run_cluster() as cluster:
+        cluster.stop()
+        shutil.rmtree(cluster.directory / "node-1")
+        cluster.restart_with("--max-cluster-version", 6)
+        with run_shop(cluster=cluster, payments=SANDBOX) as shop:
+            staff = shop.shared_org.owner
+            sale, path = sold_and_moved(shop, -1, 1, 2)
+            assert ok(shop.inventory(sale.show).get("seats"))["progress"] is None
+            plan = ok(staff.post(f"{path}/delay/preview", minutes=90))
+            late = ok(staff.post(f"{path}/delay", minutes=90))
+            assert (late["departed_stops"], late["stops"]) == (1, plan["stops"])
+            refused(sale.user.post(f"{sale.path}/cancel"), 403, "FORBIDDEN")
+            for route, field, value in (
+                ("progress", "departed_stops", 0),
+                ("end", "last_stop", 1),
+                ("cancel", "not_departed", True),
+            ):
+                reply = staff.post(f"{path}/{route}", **{field: value})
+                assert invalid(reply)["field"] == field
+                assert "needs cluster version 7" in reply.text
+            assert ok(staff.get(path))["state"] == "on_sale"
+
+            # The trip was published before the upgrade.
+            cluster.restart_with()
+            inventory = shop.inventory(sale.show)
+            until(lambda: "left_at" in inventory.get("seats").text)
+            assert ok(staff.post(f"{path}/progress", departed_stops=0))["departed_stops"] == 0
+            sale.refund()
