@@ -15,9 +15,9 @@ import { termsText } from "./ticket-terms.js";
 /** @import { Subject, TicketOptions } from "./agent.js" */
 
 /** @param {Booking} booking @param {"refundable" | "exchangeable"} right */
-export function policyAllows({ departs_at, refund_policy: policy }, right) {
+export function policyAllows({ begins_at, refund_policy: policy }, right) {
   const leadMs = 60_000 * (policy?.deadline_minutes ?? 0);
-  const deadline = departs_at && new Date(Date.parse(departs_at) - leadMs).toJSON();
+  const deadline = begins_at && new Date(Date.parse(begins_at) - leadMs).toJSON();
   return (policy?.[right] ?? true) && !hasPassed(deadline);
 }
 

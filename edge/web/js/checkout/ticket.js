@@ -89,6 +89,10 @@ export function ticket(booking, payment, part, ...actions) {
   const facts = [
     [event_id ? "Starts" : "Departs", dateAndTime(departs_at, time_zones[0])],
     ["Arrives", !event_id && dateAndTime(arrives_at, time_zones[1])],
+    [
+      "Ends early",
+      booking.booked_to_stop && `At ${booking.destination}, not at ${booking.booked_to_stop}`,
+    ],
     ["Season ticket", booking.season_title],
     ["Tickets", ...fareLines(booking)],
     ["Seats", ...seatLines(booking)],

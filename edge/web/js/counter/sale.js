@@ -93,9 +93,7 @@ function saleForm(selection, mayGive, onSold) {
   const give = method("complimentary", "Give as complimentary", "secondary");
   selection.subscribe(() => {
     const { show, legs, map } = availability;
-    const late = hasPassed(show.stops[legs.from_stop].departure)
-      ? "The start time has passed."
-      : "";
+    const late = hasPassed(show.left_at[legs.from_stop]) ? "The start time has passed." : "";
     setText(notice, selection.notice || (map.frozen ? "The sale is paused." : late));
     setText(size, count(selection.size, "ticket"));
     setText(total, money(selection.total, show.currency));

@@ -49,7 +49,7 @@ export function delayButton(trip) {
 }
 
 /** @param {Trip} trip */
-function delayFields({ stops, starts_at }) {
+function delayFields({ stops, departed_stops }) {
   const calls = stops.flatMap(({ name }, index) => [
     { value: `${index} arrival`, label: `Arrival at ${name}` },
     { value: `${index} departure`, label: `Departure from ${name}` },
@@ -58,7 +58,7 @@ function delayFields({ stops, starts_at }) {
   return [
     field("Minutes", { name: "minutes", type: "number", required: "" }, hint),
     select("Late from", { name: "start" }, calls.slice(1, -1)),
-    Date.parse(starts_at ?? "") <= Date.now() &&
+    departed_stops > 0 &&
       checkbox("The vehicle has not left this stop: reopen sales and refunds", {
         name: "not_departed",
       }),

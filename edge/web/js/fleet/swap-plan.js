@@ -15,7 +15,14 @@ export function planView(plan) {
   const { kept, moved, unfit, shrunk, moves } = plan;
   const staying =
     plan.same_seats + moves.filter((move) => !move.same_seats && looksUnchanged(move)).length;
-  const text = `${count(kept + moved + unfit, "booking")}: ${kept + staying} with the same seats, ${moved - staying} reseated, ${unfit} without a place.`;
+  const reseated = moved - staying - plan.rides_over;
+  const text = [
+    `${count(kept + moved + unfit, "booking")}: ${kept + staying} with the same seats, ${reseated} reseated, ${unfit} without a place.`,
+    plan.shortened > 0 && `The trip ends early for ${count(plan.shortened, "booking")}.`,
+    plan.rides_over > 0 && `The ride is over for ${count(plan.rides_over, "booking")}.`,
+  ]
+    .filter(Boolean)
+    .join(" ");
   const hasLoss = unfit + shrunk > 0 || moves.some((move) => move.lost_attributes.length > 0);
   const columns = [
     { label: "Now", cell: before },
@@ -63,7 +70,7 @@ function newSeats({ new_seats, new_seat_labels }) {
 
 /** @param {Move} move */
 function looksUnchanged(move) {
-  return !move.unfit_reason && newSeats(move) === seatList(move);
+  return !move.unfit_reason && !move.ride_over && newSeats(move) === seatList(move);
 }
 
 /** @param {Move} move */
@@ -75,12 +82,14 @@ function before(move) {
 /** @param {Move} move */
 function after(move) {
   if (move.unfit_reason) return `Ends: ${move.unfit_reason}`;
+  if (move.ride_over) return "Has arrived, and needs no place";
   if (move.joined) return "No seat change needed";
   const [zones, newZones] = [move.zones.join(", "), move.new_zones.join(", ")];
   const kinds = move.lost_attributes.join(" or ").replaceAll("_", "-");
   const notes = [
     zones !== newZones && `${newZones} instead of ${zones}`,
     kinds && `no ${kinds} seat`,
+    move.shortened && "the ride ends early",
   ].filter(Boolean);
   const label = move.same_seats ? `Same places, now ${newSeats(move)}` : newSeats(move);
   const places = looksUnchanged(move) ? "Same places" : label;

@@ -1,22 +1,16 @@
 // One trip or show: its stops, prices and crew, and the changes that staff can make to it.
 
-import {
-  checkbox,
-  confirmAction,
-  consolePage,
-  openDialog,
-  panel,
-  stats,
-  table,
-} from "../console/ui.js";
+import { checkbox, consolePage, openDialog, panel, stats, table } from "../console/ui.js";
 import { reloadPage } from "../router.js";
 import { seatControl } from "../seat-control/panel.js";
 import { fill, h } from "../ui/dom.js";
-import { button, field, form, linkButton, submitButton } from "../ui/form.js";
+import { button, form, linkButton, submitButton } from "../ui/form.js";
 import { dateAndTime, joined, money, timeOfDay } from "../ui/format.js";
 import { read, readAll, write } from "./api.js";
+import { cancelButton, unrefundedPanel } from "./cancellation.js";
 import { fareTableNotice } from "./fares.js";
 import { PriceFields, crewFields, priceOf, readCrew } from "./fields.js";
+import { earlyEndButton, progressButton } from "./progress.js";
 import { delayButton, rescheduleButton } from "./retime.js";
 import { openHallChange, swapButton } from "./swap.js";
 import { aspectNames, stateBadge, ticketCount } from "./trips.js";
@@ -41,6 +35,8 @@ export async function tripPage({ id, org, signal }) {
   const halls = mayEdit && trip.event_id ? await readAll("/catalog/halls") : [];
   const actions = [
     mayEdit && (trip.event_id ? rescheduleButton(trip) : delayButton(trip)),
+    mayEdit && !trip.event_id && progressButton(trip),
+    mayEdit && !trip.event_id && earlyEndButton(trip),
     mayAssign && !trip.event_id && others.length > 0 && swapButton(trip, others),
     halls.length > 0 && button("Change hall", () => openHallChange(trip, halls)),
     mayEdit && trip.overrides.length > 0 && trip.state !== "departed" && followButton(trip),
@@ -67,6 +63,7 @@ export async function tripPage({ id, org, signal }) {
       ...(trip.plate ? [{ label: "Vehicle", value: trip.plate }] : []),
     ]),
     shortcuts(trip, org),
+    unrefundedPanel(trip, org.permissions.includes("catalog")),
     isLive && (await seatControl(trip, mayEdit, signal, showSale)),
     !trip.event_id && panel("Stops", stopTable(trip)),
     await pricePanel(trip, mayEdit),
@@ -97,16 +94,30 @@ function statusOf(trip) {
 }
 
 /** @param {Trip} trip */
-function remark({ state, cancel_reason, schedule_id, overrides }) {
-  if (state === "cancelled") return joined(cancel_reason, "Passengers are notified and refunded.");
+function remark({ state, cancel_reason, schedule_id, overrides, unrefunded }) {
+  if (state === "cancelled") {
+    return joined(cancel_reason, unrefunded ? "" : "Passengers are notified and refunded.");
+  }
   if (!schedule_id) return "";
   if (overrides.length === 0) return "Follows its schedule.";
   return `Follows its schedule, except for its ${aspectNames(overrides)}.`;
 }
 
 /** @param {Trip} trip */
-function stopTable({ stops, time_zones }) {
-  const rows = stops.map((stop, index) => ({ ...stop, zone: time_zones[index] }));
+function stopTable({ stops, time_zones, departed_stops, state }) {
+  /** @param {Trip["stops"][number]} stop @param {number} index */
+  const statusAt = ({ no_boarding, no_alighting }, index) => {
+    if (no_boarding && no_alighting) return "Not served";
+    // The times of a cancelled trip pass although it does not run.
+    if (index >= departed_stops || state === "cancelled") return "";
+    const isEnd = stops.slice(index + 1).every((later) => later.no_alighting);
+    return isEnd ? "Arrived" : "Left";
+  };
+  const rows = stops.map((stop, index) => ({
+    ...stop,
+    zone: time_zones[index],
+    status: statusAt(stop, index),
+  }));
   return table(
     "Stops",
     [
@@ -114,6 +125,7 @@ function stopTable({ stops, time_zones }) {
       { label: "Arrives", cell: (stop) => timeOfDay(stop.arrival, stop.zone) },
       { label: "Departs", cell: (stop) => timeOfDay(stop.departure, stop.zone) },
       { label: "Time zone", cell: (stop) => stop.zone.replaceAll("_", " ") },
+      { label: "Status", cell: (stop) => stop.status },
     ],
     rows,
   );
@@ -211,20 +223,5 @@ function followButton({ id, overrides }) {
         checkbox(`Use the schedule's ${aspectNames([name])}`, { name, checked: true }),
       ),
     ),
-  );
-}
-
-/** @param {Trip} trip */
-function cancelButton(trip) {
-  const elsewhere = trip.tickets - trip.shop_tickets;
-  const others =
-    elsewhere > 0
-      ? ` Those sold elsewhere (${elsewhere}) end too; their seller must refund them.`
-      : "";
-  return confirmAction(
-    trip.event_id ? "Cancel show" : "Cancel trip",
-    `This cannot be undone. The shop's tickets (${trip.shop_tickets}) are refunded unless the ride or show is over, and their holders are notified.${others}`,
-    ({ reason }) => write("POST", `/catalog/trips/${trip.id}/cancel`, { reason }).then(reloadPage),
-    field("Reason (optional)", { name: "reason", maxlength: 200 }, "Passengers see this."),
   );
 }

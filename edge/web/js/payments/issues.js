@@ -37,6 +37,11 @@ const KINDS = {
     "The trip runs after all, but this buyer has no tickets. Offer new ones. " +
       "If the cause names a check-in, act now: an occupied place is on sale.",
   ],
+  shortened_ride: [
+    "Trip ended early",
+    "The buyer has booked a longer ride. The shop refunds nothing by itself. " +
+      "Arrange the rest of the journey, or refund a part on the order's page. Then dismiss this.",
+  ],
 };
 
 /** @type {Record<Schema<"Resolution">, {action: string, effect: string, outcome: string}>} */
@@ -98,12 +103,19 @@ export async function issuesPage(context) {
   );
 }
 
+/** Staff refund a shortened ride on the order's page. @param {Issue} issue */
+function orderLink({ kind, bookings }) {
+  const reference = bookings[0]?.order_reference;
+  if (kind !== "shortened_ride" || !reference) return reference;
+  return h("a", { href: `#/console/orders/${reference}` }, reference);
+}
+
 /** @param {Issue} issue @param {Scope} scope @param {string} timeZone */
 function issueCard(issue, scope, timeZone) {
   const [title, advice] = KINDS[issue.kind];
   const buyer = joined(issue.buyer_name, issue.buyer_email);
   const facts = Object.entries({
-    Order: issue.bookings[0]?.order_reference,
+    Order: orderLink(issue),
     Bookings: issue.bookings.map((booking) => `${booking.title} (${booking.status})`).join(", "),
     Noticed: dateAndTime(issue.created_at, timeZone),
     [issue.kind === "unknown_booking" ? "Trip and hold" : "At the provider"]: issue.transaction_id,
@@ -146,8 +158,10 @@ function resolveButton(issue, resolution, scope) {
 /** @param {Issue[]} issues @param {string} timeZone */
 function history(issues, timeZone) {
   /** @param {Issue} issue */
-  const outcome = ({ resolution }) =>
-    resolution ? badge(RESOLUTIONS[resolution].outcome, "info") : badge("Ended at the provider");
+  const outcome = ({ resolution, kind }) => {
+    if (resolution) return badge(RESOLUTIONS[resolution].outcome, "info");
+    return badge(kind === "shortened_ride" ? "The booking has changed" : "Ended at the provider");
+  };
   return table(
     "Closed payment issues",
     [

@@ -200,7 +200,7 @@ export class Availability extends Observable {
   /** Why tickets cannot be reserved now, or an empty string. */
   get saleNotice() {
     const { closed, frozen, rules, totals } = this.map;
-    const { departure } = this.show.stops[this.legs.from_stop];
+    const departure = this.show.left_at[this.legs.from_stop];
     if (closed || hasPassed(rules.sale_closes_at) || hasPassed(departure))
       return "Sales have ended.";
     if (rules.sale_opens_at && !hasPassed(rules.sale_opens_at)) {

@@ -131,11 +131,10 @@ export function validLegs(show, from, to, late = false) {
 }
 
 /** @param {Show} show @param {boolean} late */
-function boardingStops({ stops }, late) {
+function boardingStops({ stops, left_at }, late) {
   const last = stops.findLastIndex((stop) => !stop.no_alighting);
   return [...stops.keys()].filter(
-    (index) =>
-      index < last && !stops[index].no_boarding && (late || !hasPassed(stops[index].departure)),
+    (index) => index < last && !stops[index].no_boarding && (late || !hasPassed(left_at[index])),
   );
 }
 

@@ -1,0 +1,69 @@
+// Cancelling a trip or show, and the bookings that get no refund for it.
+
+import { checkbox, confirmAction, panel, table } from "../console/ui.js";
+import { reloadPage } from "../router.js";
+import { h } from "../ui/dom.js";
+import { field } from "../ui/form.js";
+import { count, money } from "../ui/format.js";
+import { write } from "./api.js";
+
+/** @import { Trip } from "./api.js" */
+
+/** @param {Trip} trip */
+const neverLeft = (trip) => (trip.event_id ? "The show never began" : "The vehicle never left");
+
+/** @param {Trip} trip @param {{reason?: string, not_departed: boolean}} body */
+const cancel = (trip, body) =>
+  write("POST", `/catalog/trips/${trip.id}/cancel`, body).then(reloadPage);
+
+/** @param {Trip} trip */
+export function cancelButton(trip) {
+  const elsewhere = trip.tickets - trip.shop_tickets;
+  const others =
+    elsewhere > 0
+      ? ` Those sold elsewhere (${elsewhere}) end too; their seller must refund them.`
+      : "";
+  return confirmAction(
+    trip.event_id ? "Cancel show" : "Cancel trip",
+    `This cannot be undone. The shop's tickets (${trip.shop_tickets}) are refunded unless the ride or show is over, and their holders are notified.${others}`,
+    ({ reason, not_departed }) => cancel(trip, { reason, not_departed: Boolean(not_departed) }),
+    field("Reason (optional)", { name: "reason", maxlength: 200 }, "Passengers see this."),
+    trip.departed_stops > 0 &&
+      checkbox(`${neverLeft(trip)}: refund every ticket`, { name: "not_departed" }),
+  );
+}
+
+/** Nothing if every booking is refunded. @param {Trip} trip @param {boolean} mayCancel */
+export function unrefundedPanel(trip, mayCancel) {
+  if (!trip.unrefunded) return null;
+  const { count: total, bookings } = trip.unrefunded;
+  const all = count(total, "booking");
+  const over = trip.event_id ? "the show was over" : "the ride was over";
+  const refundAll = confirmAction(
+    "Refund them",
+    `${neverLeft(trip)}, so the shop refunds ${all} in full. This cannot be undone.`,
+    () => cancel(trip, { not_departed: true }),
+  );
+  return panel(
+    "Not refunded",
+    h("p", "notice warning", `No refund for ${all}, because ${over} by the timetable.`),
+    table(
+      "Bookings without a refund",
+      [
+        {
+          label: "Order",
+          cell: ({ order_reference: reference }) =>
+            reference && h("a", { href: `#/console/orders/${reference}` }, reference),
+        },
+        {
+          label: "Booking",
+          cell: (it) => (trip.event_id ? trip.title : `${it.origin} → ${it.destination}`),
+        },
+        { label: "Paid", cell: (it) => money(it.amount, it.currency), numeric: true },
+      ],
+      bookings,
+    ),
+    total > bookings.length && h("p", "muted", `The list has the first ${bookings.length}.`),
+    mayCancel && h("div", "toolbar", h("span", {}, `${neverLeft(trip)}?`), refundAll),
+  );
+}
