@@ -8,7 +8,8 @@ import sys
 import traceback
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from datetime import datetime
+from datetime import UTC, datetime
+from itertools import zip_longest
 from typing import Any
 from uuid import UUID
 
@@ -33,7 +34,7 @@ KEYWORDS = (
     *("seats", "quantity", "zone", "adjacent", "buyer", "legs", "from_stop", "to_stop", "ttl_ms"),
     *("reference", "give", "take", "stops", "hold_id", "block_id", "command_id", "fence"),
     *("fare_class", "cheapest_class", "override_rules", "split_seats"),
-    *("name", "limit", "rank", "nested", "final_refusal"),
+    *("name", "limit", "rank", "nested", "final_refusal", "not_departed"),
 )
 ON_A_HOLD = ("extend", "begin_payment", "confirm", "cancel", "swap", "transfer", "leave_waitlist")
 
@@ -90,6 +91,16 @@ def layout(request: Json) -> seatgrid.Layout:
     return seatgrid.Layout([seatgrid.Row(row) for row in rows], zones)
 
 
+def update(request: Json) -> seatgrid.TripUpdate:
+    times = (datetime.fromtimestamp(it / 1000, UTC) for it in request.get("departures_ms", ()))
+    stops = zip_longest(request.get("stops", ()), times)
+    return seatgrid.TripUpdate(
+        layout=layout(request) if "rows" in request else None,
+        stops=[seatgrid.Stop(name, departure=time) for name, time in stops],
+        **pick(request, "departed_stops", "keep_past_departures", "shorten_rides"),
+    )
+
+
 def bundle_arguments(request: Json) -> tuple[list[object], Json]:
     """Like `arguments`, for bundles and seasons."""
     match request["op"]:
@@ -117,6 +128,9 @@ def arguments(request: Json) -> tuple[list[object], Json]:
     if op in ON_A_HOLD:
         fence = 0 if op == "cancel" else fields.pop("fence", 0)
         return [seatgrid.HoldRef(trip, UUID(fields.pop("hold_id")), fence)], fields
+    if op == "update_trip":
+        fields.pop("stops", None)
+        return [trip, update(request)], fields
     if op == "release":
         return [seatgrid.HoldRef(trip, UUID(request["hold_id"]))], {}
     if op == "block":
@@ -125,7 +139,6 @@ def arguments(request: Json) -> tuple[list[object], Json]:
         fields["rules"] = seatgrid.SaleRules(**rules)
     positional = {
         "open_trip": lambda: [trip, layout(request)],
-        "update_trip": lambda: [trip, seatgrid.TripUpdate(layout=layout(request))],
         "set_sale": lambda: [trip, seatgrid.SaleAction[request["action"]]],
         "set_channel": lambda: [trip, seatgrid.Channel(request["channel"], fields.pop("seats"))],
         "set_classes": lambda: [
@@ -159,7 +172,16 @@ def result_json(result: object) -> Json:
             return {"block_id": str(block_id)}
         case seatgrid.Batched(results=results):
             return {"fences": [held.fence for held in results]}
-    names = ("fence", "left", "moved", "ended", "queue_position", "offset")
+    names = (
+        "fence",
+        "left",
+        "moved",
+        "ended",
+        "shortened",
+        "rides_over",
+        "queue_position",
+        "offset",
+    )
     return {name: getattr(result, name) for name in names if hasattr(result, name)}
 
 
@@ -255,10 +277,11 @@ class Driver:
                 seats = {seat.name: seat.state.name for seat in trip.seats}
                 classes = {it.name: it.available for it in trip.classes}
                 read = {"version": trip.version, "seats": seats, "classes": classes}
+                read["departed_stops"] = trip.progress and trip.progress.departed_stops
                 return read | totals | names_json(trip)
             case "get_hold":
                 hold = await call(client.get_hold, request["trip"], request["hold_id"], after=after)
-                names = ("seats", "buyer", "reference", "fence")
+                names = ("seats", "buyer", "reference", "fence", "booked_to_stop", "former_places")
                 fields = {name: getattr(hold, name) for name in names}
                 return {"state": hold.state.name} | fields | product_json(hold)
             case "get_bundle":

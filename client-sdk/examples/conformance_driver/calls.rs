@@ -172,6 +172,7 @@ pub(crate) async fn query(client: &Client, request: &Request) -> Result<Value> {
             json!({
                 "version": trip.version, "free": free, "held": held, "sold": sold, "seats": seats,
                 "classes": classes, "names_id": names_json(trip.names_id),
+                "departed_stops": trip.progress.as_ref().map(|it| it.departed_stops),
             })
         }
         "get_hold" => {
@@ -189,6 +190,8 @@ pub(crate) async fn query(client: &Client, request: &Request) -> Result<Value> {
                 "fence": hold.fence,
                 "fare_class": hold.fare_class,
                 "segments": segments_json(&hold.segments),
+                "booked_to_stop": hold.booked_to_stop,
+                "former_places": hold.former_places,
             })
         }
         "map_names" => {

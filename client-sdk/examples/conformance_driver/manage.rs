@@ -50,9 +50,28 @@ pub(crate) async fn run(client: &Client, request: &Request) -> Result<Value> {
         }
         _ => {
             let receipt = receipt(client, request).await?;
-            json!({ "moved": receipt.moved, "ended": receipt.ended })
+            json!({
+                "moved": receipt.moved, "ended": receipt.ended,
+                "shortened": receipt.shortened, "rides_over": receipt.rides_over,
+            })
         }
     })
+}
+
+fn update(request: &Request) -> pb::TripUpdate {
+    let stop = |(index, name): (usize, &String)| pb::Stop {
+        name: name.clone(),
+        departure_ms: request.departures_ms.get(index).copied().unwrap_or(0),
+        ..Default::default()
+    };
+    pb::TripUpdate {
+        layout: (!request.rows.is_empty()).then(|| calls::layout(request)),
+        stops: request.stops.iter().enumerate().map(stop).collect(),
+        departed_stops: request.departed_stops,
+        keep_past_departures: request.keep_past_departures,
+        shorten_rides: request.shorten_rides,
+        ..Default::default()
+    }
 }
 
 async fn receipt(client: &Client, request: &Request) -> Result<pb::Receipt> {
@@ -60,13 +79,15 @@ async fn receipt(client: &Client, request: &Request) -> Result<pb::Receipt> {
     let names = request.if_names;
     Ok(match request.op.as_str() {
         "update_trip" => {
-            let update =
-                pb::TripUpdate { layout: Some(calls::layout(request)), ..Default::default() };
+            let update = update(request);
             client
                 .update_trip(with_id!(request, UpdateTrip::new(&trip, update).if_names(names)))
                 .await?
         }
-        "cancel_trip" => client.cancel_trip(with_id!(request, CancelTrip::new(&trip))).await?,
+        "cancel_trip" => {
+            let cancel = CancelTrip::new(&trip).not_departed(request.not_departed);
+            client.cancel_trip(with_id!(request, cancel)).await?
+        }
         "delete_trip" => client.delete_trip(with_id!(request, DeleteTrip::new(&trip))).await?,
         "set_channel" => {
             let name = request.channel.clone();

@@ -71,6 +71,12 @@ pub(crate) struct Request {
     #[serde(alias = "names_id", deserialize_with = "hex")]
     pub(crate) if_names: u64,
 
+    pub(crate) departures_ms: Vec<u64>,
+    pub(crate) departed_stops: Option<u32>,
+    pub(crate) keep_past_departures: bool,
+    pub(crate) shorten_rides: bool,
+    pub(crate) not_departed: bool,
+
     pub(crate) holds: Vec<Vec<String>>,
     pub(crate) block_id: String,
     pub(crate) action: String,

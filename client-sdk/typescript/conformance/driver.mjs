@@ -67,6 +67,12 @@ function layout({ rows, standing, units = [] }) {
 const call = (method, fields) => (request, client) =>
   client[method]({ ...command(request), ...fields?.(request) }, callOptions(request));
 
+const counted = (method, fields) => async (request, client) => ({
+  shortened: 0,
+  ridesOver: 0,
+  ...(await call(method, fields)(request, client)),
+});
+
 // The scenarios compare a replay with the first result.
 const newHold = (method) => async (request, client) => {
   const held = await client[method](command(request), callOptions(request));
@@ -197,8 +203,13 @@ const operations = {
     changes: names.map((name) => ({ name, limit: 1 })),
   })),
   set_class: call("setClass", ({ name, limit, rank, nested }) => ({ name, limit, rank, nested })),
-  update_trip: call("updateTrip"),
-  cancel_trip: call("cancelTrip"),
+  update_trip: counted("updateTrip", (request) => ({
+    stops: request.stops?.map((name, at) => ({ name, departureMs: request.departures_ms?.[at] })),
+    departedStops: request.departed_stops,
+    keepPastDepartures: request.keep_past_departures,
+    shortenRides: request.shorten_rides,
+  })),
+  cancel_trip: counted("cancelTrip", (request) => ({ notDeparted: request.not_departed })),
   delete_trip: call("deleteTrip"),
   block: call("block"),
   unblock: call("unblock"),
@@ -219,10 +230,12 @@ const operations = {
       seats,
       classes = [],
       namesId,
+      progress,
     } = await client.getTrip({ tripId: request.trip, seats: true }, callOptions(request));
     return {
       version,
       namesId: formatNames(namesId),
+      departedStops: progress?.departedStops,
       ...totals,
       seats: Object.fromEntries(seats.map(({ name, state }) => [name, state])),
       classes: Object.fromEntries(classes.map(({ name, available }) => [name, available])),
@@ -230,7 +243,8 @@ const operations = {
   },
   async get_hold(request, client) {
     const hold = await client.getHold(command(request), callOptions(request));
-    return { fareClass: "", ...hold, buyer: hold.buyerId, segments: segments(hold) };
+    const absent = { fareClass: "", bookedToStop: "", formerPlaces: false };
+    return { ...absent, ...hold, buyer: hold.buyerId, segments: segments(hold) };
   },
   async map_names(request, client) {
     const { tripId, legs, zone } = command(request);

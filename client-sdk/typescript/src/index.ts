@@ -84,6 +84,7 @@ export type {
 } from "./model/definition.js";
 export type { Geometry, Section, Shape, ShapeKind } from "./model/geometry.js";
 export type { HoldPlaces, ListsPlaces, Part, Segment } from "./model/places.js";
+export type { TripProgress } from "./model/progress.js";
 export type {
   Block,
   Change,
@@ -91,6 +92,7 @@ export type {
   HoldLinks,
   Owner,
   OwnerState,
+  RideChanges,
   Seat,
   SeatExplanation,
   SeatOwner,

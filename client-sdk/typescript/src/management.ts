@@ -1,5 +1,6 @@
 // Changes trips that are on sale.
 
+import { requireVersion7 } from "./cluster-version.js";
 import { done } from "./commands/build.js";
 import { supersededHold } from "./commands/superseded.js";
 import type { Done, HoldCommand, NamesPlaces, TripCommand } from "./commands/types.js";
@@ -44,6 +45,15 @@ export interface TripUpdate {
    * edited hall. Ignored before cluster version 5.
    */
   keepSeats?: boolean;
+  /**
+   * Corrects how many of the new stops the trip has left; 0 if it has not departed. This and the
+   * next two options need cluster version 7.
+   */
+  departedStops?: number;
+  /** Treats new planned times as a delay, which leaves past departures alone. */
+  keepPastDepartures?: boolean;
+  /** If the trip ends before a booking's destination, shortens its ride instead of ending it. */
+  shortenRides?: boolean;
 }
 
 export interface UpdateTripRequest extends TripUpdate, TripCommand, NamesPlaces {
@@ -59,6 +69,11 @@ export interface CancelTripRequest extends TripCommand {
   /** Fails with `VERSION_MISMATCH` unless the trip has these. Needs cluster version 4. */
   ifVersion?: bigint;
   ifIncarnation?: bigint;
+  /**
+   * The trip never left, so no ride counts as over. It also applies to a trip that is cancelled
+   * already. Needs cluster version 7.
+   */
+  notDeparted?: boolean;
 }
 
 export interface DeleteTripRequest extends TripCommand {
@@ -119,6 +134,13 @@ export interface Receipt extends Done {
   /** The numbers of holds, bookings and blocks that got other places, and that ended. */
   moved: number;
   ended: number;
+  /** The part of `moved` whose ride was shortened. Undefined if there is none. */
+  shortened?: number;
+  /**
+   * For an update: the part of `moved` that has `Move.rideOver`. For a cancellation: the bookings
+   * of `ended` whose ride was over. Undefined if there is none, and before cluster version 7.
+   */
+  ridesOver?: number;
 }
 
 export interface Transferred extends Receipt {
@@ -143,6 +165,8 @@ export async function updateTrip(
     ifNames,
   });
   const needs = feature(tripId, { ifPlan }) ?? updateFeature(request);
+  const option = version7Option(request);
+  if (option) await requireVersion7(dispatcher, tripId, option, options);
   return receipt(await sendCommand(dispatcher, methods.updateTrip, request, wire, options, needs));
 }
 
@@ -151,8 +175,9 @@ export async function cancelTrip(
   request: CancelTripRequest,
   options?: CallOptions,
 ): Promise<Receipt> {
-  const { tripId, ifVersion, ifIncarnation } = request;
-  const wire = pb.CancelTripRequest.create({ ifVersion, ifIncarnation });
+  const { tripId, ifVersion, ifIncarnation, notDeparted } = request;
+  const wire = pb.CancelTripRequest.create({ ifVersion, ifIncarnation, notDeparted });
+  if (notDeparted) await requireVersion7(dispatcher, tripId, "notDeparted", options);
   const needs = feature(tripId, { ifVersion, ifIncarnation });
   return receipt(await sendCommand(dispatcher, methods.cancelTrip, request, wire, options, needs));
 }
@@ -261,6 +286,13 @@ export function updateFeature(update: TripUpdate): Feature | undefined {
   });
 }
 
+/** The first option of an update that needs cluster version 7. */
+export function version7Option(update: TripUpdate): string | undefined {
+  if (update.departedStops !== undefined) return "departedStops";
+  if (update.keepPastDepartures) return "keepPastDepartures";
+  return update.shortenRides ? "shortenRides" : undefined;
+}
+
 export function wireUpdate(update: TripUpdate): pb.TripUpdate {
   return pb.TripUpdate.create({
     title: update.title,
@@ -274,10 +306,18 @@ export function wireUpdate(update: TripUpdate): pb.TripUpdate {
     source: update.source,
     sourceKey: update.sourceKey,
     zoneMapping: update.zoneMapping?.slice(),
+    departedStops: update.departedStops,
+    keepPastDepartures: update.keepPastDepartures,
+    shortenRides: update.shortenRides,
   });
 }
 
 export function receipt(response: { receipt?: pb.Receipt }): Receipt {
-  const wire = required("receipt", response.receipt);
-  return { ...wire, ...done(wire) };
+  const { shortened, ridesOver, ...wire } = required("receipt", response.receipt);
+  return {
+    ...wire,
+    ...done(wire),
+    ...(shortened > 0 && { shortened }),
+    ...(ridesOver > 0 && { ridesOver }),
+  };
 }

@@ -1,10 +1,11 @@
 // Reads what an update would do to a trip's bookings and allocations.
 
+import { requireVersion7 } from "./cluster-version.js";
 import type { Dispatcher } from "./dispatcher.js";
 import { hasCode, RefusedError } from "./errors.js";
 import * as pb from "./generated/seatgrid/v1/management.js";
 import { formatId } from "./ids.js";
-import { updateFeature, wireUpdate, type TripUpdate } from "./management.js";
+import { updateFeature, version7Option, wireUpdate, type TripUpdate } from "./management.js";
 import {
   attributeNames,
   optionalMs,
@@ -12,7 +13,14 @@ import {
   type Legs,
   type SeatAttribute,
 } from "./model/basics.js";
-import { fareClass, type FareClass, type ZoneMapping } from "./model/definition.js";
+import {
+  fareClass,
+  stop,
+  type FareClass,
+  type Stop,
+  type ZoneMapping,
+} from "./model/definition.js";
+import { presentProgress, type TripProgress } from "./model/progress.js";
 import { hold, type Hold } from "./model/state.js";
 import type { CallOptions } from "./options.js";
 import { READ_ATTEMPTS } from "./queries.js";
@@ -44,6 +52,17 @@ export interface UpdatePreview extends UpdatePlan {
   classes?: ClassCarryOver[];
   units?: UnitChange[];
   waitlist?: WaitlistChange[];
+  /** The progress after the update. This and the remaining fields need cluster version 7. */
+  progress?: TripProgress;
+  /** As they will be stored. */
+  stops?: Stop[];
+  /** How many of the first stops keep their times, because the trip has left them. */
+  keptDepartures?: number;
+  /** The indexes in `stops` of those that the trip has left, and will not have left afterwards. */
+  reopenedStops?: number[];
+  /** The parts of `moved` that have `Move.shortened` and `Move.rideOver`. */
+  shortened?: number;
+  ridesOver?: number;
 }
 
 export interface Move {
@@ -68,6 +87,10 @@ export interface Move {
   newSeatLabels?: string[];
   /** It stays on its seats. Only their names, zones or attributes change. */
   sameSeats?: boolean;
+  /** Its ride ends at an earlier stop; see `newLegs`. */
+  shortened?: boolean;
+  /** Its ride is over, and its places are gone or needed. It gets no others, and does not end. */
+  rideOver?: boolean;
 }
 
 /** The entry of a fare class that gets another zone or other limits, or ends with its zone. */
@@ -130,6 +153,8 @@ export async function previewUpdate(
   update: TripUpdate,
   options?: CallOptions,
 ): Promise<UpdatePreview> {
+  const option = version7Option(update);
+  if (option) await requireVersion7(dispatcher, update.tripId, option, options);
   for (let attempt = 0; attempt < READ_ATTEMPTS; attempt++) {
     const pages = await readPages(dispatcher, update, options);
     if (pages !== undefined) return preview(pages);
@@ -189,7 +214,16 @@ function preview(pages: pb.PreviewUpdateResponse[]): UpdatePreview {
     waitlist: pages.flatMap((page) =>
       page.waitlist.map((each) => ({ ...each, holdId: formatId(each.holdId) })),
     ),
+    ...travel(pages[0]!),
   };
+}
+
+/** The parts of a plan that need cluster version 7. They are the same on every page. */
+function travel(page: pb.PreviewUpdateResponse): Partial<UpdatePreview> {
+  const { progress, stops, keptDepartures, reopenedStops, shortened, ridesOver } = page;
+  if (progress === undefined) return {};
+  const counts = { keptDepartures, reopenedStops, shortened, ridesOver };
+  return { ...presentProgress(progress), stops: stops.map(stop), ...counts };
 }
 
 function move(wire: pb.Move): Move {

@@ -6,11 +6,12 @@ import { Server, ServerCredentials } from "@grpc/grpc-js";
 import { Client, newId } from "seatgrid";
 
 import { GetTopologyResponse } from "../dist/generated/seatgrid/v1/cluster.js";
+import { GetTripResponse } from "../dist/generated/seatgrid/v1/inventory.js";
 import { methods } from "../dist/transport/methods.js";
 import { COACH, PATIENT } from "./node.mjs";
 
-test("an option is not sent to a node that would ignore it", async (t) => {
-  // This node implements nothing but discovery, so any request that reaches it fails as internal.
+/** The node implements nothing but discovery, so any request that reaches it fails as internal. */
+async function olderNode(t) {
   const server = new Server();
   const port = await promisify(server.bindAsync).call(
     server,
@@ -28,7 +29,11 @@ test("an option is not sent to a node that would ignore it", async (t) => {
   server.register(methods.getTopology.path, answer, Buffer.from, Buffer.from, "unary");
   const client = await Client.connect(endpoint, PATIENT);
   t.after(() => client.close().then(() => server.forceShutdown()));
+  return { server, client };
+}
 
+test("an option is not sent to a node that would ignore it", async (t) => {
+  const { client } = await olderNode(t);
   const [tripId, holdId] = ["coach", newId()];
   const calls = {
     fromStop: client.hold({ tripId, seats: ["1A"], fromStop: "B" }),
@@ -48,4 +53,21 @@ test("an option is not sent to a node that would ignore it", async (t) => {
       message: RegExp(`^${option} needs cluster version 4`),
     });
   await Promise.all(Object.entries(calls).map(isRefused));
+});
+
+test("the options for a trip under way are not sent before cluster version 7", async (t) => {
+  const { server, client } = await olderNode(t);
+  const trip = GetTripResponse.encode(GetTripResponse.create({ clusterVersion: 6 })).finish();
+  const answer = (_, reply) => reply(null, trip);
+  server.register(methods.getTrip.path, answer, Buffer.from, Buffer.from, "unary");
+  const tripId = "coach";
+  const calls = {
+    departedStops: () => client.updateTrip({ tripId, departedStops: 0 }),
+    keepPastDepartures: () => client.updateTrip({ tripId, keepPastDepartures: true }),
+    shortenRides: () => client.previewUpdate({ tripId, shortenRides: true }),
+    notDeparted: () => client.cancelTrip({ tripId, notDeparted: true }),
+  };
+  for (const [option, call] of Object.entries(calls)) {
+    await assert.rejects(call, { kind: "invalid", message: `${option} needs cluster version 7` });
+  }
 });

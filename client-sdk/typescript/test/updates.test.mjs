@@ -171,3 +171,31 @@ test("a plan lists zones, classes, units and waiting parties", async () => {
   assert.deepEqual([units[0].hold.holdId, units[0].needsForce], [booked.holdId, true]);
   assert.deepEqual([waitlist[0].holdId, waitlist[0].dropReason], [waiting.holdId, ""]);
 });
+
+test("plans, reads and the feed show how far a trip has come", async () => {
+  const times = [-2, -1, 1, 2].map((hours) => Date.now() + hours * 3_600_000);
+  const stops = times.map((departureMs, index) => ({ name: "ABCD"[index], departureMs }));
+  const tripId = await openTrip({ stops });
+  const held = await client.hold({ tripId, seats: ["1A"] });
+  await client.confirm(held);
+  const trip = await client.getTrip({ tripId });
+  const progress = { departedStops: 2, lastStopLeft: 1, leftAtMs: times, corrected: false };
+  assert.deepEqual(trip.progress, progress);
+
+  const late = stops.map((it) => ({ ...it, expectedDepartureMs: it.departureMs + 10_800_000 }));
+  const delay = await client.previewUpdate({ tripId, stops: late });
+  assert.deepEqual([delay.keptDepartures, delay.stops[0]], [2, trip.stops[0]]);
+  const overdue = await client.previewUpdate({ tripId, stops: late, departedStops: 0 });
+  assert.deepEqual([overdue.reopenedStops, overdue.progress.lastStopLeft], [[0, 1], undefined]);
+
+  const end = { ...trip, stops: stops.slice(0, 3), shortenRides: true };
+  const plan = await client.previewUpdate(end);
+  assert.deepEqual([plan.shortened, plan.moves[0].shortened], [1, true]);
+  await client.updateTrip(end);
+  const shard = client.shardOf(tripId);
+  const { changes } = await client.readFeed({ shard, from: "oldest", maxChanges: 10_000 });
+  const [updated, swappedIn] = changes.filter((it) => it.tripId === tripId).slice(-2);
+  assert.deepEqual([updated.definition.progress.departedStops, swappedIn.bookedToStop], [2, "D"]);
+  // A result can be passed on as a request.
+  assert.equal((await client.getHold(await client.getHold(held))).bookedToStop, "D");
+});

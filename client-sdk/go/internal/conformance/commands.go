@@ -113,10 +113,9 @@ func trips(c *seatgrid.Client, r *request) (object, error) {
 		_, err := c.SetSale(ctx, &pb.SetSaleRequest{TripId: trip, CommandId: key, Action: action})
 		return nil, err
 	case "update_trip":
-		update := &pb.TripUpdate{Layout: layout(r)}
-		return receiptJSON(c.UpdateTrip(ctx, &pb.UpdateTripRequest{TripId: trip, CommandId: key, Update: update, IfNames: names}))
+		return receiptJSON(c.UpdateTrip(ctx, &pb.UpdateTripRequest{TripId: trip, CommandId: key, Update: update(r), IfNames: names}))
 	case "cancel_trip":
-		return receiptJSON(c.CancelTrip(ctx, &pb.CancelTripRequest{TripId: trip, CommandId: key}))
+		return receiptJSON(c.CancelTrip(ctx, &pb.CancelTripRequest{TripId: trip, CommandId: key, NotDeparted: r.NotDeparted}))
 	case "delete_trip":
 		return receiptJSON(c.DeleteTrip(ctx, &pb.DeleteTripRequest{TripId: trip, CommandId: key}))
 	case "set_channel":
@@ -133,6 +132,23 @@ func trips(c *seatgrid.Client, r *request) (object, error) {
 		return receiptJSON(c.SetClasses(ctx, &pb.SetClassesRequest{TripId: trip, CommandId: key, Changes: changes, IfNames: names}))
 	}
 	return nil, errUnknownOp
+}
+
+func update(r *request) *pb.TripUpdate {
+	update := &pb.TripUpdate{
+		DepartedStops: r.DepartedStops, KeepPastDepartures: r.KeepPastDepartures, ShortenRides: r.ShortenRides,
+	}
+	if r.Rows != nil {
+		update.Layout = layout(r)
+	}
+	for i, name := range r.Stops {
+		stop := &pb.Stop{Name: name}
+		if i < len(r.DeparturesMs) {
+			stop.DepartureMs = r.DeparturesMs[i]
+		}
+		update.Stops = append(update.Stops, stop)
+	}
+	return update
 }
 
 func bundles(c *seatgrid.Client, r *request) (object, error) {
@@ -232,7 +248,11 @@ func segmentJSON(it *pb.SeatSegment) object {
 func legsJSON(legs *pb.Legs) []uint32 { return []uint32{legs.GetFrom(), legs.GetTo()} }
 
 func receiptJSON(it interface{ GetReceipt() *pb.Receipt }, err error) (object, error) {
-	return object{"moved": it.GetReceipt().GetMoved(), "ended": it.GetReceipt().GetEnded()}, err
+	receipt := it.GetReceipt()
+	return object{
+		"moved": receipt.GetMoved(), "ended": receipt.GetEnded(),
+		"shortened": receipt.GetShortened(), "rides_over": receipt.GetRidesOver(),
+	}, err
 }
 
 func bundleJSON(it interface{ GetBundle() *pb.Bundle }, err error) (object, error) {

@@ -85,6 +85,12 @@ type request struct {
 	FinalRefusal     bool   `json:"final_refusal"`
 	NoSingleGaps     bool   `json:"no_single_gaps"`
 
+	DeparturesMs       []uint64 `json:"departures_ms"`
+	DepartedStops      *uint32  `json:"departed_stops"`
+	KeepPastDepartures bool     `json:"keep_past_departures"`
+	ShortenRides       bool     `json:"shorten_rides"`
+	NotDeparted        bool     `json:"not_departed"`
+
 	IfNames namesID `json:"if_names"`
 	NamesID namesID `json:"names_id"`
 }

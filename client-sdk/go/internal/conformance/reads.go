@@ -25,13 +25,15 @@ func queries(c *seatgrid.Client, r *request) (object, error) {
 		return object{
 			"version": it.GetVersion(), "seats": seats, "classes": classes, "names_id": namesID(it.GetNamesId()),
 			"free": totals.GetFree(), "held": totals.GetHeld(), "sold": totals.GetSold(),
+			"departed_stops": it.GetProgress().GetDepartedStops(),
 		}, err
 	case "get_hold":
 		it, err := c.GetHoldAfter(ctx, &pb.GetHoldRequest{TripId: r.Trip, HoldId: r.HoldID}, after(r))
 		return object{
 			"state": name(it.GetState(), "HOLD_STATE_"), "seats": list(it.GetSeats()), "buyer": it.GetBuyerId(),
 			"reference": it.GetReference(), "fence": it.GetFence(), "fare_class": it.GetFareClass(),
-			"segments": each(it.GetSegments(), segmentJSON),
+			"segments": each(it.GetSegments(), segmentJSON), "booked_to_stop": it.GetBookedToStop(),
+			"former_places": it.GetFormerPlaces(),
 		}, err
 	case "map_names":
 		it, err := c.MapNames(ctx, &pb.MapNamesRequest{TripId: r.Trip, NamesId: uint64(r.NamesID)})

@@ -74,6 +74,7 @@ from seatgrid._plan import (
     UpdatePlan,
     WaitlistChange,
 )
+from seatgrid._progress import TripProgress
 from seatgrid._results import (
     Batched,
     Blocked,
@@ -203,6 +204,7 @@ __all__ = [
     "Totals",
     "Trip",
     "TripDefinition",
+    "TripProgress",
     "TripSummary",
     "TripUpdate",
     "UnavailableError",

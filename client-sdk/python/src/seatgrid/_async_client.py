@@ -21,7 +21,7 @@ from seatgrid._bundles import (
     from_bundle,
 )
 from seatgrid._command import Command
-from seatgrid._compatibility import LIST_BLOCKS
+from seatgrid._compatibility import GET_TRIP, LIST_BLOCKS
 from seatgrid._consumer import AsyncConsumer
 from seatgrid._definition import TripUpdate
 from seatgrid._enquiries import Enquiry, EnquiryAnswer, enquire
@@ -53,7 +53,6 @@ P = ParamSpec("P")
 T = TypeVar("T")
 F = TypeVar("F", bound=Callable[..., Coroutine[Any, Any, Any]])
 
-_GET_TRIP = Method("Inventory/GetTrip", pb.GetTripResponse)
 _GET_HOLD = Method("Inventory/GetHold", pb.GetHoldResponse)
 _EXPLAIN_SEAT = Method("Inventory/ExplainSeat", pb.ExplainSeatResponse)
 _LIST_TRIPS = Method("Inventory/ListTrips", pb.ListTripsResponse)
@@ -213,7 +212,7 @@ class AsyncClient:
         )
         # Going back in time reads the feed from disk.
         timeout = self._session.deadline if as_of else None
-        return views.from_trip(await read(self._session, _GET_TRIP, request, after, timeout))
+        return views.from_trip(await read(self._session, GET_TRIP, request, after, timeout))
 
     @_call
     async def get_availability(
@@ -238,7 +237,7 @@ class AsyncClient:
         request = pb.GetTripRequest(
             trip_id=trip, seats=seats, legs=wire.to_legs(legs), seller=seller
         )
-        return availability_of(await read(self._session, _GET_TRIP, request, after))
+        return availability_of(await read(self._session, GET_TRIP, request, after))
 
     @_call
     async def enquire(

@@ -7,8 +7,9 @@ from seatgrid._enums import Code
 from seatgrid._failure import AttemptError, failed, lost
 from seatgrid._transport import Metadata, Method
 from seatgrid.v1 import management_pb2 as pb
-from seatgrid.v1.inventory_pb2 import OpenTripRequest
+from seatgrid.v1.inventory_pb2 import GetTripResponse, OpenTripRequest
 
+GET_TRIP = Method("Inventory/GetTrip", GetTripResponse)
 LIST_BLOCKS = Method("Management/ListBlocks", pb.ListBlocksResponse)
 
 _STOP_FIELDS = ("id", "station", "platform", "expected_arrival_ms", "expected_departure_ms")
@@ -33,6 +34,13 @@ def definition_v4_field(definition: OpenTripRequest | pb.TripUpdate) -> str:
     if isinstance(definition, pb.TripUpdate) and definition.zone_mapping:
         return "zone_mapping"
     return first_set(definition, "source_key")
+
+
+def update_v7_field(update: pb.TripUpdate) -> str:
+    """A field of an update that needs cluster version 7, or an empty string."""
+    if update.HasField("departed_stops"):
+        return "departed_stops"
+    return first_set(update, "keep_past_departures", "shorten_rides")
 
 
 async def require_v4(

@@ -11,6 +11,7 @@ from seatgrid import _wire as wire
 from seatgrid._enums import Attribute, LatePolicy
 from seatgrid._errors import invalid
 from seatgrid._geometry import Geometry, from_geometry, to_geometry
+from seatgrid._progress import TripProgress, from_progress
 from seatgrid._wire import Duration
 from seatgrid.v1 import feed_pb2, management_pb2, types_pb2
 
@@ -187,6 +188,14 @@ class TripUpdate:
     #: Whether bookings keep seats that `layout` has in another zone. By default they do only in
     #: an edited hall. Ignored before cluster version 5.
     keep_seats: bool | None = None
+    # The remaining fields need cluster version 7.
+    #: Corrects how many of the new stops the trip has left; 0 if it has not departed.
+    departed_stops: int | None = None
+    #: Treats new planned times as a delay, which leaves past departures alone. Expected times
+    #: always do.
+    keep_past_departures: bool = False
+    #: If the trip ends before a booking's destination, shortens its ride instead of ending it.
+    shorten_rides: bool = False
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -211,6 +220,8 @@ class TripDefinition:
     source_key: str
     #: All fare classes, without their counts.
     classes: tuple[FareClass, ...] = ()
+    #: At the time of the change. `None` before cluster version 7.
+    progress: TripProgress | None = None
 
 
 def to_layout(layout: Layout) -> types_pb2.Layout:
@@ -397,7 +408,11 @@ def to_update(update: TripUpdate) -> management_pb2.TripUpdate:
         ],
         source=None if update.source is None else wire.to_uint("source", update.source, 64),
         source_key=update.source_key,
+        keep_past_departures=update.keep_past_departures,
+        shorten_rides=update.shorten_rides,
     )
+    if update.departed_stops is not None:
+        message.departed_stops = wire.to_uint("departed_stops", update.departed_stops)
     if update.keep_seats is not None:
         message.keep_seats = update.keep_seats
     return message
@@ -421,4 +436,5 @@ def from_definition(it: feed_pb2.TripDefinition) -> TripDefinition:
         source=it.source,
         source_key=it.source_key,
         classes=tuple(map(from_class, it.classes)),
+        progress=from_progress(it.progress) if it.HasField("progress") else None,
     )

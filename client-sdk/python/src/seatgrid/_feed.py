@@ -56,6 +56,9 @@ class FeedChange:
     fare_class: str = ""
     split_of: UUID | None = None
     bundle_trip: str = ""
+    booked_to_stop: str = ""
+    #: No SWAPPED_IN follows the SWAPPED_OUT of such a booking, although it has not ended.
+    former_places: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -119,6 +122,8 @@ def _from_batch(shard: int, batch: pb.ReadFeedResponse) -> FeedBatch:
             fare_class=it.fare_class,
             split_of=wire.from_optional_id(it.split_of),
             bundle_trip=it.bundle_trip_id,
+            booked_to_stop=it.booked_to_stop,
+            former_places=it.former_places,
         )
 
     return FeedBatch(shard, tuple(map(convert, batch.changes)), batch.next_offset, batch.end_offset)

@@ -6,10 +6,19 @@ from datetime import datetime
 from uuid import UUID
 
 from seatgrid import _wire as wire
-from seatgrid._compatibility import definition_v4_field
-from seatgrid._definition import FareClass, TripUpdate, from_class, from_zone_mapping, to_update
+from seatgrid._compatibility import definition_v4_field, update_v7_field
+from seatgrid._definition import (
+    FareClass,
+    Stop,
+    TripUpdate,
+    from_class,
+    from_stop,
+    from_zone_mapping,
+    to_update,
+)
 from seatgrid._enums import Attribute, Code
 from seatgrid._errors import RefusedError
+from seatgrid._progress import TripProgress, from_progress
 from seatgrid._results import Legs
 from seatgrid._session import Session
 from seatgrid._transport import Method
@@ -40,6 +49,10 @@ class Move:
     new_seat_labels: tuple[str, ...] = ()
     #: It stays on its seats. Only their names, zones or attributes change.
     same_seats: bool = False
+    #: Its ride ends at an earlier stop; see `new_legs`.
+    shortened: bool = False
+    #: Its ride is over, and its places are gone or needed. It gets no others, and does not end.
+    ride_over: bool = False
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -125,6 +138,14 @@ class UpdatePlan:
     classes: tuple[ClassCarryOver, ...] = field(default=(), hash=False)
     units: tuple[UnitChange, ...] = ()
     waitlist: tuple[WaitlistChange, ...] = ()
+    # The remaining fields need cluster version 7.
+    #: The progress and the stops after the update.
+    progress: TripProgress | None = None
+    stops: tuple[Stop, ...] = ()
+    #: How many of the first stops keep their times, because the trip has left them.
+    kept_departures: int = 0
+    #: The indexes in `stops` of those that the trip has left, and will not have left afterwards.
+    reopened_stops: tuple[int, ...] = ()
 
     @property
     def needs_force(self) -> bool:
@@ -139,6 +160,8 @@ class UpdatePlan:
 async def preview(session: Session, trip: str, update: TripUpdate, timeout: float) -> UpdatePlan:
     request = pb.PreviewUpdateRequest(trip_id=trip, update=to_update(update))
     v4_field = definition_v4_field(request.update)
+    if v7_field := update_v7_field(request.update):
+        await session.require_v7(trip, v7_field)
     pages: list[pb.PreviewUpdateResponse] = []
     while not pages or request.page_token:
         page = await session.call(
@@ -161,6 +184,10 @@ async def preview(session: Session, trip: str, update: TripUpdate, timeout: floa
         classes=tuple(_from_class(it) for page in pages for it in page.classes),
         units=tuple(_from_unit(it, trip) for page in pages for it in page.units),
         waitlist=tuple(_from_party(it) for page in pages for it in page.waitlist),
+        progress=from_progress(pages[0].progress) if pages[0].HasField("progress") else None,
+        stops=tuple(map(from_stop, pages[0].stops)),
+        kept_departures=pages[0].kept_departures,
+        reopened_stops=tuple(pages[0].reopened_stops),
     )
 
 
@@ -177,6 +204,8 @@ def _from_move(it: pb.Move, trip: str) -> Move:
         seat_labels=tuple(it.seat_labels),
         new_seat_labels=tuple(it.new_seat_labels),
         same_seats=it.same_seats,
+        shortened=it.shortened,
+        ride_over=it.ride_over,
     )
 
 

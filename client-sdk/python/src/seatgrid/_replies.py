@@ -223,7 +223,8 @@ def opened(_: Command[Any], reply: pb.PipelineReply | pb.OpenTripStreamResponse)
 
 def receipt(_: Command[Any], response: _HasReceipt) -> Receipt:
     it = response.receipt
-    return Receipt(from_position(it.position), it.replayed, it.version, it.moved, it.ended)
+    counts = it.moved, it.ended, it.shortened, it.rides_over
+    return Receipt(from_position(it.position), it.replayed, it.version, *counts)
 
 
 def batched(command: Command[Any], reply: pb.PipelineReply) -> Batched:

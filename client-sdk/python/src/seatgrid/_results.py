@@ -191,3 +191,8 @@ class Receipt(Done):
     moved: int
     #: Holds, bookings and blocks that were ended or archived.
     ended: int
+    #: The part of `moved` whose ride was shortened.
+    shortened: int = 0
+    #: For an update: the part of `moved` that has `Move.ride_over`. For a cancellation: the
+    #: bookings of `ended` whose ride was over. 0 before cluster version 7.
+    rides_over: int = 0

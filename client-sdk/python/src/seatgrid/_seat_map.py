@@ -11,6 +11,7 @@ from seatgrid._definition import Layout, Place, Stop, TripDefinition
 from seatgrid._enums import ChangeKind, SeatState
 from seatgrid._errors import invalid
 from seatgrid._feed import FeedChange
+from seatgrid._progress import TripProgress
 from seatgrid._results import Legs
 from seatgrid._views import Change, Owner, Seat, Totals, Trip
 
@@ -40,6 +41,8 @@ class SeatMapView:
         self.frozen = self.closed = self.cancelled = False
         #: Whether the trip was deleted or archived.
         self.removed = False
+        #: As of the last snapshot or definition; see `TripProgress.at`.
+        self.progress: TripProgress | None = None
         self._seats: dict[int, Seat] = {}
         #: Each zone's general-admission capacity, or `None` if it has seats.
         self._zones: dict[str, int | None] = {}
@@ -133,6 +136,7 @@ class SeatMapView:
         self._reset(trip.id, trip.incarnation)
         self.version, self.title, self.stops = trip.version, trip.title, trip.stops
         self.names_id = trip.names_id
+        self.progress = trip.progress
         self.frozen, self.closed, self.cancelled = trip.frozen, trip.closed, trip.cancelled
         self._seats = {seat.number: seat for seat in trip.seats}
         self._zones = {zone: standing.get(zone) for zone in trip.zones}
@@ -195,6 +199,7 @@ class SeatMapView:
 
     def _define(self, definition: TripDefinition) -> None:
         self.title, self.stops, self.names_id = definition.title, definition.stops, 0
+        self.progress = definition.progress
         if definition.layout is not None:
             self._seats = _seats_of(definition.layout)
             self._zones = {zone.name: zone.capacity for zone in definition.layout.zones}

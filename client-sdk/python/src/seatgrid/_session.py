@@ -17,7 +17,9 @@ from google.protobuf.message import Message
 from seatgrid._attempt import Request
 from seatgrid._call import perform
 from seatgrid._command import Command
+from seatgrid._compatibility import GET_TRIP
 from seatgrid._deadline import current_deadline
+from seatgrid._enums import Code
 from seatgrid._errors import (
     InternalError,
     InvalidRequestError,
@@ -35,6 +37,7 @@ from seatgrid._tasks import ignore_result, wait_until
 from seatgrid._topology import Topology
 from seatgrid._trace import current_traceparent
 from seatgrid._transport import Dialer, Method
+from seatgrid.v1.inventory_pb2 import GetTripRequest
 
 T = TypeVar("T")
 R = TypeVar("R", bound=Message)
@@ -69,6 +72,8 @@ class Session:
         self._discovery: asyncio.Task[None] | None = None
         self._retries = RetryState(options)
         self._unanswered = Unanswered()
+        #: Whether the cluster is known to have reached version 7.
+        self._has_v7 = False
         self._background: set[asyncio.Task[Any]] = set()
         #: The application's tasks that are in a call.
         self._callers: set[asyncio.Task[Any]] = set()
@@ -174,6 +179,8 @@ class Session:
             caller = self._admit(topology, self.is_closing and self._is_for_open_guard(command))
             if self.settling:
                 self._stop_settling(command)
+            if command.v7_field:
+                await self.require_v7(command.trip, command.v7_field)
             if not self._prepare(topology, request):
                 await self.connect()
             reply, was_resent = await perform(topology, self._retries, request)
@@ -194,6 +201,21 @@ class Session:
             raise
         finally:
             self._dismiss(caller)
+
+    async def require_v7(self, trip: str, field: str) -> None:
+        """Fails before cluster version 7, because a node of an earlier release ignores `field`."""
+        if self._has_v7:
+            return
+        try:
+            read = await self.call(trip, GET_TRIP, GetTripRequest(trip_id=trip))
+        except RefusedError as refusal:
+            # Only the reply to the request itself tells whether that refusal is final.
+            if refusal.code is Code.TRIP_NOT_FOUND:
+                return
+            raise
+        if read.cluster_version < 7:
+            raise invalid(field, "needs cluster version 7")
+        self._has_v7 = True
 
     def _note_error(self, command: Command[Any], request: Request, error: SeatgridError) -> None:
         """Records whether an attempt of a failed command can still arrive.

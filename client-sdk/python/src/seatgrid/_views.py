@@ -18,6 +18,7 @@ from seatgrid._definition import (
 )
 from seatgrid._enums import Attribute, ChangeKind, HoldState, SeatState
 from seatgrid._geometry import Geometry, from_geometry
+from seatgrid._progress import TripProgress, from_progress
 from seatgrid._results import HoldRef, Legs, Position, Segment
 from seatgrid.v1 import inventory_pb2 as pb
 from seatgrid.v1 import management_pb2, waitlist_pb2
@@ -106,6 +107,8 @@ class Trip:
     #: Identifies what the seat names, zones and stop indexes mean. Pass it as `if_names`. It is 0,
     #: which checks nothing, before cluster version 6.
     names_id: int = 0
+    #: At the time of the read. `None` before cluster version 7.
+    progress: TripProgress | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -139,6 +142,11 @@ class HoldInfo(HoldRef):
     split_of: UUID | None = None
     #: For a part of a bundle: the bundle's lead trip. The bundle has the same id.
     bundle_trip: str = ""
+    #: If an update has shortened its ride: the name of the stop that it was booked to.
+    booked_to_stop: str = ""
+    #: Its ride was over when an update took its places away. `seats` and `zone` are those that it
+    #: had then, and it takes no place in the present layout.
+    former_places: bool = False
 
     @property
     def ride(self) -> Legs:
@@ -281,6 +289,7 @@ def from_trip(trip: pb.GetTripResponse) -> Trip:
         geometry_id=trip.geometry_id,
         geometry=from_geometry(trip.geometry) if trip.HasField("geometry") else None,
         names_id=trip.names_id,
+        progress=from_progress(trip.progress) if trip.HasField("progress") else None,
     )
 
 
@@ -305,6 +314,8 @@ def from_hold(hold: pb.GetHoldResponse, trip: str) -> HoldInfo:
         segments=tuple(map(wire.from_segment, hold.segments)),
         split_of=wire.from_optional_id(hold.split_of),
         bundle_trip=hold.bundle_trip_id,
+        booked_to_stop=hold.booked_to_stop,
+        former_places=hold.former_places,
     )
 
 

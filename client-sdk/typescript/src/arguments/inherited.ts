@@ -6,9 +6,10 @@ import type { Given, Rules } from "./checks.js";
 const words = (list: string): Set<string> => new Set(list.split(/\s+/));
 
 const PLACES = "tripId holdId buyerId seats zone quantity legs allPlaces";
-const LINKS = "fareClass splitOf bundleTripId";
+const LINKS = "fareClass splitOf bundleTripId bookedToStop formerPlaces";
 const OUTCOME = `tripId holdId blockId seats allPlaces places position replayed state fence left
-  expiresAtMs pinnedUntilMs reacquired results version moved ended queuePosition fareClass`;
+  expiresAtMs pinnedUntilMs reacquired results version moved ended queuePosition fareClass
+  shortened ridesOver`;
 const OWNER = words(`${PLACES} seatNumbers state fence expiresAtMs reason`);
 
 /** The fields of each kind of result, and of `openTrip`, by a field that identifies the kind. */
@@ -25,11 +26,12 @@ const RESULTS = Object.entries({
   atMs: `${PLACES} version position kind seatNumbers after previousBuyerId offset reference channel
     definition ${LINKS}`,
   liveHolds: `tripId title stops rules version incarnation position frozen closed cancelled totals
-    zones seats channels source sourceKey owners classes geometryId geometry namesId`,
+    zones seats channels source sourceKey owners classes geometryId geometry namesId progress`,
   layout: "title stops rules source sourceKey",
   active: "tripId shard",
   moves: `version kept moved unfit planId retimed shrunk allocations retimings zoneMapping
-    waitlistDropped classes units waitlist`,
+    waitlistDropped classes units waitlist progress stops keptDepartures reopenedStops shortened
+    ridesOver`,
   history: "seat zone owners historyFromVersion",
   endOffset: "shard changes nextOffset firstOffset bytes groups revoked commit abandon",
   epoch: "name offset consumer leaseUntilMs skippedOffsets",
@@ -41,9 +43,9 @@ export const SALE = `tripId commandId holdId blockId buyerId legs fromStop toSto
   late give take reason type expiresAtMs state fareClass cheapestClass overrideRules splitSeats
   ifNames`;
 export const TRIP = `tripId commandId title layout stops renameStops rules capacities source
-  sourceKey zoneMapping keepSeats force archive`;
+  sourceKey zoneMapping keepSeats force archive departedStops keepPastDepartures shortenRides`;
 export const READ = `${SALE} ${TRIP} ifVersion ifPlan ifFence ifIncarnation action commands seat
-  stale fromVersion incarnation withOwners states`;
+  stale fromVersion incarnation withOwners states notDeparted`;
 export const FEED = "group shard start from to leaseMs maxChanges waitMs largeLayouts";
 
 /**

@@ -121,6 +121,9 @@ const update = {
   ...tripFields,
   renameStops: flag,
   keepSeats: flag,
+  departedStops: count,
+  keepPastDepartures: flag,
+  shortenRides: flag,
   capacities: list(object({ zone: text, capacity: count }, zoneTotals)),
   zoneMapping: list(object<definition.ZoneMapping>({ oldZone: text, newZone: text })),
 };
@@ -258,8 +261,9 @@ const schemas = {
   ),
   previewUpdate: object<manage.TripUpdate>(update, inherits(`${TRIP} ifVersion ifPlan ifNames`)),
   cancelTrip: object<manage.CancelTripRequest>(
-    { ...tripCommand, ifVersion: uint64, ifIncarnation: uint64 },
-    inherits(TRIP),
+    { ...tripCommand, ifVersion: uint64, ifIncarnation: uint64, notDeparted: flag },
+    // It could be mistaken for `notDeparted`.
+    inherits(TRIP, { departedStops: [] }),
   ),
   deleteTrip: object<manage.DeleteTripRequest>(
     { ...tripCommand, archive: flag, force: flag },

@@ -7,7 +7,14 @@ import * as pb from "../generated/seatgrid/v1/feed.js";
 import { required, wireCount, wireMs } from "../model/basics.js";
 import { tripDefinition, type TripDefinition } from "../model/definition.js";
 import { AllPlaces } from "../model/places.js";
-import { change, holdLinks, type Change, type HoldLinks } from "../model/state.js";
+import {
+  change,
+  holdLinks,
+  rideChanges,
+  type Change,
+  type HoldLinks,
+  type RideChanges,
+} from "../model/state.js";
 import type { CallOptions } from "../options.js";
 import { BACKOFF_CAP_MS } from "../retry/backoff.js";
 import { Failure } from "../transport/failure.js";
@@ -23,7 +30,7 @@ const HEDGE_DELAY_MS = 1_000;
 export type FeedStart = "oldest" | "end" | { timeMs: number } | { offset: bigint };
 
 /** Identified by its batch's `shard` and its `offset`. */
-export interface FeedChange extends Change, HoldLinks {
+export interface FeedChange extends Change, HoldLinks, RideChanges {
   offset: bigint;
   tripId: string;
   /** The names of `seatNumbers` at the time. */
@@ -182,6 +189,7 @@ function feedChange(wire: pb.FeedChange): FeedChange {
     channel,
     allPlaces: new AllPlaces(common.holdId, seats, common.quantity),
     ...holdLinks(wire),
+    ...rideChanges(wire),
     ...(definition && { definition: tripDefinition(definition) }),
   };
 }

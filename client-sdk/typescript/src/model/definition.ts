@@ -16,6 +16,7 @@ import {
   type SeatAttribute,
 } from "./basics.js";
 import { geometry, wireGeometry, type Geometry } from "./geometry.js";
+import { presentProgress, type TripProgress } from "./progress.js";
 
 /** The seating plan of a coach, train or hall. */
 export interface Layout {
@@ -100,6 +101,8 @@ export interface TripDefinition {
   sourceKey: string;
   /** All fare classes, if it has any. */
   classes?: FareClass[];
+  /** At the time of the change. Undefined before cluster version 7. */
+  progress?: TripProgress;
 }
 
 export interface SaleRules {
@@ -333,7 +336,7 @@ export function fareClass(wire: pb.FareClass): FareClass {
   return { name, zone, limit, legLimits, rank, nested, opensAtMs, closesAtMs, ...closures };
 }
 
-export function tripDefinition({ classes, ...wire }: WireDefinition): TripDefinition {
+export function tripDefinition({ classes, progress, ...wire }: WireDefinition): TripDefinition {
   return {
     ...wire,
     stops: wire.stops.map(stop),
@@ -341,5 +344,6 @@ export function tripDefinition({ classes, ...wire }: WireDefinition): TripDefini
     layout: wire.layout && layout(wire.layout),
     channels: wire.channels.map(channel),
     ...(classes.length > 0 && { classes: classes.map(fareClass) }),
+    ...presentProgress(progress),
   };
 }

@@ -30,6 +30,7 @@ import {
 } from "./definition.js";
 import { geometry, type Geometry } from "./geometry.js";
 import { AllPlaces, presentSegments, type ListsPlaces, type Segment } from "./places.js";
+import { presentProgress, type TripProgress } from "./progress.js";
 
 export interface Trip {
   tripId: string;
@@ -72,6 +73,8 @@ export interface Trip {
    * before cluster version 6.
    */
   namesId?: bigint;
+  /** At the time of the read. Undefined before cluster version 7. */
+  progress?: TripProgress;
 }
 
 export interface Totals {
@@ -114,8 +117,19 @@ export interface HoldLinks {
   bundleTripId?: string;
 }
 
+/** What updates on the day of travel have done to a hold. Each field is set only if it applies. */
+export interface RideChanges {
+  /** If an update has shortened its ride: the name of the stop that it was booked to. */
+  bookedToStop?: string;
+  /**
+   * Its ride was over when an update took its places away. It has not ended, and takes no place in
+   * the present layout. A hold's `seats` and `zone` are those that it had then.
+   */
+  formerPlaces?: boolean;
+}
+
 /** A hold or booking. */
-export interface Hold extends ListsPlaces, HoldLinks {
+export interface Hold extends ListsPlaces, HoldLinks, RideChanges {
   tripId: string;
   holdId: string;
   buyerId: string;
@@ -238,11 +252,13 @@ export function trip(wire: pb.GetTripResponse): Trip {
     ...(wire.geometryId > 0 && { geometryId: wire.geometryId }),
     ...(wire.geometry && { geometry: geometry(wire.geometry) }),
     ...(wire.namesId > 0 && { namesId: wire.namesId }),
+    ...presentProgress(wire.progress),
   };
 }
 
 export function hold(response: pb.GetHoldResponse): Hold {
-  const { fareClass, splitOf, bundleTripId, segments, ...wire } = response;
+  const { fareClass, splitOf, bundleTripId, segments, bookedToStop, formerPlaces, ...wire } =
+    response;
   const holdId = formatId(wire.holdId);
   return {
     ...wire,
@@ -256,6 +272,7 @@ export function hold(response: pb.GetHoldResponse): Hold {
     entitlements: attributeNames(wire.entitlements),
     ...holdLinks({ fareClass, splitOf, bundleTripId }),
     ...presentSegments(segments),
+    ...rideChanges({ bookedToStop, formerPlaces }),
   };
 }
 
@@ -269,6 +286,10 @@ export function holdLinks({
     ...(splitOf.length > 0 && { splitOf: formatId(splitOf) }),
     ...(bundleTripId && { bundleTripId }),
   };
+}
+
+export function rideChanges({ bookedToStop, formerPlaces }: Required<RideChanges>): RideChanges {
+  return { ...(bookedToStop && { bookedToStop }), ...(formerPlaces && { formerPlaces }) };
 }
 
 export function change(wire: pb.Change): Change {

@@ -4,6 +4,7 @@ import { invalid, InvalidRequestError, RefusedError } from "../errors.js";
 import type { FeedChange } from "../feed/read.js";
 import { required, type Legs } from "../model/basics.js";
 import type { SaleRules, Stop, TripDefinition } from "../model/definition.js";
+import type { TripProgress } from "../model/progress.js";
 import {
   removesTrip,
   type Change,
@@ -32,6 +33,8 @@ export interface ViewedTrip {
   removed: boolean;
   /** That of the last snapshot; see `Trip.namesId`. The feed has none. */
   namesId?: bigint;
+  /** As of the last snapshot or definition. Compare its `leftAtMs` with the present time. */
+  progress?: TripProgress;
 }
 
 const ON_SALE = { frozen: false, closed: false, cancelled: false, removed: false };
@@ -145,6 +148,7 @@ export class SeatMapView {
     const sale = { frozen, closed, cancelled, removed: false };
     this.#trip = { tripId, title, stops, rules, version, incarnation, ...sale };
     if (trip.namesId !== undefined) this.#trip.namesId = trip.namesId;
+    if (trip.progress !== undefined) this.#trip.progress = trip.progress;
     this.#vehicle = Vehicle.ofTrip(trip);
     this.#occupancy = new Occupancy(trip.owners);
     return true;
@@ -200,6 +204,7 @@ export class SeatMapView {
     const sale = kind === "OPENED" ? ON_SALE : {};
     this.#trip = { ...this.#trip, ...sale, title, stops, rules, incarnation };
     delete this.#trip.namesId;
+    if (definition.progress !== undefined) this.#trip.progress = definition.progress;
   }
 }
 

@@ -12,7 +12,7 @@ from seatgrid import _replies as replies
 from seatgrid import _wire as wire
 from seatgrid._arguments import checked
 from seatgrid._command import Command
-from seatgrid._compatibility import definition_v4_field, first_set
+from seatgrid._compatibility import definition_v4_field, first_set, update_v7_field
 from seatgrid._definition import Channel, Layout, SaleRules, Stop, TripUpdate
 from seatgrid._enums import SaleAction
 from seatgrid._errors import invalid
@@ -237,16 +237,26 @@ def update_trip(
         if_names=wire.to_uint("if_names", if_names, 64),
     )
     v4_field = first_set(request, "if_plan") or definition_v4_field(request.update)
-    return Command(trip, key, (request,), replies.receipt, _UPDATE, v4_field=v4_field)
+    v7_field = update_v7_field(request.update)
+    return Command(
+        trip, key, (request,), replies.receipt, _UPDATE, v4_field=v4_field, v7_field=v7_field
+    )
 
 
 @checked
 def cancel_trip(
-    trip: str, *, if_version: int = 0, if_incarnation: int = 0, command_id: Id | None = None
+    trip: str,
+    *,
+    if_version: int = 0,
+    if_incarnation: int = 0,
+    not_departed: bool = False,
+    command_id: Id | None = None,
 ) -> Command[Receipt]:
     """Ends every hold, booking and block, and closes the sale. The trip stays readable.
 
     With a `Trip`'s version and incarnation, it fails with VERSION_MISMATCH after any change.
+    `not_departed` says that the trip never left, so that no ride counts as over. It needs cluster
+    version 7, and also applies to a trip that is cancelled already.
     """
     key = id_or_new("command_id", command_id)
     request = management.CancelTripRequest(
@@ -254,9 +264,13 @@ def cancel_trip(
         command_id=key.bytes,
         if_version=wire.to_uint("if_version", if_version, 64),
         if_incarnation=wire.to_uint("if_incarnation", if_incarnation, 64),
+        not_departed=not_departed,
     )
     v4_field = first_set(request, "if_version", "if_incarnation")
-    return Command(trip, key, (request,), replies.receipt, _CANCEL, v4_field=v4_field)
+    v7_field = first_set(request, "not_departed")
+    return Command(
+        trip, key, (request,), replies.receipt, _CANCEL, v4_field=v4_field, v7_field=v7_field
+    )
 
 
 @checked
