@@ -5,6 +5,9 @@
 
 use std::num::NonZeroU64;
 
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
 use crate::objects::Objects;
 use crate::store::Store;
 use crate::{Error, document};
@@ -24,10 +27,19 @@ pub async fn write(objects: &Objects, name: &str, cluster_uid: NonZeroU64) -> Re
     document::replace(&objects.store, &objects.cipher, name, &text(cluster_uid)).await
 }
 
-/// The identity of the backup or archive with this `id`. A document that is damaged, or was left
-/// by an earlier one at this location, counts as missing.
+/// The identity of the backup or archive with this `id`.
 pub(crate) async fn read(store: &Store, name: &str, id: &str) -> Result<Option<String>, Error> {
-    match document::peek::<String>(store, name).await {
+    read_beside(store, name, id).await
+}
+
+/// An optional document of the backup or archive with this `id`. One that is damaged, or was left
+/// by an earlier one at this location, counts as missing.
+pub(crate) async fn read_beside<T: Serialize + DeserializeOwned>(
+    store: &Store,
+    name: &str,
+    id: &str,
+) -> Result<Option<T>, Error> {
+    match document::peek::<T>(store, name).await {
         Ok(found) => Ok(found.filter(|it| it.id == id).map(|it| it.content)),
         Err(error) if error.is_transient() => Err(error),
         Err(_) => Ok(None),

@@ -9,6 +9,7 @@ mod error;
 pub mod identity;
 pub mod key;
 pub mod lease;
+pub mod lineage;
 pub mod listing;
 pub mod manifest;
 pub mod objects;

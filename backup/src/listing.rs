@@ -1,6 +1,6 @@
 //! Finds the backups and archives below a prefix. It needs no key, and reads no data objects.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::panic::AssertUnwindSafe;
 
 use futures::{StreamExt as _, stream};
@@ -11,7 +11,7 @@ use crate::key::Cipher;
 use crate::manifest::{MANIFEST, METADATA, Manifest, STARTED};
 use crate::segments::{self, Gap, reach_ms};
 use crate::store::Store;
-use crate::{Error, document, identity};
+use crate::{Error, document, identity, lineage};
 
 /// Directory levels that are searched below the prefix.
 const MAX_DEPTH: usize = 3;
@@ -52,6 +52,9 @@ pub struct Entry {
     /// The last entry of each shard in a backup.
     #[serde(skip)]
     pub(crate) last_indexes: Vec<u64>,
+    /// The nodes that a backup was taken from. Empty if they are not known.
+    #[serde(skip)]
+    pub(crate) addresses: BTreeSet<String>,
 }
 
 /// Whether all objects exist and have their size. Their contents are not checked.
@@ -189,6 +192,7 @@ async fn read_backup(store: &Store, started_ms: u64) -> Result<Entry, Error> {
         history: Some(manifest.history),
         time_ms: Some(manifest.time_ms()),
         last_indexes: manifest.shards.iter().map(|copy| copy.last_index).collect(),
+        addresses: lineage::read_addresses(store, &document.id).await?,
         bytes,
         ..Entry::new(store, &document, problem)
     })

@@ -3,6 +3,7 @@
 //! | name | contents |
 //! |---|---|
 //! | `started.json` | written first; claims the location |
+//! | `backup-cluster.json`, `backup-nodes.json` | the cluster's identity and addresses |
 //! | `data/metadata` | the cluster's metadata without its nodes and placement |
 //! | `data/shard-N/ATTEMPT-records-NUMBER` | the records of a snapshot, as a `BackupChunk` |
 //! | `data/shard-N/ATTEMPT-log-NUMBER` | the committed log after that snapshot |

@@ -12,7 +12,7 @@ use crate::listing::{Entry, Listing, State};
 use crate::manifest::{MANIFEST, METADATA, STARTED};
 use crate::segments::Segment;
 use crate::store::Store;
-use crate::{Error, archive};
+use crate::{Error, archive, lineage};
 
 /// A younger backup that is incomplete may still be running.
 const RUNNING_MS: u64 = 86_400_000;
@@ -22,6 +22,9 @@ const CONCURRENT_DELETES: usize = 8;
 const UNCLEAR: &str = "it has no cluster identity, so it may be of another cluster with the same id; \
                        if it is not, add --trust-cluster-ids";
 
+const DIVERGED: &str = "have one cluster identity, but their nodes or logs differ, so --keep counts \
+                        them as different clusters; if none is a clone, add --trust-cluster-ids";
+
 const OUTSIDE: &str = "a symbolic link leads to it, and it is outside the prefix";
 
 /// Which backups stay.
@@ -29,14 +32,15 @@ const OUTSIDE: &str = "a symbolic link leads to it, and it is outside the prefix
 #[non_exhaustive]
 pub struct Policy {
     /// The newest complete backups of each history of each cluster. Times of different histories
-    /// cannot be compared: one may be a drill, or have had its time set back.
+    /// cannot be compared: one may be a drill, or have had its time set back. A clone counts as a
+    /// cluster of its own; see [`lineage`].
     pub count: NonZeroUsize,
     /// All backups up to this age.
     pub age_ms: u64,
     /// The present time, in Unix milliseconds.
     pub now_ms: u64,
     /// Whether backups and archives without an identity belong to one cluster if their cluster id
-    /// and history match. Otherwise they all stay.
+    /// and history match. Otherwise they all stay. If set, clones are not told apart either.
     pub trusts_cluster_ids: bool,
 }
 
@@ -46,9 +50,8 @@ impl Policy {
         Self { count, age_ms, now_ms, trusts_cluster_ids: false }
     }
 
-    /// The ids of the backups to keep. A link or a copy has the id of its original.
-    fn kept(self, backups: &[Entry]) -> BTreeSet<Option<String>> {
-        let is_within = |it: &Entry, ms| it.time_ms > Some(self.now_ms.saturating_sub(ms));
+    /// The complete backups of each identity and history, divided into lineages.
+    fn clusters(self, backups: &[Entry]) -> Vec<Vec<Vec<&Entry>>> {
         let mut clusters: BTreeMap<_, Vec<&Entry>> = BTreeMap::new();
         for backup in backups.iter().filter(|it| it.state == State::Complete) {
             clusters
@@ -56,8 +59,33 @@ impl Policy {
                 .or_default()
                 .push(backup);
         }
+        let mut divided = Vec::new();
+        for all in clusters.into_values() {
+            // Backups without an identity all stay, and have their own warning.
+            let may_have_clones = !self.trusts_cluster_ids && !self.is_unclear(all[0]);
+            divided.push(if may_have_clones { lineage::divide(all) } else { vec![all] });
+        }
+        divided
+    }
+
+    /// Names the newest backup of each lineage, for each cluster that has several.
+    fn clone_warnings(self, backups: &[Entry]) -> Vec<String> {
+        let mut warnings = Vec::new();
+        for lineages in self.clusters(backups) {
+            let newest = Vec::from_iter(lineages.iter().filter_map(|it| it.last().copied()));
+            if newest.len() > 1 {
+                let locations = Vec::from_iter(newest.iter().map(|it| it.location.as_str()));
+                warnings.push(format!("the backups {} {DIVERGED}", locations.join(" and ")));
+            }
+        }
+        warnings
+    }
+
+    /// The ids of the backups to keep. A link or a copy has the id of its original.
+    fn kept(self, backups: &[Entry]) -> BTreeSet<Option<String>> {
+        let is_within = |it: &Entry, ms| it.time_ms > Some(self.now_ms.saturating_sub(ms));
         let is_superseded = |old: &Entry| {
-            let mut all = clusters.values().flatten();
+            let mut all = backups.iter().filter(|it| it.state == State::Complete);
             let is_same = |it: &Entry| {
                 (&it.cluster_id, &it.cluster_uid) == (&old.cluster_id, &old.cluster_uid)
             };
@@ -67,7 +95,7 @@ impl Policy {
             let may_be_needed = is_within(it, RUNNING_MS) || !is_superseded(it);
             is_within(it, self.age_ms) || it.state != State::Complete && may_be_needed
         }));
-        for mut complete in clusters.into_values() {
+        for mut complete in self.clusters(backups).into_iter().flatten() {
             complete.sort_by_key(|it| (Reverse(it.time_ms), &it.id));
             complete.dedup_by_key(|it| it.id.clone());
             kept.extend(complete.iter().take(self.count.get()));
@@ -132,7 +160,8 @@ impl Plan {
             infer_identities(&mut listing);
         }
         let ids = policy.kept(&listing.backups);
-        let mut plan = Self::default();
+        let mut plan =
+            Self { warnings: policy.clone_warnings(&listing.backups), ..Self::default() };
         for backup in listing.backups {
             match &backup.store {
                 Some(store) if !ids.contains(&backup.id) => {
@@ -219,7 +248,7 @@ impl Removal {
             data,
             vec![STARTED.to_owned()],
             vec![MANIFEST.to_owned()],
-            vec![OF_BACKUP.to_owned()],
+            vec![OF_BACKUP.to_owned(), lineage::NODES.to_owned()],
         ];
         Ok(Self::new(store, "backup", time_ms, stages, bytes))
     }

@@ -1,5 +1,6 @@
 //! The connection to the cluster that is backed up.
 
+use std::collections::BTreeSet;
 use std::num::NonZeroU64;
 use std::time::Duration;
 
@@ -54,6 +55,23 @@ impl Cluster {
                 return Ok(uid);
             }
             sleep(RETRY_DELAY).await;
+        }
+    }
+
+    /// The client addresses that the nodes advertise.
+    pub(super) async fn addresses(&self) -> Result<BTreeSet<String>, BackupError> {
+        let started = Instant::now();
+        let timeout = self.client.options().deadline;
+        loop {
+            match self.client.topology().await {
+                Err(error) if error.is_retryable() && started.elapsed() < timeout => {
+                    sleep(RETRY_DELAY).await;
+                }
+                topology => {
+                    let addresses = topology?.nodes.into_iter().map(|node| node.endpoint);
+                    return Ok(addresses.filter(|address| !address.is_empty()).collect());
+                }
+            }
         }
     }
 

@@ -62,6 +62,7 @@ pub(super) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     }
     // Asked first, so that an unavailable cluster leaves the destination unclaimed.
     let uid = cluster.uid().await?;
+    let addresses = cluster.addresses().await?;
     let metadata = client.export_metadata().await.map_err(BackupError::from)?.metadata;
     if !document::write_new(store, cipher, STARTED, &cluster_id).await? {
         return Err(taken("an incomplete backup"));
@@ -74,6 +75,8 @@ pub(super) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
         let written = backup::identity::write(&objects, backup::identity::OF_BACKUP, uid).await;
         written.map_err(|error| incomplete(error.into()))?;
     }
+    let written = backup::lineage::write_addresses(&objects, &addresses).await;
+    written.map_err(|error| incomplete(error.into()))?;
     let bar = progress(client.shard_count().into(), "{bar:30} {pos}/{len} shards  {msg}");
     let exporter = Exporter { client, objects: &objects, max_rate: args.max_rate, bar };
     let exported = keeping_log(&cluster, cipher.id(), exporter.export_all(context)).await;

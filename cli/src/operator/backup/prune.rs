@@ -29,8 +29,9 @@ pub(crate) struct Args {
     /// Also prune this log archive, if it is not below PREFIX.
     #[arg(long, value_name = "SOURCE")]
     archive: Option<PathBuf>,
-    /// Also prune what has no cluster identity, such as the backups of releases before 0.4. Use it
-    /// only if no two clusters below PREFIX have the same `cluster.id`.
+    /// Also prune what has no cluster identity, such as the backups of releases before 0.4, and
+    /// what seems to be of a clone. Use it only if no two clusters below PREFIX have the same
+    /// `cluster.id`.
     #[arg(long)]
     trust_cluster_ids: bool,
     /// Only show what would be removed.

@@ -155,3 +155,33 @@ fn clusters_with_the_same_id_are_pruned_apart_and_kept_without_an_identity() {
     assert_eq!(removed("--dry-run --trust-cluster-ids"), json!(["all/live", "all/staging/1"]));
     live.run("backup verify all/live");
 }
+
+#[test]
+fn the_backups_of_a_clone_displace_none_of_the_original() {
+    let (live, nodes) = Site::source(&[1]);
+    live.run("backup create all/live");
+    drop(nodes);
+    let staging = Site::new("old", &[1]);
+    let volume = live.scratch.path("1");
+    for file in files(&volume) {
+        let copy = staging.scratch.path("1").join(file.strip_prefix(&volume).unwrap());
+        fs::create_dir_all(copy.parent().unwrap()).unwrap();
+        fs::copy(file, copy).unwrap();
+    }
+    let _clone = staging.start_all();
+    for number in 1..=3 {
+        staging.book("a", &format!("{number}A"));
+        staging.run(&format!("backup create {}/staging/{number}", live.location("all")));
+    }
+    let identities = column(&live.run("backup list all")["backups"], "cluster_uid");
+    assert!(identities[0].is_string() && identities[0] == identities[3], "{identities}");
+
+    let report = live.run("backup prune all --keep 2");
+    assert_eq!(column(&report["removed"], "location"), json!(["all/staging/1"]));
+    assert!(!live.scratch.path("all/staging/1").exists());
+    let warning = "the backups all/live and all/staging/3 have one cluster identity";
+    assert!(report["warnings"].to_string().contains(warning), "{report}");
+    live.run("backup verify all/live");
+    let trusting = live.run("backup prune all --keep 2 --trust-cluster-ids --dry-run");
+    assert_eq!(column(&trusting["removed"], "location"), json!(["all/live"]));
+}
