@@ -26,6 +26,9 @@ pub const MAX_CLOCK_ERROR: Duration = Duration::from_mins(1);
 /// A link whose newest answered probe is older is broken.
 pub const MAX_PROBE_AGE: Duration = Duration::from_secs(5);
 
+/// The longest time for which a stop can be reserved.
+pub const MAX_STOP_LEASE: Duration = Duration::from_mins(10);
+
 /// The name of a resource in findings and metrics.
 #[must_use]
 pub fn resource_name(resource: pb::Resource) -> String {
@@ -86,12 +89,43 @@ pub fn damaged_groups(status: &pb::GetStatusResponse) -> impl Iterator<Item = &p
     groups.filter(|group| !group.damage.is_empty())
 }
 
+/// The archives that are more than `max` behind the most advanced one, whose own age is checked
+/// against the clock.
+pub fn lagging_archives(
+    status: &pb::GetStatusResponse,
+    max: Duration,
+) -> impl Iterator<Item = &pb::ArchiveStatus> {
+    let newest_ms = status.last_archive_at_ms;
+    status.archives.iter().filter(move |it| is_older_than(it.time_ms, newest_ms, max))
+}
+
+/// Such as `the loss of zone "a" stops shards 0-3, 6 and the metadata group`.
+#[must_use]
+pub fn describe_zone_dependency(dependency: &pb::ZoneDependency) -> String {
+    let pb::ZoneDependency { zone, shards, metadata_group } = dependency;
+    let range = |run: &[u32]| match run {
+        [first, .., last] => format!("{first}-{last}"),
+        _ => run[0].to_string(),
+    };
+    let ranges = Vec::from_iter(shards.chunk_by(|a, b| a + 1 == *b).map(range)).join(", ");
+    let mut groups = Vec::new();
+    match shards.len() {
+        0 => {}
+        1 => groups.push(format!("shard {ranges}")),
+        _ => groups.push(format!("shards {ranges}")),
+    }
+    if *metadata_group {
+        groups.push("the metadata group".to_owned());
+    }
+    format!("the loss of zone {zone:?} stops {}", groups.join(" and "))
+}
+
 /// One check of a node's status.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Check {
     /// The `kind` of the finding.
     pub(crate) kind: String,
-    /// The tenant, consumer group or credential; empty if the check is about the node.
+    /// The tenant, consumer group, credential, archive or dependency. Empty for the node itself.
     pub(crate) name: String,
     pub(crate) warns: bool,
 }
@@ -128,7 +162,17 @@ pub(crate) fn checks(status: &pb::GetStatusResponse) -> Vec<Check> {
         name: format!("{} {}", it.kind, it.name),
         warns: true,
     });
-    of_node.into_iter().chain(resources).chain(credentials).collect()
+    let archives = lagging_archives(status, MAX_ARCHIVE_AGE).map(|it| Check {
+        kind: "archive_lag".into(),
+        name: it.id.clone(),
+        warns: true,
+    });
+    let zones = status.metadata.iter().flat_map(|it| &it.zone_dependencies).map(|it| Check {
+        kind: "zone_dependency".into(),
+        name: describe_zone_dependency(it),
+        warns: true,
+    });
+    of_node.into_iter().chain(resources).chain(credentials).chain(archives).chain(zones).collect()
 }
 
 #[cfg(test)]
@@ -154,6 +198,10 @@ mod tests {
             ca_expires_at_ms: now_ms + 14 * DAY_MS + margin,
             last_backup_at_ms: now_ms - 26 * 3_600_000 - 1 + margin,
             last_archive_at_ms: now_ms - 900_001 + margin,
+            archives: vec![pb::ArchiveStatus {
+                id: "second".into(),
+                time_ms: now_ms - 2 * (900_001 - margin),
+            }],
             clock_jump_ms: 60_001 - margin,
             quorum: Some(pb::QuorumStatus { groups: Vec::new(), metadata }),
             resources: vec![pb::ResourceUse {
@@ -185,6 +233,7 @@ mod tests {
             "broken_link",
             "tenant_trips acme",
             "credential_expiry token shop",
+            "archive_lag second",
         ];
         assert_eq!(warnings(&status(0)), expected);
     }

@@ -132,6 +132,9 @@ methods! {
     Membership Rebalance Once;
     // Groups are never merged, and a shard that already begins a group is ignored.
     Membership SplitGroups Precondition;
+    // It names a revision of the reservations, and raises it.
+    Membership ReserveStop Precondition;
+    Membership PreviewMembership Read;
     Membership ListMembers Read;
     Membership GetRebalance Read;
 

@@ -3,6 +3,7 @@
 use proto::methods::Method;
 use proto::pb;
 use proto::pb::membership_client::MembershipClient;
+use proto::pb::preview_membership_request::Change;
 
 use crate::client::Client;
 use crate::error::Error;
@@ -54,5 +55,32 @@ impl Client {
     /// Starts splitting Raft groups, so that one begins with each of the shards.
     pub async fn split_groups(&self, request: pb::SplitGroupsRequest) -> Result<u64, Error> {
         Ok(call!(self, SplitGroups, split_groups, request).await?.revision)
+    }
+
+    /// Describes the redundancy that a change would remove. A node before 0.5.0 describes none.
+    #[doc(hidden)]
+    pub async fn preview_membership(&self, change: Change) -> Result<Vec<String>, Error> {
+        let request = pb::PreviewMembershipRequest { change: Some(change) };
+        let send = |channel, request| async move {
+            match MembershipClient::new(channel).preview_membership(request).await {
+                Err(status) if status.code() == tonic::Code::Unimplemented => {
+                    Ok(tonic::Response::new(pb::PreviewMembershipResponse::default()))
+                }
+                result => result,
+            }
+        };
+        Ok(self.metadata_rpc(Method::PreviewMembership, request, send).await?.warnings)
+    }
+
+    /// Reserves a stop through the node at `endpoint`, which must report `stops` in its status.
+    #[doc(hidden)]
+    pub async fn reserve_stop(
+        &self,
+        endpoint: &str,
+        request: pb::ReserveStopRequest,
+    ) -> Result<pb::ReserveStopResponse, Error> {
+        let node = self.node(endpoint)?;
+        let mut membership = MembershipClient::new(node.channel());
+        self.call_node(&node, membership.reserve_stop(request)).await
     }
 }

@@ -70,6 +70,14 @@ impl Records {
         self.newest_archive().map_or(0, |archive| archive.time_ms)
     }
 
+    /// The archives that have entries of all shards. Those of an earlier history have ended.
+    pub(crate) fn current_archives(&self) -> Vec<pb::ArchiveStatus> {
+        let history = self.newest_archive().map_or(0, |archive| archive.history);
+        let all = self.archives.iter().map(|record| &record.progress);
+        let current = all.filter(|it| it.history == history && it.time_ms > 0);
+        current.map(|it| pb::ArchiveStatus { id: it.id.clone(), time_ms: it.time_ms }).collect()
+    }
+
     /// Whether the most advanced archive does not continue the last backup.
     pub(crate) fn archive_needs_backup(&self) -> bool {
         let Some(archive) = self.newest_archive() else { return false };
@@ -162,6 +170,12 @@ impl Records {
             "Time that the log archive has reached on all shards; 0 if there is none.",
             self.last_archive_ms() / 1_000,
         );
+        let oldest_ms = self.current_archives().iter().map(|it| it.time_ms).min().unwrap_or(0);
+        put(
+            "seatgrid_oldest_archive_timestamp_seconds",
+            "Time that the least advanced log archive has reached; 0 if there is none.",
+            oldest_ms / 1_000,
+        );
         put(
             "seatgrid_archive_needs_backup",
             "1 if the log archive does not continue the last backup.",
@@ -238,7 +252,9 @@ mod tests {
         records.apply(archive("fast", 0, [1, 9], 0), 10);
         let needed = [99, 100, 200].map(|now_ms| records.first_needed(0, now_ms));
         assert_eq!(needed, [Some(5), Some(9), None]);
+        assert_eq!(records.current_archives().len(), 2);
         records.apply(archive("restored", 1, [50, 60], 100), 20);
+        assert_eq!(records.current_archives().len(), 1);
         assert_eq!(records.first_needed(0, 20), Some(60));
         for id in ["a", "b", "c"] {
             records.apply(archive(id, 1, [50, 60], 0), 20);

@@ -13,6 +13,7 @@ pub(crate) mod rebalancer;
 pub(crate) mod reporter;
 pub(crate) mod service;
 pub(crate) mod shedding;
+pub(crate) mod stop_reservations;
 mod stored_values;
 mod zone_returns;
 

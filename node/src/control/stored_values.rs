@@ -2,6 +2,7 @@
 
 use prost::Message as _;
 
+use super::stop_reservations;
 use crate::backup::Records;
 use crate::bundle::season_limits;
 use crate::security;
@@ -10,6 +11,9 @@ use crate::security;
 pub(super) fn decodes(key: &str, value: &[u8]) -> bool {
     if key == Records::KEY {
         return Records::decode(value).is_ok();
+    }
+    if key == stop_reservations::KEY {
+        return proto::pb::StopReservations::decode(value).is_ok();
     }
     if key.starts_with(season_limits::KEY_PREFIX) {
         return proto::pb::Season::decode(value).is_ok();
@@ -26,7 +30,8 @@ mod tests {
 
     #[test]
     fn a_value_that_does_not_decode_is_named() {
-        let known = ["backup/records", "season/a", "auth/token/a", "auth/revoked/a"];
+        let known =
+            ["backup/records", "season/a", "auth/token/a", "auth/revoked/a", "stop/reservations"];
         for key in
             known.into_iter().chain(["auth/tenant/a", "auth/deleted-tenant/a", "audit/head/trips"])
         {

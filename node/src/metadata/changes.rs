@@ -14,7 +14,7 @@ use super::{State, Transaction};
 const TIME_PREFIX: &str = "written/";
 
 /// Keys that change all the time, and are archived only together with others.
-const UNTRACKED: [&str; 5] = [TIME_PREFIX, "audit/", "backup/", "seed/", "share/"];
+const UNTRACKED: [&str; 6] = [TIME_PREFIX, "audit/", "backup/", "seed/", "share/", "stop/"];
 
 fn is_tracked(key: &str) -> bool {
     !UNTRACKED.iter().any(|prefix| key.starts_with(prefix))

@@ -104,8 +104,8 @@ pub(super) fn publish(status: &pb::GetStatusResponse, survey: &Survey) {
 pub(super) fn publish_warnings(status: &pb::GetStatusResponse) {
     const WARNING: &str = "seatgrid_health_warning";
     const USED: &str = "seatgrid_resource_used_ratio";
-    // The `kind` is that of the finding. `name` is a tenant, consumer group or credential. See
-    // `docs/cluster/warnings.md`.
+    // The `kind` is that of the finding. `name` is a tenant, consumer group, credential or archive,
+    // or describes a dependency on a zone. See `docs/cluster/warnings.md`.
     describe_gauge!(WARNING, "1 if `seatgrid cluster health` has this early warning.");
     for health::Check { kind, name, warns } in health::checks(status) {
         let series = match name.is_empty() {

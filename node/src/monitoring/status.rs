@@ -20,12 +20,13 @@ use super::{Readiness, conditions};
 use crate::audit::periodic::SharedOutcomes;
 use crate::backup::ArchiveRetention;
 use crate::bundle::stuck::StuckParts;
-use crate::control::Control;
+use crate::control::{Control, stop_reservations};
 use crate::data_dir::disk::DiskSpace;
 use crate::faults::Faults;
 use crate::net::descriptors;
 use crate::net::node_tls::NodeTls;
 use crate::placement::map;
+use crate::placement::redundancy::Voters;
 use crate::scrub::Scrubber;
 use crate::shards::{LocalShard, ShardTable};
 use crate::telemetry::traffic::Traffic;
@@ -46,6 +47,8 @@ pub(crate) struct Monitor {
     pub(crate) traffic: Arc<Traffic>,
     pub(crate) faults: Arc<Faults>,
     pub(crate) started: Instant,
+    /// Random, so that a caller can tell whether the node has restarted.
+    pub(crate) process_id: u64,
     /// Set once the node has reached the leaders of its shards.
     pub(crate) has_caught_up: AtomicBool,
     pub(crate) retention: Arc<ArchiveRetention>,
@@ -100,6 +103,8 @@ impl Monitor {
             last_backup_at_ms: backups.last_backup_ms(),
             last_archive_at_ms: backups.last_archive_ms(),
             archive_needs_backup: backups.archive_needs_backup(),
+            archives: backups.current_archives(),
+            process_id: self.process_id,
             history: self.control.directory.history.id(),
             node_id: self.shards.node(),
             version: env!("CARGO_PKG_VERSION").to_owned(),
@@ -213,11 +218,21 @@ impl Monitor {
         }
     }
 
+    /// This node's clock, corrected if a majority contradicts it. Unix milliseconds.
+    pub(crate) fn majority_time_ms(&self) -> u64 {
+        let offset_ms = conditions::clock_offset_ms(&self.shards, &*self.clock);
+        self.clock.wall_ms().saturating_add_signed(offset_ms.saturating_neg())
+    }
+
     fn metadata_status(&self) -> Option<pb::MetadataStatus> {
         let known = self.control.directory.map();
+        let voters = self.control.metadata.voters();
+        let state = self.control.metadata.state();
         map::is_adopted(&known).then(|| pb::MetadataStatus {
             leader: self.control.metadata.live_leader().unwrap_or(0),
-            voters: self.control.metadata.voters(),
+            zone_dependencies: Voters::current(&known, &voters).zone_dependencies(),
+            stops: Some(stop_reservations::read(&state, self.majority_time_ms())),
+            voters,
             catching_up: self.control.metadata.replica().is_none_or(|replica| !replica.may_vote()),
             revision: known.revision,
             paused: known.paused,

@@ -9,7 +9,7 @@ use crate::config::HostPort;
 use crate::config::membership::MAX_REPLICATION_FACTOR;
 
 /// Limits that keep the map within one log entry of the metadata group.
-const MAX_MEMBERS: usize = 128;
+pub(crate) const MAX_MEMBERS: usize = 128;
 const MAX_IDS: usize = 4_096;
 const MAX_ZONE_BYTES: usize = 64;
 

@@ -8,5 +8,6 @@ pub(crate) mod map;
 pub(crate) mod members;
 pub(crate) mod plan;
 pub(crate) mod progress;
+pub(crate) mod redundancy;
 mod replicas;
 pub(crate) mod survey;

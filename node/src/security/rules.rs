@@ -237,7 +237,11 @@ fn seasons(method: &str) -> Option<Rule> {
 
 fn membership(method: &str) -> Option<Rule> {
     Some(match method {
-        "ListMembers" | "GetRebalance" => needs(MONITOR),
+        "ListMembers" | "GetRebalance" | "PreviewMembership" => needs(MONITOR),
+        "ReserveStop" => audited!(OPERATE, Cluster, |r: ReserveStopRequest| {
+            let ids = Vec::from_iter(r.nodes.iter().map(|node| node.node_id));
+            format!("nodes {ids:?}, for {} ms", r.lease_ms)
+        }),
         "AddMember" => audited!(OPERATE, Cluster, |r: AddMemberRequest| {
             r.member.map(|it| format!("node {} {}", it.node_id, it.peer)).unwrap_or_default()
         }),

@@ -4,10 +4,13 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use proto::pb::membership_server::{Membership, MembershipServer};
+use proto::pb::preview_membership_request::Change;
 use proto::pb::{self, ClusterMap, MemberState, Problem};
 use tonic::{Request, Response, Status};
 
-use crate::control::Control;
+use crate::control::{Control, stop_reservations};
+use crate::monitoring::Monitor;
+use crate::placement::redundancy::Voters;
 use crate::placement::{groups, map, members};
 
 /// How long a removal waits for missing reports. A node that has just started has none yet.
@@ -17,10 +20,14 @@ const REPORT_POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// Serves `seatgrid.v1.Membership`.
 pub(crate) struct MembershipService {
     control: Arc<Control>,
+    monitor: Arc<Monitor>,
 }
 
-pub(crate) fn server(control: Arc<Control>) -> MembershipServer<MembershipService> {
-    MembershipServer::new(MembershipService { control })
+pub(crate) fn server(
+    control: Arc<Control>,
+    monitor: Arc<Monitor>,
+) -> MembershipServer<MembershipService> {
+    MembershipServer::new(MembershipService { control, monitor })
 }
 
 impl MembershipService {
@@ -42,6 +49,21 @@ impl MembershipService {
         let known = self.control.directory.map();
         let survey = self.control.survey();
         map::present(&known).all(|member| member.dead || survey.is_up(member.node_id))
+    }
+
+    async fn await_reports(&self) {
+        let deadline = Instant::now() + REPORT_WAIT;
+        while !self.has_all_reports() && Instant::now() < deadline {
+            tokio::time::sleep(REPORT_POLL_INTERVAL).await;
+        }
+    }
+
+    fn remove(
+        &self,
+        map: &mut ClusterMap,
+        request: &pb::RemoveMemberRequest,
+    ) -> Result<(), Problem> {
+        members::remove(map, request, &self.control.survey(), &self.control.metadata.voters())
     }
 }
 
@@ -103,15 +125,47 @@ impl Membership for MembershipService {
         request: Request<pb::RemoveMemberRequest>,
     ) -> Result<Response<pb::RemoveMemberResponse>, Status> {
         let request = request.into_inner();
-        let control = &self.control;
-        let deadline = Instant::now() + REPORT_WAIT;
-        while !self.has_all_reports() && Instant::now() < deadline {
-            tokio::time::sleep(REPORT_POLL_INTERVAL).await;
-        }
-        let remove = |map: &mut ClusterMap| {
-            members::remove(map, &request, &control.survey(), &control.metadata.voters())
+        self.await_reports().await;
+        let revision = self.change(|map| self.remove(map, &request)).await?;
+        Ok(Response::new(pb::RemoveMemberResponse { revision }))
+    }
+
+    async fn preview_membership(
+        &self,
+        request: Request<pb::PreviewMembershipRequest>,
+    ) -> Result<Response<pb::PreviewMembershipResponse>, Status> {
+        let before = self.map()?;
+        let mut after = ClusterMap::clone(&before);
+        let changed = match request.into_inner().change {
+            Some(Change::Update(update)) => members::update(&mut after, &update),
+            Some(Change::Remove(removal)) => {
+                self.await_reports().await;
+                self.remove(&mut after, &removal)
+            }
+            Some(Change::ReplicationFactor(factor)) => {
+                members::set_replication_factor(&mut after, factor)
+            }
+            None => Err(Problem::invalid("change", "a change is required")),
         };
-        Ok(Response::new(pb::RemoveMemberResponse { revision: self.change(remove).await? }))
+        changed.map_err(Problem::into_status)?;
+        let after = Arc::new(after);
+        let targets_before = self.control.targets(&before).await;
+        let targets_after = self.control.targets(&after).await;
+        let metadata = self.control.metadata.voters();
+        let planned = Voters::planned(&before, &targets_before, &metadata);
+        let warnings = planned.losses(&Voters::planned(&after, &targets_after, &metadata));
+        Ok(Response::new(pb::PreviewMembershipResponse { warnings }))
+    }
+
+    async fn reserve_stop(
+        &self,
+        request: Request<pb::ReserveStopRequest>,
+    ) -> Result<Response<pb::ReserveStopResponse>, Status> {
+        let request = request.into_inner();
+        let now_ms = self.monitor.majority_time_ms();
+        let reserved = stop_reservations::reserve(&self.control.metadata, &request, now_ms).await;
+        let until_ms = reserved.map_err(Problem::into_status)?;
+        Ok(Response::new(pb::ReserveStopResponse { until_ms }))
     }
 
     async fn get_rebalance(

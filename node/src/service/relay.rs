@@ -19,12 +19,13 @@ use crate::peers::Peers;
 use crate::security::scope;
 
 /// The calls whose answer depends on the node.
-const METHODS: [&str; 13] = [
+const METHODS: [&str; 14] = [
     "Cluster/GetStatus",
     "Cluster/GetAudit",
     "Cluster/SnapshotNow",
     "Monitoring/GetActivity",
     "Scrubber/StartScrub",
+    "Membership/ReserveStop",
     "Security/ListTokens",
     "Security/ListRevokedCertificates",
     "Security/ListTenants",

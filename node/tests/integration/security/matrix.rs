@@ -38,10 +38,10 @@ const EXPECTED: &str = "
     it     Management.DeleteTrip Management.SetChannel Management.SetClass Management.SetClasses
     it     Seasons.SetSeason Seasons.AddSeasonTrip Seasons.DeleteSeason
     ro     Cluster.GetStatus Cluster.GetAudit Monitoring.GetActivity
-    ro     Membership.ListMembers Membership.GetRebalance
+    ro     Membership.ListMembers Membership.GetRebalance Membership.PreviewMembership
     o      Cluster.TransferLeader Cluster.SnapshotNow Cluster.StartAudit Scrubber.StartScrub
     o      Membership.AddMember Membership.UpdateMember Membership.RemoveMember Membership.Rebalance
-    o      Membership.SplitGroups
+    o      Membership.SplitGroups Membership.ReserveStop
     o      Backup.ExportShard Backup.ReadLog Backup.ExportMetadata Backup.RecordBackup
     o      Backup.GetMetadataDigest Backup.TakeCut
     o      TripRestore.ExportTrip TripRestore.ExportTripChanges TripRestore.RestoreTrip

@@ -1,0 +1,130 @@
+//! The nodes that have been told that they may stop, and are expected to do so soon.
+//!
+//! A caller reads the reservations, checks that the cluster works without those nodes and its own,
+//! and then adds its own on the condition that nothing was added in between. If the callers for
+//! nodes 1 and 2 both read revision 7, one stores revision 8. The other must check again.
+//!
+//! They are one value in the key-value space of the metadata group. Nodes of earlier releases
+//! replicate it without reading it, so it needs no cluster version.
+
+use std::time::Duration;
+
+use prost::Message as _;
+use proto::pb::{self, ClusterMap, Problem};
+
+use crate::health::MAX_STOP_LEASE;
+use crate::metadata::{Metadata, ProposeError, State, Transaction};
+use crate::placement::map;
+use crate::placement::members::MAX_MEMBERS;
+
+pub(super) const KEY: &str = "stop/reservations";
+
+/// The reservations whose lease has not ended at `now_ms`.
+pub(crate) fn read(state: &State, now_ms: u64) -> pb::StopReservations {
+    let Some(value) = state.get(KEY) else { return pb::StopReservations::default() };
+    let mut stops = pb::StopReservations::decode(&value[..])
+        .expect("the metadata group holds only values that decode");
+    stops.reservations.retain(|it| is_current(it.until_ms, now_ms));
+    stops
+}
+
+fn is_current(until_ms: u64, now_ms: u64) -> bool {
+    let left = Duration::from_millis(until_ms.saturating_sub(now_ms));
+    // A lease from before the clocks were set back must not block every stop until then.
+    let is_plausible = left <= 2 * MAX_STOP_LEASE;
+    !left.is_zero() && is_plausible
+}
+
+/// Returns the end of the lease, or `None` if the request's revision is not the current one.
+pub(crate) async fn reserve(
+    metadata: &Metadata,
+    request: &pb::ReserveStopRequest,
+    now_ms: u64,
+) -> Result<Option<u64>, Problem> {
+    validate(request)?;
+    let cluster = metadata.adopted_map()?;
+    let state = metadata.state();
+    let mut stops = read(&state, now_ms);
+    if stops.revision != request.revision {
+        return Ok(None);
+    }
+    let until_ms = now_ms + request.lease_ms;
+    add(&mut stops, &cluster, &request.nodes, until_ms);
+    let unchanged = Transaction::default().expect(KEY, state.get(KEY).cloned());
+    match metadata.transact(unchanged.put(KEY, stops.encode_to_vec().into())).await {
+        Ok(()) => Ok(Some(until_ms)),
+        Err(ProposeError::Conflict) => Ok(None),
+        Err(error) => Err(error.into()),
+    }
+}
+
+fn validate(request: &pb::ReserveStopRequest) -> Result<(), Problem> {
+    if !(1..=MAX_MEMBERS).contains(&request.nodes.len()) {
+        return Err(Problem::invalid("nodes", format!("expected 1 to {MAX_MEMBERS} nodes")));
+    }
+    let lease = Duration::from_millis(request.lease_ms);
+    if lease.is_zero() || lease > MAX_STOP_LEASE {
+        let why = format!("must be between 1 and {}", MAX_STOP_LEASE.as_millis());
+        return Err(Problem::invalid("lease_ms", why));
+    }
+    Ok(())
+}
+
+fn add(
+    stops: &mut pb::StopReservations,
+    cluster: &ClusterMap,
+    nodes: &[pb::StopReservation],
+    until_ms: u64,
+) {
+    stops.revision += 1;
+    for node in nodes.iter().filter(|it| map::is_present(map::state_of(cluster, it.node_id))) {
+        let mut new = pb::StopReservation { until_ms, ..*node };
+        for old in stops.reservations.extract_if(.., |old| old.node_id == node.node_id) {
+            // The first caller still relies on its lease, unless the node has restarted since.
+            if old.process_id == node.process_id {
+                new.until_ms = new.until_ms.max(old.until_ms);
+            }
+        }
+        stops.reservations.push(new);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::placement::map::tests::cluster;
+
+    fn node(node_id: u64, process_id: u64, until_ms: u64) -> pb::StopReservation {
+        pb::StopReservation { node_id, process_id: Some(process_id), until_ms }
+    }
+
+    #[test]
+    fn a_second_reservation_shortens_a_lease_only_after_a_restart() {
+        let mut stops = pb::StopReservations::default();
+        add(&mut stops, &cluster(3), &[node(1, 10, 0), node(2, 20, 0), node(9, 90, 0)], 500);
+        add(&mut stops, &cluster(3), &[node(1, 10, 0), node(2, 21, 0)], 300);
+        assert_eq!(stops.revision, 2);
+        assert_eq!(stops.reservations, [node(1, 10, 500), node(2, 21, 300)]);
+    }
+
+    #[test]
+    fn a_lease_ends_on_time_or_when_the_clocks_are_set_far_back() {
+        let until_ms = 5_000_000;
+        let found = [1_000, 4_400_000, 4_999_999, 5_000_000].map(|now| is_current(until_ms, now));
+        assert_eq!(found, [false, true, true, false]);
+    }
+
+    #[test]
+    fn a_malformed_request_names_its_field() {
+        let field = |count, lease_ms| {
+            let nodes = vec![node(1, 1, 0); count];
+            let request = pb::ReserveStopRequest { nodes, lease_ms, revision: 0 };
+            validate(&request).err().map(|problem| problem.field).unwrap_or_default()
+        };
+        assert_eq!([field(0, 1), field(129, 1)], ["nodes", "nodes"]);
+        assert_eq!(
+            [field(1, 0), field(1, 600_001), field(128, 600_000)],
+            ["lease_ms", "lease_ms", ""]
+        );
+    }
+}
