@@ -1,4 +1,4 @@
-//! Findings about the metadata group, the rebalancer's settings and the history id.
+//! Findings about the metadata group, the rebalancer's settings, zones and the history id.
 
 use client_sdk::pb;
 
@@ -24,6 +24,7 @@ impl Health {
         {
             findings.push(Finding::new(Kind::ReplicationFactor, found.problem, &found.hint));
         }
+        findings.extend(newest.zone_dependencies.iter().map(zone_dependency));
         findings
     }
 
@@ -63,6 +64,14 @@ impl Health {
             Finding::of_node(Kind::OtherHistory, node, &problem, hint)
         })
     }
+}
+
+fn zone_dependency(dependency: &pb::ZoneDependency) -> Finding {
+    let problem = node::health::describe_zone_dependency(dependency);
+    let hint = "start or add nodes in other zones, so that there are at least three; `seatgrid \
+                member list` shows the zones";
+    let shards = dependency.shards.iter().copied().map(u64::from).collect();
+    Finding { shards, ..Finding::new(Kind::ZoneDependency, problem, hint) }
 }
 
 /// Explains why a replication factor does not suit a cluster with this many members.

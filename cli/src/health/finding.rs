@@ -78,6 +78,8 @@ pub(crate) enum Kind {
     TripRestore,
     Damage,
     ScrubOverdue,
+    ZoneDependency,
+    ArchiveLag,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]

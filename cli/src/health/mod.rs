@@ -10,6 +10,7 @@ mod fixture;
 pub(crate) mod quorum;
 mod replication;
 mod resources;
+mod stops;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};

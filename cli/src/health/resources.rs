@@ -54,11 +54,27 @@ impl Health {
                         is retired, run `seatgrid backup forget-archives`";
             findings.push(Finding::new(Kind::ArchiveAge, problem, hint));
         }
+        findings.extend(self.lagging_archives(max.unwrap_or(MAX_ARCHIVE_AGE)));
         if max != Some(Duration::ZERO) && self.responses().any(|(_, it)| it.archive_needs_backup) {
             let problem = "the archive does not continue the last backup".to_owned();
             findings.push(Finding::new(Kind::ArchiveGap, problem, "run `seatgrid backup create`"));
         }
         findings
+    }
+
+    /// The archives that have stopped while another one continues. A `max` of 0 finds none.
+    fn lagging_archives(&self, max: Duration) -> Vec<Finding> {
+        let reports = self.responses().map(|(_, it)| it).filter(|it| !it.archives.is_empty());
+        let newest = reports.max_by_key(|status| status.last_archive_at_ms);
+        let Some(status) = newest.filter(|_| !max.is_zero()) else { return Vec::new() };
+        let hint = "start its archiver or read its log; `seatgrid backup list -o json` shows the \
+                    ids; if the archive is retired, run `seatgrid backup forget-archives`";
+        let finding = |pb::ArchiveStatus { id, time_ms }: &pb::ArchiveStatus| {
+            let at = unix_ms_text(*time_ms);
+            let problem = format!("the archive {id} ends at {at}, while another one continues");
+            Finding::new(Kind::ArchiveLag, problem, hint)
+        };
+        health::lagging_archives(status, max).map(finding).collect()
     }
 
     /// The callers' tokens and certificates. An expired one is only a warning, because the cluster

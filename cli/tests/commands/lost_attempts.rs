@@ -213,7 +213,8 @@ async fn a_final_refusal_keeps_its_id_from_succeeding_later() {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_operators_change_is_sent_again_only_if_it_was_not_made() {
     for (fate, sends) in [(Fate::RequestLost, 2), (Fate::ReplyLost, 1)] {
-        let (_nodes, proxy, entrance) = proxied(b"far-away", fate).await;
+        // From the length prefix on, because the preview of the change also has the zone.
+        let (_nodes, proxy, entrance) = proxied(b"\0\x0c\x08\x01\x12\x08far-away", fate).await;
         let client = connect(entrance).await;
         let has_zone = async || {
             let listed = client.members().await.unwrap().members;

@@ -44,6 +44,7 @@ mod processes;
 mod proxied;
 mod rebuild;
 mod replays;
+mod reserved_stops;
 mod scratch;
 mod sdk_changes;
 mod sdk_feed;
@@ -59,6 +60,7 @@ mod travel;
 mod unsafe_recover;
 mod vehicle_swaps;
 mod waitlist;
+mod zone_dependency;
 
 /// The name under which `gtfs_support` imports the crate.
 use ::gtfs;

@@ -18,6 +18,7 @@ use serde::Serialize;
 use super::finding::DEFAULT_MAX_LAG;
 use super::{Health, list};
 use crate::base::node_problem;
+use crate::base::value::unix_ms_text;
 
 /// A node with a larger offset checks credentials by the majority's time, while there is one.
 const MAX_CLOCK_OFFSET_MS: u64 = 5_000;
@@ -39,12 +40,20 @@ pub(crate) struct Baseline {
     unprobed: BTreeSet<u64>,
     /// By a group's first shard, the index that a voter must have applied.
     applied: BTreeMap<Group, u64>,
+    /// The nodes that are about to stop, and the ends of their leases. They do not count.
+    pub(crate) reserved: BTreeMap<u64, u64>,
 }
 
 impl Default for Baseline {
     fn default() -> Self {
         let max_age = node::health::MAX_PROBE_AGE;
-        Self { max_age, write_limit: max_age, unprobed: BTreeSet::new(), applied: BTreeMap::new() }
+        Self {
+            max_age,
+            write_limit: max_age,
+            unprobed: BTreeSet::new(),
+            applied: BTreeMap::new(),
+            reserved: BTreeMap::new(),
+        }
     }
 }
 
@@ -65,6 +74,13 @@ pub(crate) struct Blocker {
 }
 
 impl Blocker {
+    /// The answer would be yes, but the metadata group has not confirmed the reservation.
+    pub(crate) fn not_reserved(why: &str) -> Self {
+        let message = format!("the stop is not reserved: {why}");
+        let cause = Cause { kind: CauseKind::NotReserved, nodes: Vec::new(), message };
+        Self { shards: Vec::new(), metadata_group: true, causes: vec![cause] }
+    }
+
     /// Whether only an operator can change the answer, by adding voters or upgrading nodes.
     pub(crate) fn is_permanent(&self) -> bool {
         self.causes
@@ -98,6 +114,8 @@ pub(super) enum CauseKind {
     Recovering,
     Lag,
     BrokenLink,
+    Reserved,
+    NotReserved,
 }
 
 impl std::fmt::Display for Blocker {
@@ -234,7 +252,7 @@ impl Health {
     }
 
     /// Why none of a node's replicas counts.
-    fn node_fault(&self, node: u64, baseline: &Baseline) -> Option<Cause> {
+    pub(super) fn node_fault(&self, node: u64, baseline: &Baseline) -> Option<Cause> {
         let is_overdue =
             |log: pb::LogStatus| Duration::from_millis(log.write_age_ms) >= baseline.write_limit;
         let (kind, problem) = match self.statuses.get(&node) {
@@ -266,7 +284,11 @@ impl Health {
             Some(Ok(_)) if baseline.unprobed.contains(&node) => {
                 (CauseKind::Unreachable, "did not respond a moment ago")
             }
-            Some(Ok(_)) => return None,
+            Some(Ok(_)) => {
+                let until = unix_ms_text(*baseline.reserved.get(&node)?);
+                let problem = format!("has reserved its stop until {until}");
+                return Some(Cause::of_node(CauseKind::Reserved, node, &problem));
+            }
         };
         Some(Cause::of_node(kind, node, problem))
     }

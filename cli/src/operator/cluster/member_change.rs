@@ -1,10 +1,27 @@
 //! Changes a member, also across a leader change. Returns a revision that has the change.
 
+use client_sdk::pb::preview_membership_request::Change;
 use client_sdk::pb::{self, MemberState};
 use client_sdk::{Client, Error};
 
 use crate::changes::unknown_outcome::send_until_found;
 use crate::context::Context;
+
+/// Says which redundancy a change would remove, before it is made.
+pub(crate) async fn warn_of_losses(
+    context: &Context,
+    client: &Client,
+    change: Change,
+) -> Result<(), Error> {
+    match client.preview_membership(change).await {
+        Ok(warnings) => warnings.iter().for_each(|warning| context.output.warn(warning)),
+        // The timeout has passed, and the change must not be made without its warning.
+        Err(error) if error.is_retryable() => return Err(error),
+        // Only the change itself decides whether it is refused, because a preview may be stale.
+        Err(_) => {}
+    }
+    Ok(())
+}
 
 pub(crate) async fn add(context: &Context, client: &Client, new: pb::Member) -> Result<u64, Error> {
     let is_added = |member: &pb::Member| {
@@ -21,6 +38,7 @@ pub(crate) async fn update(
     client: &Client,
     request: pb::UpdateMemberRequest,
 ) -> Result<u64, Error> {
+    warn_of_losses(context, client, Change::Update(request.clone())).await?;
     let is_updated = |member: &pb::Member| {
         let is_draining = matches!(member.state(), MemberState::Draining | MemberState::Leaving);
         member.state() != MemberState::Removed
@@ -37,6 +55,7 @@ pub(crate) async fn remove(
     client: &Client,
     request: pb::RemoveMemberRequest,
 ) -> Result<u64, Error> {
+    warn_of_losses(context, client, Change::Remove(request)).await?;
     let is_removed = |member: &pb::Member| match member.state() {
         MemberState::Removed => true,
         MemberState::Leaving => {

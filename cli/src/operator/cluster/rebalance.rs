@@ -2,10 +2,12 @@
 
 use std::time::Duration;
 
+use client_sdk::pb::preview_membership_request::Change;
 use client_sdk::{Client, pb};
 use serde::Serialize;
 use serde_json::json;
 
+use super::member_change::warn_of_losses;
 use super::rebalance_progress::{Progress, ids, pending, zone_delay};
 use crate::base::escape;
 use crate::base::failure::{Exit, Failure};
@@ -85,6 +87,9 @@ pub(crate) async fn split(
 
 pub(crate) async fn run(context: &Context, client: &Client, args: Args) -> Result<(), Failure> {
     let replication_factor = args.replication_factor.unwrap_or(0);
+    if let Some(factor) = args.replication_factor {
+        warn_of_losses(context, client, Change::ReplicationFactor(factor)).await?;
+    }
     if let Some(action) = args.action {
         let paused = matches!(action, Action::Pause);
         let request = pb::RebalanceRequest { paused: Some(paused), replication_factor };

@@ -194,3 +194,24 @@ fn an_archiver_exits_if_its_token_is_no_longer_valid() {
     site.run(&format!("token revoke {} {admin}", token["id"].as_str().unwrap()));
     archiver.expect_exit(2, "with a valid token");
 }
+
+#[test]
+fn an_archive_that_stops_is_reported_while_another_one_continues() {
+    let (site, _nodes) = Site::source(&[1]);
+    site.run("backup archive all/stopped");
+    let stopped = site.run("backup list all")["archives"][0]["id"].as_str().unwrap().to_owned();
+    let _running = Running::archiver(&site, "running", "");
+    let lagging = || {
+        let line = "cluster health --max-archive-age 1s -o json";
+        let output = site.scratch.command(line).output().unwrap();
+        let report: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
+        let mut findings = report["findings"].as_array().unwrap().iter();
+        findings.find(|it| it["kind"] == "archive_lag").map(|it| it["message"].to_string())
+    };
+    until("the finding", || lagging().is_some_and(|message| message.contains(&stopped)));
+    let [oldest, last] =
+        ["oldest", "last"].map(|it| site.gauge(&format!("{it}_archive_timestamp_seconds")));
+    assert!(0.0 < oldest && oldest < last);
+    site.run("backup forget-archives");
+    until("the finding ends", || lagging().is_none());
+}

@@ -1,0 +1,159 @@
+//! `member ok-to-stop --reserve` and `--or-hung` against node processes.
+
+use std::collections::BTreeMap;
+use std::task::{Context, Poll};
+
+use client_sdk::{Client, Options, pb};
+use proto::metadata::NODE_KEY;
+use rustix::process::Signal;
+use testkit::DEADLINE;
+use testkit::blocking::{retry, until};
+use tokio::net::TcpListener;
+use tokio::runtime::Runtime;
+use tonic::body::Body;
+use tonic::codegen::http::{Request, Response};
+use tonic::codegen::{BoxFuture, Service};
+use tonic::transport::server::TcpIncoming;
+use tonic::transport::{self, Channel, Server};
+
+use crate::processes::Processes;
+use crate::proxied::Proxied;
+
+#[test]
+fn five_nodes_ask_to_stop_at_once_and_every_shard_keeps_selling() {
+    let mut site = Proxied::start(5, 4);
+    site.cluster.text("cluster rebalance", 0);
+    let ask = |id: u16| {
+        let line = format!("member ok-to-stop {id} --reserve=10m --wait --or-hung");
+        (id, site.cluster.spawn(&line, &format!("ask-{id}")))
+    };
+    let mut asking = BTreeMap::from_iter((1..=5).map(ask));
+    let mut row = 0;
+    while !asking.is_empty() {
+        until("a yes", || asking.values_mut().any(|command| !command.is_running()));
+        // A node that has its yes still runs. The others get a whole check to say yes as well.
+        let still_waits = |id: u16| site.cluster.log(&format!("ask-{id}")).contains("waiting: ");
+        until("the other answers", || {
+            asking.iter_mut().all(|(&id, command)| !command.is_running() || still_waits(id))
+        });
+        let mut stopped = Vec::new();
+        for (id, mut command) in asking.extract_if(.., |_, command| !command.is_running()) {
+            let text = site.cluster.log(&format!("ask-{id}"));
+            assert_eq!(command.exit_code("the question"), Some(0), "{text}");
+            assert!(text.contains("; reserved until "), "{text}");
+            site.cluster.nodes[&id].signal(Signal::TERM);
+            stopped.push(id);
+        }
+        for &id in &stopped {
+            assert_eq!(site.cluster.wait_for_exit(id), Some(0));
+        }
+        // The nodes stay down until every shard has sold, so a lost majority cannot pass.
+        row += 1;
+        for trip in &site.trips {
+            let hold = format!("hold {trip} {row}A --id {row:032}");
+            site.succeeds(&hold, &format!("the stop of {stopped:?}"));
+        }
+        for id in stopped {
+            site.cluster.spawn_node(id, &format!("--config {id}.toml"));
+        }
+    }
+    assert!(row >= 3, "at most two of the five voters of the metadata group may stop together");
+    site.cluster.wait_until_up(5);
+    site.cluster.text("check", 0);
+}
+
+#[test]
+fn a_reservation_holds_back_only_other_reservations_until_its_lease_ends() {
+    let cluster = Processes::start(3, 1, "");
+    assert!(cluster.text("member ok-to-stop 1 --reserve=11m", 2).contains("at most 10m"));
+    cluster.text("member ok-to-stop 2 --reserve=2s --wait", 0);
+    // Node 2 never stops, so only the end of its lease lets node 1 go on.
+    let yes = cluster.json("member ok-to-stop 1 --reserve=10m --wait");
+    assert!(yes["reserved_until_ms"].is_u64(), "{yes}");
+    retry("the cause", || {
+        let no = cluster.text("member ok-to-stop 2 --reserve --or-hung", 4);
+        no.contains("node 1 has reserved its stop until").then_some(()).ok_or(no)
+    });
+    let plain = cluster.json("member ok-to-stop 2 --wait");
+    assert_eq!(plain, serde_json::json!({"nodes": [2], "ok_to_stop": true, "blockers": []}));
+    // As after a lost reply, or in a hook that follows the operator's own question.
+    cluster.text("member ok-to-stop 1 --reserve --wait", 0);
+
+    Runtime::new().unwrap().block_on(async {
+        let endpoint = format!("http://{}", cluster.addresses(3)[0]);
+        let options = Options::default().deadline(DEADLINE);
+        let client = Client::connect([&endpoint], options).await.unwrap();
+        let nodes = vec![pb::StopReservation { node_id: 2, ..Default::default() }];
+        let late_copy = pb::ReserveStopRequest { nodes, lease_ms: 600_000, revision: 0 };
+        assert_eq!(client.reserve_stop(&endpoint, late_copy).await.unwrap().until_ms, None);
+    });
+}
+
+#[test]
+fn a_hung_node_may_restart_although_no_group_has_a_leader() {
+    let mut cluster = Processes::start(3, 1, "");
+    cluster.kill(3);
+    cluster.nodes[&2].pause();
+    let text = cluster.text("member ok-to-stop 2 --reserve --or-hung --wait=1h --timeout 2s", 0);
+    assert!(text.contains("ok to stop node 2: no answer to this command or to any peer"), "{text}");
+    let text = cluster.text("member ok-to-stop 1 --reserve --or-hung --timeout 2s", 4);
+    assert!(text.contains("the metadata group") && !text.contains("reserved"), "{text}");
+}
+
+#[test]
+fn a_cluster_that_cannot_store_a_reservation_says_yes_with_a_warning() {
+    let cluster = Processes::start_with(3, 1, "", "--max-cluster-version 2");
+    let text = cluster.text("member ok-to-stop 1 --reserve --wait", 0);
+    assert!(text.contains("warning: the stop is not reserved"), "{text}");
+}
+
+#[test]
+fn a_stop_is_reserved_before_the_newest_cluster_version_is_active() {
+    let cluster = Processes::start_with(3, 1, "", "--max-cluster-version 6");
+    cluster.wait_until_up(3);
+    assert!(cluster.json("member ok-to-stop 1 --reserve --wait")["reserved_until_ms"].is_u64());
+}
+
+/// Passes calls on to a node, but refuses to relay a reservation, as a node of release 0.4.0 does.
+#[derive(Clone)]
+struct OldRelay(Channel);
+
+impl Service<Request<Body>> for OldRelay {
+    type Response = Response<Body>;
+    type Error = transport::Error;
+    type Future = BoxFuture<Self::Response, Self::Error>;
+
+    fn poll_ready(&mut self, context: &mut Context<'_>) -> Poll<Result<(), Self::Error>> {
+        self.0.poll_ready(context)
+    }
+
+    fn call(&mut self, request: Request<Body>) -> Self::Future {
+        let is_relayed = request.headers().contains_key(NODE_KEY);
+        if is_relayed && request.uri().path().ends_with("/ReserveStop") {
+            let problem = pb::Problem::invalid(NODE_KEY, "does not apply to this call");
+            let response: Response<Body> = problem.into_status().into_http();
+            return Box::pin(std::future::ready(Ok(response)));
+        }
+        Box::pin(self.0.call(request))
+    }
+}
+
+#[test]
+fn a_relay_that_cannot_pass_on_a_reservation_gives_the_plain_answer_with_a_warning() {
+    let runtime = Runtime::new().unwrap();
+    let listener = runtime.block_on(TcpListener::bind("127.0.0.1:0")).unwrap();
+    let entrance = listener.local_addr().unwrap();
+    let site = Proxied::start_with(3, 1, |cluster| {
+        let node = Channel::from_shared(format!("http://{}", cluster.addresses(2)[0])).unwrap();
+        runtime.spawn(async move {
+            let relay = OldRelay(node.connect_lazy());
+            Server::builder().serve_with_incoming(relay, TcpIncoming::from(listener)).await
+        });
+        format!("client_via = '{entrance}'\n")
+    });
+    let ask = |line: &str, code| site.cluster.text(&format!("{line} --endpoints {entrance}"), code);
+    let text = ask("member ok-to-stop 1 --reserve --wait", 0);
+    assert!(text.contains("warning: the stop is not reserved"), "{text}");
+    assert!(text.contains("ok to stop node 1") && !text.contains("reserved until"), "{text}");
+    ask("member ok-to-stop 1,3 --reserve", 4);
+}
