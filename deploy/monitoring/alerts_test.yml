@@ -46,6 +46,58 @@ tests:
           - {labels: '{alertname="SeatgridTripFenced", shard="0"}', value: 1}
           - {labels: '{alertname="SeatgridFeedLag", group="bad"}', value: 1}
 
+  # Series that arrive over OTLP end without a staleness marker.
+  - name: hosts that vanish with their collectors
+    interval: 1m
+    input_series:
+      - {series: 'up{job="seatgrid-node", instance="db1"}', values: 1x30}
+      - {series: 'up{job="seatgrid-node", instance="db2"}', values: 1x5}
+      - {series: 'up{job="seatgrid-node", instance="back"}', values: 1x2 _x4 1x23}
+      - {series: 'up{job="seatgrid-edge", instance="db1"}', values: 1x5}
+      - {series: 'up{job="seatgrid-node-all", instance="a"}', values: 1x5}
+      - {series: 'up{job="seatgrid-edge-sg", instance="old", pod="old"}', values: 1x5}
+      - {series: 'up{job="other", instance="db2"}', values: 1x5}
+      - {series: 'seatgrid_members_down{job="seatgrid-node", instance="db1"}', values: 0x5 1x24}
+      - {series: 'seatgrid_health_warning{job="seatgrid-node", kind="broken_link"}', values: 0x5 1x24}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 8m
+        exp_samples:
+          - &node {labels: '{alertname="SeatgridTargetVanished", job="seatgrid-node", instance="db2"}', value: 1}
+          - &edge {labels: '{alertname="SeatgridTargetVanished", job="seatgrid-edge", instance="db1"}', value: 1}
+          - &all {labels: '{alertname="SeatgridTargetVanished", job="seatgrid-node-all", instance="a"}', value: 1}
+      - expr: *firing
+        eval_time: 30m
+        exp_samples:
+          - *node
+          - *edge
+          - *all
+          - {labels: '{alertname="SeatgridMemberDown", job="seatgrid-node"}', value: 1}
+
+  - name: one of several is lost
+    interval: 1m
+    input_series:
+      - {series: 'seatgrid_members_down{job="bad", instance="a"}', values: 1x16}
+      - {series: 'seatgrid_members_down{job="one link", instance="a"}', values: 1x16}
+      - {series: 'seatgrid_members_down{job="one link", instance="b"}', values: 0x16}
+      - {series: 'seatgrid_metadata_has_leader{job="bad", instance="a"}', values: 0x16}
+      - {series: 'seatgrid_metadata_has_leader{job="bad", instance="b"}', values: 1x16}
+      - {series: 'seatgrid_metadata_has_leader{job="bad", instance="restart"}', values: 1x13 0x2}
+      - {series: 'seatgrid_health_warning{job="bad", kind="zone_dependency", name="a"}', values: 1x16}
+      - {series: 'seatgrid_health_warning{job="move", kind="zone_dependency", name="a"}', values: _x5 1x11}
+      - {series: 'seatgrid_last_archive_timestamp_seconds{job="bad"}', values: 20+60x16}
+      - {series: 'seatgrid_oldest_archive_timestamp_seconds{job="bad"}', values: 10x16}
+      - {series: 'seatgrid_last_archive_timestamp_seconds{job="good"}', values: 20+60x16}
+      - {series: 'seatgrid_oldest_archive_timestamp_seconds{job="good"}', values: 80x16}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 16m
+        exp_samples:
+          - {labels: '{alertname="SeatgridMemberDown", job="bad"}', value: 1}
+          - {labels: '{alertname="SeatgridMetadataReplicaLost", job="bad", instance="a"}', value: 1}
+          - {labels: '{alertname="SeatgridZoneDependency", job="bad", name="a"}', value: 1}
+          - {labels: '{alertname="SeatgridArchiveLag", job="bad"}', value: 1}
+
   - name: nodes
     interval: 1m
     input_series:

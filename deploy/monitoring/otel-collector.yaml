@@ -17,6 +17,8 @@ receivers:
           static_configs:
             # The node's `admin` address in cluster.toml.
             - targets: ["${env:SEATGRID_NODE_ADMIN}"]
+              # The default is the address, which is the same on all hosts if it is on loopback.
+              labels: {instance: "${env:SEATGRID_HOST}"}
           # Delete these lines for a cluster without TLS.
           scheme: https
           tls_config:
@@ -26,6 +28,7 @@ receivers:
         - job_name: seatgrid-edge
           static_configs:
             - targets: ["${env:SEATGRID_EDGE_HTTP}"]
+              labels: {instance: "${env:SEATGRID_HOST}"}
           authorization:
             credentials: ${env:SEATGRID_METRICS_TOKEN}
 

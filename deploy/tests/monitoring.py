@@ -2,6 +2,7 @@
 
 import json
 import re
+import signal
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
@@ -60,16 +61,25 @@ class Prometheus:
             "rule_files": ["alerts.yml"],
             "scrape_configs": jobs,
         }
-        (directory / "prometheus.yml").write_text(yaml.safe_dump(config))
+        self.config_file = directory / "prometheus.yml"
+        self.config_file.write_text(yaml.safe_dump(config))
         flags = "--config.file=prometheus.yml", "--storage.tsdb.path=tsdb"
         listen = f"--web.listen-address={ADDRESS}"
-        stack.enter_context(background(directory / "prometheus.log", "prometheus", listen, *flags))
+        server = background(directory / "prometheus.log", "prometheus", listen, *flags)
+        self.process = stack.enter_context(server).started()
         targets = sum(len(job["static_configs"][0]["targets"]) for job in jobs)
 
         def have_rates() -> None:
             assert len(values(API, "sum_over_time(up[1m]) >= 2")) == targets
 
         until(have_rates)
+
+    def stop_scraping(self, target: str) -> None:
+        """Ends the series of a node, as the loss of its host's collector does."""
+        config = yaml.safe_load(self.config_file.read_text())
+        config["scrape_configs"][0]["static_configs"][0]["targets"].remove(target)
+        self.config_file.write_text(yaml.safe_dump(config))
+        self.process.send_signal(signal.SIGHUP)
 
     def firing(self) -> set[str]:
         alerts = json.loads(http(f"{API}/alerts"))["data"]["alerts"]

@@ -1,6 +1,7 @@
 """The chart's probes, volumes and scaling. .ci/chart also runs these, without a private network."""
 
 import re
+import signal
 import ssl
 from contextlib import closing
 from pathlib import Path
@@ -25,6 +26,16 @@ def test_an_update_waits_for_catch_up_but_a_start_does_not() -> None:
     assert objects["Service", nodes["serviceName"]]["spec"]["publishNotReadyAddresses"]
     for probe in ["startupProbe", "livenessProbe"]:
         assert container[probe]["httpGet"]["path"] == "/healthz"
+        # Otherwise a hung node would keep its container for the pod's grace period.
+        assert container[probe]["terminationGracePeriodSeconds"] == 10
+
+
+def test_the_pause_between_updates_names_the_kubernetes_version_that_it_needs() -> None:
+    nodes = render("node.minReadySeconds=20")[NODES]["spec"]
+    # Before 1.34, the controller ignores the pause under this policy. The chart allows 1.30.
+    assert (nodes["podManagementPolicy"], nodes["minReadySeconds"]) == ("Parallel", 20)
+    for page in [CHART / "values.yaml", ROOT / "docs/cluster/install.md"]:
+        assert "Kubernetes 1.34" in page.read_text(), page
 
 
 def test_the_readiness_probe_passes_after_a_first_start_and_a_full_restart(tmp_path: Path) -> None:
@@ -52,9 +63,17 @@ def test_a_pod_stops_only_when_the_others_can_do_without_it(tmp_path: Path) -> N
         script = script.replace("/etc/seatgrid/tls", str(cluster.certs))
         script = script.replace("exec seatgrid", f"exec {SEATGRID}")
         until(lambda: run(*shell, script, env={"NODE_ID": "1"}))
+        with pytest.raises(AssertionError, match=r"node 1 has reserved its stop"):
+            run(*shell, script, env={"NODE_ID": "3"})
         cluster.nodes[2].kill()
         with pytest.raises(AssertionError, match=r"waiting: .*node 2 does not respond"):
             run(*shell, script, env={"NODE_ID": "1"})
+        hung = cluster.nodes[3].started()
+        hung.send_signal(signal.SIGSTOP)
+        try:
+            assert "no answer" in until(lambda: run(*shell, script, env={"NODE_ID": "3"}))
+        finally:
+            hung.kill()
 
 
 @pytest.mark.parametrize("settings", ["node.okToStopSeconds=0", "cluster.replicationFactor=1"])

@@ -18,13 +18,45 @@ def start_load(site: Deployment, *flags: str) -> None:
 def test_killed_nodes(site: Deployment) -> None:
     site.start_cluster(3)
     alerts = site.monitor()
-    with alerts.fires("TargetDown", "ShardsUnderReplicated"):
+    with alerts.fires("TargetDown", "ShardsUnderReplicated", "MemberDown"):
         site.kill("node-3")
     with alerts.fires("ShardLeaderless", "MetadataLeaderless", "NodeNotReady"):
         site.kill("node-2")
     site.start_node(2)
     site.start_node(3)
     alerts.await_inactive("TargetDown", "ShardsUnderReplicated", "MetadataLeaderless")
+
+
+def test_a_host_dies_with_its_collector(site: Deployment) -> None:
+    site.start_cluster(3)
+    alerts = site.monitor()
+    with alerts.fires("TargetVanished"):
+        alerts.stop_scraping(site.cluster.address(3, "admin"))
+        site.kill("node-3")
+
+
+def test_two_of_three_nodes_are_in_one_zone(site: Deployment) -> None:
+    site.start_cluster(3)
+    with site.monitor().fires("ZoneDependency"):
+        for n in [1, 2]:
+            site.cli("member", "set", n, "--zone=a", "--no-wait")
+
+
+def test_one_node_is_cut_off_from_the_metadata_group(site: Deployment) -> None:
+    site.start_cluster(3)
+    with site.monitor().fires("MetadataReplicaLost"):
+        members = [site.cluster.member(n) | {"peer_via": "127.0.0.1:1"} for n in site.ids]
+        members[2] = site.cluster.member(3) | {"peer": "127.0.0.1:7199"}
+        site.cluster.configure({"cluster": {"nodes": members}, "storage": {"segment_mib": 1}})
+        site.kill("node-3")
+        site.start_node(3)
+
+
+def test_one_of_two_archivers_stops(site: Deployment) -> None:
+    site.start_cluster()
+    site.start("archiver", SEATGRID, "backup", "archive", "first", "--follow")
+    with site.monitor().fires("ArchiveLag"):
+        site.cli("backup", "archive", "second")
 
 
 def test_unsafe_placement_settings(site: Deployment) -> None:

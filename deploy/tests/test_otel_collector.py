@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from harness import run
+from harness import Json, run, until
 from monitoring import COLLECTOR, log_pattern
 from testkit.cluster import Cluster
 
@@ -24,9 +24,36 @@ ENVIRONMENT = {
 IDS = {"trace_id": "4bf92f3577b34da6a3ce929d0e0e4736", "span_id": "00f067aa0ba902b7"}
 
 
+def config_on(host: str) -> Json:
+    variables = ENVIRONMENT | {"SEATGRID_HOST": host}
+    text = re.sub(r"\$\{env:(\w+)\}", lambda it: variables[it[1]], COLLECTOR.read_text())
+    return dict(yaml.safe_load(text))
+
+
+def discovered_instance(scrapes: Path, job: str) -> str:
+    def discover() -> str:
+        # promtool always waits for its whole timeout.
+        found = run("promtool", "check", "service-discovery", "--timeout=200ms", scrapes, job)
+        targets = json.loads(found)
+        assert len(targets) == 1
+        return str(targets[0]["labels"]["instance"])
+
+    return until(discover)
+
+
+def test_hosts_with_the_same_addresses_write_different_series(tmp_path: Path) -> None:
+    scrapes = tmp_path / "prometheus.yml"
+    for host in ["db1", "db2"]:
+        jobs = config_on(host)["receivers"]["prometheus"]["config"]["scrape_configs"]
+        # promtool would look for the certificates.
+        jobs = [{key: job[key] for key in job if key != "tls_config"} for job in jobs]
+        scrapes.write_text(yaml.safe_dump({"scrape_configs": jobs}))
+        for job in ["seatgrid-node", "seatgrid-edge"]:
+            assert discovered_instance(scrapes, job) == host
+
+
 def test_the_scrape_jobs_are_valid_and_every_component_is_used(tmp_path: Path) -> None:
-    text = re.sub(r"\$\{env:(\w+)\}", lambda it: ENVIRONMENT[it[1]], COLLECTOR.read_text())
-    config = yaml.safe_load(text)
+    config = config_on("db1")
     scrapes = tmp_path / "prometheus.yml"
     scrapes.write_text(yaml.safe_dump(config["receivers"]["prometheus"]["config"]))
     run("promtool", "check", "config", "--syntax-only", scrapes)

@@ -38,9 +38,10 @@ node:
   replicas: 3
   firstId: 1
   # After a restarted node has caught up, an update waits this long before it stops the next one.
+  # Needs Kubernetes 1.34. Earlier versions ignore it for this StatefulSet.
   minReadySeconds: 30
-  # A pod that is told to stop first waits up to this long for `seatgrid member ok-to-stop` to say
-  # yes. With 0, or a replication factor below 3, it stops at once.
+  # A pod that is told to stop first waits up to this long for `seatgrid member ok-to-stop` to
+  # reserve its stop. With 0, or a replication factor below 3, it stops at once.
   okToStopSeconds: 300
   # `helm upgrade` cannot change these, because a StatefulSet's claim template is immutable. See
   # "Larger volumes" in docs/cluster/install.md.

@@ -13,6 +13,30 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not respond to scrapes"
           runbook_url: docs/OPERATIONS.md#node-down
+      # A host that dies with its collector ends `up` instead of setting it to 0. This fires for a
+      # day. Edge pods are left out, because each rollout renames them.
+      - alert: SeatgridTargetVanished
+        # Tested cause: A target that is no longer scraped.
+        expr: |
+          group by (job, instance) (
+            last_over_time(up{job=~"seatgrid-node.*"}[24h])
+              or last_over_time(up{job=~"seatgrid-edge.*", pod=""}[24h])
+          ) unless on (job, instance) time() - timestamp(up{job=~"seatgrid-.*"}) < 90
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No metrics of {{ $labels.job }} arrive from {{ $labels.instance }} any more"
+          runbook_url: docs/OPERATIONS.md#vanished-target
+      # Every reporting node misses a member. Unlike the alert about replicas, this continues after
+      # they are rebuilt elsewhere.
+      - alert: SeatgridMemberDown
+        # Tested cause: A killed node.
+        expr: min by (job) (seatgrid_members_down) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} members of {{ $labels.job }} are down"
+          runbook_url: docs/OPERATIONS.md#node-down
       # The node is stalled or reaches no leader.
       - alert: SeatgridNodeNotReady
         # Tested cause: Two of three nodes killed.
@@ -196,6 +220,24 @@ groups:
         annotations:
           summary: "The metadata group of {{ $labels.job }} has no leader"
           runbook_url: docs/OPERATIONS.md#metadata-group-without-a-leader
+      # The group works, but without this node's replica.
+      - alert: SeatgridMetadataReplicaLost
+        # Tested cause: One node that reaches no peer.
+        expr: |
+          seatgrid_metadata_has_leader == 0 and on (job) max by (job) (seatgrid_metadata_has_leader) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has no contact with the leader of the metadata group"
+          runbook_url: docs/OPERATIONS.md#metadata-group-without-a-leader
+      - alert: SeatgridZoneDependency
+        # Tested cause: Two of three nodes in one zone.
+        expr: max by (job, name) (seatgrid_health_warning{kind="zone_dependency"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "In {{ $labels.job }}, {{ $labels.name }}"
+          runbook_url: docs/OPERATIONS.md#dependency-on-one-zone
       - alert: SeatgridRepairsPaused
         # Tested cause: `cluster rebalance pause`.
         expr: max by (job) (seatgrid_rebalance_paused) > 0
@@ -268,6 +310,18 @@ groups:
         annotations:
           summary: "The log of {{ $labels.job }} has not been archived for 5 minutes"
           runbook_url: docs/OPERATIONS.md#backup-or-archive-too-old
+      # `ArchiveOld` sees only the most advanced of several archives.
+      - alert: SeatgridArchiveLag
+        # Tested cause: One of two archivers has stopped.
+        expr: |
+          max by (job) (
+            seatgrid_last_archive_timestamp_seconds - (seatgrid_oldest_archive_timestamp_seconds > 0)
+          ) > 15 * 60
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "One log archive of {{ $labels.job }} is 15 minutes behind another"
+          runbook_url: docs/OPERATIONS.md#backup-or-archive-too-old
       - alert: SeatgridArchiveNeedsBackup
         # Tested cause: An archiver without a backup.
         expr: max by (job) (seatgrid_archive_needs_backup) > 0
@@ -279,7 +333,10 @@ groups:
       # A peer that is down has its own alert.
       - alert: SeatgridPeerLinkBroken
         # Tested cause: One node dials another at a closed port.
-        expr: seatgrid_health_warning{kind="broken_link"} > 0 unless on (job) up == 0
+        expr: |
+          seatgrid_health_warning{kind="broken_link"} > 0 unless on (job) (
+            up == 0 or ALERTS{alertname="SeatgridTargetVanished"} and on (job) seatgrid_members_down > 0
+          )
         for: 2m
         labels: {severity: warning}
         annotations:

@@ -106,15 +106,18 @@ spec:
             - {name: grpc, containerPort: 7001}
             - {name: peer, containerPort: 7101}
             - {name: admin, containerPort: 7201}
-          # Allows ten minutes for replaying the log.
+          # Allows ten minutes for replaying the log. After a failed probe, the kubelet also runs the
+          # preStop hook, and a hung node ignores SIGTERM. Neither may take the pod's grace period.
           startupProbe:
             httpGet: {path: /healthz, port: admin, scheme: {{ $scheme }}}
             periodSeconds: 2
             failureThreshold: 300
+            terminationGracePeriodSeconds: 10
           livenessProbe:
             httpGet: {path: /healthz, port: admin, scheme: {{ $scheme }}}
             timeoutSeconds: 5
             failureThreshold: 6
+            terminationGracePeriodSeconds: 10
           # An update or eviction stops the next node only after this one has caught up. As a startup
           # probe, this path would restart nodes that are waiting for a quorum.
           readinessProbe:
@@ -130,7 +133,7 @@ spec:
                   - sh
                   - -c
                   - >-
-                    exec seatgrid member ok-to-stop "$NODE_ID" --wait={{ $stopWait }}s
+                    exec seatgrid member ok-to-stop "$NODE_ID" --reserve --or-hung --wait={{ $stopWait }}s
                     --endpoints={{ include "seatgrid.endpoints" . }}
                     {{- if .Values.tls.enabled }}
                     --tls-ca=/etc/seatgrid/tls/ca.crt --tls-cert="/etc/seatgrid/tls/node-$NODE_ID.crt"
