@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use jiff::civil::Date;
 
+use super::Feed;
 use super::location::Location;
 use super::names::trip_key;
 use super::time::{Shift, add_days, day_start_ms};
-use super::{Feed, Trip};
 
 /// One departure of a trip, ready to be opened for sale.
 #[derive(Clone, Debug, Eq)]
@@ -21,6 +21,8 @@ pub struct TripInstance {
     pub title: Arc<str>,
     /// The feed's id of the route.
     pub(crate) route_id: Arc<str>,
+    /// The index of its trip in the feed.
+    pub(crate) trip: usize,
     /// The GTFS service day. An overnight trip may stop on later dates.
     pub service_date: Date,
     /// In the order of travel; at least two.
@@ -123,12 +125,13 @@ impl Iterator for Instances<'_> {
                 continue;
             }
             self.departure += 1;
-            return Some(instance(self.feed, trip, departure, *sold, starts_ms[trip.zone]));
+            return Some(instance(self.feed, self.trip, departure, *sold, starts_ms[trip.zone]));
         }
     }
 }
 
-fn instance(feed: &Feed, trip: &Trip, departure: usize, day: Date, start_ms: i64) -> TripInstance {
+fn instance(feed: &Feed, index: usize, departure: usize, day: Date, start_ms: i64) -> TripInstance {
+    let trip = &feed.trips[index];
     let calls = &feed.calls[trip.calls.clone()];
     let start = trip.departures.as_ref().map(|departures| departures[departure]);
     // For frequency-based trips, stop times are relative to the first departure.
@@ -153,6 +156,7 @@ fn instance(feed: &Feed, trip: &Trip, departure: usize, day: Date, start_ms: i64
         trip_key: trip_key(&trip.key_base, day, start),
         title: trip.title.clone(),
         route_id: trip.route_id.clone(),
+        trip: index,
         service_date: day,
         stops: stops.collect(),
     }

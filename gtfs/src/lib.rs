@@ -15,7 +15,9 @@
 mod agencies;
 mod calendar;
 mod conflicts;
+mod digits;
 pub mod error;
+pub mod fleet;
 mod frequencies;
 mod ids;
 pub mod instances;
@@ -84,6 +86,10 @@ struct Trip {
     route_id: Arc<str>,
     /// The name of the route.
     route: Arc<str>,
+    /// The route's `route_long_name`, or empty.
+    route_long_name: Arc<str>,
+    /// Its `trip_short_name`, or empty.
+    number: Box<str>,
     service: u32,
     /// Index into [`Feed::time_zones`].
     zone: usize,
@@ -176,12 +182,14 @@ fn read_source(mut source: Source, options: &Options) -> Result<Feed, GtfsError>
             let end = &stops.list[calls.list[own.end - 1].stop as usize].name;
             let headsign = if row.headsign.is_empty() { end } else { row.headsign.as_str() };
             let title = names::title(&row.route, &row.number, headsign).into();
-            let trips::TripRow { route_id, route, zone, .. } = row;
+            let trips::TripRow { route_id, route, route_long_name, number, zone, .. } = row;
             trips.push(Trip {
                 key_base,
                 title,
                 route_id,
                 route,
+                route_long_name,
+                number: number.into(),
                 service,
                 zone,
                 calls: own,

@@ -1,12 +1,13 @@
 //! The code and coordinates of a stop, which outlast its id and name.
 
+use crate::digits;
+
 /// Coordinates are rounded to about 11 metres.
 const STEPS_PER_DEGREE: f64 = 10_000.0;
 pub(crate) const METRES_PER_STEP: f64 = 11.12;
 
 const CODE_BITS: u32 = 17;
 const LONGITUDE_BITS: u32 = 22;
-const DIGITS: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 
 /// Trips store it, so its hash, units and encoding must not change.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -53,14 +54,11 @@ impl Location {
     pub(crate) fn encode(self) -> impl Iterator<Item = char> {
         let position = (u64::from(self.latitude) << LONGITUDE_BITS) | u64::from(self.longitude);
         let bits = (position << CODE_BITS) | u64::from(self.code);
-        let digit = move |at| char::from(DIGITS[((bits >> (6 * at)) % 64) as usize]);
-        (0..Self::ENCODED_BYTES).rev().map(digit)
+        digits::encode(bits, Self::ENCODED_BYTES)
     }
 
     pub(crate) fn decode(text: &[u8; Self::ENCODED_BYTES]) -> Option<Self> {
-        let bits = text.iter().try_fold(0_u64, |bits, byte| {
-            Some(bits * 64 + DIGITS.iter().position(|digit| digit == byte)? as u64)
-        })?;
+        let bits = digits::decode(text)?;
         Some(Self {
             code: (bits % (1 << CODE_BITS)) as u32,
             latitude: (bits >> (CODE_BITS + LONGITUDE_BITS)) as u32,

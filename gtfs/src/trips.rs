@@ -93,6 +93,7 @@ pub(super) struct TripRow {
     pub(super) zone: usize,
     /// The route's short name, or else its long one; empty if there is no such route.
     pub(super) route: Arc<str>,
+    pub(super) route_long_name: Arc<str>,
     pub(super) route_id: Arc<str>,
     pub(super) number: String,
     pub(super) headsign: String,
@@ -185,6 +186,7 @@ pub(super) fn read_stops(source: &mut Source, report: &mut Report) -> Result<Sto
 /// A row of `routes.txt`.
 pub(super) struct Route {
     name: Arc<str>,
+    long_name: Arc<str>,
     agency: Box<str>,
 }
 
@@ -214,8 +216,9 @@ pub(super) fn read_routes(
             if fields.shifted {
                 report.note(FILE, fields.line, &format!("route {id}"), Reason::ExtraValues);
             }
-            let name = if short.is_empty() { long } else { short }.into();
-            routes.push(Route { name, agency: fields.get(3).into() });
+            let long_name = Arc::<str>::from(long);
+            let name = if short.is_empty() { long_name.clone() } else { short.into() };
+            routes.push(Route { name, long_name, agency: fields.get(3).into() });
         }
     })?;
     Ok(Indexed { ids, rows: routes })
@@ -264,6 +267,7 @@ pub(super) fn read_trips(
             service,
             zone: zone.unwrap_or(0),
             route: route.map(|route| route.name.clone()).unwrap_or_default(),
+            route_long_name: route.map(|route| route.long_name.clone()).unwrap_or_default(),
             route_id: fields.get(2).into(),
             number: fields.get(3).into_owned(),
             headsign: fields.get(4).into_owned(),

@@ -22,6 +22,7 @@ use super::difference::time;
 use super::source_key::SourceKey;
 use super::stops::StopMatch;
 use super::survey::OnSale;
+use super::vehicles::Template;
 use super::{
     AffectedBooking, Importer, Mode, Outcome, Refusal, Status, classes, has_passed, hash, stops,
 };
@@ -36,6 +37,17 @@ pub(super) enum Step {
     /// The update, without boarding or alighting on a new start or end of the trip.
     WithClosedEnds,
     Whole,
+}
+
+/// What a trip on sale is to become.
+pub(super) struct Change<'a> {
+    /// Its title, stops and rules.
+    pub(super) wanted: OpenTrip,
+    pub(super) matched: StopMatch,
+    /// `None` if the cluster stores no keys.
+    pub(super) key: Option<SourceKey>,
+    /// Its new vehicle.
+    pub(super) swap: Option<&'a Template<'a>>,
 }
 
 impl Importer<'_> {
@@ -71,11 +83,12 @@ impl Importer<'_> {
     pub(super) async fn open(
         &self,
         mut wanted: OpenTrip,
+        template: &Template<'_>,
         key: &SourceKey,
         replaces: bool,
         outcome: &mut Outcome,
     ) -> Result<(), Error> {
-        outcome.change = Some(hash(&(self.hash_of(&wanted), self.template_hash)));
+        outcome.change = Some(hash(&(self.hash_of(&wanted), template.hash)));
         let needs_consent = !outcome.allocations.is_empty();
         let is_approved = self.approve(needs_consent, outcome);
         if !is_approved {
@@ -85,7 +98,7 @@ impl Importer<'_> {
         let source = self.import.source;
         let rules = wanted.rules;
         // The trip must refuse holds until it has its class limits.
-        let has_classes = !self.import.classes.is_empty();
+        let has_classes = !template.classes.is_empty();
         if has_classes {
             wanted.rules = classes::pending_rules(rules);
         }
@@ -107,7 +120,7 @@ impl Importer<'_> {
             }
         }
         if has_classes {
-            self.start_sale(&trip, rules).await?;
+            self.start_sale(&trip, rules, template.classes).await?;
         }
         outcome.applied = true;
         Ok(())
@@ -117,15 +130,15 @@ impl Importer<'_> {
     pub(super) async fn update(
         &self,
         current: &pb::GetTripResponse,
-        mut wanted: OpenTrip,
-        matched: &StopMatch,
-        key: Option<SourceKey>,
+        Change { mut wanted, matched, key, swap }: Change<'_>,
         step: Step,
         outcome: &mut Outcome,
     ) -> Result<(), Error> {
-        let change = hash(&(self.hash_of(&wanted), current.incarnation, &matched.indexes));
+        let vehicle = swap.map(|template| template.hash);
+        let change = hash(&(self.hash_of(&wanted), current.incarnation, &matched.indexes, vehicle));
         if step != Step::Whole {
-            matched.close_new_ends(&current.stops, &mut wanted.stops);
+            let ends = matched.new_ends(&current.stops, &wanted.stops);
+            stops::close(&mut wanted.stops, &ends);
         }
         let has_other_rules = current.rules != Some(wanted.rules);
         let update = pb::TripUpdate {
@@ -135,6 +148,7 @@ impl Importer<'_> {
             stops: matched.for_update(&current.stops, &wanted.stops),
             source: Some(self.import.source),
             source_key: key.map(|key| key.encode()),
+            layout: swap.map(|template| template.layout.clone()),
             ..Default::default()
         };
         let preview = self.client.preview_update(&wanted.trip, &update).await?;
@@ -201,6 +215,12 @@ impl Importer<'_> {
         source_key: Option<String>,
     ) -> Result<(), Error> {
         let update = pb::TripUpdate { stops, rename_stops: true, source_key, ..Default::default() };
+        self.client.update_trip(UpdateTrip::new(trip, update)).await.map(drop)
+    }
+
+    /// Stores a key that differs in nothing that concerns the operator or a buyer.
+    pub(super) async fn store_key(&self, trip: &TripId, key: &SourceKey) -> Result<(), Error> {
+        let update = pb::TripUpdate { source_key: Some(key.encode()), ..Default::default() };
         self.client.update_trip(UpdateTrip::new(trip, update)).await.map(drop)
     }
 
@@ -350,6 +370,7 @@ fn loss(channel: &str, before: u32, after: u32) -> String {
 fn moved(change: pb::Move) -> AffectedBooking {
     let reason = match change.unfit_reason.as_str() {
         "" if change.joined => "no longer changes to these seats".to_owned(),
+        "" if change.new_seats.is_empty() => format!("moves to {}", change.new_zones.join(", ")),
         "" => format!("moves to {}", change.new_seats.join(" ")),
         why => format!("ends with the update: {why}"),
     };

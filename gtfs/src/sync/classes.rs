@@ -7,7 +7,7 @@ use client_sdk::ids::TripId;
 use client_sdk::pb::{self, Code, Problem};
 use client_sdk::{DeleteTrip, Error, SetClass, SetClasses, TripView, UpdateTrip};
 
-use super::{Import, Importer, hash};
+use super::{Importer, hash};
 
 /// 9000-01-01T00:00:01Z. Trips store it, so it must not change.
 const PENDING_MS: u64 = 221_845_392_001_000;
@@ -25,27 +25,22 @@ pub(super) fn are_pending(rules: Option<pb::SaleRules>) -> bool {
     rules.is_some_and(|rules| rules.sale_opens_at_ms == PENDING_MS)
 }
 
-impl Import<'_> {
-    /// Refuses a template that cannot apply to every trip.
-    pub(super) fn check_classes(&self) -> Result<(), Error> {
-        for (at, class) in self.classes.iter().enumerate() {
-            let Some(cause) = find_mistake(class, &self.classes[..at], &self.layout) else {
-                continue;
-            };
-            let message = format!("cannot use the class {:?}: {cause}", class.name);
-            return Err(Problem::new(Code::InvalidArgument, message).into());
+/// Refuses classes that cannot apply to every trip with this layout.
+pub(super) fn check(classes: &[SetClass], layout: &pb::Layout) -> Result<(), String> {
+    for (at, class) in classes.iter().enumerate() {
+        if let Some(cause) = find_mistake(class, &classes[..at], layout) {
+            return Err(format!("cannot use the class {:?}: {cause}", class.name));
         }
-        Ok(())
     }
+    Ok(())
+}
 
-    /// A hash of the layout and the classes of new trips.
-    pub(super) fn template_hash(&self) -> u64 {
-        let classes = self.classes.iter().map(|it| {
-            let flags = (it.unlimited, it.nested, it.closed, it.remove);
-            (&it.name, &it.zone, it.limit, it.rank, flags, window_ms(it))
-        });
-        hash(&(format!("{:?}", self.layout), Vec::from_iter(classes)))
-    }
+pub(super) fn hash_all(classes: &[SetClass]) -> u64 {
+    let classes = classes.iter().map(|it| {
+        let flags = (it.unlimited, it.nested, it.closed, it.remove);
+        (&it.name, &it.zone, it.limit, it.rank, flags, window_ms(it))
+    });
+    hash(&Vec::from_iter(classes))
 }
 
 /// Anticipates the node's checks, so that a sync does not shorten a trip and then fail to open the
@@ -92,8 +87,12 @@ pub(super) fn check_version(cluster_version: u32) -> Result<(), Error> {
 }
 
 impl Importer<'_> {
-    pub(super) async fn set_classes(&self, trip: &TripId) -> Result<(), Error> {
-        let mut classes = self.import.classes.clone();
+    pub(super) async fn set_classes(
+        &self,
+        trip: &TripId,
+        classes: &[SetClass],
+    ) -> Result<(), Error> {
+        let mut classes = classes.to_vec();
         classes.iter_mut().for_each(|class| class.trip = trip.clone());
         self.client.set_classes(SetClasses::new(trip, classes).replace(true)).await.map(drop)
     }
@@ -103,13 +102,14 @@ impl Importer<'_> {
         &self,
         trip: &TripId,
         rules: pb::SaleRules,
+        classes: &[SetClass],
     ) -> Result<(), Error> {
         let version = match self.survey.cluster_version {
             Some(version) => version,
             None => self.client.trip(trip, TripView::default()).await?.cluster_version,
         };
         let set = match check_version(version) {
-            Ok(()) => self.set_classes(trip).await,
+            Ok(()) => self.set_classes(trip, classes).await,
             refused => refused,
         };
         if matches!(set, Err(Error::Invalid(_) | Error::Refused(_))) {
@@ -136,14 +136,14 @@ pub(super) fn losses(old: &[pb::FareClass], new: &[pb::FareClass], successor: &s
     old.iter().filter(|it| !is_kept(it)).map(|it| loss(it, successor)).collect()
 }
 
-/// Like [`losses`], for a successor that gets the import's classes.
+/// Like [`losses`], for a successor that is opened with `classes`.
 pub(super) fn losses_to_new_trip(
     old: &[pb::FareClass],
-    import: &Import<'_>,
+    classes: &[SetClass],
     successor: &str,
 ) -> Vec<String> {
     let mut new = Vec::<pb::FareClass>::new();
-    for class in &import.classes {
+    for class in classes {
         let namesake = new.iter().find(|it| it.name == class.name).map(|it| it.rank);
         let dearest = new.iter().map(|it| it.rank.saturating_add(1)).max();
         let [opens_at_ms, closes_at_ms] = window_ms(class);

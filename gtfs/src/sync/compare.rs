@@ -1,8 +1,9 @@
 //! Decides the status of each departure and of each trip without one.
 //!
-//! A departure without a trip is opened, unless a sync finds that it has arrived, the feed is
-//! damaged, or it overlaps a trip that stays on sale. One with a trip is compared with it: a sync
-//! updates the trip, and a plain import refuses a difference.
+//! A departure without a trip is opened, unless the fleet has no vehicle for it, a sync finds that
+//! it has arrived, the feed is damaged, or it overlaps a trip that stays on sale. One with a trip
+//! is compared with it: a sync updates the trip, and a plain import refuses a difference. The
+//! operator's own changes are no difference (`day_changes`).
 //!
 //! Ended bookings are never restored, so a trip without a departure is cancelled only if nothing
 //! else explains it. The first rule that applies decides:
@@ -24,13 +25,16 @@ use client_sdk::ids::TripId;
 use client_sdk::pb::{self, Code, Problem};
 use client_sdk::{Error, OpenTrip, TripView};
 
-use super::changes::Step;
+use super::changes::{Change, Step};
+use super::layouts::LayoutChange;
 use super::ownership::Owner;
 use super::source_key::SourceKey;
 use super::stops::StopMatch;
 use super::survey::{OnSale, Target};
+use super::vehicles::Choice;
 use super::{
-    Importer, Mode, Outcome, Refusal, Status, classes, difference, has_passed, hash, stops,
+    Importer, Mode, Outcome, Refusal, Status, classes, day_changes, difference, has_passed, hash,
+    stops,
 };
 use crate::TripInstance;
 
@@ -47,8 +51,15 @@ impl Importer<'_> {
     ) -> Outcome {
         let instance = &instance;
         let blockers = self.survey.blockers(index);
+        let is_skipped = matches!(self.vehicles.choice(instance.trip), Choice::Skip);
         let mut outcome = match target {
             Target::Existing(trip) => self.follow(trip, Some(instance), &blockers, step).await,
+            // Nothing is opened, so it does not matter whether another feed sells the departure.
+            _ if is_skipped => {
+                let mut outcome = Outcome::new(&instance.trip_key);
+                outcome.status = Status::Skipped;
+                outcome
+            }
             // A feed that is renumbered and cut off would put the departure on sale twice.
             Target::New { id, has_rival: true }
                 if self.damage.may_be_fragment(&instance.trip_key) =>
@@ -75,8 +86,13 @@ impl Importer<'_> {
                 outcome.with_result(Err(error.clone()))
             }
         };
-        outcome.repeats =
-            if outcome.status == Status::Past { None } else { self.repeats.get(&index).cloned() };
+        if outcome.status != Status::Past
+            && let Some(repeat) = self.repeats.get(&index).cloned()
+        {
+            outcome.repeats = Some(repeat.trip);
+            outcome.repeated_section = repeat.section;
+        }
+        outcome.rule = self.import.fleet.and(self.vehicles.rule(instance.trip));
         outcome.outside_range = !self.import.includes(instance.service_date, 0);
         outcome.departed = instance.stops[0].departure_ms.is_some_and(has_passed);
         outcome
@@ -181,12 +197,26 @@ impl Importer<'_> {
             outcome.status = Status::Past;
             return Ok(());
         }
+        let template = match self.vehicles.choice(instance.trip) {
+            Choice::Vehicle(template) => template,
+            Choice::Skip => {
+                outcome.status = Status::Skipped;
+                return Ok(());
+            }
+            Choice::NoRule => {
+                outcome.status = Status::NoRule;
+                outcome.details.push(instance.title.to_string());
+                outcome.refuse(Refusal::NoRule);
+                return Ok(());
+            }
+        };
         if let Some(cause) = self.damage.of_times() {
             outcome.leave_unreadable(cause);
             return Ok(());
         }
         let rules = withdrawn.and_then(|trip| trip.rules);
-        let wanted = self.request(&TripId::new(&outcome.trip)?, instance, rules);
+        let mut wanted = self.request(&TripId::new(&outcome.trip)?, instance, rules);
+        wanted.layout.clone_from(template.layout);
         outcome.status = Status::New;
         if outcome.trip != instance.trip_key {
             outcome.details.push(format!("id in the feed: {}", instance.trip_key));
@@ -198,10 +228,10 @@ impl Importer<'_> {
         if let Some(old) = withdrawn {
             outcome.details.push("runs again, with the import's layout".into());
             outcome.allocations =
-                classes::losses_to_new_trip(&old.classes, self.import, "the reopened trip");
+                classes::losses_to_new_trip(&old.classes, template.classes, "the reopened trip");
         }
-        let key = SourceKey::new(self.import.feed, instance, &wanted.stops);
-        self.open(wanted, &key, withdrawn.is_some(), outcome).await
+        let key = SourceKey::new(self.import.feed, instance, &wanted.stops, template.layout_hash);
+        self.open(wanted, template, &key, withdrawn.is_some(), outcome).await
     }
 
     async fn compare(
@@ -212,11 +242,16 @@ impl Importer<'_> {
         step: Step,
         outcome: &mut Outcome,
     ) -> Result<(), Error> {
-        let feed_stops = stops::to_wire(instance);
-        let key = SourceKey::new(self.import.feed, instance, &feed_stops);
+        let template = self.vehicles.choice(instance.trip).template();
+        outcome.outside_fleet = template.is_none() && !trip.cancelled;
+        let mut feed_stops = stops::to_wire(instance);
+        let layout_hash = template.map(|it| it.layout_hash).unwrap_or_default();
+        let key = SourceKey::new(self.import.feed, instance, &feed_stops, layout_hash);
         let only_opens = self.import.mode == Mode::Open;
         let definition = || hash(&(&instance.title, &feed_stops, &key));
-        if !only_opens && trip.definition == Some(definition()) {
+        // The definition does not show a vehicle that the operator has swapped.
+        let may_undo_swap = self.import.discard_changes;
+        if !only_opens && !may_undo_swap && trip.definition == Some(definition()) {
             outcome.status = Status::Unchanged;
             return Ok(());
         }
@@ -233,40 +268,65 @@ impl Importer<'_> {
         // An interrupted import has opened the trip. It must not go on sale without its class
         // limits.
         let is_pending = classes::are_pending(current.rules);
-        if is_pending && self.import.classes.is_empty() {
+        let classes = template.map(|it| it.classes).unwrap_or_default();
+        if is_pending && classes.is_empty() {
             outcome.status = Status::Changed;
             outcome.refuse(Refusal::NeedsClasses);
             return Ok(());
         }
         if is_pending && self.import.mode != Mode::Preview {
-            self.set_classes(&trip.id).await?;
+            self.set_classes(&trip.id, classes).await?;
         }
         // A plain import also completes a trip that was never on sale.
         let only_opens = only_opens && !is_pending;
+        // Other ids alone are no reason for a plain import to refuse a trip.
+        let compares_ids = if only_opens { false } else { self.stores_ids(&trip.id).await? };
         let mut recognized = self.stop_index.recognize(&current, Some(&feed_stops));
         let mut wanted = self.request(&trip.id, instance, current.rules);
         difference::keep_equivalent_names(&current, &mut wanted);
+        // A cluster without keys never learns what the feed said, so nothing would end a change.
+        let stores_keys = compares_ids || trip.has_key;
+        if stores_keys && !self.import.discard_changes {
+            let matched = self.match_stops(&current, &recognized, &wanted);
+            let last = self.previous.last_feed(&SourceKey::or_from_id(self.import.feed, &current));
+            outcome.kept_changes = day_changes::keep(&current, &mut wanted, &matched, &last);
+        }
         let damage = self.damage.of_update(&key.trip, &recognized, &wanted);
         let stored_stops = current.stops.clone();
-        // Other ids alone are no reason for a plain import to refuse a trip.
-        let compares_ids = if only_opens { false } else { self.stores_ids(&trip.id).await? };
-        let key = if compares_ids { Some(key) } else { None };
-        if key.is_none() {
+        if !compares_ids {
             stops::clear_ids(&mut current.stops);
             stops::clear_ids(&mut recognized);
             stops::clear_ids(&mut wanted.stops);
         }
-        let rename = self.import.rename_stops;
-        let matched =
-            StopMatch::new(&current.stops, &recognized, &wanted.stops, &self.stop_names, rename);
+        let matched = self.match_stops(&current, &recognized, &wanted);
         matched.keep_expected_times(&current.stops, &mut wanted.stops);
-        outcome.details = self.differences(&current, &wanted, &matched, key.as_ref());
+        let layout = match template {
+            Some(template) if !only_opens => {
+                self.compare_layout(&trip.id, &current, template, outcome).await?
+            }
+            _ => LayoutChange::none(&current),
+        };
+        // Ends that the sync closes for a moment must not pass for the operator's change later.
+        if step != Step::Whole {
+            stops::close(&mut feed_stops, &matched.new_ends(&current.stops, &wanted.stops));
+        }
+        let key = SourceKey::new(self.import.feed, instance, &feed_stops, layout.hash);
+        let key = if compares_ids { Some(key) } else { None };
+        let change = Change { wanted, matched, key, swap: layout.swap };
+        outcome.details = self.differences(&current, &change);
 
         if outcome.details.is_empty() {
             outcome.status = Status::Unchanged;
-            // A sync keeps each trip's layout, so only a plain import compares it.
-            if only_opens {
-                self.check_layout(wanted.stops(stored_stops), outcome).await?;
+            if only_opens && let Some(template) = template {
+                let mut original = change.wanted.stops(stored_stops);
+                original.layout.clone_from(template.layout);
+                return self.check_layout(original, outcome).await;
+            }
+            // The next sync needs the baseline of this feed, even if the trip stays as it is.
+            let may_store = self.import.mode == Mode::Sync && step == Step::Whole;
+            let new_key = change.key.filter(|key| key.encode() != current.source_key);
+            if may_store && let Some(key) = new_key {
+                self.store_key(&trip.id, &key).await?;
             }
             return Ok(());
         }
@@ -287,19 +347,27 @@ impl Importer<'_> {
             return Ok(());
         }
         outcome.allocations.clone_from(&trip.lost_classes);
-        self.update(&current, wanted, &matched, key, step, outcome).await
+        self.update(&current, change, step, outcome).await
+    }
+
+    fn match_stops(
+        &self,
+        current: &pb::GetTripResponse,
+        recognized: &[pb::Stop],
+        wanted: &OpenTrip,
+    ) -> StopMatch {
+        let rename = self.import.rename_stops;
+        StopMatch::new(&current.stops, recognized, &wanted.stops, &self.stop_names, rename)
     }
 
     /// One line for each difference. Those in stored ids and coordinates are named only if nothing
     /// else shows that the trip needs an update.
-    fn differences(
-        &self,
-        current: &pb::GetTripResponse,
-        wanted: &OpenTrip,
-        matched: &StopMatch,
-        key: Option<&SourceKey>,
-    ) -> Vec<String> {
+    fn differences(&self, current: &pb::GetTripResponse, change: &Change<'_>) -> Vec<String> {
+        let Change { wanted, matched, key, swap } = change;
         let mut lines = difference::describe(current, wanted, matched);
+        if let Some(template) = swap {
+            lines.push(format!("vehicle: {}", template.layout.name));
+        }
         if let Some(key) = key {
             lines.extend(difference::describe_key(current, key));
         }
@@ -317,22 +385,7 @@ impl Importer<'_> {
         lines
     }
 
-    /// Refuses a trip that is on sale with another layout.
-    async fn check_layout(&self, wanted: OpenTrip, outcome: &mut Outcome) -> Result<(), Error> {
-        let trip = wanted.trip.clone();
-        // Replaying the original request is cheaper than listing the seats.
-        match self.client.open_trip(wanted).await {
-            Err(Error::Refused(_)) => {}
-            replayed => return replayed.map(drop),
-        }
-        let current = self.client.trip(&trip, TripView::with_seats()).await?;
-        if !difference::has_layout(&current, &self.import.layout) {
-            outcome.status = Status::Conflict;
-            outcome.refuse(Refusal::OtherLayout);
-        }
-        Ok(())
-    }
-
+    /// The departure as a trip, without a layout.
     fn request(
         &self,
         trip: &TripId,
@@ -343,7 +396,7 @@ impl Importer<'_> {
         if classes::are_pending(rules) {
             base.sale_opens_at_ms = 0;
         }
-        OpenTrip::with_wire_layout(trip, self.import.layout.clone())
+        OpenTrip::with_wire_layout(trip, pb::Layout::default())
             .title(&*instance.title)
             .stops(stops::to_wire(instance))
             .rules((self.import.rules)(base))

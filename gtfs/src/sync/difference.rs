@@ -87,7 +87,12 @@ pub(super) fn describe_stored(current: &pb::GetTripResponse, key: &SourceKey) ->
     if old.schedule != key.schedule {
         return Some("the feed now has the trip's times".into());
     }
-    (old.stops != key.stops).then(|| "stop codes and coordinates updated".into())
+    // A key that gains a baseline has room for fewer of the same locations.
+    let is_only_shorter = !key.stops.is_empty() && old.stops.starts_with(&key.stops);
+    if old.stops == key.stops || is_only_shorter {
+        return None;
+    }
+    Some("stop codes and coordinates updated".into())
 }
 
 pub(super) fn time(ms: u64) -> String {
@@ -98,12 +103,19 @@ pub(super) fn time(ms: u64) -> String {
     }
 }
 
+pub(super) fn or_none(text: &str) -> String {
+    if text.is_empty() { "none" } else { text }.to_owned()
+}
+
+pub(super) fn access(is_banned: bool) -> String {
+    if is_banned { "not allowed" } else { "allowed" }.to_owned()
+}
+
 fn describe_stop(old: &pb::Stop, new: &pb::Stop, changes: &mut Vec<String>) {
     if old == new {
         return;
     }
-    let text = |text: &String| if text.is_empty() { "none".to_owned() } else { text.clone() };
-    let access = |banned| if banned { "not allowed" } else { "allowed" }.to_owned();
+    let text = |text: &String| or_none(text);
     for (what, [before, after]) in [
         ("name", [&old.name, &new.name].map(text)),
         ("arrival", [old.arrival_ms, new.arrival_ms].map(time)),

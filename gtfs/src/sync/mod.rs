@@ -3,14 +3,17 @@
 //! An import first reads the trips on sale (`survey`) and finds the departure of each (`matching`).
 //! It then compares each trip with its departure (`compare`) and changes it (`changes`).
 
+mod baseline;
 mod changes;
 mod classes;
 mod compare;
 mod damage;
+mod day_changes;
 mod delays;
 mod departure;
 mod difference;
 mod exchange;
+mod layouts;
 mod matching;
 mod outcome;
 mod ownership;
@@ -21,6 +24,7 @@ mod stop_index;
 mod stop_names;
 mod stops;
 mod survey;
+mod vehicles;
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::hash::{Hash, Hasher as _};
@@ -32,11 +36,15 @@ use jiff::civil::Date;
 
 use self::changes::Step;
 use self::damage::Damage;
+use self::day_changes::PreviousFeed;
 pub use self::outcome::{AffectedBooking, Outcome, Refusal, Status, TripError};
 pub use self::plan::Plan;
+use self::repeats::Repeat;
 use self::stop_index::StopIndex;
 use self::stop_names::StopNames;
 use self::survey::Survey;
+use self::vehicles::Vehicles;
+use crate::fleet::Fleet;
 use crate::names::split_key;
 use crate::time::days_between;
 use crate::{Feed, Shift, TripInstance, add_days};
@@ -62,8 +70,9 @@ pub enum Mode {
 pub struct Import<'a> {
     /// The timetable.
     pub feed: &'a Feed,
-    /// An earlier version, to recognize trips that were imported without a `source`, and stops
-    /// whose code and coordinates are not stored.
+    /// An earlier version, to recognize trips that were imported without a `source`, stops whose
+    /// code and coordinates are not stored, and the operator's changes to trips of earlier
+    /// releases.
     pub previous: Option<&'a Feed>,
     /// The first day, as a date of the feed.
     pub from: Date,
@@ -83,6 +92,13 @@ pub struct Import<'a> {
     pub matches: BTreeMap<String, String>,
     /// Takes an unknown stop in the place of a missing one as renamed, unless names contradict it.
     pub rename_stops: bool,
+    /// Also undoes the operator's changes, which otherwise last until the feed changes that field.
+    pub discard_changes: bool,
+    /// Gives the trips on sale their new layout, instead of reporting them in
+    /// [`Outcome::other_layout`].
+    pub swap_vehicles: bool,
+    /// Chooses the layout and the classes of each trip, in place of `layout` and `classes`.
+    pub fleet: Option<&'a Fleet>,
     /// The layout of new trips.
     pub layout: pb::Layout,
     /// The fare classes of new trips, which are not on sale until they have them. The trip and id
@@ -108,6 +124,9 @@ impl<'a> Import<'a> {
             plan: None,
             matches: BTreeMap::new(),
             rename_stops: false,
+            discard_changes: false,
+            swap_vehicles: false,
+            fleet: None,
             layout,
             classes: Vec::new(),
             rules: &std::convert::identity,
@@ -119,13 +138,13 @@ impl<'a> Import<'a> {
     /// be run again.
     ///
     /// # Errors
-    /// If the trips on sale cannot be listed, or `matches` or `classes` is invalid. Errors of
+    /// If the trips on sale cannot be listed, or `matches` or some classes are invalid. Errors of
     /// single trips are part of their outcome.
     pub async fn run(&self, client: &Client, record: impl FnMut(Outcome)) -> Result<(), Error> {
-        self.check_classes()?;
+        let vehicles = Vehicles::new(self)?;
         let stop_index = StopIndex::new(self.feed, self.previous);
-        let survey = Survey::new(client, self, &stop_index).await?;
-        if let Some(version) = survey.cluster_version.filter(|_| !self.classes.is_empty()) {
+        let survey = Survey::new(client, self, &stop_index, &vehicles).await?;
+        if let Some(version) = survey.cluster_version.filter(|_| vehicles.have_classes()) {
             classes::check_version(version)?;
         }
         let has_keys = survey.trips.iter().any(|trip| trip.has_key);
@@ -141,11 +160,12 @@ impl<'a> Import<'a> {
             import: self,
             damage,
             fragments,
-            repeats: repeats::find(self, &survey),
+            repeats: repeats::find(self, &survey, &vehicles),
+            previous: PreviousFeed::new(self),
             stop_names: StopNames::new(self.feed),
             survey,
             stop_index,
-            template_hash: self.template_hash(),
+            vehicles,
             stores_ids: if has_keys { OnceLock::from(true) } else { OnceLock::new() },
         };
         importer.run(record).await;
@@ -154,9 +174,18 @@ impl<'a> Import<'a> {
 
     /// The departures of the import, and those of `margin` days on either side.
     fn instances(&self, margin: u32) -> impl Iterator<Item = TripInstance> + '_ {
+        self.instances_of(self.feed, margin)
+    }
+
+    /// Like [`Self::instances`], for any version of the feed.
+    fn instances_of<'f>(
+        &'f self,
+        feed: &'f Feed,
+        margin: u32,
+    ) -> impl Iterator<Item = TripInstance> + 'f {
         let from = add_days(self.from, -i64::from(margin));
         let shift = Shift::between(self.from, self.first_day);
-        self.feed.instances(from, self.days.saturating_add(2 * margin), shift)
+        feed.instances(from, self.days.saturating_add(2 * margin), shift)
     }
 
     /// Whether a day of sale is at most `margin` days outside the import.
@@ -179,10 +208,11 @@ struct Importer<'a> {
     /// The route and day of each unmatched departure that may have lost rows.
     fragments: HashSet<(u64, Date)>,
     /// See [`Outcome::repeats`]. By the index of the departure.
-    repeats: HashMap<usize, String>,
+    repeats: HashMap<usize, Repeat>,
+    previous: PreviousFeed,
     stop_names: StopNames,
     stop_index: StopIndex<'a>,
-    template_hash: u64,
+    vehicles: Vehicles<'a>,
     /// Whether the cluster stores stop ids and source keys, once that is known.
     stores_ids: OnceLock<bool>,
 }
@@ -190,7 +220,7 @@ struct Importer<'a> {
 impl Importer<'_> {
     async fn run(&self, mut record: impl FnMut(Outcome)) {
         let Self { import, survey, .. } = self;
-        let places: usize = import.layout.rows.iter().map(|row| row.places.len()).sum();
+        let places = self.vehicles.max_places();
         let in_flight = (MAX_PLACES_IN_FLIGHT / places.max(1)).clamp(1, MAX_TRIPS_IN_FLIGHT);
         let instances = import.instances(survey.margin).enumerate();
         let start = |(index, instance): (usize, TripInstance)| {

@@ -36,6 +36,10 @@ pub enum Status {
     Uncovered,
     /// Not on sale, and it has already arrived. It may have been archived.
     Past,
+    /// Not on sale, and a rule of the fleet skips it.
+    Skipped,
+    /// Not on sale, and no rule of the fleet matches it.
+    NoRule,
 }
 
 /// The result for one trip.
@@ -64,10 +68,26 @@ pub struct Outcome {
     pub allocations: Vec<String>,
     /// For an ambiguous trip on sale: the departures of the feed that it could be.
     pub candidates: Vec<String>,
-    /// An earlier trip of the feed with the same route, stops and times. Both are sold, so their
-    /// seats are on sale twice unless they are two vehicles.
+    /// An earlier trip of the feed with the same route, stops and times, or with the same number
+    /// and some of the legs. Both are sold, so their seats are on sale twice unless they are two
+    /// vehicles.
     #[serde(skip)]
     pub repeats: Option<String>,
+    /// The first and the last stop of those legs, if it repeats only a part of that trip.
+    #[serde(skip)]
+    pub repeated_section: Option<[String; 2]>,
+    /// The operator's changes that the import leaves as they are, one line each.
+    #[serde(skip)]
+    pub kept_changes: Vec<String>,
+    /// The name of the import's layout for the trip, if the trip stays on sale with other places.
+    #[serde(skip)]
+    pub other_layout: Option<String>,
+    /// The index of the rule of the fleet that matches its departure.
+    #[serde(skip)]
+    pub rule: Option<usize>,
+    /// It stays on sale, although the fleet skips its departure or has no rule for it.
+    #[serde(skip)]
+    pub outside_fleet: bool,
     /// Why the trip was not imported.
     pub error: Option<TripError>,
     /// The feed's first departure of this trip is in the past.
@@ -163,6 +183,9 @@ pub enum Refusal {
     /// An earlier import opened the trip, but was interrupted before it set the fare classes.
     #[error("the trip waits for its fare classes")]
     NeedsClasses,
+    /// See [`Status::NoRule`].
+    #[error("not opened, because no rule of the fleet matches it")]
+    NoRule,
 }
 
 impl Outcome {
@@ -180,6 +203,11 @@ impl Outcome {
             allocations: Vec::new(),
             candidates: Vec::new(),
             repeats: None,
+            repeated_section: None,
+            kept_changes: Vec::new(),
+            other_layout: None,
+            rule: None,
+            outside_fleet: false,
             change: None,
             error: None,
             departed: false,
@@ -211,6 +239,7 @@ impl Outcome {
         let code = match refusal {
             Refusal::BookingsAffected => Code::BookingsAffected,
             Refusal::Outdated => Code::VersionMismatch,
+            Refusal::NoRule => Code::InvalidArgument,
             _ => Code::IdReused,
         };
         let code = meaning(code).name;

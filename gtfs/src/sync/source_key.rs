@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use client_sdk::{pb, source_tag};
 use serde::{Deserialize, Serialize};
 
+use super::baseline::{Baseline, LayoutHash};
 use super::departure::Schedule;
 use super::difference::normalized;
 use crate::location::Location;
@@ -14,7 +15,10 @@ use crate::{Feed, TripInstance};
 /// The node's limit, less the room for `withdrawn`.
 const MAX_BYTES: usize = 512 - r#","withdrawn":true"#.len();
 
-#[derive(Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+/// The room for the field `stops` with only its checksum.
+const EMPTY_LOCATIONS_BYTES: usize = r#","stops":"12345678""#.len();
+
+#[derive(Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(super) struct SourceKey {
     /// The departure's key in the feed of the last sync. The trip's id is that of the first import.
     pub(super) trip: String,
@@ -28,6 +32,9 @@ pub(super) struct SourceKey {
     /// A sync cancelled the trip while it had no sales, so a later import may open it again.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) withdrawn: bool,
+    /// An encoded [`Baseline`]. Empty if a release before 0.5.0 has stored the key.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub(super) base: String,
     /// A checksum of the stop names, then the [`Location`] of as many stops as fit, from both ends
     /// inwards. Empty if the feed has no codes or coordinates.
     #[serde(default, skip_serializing_if = "String::is_empty")]
@@ -35,13 +42,22 @@ pub(super) struct SourceKey {
 }
 
 impl SourceKey {
-    pub(super) fn new(feed: &Feed, instance: &TripInstance, stops: &[pb::Stop]) -> Self {
+    pub(super) fn new(
+        feed: &Feed,
+        instance: &TripInstance,
+        stops: &[pb::Stop],
+        layout: LayoutHash,
+    ) -> Self {
         let trip = instance.trip_key.clone();
         let route = source_tag(&instance.route_id);
         let schedule = Some(Schedule::of(stops));
         let prefix = feed.key_prefix.len();
-        let mut key =
-            Self { trip, route, prefix, schedule, withdrawn: false, stops: String::new() };
+        let base = Baseline::new(&instance.title, stops, layout).encode();
+        let mut key = Self { trip, route, prefix, schedule, base, ..Self::default() };
+        // Only an id that consists mostly of characters which JSON escapes leaves too little room.
+        if key.encode().len() + EMPTY_LOCATIONS_BYTES > MAX_BYTES {
+            key.base.clear();
+        }
         if instance.stops.iter().any(|stop| stop.location != Location::default()) {
             key.stops = checksum(stops);
             let room = MAX_BYTES.saturating_sub(key.encode().len()) / Location::ENCODED_BYTES;
@@ -49,6 +65,10 @@ impl SourceKey {
             key.stops.extend(indexes.flat_map(|at| instance.stops[at].location.encode()));
         }
         key
+    }
+
+    pub(super) fn baseline(&self) -> Option<Baseline> {
+        Baseline::decode(&self.base)
     }
 
     /// The stored locations by stop index. Empty if the operator has changed the stops since.
@@ -71,7 +91,7 @@ impl SourceKey {
         Self::of(trip).unwrap_or_else(|| {
             let trip = trip.trip_id.clone();
             let prefix = feed.key_prefix.len();
-            Self { trip, route: 0, prefix, schedule: None, withdrawn: false, stops: String::new() }
+            Self { trip, prefix, ..Self::default() }
         })
     }
 

@@ -50,6 +50,16 @@ pub(super) fn is_served(stop: &pb::Stop) -> bool {
     !(stop.no_boarding && stop.no_alighting)
 }
 
+/// Forbids boarding and alighting at the stops with these indexes.
+pub(super) fn close(stops: &mut [pb::Stop], indexes: &[usize]) {
+    for (at, stop) in stops.iter_mut().enumerate() {
+        if indexes.contains(&at) {
+            stop.no_boarding = true;
+            stop.no_alighting = true;
+        }
+    }
+}
+
 fn share_id(a: &pb::Stop, b: &pb::Stop) -> bool {
     [&a.id, &a.station].iter().any(|id| !id.is_empty() && [&b.id, &b.station].contains(id))
 }
@@ -177,18 +187,19 @@ impl StopMatch {
         pairs.filter(|(at, name)| old[*at].name != *name).collect()
     }
 
-    /// Closes the stops before the first and after the last one that the trip already serves.
-    pub(super) fn close_new_ends(&self, old: &[pb::Stop], new: &mut [pb::Stop]) {
+    /// The old and the new index of each stop that both lists have.
+    pub(super) fn pairs(&self) -> impl Iterator<Item = (usize, usize)> {
+        self.indexes.iter().enumerate().filter_map(|(new, old)| Some(((*old)?, new)))
+    }
+
+    /// The indexes of the served stops before the first and after the last one that the trip
+    /// already serves.
+    pub(super) fn new_ends(&self, old: &[pb::Stop], new: &[pb::Stop]) -> Vec<usize> {
         let is_kept = |at: &Option<usize>| at.is_some_and(|at| is_served(&old[at]));
         let kept =
             self.indexes.iter().position(is_kept).zip(self.indexes.iter().rposition(is_kept));
-        for (at, stop) in new.iter_mut().enumerate() {
-            let is_on_new_end = kept.is_none_or(|(first, last)| at < first || at > last);
-            if is_on_new_end {
-                stop.no_boarding = true;
-                stop.no_alighting = true;
-            }
-        }
+        let is_on_new_end = |at: usize| kept.is_none_or(|(first, last)| at < first || at > last);
+        (0..new.len()).filter(|&at| is_on_new_end(at) && is_served(&new[at])).collect()
     }
 
     /// Copies the expected times whose planned time stays.

@@ -9,19 +9,21 @@ use client_sdk::{Client, Error, TripView};
 use futures::{StreamExt as _, stream};
 use jiff::civil::Date;
 
+use super::baseline::LayoutHash;
 use super::changes::allocations;
 use super::departure::{Departure, Departures, Schedule};
 use super::matching::{self, Match, Matches};
 use super::ownership::{Owner, Ownership};
 use super::source_key::SourceKey;
 use super::stop_index::StopIndex;
+use super::vehicles::Vehicles;
 use super::{Import, MAX_TRIPS_IN_FLIGHT, Refusal, classes, delays, hash, stops};
 use crate::TripInstance;
 use crate::names::{numbered_key, split_key};
 use crate::time::days_between;
 
 /// A departure around midnight can move to the next or the previous service day.
-const MARGIN_DAYS: u32 = 1;
+pub(super) const MARGIN_DAYS: u32 = 1;
 
 /// A trip in the cluster that may belong to the feed.
 pub(super) struct OnSale {
@@ -98,6 +100,7 @@ impl Survey {
         client: &Client,
         import: &Import<'_>,
         index: &StopIndex<'_>,
+        vehicles: &Vehicles<'_>,
     ) -> Result<Self, Error> {
         let mut survey = Self {
             trips: Vec::new(),
@@ -112,22 +115,21 @@ impl Survey {
         };
         let mut builder = Departures::new(import.feed);
         survey.read_trips(client, import, index, &mut builder).await?;
+        let mut feed_trips = Vec::new();
         if !survey.trips.is_empty() {
             survey.margin = MARGIN_DAYS;
-            survey.departures.extend(import.instances(MARGIN_DAYS).map(|instance| {
+            for instance in import.instances(MARGIN_DAYS) {
                 let stops = stops::to_wire(&instance);
-                builder.build(
-                    SourceKey::new(import.feed, &instance, &stops),
-                    &instance.title,
-                    &stops,
-                )
-            }));
+                let key = SourceKey::new(import.feed, &instance, &stops, LayoutHash::default());
+                survey.departures.push(builder.build(key, &instance.title, &stops));
+                feed_trips.push(instance.trip);
+            }
             delays::restore_published_times(&mut survey.trips, &survey.departures);
         }
         let given = survey.resolve(&import.matches)?;
         survey.matches = matching::find(&survey.trips, &survey.departures, &given);
         survey.choose_spare_ids();
-        survey.find_lost_classes(import);
+        survey.find_lost_classes(vehicles, &feed_trips);
         let trips = survey.trips.iter().zip(&survey.matches.of_trips);
         let left_over = trips.filter(|(trip, found)| !trip.cancelled && **found == Match::None);
         survey.left_over = left_over.map(|(trip, _)| (trip.departure.route, trip.day)).collect();
@@ -234,7 +236,8 @@ impl Survey {
         pairs.collect()
     }
 
-    fn find_lost_classes(&mut self, import: &Import<'_>) {
+    /// `feed_trips` has the index of each departure's trip in the feed.
+    fn find_lost_classes(&mut self, vehicles: &Vehicles<'_>, feed_trips: &[usize]) {
         for (&departure, predecessors) in BTreeMap::from_iter(&self.matches.predecessors) {
             let key = &self.departures[departure].key;
             for &at in predecessors {
@@ -243,7 +246,11 @@ impl Survey {
                     Match::One(own) if !self.trips[own].cancelled => {
                         classes::losses(old, &self.trips[own].classes, key)
                     }
-                    _ => classes::losses_to_new_trip(old, import, key),
+                    _ => match vehicles.choice(feed_trips[departure]).template() {
+                        Some(new) => classes::losses_to_new_trip(old, new.classes, key),
+                        // A departure that is not opened bypasses no limit.
+                        None => Vec::new(),
+                    },
                 };
                 self.trips[at].lost_classes.extend(lost);
             }

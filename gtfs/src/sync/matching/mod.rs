@@ -139,5 +139,9 @@ impl<'a> Matcher<'a> {
 
 fn may_have_same_stops(old: &Departure, new: &Departure) -> bool {
     let mut visits = old.pattern.visits.iter().zip(&new.pattern.visits);
-    visits.all(|(was, is)| was.unknown || was.same_stop(is))
+    if visits.all(|(was, is)| was.unknown || was.same_stop(is)) {
+        return true;
+    }
+    // The feed's times are as they were, so the operator has removed the missing stops.
+    old.section().common_stops(new.section(), i64::MAX).len() == old.pattern.visits.len()
 }
