@@ -69,6 +69,12 @@ impl Failure {
         self
     }
 
+    /// Names the place, such as a line of a file, that led to the failure.
+    pub(crate) fn within(mut self, place: &str) -> Self {
+        self.message = format!("{place}: {}", self.message);
+        self
+    }
+
     /// Adds a field for `--output json`.
     pub(crate) fn with_field(mut self, name: &str, value: &impl serde::Serialize) -> Self {
         self.detail[name] = json!(value);

@@ -45,6 +45,13 @@ impl Scratch {
         serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{line}: {output:?}"))
     }
 
+    /// Runs a command that must fail with `code`, and returns its error as JSON text.
+    pub(crate) fn error(&self, line: &str, code: i32) -> String {
+        let output = self.command(&format!("{line} -o json --timeout 30s")).output().unwrap();
+        assert_eq!(output.status.code(), Some(code), "{line}: {output:?}");
+        String::from_utf8(output.stderr).unwrap()
+    }
+
     /// Starts a command and ignores its output.
     pub(crate) fn spawn(&self, line: &str) -> Process {
         Process::spawn(self.command(line).stdout(Stdio::null()).stderr(Stdio::null())).graceful()

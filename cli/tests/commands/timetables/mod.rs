@@ -3,7 +3,9 @@
 mod classes;
 mod consent;
 mod damage;
+mod day_changes;
 mod exchanges;
+mod fleet;
 mod identity;
 mod import;
 mod locations;

@@ -15,7 +15,7 @@ use super::classes::SAVER;
 use super::import::Cluster;
 use super::mutations::{Mutation, Tables, original_name};
 
-const FEED: &str = "../../shared/data/small-db-longdistance-2019/gtfs.zip";
+pub(crate) const FEED: &str = "../../shared/data/small-db-longdistance-2019/gtfs.zip";
 const DAYS: &str = "--from 2019-04-03 --days 2 --shift-to 2090-06-01";
 
 #[test]
@@ -128,7 +128,7 @@ fn listed<'a>(result: &'a Value, list: &str) -> BTreeSet<&'a str> {
     bookings.map(|booking| booking["hold"].as_str().unwrap()).collect()
 }
 
-async fn trips(client: &Client, prefix: &str) -> Vec<pb::GetTripResponse> {
+pub(crate) async fn trips(client: &Client, prefix: &str) -> Vec<pb::GetTripResponse> {
     let listed = client.list_trips(prefix, usize::MAX).await.unwrap();
     let reads = listed.into_iter().map(async |trip| {
         client.trip(&trip.trip_id.parse().unwrap(), TripView::default()).await.unwrap()

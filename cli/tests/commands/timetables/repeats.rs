@@ -97,3 +97,36 @@ fn repeats_are_found_across_frequencies_and_service_days() {
     let different = "t R A@8:00 B@9:00; u Q A@8:00 B@9:00; v R A@8:00 C@9:00; w R A@8:00 B@9:01";
     assert_eq!(repeated(&network(different)), json!([]));
 }
+
+#[test]
+fn trips_with_one_number_that_share_legs_at_the_same_times_are_reported() {
+    let cluster = Cluster::start();
+    let train = "t IC7 Ash@8:00 Birch@9:00 Cedar@10:00 Dale@11:00";
+    let repeated =
+        |files: &Files| cluster.import(files, "--dry-run --days 1", 0)["repeated"].clone();
+    for (other, section) in [
+        ("IC7 Ash@8:00 Birch@9:00 Elm@9:30 Cedar@10:00 Dale@11:00", Some(["Ash", "Dale"])),
+        ("IC7 Ash@8:00 Birch@9:00 Cedar@10:00", Some(["Ash", "Cedar"])),
+        ("IC7 Fir@7:00 Birch@9:00 Elm@9:30 Cedar@10:00 Oak@12:00", Some(["Birch", "Cedar"])),
+        ("IC7 Dale@11:00 Elm@12:00", None),
+        ("IC7 Fir@8:00 Birch@9:00 Elm@10:00", None),
+        ("IC7 Ash@9:00 Birch@10:00 Cedar@11:00", None),
+        ("IC9 Ash@8:00 Birch@9:00 Cedar@10:00", None),
+    ] {
+        let expected =
+            section.map(|it| json!({"trip": "u@2090-06-01", "repeats": FIRST, "section": it}));
+        let files = network(&format!("{train}; u {other}"));
+        assert_eq!(repeated(&files), json!(Vec::from_iter(expected)), "{other}");
+    }
+
+    // A `trip_short_name` is the number, whatever the route.
+    let numbered = |route: &str, number: &str| {
+        let header = "trip_id,route_id,service_id,trip_short_name";
+        network(&format!("{train}; u {route} Ash@8:00 Birch@9:00"))
+            .with("trips.txt", format!("{header}\nt,IC7,daily,70\nu,{route},daily,{number}\n"))
+    };
+    assert_eq!(repeated(&numbered("IC7", "71")), json!([]));
+    let text = cluster.text(&numbered("EC", "70"), "", 0);
+    let warning = format!("repeats the number and times of {FIRST} from Ash to Birch");
+    assert!(text.contains(&warning), "{text}");
+}

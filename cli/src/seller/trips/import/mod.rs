@@ -1,7 +1,11 @@
 //! `seatgrid trip import`: opens trips from a timetable.
 
+mod fleet_file;
+mod fleet_syntax;
+mod notes;
 mod summary;
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
@@ -13,12 +17,12 @@ use gtfs::sync::{Import, Mode, Plan, Status};
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 
+use self::fleet_file::FleetFile;
 use self::summary::{Summary, example_rows};
 use super::geometry;
 use crate::base::failure::{Exit, Failure};
 use crate::base::output::{Show as _, progress};
 use crate::context::Context;
-use crate::seller::inventory::class_file;
 use crate::seller::options::rules::Rules;
 
 /// Longer than the SDK's default: resending layouts to a busy node only adds to its backlog.
@@ -40,11 +44,14 @@ pub(crate) struct GtfsArgs {
     /// Zip archive or directory.
     feed: PathBuf,
     /// Layout file used for every trip.
-    #[arg(long)]
-    layout: PathBuf,
+    #[arg(long, required_unless_present = "fleet")]
+    layout: Option<PathBuf>,
     /// Fare classes of every new trip, in the format of `class apply`.
     #[arg(long, value_name = "FILE")]
     classes: Option<PathBuf>,
+    /// TOML file that gives routes or train numbers a layout and fare classes, or skips them.
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["layout", "classes"])]
+    fleet: Option<PathBuf>,
     /// First day, such as 2026-01-01.
     #[arg(long)]
     from: Date,
@@ -88,6 +95,12 @@ pub(crate) struct GtfsArgs {
     /// Match stops by position instead of id or name, on trips that keep their number of stops.
     #[arg(long, requires = "sync")]
     rename_stops: bool,
+    /// Give trips on sale their new layout and reseat their bookings, instead of listing them.
+    #[arg(long, requires = "sync")]
+    swap_vehicles: bool,
+    /// Also undo your own changes to trips, such as a closed stop or another platform.
+    #[arg(long, requires = "sync")]
+    discard_changes: bool,
     #[command(flatten)]
     rules: Rules,
 }
@@ -120,8 +133,9 @@ pub(crate) async fn run(context: &Context, command: ImportCommand) -> Result<(),
     if args.days == 0 {
         return Err(Failure::usage("--days must be at least 1"));
     }
-    let layout = super::layout::load(context, &args.layout)?.to_wire();
-    let has_geometry = layout.geometry.is_some();
+    let fleet = args.fleet.as_ref().map(|path| FleetFile::read(context, path)).transpose()?;
+    let layout = args.layout.as_ref().map(|path| super::layout::load(context, path)).transpose()?;
+    let layout = layout.map(|document| document.to_wire()).unwrap_or_default();
     context.output.status("reading the feed");
     let prefix = args.id_prefix.clone().unwrap_or_default();
     let options = gtfs::Options::new(args.time_zone.clone(), prefix);
@@ -144,10 +158,12 @@ pub(crate) async fn run(context: &Context, command: ImportCommand) -> Result<(),
     import.source = args.feed_id.as_deref().map_or(0, source_tag);
     import.force = args.force;
     import.rename_stops = args.rename_stops;
+    import.swap_vehicles = args.swap_vehicles;
+    import.discard_changes = args.discard_changes;
+    import.fleet = fleet.as_ref().map(|file| &file.fleet);
     import.rules = &rules;
     if let Some(path) = &args.classes {
-        let any_trip = TripId::new("template").expect("the id is valid");
-        import.classes = class_file::read(path)?.request(&any_trip).changes;
+        import.classes = fleet_file::read_classes(path)?;
     }
     for [trip, departure] in args.matches.as_chunks().0 {
         if import.matches.insert(trip.clone(), departure.clone()).is_some() {
@@ -158,7 +174,7 @@ pub(crate) async fn run(context: &Context, command: ImportCommand) -> Result<(),
     let mut plan = None;
     if let Some(id) = &args.plan {
         import.mode = Mode::Preview;
-        let (mut preview, present, _) = execute(&import, &client).await?;
+        let (mut preview, present, _) = execute(&import, fleet.as_ref(), &client).await?;
         if present.id() != *id {
             preview.refuse_plan(id);
             context.print(&preview)?;
@@ -168,9 +184,15 @@ pub(crate) async fn run(context: &Context, command: ImportCommand) -> Result<(),
         plan = Some(present);
     }
     import.plan = plan.as_ref();
-    let (summary, _, opened) = execute(&import, &client).await?;
-    if let Some(trip) = opened.filter(|_| has_geometry) {
-        geometry::warn_if_dropped(context.output, &client, &trip, &args.layout).await;
+    let (summary, _, opened) = execute(&import, fleet.as_ref(), &client).await?;
+    for (rule, trip) in opened {
+        let file = match fleet.as_ref().zip(rule) {
+            Some((fleet, rule)) => fleet.layout_with_geometry(rule),
+            None => args.layout.as_deref().filter(|_| import.layout.geometry.is_some()),
+        };
+        if let Some(file) = file {
+            geometry::warn_if_dropped(context.output, &client, &trip, file).await;
+        }
     }
     let only_opens = args.mode() == Mode::Open;
     if found == 0 && summary.vanished == 0 && (only_opens || !summary.has_unreadable_trips()) {
@@ -184,20 +206,24 @@ pub(crate) async fn run(context: &Context, command: ImportCommand) -> Result<(),
     }
 }
 
-/// Also returns the first trip that was opened.
+/// The first trip that was opened under each rule of the fleet, or without a fleet.
+type FirstOpened = BTreeMap<Option<usize>, TripId>;
+
 async fn execute(
     import: &Import<'_>,
+    fleet: Option<&FleetFile>,
     client: &Client,
-) -> Result<(Summary, Plan, Option<TripId>), Failure> {
-    let mut summary = Summary::new(import);
+) -> Result<(Summary, Plan, FirstOpened), Failure> {
+    let mut summary = Summary::new(import, fleet);
     let mut plan = Plan::default();
-    let mut opened = None::<TripId>;
+    let mut opened = FirstOpened::new();
     let started = Instant::now();
     let found = summary.found;
     let bar = progress(found, "{pos}/{len} trips  {per_sec}  {wide_bar} {eta}");
     let record = |outcome: gtfs::sync::Outcome| {
-        if opened.is_none() && outcome.applied && matches!(outcome.status, Status::New) {
-            opened = TripId::new(&outcome.trip).ok();
+        let is_opened = outcome.applied && outcome.status == Status::New;
+        if is_opened && let Ok(trip) = TripId::new(&outcome.trip) {
+            opened.entry(outcome.rule).or_insert(trip);
         }
         plan.record(&outcome);
         summary.record(outcome);

@@ -9,15 +9,14 @@ use gtfs::report::{Report, Tally};
 use gtfs::sync::{AffectedBooking, Import, Mode, Outcome, Plan, Refusal, Status};
 use serde::Serialize;
 
+use super::fleet_file::{FleetFile, FleetReport};
+use super::notes::{MAX_LISTED, Notes};
 use crate::base::escape;
 use crate::base::failure::Exit;
 use crate::base::output::{Show, pairs, table, table_text};
 
 /// Maximum number of failed trips in `examples`.
 const MAX_EXAMPLES: usize = 5;
-
-/// Maximum trips of each status in table output, besides those with affected bookings.
-const MAX_LISTED: usize = 20;
 
 fn booking_line(booking: &AffectedBooking) -> String {
     let AffectedBooking { hold, state, buyer, seats, zone, quantity, reason, .. } = booking;
@@ -33,7 +32,11 @@ fn refusal_text(refusal: Refusal, outcome: &Outcome) -> String {
         Refusal::OtherFeed => {
             "the trip was imported with another --feed-id; pass that, or an --id-prefix".into()
         }
-        Refusal::NeedsClasses => format!("{refusal}; pass --classes, or delete the trip"),
+        Refusal::NeedsClasses => {
+            format!("{refusal}; pass --classes or the same --fleet, or delete the trip")
+        }
+        Refusal::NoRule => format!("{refusal}; add a rule with a `layout`, or with `skip = true`"),
+        Refusal::OtherLayout => format!("{refusal}; see --sync --swap-vehicles"),
         Refusal::Differs => format!("{refusal}; see --sync"),
         Refusal::Ambiguous => format!("{refusal}; pass --match TRIP DEPARTURE, or cancel the trip"),
         Refusal::Overlaps => {
@@ -73,6 +76,7 @@ impl Show for Outcome {
             Status::Unreadable => "left as it is: the feed is damaged",
             Status::Uncovered => "left on sale: the feed does not cover this day",
             Status::Ambiguous => "ambiguous",
+            Status::NoRule => "matches no rule",
             Status::Unclaimed => "left on sale: removed, or from another feed; see --previous",
             _ => "not compared",
         };
@@ -117,13 +121,6 @@ pub(super) fn example_rows(report: &Report) -> Vec<ExampleRow> {
     rows
 }
 
-/// A trip with the route, stops and times of another.
-#[derive(Debug, Serialize)]
-struct Repeat {
-    trip: String,
-    repeats: String,
-}
-
 #[derive(Debug, Default, Serialize)]
 pub(super) struct Summary {
     dry_run: bool,
@@ -145,6 +142,8 @@ pub(super) struct Summary {
     uncovered: u64,
     /// Departures that a sync did not open because they have already arrived.
     past: u64,
+    /// Departures that are not on sale because the fleet file skips them.
+    skipped: u64,
     /// Holds and bookings that get other times.
     retimed: u64,
     /// Trips whose first departure is in the past.
@@ -160,13 +159,16 @@ pub(super) struct Summary {
     rows: Vec<ExampleRow>,
     /// The columns that have values but are not read, by file.
     unused_columns: BTreeMap<&'static str, Vec<String>>,
-    repeated: Vec<Repeat>,
+    /// What each rule of the fleet file matched.
+    fleet: Option<FleetReport>,
+    #[serde(flatten)]
+    notes: Notes,
     /// Every trip that was neither unchanged nor simply opened.
     trips: Vec<Outcome>,
 }
 
 impl Summary {
-    pub(super) fn new(import: &Import<'_>) -> Self {
+    pub(super) fn new(import: &Import<'_>, fleet: Option<&FleetFile>) -> Self {
         let Import { feed, from, days, mode, .. } = *import;
         let totals = |tally: &Tally| {
             tally.totals.iter().map(|(reason, &count)| (reason.text(), count)).collect()
@@ -179,14 +181,17 @@ impl Summary {
             changed_rows: totals(&feed.report().notes),
             rows: example_rows(feed.report()),
             unused_columns: feed.report().unused_columns.clone(),
+            fleet: fleet.map(|file| file.report(feed, from, days)),
             ..Self::default()
         }
     }
 
     pub(super) fn record(&mut self, mut outcome: Outcome) {
-        if let Some(repeats) = outcome.repeats.take() {
-            self.repeated.push(Repeat { trip: outcome.trip.clone(), repeats });
+        if outcome.status == Status::Skipped {
+            self.skipped += 1;
+            return;
         }
+        self.notes.record(&mut outcome);
         self.departed += u64::from(outcome.departed);
         if outcome.error.is_none() {
             self.retimed += outcome.retimed.len() as u64;
@@ -238,7 +243,7 @@ impl Summary {
         let rows = unreadable.filter_map(|trip| Some(trip.trip.rsplit_once('@')?.0));
         self.unreadable = self.unreadable.max(BTreeSet::from_iter(rows).len());
         self.seconds = elapsed.as_secs_f64();
-        self.repeated.sort_by(|a, b| a.trip.cmp(&b.trip));
+        self.notes.sort();
         self.trips.sort_by(|a, b| (a.status, &a.trip).cmp(&(b.status, &b.trip)));
     }
 
@@ -276,13 +281,16 @@ impl Summary {
             ("plan", self.plan_id.clone().unwrap_or_default()),
             ("trips found", self.found.to_string()),
             ("opened", unless_dry(self.opened_now)),
-            ("not opened", unless_dry(self.found.saturating_sub(self.opened))),
+            ("not opened", unless_dry(self.found.saturating_sub(self.opened + self.skipped))),
+            ("skipped", if_any(self.skipped, " by the fleet file")),
             ("new", if_any(self.new, "")),
             ("unchanged", if_any(self.unchanged, "")),
             ("changed", if_any(self.changed, "")),
             ("vanished", if_any(self.vanished, "")),
             ("ambiguous", if_any(self.ambiguous, "")),
-            ("repeated", if_any(self.repeated.len() as u64, " listed twice in the feed")),
+            ("repeated", if_any(self.notes.repeated.len() as u64, " listed twice in the feed")),
+            ("other layout", if_any(self.notes.other_layout.len() as u64, "")),
+            ("own changes", if_any(self.notes.kept_changes.len() as u64, " trips keep them")),
             ("uncovered", if_any(self.uncovered, " on days that the feed does not cover")),
             ("past", if_any(self.past, " already arrived; only a plain import opens them")),
             ("retimed bookings", if_any(self.retimed, "")),
@@ -300,17 +308,6 @@ impl Summary {
             escape::inline(&format!("{file}: columns not used: {}", columns.join(", ")))
         });
         Vec::from_iter(lines).join("\n")
-    }
-
-    fn repeats_text(&self) -> String {
-        let listed = self.repeated.iter().take(MAX_LISTED).map(|Repeat { trip, repeats }| {
-            let fix = "cancel one unless they are two vehicles";
-            let line = format!("{trip} repeats the route, stops and times of {repeats}; {fix}");
-            format!("warning: {}", escape::inline(&line))
-        });
-        let omitted = self.repeated.len().saturating_sub(MAX_LISTED);
-        let more = (omitted > 0).then(|| format!("and {omitted} more; `-o json` lists all"));
-        Vec::from_iter(listed.chain(more)).join("\n")
     }
 
     fn trips_text(&self) -> String {
@@ -345,11 +342,12 @@ impl Show for Summary {
         let rows = Vec::from_iter(self.rows.iter().map(Show::text)).join("\n");
         let mut blocks = vec![
             self.counts_text(),
+            self.fleet.as_ref().map(Show::text).unwrap_or_default(),
             totals,
             rows,
             self.unused_columns_text(),
             self.trips_text(),
-            self.repeats_text(),
+            self.notes.text(),
         ];
         blocks.retain(|block| !block.is_empty());
         blocks.join("\n\n")
