@@ -11,6 +11,7 @@ pub mod command;
 pub mod edge_text;
 pub mod entry;
 pub mod feed_page;
+pub mod fleet_file;
 pub mod gtfs_records;
 pub mod history;
 pub mod identity;
@@ -79,6 +80,7 @@ pub const TARGETS: &[Target] = targets![
     edge_text,
     entry,
     feed_page,
+    fleet_file,
     gtfs_records,
     history,
     identity,

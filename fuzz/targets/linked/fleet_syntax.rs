@@ -1,0 +1,1 @@
+../../../cli/src/seller/trips/import/fleet_syntax.rs
