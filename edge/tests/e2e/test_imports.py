@@ -198,3 +198,51 @@ def test_repeated_departures_and_unused_columns_are_named(fleet):
     preview = fleet.preview(upload, days=1)
     assert preview["repeated"] == 1
     assert preview["repeats"] == [{"trip": f"again@{day(2)}", "repeats": f"noon@{day(2)}"}]
+
+
+def test_trips_that_share_some_legs_are_named(fleet):
+    upload = uploaded(fleet, {"early": TRIPS["early"], "short": TRIPS["early"][:2]})
+    assert fleet.preview(upload, days=1)["repeats"] == [
+        {"trip": f"short@{day(2)}", "repeats": f"early@{day(2)}", "section": ["Aach", "Bern"]}
+    ]
+
+
+def numbered_feed():
+    rows = ["early,r,s,10", "noon,r,s,20", "late,r,s,30"]
+    return FILES | {"trips.txt": "\n".join(["trip_id,route_id,service_id,trip_short_name", *rows])}
+
+
+def test_rules_give_trips_their_vehicles_or_skip_them(shop, fleet):
+    day_coach = fleet.bus()
+    sleeper = ok(fleet.staff.post("operator/buses", plate="B-SG 7", capacity=12), 201)
+    rules = [
+        {"numbers": ["25-35"], "bus_id": sleeper["id"], "prices": [{"amount": 7700}]},
+        {"routes": ["7"], "numbers": ["20"], "skip": True},
+    ]
+    applied = fleet.import_feed(numbered_feed(), days=1, bus_id=day_coach["id"], fleet=rules)
+    assert applied["counts"] == {"new": 2, "skipped": 1}
+    assert [rule["names"] for rule in applied["rules"]] == [["7 30"], ["7 20"], ["7 10"]]
+    trips = by_name(fleet)
+    assert {name: trip["bus_id"] for name, trip in trips.items()} == {
+        f"early@{day(2)}": day_coach["id"],
+        f"late@{day(2)}": sleeper["id"],
+    }
+    order = Order(shop, trips[f"late@{day(2)}"]).buy()
+    assert ok(order.user.get(order.path))["amount"] == 7700
+
+    again = fleet.import_feed(numbered_feed(), days=1, bus_id=day_coach["id"], fleet=rules[1:])
+    assert (again["counts"], again["kept"]) == ({"unchanged": 2, "skipped": 1}, 1)
+    assert "kept: its vehicle" in again["trips"][0]["details"][0]
+
+
+def test_bad_rule_is_refused(fleet):
+    path = f"operator/imports/{ok(fleet.upload(archive(FILES)), 201)['id']}/preview"
+    bus = fleet.bus()["id"]
+    settings = {"bus_id": bus, "from": day(2), "days": 1, "prices": PRICES}
+    for rule in (
+        {"routes": ["7"]},
+        {"bus_id": "unknown"},
+        {"bus_id": bus, "skip": True},
+        {"numbers": ["9-1"], "skip": True},
+    ):
+        assert invalid(fleet.staff.post(path, **settings, fleet=[rule]))["field"] == "fleet"

@@ -12,7 +12,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use identity::audit;
-use identity::orgs::plans::{self, Resource};
+use identity::orgs::plans;
 use identity::orgs::{self, Member, Org, Staff, can};
 use sales::catalog::{free_fares, time_zones};
 use serde::Deserialize;
@@ -20,9 +20,9 @@ use serde_json::json;
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
 
+use super::import_rules::{Rules, Sale};
 use super::importer::RunImport;
 use super::imports::{self, Difference, FeedSummary, Import, ImportSettings, ImportState};
-use super::{buses, named_in};
 use crate::app::{App, Routes};
 
 pub(super) const MAX_UPLOAD_BYTES: usize = 32 << 20;
@@ -136,21 +136,30 @@ fn check_days(org: &Org, feed: &FeedSummary, settings: &ImportSettings) -> Resul
 }
 
 /// Only new trips get the prices. They may keep the free zones of the timetable's last settings.
-async fn check_free_fares(
-    app: &App,
-    staff: &Member,
-    import: &Import,
-    settings: &ImportSettings,
-    zone_names: &[String],
-) -> Result<()> {
+async fn check_free_fares(app: &App, staff: &Member, import: &Import, rules: &Rules) -> Result<()> {
     let select = "SELECT * FROM imports WHERE tenant_id = $1 AND name = $2
         AND settings IS NOT NULL ORDER BY id DESC LIMIT 1";
     let select = sql!(select, import.tenant_id, import.name);
     let last = select.optional::<Import>(&app.store.reader).await?.and_then(|it| it.settings);
-    let last = last.map(|it| it.prices).unwrap_or_default();
-    let mut free = free_fares::zones(&last, zone_names);
-    free.retain(free_fares::is_free);
-    free_fares::check(staff, &free, &free_fares::zones(&settings.prices, zone_names))
+    let mut free = Vec::new();
+    let mut sales = Vec::new();
+    for Sale { bus, offer } in rules.sales.iter().flatten() {
+        let last = last.as_ref().map(|it| it.prices_of(&bus.id)).unwrap_or_default();
+        let mut was_free = free_fares::zones(last, &bus.zones);
+        was_free.retain(free_fares::is_free);
+        free.push(was_free);
+        sales.push(free_fares::zones(&offer.prices, &bus.zones));
+    }
+    // A timetable that is free throughout needs no permission, but one free vehicle does.
+    let is_all_free = sales.iter().flatten().all(free_fares::is_free);
+    for (was_free, zones) in free.iter().zip(&sales) {
+        let is_newly_free = was_free.is_empty() && zones.iter().any(free_fares::is_free);
+        if is_newly_free && !is_all_free {
+            free_fares::require_pricing(staff, "prices")?;
+        }
+        free_fares::check(staff, was_free, zones)?;
+    }
+    Ok(())
 }
 
 /// Compare some days of an upload with the trips on sale, in the background
@@ -165,15 +174,8 @@ async fn preview_import(
     let db = &app.store.reader;
     let org = &staff.org;
     let import = imports::get(db, &org.id, &id).await?;
-    let bus = named_in("bus_id", buses::get(db, &org.id, &settings.bus_id).await)?;
-    bus.offer(
-        &app.config,
-        settings.currency.as_ref().unwrap_or(&org.currency),
-        &settings.prices,
-        false,
-    )?;
-    check_free_fares(&app, &staff, &import, &settings, &bus.zones).await?;
-    plans::check(&app, org, Resource::Places, bus.capacity.into())?;
+    let rules = Rules::load(&app, org, &settings).await?;
+    check_free_fares(&app, &staff, &import, &rules).await?;
     check_days(org, &import.feed, &settings)?;
     // The new run number discards the result of a preview that is under way.
     let update = "UPDATE imports SET state = 'previewing', settings = $2, difference = NULL,

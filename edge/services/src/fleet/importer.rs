@@ -11,17 +11,17 @@ use base::store::sql;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use client_sdk::ids::TripId;
-use client_sdk::{Client, source_tag};
+use client_sdk::{Client, pb, source_tag};
 use gtfs::Feed;
 use gtfs::sync::{Mode, Outcome, Status};
-use identity::orgs::plans::{self, Resource};
+use identity::orgs::plans;
 use identity::orgs::{self, Org, tenants};
 use sales::catalog::publish::{self, Origin};
 use sales::catalog::shows::{self, Offer};
 use sales::catalog::sync;
 use sales::catalog::time_zones::{self, TimeZones};
 
-use super::buses;
+use super::import_rules::{Rules, Sale};
 use super::imports::{self, Difference, Import, ImportSettings, ImportState};
 use crate::app::App;
 
@@ -74,21 +74,16 @@ async fn load(app: &App, org: &Org, import: &Import, settings: &ImportSettings) 
 async fn execute(app: &App, import: &Import) -> Result<Difference> {
     let settings = import.settings.as_ref().ok_or_else(|| Error::internal("no settings"))?;
     let org = orgs::get(&app.store, &import.tenant_id).await?;
-    let bus = buses::get(&app.store.reader, &org.id, &settings.bus_id).await?;
     org.ensure_active()?;
-    plans::check(app, &org, Resource::Places, bus.capacity.into())?;
-    let offer = bus.offer(
-        &app.config,
-        settings.currency.as_ref().unwrap_or(&org.currency),
-        &settings.prices,
-        false,
-    )?;
+    let rules = Rules::load(app, &org, settings).await?;
+    let fleet = rules.fleet().await?;
     let feed = load(app, &org, import, settings).await?;
     let from = settings.from.0;
     let days = settings.days;
     let prefix = imports::trip_prefix(&org, &import.name);
-    let mut job =
-        gtfs::sync::Import::new(&feed, from, days, bus.wire_layout().await?, Mode::Preview);
+    let mut job = gtfs::sync::Import::new(&feed, from, days, pb::Layout::default(), Mode::Preview);
+    job.fleet = Some(&fleet);
+    job.discard_changes = settings.discard_changes;
     job.first_day = settings.shift_to.map_or(from, |day| day.0);
     job.source = source_tag(&prefix);
     job.force = import.forced == 1;
@@ -104,19 +99,26 @@ async fn execute(app: &App, import: &Import) -> Result<Difference> {
     app.cluster.ensure_unblocked(&prefix)?;
     let mut preview = preview(app, &client, &job, &prefix).await?;
     preview.unreadable_rows = feed.count_unreadable(from, days) as u64;
+    if !settings.fleet.is_empty() {
+        let matched = fleet.coverage(&feed, from, days).rules;
+        preview.rules = matched.into_iter().map(Into::into).collect();
+    }
     if import.state != ImportState::Applying {
         return Ok(preview);
     }
     job.mode = Mode::Sync;
     let mut difference = Difference::default();
     difference.unreadable_rows = preview.unreadable_rows;
-    let mut on_sale = Vec::new();
+    difference.rules = std::mem::take(&mut preview.rules);
+    let mut on_sale_by_rule = vec![Vec::new(); rules.sales.len()];
     let mut changed = Vec::new();
     let record = |outcome: Outcome| {
         let trip = TripId::new(&outcome.trip).ok().filter(|_| outcome.error.is_none());
         // An interrupted run may have opened trips without publishing them.
-        if matches!(outcome.status, Status::New | Status::Unchanged | Status::Changed) {
-            on_sale.extend(trip.clone());
+        if matches!(outcome.status, Status::New | Status::Unchanged | Status::Changed)
+            && let Some(rule) = outcome.rule
+        {
+            on_sale_by_rule[rule].extend(trip.clone());
         }
         changed.extend(trip.filter(|_| outcome.status == Status::Changed));
         difference.record(outcome, &prefix);
@@ -127,8 +129,11 @@ async fn execute(app: &App, import: &Import) -> Result<Difference> {
     difference.finish();
     crash::point("timetable_opened");
     let zones = Arc::new(stop_time_zones(&feed, &org));
-    let origin = Origin { bus: Some(&bus.id), ..Origin::default() };
-    publish_all(app, &on_sale, &offer.time_zones(zones.clone()), origin).await?;
+    for (sale, trips) in rules.sales.into_iter().zip(on_sale_by_rule) {
+        let Some(Sale { bus, offer }) = sale else { continue };
+        let origin = Origin { bus: Some(&bus.id), ..Origin::default() };
+        publish_all(app, &trips, &offer.time_zones(zones.clone()), origin).await?;
+    }
     update_time_zones(app, &changed, zones).await?;
     Ok(difference)
 }

@@ -7,6 +7,7 @@ use base::store::columns::{from_json, stored_as, to_json};
 use base::store::{Executor, row, sql, text_enum};
 use base::time::Time;
 use gtfs::error::GtfsError;
+use gtfs::fleet::Matched;
 use gtfs::sync::{Outcome, Plan, Status};
 use gtfs::{Feed, Options};
 use identity::orgs::Org;
@@ -19,10 +20,13 @@ use tokio::sync::Semaphore;
 use tokio::task::spawn_blocking;
 use utoipa::ToSchema;
 
+use super::import_rules::ImportRule;
+
 /// Bounds on the stored difference. The counts cover all trips.
 const MAX_LISTED_PER_STATUS: u64 = 50;
 const MAX_LISTED_WITH_BOOKINGS: usize = 1000;
 const MAX_DETAILS: usize = 8;
+const MAX_NAMES_PER_RULE: usize = 50;
 
 /// A feed within the reader's limits can take several hundred megabytes while it is read.
 static READING: Semaphore = Semaphore::const_new(1);
@@ -112,7 +116,8 @@ impl FeedSummary {
 #[derive(Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct ImportSettings {
-    /// The vehicle of new trips. Trips on sale keep their vehicle and prices.
+    /// The vehicle of new trips that no rule of `fleet` matches. Trips on sale keep their vehicle
+    /// and prices.
     pub(super) bus_id: String,
     /// The first day, as a date of the feed.
     pub(super) from: Day,
@@ -129,6 +134,13 @@ pub(super) struct ImportSettings {
     /// Resolves ambiguities: for a `trip` of the difference, one of its `candidates`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) matches: BTreeMap<String, String>,
+    /// Gives some trips other vehicles and prices, or skips them. The first rule that matches a
+    /// trip decides. A trip that matches none gets `bus_id` and `prices`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) fleet: Vec<ImportRule>,
+    /// Also undoes the changes that staff have made to trips, such as a closed stop.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) discard_changes: bool,
 }
 stored_as!(ImportSettings, String, to_json, from_json);
 
@@ -155,13 +167,20 @@ pub(super) struct Difference {
     errors: u64,
     /// Rows of `trips.txt` that may run on these days, but could not be read.
     pub(super) unreadable_rows: u64,
-    /// Trips that have the route, stops and times of another trip of the feed. Both are sold.
+    /// Trips that have the route, stops and times of another trip of the feed, or its number and
+    /// some of its legs. Both are sold.
     #[serde(default)]
     repeated: u64,
     /// The first of those.
     #[serde(default)]
     repeats: Vec<RepeatedTrip>,
-    /// The first trips of each status, and those with affected bookings.
+    /// What each rule of `fleet` matches, and then the trips that match none. Empty without rules.
+    #[serde(default)]
+    pub(super) rules: Vec<RuleMatches>,
+    /// Trips that keep changes by staff, or another vehicle than the import has for them.
+    #[serde(default)]
+    kept: u64,
+    /// The first trips of each status, the first of `kept`, and those with affected bookings.
     trips: Vec<TripDifference>,
 }
 stored_as!(Difference, String, Difference::to_stored, from_json);
@@ -186,6 +205,36 @@ struct RepeatedTrip {
     trip: String,
     /// The earlier trip of the feed.
     repeats: String,
+    /// The first and the last shared stop, unless all are shared.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    section: Vec<String>,
+}
+
+#[derive(Serialize, Deserialize, ToSchema)]
+#[schema(as = TimetableRuleMatches)]
+pub(super) struct RuleMatches {
+    trips: u64,
+    /// The first of their routes and train numbers.
+    names: Vec<String>,
+}
+
+impl From<Matched> for RuleMatches {
+    fn from(matched: Matched) -> Self {
+        let names = matched.names.into_iter().take(MAX_NAMES_PER_RULE).collect();
+        Self { trips: matched.trips, names }
+    }
+}
+
+/// What the import leaves as it is on a trip, one line each.
+fn kept_lines(outcome: &Outcome) -> Vec<String> {
+    let mut lines = Vec::from_iter(outcome.kept_changes.iter().map(|line| format!("kept: {line}")));
+    if let Some(layout) = &outcome.other_layout {
+        lines.push(format!("kept: its vehicle, which has other places than {layout}"));
+    }
+    if outcome.outside_fleet {
+        lines.push("kept on sale, although a rule skips it".into());
+    }
+    lines
 }
 
 impl Difference {
@@ -212,15 +261,25 @@ impl Difference {
         if let Some(first) = &outcome.repeats {
             self.repeated += 1;
             if self.repeated <= MAX_LISTED_PER_STATUS {
-                self.repeats
-                    .push(RepeatedTrip { trip: short(&outcome.trip), repeats: short(first) });
+                self.repeats.push(RepeatedTrip {
+                    trip: short(&outcome.trip),
+                    repeats: short(first),
+                    section: outcome.repeated_section.take().map(Vec::from).unwrap_or_default(),
+                });
             }
         }
-        let is_early = *count <= MAX_LISTED_PER_STATUS && outcome.status != Status::Unchanged;
+        let mut kept = kept_lines(&outcome);
+        self.kept += u64::from(!kept.is_empty());
+        let is_only_counted = matches!(outcome.status, Status::Unchanged | Status::Skipped);
+        let is_early_of_status = *count <= MAX_LISTED_PER_STATUS && !is_only_counted;
+        let is_early_of_kept = !kept.is_empty() && self.kept <= MAX_LISTED_PER_STATUS;
+        let is_early = is_early_of_status || is_early_of_kept;
         let matters = outcome.affects_sales() || outcome.error.is_some();
         if is_early || matters && self.trips.len() < MAX_LISTED_WITH_BOOKINGS {
             outcome.details.truncate(MAX_DETAILS);
             outcome.details.append(&mut outcome.allocations);
+            kept.truncate(MAX_DETAILS);
+            outcome.details.append(&mut kept);
             self.trips.push(TripDifference {
                 trip: short(&outcome.trip),
                 status,

@@ -9,6 +9,7 @@ mod geometry;
 mod hall_routes;
 mod horizon;
 mod import_routes;
+mod import_rules;
 mod importer;
 mod imports;
 mod layouts;

@@ -45,6 +45,7 @@ const STATUSES = {
   uncovered: "Day not covered, stays on sale",
   ambiguous: "Ambiguous",
   past: "Already arrived",
+  skipped: "Skipped by a rule",
 };
 const MAX_NEW_LISTED = 10;
 
@@ -152,7 +153,10 @@ function unusedColumns(feed) {
 /** @param {Difference} difference */
 function repeatedTrips({ repeated = 0, repeats = [] }) {
   const text = `The feed repeats ${count(repeated, "departure")} under another trip id. Each trip is sold on its own, so cancel one unless they are two vehicles.`;
-  const items = repeats.map((it) => h("li", {}, `${it.trip} repeats ${it.repeats}`));
+  const items = repeats.map(({ trip, repeats, section }) => {
+    const part = section?.length ? ` from ${section.join(" to ")}` : "";
+    return h("li", {}, `${trip} repeats ${repeats}${part}`);
+  });
   return repeated > 0 && h("div", "notice warning file-warnings", text, h("ul", {}, ...items));
 }
 
@@ -169,6 +173,7 @@ function settingsForm({ id, feed, settings, difference }, buses, org, reload) {
     value: settings ? settings.shift_to : isPast && now,
   };
   const rename = { name: "rename", checked: settings?.rename_stops };
+  const discard = { name: "discard", checked: settings?.discard_changes };
   const ambiguous = [
     ...Object.entries(settings?.matches ?? {}).map(([trip, key]) => ({ trip, candidates: [key] })),
     ...(difference?.trips.filter((it) => it.candidates.length > 0) ?? []),
@@ -189,6 +194,9 @@ function settingsForm({ id, feed, settings, difference }, buses, org, reload) {
         shift_to: values.shift_to || null,
         prices: prices.read(values),
         rename_stops: Boolean(values.rename),
+        discard_changes: Boolean(values.discard),
+        // Rules are set through the API, and a new preview must not drop them.
+        fleet: settings?.fleet,
         matches: Object.fromEntries(matches.filter(([, key]) => key)),
       });
       await reload();
@@ -202,6 +210,7 @@ function settingsForm({ id, feed, settings, difference }, buses, org, reload) {
     prices.element,
     h("small", {}, "The vehicle and prices are for new trips. Trips on sale keep theirs."),
     checkbox("Stops were renamed: match them by position", rename),
+    checkbox("Undo changes by staff, such as closed stops and other platforms", discard),
     ...choices,
     submitButton("Preview changes", settings ? "secondary" : "primary"),
   );

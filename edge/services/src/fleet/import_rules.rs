@@ -1,0 +1,122 @@
+//! The vehicles and prices that an import gives to new trips.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use base::error::{Error, Result};
+use client_sdk::pb;
+use gtfs::fleet::{Fleet, Rule, Selector, Vehicle};
+use identity::orgs::Org;
+use identity::orgs::plans::{self, Resource};
+use sales::catalog::pricing::Price;
+use sales::catalog::shows::Offer;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::buses::{self, Bus};
+use super::imports::ImportSettings;
+use super::named_in;
+use crate::app::App;
+
+/// Each rule costs a query.
+const MAX_RULES: usize = 100;
+
+/// Some trips of a feed, and their vehicle. A trip must match an entry of each list that has one.
+#[derive(Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = TimetableRule)]
+pub(super) struct ImportRule {
+    /// Short or long names of routes, in which `*` stands for any text.
+    #[serde(default)]
+    routes: Vec<String>,
+    #[serde(default)]
+    route_ids: Vec<String>,
+    /// Train numbers, or ranges such as `500-599`.
+    #[serde(default)]
+    numbers: Vec<String>,
+    /// Required unless the rule skips.
+    bus_id: Option<String>,
+    /// The default is the `prices` of the import.
+    prices: Option<Vec<Price>>,
+    /// Opens none of these trips.
+    #[serde(default)]
+    skip: bool,
+}
+
+/// The vehicle and prices of a rule.
+pub(super) struct Sale {
+    pub(super) bus: Bus,
+    pub(super) offer: Offer,
+}
+
+/// The rules of an import, and then one for all other trips.
+pub(super) struct Rules {
+    selectors: Vec<Selector>,
+    /// By rule; `None` skips.
+    pub(super) sales: Vec<Option<Sale>>,
+}
+
+impl Rules {
+    /// Fails unless each vehicle exists, and fits its prices and the organisation's plan.
+    pub(super) async fn load(app: &App, org: &Org, settings: &ImportSettings) -> Result<Self> {
+        if settings.fleet.len() > MAX_RULES {
+            return Err(Error::invalid("fleet", format!("must have at most {MAX_RULES} rules")));
+        }
+        let currency = settings.currency.as_ref().unwrap_or(&org.currency);
+        let mut rules = Self { selectors: Vec::new(), sales: Vec::new() };
+        for (at, rule) in settings.fleet.iter().enumerate() {
+            let invalid =
+                |cause: &str| Error::invalid("fleet", format!("rule {}: {cause}", at + 1));
+            let selector = Selector::new(&rule.routes, &rule.route_ids, &rule.numbers);
+            rules.selectors.push(selector.map_err(|error| invalid(&error.to_string()))?);
+            if rule.skip {
+                if rule.bus_id.is_some() || rule.prices.is_some() {
+                    return Err(invalid("a rule that skips cannot have `bus_id` or `prices`"));
+                }
+                rules.sales.push(None);
+                continue;
+            }
+            let bus = rule.bus_id.as_ref().ok_or_else(|| invalid("expected `bus_id` or `skip`"))?;
+            let bus = named_in("fleet", buses::get(&app.store.reader, &org.id, bus).await)?;
+            let prices = rule.prices.as_ref().unwrap_or(&settings.prices);
+            rules.sales.push(Some(Sale::new(app, org, bus, currency, prices)?));
+        }
+        let bus = buses::get(&app.store.reader, &org.id, &settings.bus_id).await;
+        let bus = named_in("bus_id", bus)?;
+        rules.selectors.push(Selector::default());
+        rules.sales.push(Some(Sale::new(app, org, bus, currency, &settings.prices)?));
+        Ok(rules)
+    }
+
+    pub(super) async fn fleet(&self) -> Result<Fleet> {
+        let mut layouts = HashMap::<&str, Arc<pb::Layout>>::new();
+        for sale in &self.sales {
+            let Some(Sale { bus, .. }) = sale else { continue };
+            if !layouts.contains_key(bus.id.as_str()) {
+                layouts.insert(&bus.id, Arc::new(bus.wire_layout().await?));
+            }
+        }
+        let vehicle = |sale: &Sale| Vehicle::new(layouts[sale.bus.id.as_str()].clone(), Vec::new());
+        let mut fleet = Fleet::default();
+        for (selector, sale) in self.selectors.iter().zip(&self.sales) {
+            fleet.rules.push(Rule::new(selector.clone(), sale.as_ref().map(vehicle)));
+        }
+        Ok(fleet)
+    }
+}
+
+impl Sale {
+    fn new(app: &App, org: &Org, bus: Bus, currency: &str, prices: &[Price]) -> Result<Self> {
+        let offer = bus.offer(&app.config, currency, prices, false)?;
+        plans::check(app, org, Resource::Places, bus.capacity.into())?;
+        Ok(Self { bus, offer })
+    }
+}
+
+impl ImportSettings {
+    /// The prices that these settings give to a vehicle.
+    pub(super) fn prices_of(&self, bus: &str) -> &[Price] {
+        let rule = self.fleet.iter().find(|rule| rule.bus_id.as_deref() == Some(bus));
+        rule.and_then(|rule| rule.prices.as_deref()).unwrap_or(&self.prices)
+    }
+}
