@@ -19,6 +19,7 @@ use client_sdk::{CancelTrip, DeleteTrip, Error, OpenTrip, SetSale, UpdateTrip};
 use futures::TryStreamExt as _;
 
 use super::difference::time;
+use super::progress::is_under_way;
 use super::source_key::SourceKey;
 use super::stops::StopMatch;
 use super::survey::OnSale;
@@ -149,6 +150,8 @@ impl Importer<'_> {
             source: Some(self.import.source),
             source_key: key.map(|key| key.encode()),
             layout: swap.map(|template| template.layout.clone()),
+            // The trip can leave another stop after it was compared.
+            keep_past_departures: is_under_way(current),
             ..Default::default()
         };
         let preview = self.client.preview_update(&wanted.trip, &update).await?;
@@ -369,6 +372,7 @@ fn loss(channel: &str, before: u32, after: u32) -> String {
 
 fn moved(change: pb::Move) -> AffectedBooking {
     let reason = match change.unfit_reason.as_str() {
+        "" if change.ride_over => "its ride is over, so it gets no other place".to_owned(),
         "" if change.joined => "no longer changes to these seats".to_owned(),
         "" if change.new_seats.is_empty() => format!("moves to {}", change.new_zones.join(", ")),
         "" => format!("moves to {}", change.new_seats.join(" ")),

@@ -300,6 +300,8 @@ impl Importer<'_> {
         }
         let matched = self.match_stops(&current, &recognized, &wanted);
         matched.keep_expected_times(&current.stops, &mut wanted.stops);
+        let past_departures = self.keep_past_departures(&current, &mut wanted, &matched).await?;
+        outcome.kept_changes.extend(past_departures);
         let layout = match template {
             Some(template) if !only_opens => {
                 self.compare_layout(&trip.id, &current, template, outcome).await?

@@ -16,9 +16,10 @@ use client_sdk::ids::TripId;
 use client_sdk::{Error, OpenTrip, TripView, pb};
 
 use super::baseline::LayoutHash;
+use super::progress::has_departed;
 use super::source_key::SourceKey;
 use super::vehicles::Template;
-use super::{Importer, Outcome, Refusal, Status, difference, has_passed};
+use super::{Importer, Outcome, Refusal, Status, difference};
 
 /// What a sync does about a trip's layout.
 pub(super) struct LayoutChange<'a> {
@@ -83,11 +84,4 @@ impl Importer<'_> {
         let current = self.client.trip(trip, TripView::with_seats()).await?;
         Ok(difference::has_layout(&current, layout))
     }
-}
-
-fn has_departed(trip: &pb::GetTripResponse) -> bool {
-    let Some(first) = trip.stops.first() else { return false };
-    let expected = first.expected_departure_ms;
-    let departure = if expected == 0 { first.departure_ms } else { expected };
-    departure != 0 && has_passed(departure.cast_signed())
 }

@@ -18,6 +18,7 @@ mod matching;
 mod outcome;
 mod ownership;
 mod plan;
+mod progress;
 mod repeats;
 mod source_key;
 mod stop_index;

@@ -76,7 +76,8 @@ pub struct Outcome {
     /// The first and the last stop of those legs, if it repeats only a part of that trip.
     #[serde(skip)]
     pub repeated_section: Option<[String; 2]>,
-    /// The operator's changes that the import leaves as they are, one line each.
+    /// What stays although the feed differs, one line each: the operator's changes, and the
+    /// departures from stops that were left.
     #[serde(skip)]
     pub kept_changes: Vec<String>,
     /// The name of the import's layout for the trip, if the trip stays on sale with other places.

@@ -76,9 +76,10 @@ fn a_closed_stop_and_another_platform_survive_an_unchanged_feed() {
         assert_eq!(result["kept_changes"], json!([{"trip": FIRST, "changes": changes}]));
     }
     let text = cluster.text(&files, "--days 1 --feed-id rail", 0);
-    assert!(text.contains(&format!("{FIRST} keeps your changes: title: Relief")), "{text}");
+    assert!(text.contains(&format!("{FIRST} keeps, unlike the feed: title: Relief")), "{text}");
     assert_eq!(cluster.trip(FIRST).version, version);
-    cluster.cli.json(&format!("hold {FIRST} 1A --from Birch --to Dale"), 4);
+    let refusal = cluster.cli.error(&format!("hold {FIRST} 1A --from Birch --to Dale"), 4);
+    assert!(refusal.contains("NO_BOARDING"), "{refusal}");
 
     assert_eq!(cluster.sync(&files, "--discard-changes", 0)["changed"], 1);
     assert_eq!(cluster.calls(), "Ash/1 Birch Cedar/3 Dale");

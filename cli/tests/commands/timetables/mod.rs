@@ -16,3 +16,4 @@ mod property;
 mod repeats;
 mod stops;
 mod sync;
+mod under_way;

@@ -28,7 +28,7 @@ pub(super) struct Repeat {
     section: Option<[String; 2]>,
 }
 
-/// A trip that differs from the feed because the operator has changed it.
+/// A trip that differs from the feed because the operator has changed it, or it has left a stop.
 #[derive(Debug, Serialize)]
 pub(super) struct KeptChanges {
     trip: String,
@@ -74,7 +74,7 @@ impl Notes {
 impl Show for Notes {
     fn text(&self) -> String {
         let kept = list(&self.kept_changes, |KeptChanges { trip, changes }| {
-            format!("{trip} keeps your changes: {}", changes.join("; "))
+            format!("{trip} keeps, unlike the feed: {}", changes.join("; "))
         });
         let layouts = list(&self.other_layout, |OtherLayout { trip, layout }| {
             let fix = "--sync --swap-vehicles gives it that one";

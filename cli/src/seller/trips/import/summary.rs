@@ -290,7 +290,7 @@ impl Summary {
             ("ambiguous", if_any(self.ambiguous, "")),
             ("repeated", if_any(self.notes.repeated.len() as u64, " listed twice in the feed")),
             ("other layout", if_any(self.notes.other_layout.len() as u64, "")),
-            ("own changes", if_any(self.notes.kept_changes.len() as u64, " trips keep them")),
+            ("kept changes", if_any(self.notes.kept_changes.len() as u64, "")),
             ("uncovered", if_any(self.uncovered, " on days that the feed does not cover")),
             ("past", if_any(self.past, " already arrived; only a plain import opens them")),
             ("retimed bookings", if_any(self.retimed, "")),

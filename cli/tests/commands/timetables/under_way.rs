@@ -1,0 +1,66 @@
+//! A sync respects the stops that a trip has left.
+
+use serde_json::json;
+
+use super::import::{Cluster, FIRST};
+use super::network::network;
+
+const PLANNED: &str = "t R Ash@8:00 Birch@9:00 Cedar@10:00";
+const LATER: &str = "t R Ash@8:30 Birch@9:30 Cedar@10:30";
+
+/// The trip has left Ash in 2020, and is due to leave Birch in 2090.
+fn under_way() -> Cluster {
+    let cluster = Cluster::start();
+    cluster.sync(&network(PLANNED), "--close-at-departure", 0);
+    cluster.book(FIRST, "1A");
+    cluster.cli.json(&format!("trip update {FIRST} --departure Ash=2020-01-01T08:00Z"), 0);
+    cluster
+}
+
+#[test]
+fn later_times_in_the_feed_do_not_reopen_a_stop_that_was_left() {
+    let cluster = under_way();
+    let before = cluster.trip(FIRST).stops;
+    let kept = "Ash: already left, so departure 2020-01-01T08:00:00Z (feed: 2090-06-01T06:30:00Z)";
+    for (options, count) in [("--dry-run", "changed"), ("", "changed"), ("", "unchanged")] {
+        // With 70 years between two stops, the trip no longer resembles its departure.
+        let options = format!("--match {FIRST} {FIRST} {options}");
+        let result = cluster.sync(&network(LATER), &options, 0);
+        assert_eq!(result[count], 1, "{result}");
+        assert_eq!(result["kept_changes"], json!([{"trip": FIRST, "changes": [kept]}]));
+    }
+    let after = cluster.trip(FIRST).stops;
+    assert_eq!(after[0], before[0]);
+    assert_eq!(after[1].departure_ms, before[1].departure_ms + 30 * 60_000);
+    let refusal = cluster.cli.error(&format!("hold {FIRST} 2A --from Ash"), 4);
+    assert!(refusal.contains("SALE_CLOSED"), "{refusal}");
+    cluster.book(FIRST, "2A --from Birch");
+
+    cluster.cli.json(&format!("trip update {FIRST} --not-departed"), 0);
+    assert_eq!(cluster.sync(&network(LATER), "", 0)["kept_changes"], json!([]));
+    cluster.book(FIRST, "3A --from Ash");
+}
+
+#[test]
+fn a_correction_survives_a_sync_and_decides_whether_the_vehicle_is_swapped() {
+    let cluster = Cluster::start();
+    let swap = "--swap-vehicles --layout samples/layouts/minibus.txt";
+    let capacity = || cluster.trip(FIRST).totals.unwrap().capacity;
+    cluster.sync(&network(PLANNED), "", 0);
+    cluster.cli.json(&format!("trip update {FIRST} --last-stop-left Ash"), 0);
+    assert_eq!(cluster.sync(&network(LATER), swap, 0)["changed"], 1);
+    assert_eq!(cluster.trip(FIRST).progress.unwrap().departed_stops, 1);
+    assert_eq!(capacity(), 50);
+    cluster.cli.json(&format!("trip update {FIRST} --not-departed"), 0);
+    cluster.sync(&network(LATER), swap, 0);
+    assert_eq!(capacity(), 15);
+}
+
+#[test]
+fn a_shortened_ride_stays_as_it_is() {
+    let cluster = under_way();
+    cluster.cli.json(&format!("trip update {FIRST} --stops Ash,Birch --shorten-rides"), 0);
+    let version = cluster.trip(FIRST).version;
+    assert_eq!(cluster.sync(&network(PLANNED), "--force", 0)["unchanged"], 1);
+    assert_eq!(cluster.trip(FIRST).version, version);
+}

@@ -1,0 +1,65 @@
+//! Keeps a sync from reopening the stops that a trip has left.
+//!
+//! A feed's new times for a trip that is under way are a delay. The cluster decides which stops
+//! keep their times in a delay, so the sync asks it before it compares the trip with the feed.
+//!
+//! For example, a coach has left Ash at 08:00, and is due at Birch at 09:00. At 08:10 the feed has
+//! both 90 minutes later. Ash keeps 08:00, and Birch gets 10:30. A second sync changes nothing.
+
+use client_sdk::{Error, OpenTrip, pb};
+
+use super::difference::time;
+use super::stops::StopMatch;
+use super::{Importer, has_passed};
+
+impl Importer<'_> {
+    /// Puts the times that must stay into `wanted`. Returns a line that names them.
+    pub(super) async fn keep_past_departures(
+        &self,
+        current: &pb::GetTripResponse,
+        wanted: &mut OpenTrip,
+        matched: &StopMatch,
+    ) -> Result<Option<String>, Error> {
+        let is_retimed = |(old, new): (usize, usize)| {
+            current.stops[old].departure_ms != wanted.stops[new].departure_ms
+        };
+        if !is_under_way(current) || !matched.pairs().any(is_retimed) {
+            return Ok(None);
+        }
+        let update = pb::TripUpdate {
+            stops: matched.for_update(&current.stops, &wanted.stops),
+            rename_stops: matched.by_position,
+            keep_past_departures: true,
+            ..Default::default()
+        };
+        let preview = self.client.preview_update(&wanted.trip, &update).await?;
+        let kept = preview.stops.iter().take(preview.kept_departures as usize);
+        let mut line = None;
+        for (stop, kept) in wanted.stops.iter_mut().zip(kept) {
+            let [own, feed] = [kept.departure_ms, stop.departure_ms].map(time);
+            line = Some(format!("{}: already left, so departure {own} (feed: {feed})", stop.name));
+            stop.arrival_ms = kept.arrival_ms;
+            stop.departure_ms = kept.departure_ms;
+            stop.expected_arrival_ms = kept.expected_arrival_ms;
+            stop.expected_departure_ms = kept.expected_departure_ms;
+        }
+        Ok(line)
+    }
+}
+
+/// Whether the trip has left its first stop, and has not arrived. Never before cluster version 7.
+pub(super) fn is_under_way(trip: &pb::GetTripResponse) -> bool {
+    let departed_stops = trip.progress.as_ref().map_or(0, |it| it.departed_stops as usize);
+    (1..trip.stops.len()).contains(&departed_stops)
+}
+
+pub(super) fn has_departed(trip: &pb::GetTripResponse) -> bool {
+    if let Some(progress) = &trip.progress {
+        return progress.has_left(0);
+    }
+    // Before cluster version 7, only the times tell.
+    let Some(first) = trip.stops.first() else { return false };
+    let expected = first.expected_departure_ms;
+    let departure = if expected == 0 { first.departure_ms } else { expected };
+    departure != 0 && has_passed(departure.cast_signed())
+}
