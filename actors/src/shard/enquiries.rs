@@ -173,19 +173,26 @@ impl Shard {
 
     /// `None` if the trip is passive and has no summary yet.
     fn answer_enquiry(
-        &self,
+        &mut self,
         item: &EnquiryItem,
         turn: Turn,
     ) -> Result<Option<EnquiryAnswer>, EnquiryFailure> {
         self.check_recency(item, turn)?;
         let number = self.directory.find(item.trip.as_str());
         let number = number.ok_or(EnquiryFailure::Read(ReadFailure::NotFound))?;
-        let answered = match &self.directory.cells()[number as usize].slot {
-            Slot::Active(trip) => guarded(|| trip.map().enquire(turn.at, &item.enquiry)),
-            Slot::Passive(passive) => match &passive.summary {
-                Some(summary) => guarded(|| summary.enquire(turn.at, &item.enquiry)),
-                None => return Ok(None),
-            },
+        // The answer must follow the rules that the next hold gets. A trip has those of its last
+        // command, or none after a restart.
+        let settings = self.progress.read_settings(self.progress.version);
+        let answered = match &mut self.directory.cell_mut(number).slot {
+            Slot::Active(trip) => {
+                trip.map_mut().configure(settings);
+                guarded(|| trip.map().enquire(turn.at, &item.enquiry))
+            }
+            Slot::Passive(passive) => {
+                let Some(summary) = &mut passive.summary else { return Ok(None) };
+                summary.configure(settings);
+                guarded(|| summary.enquire(turn.at, &item.enquiry))
+            }
             Slot::Fenced(..) | Slot::Vacant => {
                 return Err(EnquiryFailure::Read(ReadFailure::Fenced));
             }

@@ -1,7 +1,7 @@
 //! Enquiries: from summaries, after a restart, on followers, and in a flood.
 
-use seatgrid_actors::ids::{LogPosition, TripId};
-use seatgrid_actors::seat_map::{Enquiry, EnquiryAnswer};
+use seatgrid_actors::ids::{LogPosition, Timestamp, TripId};
+use seatgrid_actors::seat_map::{Enquiry, EnquiryAnswer, Manage, SaleStatus, Stop, TripPolicy};
 use seatgrid_actors::shard::{EnquiryFailure, EnquiryItem, EnquiryOutcome, ReadFailure, Recency};
 use tokio::sync::mpsc;
 use tokio::time::Instant;
@@ -89,6 +89,39 @@ async fn after_a_restart_summaries_are_built_in_half_of_the_time_and_no_trip_sta
     let started = Instant::now();
     assert_eq!(answers(collect(submit(&rig, &trips, Recency::Linearizable)).await), before);
     assert_eq!(started.elapsed(), Duration::ZERO, "the summaries are kept");
+}
+
+/// Only from cluster version 7 on does a late departure keep the later stops on sale.
+#[tokio::test]
+async fn enquiries_follow_the_rules_of_holds_after_an_upgrade_and_a_restart() {
+    let rig = Rig::new(DEADLINE).await;
+    rig.log.version.store(6, Ordering::SeqCst);
+    let leaving = |name: &str, unix_ms| Stop {
+        name: name.into(),
+        departs_at: Some(Timestamp::from_unix_ms(unix_ms)),
+        ..trip().stops[0].clone()
+    };
+    let stops = [leaving("A", 9_000_000), leaving("B", 1), leaving("C", 9_900_000)].into();
+    let mut policy = TripPolicy::default();
+    policy.close_at_departure = true;
+    let open = Manage::Open(Arc::new(Open { stops, ..trip() }), policy);
+    assert_eq!(rig.ask_trip("late", NEVER, 1, open.into()).await.code(), "OK");
+    let sale_from_b = async || {
+        let enquiry = Enquiry { from_stop: "B".into(), ..Enquiry::default() };
+        let item = EnquiryItem { trip: TripId::new("late").unwrap(), enquiry, after: None };
+        let (sink, outcomes) = mpsc::unbounded_channel();
+        rig.handle.enquire(Arc::new(vec![item]), vec![0], Recency::Linearizable, sink);
+        collect(outcomes).await.remove(0).result.unwrap().sale
+    };
+    assert_eq!(sale_from_b().await, SaleStatus::Closed);
+
+    // A command for another trip activates the version.
+    rig.log.version.store(7, Ordering::SeqCst);
+    assert!(is_held(&rig.hold(2, "1A").await));
+    assert_eq!(sale_from_b().await, SaleStatus::Open);
+    rig.snapshot().await;
+    rig.handle.machine().restore(rig.snapshots.current()).await.unwrap();
+    assert_eq!(sale_from_b().await, SaleStatus::Open);
 }
 
 #[tokio::test]

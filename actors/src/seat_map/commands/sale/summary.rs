@@ -4,7 +4,7 @@ use proto::ids::Timestamp;
 
 use super::enquiry::{self, Enquiry, EnquiryAnswer};
 use crate::seat_map::commands::resolve::ride::{self, StopNames};
-use crate::seat_map::model::{Open, Refusal};
+use crate::seat_map::model::{EntrySettings, Open, Refusal};
 use crate::seat_map::state::SeatMap;
 
 /// The occupancy, limits and times of a trip. It answers enquiries like the state that it was made
@@ -25,6 +25,11 @@ impl Summary {
             stops: PackedNames::of(map.route()),
             names_id: map.open.names_id(),
         }
+    }
+
+    /// Like [`SeatMap::configure`].
+    pub(crate) fn configure(&mut self, settings: EntrySettings) {
+        self.map.configure(settings);
     }
 
     /// Like [`SeatMap::enquire`].
