@@ -106,6 +106,21 @@ fn a_passenger_on_board_comes_before_one_who_has_not_boarded() {
 }
 
 #[test]
+fn a_passenger_on_board_gives_up_a_seat_change_to_make_room_for_another() {
+    let mut trip = coach();
+    let [other, blocking] = [hold("2A"), hold("2B")].map(|it| trip.book(it));
+    let in_the_way = [hold_on("1A", 2, 3), hold_on("1B", 0, 2)].map(|it| trip.book(it));
+    let changing = trip.book(split(1));
+    for booking in in_the_way.into_iter().chain([blocking]) {
+        trip.ok(cancel(booking, ""));
+    }
+    trip.set_clock(1, 10);
+    assert_eq!(trip.receipt(vehicle(rows(["1A 1B"]))).ended, 0);
+    assert_eq!([changing, other].map(|id| trip.places(id)), ["1A", "1B"]);
+    assert_eq!(trip.get(changing).legs, legs(0, 3));
+}
+
+#[test]
 fn an_unseated_booking_answers_retries_and_ends_only_as_a_whole() {
     let mut trip = coach();
     let first = trip.command(hold_on("2A 2B", 0, 1));
@@ -258,6 +273,26 @@ fn an_early_end_shortens_a_booking_that_keeps_its_seat() {
     trip.refuses(hold_on("1A", 1, 2), "SEAT_TAKEN");
     trip.ok(ending_early("AB"));
     assert_eq!(trip.options(on_board).booked_to(), Some("D"));
+}
+
+#[test]
+fn a_trip_ends_at_a_stop_whose_departure_has_passed_unless_it_has_gone_further() {
+    let mut trip = coach();
+    let on_board = trip.book(hold("1A"));
+    let mut closed = stops("ABCD");
+    for stop in &mut closed[2..] {
+        stop.boarding = false;
+        stop.alighting = false;
+    }
+    let end_at_b = update(|update| {
+        update.stops = Some(closed);
+        update.shorten_rides = true;
+    });
+    trip.set_clock(3, 10);
+    trip.refuses(end_at_b.clone(), "BOOKINGS_AFFECTED");
+    trip.ok(corrected(2));
+    assert_eq!(trip.receipt(end_at_b).shortened, 1);
+    assert_eq!(trip.get(on_board).legs, legs(0, 1));
 }
 
 #[test]

@@ -278,10 +278,6 @@ impl Model {
 
     /// No passenger on board loses a place while the vehicle has one for each of them.
     fn check_on_board(&self, on_board: &[(&Booking, Option<&Booking>)]) {
-        // An update does not rearrange the seat changes of a split booking.
-        if on_board.iter().any(|(was, _)| was.seats.len() > 1) {
-            return;
-        }
         let layout = self.rig.map().layout();
         for (zone, is_standing) in [("main", false), ("floor", true)] {
             let own = on_board.iter().filter(|(was, _)| was.seats.is_empty() == is_standing);

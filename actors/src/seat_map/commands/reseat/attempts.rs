@@ -1,11 +1,13 @@
 //! Decides who loses their places if a new definition has too little room.
 //!
-//! Reseating is attempted up to four times. A later attempt wins only if it loses less.
+//! Reseating is attempted up to six times. A later attempt wins only if it loses less.
 //!
 //! 1. All records are placed together, so that everybody who can stay does.
 //! 2. If a booking or payment has no place, the bookings of those on board are placed first. Other
 //!    bookings follow, then payments, then holds and blocks.
-//! 3. If any record still has no place, both attempts are repeated without regard to tables and
+//! 3. If a party on board still has no place, the split bookings on board give up their seat
+//!    changes, because each can keep several seats from others.
+//! 4. If any record still has no place, these attempts are repeated without regard to tables and
 //!    compartments.
 //!
 //! In each attempt, the records whose legs are over come last (`past.rs`).
@@ -14,7 +16,7 @@
 //! Ann holds 1A, Bob has booked 2A, and the new vehicle has only 1A. In the first attempt Ann stays
 //! and Bob has no seat. The second gives 1A to Bob and ends Ann's hold, so it wins.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::companions;
@@ -52,6 +54,7 @@ impl Tier {
 /// The records without a place. Compared field by field, so one booking outweighs all holds.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Losses {
+    /// A split booking counts once, because all its segments end together.
     on_board: usize,
     bookings: usize,
     payments: usize,
@@ -63,15 +66,19 @@ impl Losses {
 
     fn of(task: Task<'_>, placed: &[Placed]) -> Self {
         let mut losses = Self::NONE;
+        let mut on_board = BTreeSet::new();
         for (slot, _) in placed.iter().filter(|(_, to)| to.is_err()) {
             match Tier::of(task.old, task.journey, *slot) {
-                Tier::OnBoard => losses.on_board += 1,
+                Tier::OnBoard => {
+                    let record = task.old.registry.record(*slot);
+                    on_board.insert(record.split().map_or(record.id, |split| split.booking()));
+                }
                 Tier::Booking => losses.bookings += 1,
                 Tier::Payment => losses.payments += 1,
                 Tier::Other => losses.others += 1,
             }
         }
-        losses
+        Self { on_board: on_board.len(), ..losses }
     }
 
     /// Only the bookings and payments.
@@ -100,22 +107,55 @@ pub(crate) fn place_all(
     } else {
         BTreeMap::new()
     };
-    let task = Task { old, open, policy, journey, layouts, partners: &partners, past: &past };
+    let task = Task {
+        old,
+        open,
+        policy,
+        journey,
+        layouts,
+        partners: &partners,
+        past: &past,
+        joins_on_board: false,
+    };
 
     let regards_units = old.has(gate::RESEAT_UNITS) && open.layout.has_units();
     if !regards_units {
-        return protect_paid(task, &slots, None);
+        return protect_on_board(task, &slots, None);
     }
-    let with_units = protect_paid(task, &slots, Some(&Occupants::of(old)))?;
+    let with_units = protect_on_board(task, &slots, Some(&Occupants::of(old)))?;
     let losses = Losses::of(task, &with_units);
     // No record ends for the sake of a unit.
     if losses != Losses::NONE
-        && let Ok(without_units) = protect_paid(task, &slots, None)
+        && let Ok(without_units) = protect_on_board(task, &slots, None)
         && Losses::of(task, &without_units) < losses
     {
         return Ok(without_units);
     }
     Ok(with_units)
+}
+
+/// Removes the seat changes of those on board, if that saves the booking of one of them.
+fn protect_on_board(
+    task: Task<'_>,
+    slots: &[u32],
+    occupants: Option<&Occupants<'_>>,
+) -> Result<Vec<Placed>, Refusal> {
+    let with_changes = protect_paid(task, slots, occupants)?;
+    let lost = Losses::of(task, &with_changes).on_board;
+    if lost == 0 || !task.old.has_splits {
+        return Ok(with_changes);
+    }
+    let joining = Task { joins_on_board: true, ..task };
+    match attempt(joining, &tiers(task, slots), occupants) {
+        Ok(joined) if Losses::of(task, &joined).on_board < lost => Ok(joined),
+        _ => Ok(with_changes),
+    }
+}
+
+/// Divides slots that are sorted by tier.
+fn tiers<'a>(task: Task<'_>, slots: &'a [u32]) -> Vec<&'a [u32]> {
+    let tier = |slot: &u32| Tier::of(task.old, task.journey, *slot);
+    slots.chunk_by(|a, b| tier(a) == tier(b)).collect()
 }
 
 /// Places all records together, or tier by tier if that saves a booking or payment.
@@ -124,10 +164,9 @@ fn protect_paid(
     slots: &[u32],
     occupants: Option<&Occupants<'_>>,
 ) -> Result<Vec<Placed>, Refusal> {
-    let tier = |slot: &u32| Tier::of(task.old, task.journey, *slot);
     let together = attempt(task, &[slots], occupants)?;
     let paid_losses = Losses::of(task, &together).paid();
-    let tiers = Vec::from_iter(slots.chunk_by(|a, b| tier(a) == tier(b)));
+    let tiers = tiers(task, slots);
     // With a single tier, the second attempt would equal the first.
     if paid_losses == Losses::NONE || tiers.len() == 1 {
         return Ok(together);

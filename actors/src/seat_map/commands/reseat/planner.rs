@@ -51,6 +51,8 @@ pub(super) struct Task<'a> {
     pub(super) partners: &'a BTreeMap<u32, Partner>,
     /// The slots of the records whose legs are over.
     pub(super) past: &'a [u32],
+    /// Whether the split bookings on board get the same seats for the rest of their ride.
+    pub(super) joins_on_board: bool,
 }
 
 /// The order in which parties choose. Compared field by field; lower and `false` come first.
@@ -74,6 +76,8 @@ pub(super) struct Planner<'a> {
     /// Only its rules, occupancy bits and counters are filled.
     pub(super) new: SeatMap,
     pub(super) journey: Journey<'a>,
+    /// See [`Task::joins_on_board`].
+    pub(super) joins_on_board: bool,
     /// `None` if units are disregarded.
     units: Option<UnitSeating<'a>>,
     pub(super) layouts: LayoutMatch<'a>,
@@ -87,7 +91,7 @@ pub(super) struct Planner<'a> {
 impl<'a> Planner<'a> {
     /// `occupants` are those of the old units, or `None` to disregard units.
     pub(super) fn new(task: Task<'a>, occupants: Option<&'a Occupants<'a>>) -> Self {
-        let Task { old, open, policy, journey, layouts, partners, .. } = task;
+        let Task { old, open, policy, journey, layouts, partners, joins_on_board, .. } = task;
         let mut new = SeatMap::empty(Arc::clone(open), old.opened_by);
         new.policy = policy;
         new.settings = old.settings;
@@ -96,6 +100,7 @@ impl<'a> Planner<'a> {
             old,
             new,
             journey,
+            joins_on_board,
             units: occupants.map(|old| UnitSeating::new(old, open, policy.whole_units)),
             layouts,
             partners,

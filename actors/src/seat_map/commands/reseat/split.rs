@@ -1,7 +1,8 @@
 //! Decides the segments of a split booking after an update.
 //!
 //! 1. A booking that can no longer board at its origin or alight at its destination does not fit.
-//! 2. One that loses the stop of a seat change gets new segments, and never more than it had.
+//! 2. One that loses the stop of a seat change gets new segments, and never more than it had. So
+//!    does one on board, if its seat changes would end a booking on board (`attempts.rs`).
 //! 3. If one segment does not fit, all of them end.
 //! 4. Consecutive segments on the same seats are joined. The ids of segments derive from their
 //!    position, so the last records are left over, without places.
@@ -22,7 +23,7 @@ use proto::ids::Legs;
 use super::placement::{Movement, Placed, Placement};
 use super::planner::Planner;
 use crate::seat_map::model::stored_wording::OTHER_SEGMENT;
-use crate::seat_map::model::{Places, Record, Stop, gate};
+use crate::seat_map::model::{HoldState, Places, Record, Stop, gate};
 use crate::seat_map::state::SeatMap;
 
 /// A split booking that keeps its origin and destination, but needs new segments.
@@ -45,7 +46,8 @@ impl Ride {
 }
 
 impl Planner<'_> {
-    /// The ride of a segment, if the update removes, closes or reorders a stop of its seat changes.
+    /// The ride of a segment, if the update removes, closes or reorders a stop of its seat changes,
+    /// or if this attempt joins its segments.
     pub(super) fn interrupted_ride(&self, record: &Record) -> Option<Ride> {
         if !self.old.has(gate::RESEAT_SPLITS) {
             return None;
@@ -53,19 +55,18 @@ impl Planner<'_> {
         let segment = |slot: &u32| self.old.registry.record(*slot);
         let slots = record.split()?.ids().filter_map(|id| self.old.registry.live_slot(id));
         let slots = Vec::from_iter(slots.skip_while(|slot| self.journey.is_past(segment(slot))));
-        // The seats of an unseated segment are not in the old layout, so each is placed by itself.
-        if slots.iter().any(|slot| segment(slot).is_unseated()) {
-            return None;
-        }
-        let first = segment(slots.first()?);
-        let rest = Legs::new(first.legs.from(), segment(slots.last()?).legs.to()).ok()?;
+        let [first, last] = [slots.first()?, slots.last()?].map(|it| self.old.legs_of(segment(it)));
+        let rest = Legs::new(first.from(), last.to()).ok()?;
         let legs = self.journey.new_legs(record, rest)?;
         let keeps_ends =
             self.can_board(legs.from()) && self.new.open.stops[usize::from(legs.to())].alighting;
         if !keeps_ends {
             return None;
         }
-        if slots.iter().all(|slot| self.is_intact(segment(slot), legs)) {
+        let is_booked_on_board =
+            || record.state == HoldState::Sold && self.journey.is_on_board(record);
+        let must_join = self.joins_on_board && slots.len() > 1 && is_booked_on_board();
+        if !must_join && slots.iter().all(|slot| self.is_intact(segment(slot), legs)) {
             return None;
         }
         Some(Ride { slots, legs })
@@ -76,14 +77,15 @@ impl Planner<'_> {
         if self.journey.is_cut_off(segment) {
             return true;
         }
-        let Some(legs) = self.journey.new_legs(segment, segment.legs) else { return false };
+        let old_legs = self.old.legs_of(segment);
+        let Some(legs) = self.journey.new_legs(segment, old_legs) else { return false };
         let is_last = legs.to() == ride.to();
         if is_last {
             return true;
         }
         // An earlier update can have put the change at a closed stop. Only closing one counts.
         let is_served = |stop: &Stop| stop.boarding && stop.alighting;
-        let was_served = is_served(&self.old.open.stops[usize::from(segment.legs.to())]);
+        let was_served = is_served(&self.old.open.stops[usize::from(old_legs.to())]);
         let is_still_served = is_served(&self.new.open.stops[usize::from(legs.to())]);
         is_still_served || !was_served
     }
@@ -150,18 +152,19 @@ impl Planner<'_> {
 
     /// The seats of one of the segments, or else others.
     fn seats_on(&self, ride: &Ride, legs: Legs) -> Result<Places, &'static str> {
-        let mut records = ride.slots.iter().map(|&slot| self.old.registry.record(slot));
-        let kept = records.find_map(|record| self.keep(record, legs));
-        kept.unwrap_or_else(|| self.reseat(ride.slots[0], legs))
+        let records = ride.slots.iter().map(|&slot| self.old.registry.record(slot));
+        // The seats of an unseated segment are not in the old layout.
+        let mut seated = records.filter(|record| !record.is_unseated());
+        if let Some(kept) = seated.find_map(|record| self.keep(record, legs)) {
+            return kept;
+        }
+        let first = self.old.registry.record(ride.slots[0]);
+        if first.is_unseated() {
+            self.seat_again(first, legs)
+        } else {
+            self.reseat(ride.slots[0], legs)
+        }
     }
-}
-
-/// The legs of all segments of a split booking.
-pub(crate) fn whole_ride(map: &SeatMap, segment: &Record) -> Option<Legs> {
-    let mut all = map.segment_records(segment);
-    let first = all.next()?;
-    let last = all.last()?;
-    Legs::new(map.legs_of(&first).from(), map.legs_of(&last).to()).ok()
 }
 
 /// Marks every segment as unfit whose booking has one that is.
