@@ -62,3 +62,20 @@ async fn a_cancellation_names_the_rides_that_are_over() {
         trip show t | 0 | has not left its first stop",
     );
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_new_date_of_a_season_does_not_take_the_seats_of_an_earlier_vehicle() {
+    Operator::start().await.script(
+        "trip open a --layout ~/four-seats.txt --stops Ash,Birch
+        trip open b --layout ~/four-seats.txt --stops Ash,Birch
+        trip open c --layout ~/two-seats.txt --stops Ash,Birch
+        season set s --trips a,b
+        season hold s 2A --buyer ann --id #1
+        bundle confirm a #1
+        trip swap-vehicle a --layout ~/two-seats.txt --last-stop-left Birch | 0 | its ride is over
+        season add s c | 1 | ann | in the layout of the new one
+        trip swap-vehicle b --layout ~/two-seats.txt | 0 | ann 2A 1A
+        season add s c | 0 | 1 ticket(s) have places
+        bundle show a #1 | 0 | a confirmed 2A | b confirmed 1A | c confirmed 1A",
+    );
+}

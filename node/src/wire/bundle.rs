@@ -221,14 +221,17 @@ pub(crate) fn read_part(
     mut response: pb::RunPartResponse,
 ) -> Result<pb::RunPartResponse, Problem> {
     let hold = Some(holds::get(map, trip, shard, bundle)?);
-    let mark = map.hold_details(bundle).and_then(|found| found.options.bundle);
+    let details = map.hold_details(bundle);
+    // The places of a part whose ride is over can be those of an earlier vehicle.
+    let own_layout = details.as_ref().map_or(map.layout(), |found| found.layout);
+    let mark = details.and_then(|found| found.options.bundle);
     let mark = mark.map(|mark| mark.encode_to_vec().into()).unwrap_or_default();
     if let Some(grant) = map.history(bundle).first() {
         let layout = &map.definition_at_version(grant.version).layout;
         if response.granted_seats.is_empty() {
             response.granted_seats = holds::seat_names(&grant.places, layout);
         }
-        response.layout = Some(layout_hashes::of_layout(map.layout()));
+        response.layout = Some(layout_hashes::of_layout(own_layout));
         response.granted_layout = Some(layout_hashes::of_layout(layout));
         response.swapped = map.is_swapped(bundle);
     }
