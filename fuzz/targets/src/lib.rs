@@ -32,6 +32,7 @@ pub mod service_files;
 pub mod shard_record;
 pub mod shop_plan;
 pub mod sim_plan;
+mod travel;
 pub mod trip_parts;
 mod trip_restore;
 pub mod trip_state;

@@ -38,6 +38,7 @@ pub(crate) fn find(digest: LayoutDigest) -> Option<Arc<Layout>> {
         &*crate::managed::LAYOUT,
         &*crate::inventory::LAYOUT,
         &*crate::trip_restore::LAYOUT,
+        &*crate::travel::LAYOUT,
     ]
     .into_iter()
     .find(|layout| layout.digest() == digest)
