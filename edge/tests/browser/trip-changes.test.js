@@ -103,3 +103,31 @@ test("an upload asks about ambiguous trips and bookings that end", async (t) => 
   assert.deepEqual(ids.match(/ferry-./g), ["ferry-a"]);
   assert.equal(await owner.page.getByText("could not be imported").count(), 0);
 });
+
+test("rules give the trips of an upload another vehicle, or skip them", async (t) => {
+  const { owner, api } = await operator(t);
+  await preview(owner, (text) => text);
+  // The finished preview replaces the form.
+  await owner.assertSees("Apply changes");
+  const rule = (number) => owner.page.getByRole("group", { name: `Rule ${number}` });
+  for (const [index, routes] of ["X1", "N*, X2", "Ferry *"].entries()) {
+    await owner.press("Add a rule for some trips");
+    await rule(index + 1)
+      .getByLabel("Routes")
+      .fill(routes);
+  }
+  await rule(1).getByRole("button", { name: "Remove rule" }).click();
+  await rule(1).getByLabel("Fare").fill("77");
+  await rule(2).getByLabel("Do not sell these trips").check();
+  await owner.press("Preview changes");
+  await owner.assertSees("Skipped by a rule");
+  await owner.page.getByRole("row", { name: "Rule 1 N1 2" }).waitFor();
+  assert.equal(await rule(1).getByLabel("Routes").inputValue(), "N*, X2");
+  await owner.audit("timetable-rules");
+  await owner.press("Apply changes");
+  await owner.assertSees("See the trips");
+  const trips = await api("/catalog/trips");
+  const own = trips.filter((trip) => trip.prices[0].amount === 7700);
+  assert.deepEqual([trips.length, own.length], [4, 2]);
+  assert.ok(own.every((trip) => trip.trip_id.includes("n1-")));
+});

@@ -21,12 +21,24 @@ export class PriceFields {
   #currency;
   #initial;
   #hasLegs;
+  #scope;
 
-  /** @param {string} currency @param {Price[]} [initial] @param {boolean} [hasLegs] */
-  constructor(currency, initial = [], hasLegs = true) {
+  /**
+   * @param {string} currency
+   * @param {Price[]} [initial]
+   * @param {boolean} [hasLegs]
+   * @param {string} [scope] Begins the name of each field, if a form has several of these.
+   */
+  constructor(currency, initial = [], hasLegs = true, scope = "") {
     this.#currency = currency;
     this.#initial = initial;
     this.#hasLegs = hasLegs;
+    this.#scope = scope;
+  }
+
+  /** @param {"amount" | "leg" | "off-sale"} kind @param {number} index The zone's. */
+  #name(kind, index) {
+    return `${this.#scope}${kind}-${index}`;
   }
 
   /** @param {string[]} zones */
@@ -40,17 +52,17 @@ export class PriceFields {
       const amount = price?.for_sale === false && price.amount === 0 ? undefined : price?.amount;
       const prefix = zones.length > 1 ? `${zone}: ` : "";
       const amounts = fieldRow(
-        amountField(`${prefix}Fare`, { name: `amount-${index}`, currency, amount }),
+        amountField(`${prefix}Fare`, { name: this.#name("amount", index), currency, amount }),
         this.#hasLegs &&
           amountField(`${prefix}Plus per leg`, {
-            name: `leg-${index}`,
+            name: this.#name("leg", index),
             currency,
             amount: price?.per_leg ?? 0,
           }),
       );
       if (zones.length === 1) return amounts;
       const offSale = checkbox(`${zone} is not for sale`, {
-        name: `off-sale-${index}`,
+        name: this.#name("off-sale", index),
         checked: price?.for_sale === false,
         onchange: () => this.#disableOffSale(),
       });
@@ -74,12 +86,16 @@ export class PriceFields {
     for (const [from, to] of Object.entries(renamed)) {
       const [price, index] = [priceOf(this.#initial, from), this.#zones.indexOf(to)];
       if (!price || (priceOf(this.#initial, to)?.zone && !Object.hasOwn(renamed, to))) continue;
-      const amounts = { [`amount-${index}`]: price.amount, [`leg-${index}`]: price.per_leg };
+      const amounts = {
+        [this.#name("amount", index)]: price.amount,
+        [this.#name("leg", index)]: price.per_leg,
+      };
       for (const input of this.element.querySelectorAll("input")) {
         // A default leaves alone what was typed.
         if (input.name in amounts && (price.amount > 0 || price.for_sale !== false))
           input.defaultValue = amountText(amounts[input.name], this.#currency);
-        if (input.name === `off-sale-${index}`) input.defaultChecked = price.for_sale === false;
+        if (input.name === this.#name("off-sale", index))
+          input.defaultChecked = price.for_sale === false;
       }
     }
     this.#disableOffSale();
@@ -90,8 +106,12 @@ export class PriceFields {
     /** @param {string} name */
     const minor = (name) => readAmount(values[name] ?? "0", this.#currency);
     return this.#zones.map((zone, index) => {
-      if (!values[`off-sale-${index}`])
-        return { zone, amount: minor(`amount-${index}`), per_leg: minor(`leg-${index}`) };
+      if (!values[this.#name("off-sale", index)])
+        return {
+          zone,
+          amount: minor(this.#name("amount", index)),
+          per_leg: minor(this.#name("leg", index)),
+        };
       // The amounts stay for the day on which the zone goes on sale again.
       const { amount = 0, per_leg = 0 } = priceOf(this.#initial, zone) ?? {};
       return { zone, amount, per_leg, for_sale: false };
@@ -109,13 +129,14 @@ export function priceOf(prices, zone) {
  * @param {Bus[]} buses
  * @param {string | null | undefined} value
  * @param {PriceFields} prices
+ * @param {string} [fieldName]
  */
-export function busField(buses, value, prices) {
+export function busField(buses, value, prices, fieldName = "bus_id") {
   const options = buses.map(({ id, plate, name, capacity }) => ({
     value: id,
     label: joined(plate, name, `${capacity} places`),
   }));
-  const element = select("Vehicle", { name: "bus_id", value }, options);
+  const element = select("Vehicle", { name: fieldName, value }, options);
   const update = () =>
     prices.show(buses[element.querySelector("select")?.selectedIndex ?? 0].zones);
   element.addEventListener("change", update);

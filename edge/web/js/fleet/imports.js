@@ -18,6 +18,7 @@ import { count, dateAndTime, dayText } from "../ui/format.js";
 import { polledView } from "../ui/polled-view.js";
 import { go, read, readAll, write } from "./api.js";
 import { PriceFields, busField, prerequisite, timetablePage, today } from "./fields.js";
+import { RuleFields, ruleMatches } from "./import-rules.js";
 
 /** @import { Schema } from "#api" */
 /** @import { ConsoleContext, Org } from "../console/frame.js" */
@@ -165,6 +166,7 @@ function settingsForm({ id, feed, settings, difference }, buses, org, reload) {
   const now = today(org.time_zone);
   const isPast = feed.last_day < now;
   const prices = new PriceFields(org.currency, settings?.prices);
+  const rules = new RuleFields(buses, org.currency, settings);
   const from = settings?.from ?? (isPast || feed.first_day > now ? feed.first_day : now);
   const days = { name: "days", type: "number", min: 1, max: 366, required: "" };
   const shift = {
@@ -195,8 +197,7 @@ function settingsForm({ id, feed, settings, difference }, buses, org, reload) {
         prices: prices.read(values),
         rename_stops: Boolean(values.rename),
         discard_changes: Boolean(values.discard),
-        // Rules are set through the API, and a new preview must not drop them.
-        fleet: settings?.fleet,
+        fleet: rules.read(values),
         matches: Object.fromEntries(matches.filter(([, key]) => key)),
       });
       await reload();
@@ -209,6 +210,8 @@ function settingsForm({ id, feed, settings, difference }, buses, org, reload) {
     busField(buses, settings?.bus_id, prices),
     prices.element,
     h("small", {}, "The vehicle and prices are for new trips. Trips on sale keep theirs."),
+    rules.element,
+    h("small", {}, "The first rule that matches a trip replaces the vehicle and prices above."),
     checkbox("Stops were renamed: match them by position", rename),
     checkbox("Undo changes by staff, such as closed stops and other platforms", discard),
     ...choices,
@@ -268,6 +271,7 @@ function differencePanel({ id, state }, difference, reload) {
         "notice warning",
         "Choose the departure of each ambiguous trip below, and preview again.",
       ),
+    ruleMatches(difference),
     repeatedTrips(difference),
     errors > 0 && h("p", "notice danger", `${count(errors, "trip")} could not be imported.`),
     unreadable_rows > 0 &&
