@@ -58,17 +58,21 @@ impl Noise {
 
     async fn update(&self, channel: Channel) {
         let mut management = Management::new(channel);
-        let poller = testkit::Poller::new(4 * DEADLINE);
         while self.is_running() {
             match management.update_trip(renaming("a:1", self.next_number())).await {
                 Ok(_) => {
                     self.updates.fetch_add(1, Ordering::Relaxed);
                 }
-                Err(status) => {
-                    assert!(poller.interval().is_some(), "{status}");
-                    sleep(RETRY_DELAY).await;
-                }
+                Err(_) => sleep(RETRY_DELAY).await,
             }
+        }
+    }
+
+    /// Fails if the updates stall. Their total time depends on the machine, so it has no limit.
+    async fn assert_progress(&self) {
+        while self.is_running() {
+            let before = self.updates.load(Ordering::Relaxed);
+            until("a further update", async || self.updates.load(Ordering::Relaxed) > before).await;
         }
     }
 
@@ -158,6 +162,12 @@ fn successes<'a>(log: &'a [AuditLogEntry], action: &str) -> Vec<&'a str> {
     done.map(|entry| entry.detail.as_str()).collect()
 }
 
+/// The sum of the noisy tenant's counter over all nodes.
+async fn total(rig: &Rig, counter: &str) -> f64 {
+    let series = format!("{counter}{{tenant=\"a\"}}");
+    join_all(rig.ids().map(|id| rig.metric(id, &series))).await.into_iter().flatten().sum()
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_tenant_that_sends_everything_displaces_neither_calls_nor_audit_entries() {
     let rig = Rig::start(3, &secure_settings()).await;
@@ -184,6 +194,7 @@ async fn a_tenant_that_sends_everything_displaces_neither_calls_nor_audit_entrie
         sell(&noise, &seller, &quiet),
         revoke(&noise, &admin),
         join_all(updates),
+        noise.assert_progress(),
         join_all(noisy.iter().map(|channel| noise.call_everything(channel.clone()))),
         exceed_the_rate(noisy[0].clone()),
     );
@@ -216,5 +227,15 @@ async fn a_tenant_that_sends_everything_displaces_neither_calls_nor_audit_entrie
     assert!(admin.usage("a:").await.unwrap().trips <= MAX_TRIPS);
     let groups = admin.describe_feed().await.unwrap().remove(0).groups;
     assert!(groups.iter().filter(|group| group.name.starts_with("tenant.a.")).count() <= 32);
+
+    let refused = total(&rig, "seatgrid_tenant_refused_actions_total").await;
+    let throttled = total(&rig, "seatgrid_tenant_throttled_total").await;
+    assert!(refused > 0.0 && throttled > 0.0);
+    println!(
+        "noisy tenant: {refused} refused actions, {throttled} throttled calls; other tenant: \
+         {rounds} rounds; operator: {} revocations; audit entries: {}",
+        revoked.len(),
+        history.len()
+    );
     rig.stop().await;
 }
