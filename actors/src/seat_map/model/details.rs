@@ -127,9 +127,9 @@ impl Route<'_> {
         arrival.or(departure)
     }
 
-    /// The latest time of any stop.
-    pub(crate) fn end(self) -> Option<Timestamp> {
-        (0..self.stops.len()).flat_map(|index| <[_; 2]>::from(self.times(index))).max()?
+    /// The latest time of this stop or a later one.
+    pub(super) fn last_time_from(self, first: usize) -> Option<Timestamp> {
+        (first..self.stops.len()).flat_map(|index| <[_; 2]>::from(self.times(index))).max()?
     }
 
     fn times(self, index: usize) -> (Option<Timestamp>, Option<Timestamp>) {

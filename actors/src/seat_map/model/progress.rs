@@ -87,6 +87,44 @@ impl Route<'_> {
         (0..stop).filter_map(|earlier| self.leaving_time(earlier)).all(has_passed)
     }
 
+    /// When the trip is over: at the latest time of any stop, unless a correction says otherwise.
+    /// `None` if no time tells.
+    pub(crate) fn end(self) -> Option<Timestamp> {
+        let last_time = self.last_time_from(0);
+        let correction = match self.details.correction {
+            // A trip that was cancelled as never departed will get no other times.
+            None | Some(Correction::NEVER_DEPARTED) => return last_time,
+            Some(correction) => correction,
+        };
+        let corrected_at = Timestamp::from_unix_ms(correction.at_ms);
+        let departed_stops = correction.departed_stops as usize;
+        let has_arrived = departed_stops >= self.stops.len();
+        if has_arrived {
+            return Some(corrected_at);
+        }
+        match self.last_time_from(departed_stops) {
+            // A time that had passed is known to be wrong.
+            Some(time) => (time > corrected_at).then_some(time),
+            // The remaining stops have no times, like the end of many events.
+            None => Some(last_time?.max(corrected_at)),
+        }
+    }
+
+    /// When a rule with this period archives the trip; `None` for a period of 0.
+    pub(crate) fn archive_at(self, after_ms: u64) -> Option<Timestamp> {
+        if after_ms == 0 {
+            return None;
+        }
+        // Archiving removes the bookings, so a mistaken correction must not bring it forward.
+        let end = self.end()?.max(self.last_time_from(0)?);
+        Some(end.plus_ms(after_ms))
+    }
+
+    /// Whether the trip has times, and is not over at `at`.
+    pub(crate) fn is_upcoming(self, at: Timestamp) -> bool {
+        self.last_time_from(0).is_some() && self.end().is_none_or(|end| end > at)
+    }
+
     /// The time of this stop, or else of the next one that has one.
     pub(crate) fn next_leaving_time(self, stop: usize) -> Option<Timestamp> {
         (stop..self.stops.len()).find_map(|stop| self.leaving_time(stop))

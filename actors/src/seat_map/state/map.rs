@@ -231,15 +231,14 @@ impl SeatMap {
         self.opened_at
     }
 
-    /// The latest time of any stop.
+    /// The latest time of any stop, unless a correction of the progress says otherwise.
     pub fn ends_at(&self) -> Option<Timestamp> {
         self.route().end()
     }
 
     /// When the trip's policy archives it.
     pub fn archive_at(&self) -> Option<Timestamp> {
-        let after_ms = Some(self.policy.archive_after_ms).filter(|&ms| ms > 0)?;
-        Some(self.ends_at()?.plus_ms(after_ms))
+        self.route().archive_at(self.policy.archive_after_ms)
     }
 
     /// Replaces the layout with an equal one that other trips share.

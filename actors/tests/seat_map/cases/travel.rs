@@ -247,6 +247,29 @@ fn a_late_retry_of_a_correction_does_not_take_the_trip_back() {
 }
 
 #[test]
+fn a_trip_ends_and_is_archived_only_after_it_has_arrived() {
+    let hours = |time: Option<Timestamp>| time.map(|it| it.as_unix_ms() / HOUR_MS);
+    let times = |trip: &Trip| [trip.map.ends_at(), trip.map.archive_at()].map(hours);
+    let mut trip = coach();
+    let booking = trip.book(hold("1A"));
+    trip.ok(rules(|_, policy| policy.archive_after_ms = 2 * HOUR_MS));
+    trip.set_clock(3, 0);
+    trip.ok(corrected(4));
+    assert_eq!(times(&trip), [Some(3), Some(6)]);
+
+    trip.set_clock(5, 0);
+    trip.ok(corrected(2));
+    trip.set_clock(9, 0);
+    trip.ok(Manage::ArchiveIfDue.into());
+    assert_eq!((times(&trip), trip.get(booking).state), ([None, None], HoldState::Sold));
+
+    trip.ok(corrected(4));
+    assert_eq!(times(&trip), [Some(9), Some(11)]);
+    trip.ok(never_departed());
+    assert_eq!(times(&trip), [Some(4), Some(6)]);
+}
+
+#[test]
 fn closing_a_stop_that_was_left_ends_nobody() {
     let (mut trip, _) = after_two_stops();
     let mut closed = stops("ABCD");

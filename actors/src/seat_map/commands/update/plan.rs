@@ -293,13 +293,9 @@ fn keeps_records(map: &SeatMap, new: &Open) -> bool {
 
 /// Whether a trip with bookings or payments would be archived although it has not run yet.
 fn archives_early(map: &SeatMap, new: &Redefinition) -> bool {
-    let after_ms = new.policy.archive_after_ms;
-    if after_ms == 0 {
-        return false;
-    }
-    let new_route = Route { stops: &new.open.stops, details: &new.details };
-    let would_be_due = new_route.end().is_some_and(|end| end.plus_ms(after_ms) <= map.clock);
-    let is_upcoming = map.route().end().is_some_and(|end| end > map.clock);
+    let archive_at = new.route().archive_at(new.policy.archive_after_ms);
+    let would_be_due = archive_at.is_some_and(|due| due <= map.clock);
+    let is_upcoming = map.route().is_upcoming(map.clock);
     let is_paid = |record: &Record| matches!(record.state, HoldState::Sold | HoldState::Paying);
     would_be_due && is_upcoming && map.registry.records().any(|(_, record)| is_paid(record))
 }
