@@ -192,7 +192,7 @@ impl RestoreStep {
         matches!(self.action, RestoreAction::Rearrange(Rearrangement { mapping: Some(_), .. }))
     }
 
-    /// Whether it carries a correction of the progress or a shortened ride from the backup.
+    /// Whether it carries a correction of the progress, or a shortened or unseated record.
     pub(super) fn needs_progress(&self) -> bool {
         match &self.action {
             RestoreAction::Return(claims) => claims.iter().any(|it| it.options.ride.is_some()),
@@ -313,7 +313,6 @@ impl Claim {
 
     fn is_valid(&self) -> bool {
         self.options.validate().is_ok()
-            && !self.options.is_unseated()
             && self.options.bundle.as_ref().is_none_or(|mark| mark.intents.is_empty())
     }
 }

@@ -293,7 +293,13 @@ impl World {
         for (id, was) in self.undisturbed.iter().flatten() {
             let is_listed = first_plan.items.iter().any(|it| it.id == *id && it.is_conflict);
             let is = sold.get(id).map(|is| (&is.places, is.legs));
-            assert!(is_listed || is == Some((&was.places, was.legs)), "{was:?} is now {is:?}");
+            // The backup has only the size of an unseated booking.
+            let was_unseated = backup.hold_details(*id).is_some_and(|it| it.options.is_unseated());
+            let is_same = is.is_some_and(|(places, legs)| {
+                let is_same_size = places.count() == was.places.count();
+                legs == was.legs && (*places == was.places || was_unseated && is_same_size)
+            });
+            assert!(is_listed || is_same, "{was:?} is now {is:?}");
         }
         let again = self.rig.plan_with_mapping(backup, choices);
         assert!(again.only_returns(), "{:?}", again.items);

@@ -432,3 +432,76 @@ fn a_restore_undoes_a_swap_and_an_early_end_during_the_ride() {
     assert_eq!(rig.get(on_board).legs, legs(0, 2));
     assert_eq!(rig.map().progress(rig.now).unwrap().departed_stops, 2);
 }
+
+fn swap_after(departed_stops: u32, spec: LayoutSpec) -> CommandBody {
+    edited(&vehicle(spec), |update| update.departed_stops = Some(departed_stops))
+}
+
+#[test]
+fn bookings_that_are_unseated_in_the_backup_return_after_each_deletion() {
+    let mut rig = minibus();
+    let past = rig.book(hold_on("2A 2B", 0, 1));
+    let in_the_way = [hold_on("1A", 0, 1), hold_on("1B 2A 2B", 1, 2)].map(|it| rig.book(it));
+    let changing = rig.book(split(1));
+    rig.ok(cancel(in_the_way[1], ""));
+    rig.ok(swap_after(2, rows(["X"])));
+    let backup = rig.backup();
+    rig.ok(cancel(in_the_way[0], ""));
+
+    for _ in 0..2 {
+        rig.delete();
+        let plan = rig.restore(&backup, Prefer::Earlier);
+        assert_eq!([past, changing].map(|id| item(&plan, id)), [(Returns, false, false); 2]);
+        assert_eq!(item(&plan, in_the_way[0]).0, StaysCancelled);
+        let details = rig.map().hold_details(past).unwrap();
+        assert!(details.options.is_unseated() && details.hold.places.seats().is_empty());
+        assert_eq!((details.hold.state, details.hold.places.count()), (HoldState::Sold, 2));
+        let segments = rig.map().hold_details(changing).unwrap().segments;
+        assert_eq!(rig.places(segments[1].hold), "X");
+        assert!(rig.plan(&backup, &Choices::default()).unwrap().is_empty());
+    }
+    assert_eq!(rig.run(swap_after(1, rows(["X"]))), "BOOKINGS_AFFECTED");
+    rig.ok(vehicle(rows(["Y"])));
+    rig.ok(cancel(past, ""));
+}
+
+#[test]
+fn a_restore_leaves_no_booking_without_a_place_if_its_ride_is_still_to_come() {
+    let mut rig = minibus();
+    rig.now = rig.now.plus_ms(HOUR_MS / 2);
+    let backup = rig.backup();
+    rig.ok(vehicle(rows(["X Y Z V W"])));
+    let party = rig.book(hold_on("X Y Z V W", 0, 1));
+    let mut past_stops = stops("ABC");
+    for (minute, stop) in (1..).zip(&mut past_stops) {
+        stop.departs_at = Some(Timestamp::from_unix_ms(minute * 60_000));
+    }
+    rig.ok(edited(&vehicle(rows(["X"])), |update| update.stops = Some(past_stops)));
+    assert!(rig.map().hold_details(party).unwrap().options.is_unseated());
+
+    let plan = rig.restore(&backup, Prefer::Earlier);
+    assert_eq!(item(&plan, party), (Ends, false, true));
+    assert_eq!(rig.places(party), "");
+}
+
+#[test]
+fn steps_with_a_correction_or_a_shortened_ride_need_version_7() {
+    let versions = |change: CommandBody| {
+        let mut rig = minibus();
+        rig.book(hold("1A"));
+        rig.ok(change);
+        let backup = rig.backup();
+        rig.delete();
+        let (_, steps) = rig.begin(&backup, &Choices::default());
+        Vec::from_iter(steps.iter().map(|step| step.body.min_version()))
+    };
+    let [v6, v7] = [ClusterVersion::V6, ClusterVersion::V7];
+    let early_end = update(|update| {
+        update.stops = Some(stops("AB"));
+        update.shorten_rides = true;
+    });
+    // The steps open the trip, set its definition, return the booking and finish.
+    assert_eq!(versions(vehicle(rows(["1A"]))), [v6; 4]);
+    assert_eq!(versions(swap_after(1, rows(["1A"]))), [v7, v7, v6, v6]);
+    assert_eq!(versions(early_end), [v6, v6, v7, v6]);
+}

@@ -115,6 +115,7 @@ pub(crate) fn run(events: &[Event]) {
         model.apply(event);
         model.check_progress();
     }
+    model.check_deletion_is_undone();
 }
 
 fn coach(seats: u8, standing: u32) -> LayoutSpec {
@@ -297,6 +298,21 @@ impl Model {
         }
         self.times.clone_from(&self.backup.1);
         self.clamp_correction();
+    }
+
+    /// A restore brings back every ride and the progress, and the seats of those who need them.
+    fn check_deletion_is_undone(&mut self) {
+        let before = self.bookings();
+        let backup = self.rig.backup();
+        self.rig.delete();
+        self.rig.restore(&backup, Prefer::Earlier);
+        self.check_progress();
+        let after = self.bookings();
+        assert!(after.keys().eq(before.keys()));
+        for (was, is) in before.values().zip(after.values()) {
+            assert_eq!((is.from, is.to, is.is_unseated), (was.from, was.to, was.is_unseated));
+            assert!(is.is_unseated || is.seats.last() == was.seats.last(), "{was:?} is {is:?}");
+        }
     }
 
     fn bookings(&self) -> BTreeMap<HoldId, Booking> {

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use proto::ids::HoldId;
+use proto::ids::{HoldId, ZoneNo};
 
 use super::idempotency::Pages;
 use super::state;
@@ -12,7 +12,7 @@ use crate::seat_map::encoding::error::DecodeError;
 use crate::seat_map::encoding::record::{get_record, put_record};
 use crate::seat_map::encoding::wire::{Reader, put_number};
 use crate::seat_map::encoding::{history, layout};
-use crate::seat_map::model::{ClusterVersion, Record};
+use crate::seat_map::model::{ClusterVersion, Places, Record};
 use crate::seat_map::state::SeatMap;
 use crate::seat_map::state::invariants::is_in_step_with_segments;
 
@@ -52,6 +52,9 @@ pub fn export_page(map: &SeatMap, after: Option<HoldId>) -> TripPage {
     while count < records.len() && bytes.len() < full {
         let legs = map.legs_of(records[count]);
         let mut record = Record { revision: 0, legs, ..records[count].clone() };
+        if record.is_unseated() {
+            record.places = zone_and_size(map, records[count]);
+        }
         let summary = history::summarize(&record);
         record.clear_history();
         if let Some(extra) = &mut record.extra {
@@ -61,6 +64,14 @@ pub fn export_page(map: &SeatMap, after: Option<HoldId>) -> TripPage {
         count += 1;
     }
     TripPage { bytes, next: (count < remaining).then(|| records[count - 1].id) }
+}
+
+/// The places of an unseated record in a copy, which has no earlier layouts to name its seats.
+fn zone_and_size(map: &SeatMap, record: &Record) -> Places {
+    let zones = map.zones_since(record);
+    let zone = zones.values().find_map(|name| map.layout().find_zone(name));
+    // A record needs a zone, even if its own is gone.
+    Places::Quantity { zone: zone.unwrap_or(ZoneNo::new(0)), count: record.places.count() }
 }
 
 fn without_records(map: &SeatMap) -> SeatMap {
@@ -145,15 +156,8 @@ impl TripImport {
     fn build(&self) -> SeatMap {
         let mut map = self.head.clone();
         for record in self.records.iter().filter(|record| record.state.class().is_some()) {
-            // The copy has no earlier layouts, so the places of an unseated record only tell its size.
-            let is_valid = if record.is_unseated() {
-                record.revision == 0 && map.has_ride_of(record)
-            } else {
-                state::check_record(&map, record).is_ok()
-            };
-            if is_valid {
-                let _ = state::restore_live(&mut map, record.clone());
-            }
+            let _ = state::check_record(&map, record)
+                .and_then(|()| state::restore_live(&mut map, record.clone()));
         }
         map
     }

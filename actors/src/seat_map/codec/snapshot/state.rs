@@ -122,7 +122,7 @@ pub(super) fn restore_live(map: &mut SeatMap, record: Record) -> Result<(), Deco
 /// Validates a record against the trip. Does not check for duplicate ids.
 pub(crate) fn check_record(map: &SeatMap, record: &Record) -> Result<(), DecodeError> {
     let open = map.definition_of(record);
-    check_places(&open.layout, &record.places)?;
+    check_places(&open.layout, record)?;
     if record.legs.to() > open.leg_count()
         || record.revision > map.revision()
         || record.fence.get() > map.position.packed()
@@ -142,8 +142,10 @@ pub(crate) fn check_new(map: &SeatMap, id: CommandId) -> Result<(), DecodeError>
 }
 
 /// Refuses places that the layout does not have.
-fn check_places(layout: &Layout, places: &Places) -> Result<(), DecodeError> {
-    let known = match places {
+fn check_places(layout: &Layout, record: &Record) -> Result<(), DecodeError> {
+    let known = match &record.places {
+        // After a restore, only the number of its former seats is known.
+        Places::Quantity { zone, .. } if record.is_unseated() => layout.zone(*zone).is_some(),
         Places::Seats(seats) => seats.iter().all(|seat| layout.seat(*seat).is_some()),
         Places::Quantity { zone, .. } => layout
             .zone(*zone)

@@ -39,6 +39,12 @@ impl Planner<'_> {
 
     /// Places for an unseated record: its own if they exist again, or else others of their kind.
     pub(super) fn seat_again(&self, record: &Record, legs: Legs) -> Result<Places, &'static str> {
+        // A restore has brought it back without its seats, so nothing tells what it needs.
+        if let Places::Quantity { zone, .. } = record.places
+            && self.old.definition_of(record).layout.is_numbered(zone)
+        {
+            return Err(NO_ROOM);
+        }
         let mut zones = self.old.zones_since(record);
         for name in zones.values_mut() {
             if let Some(renamed) = self.layouts.zones.get(name) {

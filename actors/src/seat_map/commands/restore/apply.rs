@@ -17,7 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use proto::ids::{HoldId, Timestamp};
 
 use super::rearrange;
-use super::room::{is_free, outdated};
+use super::room::{has_zone_and_legs, is_free, outdated};
 use crate::seat_map::commands::sale::{grant, sales};
 use crate::seat_map::commands::waitlist;
 use crate::seat_map::encoding::history;
@@ -183,7 +183,12 @@ fn return_one(map: &mut SeatMap, ctx: ApplyContext, claim: &Claim) -> Result<u32
     let is_in_use = map.registry.live_slot(claim.id).is_some()
         || map.waitlist_entry(claim.id).is_some()
         || map.opened_by == claim.id.into();
-    if is_in_use || !is_free(map, &claim.seating) {
+    let fits = if claim.options.is_unseated() {
+        has_zone_and_legs(map, &claim.seating)
+    } else {
+        is_free(map, &claim.seating)
+    };
+    if is_in_use || !fits {
         return Err(outdated());
     }
     let mut record = claim.to_record(ctx.at, ctx.pos);

@@ -31,23 +31,32 @@ pub(super) struct Chosen {
 impl Chosen {
     /// `None` if they cannot be traced, and for a later segment.
     pub(super) fn of(ledger: &Ledger<'_>, first: &Entry) -> Option<Self> {
-        let basis = first.basis?;
+        Self::from_entries(ledger, first, |entry| Some((entry.claim.clone(), entry.basis?)))
+    }
+
+    /// Like [`Chosen::of`], with the claim and basis that `trace` gives for each segment.
+    pub(super) fn from_entries(
+        ledger: &Ledger<'_>,
+        first: &Entry,
+        trace: impl Fn(&Entry) -> Option<(Claim, usize)>,
+    ) -> Option<Self> {
+        let (_, basis) = trace(first)?;
         let mut claims = Vec::<Claim>::new();
         for id in first.claim.segment_ids() {
-            let entry = ledger.entries.get(&id)?;
+            let (claim, own_basis) = trace(ledger.entries.get(&id)?)?;
             // Legs and seats of different layouts cannot be compared.
-            if entry.basis != Some(basis) {
+            if own_basis != basis {
                 return None;
             }
             if let Some(previous) = claims.last() {
-                let next = &entry.claim.seating;
+                let next = &claim.seating;
                 let continues_ride = previous.seating.legs.to() == next.legs.from();
                 let is_same_party = previous.seating.places.count() == next.places.count();
                 if !continues_ride || !is_same_party {
                     return None;
                 }
             }
-            claims.push(Claim { buyer: first.claim.buyer.clone(), ..entry.claim.clone() });
+            claims.push(Claim { buyer: first.claim.buyer.clone(), ..claim });
         }
         if claims.is_empty() { None } else { Some(Self { claims, basis }) }
     }

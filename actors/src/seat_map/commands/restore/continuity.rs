@@ -39,7 +39,8 @@ impl Ledger<'_> {
     fn has_places_of(&self, one: &TripChange) -> bool {
         use ChangeKind::{Blocked, Held, Reacquired, SwappedIn};
         let takes_places = matches!(one.change.kind, Held | Blocked | Reacquired | SwappedIn);
-        if !takes_places {
+        // A restore can bring a record back unseated.
+        if !takes_places || one.options.is_unseated() {
             return true;
         }
         let open = &self.timeline.get(self.timeline.basis()).open;

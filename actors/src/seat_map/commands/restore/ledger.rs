@@ -328,7 +328,8 @@ impl<'a> Ledger<'a> {
             // A restore returns bookings and blocks, so a hold with this id is another one.
             if can_return && !is_hold {
                 entry.bring_back(one);
-                if self.disrupted_at.is_none() {
+                let has_places = !one.options.is_unseated();
+                if self.disrupted_at.is_none() && has_places {
                     entry.settle(seating, one);
                 }
                 self.entries.insert(id, entry);
@@ -350,7 +351,8 @@ impl<'a> Ledger<'a> {
         };
         let entry = Entry {
             claim,
-            basis: Some(self.timeline.basis()),
+            // One that a restore brings back unseated has chosen no places that are known.
+            basis: (!one.options.is_unseated()).then(|| self.timeline.basis()),
             last: NamedPlaces::of_change(one),
             state: if is_hold { State::Held } else { State::Booked },
             is_new: true,

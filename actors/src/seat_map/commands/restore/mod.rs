@@ -24,6 +24,7 @@ mod seater;
 mod seating;
 mod settings;
 mod timeline;
+mod unseated;
 
 pub(super) use apply::{apply, check_allowed, opened};
 pub use changes::TripChanges;

@@ -4,14 +4,13 @@
 //! 2. Live records ask for places (`claims.rs`). Parts of cancelled bundles end instead.
 //! 3. Each ended record asks for its places too, unless [`verdict`] rules its return out.
 //! 4. Their zones and stops go back through the updates (`reversal.rs`), and all are seated in the
-//!    layout of the backup (`seating.rs`).
+//!    layout of the backup (`seating.rs`). Rides that are over can do without (`unseated.rs`).
 //! 5. The steps are tried on a copy, which shows the effects on the waitlist and the whole trip.
 //!
 //! # Example
 //! When the trip was deleted, Ann had booked 1A, Bob held 2A, and Carl had cancelled 3A. Ann
 //! returns to 1A. Bob's hold is listed as lost, but needs no consent. Carl stays cancelled.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use proto::ids::{Timestamp, TripId};
@@ -28,16 +27,16 @@ use super::report::{ItemAction, ItemKind, NamedPlaces, PlanError, PlanItem};
 use super::reversal::{Bases, Reversal, zones_of};
 use super::seating::seat_all;
 use super::settings::{Settings, ride_times};
+use super::unseated::{self, Returning};
 use super::{notes, run};
 use crate::seat_map::commands::update::redefinition::Redefinition;
 use crate::seat_map::encoding::open::Layouts;
 use crate::seat_map::encoding::restore::{put_claim, put_rearrangement};
-use crate::seat_map::model::stored_wording::{NO_STOP, OTHER_SEGMENT};
 use crate::seat_map::model::{
-    Claim, Class, Rearrangement, Record, RestoreAction, Seating, Source, WaitlistEntry, derived_id,
+    Claim, Class, Progress, Rearrangement, Record, RestoreAction, Seating, Source, TripDetails,
+    WaitlistEntry, derived_id,
 };
 use crate::seat_map::state::SeatMap;
-use crate::seat_map::state::revisions::map_legs;
 
 const UNPAID: &str = "an unconfirmed hold does not return";
 const NEW_PART: &str = "it is a part of a bundle that was sold after the backup";
@@ -77,17 +76,20 @@ impl RestorePlan {
                 groups.push(group);
             }
         }
-        groups.extend(plan.sort_ended(ledger, bases, choices));
+        let progress = unseated::restored_progress(ledger, &plan.rearrangement.source, step, now);
+        let (ended, without_places) = plan.sort_ended(ledger, bases, choices, &progress);
+        groups.extend(ended);
         plan.unmapped_zones = reversal.unmapped_zones(&groups)?;
         let seated = seat_all(backup, present, &groups, choices.prefer);
         for (group, to) in groups.iter().zip(&seated) {
-            // Its ride is over, so it does not end for lack of room.
+            // Whether it needs room is decided below.
             let stays_unseated = to.seatings.is_none() && group.is_unseated();
             if !stays_unseated {
                 plan.add(ledger, step, group, to);
             }
         }
-        plan.end_unseated(ledger, step);
+        plan.end_unseated(ledger, step, &progress);
+        plan.return_unseated(without_places);
 
         let revoked = ledger.waiting.values().filter(|party| party.is_revoked);
         plan.rejoining = revoked.filter_map(|party| party.entry.cloned()).collect();
@@ -108,7 +110,10 @@ impl RestorePlan {
         let source = Source {
             open: Arc::clone(&backup.open),
             policy: backup.policy,
-            details: Arc::clone(&settings.details),
+            details: Arc::new(TripDetails {
+                correction: backup.trip_details.correction,
+                ..TripDetails::clone(&settings.details)
+            }),
             incarnation: backup.opened_at.packed(),
             position: backup.position,
             plan_id: 0,
@@ -144,27 +149,40 @@ impl RestorePlan {
         }
     }
 
-    /// Lists the ended records that do not return, and returns the others.
+    /// Lists the ended records that do not return, and returns the segments of the others: those
+    /// that need places, and those that do not.
     fn sort_ended<'a>(
         &mut self,
         ledger: &Ledger<'_>,
         bases: &'a Bases,
         choices: &Choices,
-    ) -> Vec<Group<'a>> {
+        progress: &Progress,
+    ) -> (Vec<Group<'a>>, Vec<Returning>) {
         for entry in &ledger.superseded {
             self.items.push(ended_item(entry, ItemAction::Lost, ID_REUSED));
         }
         let mut groups = Vec::new();
+        let mut without_places = Vec::new();
         for first in ledger.entries.values().filter(|entry| !entry.state.is_live()) {
             // These are none for a later segment, which is decided with the first.
             let ids = first.claim.segment_ids();
-            match verdict(ledger, first, choices) {
-                Verdict::Asks(Chosen { claims, basis }) => groups.push(Group {
-                    segments: claims.into_iter().map(Segment::returning).collect(),
-                    basis: &bases[&basis],
-                    is_later: is_later(ledger, &ids),
-                    presence: Presence::Ended,
-                }),
+            match verdict(ledger, first, choices, progress) {
+                Verdict::Asks(Chosen { claims, basis }) => {
+                    let (unseated, seated): (Vec<_>, Vec<_>) =
+                        claims.into_iter().partition(|claim| claim.options.is_unseated());
+                    if !unseated.is_empty() {
+                        let seated = seated.first().map(|claim| claim.id);
+                        without_places.push(Returning { unseated, seated });
+                    }
+                    if !seated.is_empty() {
+                        groups.push(Group {
+                            segments: seated.into_iter().map(Segment::returning).collect(),
+                            basis: &bases[&basis],
+                            is_later: is_later(ledger, &ids),
+                            presence: Presence::Ended,
+                        });
+                    }
+                }
                 Verdict::StaysEnded(action, reason) => {
                     let entries = ids.iter().filter_map(|id| ledger.entries.get(id));
                     let ended = entries.filter(|entry| !entry.state.is_live());
@@ -172,7 +190,7 @@ impl RestorePlan {
                 }
             }
         }
-        groups
+        (groups, without_places)
     }
 
     /// Adds the steps and items for a group that has been seated.
@@ -239,38 +257,6 @@ impl RestorePlan {
         }
         if !returning.is_empty() {
             self.returning.push(returning);
-        }
-    }
-
-    /// Ends the records that would stay unseated, if the backup lacks their stops or another
-    /// segment of their booking ends. The other segments of such a record end with it.
-    fn end_unseated(&mut self, ledger: &Ledger<'_>, new: &Redefinition) {
-        let Some(map) = ledger.present else { return };
-        let mut ended = BTreeSet::from_iter(self.rearrangement.ends.iter().map(|(id, _)| *id));
-        let moved = BTreeSet::from_iter(self.rearrangement.moves.iter().map(|(id, _)| *id));
-        for slot in map.live_slots() {
-            let record = map.registry.record(slot);
-            if !record.is_unseated() || moved.contains(&record.id) {
-                continue;
-            }
-            let ids = record.split().map_or_else(|| vec![record.id], |it| it.ids().collect());
-            let has_stops = map_legs(&new.replaced.stops, map.legs_of(record)).is_some();
-            if has_stops && !ids.iter().any(|id| ended.contains(id)) {
-                continue;
-            }
-            let reason = if has_stops { OTHER_SEGMENT } else { NO_STOP };
-            for id in ids {
-                let is_new_end = ended.insert(id);
-                if !is_new_end {
-                    continue;
-                }
-                self.rearrangement.ends.extend(record.state.class().map(|class| (id, class)));
-                let claim = Claim { id, ..Claim::of(record) };
-                let kind = ItemKind::of(&claim, record.state.can_expire());
-                let item = PlanItem::new(&claim, kind, ItemAction::Ends);
-                self.items.retain(|other| other.id != id);
-                self.items.push(PlanItem { is_loss: true, reason, ..item });
-            }
         }
     }
 
@@ -344,7 +330,7 @@ enum Verdict {
     StaysEnded(ItemAction, &'static str),
 }
 
-fn verdict(ledger: &Ledger<'_>, first: &Entry, choices: &Choices) -> Verdict {
+fn verdict(ledger: &Ledger<'_>, first: &Entry, choices: &Choices, progress: &Progress) -> Verdict {
     let Claim { id, options, history, .. } = &first.claim;
     // What a buyer did stays.
     if first.state == State::Cancelled {
@@ -368,7 +354,11 @@ fn verdict(ledger: &Ledger<'_>, first: &Entry, choices: &Choices) -> Verdict {
     if is_id_reserved {
         return Verdict::StaysEnded(ItemAction::Lost, ID_REUSED);
     }
-    match Chosen::of(ledger, first) {
+    let trace = |entry: &Entry| match entry.basis {
+        Some(basis) => Some((entry.claim.clone(), basis)),
+        None => Some((unseated::claim_of(ledger, entry, progress)?, 0)),
+    };
+    match Chosen::from_entries(ledger, first, trace) {
         Some(chosen) => Verdict::Asks(chosen),
         None => Verdict::StaysEnded(ItemAction::Lost, UNTRACEABLE),
     }

@@ -40,8 +40,7 @@ pub(super) fn apply(
     }
     let new = redefinition(map, &all.source, all.mapping.as_ref())?;
     let placements = place_all(map, &new, all)?;
-    // A restore undoes the mistakes of an operator, and the trip has still come as far as it has.
-    let correction = new.details.correction;
+    let details = Arc::new(restored_details(&all.source, &new));
     check_segments(map, &placements)?;
     if let Some(status) = &mut map.restore {
         let Source { incarnation, position, plan_id, .. } = all.source;
@@ -54,7 +53,7 @@ pub(super) fn apply(
     let plan = UpdatePlan {
         open: new.open,
         policy: new.policy,
-        details: Arc::new(TripDetails { correction, ..TripDetails::clone(&all.source.details) }),
+        details,
         replaced: new.replaced,
         is_revision: new.is_revision,
         keeps_all: false,
@@ -120,6 +119,13 @@ fn is_valid(mapping: &Renaming, old: &Open, new: &Open) -> bool {
         is_removed || same_kind(&old.layout, from, &new.layout, to).is_some()
     });
     covers_stops && stops_exist && stops_differ && zones_exist
+}
+
+/// Those of the backup, with the latest correction. A restore undoes the mistakes of an operator,
+/// and the trip has still come as far as it has.
+pub(super) fn restored_details(source: &Source, new: &Redefinition) -> TripDetails {
+    let correction = new.details.correction.or(source.details.correction);
+    TripDetails { correction, ..TripDetails::clone(&source.details) }
 }
 
 /// Where a record is in the new numbering if nothing moves it. Feed readers follow its names.
@@ -188,7 +194,8 @@ fn place_all(
 fn is_same_size(record: &Record, places: &Places) -> bool {
     let had_seats = !record.places.seats().is_empty();
     let gets_seats = !places.seats().is_empty();
-    if had_seats != gets_seats {
+    // An unseated record may have only the number of its former seats.
+    if had_seats != gets_seats && !record.is_unseated() {
         return false;
     }
     // Only a block can regain or lose places.

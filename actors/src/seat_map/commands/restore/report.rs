@@ -275,7 +275,7 @@ impl NamedPlaces {
 
     /// The seat names, or one text for a quantity.
     pub(super) fn texts(&self) -> Vec<String> {
-        if self.seats.is_empty() {
+        if self.seats.is_empty() && self.count > 0 {
             return vec![format!("{} × {}", self.count, self.zone)];
         }
         self.seats.iter().cloned().collect()

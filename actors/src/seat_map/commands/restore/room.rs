@@ -33,6 +33,12 @@ pub(super) fn is_free(map: &SeatMap, Seating { places, legs }: &Seating) -> bool
     }
 }
 
+/// Whether an unseated record can return with this seating, which names no seats and needs no room.
+pub(super) fn has_zone_and_legs(map: &SeatMap, Seating { places, legs }: &Seating) -> bool {
+    let Places::Quantity { zone, .. } = *places else { return false };
+    map.layout().zone(zone).is_some() && legs.to() <= map.terms.leg_count
+}
+
 /// Takes free places in a trip that has no records, and only serves to find or check room.
 pub(super) fn occupy(room: &mut SeatMap, Seating { places, legs }: &Seating) {
     places.seats().iter().for_each(|&seat| room.occupancy.mark_taken(seat, *legs));
