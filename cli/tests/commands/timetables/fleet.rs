@@ -241,7 +241,8 @@ fn real_feed_with_three_layouts_is_booked_and_synced_without_a_change() {
                 --from 2019-04-03 --days 2 --shift-to 2090-06-01";
     let imported = cluster.cli.json(line, 0);
     let matched = [0, 1, 2, 3].map(|at| imported["fleet"]["rules"][at]["trips"].as_u64().unwrap());
-    println!("ICE, IC, NJ, skipped: {matched:?}; repeated: {}", imported["repeated"]);
+    assert_eq!(matched, [215, 110, 35, 88]);
+    assert_eq!(imported["repeated"], json!([]));
     let opened: u64 = matched[..3].iter().sum();
     assert_eq!([&imported["opened"], &imported["skipped"]], [opened, matched[3]]);
 
@@ -251,7 +252,8 @@ fn real_feed_with_three_layouts_is_booked_and_synced_without_a_change() {
         let vehicle = (kind, trip.totals.unwrap().capacity, trip.classes.len());
         *kinds.entry(vehicle).or_insert(0) += 1;
     }
-    println!("trips by kind, seats and classes: {kinds:?}");
+    let vehicles = Vec::from_iter(kinds.keys().map(|(_, seats, classes)| (*seats, *classes)));
+    assert_eq!(vehicles, [(24, 0), (404, 3), (308, 0)]);
     assert_eq!(Vec::from_iter(kinds.into_values()), [matched[1], matched[0], matched[2]]);
 
     cluster.with_client(async |client| {
