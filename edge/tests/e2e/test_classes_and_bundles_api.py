@@ -104,7 +104,7 @@ def test_each_item_of_an_enquiry_has_its_own_answer_or_error(shop) -> None:
     items = [
         {"trip_id": trip.id, "party_size": 2},
         {"trip_id": "missing"},
-        {"trip_id": trip.id, "from": "B", "party_size": 2},
+        {"trip_id": trip.id, "origin": "B", "party_size": 2},
         {"trip_id": trip.id, "from_stop": 1},
     ]
     for freshness in ({}, {"max_staleness_ms": 1}):
@@ -114,6 +114,8 @@ def test_each_item_of_an_enquiry_has_its_own_answer_or_error(shop) -> None:
         assert (missing["trip_id"], missing["error"]["code"]) == ("missing", "TRIP_NOT_FOUND")
         assert (later["answer"]["from_stop"], later["answer"]["zones"][0]["together"]) == (1, True)
         assert "to_stop" in bad["error"]["message"]
+    (too_large,) = ok(shop.gateway.post("enquiries", items=[{**items[0], "party_size": 101}]))
+    assert too_large["error"]["details"]["field"] == "party_size"
     assert invalid(shop.gateway.post("enquiries", items=items[:1] * 257))["field"] == "items"
 
 

@@ -10,6 +10,7 @@ use client_sdk::{Enquiry, MAX_ENQUIRY_ITEMS, pb};
 use identity::auth::Reader;
 use identity::auth::api_keys::ApiKey;
 use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
@@ -40,9 +41,9 @@ struct EnquiryItem {
     /// Index of the alighting stop.
     to_stop: Option<u16>,
     /// The boarding stop by id, station or name.
-    from: Option<String>,
+    origin: Option<String>,
     /// The alighting stop by id, station or name.
-    to: Option<String>,
+    destination: Option<String>,
     /// Counts this channel's places instead of those on general sale.
     channel: Option<String>,
     /// Counts only the places that this fare class can sell.
@@ -70,7 +71,7 @@ impl EnquiryItem {
             override_rules: false,
         };
         let mut enquiry = Enquiry::new(&trip)
-            .between(self.from.unwrap_or_default(), self.to.unwrap_or_default())
+            .between(self.origin.unwrap_or_default(), self.destination.unwrap_or_default())
             .seller(seller)
             .party_size(self.party_size.unwrap_or(0));
         if let Some(legs) = legs(self.from_stop, self.to_stop)? {
@@ -95,6 +96,9 @@ struct EnquiryError {
     #[schema(example = "TRIP_NOT_FOUND")]
     code: String,
     message: String,
+    /// As in other errors. `field` names an invalid field.
+    #[schema(value_type = Object)]
+    details: Map<String, Value>,
 }
 
 #[derive(Serialize, ToSchema)]
@@ -163,8 +167,8 @@ impl EnquiryResult {
     fn new(trip_id: String, result: Result<pb::EnquiryAnswer>) -> Self {
         match result {
             Ok(answer) => Self { trip_id, answer: Some(answer.into()), error: None },
-            Err(error) => {
-                let error = EnquiryError { code: error.code.name.into(), message: error.message };
+            Err(Error { code, message, details, .. }) => {
+                let error = EnquiryError { code: code.name.into(), message, details };
                 Self { trip_id, answer: None, error: Some(error) }
             }
         }
