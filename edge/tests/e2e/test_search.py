@@ -128,6 +128,9 @@ def test_seats_and_prices_are_those_of_the_legs(shop, line):
     assert result["parts"][0]["operator"] == ok(fleet.staff.get("orgs"))[0]["name"]
     ok(shop.inventory(trip).post("sale", action="freeze"))
     until_equal(lambda: found(shop.public, central, coast)[0]["availability"], "not_on_sale")
+    ok(shop.inventory(trip).post("sale", action="close"))
+    [result] = found(shop.public, central, coast)
+    assert (result["availability"], result["free"]) == ("not_on_sale", 0)
 
 
 def test_a_sold_out_ride_is_offered_with_seat_changes(shop, line) -> None:

@@ -39,9 +39,8 @@ pub(super) fn as_totals(show: &Show, answer: &pb::EnquiryAnswer) -> pb::GetTripR
     let mut all = pb::Totals::default();
     let mut zones = Vec::new();
     for zone in &answer.zones {
-        // Nothing is available after the sale has closed, but the result still shows its places.
-        let is_closed = answer.sale() == pb::SaleStatus::Closed;
-        let free = if is_closed { zone.free } else { zone.available };
+        // `zone.free` would reveal the places of other sellers.
+        let free = zone.available;
         let totals = pb::Totals {
             capacity: zone.free + zone.taken,
             free,
