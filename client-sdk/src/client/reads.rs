@@ -48,6 +48,13 @@ impl TripView {
 }
 
 impl Client {
+    /// Says that sales wait for this client's reads of trips, so that a node whose memory budget is
+    /// full does not shed them. Do not use it for reports. It also applies to later clones.
+    #[must_use]
+    pub fn with_reads_for_sales(self, reads_for_sales: bool) -> Self {
+        Self { reads_for_sales, ..self }
+    }
+
     /// Returns a trip, its totals and optionally its seats.
     pub async fn trip(&self, trip: &TripId, view: TripView) -> Result<pb::GetTripResponse, Error> {
         self.get_trip(trip, view, pb::GetTripRequest::default()).await
@@ -145,6 +152,7 @@ impl Client {
             mode: read_mode(view.stale).into(),
             seats: view.seats,
             legs: view.legs.map(legs),
+            for_sale: self.reads_for_sales,
             ..extras
         };
         let send = |target: Target| {

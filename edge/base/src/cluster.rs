@@ -105,7 +105,9 @@ impl Cluster {
     pub fn in_history(&self, history: u64) -> &Client {
         let mut list = &*self.bound;
         loop {
-            let new = || (history, self.client.in_history(history), Box::default());
+            // Prices, limits and seat maps read the trip before a hold, through shared caches.
+            let client = || self.client.in_history(history).with_reads_for_sales(true);
+            let new = || (history, client(), Box::default());
             match list.0.get_or_init(new) {
                 (own, client, _) if *own == history => return client,
                 (_, _, rest) => list = rest,

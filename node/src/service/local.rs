@@ -99,6 +99,10 @@ impl Backend {
         request: pb::GetTripRequest,
     ) -> Result<pb::GetTripResponse, Problem> {
         let as_of_ms = request.as_of_ms;
+        let reads_present_state = as_of_ms == 0 && request.min_position == 0;
+        if request.for_sale && reads_present_state {
+            return self.run_sale_query(query::get_trip(request, self.now())?).await;
+        }
         if as_of_ms == 0 {
             return self.run_query(query::get_trip(request, self.now())).await;
         }

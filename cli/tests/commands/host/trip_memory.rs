@@ -3,7 +3,7 @@
 use std::fs;
 
 use client_sdk::ids::TripId;
-use client_sdk::{Client, HoldBest};
+use client_sdk::{Client, HoldBest, TripView};
 use futures::future::join_all;
 use testkit::blocking::until;
 
@@ -93,6 +93,10 @@ fn a_read_that_is_shed_names_the_setting_and_holds_go_on() {
     let error = String::from_utf8(output.stderr).unwrap();
     assert!(error.contains("the trips in memory fill memory.trips_mib of node 1"), "{error}");
     assert!(hosts.metric(1, "seatgrid_trip_memory_shed_reads_total") > 1.0, "the SDK retries");
+    let seller = client.clone().with_reads_for_sales(true);
+    let trip = TripId::new("a").unwrap();
+    let read = hosts.runtime.block_on(seller.trip(&trip, TripView::default()));
+    assert!(read.is_ok(), "the read of a sale loads its trip: {read:?}");
     hosts.book(&mut Vec::new());
 }
 

@@ -5,6 +5,7 @@ use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::response::IntoResponse;
 use base::error::Result;
 use base::http::{Data, Path, Query};
+use client_sdk::Client;
 use client_sdk::ids::TripId;
 use identity::auth::Reader;
 use serde::{Deserialize, Serialize};
@@ -55,7 +56,9 @@ impl From<client_sdk::Manifest> for Manifest {
 
 async fn read(app: &App, trip: &TripId, query: ManifestQuery) -> Result<client_sdk::Manifest> {
     let legs = legs(query.from_stop, query.to_stop)?;
-    app.cluster.call(trip, |client| client.manifest(trip, legs)).await
+    // No sale waits for a manifest, and a report may read those of all trips.
+    let read = async |client: Client| client.with_reads_for_sales(false).manifest(trip, legs).await;
+    app.cluster.call(trip, |client| read(client.clone())).await
 }
 
 /// List all confirmed bookings of a trip
