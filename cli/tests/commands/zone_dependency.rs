@@ -38,3 +38,23 @@ fn the_removal_of_the_last_node_of_a_third_zone_warns_and_is_reported() {
     let text = cluster.text("cluster rebalance --replication-factor 2 --dry-run", 0);
     assert!(text.contains("after this change, shards keep 2 of their 3 replicas"), "{text}");
 }
+
+#[test]
+fn new_members_in_one_zone_and_the_loss_of_the_second_zone_warn() {
+    let cluster = Processes::start(3, 1, "");
+    for (id, zone) in [(3, "c"), (2, "b"), (1, "a")] {
+        cluster.text(&format!("member set {id} --zone {zone}"), 0);
+    }
+    let text = cluster.text("member add 4 --zone a", 0);
+    assert!(!text.contains("after this change"), "{text}");
+    let metadata = r#"warning: after this change, the loss of zone "a" stops the metadata group"#;
+    let text = cluster.text("member add 5 --zone a", 0);
+    assert!(text.starts_with(metadata), "{text}");
+    cluster.text("member set 5 --zone b", 0);
+    let text = cluster.text("member set 5 --zone a", 0);
+    assert!(text.starts_with(metadata), "{text}");
+
+    cluster.text("member set 2 --zone a", 0);
+    let text = cluster.text("member set 3 --zone a", 0);
+    assert!(text.contains(r#"after this change, all replicas are in zone "a""#), "{text}");
+}

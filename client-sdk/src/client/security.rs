@@ -134,8 +134,7 @@ impl Client {
     /// Like [`Self::audit_log`] from any node, preceded by the older entries that the log keeps for
     /// each tenant. Those have gaps, so the result is not one hash chain.
     pub async fn audit_history(&self, log: pb::AuditLog) -> Result<Vec<pb::AuditLogEntry>, Error> {
-        let request = pb::ListAuditLogRequest { log: log.into() };
-        let listed = call!(self, ListAuditLog, list_audit_log, request).await?;
+        let listed = self.list_audit_log(log, None).await?;
         Ok([listed.kept_entries, listed.entries].concat())
     }
 
@@ -145,12 +144,21 @@ impl Client {
         log: pb::AuditLog,
         endpoint: Option<&str>,
     ) -> Result<Vec<pb::AuditLogEntry>, Error> {
+        Ok(self.list_audit_log(log, endpoint).await?.entries)
+    }
+
+    /// Like [`Self::audit_log`], with the older entries that the log keeps in a list of their own.
+    pub async fn list_audit_log(
+        &self,
+        log: pb::AuditLog,
+        endpoint: Option<&str>,
+    ) -> Result<pb::ListAuditLogResponse, Error> {
         let request = pb::ListAuditLogRequest { log: log.into() };
         let Some(endpoint) = endpoint else {
-            return Ok(call!(self, ListAuditLog, list_audit_log, request).await?.entries);
+            return call!(self, ListAuditLog, list_audit_log, request).await;
         };
         let node = self.node(endpoint)?;
         let mut security = SecurityClient::new(node.channel());
-        Ok(self.call_node(&node, security.list_audit_log(request)).await?.entries)
+        self.call_node(&node, security.list_audit_log(request)).await
     }
 }

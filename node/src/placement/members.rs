@@ -38,6 +38,13 @@ pub(crate) fn add(map: &mut ClusterMap, member: &Member) -> Result<(), Problem> 
     }
 }
 
+/// For a preview: activates every admitted node, as if it had connected.
+pub(crate) fn assume_joined(map: &mut ClusterMap) {
+    for member in map.members.iter_mut().filter(|it| it.state() == MemberState::Joining) {
+        *member = fresh(member, MemberState::Active);
+    }
+}
+
 /// Activates a node that has connected, or records its new addresses.
 pub(crate) fn register(
     map: &mut ClusterMap,

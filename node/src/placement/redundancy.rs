@@ -72,6 +72,21 @@ impl<'a> Voters<'a> {
         counts.into_keys().collect()
     }
 
+    /// The zone that has every replica of every shard, if there is one.
+    fn only_zone(&self) -> Option<&'a str> {
+        let voters = self.shards.iter().copied().flatten();
+        let mut members = voters.filter_map(|&id| map::member(self.map, id));
+        let zone = members.next()?.zone.as_str();
+        let has_all = !zone.is_empty() && members.all(|member| member.zone == zone);
+        has_all.then_some(zone)
+    }
+
+    /// Whether the loss of one zone, or of one member without a zone, leaves a shard's replica.
+    fn spans_zones(&self) -> bool {
+        let nodes = BTreeSet::from_iter(self.shards.iter().copied().flatten());
+        nodes.len() > 1 && self.only_zone().is_none()
+    }
+
     fn fewest_replicas(&self) -> usize {
         self.shards.iter().map(|voters| voters.len()).min().unwrap_or(0)
     }
@@ -89,11 +104,30 @@ impl<'a> Voters<'a> {
             };
             losses.push(format!("shards keep {left} of their {had} replicas, and {effect}"));
         }
+        let only_zone = after.only_zone();
+        if let Some(zone) = only_zone
+            && self.spans_zones()
+        {
+            losses.push(format!("all replicas are in zone {zone:?}, and its loss loses bookings"));
+        }
         let known = self.needed_zones();
-        let new = after.needed_zones().into_iter().filter(|it| !known.contains(it));
-        losses.extend(new.map(|it| describe_zone_dependency(&it)));
+        for dependency in after.needed_zones() {
+            // Either the sentence above says more, or the cluster already was in one zone.
+            let is_only_zone = only_zone == Some(dependency.zone.as_str());
+            let is_known = known.iter().any(|known| includes(known, &dependency));
+            if !is_only_zone && !is_known {
+                losses.push(describe_zone_dependency(&dependency));
+            }
+        }
         losses.into_iter().map(|loss| format!("after this change, {loss}")).collect()
     }
+}
+
+/// Whether `outer` is about the same zone as `inner`, and names all of its groups.
+fn includes(outer: &ZoneDependency, inner: &ZoneDependency) -> bool {
+    let has_shards = inner.shards.iter().all(|shard| outer.shards.contains(shard));
+    let has_metadata_group = outer.metadata_group || !inner.metadata_group;
+    outer.zone == inner.zone && has_shards && has_metadata_group
 }
 
 #[cfg(test)]
@@ -103,6 +137,7 @@ mod tests {
     use super::*;
     use crate::placement::map::tests::active;
     use crate::placement::map::{ShardCounts, initial};
+    use crate::placement::members;
 
     /// Two shards in one group, on a node for each letter. A dash stands for no zone.
     fn cluster(zones: &str, factor: u32) -> ClusterMap {
@@ -156,5 +191,35 @@ mod tests {
         let replicas = "after this change, shards keep 2 of their 3 replicas, and the loss of one \
                         node stops sales";
         assert_eq!(losses("abc", |map| map.replication_factor = 2), [replicas]);
+    }
+
+    #[test]
+    fn the_loss_of_the_second_zone_is_told() {
+        let all = r#"after this change, all replicas are in zone "a", and its loss loses bookings"#;
+        for zones in ["aab", "aa-"] {
+            assert_eq!(losses(zones, |map| map.members[2].zone = "a".into()), [all], "{zones}");
+        }
+        for state in [MemberState::Leaving, MemberState::Draining] {
+            assert_eq!(losses("aaab", |map| map.members[3].set_state(state)), [all], "{state:?}");
+        }
+        assert!(losses("aaaa", |map| map.members[3].set_state(MemberState::Leaving)).is_empty());
+        assert!(losses("-", |map| map.members[0].zone = "a".into()).is_empty());
+    }
+
+    #[test]
+    fn a_new_member_is_told_only_a_new_dependency() {
+        let adding = |zones: &str, zone: &str| {
+            losses(zones, |map| {
+                let new = Member { node_id: 9, zone: zone.into(), ..Member::default() };
+                members::add(map, &new).unwrap();
+                members::assume_joined(map);
+            })
+        };
+        let metadata = r#"after this change, the loss of zone "a" stops the metadata group"#;
+        assert_eq!(adding("aabc", "a"), [metadata]);
+        for (zones, zone) in [("abc", "a"), ("aabc", "b"), ("aaab", "c"), ("aaa", "b"), ("a", "a")]
+        {
+            assert!(adding(zones, zone).is_empty(), "{zones} and {zone}");
+        }
     }
 }

@@ -134,10 +134,18 @@ impl Membership for MembershipService {
         &self,
         request: Request<pb::PreviewMembershipRequest>,
     ) -> Result<Response<pb::PreviewMembershipResponse>, Status> {
-        let before = self.map()?;
+        let mut before = self.map()?;
         let mut after = ClusterMap::clone(&before);
+        let mut concerns_joining = false;
         let changed = match request.into_inner().change {
-            Some(Change::Update(update)) => members::update(&mut after, &update),
+            Some(Change::Add(addition)) => {
+                concerns_joining = true;
+                members::add(&mut after, &addition.member.unwrap_or_default())
+            }
+            Some(Change::Update(update)) => {
+                concerns_joining = map::state_of(&before, update.node_id) == MemberState::Joining;
+                members::update(&mut after, &update)
+            }
             Some(Change::Remove(removal)) => {
                 self.await_reports().await;
                 self.remove(&mut after, &removal)
@@ -148,6 +156,11 @@ impl Membership for MembershipService {
             None => Err(Problem::invalid("change", "a change is required")),
         };
         changed.map_err(Problem::into_status)?;
+        // Such a change has its effect only once the admitted nodes run.
+        if concerns_joining {
+            members::assume_joined(Arc::make_mut(&mut before));
+            members::assume_joined(&mut after);
+        }
         let after = Arc::new(after);
         let targets_before = self.control.targets(&before).await;
         let targets_after = self.control.targets(&after).await;

@@ -24,6 +24,8 @@ pub(crate) async fn warn_of_losses(
 }
 
 pub(crate) async fn add(context: &Context, client: &Client, new: pb::Member) -> Result<u64, Error> {
+    let request = pb::AddMemberRequest { member: Some(new.clone()) };
+    warn_of_losses(context, client, Change::Add(request)).await?;
     let is_added = |member: &pb::Member| {
         let has_zone = new.zone.is_empty() || member.zone == new.zone;
         let has_weight = new.weight == 0 || member.weight == new.weight;
