@@ -9,7 +9,8 @@
 //!
 //! For example, a trip runs from Central over Riverside to Coast, and seat 1A is booked to Coast. A
 //! feed that makes the trip 5 minutes later lists 1A as retimed, and is applied. A feed that ends
-//! the trip at Riverside would end the booking, so it needs `--force`.
+//! the trip at Riverside would end the booking, so it needs `--force`. With `--shorten-rides`,
+//! the booking ends at Riverside instead, and keeps its seat.
 
 use std::collections::{HashMap, HashSet};
 
@@ -19,7 +20,7 @@ use client_sdk::{CancelTrip, DeleteTrip, Error, OpenTrip, SetSale, UpdateTrip};
 use futures::TryStreamExt as _;
 
 use super::difference::time;
-use super::progress::is_under_way;
+use super::progress::has_past_departures;
 use super::source_key::SourceKey;
 use super::stops::StopMatch;
 use super::survey::OnSale;
@@ -151,7 +152,8 @@ impl Importer<'_> {
             source_key: key.map(|key| key.encode()),
             layout: swap.map(|template| template.layout.clone()),
             // The trip can leave another stop after it was compared.
-            keep_past_departures: is_under_way(current),
+            keep_past_departures: has_past_departures(current),
+            shorten_rides: self.import.shorten_rides,
             ..Default::default()
         };
         let preview = self.client.preview_update(&wanted.trip, &update).await?;
@@ -160,7 +162,18 @@ impl Importer<'_> {
         outcome.allocations.extend(losses(&preview));
         let carried = preview.classes.iter().filter_map(|it| it.new_class.as_ref());
         outcome.details.extend(carried.map(|it| classes::describe_legs(it, &wanted.stops)));
-        outcome.bookings = preview.moves.into_iter().map(moved).collect();
+        for change in preview.moves {
+            match change.new_legs.filter(|_| change.shortened) {
+                Some(legs) => {
+                    let end = &wanted.stops[legs.to as usize];
+                    outcome.shortened.push(shortened(change, end));
+                }
+                None => outcome.bookings.push(moved(change)),
+            }
+        }
+        if preview.shortened > 0 {
+            outcome.details.insert(0, format!("shortened rides: {}", preview.shortened));
+        }
         outcome.retimed = preview.retimings.into_iter().map(retimed).collect();
         outcome.drop_waitlist(preview.waitlist_dropped);
         let names = matched.new_names(&current.stops, &wanted.stops);
@@ -178,6 +191,12 @@ impl Importer<'_> {
                 outcome.details.push(format!("{new}: another stop, or a new name of {old}"));
                 outcome.may_be_renamed = true;
             }
+        }
+        // The same goes for `--shorten-rides`, which needs a cluster that knows a trip's progress.
+        if preview.unfit > 0 && !update.shorten_rides && current.progress.is_some() {
+            let shortening = pb::TripUpdate { shorten_rides: true, ..update.clone() };
+            let other = self.client.preview_update(&wanted.trip, &shortening).await?;
+            outcome.may_be_shortened = other.shortened > 0;
         }
         let ends = preview.unfit > 0 || preview.shrunk > 0;
         let needs_consent = ends || !outcome.allocations.is_empty();
@@ -378,6 +397,14 @@ fn moved(change: pb::Move) -> AffectedBooking {
         "" => format!("moves to {}", change.new_seats.join(" ")),
         why => format!("ends with the update: {why}"),
     };
+    AffectedBooking::new(change.hold.unwrap_or_default(), reason)
+}
+
+fn shortened(change: pb::Move, end: &pb::Stop) -> AffectedBooking {
+    let mut reason = format!("shortened to {}", end.name);
+    if !change.same_seats && !change.new_seats.is_empty() {
+        reason = format!("{reason}, and moves to {}", change.new_seats.join(" "));
+    }
     AffectedBooking::new(change.hold.unwrap_or_default(), reason)
 }
 

@@ -26,6 +26,7 @@ use client_sdk::pb::{self, Code, Problem};
 use client_sdk::{Error, OpenTrip, TripView};
 
 use super::changes::{Change, Step};
+use super::day_changes::KeptChanges;
 use super::layouts::LayoutChange;
 use super::ownership::Owner;
 use super::source_key::SourceKey;
@@ -230,7 +231,8 @@ impl Importer<'_> {
             outcome.allocations =
                 classes::losses_to_new_trip(&old.classes, template.classes, "the reopened trip");
         }
-        let key = SourceKey::new(self.import.feed, instance, &wanted.stops, template.layout_hash);
+        let layout = template.layout_hash;
+        let key = SourceKey::new(self.import.feed, instance, &wanted.stops, layout, false);
         self.open(wanted, template, &key, withdrawn.is_some(), outcome).await
     }
 
@@ -246,7 +248,7 @@ impl Importer<'_> {
         outcome.outside_fleet = template.is_none() && !trip.cancelled;
         let mut feed_stops = stops::to_wire(instance);
         let layout_hash = template.map(|it| it.layout_hash).unwrap_or_default();
-        let key = SourceKey::new(self.import.feed, instance, &feed_stops, layout_hash);
+        let key = SourceKey::new(self.import.feed, instance, &feed_stops, layout_hash, false);
         let only_opens = self.import.mode == Mode::Open;
         let definition = || hash(&(&instance.title, &feed_stops, &key));
         // The definition does not show a vehicle that the operator has swapped.
@@ -286,11 +288,13 @@ impl Importer<'_> {
         difference::keep_equivalent_names(&current, &mut wanted);
         // A cluster without keys never learns what the feed said, so nothing would end a change.
         let stores_keys = compares_ids || trip.has_key;
-        if stores_keys && !self.import.discard_changes {
-            let matched = self.match_stops(&current, &recognized, &wanted);
-            let last = self.previous.last_feed(&SourceKey::or_from_id(self.import.feed, &current));
-            outcome.kept_changes = day_changes::keep(&current, &mut wanted, &matched, &last);
-        }
+        let kept = if stores_keys {
+            self.keep_changes(&current, &recognized, &mut wanted)
+        } else {
+            KeptChanges::default()
+        };
+        outcome.kept_changes = kept.lines;
+        outcome.may_be_feed_changes = kept.are_unconfirmed && self.import.previous.is_none();
         let damage = self.damage.of_update(&key.trip, &recognized, &wanted);
         let stored_stops = current.stops.clone();
         if !compares_ids {
@@ -310,9 +314,15 @@ impl Importer<'_> {
         };
         // Ends that the sync closes for a moment must not pass for the operator's change later.
         if step != Step::Whole {
-            stops::close(&mut feed_stops, &matched.new_ends(&current.stops, &wanted.stops));
+            // The operator's changes can give a stop another index than it has in the feed.
+            let ends = matched.new_ends(&current.stops, &wanted.stops).into_iter();
+            let ends = ends.filter_map(|at| stops::find_visit(&feed_stops, &wanted.stops[at]));
+            let ends = Vec::from_iter(ends);
+            stops::close(&mut feed_stops, &ends);
         }
-        let key = SourceKey::new(self.import.feed, instance, &feed_stops, layout.hash);
+        let is_unconfirmed = kept.are_unconfirmed;
+        let key =
+            SourceKey::new(self.import.feed, instance, &feed_stops, layout.hash, is_unconfirmed);
         let key = if compares_ids { Some(key) } else { None };
         let change = Change { wanted, matched, key, swap: layout.swap };
         outcome.details = self.differences(&current, &change);
@@ -352,6 +362,21 @@ impl Importer<'_> {
         self.update(&current, change, step, outcome).await
     }
 
+    /// Puts the operator's changes into `wanted`, unless the import discards them.
+    pub(super) fn keep_changes(
+        &self,
+        current: &pb::GetTripResponse,
+        recognized: &[pb::Stop],
+        wanted: &mut OpenTrip,
+    ) -> KeptChanges {
+        if self.import.discard_changes {
+            return KeptChanges::default();
+        }
+        let matched = self.match_stops(current, recognized, wanted);
+        let key = SourceKey::or_from_id(self.import.feed, current);
+        day_changes::keep(current, &key, &self.previous, wanted, &matched)
+    }
+
     fn match_stops(
         &self,
         current: &pb::GetTripResponse,
@@ -388,7 +413,7 @@ impl Importer<'_> {
     }
 
     /// The departure as a trip, without a layout.
-    fn request(
+    pub(super) fn request(
         &self,
         trip: &TripId,
         instance: &TripInstance,

@@ -1,37 +1,27 @@
 //! Decides which of the operator's changes to a trip outlast a sync.
 //!
-//! A field keeps its value on sale while the feed says of it what it said at the last import. The
-//! fields are the title, the list of stops, and each stop's platform, boarding and alighting.
-//! Planned times always follow the feed, because a delay has fields of its own.
+//! A field keeps its value on sale while the feed says of it what it said at the last import. That
+//! applies to the title and to each stop (`merge`). Planned times always follow the feed, because a
+//! delay has fields of its own.
 //!
 //! For example, the feed has a trip leave Ash from platform 1. The operator changes that to 7, and
 //! closes Birch. A sync of the same feed keeps both. If the next feed has platform 2, the trip gets
 //! platform 2, and Birch stays closed.
 //!
-//! In two cases it is not known who has changed a stop:
-//!
-//! - Both the operator and the feed have changed the list of stops. The trip gets the feed's stops.
-//! - An earlier release has imported the trip, and stored no [`Baseline`]. Closed stops then stay
-//!   closed, and a platform stays while its stop keeps its id. The list of stops stays if it has
-//!   another length although the feed's times are the same.
+//! An earlier release has stored no [`Baseline`]. Unless [`Import::previous`] supplies it, the sync
+//! guesses one. The changes that it then keeps are unconfirmed for as long as they last, and any
+//! later import with that feed ends those that the operator did not make.
 
 use std::collections::HashMap;
 
 use client_sdk::{OpenTrip, pb};
 
-use super::baseline::{Baseline, LayoutHash, StopRecord};
+use super::baseline::Baseline;
 use super::departure::Schedule;
-use super::difference::{access, or_none};
+use super::merge::Merge;
 use super::source_key::SourceKey;
 use super::stops::{self, StopMatch};
 use super::{Import, survey};
-
-/// What is known of the feed from which a trip was last imported.
-pub(super) enum LastFeed {
-    Known(Baseline),
-    /// At most its times are known.
-    Unknown(Option<Schedule>),
-}
 
 /// The departures of [`Import::previous`], by key.
 #[derive(Default)]
@@ -42,164 +32,91 @@ impl PreviousFeed {
         let Some(feed) = import.previous else { return Self::default() };
         let departures = import.instances_of(feed, survey::MARGIN_DAYS).map(|instance| {
             let stops = stops::to_wire(&instance);
-            let baseline = Baseline::new(&instance.title, &stops, LayoutHash::default());
+            let baseline = Baseline::new(&instance.title, &stops);
             (instance.trip_key, (Schedule::of(&stops), baseline))
         });
         Self(departures.collect())
     }
-
-    /// The trip's own baseline, or else that of its departure in this feed.
-    pub(super) fn last_feed(&self, key: &SourceKey) -> LastFeed {
-        if let Some(baseline) = key.baseline() {
-            return LastFeed::Known(baseline);
-        }
-        match self.0.get(&key.trip) {
-            // Other times show that the trip was imported from yet another version.
-            Some((schedule, baseline)) if key.schedule.is_none_or(|it| it == *schedule) => {
-                LastFeed::Known(baseline.clone())
-            }
-            _ => LastFeed::Unknown(key.schedule),
-        }
-    }
 }
 
-/// Puts the operator's changes into `wanted`, which is the feed's departure. Returns a line for
-/// each.
+/// The operator's changes that stay.
+#[derive(Default)]
+pub(super) struct KeptChanges {
+    /// One for each change.
+    pub(super) lines: Vec<String>,
+    /// See [`Baseline::is_unconfirmed`].
+    pub(super) are_unconfirmed: bool,
+    /// See [`Merge::stops_on_sale`]. `None` if these are all the stops of the feed.
+    pub(super) stops_on_sale: Option<Vec<usize>>,
+}
+
+/// Puts the operator's changes into `wanted`, which is the feed's departure.
 pub(super) fn keep(
     current: &pb::GetTripResponse,
+    key: &SourceKey,
+    previous: &PreviousFeed,
     wanted: &mut OpenTrip,
     matched: &StopMatch,
-    last: &LastFeed,
-) -> Vec<String> {
-    let feed_stops = wanted.stops.clone();
-    let mut lines = Vec::new();
-    let keeps_list = match last {
-        LastFeed::Known(baseline) => {
-            if baseline.has_title(&wanted.title) && !baseline.has_title(&current.title) {
-                lines.push(format!("title: {} (feed: {})", current.title, wanted.title));
-                wanted.title.clone_from(&current.title);
-            }
-            keep_known_fields(&current.stops, &mut wanted.stops, matched, baseline);
-            baseline.has_stop_names(&feed_stops) && !baseline.has_stop_names(&current.stops)
+) -> KeptChanges {
+    // The key follows a feed that renumbers the trip, but the id stays as it was.
+    let earlier = previous.0.get(&key.trip).or_else(|| previous.0.get(&current.trip_id));
+    let last = match (key.baseline(), earlier) {
+        (Some(stored), _) => stored,
+        // Other times show that the trip was imported from yet another version.
+        (None, Some((schedule, baseline))) if key.schedule.is_none_or(|it| it == *schedule) => {
+            baseline.clone()
         }
-        LastFeed::Unknown(schedule) => {
-            for (old, new) in matched.pairs() {
-                keep_likely_fields(&current.stops[old], &mut wanted.stops[new]);
-            }
-            // The schedule covers every stop, so the feed still has as many as it had.
-            *schedule == Some(Schedule::of(&feed_stops)) && current.stops.len() != feed_stops.len()
-        }
+        (None, _) => guess_baseline(current, key, &wanted.stops, matched),
     };
-    for (feed, kept) in feed_stops.iter().zip(&wanted.stops) {
-        describe_fields(feed, kept, &mut lines);
+    let mut baselines = vec![&last];
+    if last.is_unconfirmed
+        && let Some((_, baseline)) = earlier
+    {
+        baselines.push(baseline);
     }
-    if keeps_list && let Some(own) = own_list(&current.stops, &wanted.stops, matched) {
-        describe_list(&current.stops, &feed_stops, matched, &mut lines);
-        wanted.stops = own;
+
+    let mut lines = Vec::new();
+    if last.has_title(&wanted.title) && !last.has_title(&current.title) {
+        lines.push(format!("title: {} (feed: {})", current.title, wanted.title));
+        wanted.title.clone_from(&current.title);
     }
-    lines
+    let feed_stops = std::mem::take(&mut wanted.stops);
+    let merge = Merge::new(current, &feed_stops, matched, &baselines);
+    wanted.stops = merge.stops();
+    let stop_lines = merge.describe();
+    let are_unconfirmed = last.is_unconfirmed && !stop_lines.is_empty();
+    lines.extend(stop_lines);
+    let stops_on_sale = Some(merge.stops_on_sale()).filter(|it| it.len() < feed_stops.len());
+    KeptChanges { lines, are_unconfirmed, stops_on_sale }
 }
 
-fn keep_known_fields(
-    old: &[pb::Stop],
-    new: &mut [pb::Stop],
-    matched: &StopMatch,
-    baseline: &Baseline,
-) {
-    // The records are by position, so one of the two lists must be the one that they describe.
-    let feed_has_same_list = baseline.has_stop_names(new);
-    if !feed_has_same_list && !baseline.has_stop_names(old) {
-        return;
-    }
-    let records = baseline.stop_records(new);
-    for (old_at, new_at) in matched.pairs() {
-        let position = if feed_has_same_list { new_at } else { old_at };
-        let Some(published) = records.get(position) else { continue };
-        let on_sale = &old[old_at];
-        let stop = &mut new[new_at];
-        if stop.no_boarding == published.no_boarding {
-            stop.no_boarding = on_sale.no_boarding;
-        }
-        if stop.no_alighting == published.no_alighting {
-            stop.no_alighting = on_sale.no_alighting;
-        }
-        let feed_has_same_platform = StopRecord::of(stop).platform == published.platform;
-        // Without this, two platforms with one hash would hide a change in the feed.
-        let operator_has_changed_it = StopRecord::of(on_sale).platform != published.platform;
-        if feed_has_same_platform && operator_has_changed_it {
-            stop.platform.clone_from(&on_sale.platform);
-        }
-    }
-}
-
-fn keep_likely_fields(on_sale: &pb::Stop, stop: &mut pb::Stop) {
-    // A ride to a stop that is not served does more harm than a ride that is not sold.
-    stop.no_boarding |= on_sale.no_boarding;
-    stop.no_alighting |= on_sale.no_alighting;
-    // Feeds have an id for each platform, so they move a trip by giving it another id.
-    let has_same_id = on_sale.id == stop.id;
-    if has_same_id && !on_sale.platform.is_empty() {
-        stop.platform.clone_from(&on_sale.platform);
-    }
-}
-
-/// The stops on sale, with the feed's values for those that it has. `None` if the feed's times put
-/// a stop that the operator has added out of order.
-fn own_list(old: &[pb::Stop], new: &[pb::Stop], matched: &StopMatch) -> Option<Vec<pb::Stop>> {
-    // The two lists can have different ends, and an end has only one of its two times.
-    let time = |own: u64, feed: u64| if own == 0 || feed == 0 { own } else { feed };
-    let mut stops = old.to_vec();
-    for (old_at, new_at) in matched.pairs() {
-        let own = &old[old_at];
-        let feed = &new[new_at];
-        stops[old_at] = pb::Stop {
-            name: own.name.clone(),
-            arrival_ms: time(own.arrival_ms, feed.arrival_ms),
-            departure_ms: time(own.departure_ms, feed.departure_ms),
-            ..feed.clone()
-        };
-    }
-    if runs_forward(old) && !runs_forward(&stops) {
-        return None;
-    }
-    Some(stops)
-}
-
-fn runs_forward(stops: &[pb::Stop]) -> bool {
-    let times = stops.iter().flat_map(|stop| [stop.arrival_ms, stop.departure_ms]);
-    times.filter(|time| *time != 0).is_sorted()
-}
-
-fn describe_fields(feed: &pb::Stop, kept: &pb::Stop, lines: &mut Vec<String>) {
-    for (what, [own, published]) in [
-        ("platform", [&kept.platform, &feed.platform].map(|it| or_none(it))),
-        ("boarding", [kept.no_boarding, feed.no_boarding].map(access)),
-        ("alighting", [kept.no_alighting, feed.no_alighting].map(access)),
-    ] {
-        if own != published {
-            lines.push(format!("{}: {what} {own} (feed: {published})", feed.name));
-        }
-    }
-}
-
-fn describe_list(
-    own: &[pb::Stop],
+/// What the feed has probably said of a trip that has no baseline.
+fn guess_baseline(
+    current: &pb::GetTripResponse,
+    key: &SourceKey,
     feed: &[pb::Stop],
     matched: &StopMatch,
-    lines: &mut Vec<String>,
-) {
-    for (stop, at) in feed.iter().zip(&matched.indexes) {
-        match at.map(|at| &own[at].name) {
-            None => lines.push(format!("{}: stop removed", stop.name)),
-            Some(name) if *name != stop.name => {
-                lines.push(format!("{name}: stop renamed (feed: {})", stop.name));
-            }
-            Some(_) => {}
-        }
+) -> Baseline {
+    // The schedule covers every stop, so the feed still has as many as it had.
+    let has_own_list =
+        key.schedule == Some(Schedule::of(feed)) && current.stops.len() != feed.len();
+    let mut stops = if has_own_list { feed.to_vec() } else { current.stops.clone() };
+    for (own_at, feed_at) in matched.pairs() {
+        let own = &current.stops[own_at];
+        let published = &feed[feed_at];
+        // Feeds have an id for each platform, so they usually move a trip by giving it another id.
+        let has_own_platform = own.id == published.id && !own.platform.is_empty();
+        let platform = if has_own_platform { &published.platform } else { &own.platform };
+        stops[if has_own_list { feed_at } else { own_at }] = pb::Stop {
+            platform: platform.clone(),
+            // A ride to a stop that is not served does more harm than a ride that is not sold, so
+            // a stop stays closed if either list closes it.
+            no_boarding: own.no_boarding && published.no_boarding,
+            no_alighting: own.no_alighting && published.no_alighting,
+            ..own.clone()
+        };
     }
-    for (at, stop) in own.iter().enumerate() {
-        if !matched.indexes.contains(&Some(at)) {
-            lines.push(format!("{}: stop added", stop.name));
-        }
-    }
+    let mut baseline = Baseline::new(&current.title, &stops);
+    baseline.is_unconfirmed = true;
+    baseline
 }

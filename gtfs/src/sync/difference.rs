@@ -138,14 +138,55 @@ fn describe_stop(old: &pb::Stop, new: &pb::Stop, changes: &mut Vec<String>) {
     }
 }
 
+/// Everything about a seat that affects its sale.
+#[derive(PartialEq, Eq)]
+pub(super) struct Seat<'a> {
+    pub(super) name: &'a str,
+    pub(super) zone: &'a str,
+    pub(super) attributes: u32,
+    pub(super) unit: u32,
+    pub(super) row: u32,
+    /// Counts gaps, so it tells which seats are adjacent.
+    pub(super) place: u32,
+    pub(super) deck: u32,
+    pub(super) rank: u32,
+}
+
+pub(super) fn seats(layout: &pb::Layout) -> impl Iterator<Item = Seat<'_>> {
+    layout.rows.iter().zip(0..).flat_map(move |(row, row_index)| {
+        let seats = row.places.iter().zip(0..).filter(|(it, _)| !it.seat.is_empty());
+        seats.map(move |(it, place)| Seat {
+            name: &it.seat,
+            // The cluster refuses a layout with an unknown zone.
+            zone: layout.zones.get(it.zone as usize).map_or("", |zone| zone.name.as_str()),
+            attributes: it.attributes,
+            unit: it.unit,
+            row: row_index,
+            place,
+            deck: row.deck,
+            rank: it.rank,
+        })
+    })
+}
+
 /// Whether a trip, read with its seats, sells the places of `layout`.
 pub(super) fn has_layout(trip: &pb::GetTripResponse, layout: &pb::Layout) -> bool {
-    let places = layout.rows.iter().flat_map(|row| &row.places);
-    let wanted = places.filter(|place| !place.seat.is_empty()).map(|place| {
-        (&place.seat, &layout.zones[place.zone as usize].name, place.attributes, place.unit)
+    let has_ranks = seats(layout).any(|seat| seat.rank != 0);
+    let mut shapes = layout.geometry.iter().flat_map(|geometry| &geometry.shapes);
+    // The cluster then derives the ranks from the stage.
+    let ignores_ranks = !has_ranks && shapes.any(|shape| shape.kind() == pb::ShapeKind::Stage);
+    let on_sale = trip.seats.iter().map(|it| Seat {
+        name: &it.name,
+        zone: &it.zone,
+        attributes: it.attributes,
+        unit: it.unit,
+        row: it.row.unwrap_or_default(),
+        place: it.place,
+        deck: it.deck,
+        rank: if ignores_ranks { 0 } else { it.rank },
     });
     let standing = trip.zones.iter().filter(|zone| zone.general_admission);
     let capacities = standing.map(|zone| zone.totals.unwrap_or_default().capacity);
-    trip.seats.iter().map(|seat| (&seat.name, &seat.zone, seat.attributes, seat.unit)).eq(wanted)
+    on_sale.eq(seats(layout))
         && capacities.eq(layout.zones.iter().filter_map(|zone| zone.general_admission_capacity))
 }

@@ -6,7 +6,9 @@
 //! 2. If the import has the same layout for the trip as last time, the trip keeps its vehicle. Any
 //!    difference is then the operator's own swap.
 //! 3. If the trip already sells the places of the layout, nothing differs.
-//! 4. Otherwise the sync reports the trip, or swaps its vehicle if it is asked to.
+//! 4. If the last layout is not known, as after an earlier release, the operator may have swapped
+//!    the vehicle. The sync reports the trip. It swaps only if it may also discard changes.
+//! 5. Otherwise the sync reports the trip, or swaps its vehicle if it is asked to.
 //!
 //! For example, a trip is imported with a coach of 50 seats, which the operator replaces with a
 //! minibus. The minibus stays while the fleet has that coach. Once the fleet has a double-decker
@@ -55,10 +57,12 @@ impl Importer<'_> {
         if self.has_layout(trip, template.layout).await? {
             return Ok(LayoutChange { swap: None, hash: template.layout_hash });
         }
-        if self.import.swap_vehicles {
+        let may_be_own_swap = none.hash == LayoutHash::default() && !self.import.discard_changes;
+        if self.import.swap_vehicles && !may_be_own_swap {
             return Ok(LayoutChange { swap: Some(template), hash: template.layout_hash });
         }
         outcome.other_layout = Some(template.layout.name.clone());
+        outcome.may_be_own_vehicle = may_be_own_swap;
         Ok(none)
     }
 

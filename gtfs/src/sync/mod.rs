@@ -15,6 +15,7 @@ mod difference;
 mod exchange;
 mod layouts;
 mod matching;
+mod merge;
 mod outcome;
 mod ownership;
 mod plan;
@@ -93,6 +94,9 @@ pub struct Import<'a> {
     pub matches: BTreeMap<String, String>,
     /// Takes an unknown stop in the place of a missing one as renamed, unless names contradict it.
     pub rename_stops: bool,
+    /// Shortens the rides that go beyond a trip's new last stop, instead of ending them. Needs
+    /// cluster version 7.
+    pub shorten_rides: bool,
     /// Also undoes the operator's changes, which otherwise last until the feed changes that field.
     pub discard_changes: bool,
     /// Gives the trips on sale their new layout, instead of reporting them in
@@ -125,6 +129,7 @@ impl<'a> Import<'a> {
             plan: None,
             matches: BTreeMap::new(),
             rename_stops: false,
+            shorten_rides: false,
             discard_changes: false,
             swap_vehicles: false,
             fleet: None,
@@ -156,12 +161,12 @@ impl<'a> Import<'a> {
             .filter(|it| damage.may_be_fragment(&it.key))
             .filter_map(|it| Some((it.route, split_key(&it.key)?.1)))
             .collect();
-        let importer = Importer {
+        let mut importer = Importer {
             client,
             import: self,
             damage,
             fragments,
-            repeats: repeats::find(self, &survey, &vehicles),
+            repeats: HashMap::new(),
             previous: PreviousFeed::new(self),
             stop_names: StopNames::new(self.feed),
             survey,
@@ -169,6 +174,7 @@ impl<'a> Import<'a> {
             vehicles,
             stores_ids: if has_keys { OnceLock::from(true) } else { OnceLock::new() },
         };
+        importer.repeats = importer.find_repeats().await;
         importer.run(record).await;
         Ok(())
     }

@@ -58,6 +58,9 @@ pub struct Outcome {
     pub kept: u32,
     /// Those that it ends or moves, if it is applied.
     pub bookings: Vec<AffectedBooking>,
+    /// Holds and bookings that stay, but end at the trip's new last stop.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub shortened: Vec<AffectedBooking>,
     /// Holds and bookings that stay, but depart or arrive at another time.
     pub retimed: Vec<AffectedBooking>,
     /// Holds and bookings that stay, but start or end at a stop that gets another name.
@@ -80,9 +83,17 @@ pub struct Outcome {
     /// departures from stops that were left.
     #[serde(skip)]
     pub kept_changes: Vec<String>,
+    /// The feed may have made some of these changes, because an earlier release imported the trip.
+    /// [`Import::previous`](super::Import::previous) would tell.
+    #[serde(skip)]
+    pub may_be_feed_changes: bool,
     /// The name of the import's layout for the trip, if the trip stays on sale with other places.
     #[serde(skip)]
     pub other_layout: Option<String>,
+    /// The layout of the last import is not known, so the operator may have chosen these places. A
+    /// swap also needs [`Import::discard_changes`](super::Import::discard_changes).
+    #[serde(skip)]
+    pub may_be_own_vehicle: bool,
     /// The index of the rule of the fleet that matches its departure.
     #[serde(skip)]
     pub rule: Option<usize>,
@@ -100,6 +111,10 @@ pub struct Outcome {
     /// [`Import::rename_stops`](super::Import::rename_stops) would match more of its stops.
     #[serde(skip)]
     pub may_be_renamed: bool,
+    /// [`Import::shorten_rides`](super::Import::shorten_rides) would keep some of the bookings that
+    /// end.
+    #[serde(skip)]
+    pub may_be_shortened: bool,
     /// A hash of the change to the trip, if there is one.
     #[serde(skip)]
     pub(super) change: Option<u64>,
@@ -198,6 +213,7 @@ impl Outcome {
             details: Vec::new(),
             kept: 0,
             bookings: Vec::new(),
+            shortened: Vec::new(),
             retimed: Vec::new(),
             renamed: Vec::new(),
             waitlist_dropped: 0,
@@ -206,7 +222,9 @@ impl Outcome {
             repeats: None,
             repeated_section: None,
             kept_changes: Vec::new(),
+            may_be_feed_changes: false,
             other_layout: None,
+            may_be_own_vehicle: false,
             rule: None,
             outside_fleet: false,
             change: None,
@@ -214,13 +232,14 @@ impl Outcome {
             departed: false,
             outside_range: false,
             may_be_renamed: false,
+            may_be_shortened: false,
         }
     }
 
     /// Whether the change lists a booking or shrinks an allocation.
     #[must_use]
     pub fn affects_sales(&self) -> bool {
-        let lists = [&self.bookings, &self.retimed, &self.renamed];
+        let lists = [&self.bookings, &self.shortened, &self.retimed, &self.renamed];
         lists.iter().any(|list| !list.is_empty()) || !self.allocations.is_empty()
     }
 

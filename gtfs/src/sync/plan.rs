@@ -38,6 +38,6 @@ impl Plan {
 
 fn digest(outcome: &Outcome) -> u64 {
     let bookings = outcome.bookings.iter().chain(&outcome.retimed).chain(&outcome.renamed);
-    let bookings = bookings.map(hash).fold(0, u64::wrapping_add);
+    let bookings = bookings.chain(&outcome.shortened).map(hash).fold(0, u64::wrapping_add);
     hash(&(&outcome.trip, outcome.change, bookings, &outcome.allocations))
 }

@@ -1,7 +1,8 @@
 //! Keeps a sync from reopening the stops that a trip has left.
 //!
-//! A feed's new times for a trip that is under way are a delay. The cluster decides which stops
-//! keep their times in a delay, so the sync asks it before it compares the trip with the feed.
+//! A feed's new times for a trip that has departed are a delay, even if it should have arrived by
+//! now. The cluster decides which stops keep their times in a delay, so the sync asks it before it
+//! compares the trip with the feed.
 //!
 //! For example, a coach has left Ash at 08:00, and is due at Birch at 09:00. At 08:10 the feed has
 //! both 90 minutes later. Ash keeps 08:00, and Birch gets 10:30. A second sync changes nothing.
@@ -23,7 +24,7 @@ impl Importer<'_> {
         let is_retimed = |(old, new): (usize, usize)| {
             current.stops[old].departure_ms != wanted.stops[new].departure_ms
         };
-        if !is_under_way(current) || !matched.pairs().any(is_retimed) {
+        if !has_past_departures(current) || !matched.pairs().any(is_retimed) {
             return Ok(None);
         }
         let update = pb::TripUpdate {
@@ -47,10 +48,9 @@ impl Importer<'_> {
     }
 }
 
-/// Whether the trip has left its first stop, and has not arrived. Never before cluster version 7.
-pub(super) fn is_under_way(trip: &pb::GetTripResponse) -> bool {
-    let departed_stops = trip.progress.as_ref().map_or(0, |it| it.departed_stops as usize);
-    (1..trip.stops.len()).contains(&departed_stops)
+/// Whether the cluster says that the trip has left a stop. Never before cluster version 7.
+pub(super) fn has_past_departures(trip: &pb::GetTripResponse) -> bool {
+    trip.progress.as_ref().is_some_and(|it| it.has_left(0))
 }
 
 pub(super) fn has_departed(trip: &pb::GetTripResponse) -> bool {

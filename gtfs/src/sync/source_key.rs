@@ -18,6 +18,12 @@ const MAX_BYTES: usize = 512 - r#","withdrawn":true"#.len();
 /// The room for the field `stops` with only its checksum.
 const EMPTY_LOCATIONS_BYTES: usize = r#","stops":"12345678""#.len();
 
+/// The room for the field `base` without any stop.
+const EMPTY_BASE_BYTES: usize = r#","base":"""#.len() + Baseline::MIN_BYTES;
+
+/// The baseline of a long trip leaves room for this many locations.
+const MIN_LOCATIONS: usize = 8;
+
 #[derive(Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(super) struct SourceKey {
     /// The departure's key in the feed of the last sync. The trip's id is that of the first import.
@@ -47,18 +53,25 @@ impl SourceKey {
         instance: &TripInstance,
         stops: &[pb::Stop],
         layout: LayoutHash,
+        is_unconfirmed: bool,
     ) -> Self {
         let trip = instance.trip_key.clone();
         let route = source_tag(&instance.route_id);
         let schedule = Some(Schedule::of(stops));
         let prefix = feed.key_prefix.len();
-        let base = Baseline::new(&instance.title, stops, layout).encode();
-        let mut key = Self { trip, route, prefix, schedule, base, ..Self::default() };
+        let mut key = Self { trip, route, prefix, schedule, ..Self::default() };
+        let has_locations = instance.stops.iter().any(|stop| stop.location != Location::default());
+        let used = key.encode().len() + EMPTY_BASE_BYTES + EMPTY_LOCATIONS_BYTES;
         // Only an id that consists mostly of characters which JSON escapes leaves too little room.
-        if key.encode().len() + EMPTY_LOCATIONS_BYTES > MAX_BYTES {
-            key.base.clear();
+        if let Some(room) = MAX_BYTES.checked_sub(used) {
+            let reserved = if has_locations { MIN_LOCATIONS * Location::ENCODED_BYTES } else { 0 };
+            let room = room.saturating_sub(reserved);
+            let mut baseline = Baseline::with_room(&instance.title, stops, room);
+            baseline.layout = layout;
+            baseline.is_unconfirmed = is_unconfirmed;
+            key.base = baseline.encode();
         }
-        if instance.stops.iter().any(|stop| stop.location != Location::default()) {
+        if has_locations {
             key.stops = checksum(stops);
             let room = MAX_BYTES.saturating_sub(key.encode().len()) / Location::ENCODED_BYTES;
             let indexes = from_both_ends(stops.len()).take(room);

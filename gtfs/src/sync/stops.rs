@@ -69,6 +69,11 @@ pub(super) fn share_time(a: &pb::Stop, b: &pb::Stop) -> bool {
     times.iter().any(|&(a, b)| a != 0 && a == b)
 }
 
+/// The index of the stop with the id of `visit` and one of its times.
+pub(super) fn find_visit(stops: &[pb::Stop], visit: &pb::Stop) -> Option<usize> {
+    stops.iter().position(|it| it.id == visit.id && share_time(it, visit))
+}
+
 fn has_name(stops: &[pb::Stop], stop: &pb::Stop) -> bool {
     stops.iter().any(|it| it.name == stop.name)
 }
@@ -269,13 +274,24 @@ fn align(
     new: &[pb::Stop],
     same: impl Fn(&pb::Stop, &pb::Stop) -> bool,
 ) -> Vec<Option<usize>> {
-    let weight =
-        |was, is| if same(was, is) { Some(1 + u16::from(share_time(was, is))) } else { None };
+    let weight = |was: &pb::Stop, is: &pb::Stop| {
+        if same(was, is) { 1 + u16::from(share_time(was, is)) } else { 0 }
+    };
+    align_by_weight(old, new, weight)
+}
+
+/// The old index of each new item, in the heaviest pairing that keeps their order. Items with the
+/// weight 0 do not pair.
+pub(super) fn align_by_weight<Old, New>(
+    old: &[Old],
+    new: &[New],
+    weight: impl Fn(&Old, &New) -> u16,
+) -> Vec<Option<usize>> {
     // `best[i][j]` is the weight of the heaviest common subsequence of `old[i..]` and `new[j..]`.
-    let mut best = vec![vec![0; new.len() + 1]; old.len() + 1];
+    let mut best = vec![vec![0_u16; new.len() + 1]; old.len() + 1];
     for (i, was) in old.iter().enumerate().rev() {
         for (j, is) in new.iter().enumerate().rev() {
-            let paired = weight(was, is).map_or(0, |weight| weight + best[i + 1][j + 1]);
+            let paired = weight(was, is) + best[i + 1][j + 1];
             best[i][j] = paired.max(best[i + 1][j]).max(best[i][j + 1]);
         }
     }

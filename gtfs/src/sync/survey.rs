@@ -120,7 +120,8 @@ impl Survey {
             survey.margin = MARGIN_DAYS;
             for instance in import.instances(MARGIN_DAYS) {
                 let stops = stops::to_wire(&instance);
-                let key = SourceKey::new(import.feed, &instance, &stops, LayoutHash::default());
+                let layout = LayoutHash::default();
+                let key = SourceKey::new(import.feed, &instance, &stops, layout, false);
                 survey.departures.push(builder.build(key, &instance.title, &stops));
                 feed_trips.push(instance.trip);
             }

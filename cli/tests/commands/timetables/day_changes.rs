@@ -128,7 +128,7 @@ fn a_closure_that_the_feed_adopts_ends_with_that_of_the_feed() {
 }
 
 #[test]
-fn an_early_end_and_a_diversion_last_until_the_feed_changes_the_stops() {
+fn an_early_end_and_a_diversion_last_while_the_trip_can_run() {
     let cluster = Cluster::start();
     cluster.sync(&with_platforms(THROUGH), "", 0);
     let diversion = "--stops Ash,Fir,Cedar --departure Fir=2090-06-01T07:15:00Z";
@@ -144,9 +144,61 @@ fn an_early_end_and_a_diversion_last_until_the_feed_changes_the_stops() {
     assert_eq!(cluster.calls(), "Ash/1 Fir Cedar/4");
 
     let longer = with_platforms(&format!("{THROUGH} Elm@12:00"));
-    assert_eq!(cluster.sync(&longer, "", 4)["trips"][0]["bookings"][0]["hold"], hold);
     cluster.sync(&longer, "--force", 0);
-    assert_eq!(cluster.calls(), "Ash/1 Birch Cedar/3 Dale Elm");
+    assert_eq!(cluster.calls(), "Ash/1 Fir Cedar/3");
+
+    // The trip would now leave Ash after it has left Fir.
+    let late = with_platforms("t R Ash@9:20 Birch@9:40 Cedar@10:00 Dale@11:00 Elm@12:00");
+    assert_eq!(cluster.sync(&late, "", 4)["trips"][0]["bookings"][0]["hold"], hold);
+    cluster.sync(&late, "--force", 0);
+    assert_eq!(cluster.calls(), "Ash/1 Cedar/3");
+}
+
+#[test]
+fn each_stop_is_merged_when_both_the_operator_and_the_feed_change_the_list() {
+    let cluster = Cluster::start();
+    let through = with_platforms(THROUGH);
+    let edited = |old: &str, new: &str| with_platforms(&THROUGH.replace(old, new));
+    let renamed = through.clone().edit("stops.txt", "Ash,Ash,", "Ash,Ash Hbf,");
+    let renumbered = network("t R 1=Ash@8:00 2=Birch@9:00 Elm@9:30 3=Cedar@10:00 4=Dale@11:00");
+    let cut = "--stops Ash,Birch,Cedar --platform Birch=7";
+    let diverted =
+        "--stops Ash,Birch,Fir,Dale --platform Birch=7 --departure Fir=2090-06-01T08:15Z";
+    let own_name = "--stops Ash,Birke,Cedar,Dale --rename-stops";
+    for (change, files, calls) in [
+        (cut, renamed.clone(), "Ash Hbf/1 Birch/7! Cedar/3"),
+        (cut, edited(" Dale@11:00", ""), "Ash/1 Birch/7! Cedar/3"),
+        (cut, edited("Ash@8:00", ""), "Birch/7! Cedar/3"),
+        (cut, edited("Ash", "Elm@7:50 Ash"), "Elm Ash/1 Birch/7! Cedar/3"),
+        (cut, edited("Dale", "Elm"), "Ash/1 Birch/7! Cedar/3"),
+        (cut, renumbered, "Ash Birch/7! Elm Cedar"),
+        (diverted, edited("Cedar", "Elm@9:30 Cedar"), "Ash/1 Birch/7! Elm Fir Dale"),
+        (diverted, edited("Dale", "Elm@10:30 Dale"), "Ash/1 Birch/7! Fir Elm Dale"),
+        (own_name, renamed, "Ash Hbf/1 Birke! Cedar/3 Dale"),
+    ] {
+        cluster.sync(&through, "--discard-changes", 0);
+        assert_eq!(cluster.calls(), "Ash/1 Birch Cedar/3 Dale");
+        cluster.cli.json(&format!("trip update {FIRST} {change}"), 0);
+        cluster.edit_stops(|stops| close(&mut stops[1]));
+        cluster.sync(&files, "", 0);
+        assert_eq!(cluster.calls(), calls, "{change}");
+        assert_eq!(cluster.sync(&files, "", 0)["unchanged"], 1, "{calls}");
+    }
+}
+
+#[test]
+fn a_removed_stop_returns_if_the_feed_adds_it_again_or_leaves_no_other() {
+    let cluster = Cluster::start();
+    let without_dale = with_platforms(&THROUGH.replace(" Dale@11:00", ""));
+    cluster.sync(&with_platforms(THROUGH), "", 0);
+    cluster.cli.json(&format!("trip update {FIRST} --stops Ash,Birch,Cedar"), 0);
+    cluster.sync(&without_dale, "", 0);
+    cluster.sync(&with_platforms(THROUGH), "", 0);
+    assert_eq!(cluster.calls(), "Ash/1 Birch Cedar/3 Dale");
+
+    cluster.cli.json(&format!("trip update {FIRST} --stops Cedar,Dale"), 0);
+    cluster.sync(&without_dale, &format!("--match {FIRST} {FIRST}"), 0);
+    assert_eq!(cluster.calls(), "Ash/1 Birch Cedar/3");
 }
 
 #[test]
@@ -213,6 +265,37 @@ fn the_previous_feed_tells_who_has_closed_a_stop_of_an_earlier_release() {
 }
 
 #[test]
+fn a_change_that_may_be_the_feeds_is_reported_until_the_previous_feed_decides() {
+    let cluster = Cluster::start();
+    let files = |trips: &str, platform: &str, pickup: &str| {
+        with_platforms(trips)
+            .edit("stops.txt", "Ash,1", &format!("Ash,{platform}"))
+            .edit("stop_times.txt", "stop_sequence", "stop_sequence,pickup_type")
+            .edit("stop_times.txt", "Birch,1", &format!("Birch,1,{pickup}"))
+    };
+    let old = files(THROUGH, "1", "1");
+    old.write(&cluster.cli.path("old"));
+    cluster.sync(&old, "", 0);
+    cluster.cli.json(&format!("trip update {FIRST} --platform Cedar=7"), 0);
+    cluster.forget_baseline();
+    let later = files(&THROUGH.replace("9:00", "9:05"), "2", "0");
+    for new in [&files(THROUGH, "2", "0"), &later, &later] {
+        assert_eq!(cluster.sync(new, "", 0)["kept_changes"][0]["unconfirmed"], true);
+        assert_eq!(cluster.calls(), "Ash/1 Birch! Cedar/7 Dale");
+    }
+    let text = cluster.text(&later, "--sync --days 1 --feed-id rail", 0);
+    assert!(text.contains(&format!("warning: {FIRST} may miss a change")), "{text}");
+    cluster.sync(&later, "--previous old", 0);
+    assert_eq!(cluster.calls(), "Ash/2 Birch Cedar/7 Dale");
+
+    // Once nothing differs, a later change is known to be the operator's.
+    cluster.sync(&later, "--discard-changes", 0);
+    cluster.cli.json(&format!("trip update {FIRST} --platform Ash=1"), 0);
+    let kept = json!([{"trip": FIRST, "changes": ["Ash: platform 1 (feed: 2)"]}]);
+    assert_eq!(cluster.sync(&later, "", 0)["kept_changes"], kept);
+}
+
+#[test]
 fn the_ends_that_an_exchange_closes_for_a_moment_are_not_kept() {
     let cluster = Cluster::start();
     let before = "t R A@8:00 B@8:30 C@9:00 D@9:30; u R E@8:05 F@8:35 C@9:05 G@9:35";
@@ -221,4 +304,8 @@ fn the_ends_that_an_exchange_closes_for_a_moment_are_not_kept() {
     cluster.edit_stops(|stops| close(&mut stops[1]));
     cluster.sync_twice(after, "", 0);
     assert_eq!(cluster.calls(), "A B! C G");
+
+    cluster.cli.json(&format!("trip update {FIRST} --stops A,C,G"), 0);
+    cluster.sync_twice(before, "", 0);
+    assert_eq!(cluster.calls(), "A C D");
 }

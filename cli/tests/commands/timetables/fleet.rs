@@ -179,6 +179,47 @@ fn a_replacement_vehicle_stays_until_the_fleet_has_another_layout() {
 }
 
 #[test]
+fn a_replacement_vehicle_of_an_earlier_release_stays_unless_changes_are_discarded() {
+    let cluster = Cluster::start();
+    let files = trains(TRAINS);
+    cluster.sync(&files, "", 0);
+    cluster.cli.json(&format!("trip swap-vehicle {FIRST} --layout samples/layouts/minibus.txt"), 0);
+    cluster.forget_baseline();
+    for _ in 0..2 {
+        let result = cluster.sync(&files, "--swap-vehicles", 0);
+        assert_eq!(result["other_layout"][0]["unconfirmed"], true);
+        assert_eq!(cluster.capacity(FIRST), 15);
+    }
+    let text = cluster.text(&files, "--sync --days 1 --feed-id rail", 0);
+    assert!(text.contains("--swap-vehicles --discard-changes"), "{text}");
+    cluster.sync(&files, "--swap-vehicles --discard-changes", 0);
+    assert_eq!(cluster.capacity(FIRST), 50);
+}
+
+#[test]
+fn an_aisle_or_a_rank_makes_another_layout() {
+    let cluster = Cluster::start();
+    let files = network("t R A@8:00 B@9:00");
+    let sync = |seats: &str, options: &str| {
+        std::fs::write(cluster.cli.path("seats.csv"), seats.replace(' ', "\n")).unwrap();
+        let options = format!("--sync --days 1 --layout seats.csv -o json {options}");
+        // A warning about the gap follows the result.
+        let text = cluster.text(&files, &options, 0);
+        serde_json::from_str::<Value>(text.lines().next().unwrap()).unwrap()
+    };
+    sync("Row,Seat 1,A 1,B 1,C 1,D", "");
+    for seats in ["Row,Seat 1,A 1,B 1,_ 1,C 1,D", "Row,Seat,Rank 1,A,2 1,B,2 1,_, 1,C,1 1,D,1"] {
+        assert_eq!(sync(seats, "")["other_layout"][0]["trip"], FIRST, "{seats}");
+        assert_eq!(sync(seats, "--swap-vehicles")["changed"], 1, "{seats}");
+        assert_eq!(sync(seats, "--swap-vehicles --discard-changes")["unchanged"], 1, "{seats}");
+    }
+    let id = FIRST.parse().unwrap();
+    let trip =
+        cluster.with_client(async |client| client.trip(&id, TripView::with_seats()).await.unwrap());
+    assert_eq!(Vec::from_iter(trip.seats.iter().map(|seat| seat.place)), [0, 1, 3, 4]);
+}
+
+#[test]
 fn a_trip_that_has_departed_keeps_its_vehicle() {
     let cluster = Cluster::start();
     let files = trains(TRAINS);

@@ -130,3 +130,31 @@ fn trips_with_one_number_that_share_legs_at_the_same_times_are_reported() {
     let warning = format!("repeats the number and times of {FIRST} from Ash to Birch");
     assert!(text.contains(&warning), "{text}");
 }
+
+#[test]
+fn legs_that_the_operator_has_taken_off_sale_are_no_repeat() {
+    let cluster = Cluster::start();
+    let other = "u@2090-06-01";
+    let files = network(
+        "t IC7 Ash@8:00 Birch@9:00 Cedar@10:00 Dale@11:00; u IC7 Ash@8:00 Birch@9:00 Elm@10:00",
+    );
+    let repeated = |options: &str| cluster.sync(&files, options, 0)["repeated"].clone();
+    let shared = json!([{"trip": other, "repeats": FIRST, "section": ["Ash", "Birch"]}]);
+    let text = cluster.text(&files, "--days 1 --feed-id rail", 0);
+    assert!(text.contains("trip update --stops") && !text.contains("cancel one"), "{text}");
+    for (trip, stops, expected) in [
+        (other, "Birch,Elm", &json!([])),
+        (FIRST, "Birch,Cedar,Dale", &json!([])),
+        (FIRST, "Ash,Birch,Cedar", &shared),
+    ] {
+        cluster.cli.json(&format!("trip update {trip} --stops {stops}"), 0);
+        assert_eq!(&repeated(""), expected, "{stops}");
+        assert_eq!(repeated("--discard-changes"), shared, "{stops}");
+    }
+    let mut stops = cluster.trip(other).stops;
+    stops[0].no_boarding = true;
+    let update = client_sdk::pb::TripUpdate { stops, ..Default::default() };
+    let update = client_sdk::UpdateTrip::new(&other.parse().unwrap(), update);
+    cluster.with_client(async |client| client.update_trip(update).await.unwrap());
+    assert_eq!(repeated(""), json!([]));
+}

@@ -64,3 +64,51 @@ fn a_shortened_ride_stays_as_it_is() {
     assert_eq!(cluster.sync(&network(PLANNED), "--force", 0)["unchanged"], 1);
     assert_eq!(cluster.trip(FIRST).version, version);
 }
+
+#[test]
+fn a_feed_that_ends_the_trip_early_can_shorten_the_rides() {
+    let cluster = Cluster::start();
+    cluster.sync(&network(&format!("{PLANNED} Dale@11:00")), "--close-at-departure", 0);
+    let hold = cluster.book(FIRST, "1A");
+    cluster.cli.json(&format!("trip update {FIRST} --last-stop-left Ash"), 0);
+    let files = network(PLANNED);
+    for (options, code) in [("--dry-run", 0), ("--sync", 4)] {
+        let text = cluster.text(&files, &format!("--days 1 --feed-id rail {options}"), code);
+        assert!(text.contains("--shorten-rides keeps"), "{text}");
+    }
+    let plan = |options: &str| {
+        let preview = cluster.sync(&files, &format!("--dry-run {options}"), 0);
+        format!("--shorten-rides --plan {}", preview["plan_id"].as_str().unwrap())
+    };
+    cluster.sync(&files, &plan(""), 4);
+    let trip = &cluster.sync(&files, &plan("--shorten-rides"), 0)["trips"][0];
+    assert_eq!(trip["bookings"], json!([]));
+    assert_eq!(trip["shortened"][0]["reason"], "shortened to Cedar");
+    let booking = cluster.lookup(FIRST, &hold);
+    assert_eq!([&booking["state"], &booking["legs"]], ["confirmed", "0..2"]);
+    cluster.cli.error(&format!("hold {FIRST} 1A --from Birch"), 4);
+
+    // A ride that starts at the new end cannot be shortened.
+    cluster.cli.json(&format!("cancel {FIRST} {hold}"), 0);
+    cluster.book(FIRST, "2A --from Birch");
+    let files = network("t R Ash@8:00 Birch@9:00");
+    assert!(!cluster.sync(&files, "", 4).to_string().contains("--shorten-rides"));
+    cluster.sync(&files, "--shorten-rides", 4);
+}
+
+#[test]
+fn a_delay_does_not_reopen_a_trip_that_counts_as_arrived() {
+    let cluster = under_way();
+    let end = "--stops Ash,Birch --shorten-rides --arrival Birch=2020-01-01T09:00Z \
+               --departure Birch=2020-01-01T09:00Z";
+    cluster.cli.json(&format!("trip update {FIRST} {end}"), 0);
+    let before = cluster.trip(FIRST);
+    assert_eq!(before.progress.unwrap().departed_stops, 2);
+    for count in ["changed", "unchanged"] {
+        let result = cluster.sync(&network(LATER), &format!("--match {FIRST} {FIRST}"), 0);
+        assert_eq!(result[count], 1, "{result}");
+    }
+    assert_eq!(cluster.trip(FIRST).stops[0], before.stops[0]);
+    let refusal = cluster.cli.error(&format!("hold {FIRST} 2A"), 4);
+    assert!(refusal.contains("SALE_CLOSED"), "{refusal}");
+}

@@ -95,6 +95,9 @@ pub(crate) struct GtfsArgs {
     /// Match stops by position instead of id or name, on trips that keep their number of stops.
     #[arg(long, requires = "sync")]
     rename_stops: bool,
+    /// If a trip now ends before their destination, shorten rides instead of ending them.
+    #[arg(long, requires = "sync")]
+    shorten_rides: bool,
     /// Give trips on sale their new layout and reseat their bookings, instead of listing them.
     #[arg(long, requires = "sync")]
     swap_vehicles: bool,
@@ -158,6 +161,7 @@ pub(crate) async fn run(context: &Context, command: ImportCommand) -> Result<(),
     import.source = args.feed_id.as_deref().map_or(0, source_tag);
     import.force = args.force;
     import.rename_stops = args.rename_stops;
+    import.shorten_rides = args.shorten_rides;
     import.swap_vehicles = args.swap_vehicles;
     import.discard_changes = args.discard_changes;
     import.fleet = fleet.as_ref().map(|file| &file.fleet);

@@ -33,6 +33,9 @@ pub(super) struct Repeat {
 pub(super) struct KeptChanges {
     trip: String,
     changes: Vec<String>,
+    /// The feed may have made some of them, and `--previous` would tell.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    unconfirmed: bool,
 }
 
 /// A trip that is on sale with other places than those of its layout.
@@ -41,6 +44,9 @@ pub(super) struct OtherLayout {
     trip: String,
     /// The name of the layout that a swap would give it.
     layout: String,
+    /// The operator may have swapped the vehicle, so a swap needs `--discard-changes`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    unconfirmed: bool,
 }
 
 impl Notes {
@@ -53,10 +59,12 @@ impl Notes {
         }
         if !outcome.kept_changes.is_empty() {
             let changes = std::mem::take(&mut outcome.kept_changes);
-            self.kept_changes.push(KeptChanges { trip: trip.clone(), changes });
+            let unconfirmed = outcome.may_be_feed_changes;
+            self.kept_changes.push(KeptChanges { trip: trip.clone(), changes, unconfirmed });
         }
         if let Some(layout) = outcome.other_layout.take() {
-            self.other_layout.push(OtherLayout { trip: trip.clone(), layout });
+            let unconfirmed = outcome.may_be_own_vehicle;
+            self.other_layout.push(OtherLayout { trip: trip.clone(), layout, unconfirmed });
         }
         if outcome.outside_fleet {
             self.outside_fleet.push(trip.clone());
@@ -73,11 +81,24 @@ impl Notes {
 
 impl Show for Notes {
     fn text(&self) -> String {
-        let kept = list(&self.kept_changes, |KeptChanges { trip, changes }| {
+        let kept = list(&self.kept_changes, |KeptChanges { trip, changes, .. }| {
             format!("{trip} keeps, unlike the feed: {}", changes.join("; "))
         });
-        let layouts = list(&self.other_layout, |OtherLayout { trip, layout }| {
-            let fix = "--sync --swap-vehicles gives it that one";
+        let unconfirmed = Vec::from_iter(self.kept_changes.iter().filter(|it| it.unconfirmed));
+        let unconfirmed = list(&unconfirmed, |it| {
+            format!(
+                "warning: {} may miss a change in the feed; sync with the last feed that you \
+                 imported before 0.5.0 as --previous, or with --discard-changes",
+                it.trip
+            )
+        });
+        let layouts = list(&self.other_layout, |OtherLayout { trip, layout, unconfirmed }| {
+            let fix = if *unconfirmed {
+                "that may be your own swap, so only --sync --swap-vehicles --discard-changes \
+                 replaces it"
+            } else {
+                "--sync --swap-vehicles gives it that one"
+            };
             format!("warning: {trip} is on sale with another layout than {layout:?}; {fix}")
         });
         let outside = list(&self.outside_fleet, |trip| {
@@ -85,15 +106,16 @@ impl Show for Notes {
             format!("warning: {trip} stays on sale, but the fleet file leaves it out; {fix}")
         });
         let repeated = list(&self.repeated, |Repeat { trip, repeats, section }| {
-            let what = match section {
-                None => format!("the route, stops and times of {repeats}"),
-                Some([from, to]) => {
-                    format!("the number and times of {repeats} from {from} to {to}")
-                }
+            let (what, fix) = match section {
+                None => (format!("the route, stops and times of {repeats}"), "cancel one"),
+                Some([from, to]) => (
+                    format!("the number and times of {repeats} from {from} to {to}"),
+                    "take that part off one with `trip update --stops`",
+                ),
             };
-            format!("warning: {trip} repeats {what}; cancel one unless they are two vehicles")
+            format!("warning: {trip} repeats {what}; {fix} unless they are two vehicles")
         });
-        let mut blocks = vec![kept, layouts, outside, repeated];
+        let mut blocks = vec![kept, unconfirmed, layouts, outside, repeated];
         blocks.retain(|block| !block.is_empty());
         blocks.join("\n\n")
     }

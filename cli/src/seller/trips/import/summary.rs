@@ -18,6 +18,8 @@ use crate::base::output::{Show, pairs, table, table_text};
 /// Maximum number of failed trips in `examples`.
 const MAX_EXAMPLES: usize = 5;
 
+const SHORTENING_HINT: &str = "--shorten-rides keeps rides up to the trip's new end";
+
 fn booking_line(booking: &AffectedBooking) -> String {
     let AffectedBooking { hold, state, buyer, seats, zone, quantity, reason, .. } = booking;
     let places = if seats.is_empty() { format!("{quantity} in {zone}") } else { seats.join(" ") };
@@ -26,6 +28,14 @@ fn booking_line(booking: &AffectedBooking) -> String {
 
 /// The message of a refusal, with the options that resolve it.
 fn refusal_text(refusal: Refusal, outcome: &Outcome) -> String {
+    let text = usual_refusal_text(refusal, outcome);
+    if refusal == Refusal::BookingsAffected && outcome.may_be_shortened {
+        return format!("{text}; {SHORTENING_HINT}");
+    }
+    text
+}
+
+fn usual_refusal_text(refusal: Refusal, outcome: &Outcome) -> String {
     let Outcome { status, may_be_renamed, .. } = *outcome;
     match refusal {
         Refusal::OtherStops => format!("{refusal}; see --id-prefix and --previous"),
@@ -84,7 +94,11 @@ impl Show for Outcome {
         lines.extend(self.details.iter().cloned());
         lines.extend((self.kept > 0).then(|| format!("holds and bookings kept: {}", self.kept)));
         let bookings = self.bookings.iter().chain(&self.retimed).chain(&self.renamed);
-        lines.extend(bookings.map(booking_line));
+        lines.extend(bookings.chain(&self.shortened).map(booking_line));
+        let is_preview = !self.applied && self.error.is_none();
+        if is_preview && self.may_be_shortened {
+            lines.push(SHORTENING_HINT.into());
+        }
         lines.extend(self.allocations.iter().cloned());
         lines.extend(self.error.iter().map(|error| format!("{}: {}", error.code, error.message)));
         Vec::from_iter(lines.iter().map(|line| escape::inline(line))).join("\n  ")
