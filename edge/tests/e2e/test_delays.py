@@ -98,3 +98,18 @@ def test_upload_does_not_move_a_sold_trip_into_the_past(sqlite_shop):
     path = f"operator/imports/{upload('11:55')['id']}"
     ok(fleet.staff.post(f"{path}/preview", **settings), 202)
     assert "into the past" in until(lambda: ok(fleet.staff.get(path))["error"])
+
+
+def test_upload_shortens_the_rides_of_a_trip_that_ends_earlier(sqlite_shop, fleet):
+    calls = [("Aach", "08:00"), ("Bern", "09:00"), ("Celle", "10:00")]
+    settings = {"days": 1, "bus_id": fleet.bus()["id"]}
+    fleet.import_feed(feed({"t": calls}), **settings)
+    sqlite_shop.inventory(fleet.trips()[0]).book("1A")
+    upload = ok(fleet.upload(archive(feed({"t": calls[:2]}))), 201)
+    ending = fleet.preview(upload, **settings)
+    assert ending["bookings"] == 1
+    assert "rides can be shortened instead of ended" in ending["trips"][0]["details"]
+    assert fleet.preview(upload, shorten_rides=True, **settings)["bookings"] == 0
+    applied = fleet.apply(upload)
+    assert applied["errors"] == 0
+    assert "shortened rides: 1" in applied["trips"][0]["details"]

@@ -84,6 +84,7 @@ async fn execute(app: &App, import: &Import) -> Result<Difference> {
     let mut job = gtfs::sync::Import::new(&feed, from, days, pb::Layout::default(), Mode::Preview);
     job.fleet = Some(&fleet);
     job.discard_changes = settings.discard_changes;
+    job.shorten_rides = settings.shorten_rides;
     job.first_day = settings.shift_to.map_or(from, |day| day.0);
     job.source = source_tag(&prefix);
     job.force = import.forced == 1;

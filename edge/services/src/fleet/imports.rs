@@ -141,6 +141,9 @@ pub(super) struct ImportSettings {
     /// Also undoes the changes that staff have made to trips, such as a closed stop.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) discard_changes: bool,
+    /// Shortens the rides that go beyond a trip's new last stop, instead of ending them.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) shorten_rides: bool,
 }
 stored_as!(ImportSettings, String, to_json, from_json);
 
@@ -228,6 +231,9 @@ impl From<Matched> for RuleMatches {
 /// What the import leaves as it is on a trip, one line each.
 fn kept_lines(outcome: &Outcome) -> Vec<String> {
     let mut lines = Vec::from_iter(outcome.kept_changes.iter().map(|line| format!("kept: {line}")));
+    if outcome.may_be_feed_changes {
+        lines.push("the feed may have changed these, and not staff".into());
+    }
     if let Some(layout) = &outcome.other_layout {
         lines.push(format!("kept: its vehicle, which has other places than {layout}"));
     }
@@ -277,6 +283,9 @@ impl Difference {
         let matters = outcome.affects_sales() || outcome.error.is_some();
         if is_early || matters && self.trips.len() < MAX_LISTED_WITH_BOOKINGS {
             outcome.details.truncate(MAX_DETAILS);
+            if outcome.may_be_shortened {
+                outcome.details.push("rides can be shortened instead of ended".into());
+            }
             outcome.details.append(&mut outcome.allocations);
             kept.truncate(MAX_DETAILS);
             outcome.details.append(&mut kept);

@@ -153,7 +153,7 @@ function unusedColumns(feed) {
 
 /** @param {Difference} difference */
 function repeatedTrips({ repeated = 0, repeats = [] }) {
-  const text = `The feed repeats ${count(repeated, "departure")} under another trip id. Each trip is sold on its own, so cancel one unless they are two vehicles.`;
+  const text = `The feed repeats ${count(repeated, "departure")} under another trip id. Each trip is sold on its own, so cancel one, or remove the shared stops from it, unless they are two vehicles.`;
   const items = repeats.map(({ trip, repeats, section }) => {
     const part = section?.length ? ` from ${section.join(" to ")}` : "";
     return h("li", {}, `${trip} repeats ${repeats}${part}`);
@@ -176,6 +176,7 @@ function settingsForm({ id, feed, settings, difference }, buses, org, reload) {
   };
   const rename = { name: "rename", checked: settings?.rename_stops };
   const discard = { name: "discard", checked: settings?.discard_changes };
+  const shorten = { name: "shorten", checked: settings?.shorten_rides };
   const ambiguous = [
     ...Object.entries(settings?.matches ?? {}).map(([trip, key]) => ({ trip, candidates: [key] })),
     ...(difference?.trips.filter((it) => it.candidates.length > 0) ?? []),
@@ -197,6 +198,7 @@ function settingsForm({ id, feed, settings, difference }, buses, org, reload) {
         prices: prices.read(values),
         rename_stops: Boolean(values.rename),
         discard_changes: Boolean(values.discard),
+        shorten_rides: Boolean(values.shorten),
         fleet: rules.read(values),
         matches: Object.fromEntries(matches.filter(([, key]) => key)),
       });
@@ -214,6 +216,7 @@ function settingsForm({ id, feed, settings, difference }, buses, org, reload) {
     h("small", {}, "The first rule that matches a trip replaces the vehicle and prices above."),
     checkbox("Stops were renamed: match them by position", rename),
     checkbox("Undo changes by staff, such as closed stops and other platforms", discard),
+    checkbox("If a trip now ends earlier, shorten rides instead of ending them", shorten),
     ...choices,
     submitButton("Preview changes", settings ? "secondary" : "primary"),
   );
