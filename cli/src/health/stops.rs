@@ -63,15 +63,22 @@ impl Health {
     }
 
     /// Whether `node` answers neither this command nor its peers. One that still answers a peer may
-    /// be part of a majority.
+    /// be part of a majority. At least one peer must say so, because a command that reaches no node
+    /// knows nothing about them.
     pub(crate) fn is_hung(&self, node: u64) -> bool {
         let quorums = self.responses().filter_map(|(_, status)| status.quorum.as_ref());
         let groups = quorums.flat_map(|it| it.groups.iter().chain(&it.metadata));
         let links = groups.flat_map(|group| &group.links);
-        let open = links.filter(|link| link.node_id == node && link.connected);
+        let links = Vec::from_iter(links.filter(|link| link.node_id == node));
+        let is_reported = !links.is_empty();
+        let open = links.iter().filter(|link| link.connected);
         let mut ages = open.filter_map(|link| link.probe_age_ms.map(Duration::from_millis));
         let answers_a_peer = ages.any(|age| age <= MAX_PROBE_AGE);
-        self.is_down(node) && !answers_a_peer
+        self.is_down(node) && is_reported && !answers_a_peer
+    }
+
+    pub(crate) fn has_responses(&self) -> bool {
+        self.responses().next().is_some()
     }
 }
 
@@ -129,6 +136,16 @@ mod tests {
         reports.0.remove(&3);
         assert!(reports.health(3).is_hung(3));
         reports.shard(1).links.iter_mut().for_each(|link| link.connected = true);
+        assert!(!reports.health(3).is_hung(3));
+    }
+
+    #[test]
+    fn a_node_is_hung_only_if_a_peer_reports_its_link() {
+        let mut reports = Reports::new(3);
+        reports.0.retain(|&node, _| node == 1);
+        reports.node(1).quorum = None;
+        assert!(!reports.health(3).is_hung(3));
+        reports.0.clear();
         assert!(!reports.health(3).is_hung(3));
     }
 }

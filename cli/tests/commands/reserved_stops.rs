@@ -1,6 +1,9 @@
 //! `member ok-to-stop --reserve` and `--or-hung` against node processes.
 
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll};
 
 use client_sdk::{Client, Options, pb};
@@ -114,11 +117,13 @@ fn a_stop_is_reserved_before_the_newest_cluster_version_is_active() {
     assert!(cluster.json("member ok-to-stop 1 --reserve --wait")["reserved_until_ms"].is_u64());
 }
 
-/// Passes calls on to a node, but refuses to relay a reservation, as a node of release 0.4.0 does.
-#[derive(Clone)]
-struct OldRelay(Channel);
+type Refusal = Arc<dyn Fn(&Request<Body>) -> Option<pb::Problem> + Send + Sync>;
 
-impl Service<Request<Body>> for OldRelay {
+/// Passes calls on to a node, unless it refuses them.
+#[derive(Clone)]
+struct Relay(Channel, Refusal);
+
+impl Service<Request<Body>> for Relay {
     type Response = Response<Body>;
     type Error = transport::Error;
     type Future = BoxFuture<Self::Response, Self::Error>;
@@ -128,9 +133,7 @@ impl Service<Request<Body>> for OldRelay {
     }
 
     fn call(&mut self, request: Request<Body>) -> Self::Future {
-        let is_relayed = request.headers().contains_key(NODE_KEY);
-        if is_relayed && request.uri().path().ends_with("/ReserveStop") {
-            let problem = pb::Problem::invalid(NODE_KEY, "does not apply to this call");
+        if let Some(problem) = (self.1)(&request) {
             let response: Response<Body> = problem.into_status().into_http();
             return Box::pin(std::future::ready(Ok(response)));
         }
@@ -138,19 +141,49 @@ impl Service<Request<Body>> for OldRelay {
     }
 }
 
-#[test]
-fn a_relay_that_cannot_pass_on_a_reservation_gives_the_plain_answer_with_a_warning() {
-    let runtime = Runtime::new().unwrap();
+/// Three nodes, and the address of a relay in front of them.
+fn behind_relay(runtime: &Runtime, refusal: Refusal) -> (Proxied, SocketAddr) {
     let listener = runtime.block_on(TcpListener::bind("127.0.0.1:0")).unwrap();
     let entrance = listener.local_addr().unwrap();
     let site = Proxied::start_with(3, 1, |cluster| {
         let node = Channel::from_shared(format!("http://{}", cluster.addresses(2)[0])).unwrap();
         runtime.spawn(async move {
-            let relay = OldRelay(node.connect_lazy());
+            let relay = Relay(node.connect_lazy(), refusal);
             Server::builder().serve_with_incoming(relay, TcpIncoming::from(listener)).await
         });
         format!("client_via = '{entrance}'\n")
     });
+    (site, entrance)
+}
+
+#[test]
+fn no_node_counts_as_hung_if_every_status_call_fails() {
+    let runtime = Runtime::new().unwrap();
+    let fails = Arc::new(AtomicBool::new(false));
+    let switch = Arc::clone(&fails);
+    let refusal = move |request: &Request<Body>| {
+        let is_status = request.uri().path().ends_with("/GetStatus");
+        let problem = pb::Problem::new(pb::Code::Unavailable, "the relay is busy");
+        (is_status && fails.load(Ordering::Relaxed)).then_some(problem)
+    };
+    let (site, entrance) = behind_relay(&runtime, Arc::new(refusal));
+    switch.store(true, Ordering::Relaxed);
+    let line = format!("member ok-to-stop 1 2 3 --reserve --or-hung --endpoints {entrance}");
+    let text = site.cluster.text(&line, 5);
+    assert!(text.contains("no node reports its status"), "{text}");
+}
+
+#[test]
+fn a_relay_that_cannot_pass_on_a_reservation_gives_the_plain_answer_with_a_warning() {
+    let runtime = Runtime::new().unwrap();
+    // As a node of release 0.4.0 does.
+    let refusal = |request: &Request<Body>| {
+        let is_relayed = request.headers().contains_key(NODE_KEY);
+        let is_reservation = request.uri().path().ends_with("/ReserveStop");
+        let problem = pb::Problem::invalid(NODE_KEY, "does not apply to this call");
+        (is_relayed && is_reservation).then_some(problem)
+    };
+    let (site, entrance) = behind_relay(&runtime, Arc::new(refusal));
     let ask = |line: &str, code| site.cluster.text(&format!("{line} --endpoints {entrance}"), code);
     let text = ask("member ok-to-stop 1 --reserve --wait", 0);
     assert!(text.contains("warning: the stop is not reserved"), "{text}");

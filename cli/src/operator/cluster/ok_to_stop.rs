@@ -115,7 +115,8 @@ async fn are_hung(
 ) -> Result<bool, Failure> {
     let started = Instant::now();
     loop {
-        match Health::read(client, context.timeout.min(CHECK_TIME)).await {
+        let read = Health::read(client, context.timeout.min(CHECK_TIME)).await;
+        match read.and_then(require_response) {
             Ok(health) => {
                 require_members(&health, nodes)?;
                 return Ok(nodes.iter().all(|&node| health.is_hung(node)));
@@ -126,6 +127,13 @@ async fn are_hung(
             Err(error) => return Err(error.into()),
         }
     }
+}
+
+fn require_response(health: Health) -> Result<Health, Error> {
+    if health.has_responses() {
+        return Ok(health);
+    }
+    Err(Error::Unavailable { message: "no node reports its status".into() })
 }
 
 /// Says yes only if no stop was reserved between the check's last reports and its own reservation.
