@@ -93,6 +93,24 @@ fn a_reservation_holds_back_only_other_reservations_until_its_lease_ends() {
 }
 
 #[test]
+fn a_change_that_needs_a_reserved_node_is_refused_until_it_has_restarted() {
+    let mut cluster = Processes::start(3, 1, "");
+    // The shard would keep its replica on node 2 at a replication factor of 2.
+    cluster.text("member ok-to-stop 2 --reserve=10m --wait", 0);
+    let removal = "member remove 1 --force --no-wait";
+    for line in [removal, "cluster rebalance --replication-factor 2"] {
+        let text = cluster.text(line, 4);
+        assert!(text.contains("the stop of node 2 is reserved"), "{line}: {text}");
+    }
+    cluster.text("member set 2 --weight 2 --no-wait", 0);
+
+    cluster.kill(2);
+    cluster.spawn_node(2, "--config 2.toml");
+    cluster.wait_until_up(3);
+    until("the removal", || cluster.spawn(removal, "removal").exit_code("the removal") == Some(0));
+}
+
+#[test]
 fn a_hung_node_may_restart_although_no_group_has_a_leader() {
     let mut cluster = Processes::start(3, 1, "");
     cluster.kill(3);

@@ -52,6 +52,8 @@ pub(crate) struct Control {
     pub(crate) links: Links,
     /// Moves that the rebalancer completed while it ran on this node.
     pub(crate) moves_completed: AtomicU64,
+    /// Random, and new after each start of the node.
+    pub(crate) process_id: u64,
     options: MembershipOptions,
     /// The latest report of each node, with its arrival time.
     reports: Mutex<BTreeMap<u64, (Instant, Arc<Report>)>>,
@@ -70,6 +72,7 @@ impl Control {
             directory,
             links: Links::new(),
             moves_completed: AtomicU64::new(0),
+            process_id: rand::random(),
             options,
             reports: Mutex::default(),
             steps: Mutex::default(),

@@ -58,6 +58,7 @@ pub(crate) async fn run(reporter: Reporter, mut host: HostHandle) {
             trips: totals.0,
             live_holds: totals.1,
             peer: control.directory.own_member().peer,
+            process_id: control.process_id,
         };
         control.links.broadcast(&Body::Report(report));
         tokio::select! {

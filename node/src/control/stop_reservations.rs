@@ -4,6 +4,8 @@
 //! and then adds its own on the condition that nothing was added in between. If the callers for
 //! nodes 1 and 2 both read revision 7, one stores revision 8. The other must check again.
 //!
+//! A change of the members is refused if it leaves a group that cannot spare the reserved nodes.
+//!
 //! They are one value in the key-value space of the metadata group. Nodes of earlier releases
 //! replicate it without reading it, so it needs no cluster version.
 
@@ -16,6 +18,7 @@ use crate::health::MAX_STOP_LEASE;
 use crate::metadata::{Metadata, ProposeError, State, Transaction};
 use crate::placement::map;
 use crate::placement::members::MAX_MEMBERS;
+use crate::placement::survey::Survey;
 
 pub(super) const KEY: &str = "stop/reservations";
 
@@ -33,6 +36,51 @@ fn is_current(until_ms: u64, now_ms: u64) -> bool {
     // A lease from before the clocks were set back must not block every stop until then.
     let is_plausible = left <= 2 * MAX_STOP_LEASE;
     !left.is_zero() && is_plausible
+}
+
+/// The reserved nodes that are not known to have restarted since.
+pub(crate) fn awaited(stops: &pb::StopReservations, survey: &Survey) -> Vec<u64> {
+    let has_restarted = |reservation: &pb::StopReservation| {
+        let running = survey.reports.get(&reservation.node_id).map(|report| report.process_id);
+        reservation.process_id.zip(running).is_some_and(|(reserved, running)| reserved != running)
+    };
+    stops.reservations.iter().filter(|it| !has_restarted(it)).map(|it| it.node_id).collect()
+}
+
+/// Refuses a change after which a group has no majority once the `reserved` nodes stop.
+pub(crate) fn check_change(
+    before: &ClusterMap,
+    after: &ClusterMap,
+    metadata_voters: &[u64],
+    reserved: &[u64],
+    survey: &Survey,
+) -> Result<(), Problem> {
+    let planned = |cluster: &ClusterMap| {
+        let mut groups = map::targets(cluster);
+        groups.push(map::metadata_voters(cluster, metadata_voters.to_vec()));
+        groups
+    };
+    for (index, (old, new)) in planned(before).into_iter().zip(planned(after)).enumerate() {
+        let stopping = Vec::from_iter(new.iter().copied().filter(|id| reserved.contains(id)));
+        if old == new || stopping.is_empty() {
+            continue;
+        }
+        let left = new.iter().filter(|&&id| survey.is_up(id) && !stopping.contains(&id)).count();
+        if left > new.len() / 2 {
+            continue;
+        }
+        let group = match after.placements.get(index) {
+            Some(placement) => format!("shard {}", placement.shard),
+            None => "the metadata group".to_owned(),
+        };
+        let message = format!(
+            "the stop of {} is reserved, and after this change it would leave {group} without a \
+             quorum; try again after the restart, or when the reservation has ended",
+            map::name_nodes(&stopping)
+        );
+        return Err(Problem::new(pb::Code::MembershipRefused, message));
+    }
+    Ok(())
 }
 
 /// Returns the end of the lease, or `None` if the request's revision is not the current one.

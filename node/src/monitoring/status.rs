@@ -47,8 +47,6 @@ pub(crate) struct Monitor {
     pub(crate) traffic: Arc<Traffic>,
     pub(crate) faults: Arc<Faults>,
     pub(crate) started: Instant,
-    /// Random, so that a caller can tell whether the node has restarted.
-    pub(crate) process_id: u64,
     /// Set once the node has reached the leaders of its shards.
     pub(crate) has_caught_up: AtomicBool,
     pub(crate) retention: Arc<ArchiveRetention>,
@@ -104,7 +102,7 @@ impl Monitor {
             last_archive_at_ms: backups.last_archive_ms(),
             archive_needs_backup: backups.archive_needs_backup(),
             archives: backups.current_archives(),
-            process_id: self.process_id,
+            process_id: self.control.process_id,
             history: self.control.directory.history.id(),
             node_id: self.shards.node(),
             version: env!("CARGO_PKG_VERSION").to_owned(),

@@ -139,7 +139,6 @@ impl Components {
             traffic: Arc::clone(&backend.traffic),
             faults,
             started: Instant::now(),
-            process_id: rand::random(),
             has_caught_up: AtomicBool::new(false),
             retention: Arc::clone(&retention),
             clock_jump_ms: AtomicU64::new(0),

@@ -38,10 +38,26 @@ impl MembershipService {
     /// Returns the revision that contains the change.
     async fn change(
         &self,
-        edit: impl Fn(&mut ClusterMap) -> Result<(), Problem>,
+        edit: impl Fn(&mut ClusterMap) -> Result<(), Problem> + Sync,
     ) -> Result<u64, Status> {
-        let changed = self.control.metadata.change_map(edit).await;
+        let checked = |map: &mut ClusterMap| {
+            let before = map.clone();
+            edit(map)?;
+            self.check_reserved_stops(&before, map)
+        };
+        let changed = self.control.metadata.change_map(checked).await;
         changed.map(|map| map.revision).map_err(Problem::into_status)
+    }
+
+    fn check_reserved_stops(&self, before: &ClusterMap, after: &ClusterMap) -> Result<(), Problem> {
+        let metadata = &self.control.metadata;
+        let stops = stop_reservations::read(&metadata.state(), self.monitor.majority_time_ms());
+        let survey = self.control.survey();
+        let reserved = stop_reservations::awaited(&stops, &survey);
+        if reserved.is_empty() {
+            return Ok(());
+        }
+        stop_reservations::check_change(before, after, &metadata.voters(), &reserved, &survey)
     }
 
     /// Whether every member that is not known to be dead reports.
