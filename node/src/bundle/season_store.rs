@@ -156,9 +156,12 @@ impl SeasonStore {
         let _turn = self.writing.lock(tenant.settings.name.clone()).await;
         let revision_key = tenant.seasons_revision_key();
         let deadline = Instant::now() + CONFLICT_TIMEOUT;
+        let mut is_no_op = true;
         loop {
             let state = self.state().await?;
             let old = state.get(&write.key);
+            // Every attempt must agree, because a later one may see the effect of an earlier one.
+            is_no_op &= old == write.value.as_ref();
             old.map(decode_own).transpose()?;
             if write.if_value.as_ref().is_some_and(|value| Some(value) != old) {
                 return Err(ProposeError::Conflict.into());
@@ -174,9 +177,13 @@ impl SeasonStore {
                 .put(&revision_key, revision);
             match self.metadata.transact(transaction).await {
                 Err(ProposeError::Conflict) if Instant::now() < deadline => {}
-                result => return Ok(result?),
+                result => break result?,
             }
         }
+        if is_no_op {
+            scope::mark_no_op();
+        }
+        Ok(())
     }
 
     async fn state(&self) -> Result<Arc<State>, Problem> {

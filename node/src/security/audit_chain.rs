@@ -62,6 +62,29 @@ pub fn verify(entries: &[AuditLogEntry]) -> Result<(), ChainError> {
     }
 }
 
+/// Checks the older entries that a log keeps before its `chain`. They have gaps, so an entry is
+/// linked only to a direct successor.
+///
+/// # Errors
+/// Names the first entry that does not match its hash, or does not follow its predecessor.
+pub fn verify_kept(kept: &[AuditLogEntry], chain: &[AuditLogEntry]) -> Result<(), ChainError> {
+    let mut previous: Option<&AuditLogEntry> = None;
+    for entry in kept.iter().chain(chain.first()) {
+        if entry.hash != hash(entry) {
+            return Err(ChainError::Altered(entry.sequence));
+        }
+        if let Some(previous) = previous {
+            let is_in_order = previous.sequence < entry.sequence;
+            let is_adjacent = previous.sequence.checked_add(1) == Some(entry.sequence);
+            if !is_in_order || (is_adjacent && previous.hash != entry.previous_hash) {
+                return Err(ChainError::Unlinked(entry.sequence));
+            }
+        }
+        previous = Some(entry);
+    }
+    Ok(())
+}
+
 /// Makes `entry` the successor of `head`.
 pub(super) fn link(head: &AuditLogEntry, mut entry: AuditLogEntry) -> AuditLogEntry {
     entry.sequence = head.sequence + 1;
@@ -87,7 +110,13 @@ mod tests {
         assert_eq!(verify(&edited), Err(ChainError::Altered(2)));
         edited[1].hash = hash(&edited[1]);
         assert_eq!(verify(&edited), Err(ChainError::Unlinked(3)));
+        assert_eq!(verify_kept(&edited[..2], &log[2..]), Err(ChainError::Unlinked(3)));
         edited.remove(1);
         assert_eq!(verify(&edited), Err(ChainError::Unlinked(3)));
+
+        assert_eq!(verify_kept(&edited, &log[5..]), Ok(()), "kept entries may have gaps");
+        assert_eq!(verify_kept(&edited, &log[1..]), Err(ChainError::Unlinked(2)));
+        edited[0].actor = "another".into();
+        assert_eq!(verify_kept(&edited, &log[5..]), Err(ChainError::Altered(1)));
     }
 }

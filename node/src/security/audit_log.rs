@@ -1,6 +1,6 @@
 //! Records an administrative action before it runs, and again with its result.
 //!
-//! A tenant's action that is refused is only counted. [`super::audit_store`] says how.
+//! A tenant's action without an effect is only counted. [`super::audit_store`] says how.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -15,7 +15,7 @@ use tokio::time::timeout;
 use tracing::warn;
 
 use super::audit_queue::{MAX_QUEUED, Queue};
-use super::audit_store::{Change, Record};
+use super::audit_store::{Change, Record, SUCCESS};
 use crate::metadata::Metadata;
 
 /// Running actions of one tenant on a node. Further ones wait.
@@ -126,14 +126,16 @@ pub(super) struct Outcome {
     pub(super) error: Option<Code>,
     /// Whether the handler has made a change, even if it then failed.
     pub(super) has_changed: bool,
+    /// Whether the handler has found everything as the request wants it.
+    pub(super) is_no_op: bool,
     pub(super) note: Option<AuditNote>,
 }
 
 impl Outcome {
     /// Whether the action is known to have had no effect.
-    fn is_refusal(&self) -> bool {
+    fn has_no_effect(&self) -> bool {
         use Code::{DeadlineExceeded, Internal, ShuttingDown, TripFenced, Unavailable};
-        let Some(code) = self.error else { return false };
+        let Some(code) = self.error else { return self.is_no_op };
         let is_unknown =
             matches!(code, Code::UnknownOutcome | DeadlineExceeded | Unavailable | ShuttingDown);
         let is_bug = matches!(code, Internal | TripFenced | Code::Unspecified);
@@ -144,7 +146,7 @@ impl Outcome {
 impl Action {
     pub(super) async fn finish(mut self, outcome: Outcome) {
         if let Some(pending) = &self.pending
-            && outcome.is_refusal()
+            && outcome.has_no_effect()
         {
             pending.tenant.refused.fetch_add(1, Ordering::Relaxed);
             return self.withdraw();
@@ -152,7 +154,7 @@ impl Action {
         if let Some(AuditNote(note)) = outcome.note {
             self.request.entry.detail = format!("{note}: {}", self.request.entry.detail);
         }
-        let result = self.record(outcome.error.map_or("OK", |code| meaning(code).name));
+        let result = self.record(outcome.error.map_or(SUCCESS, |code| meaning(code).name));
         let (change, room) = match self.pending.take() {
             Some(Pending { id, room, .. }) => (Change::Publish { id, result: Some(result) }, room),
             None => (Change::Append(result), Vec::new()),

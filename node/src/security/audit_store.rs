@@ -6,7 +6,9 @@
 //!    its result, or is withdrawn if it was refused. If its node stops first, any node moves it
 //!    into the chain a minute later.
 //! 2. An entry that leaves the chain is *kept*. When too many are, the party that has the most
-//!    loses its oldest. Each tenant is a party, and all other callers together are one.
+//!    loses its oldest. Each tenant is a party. Any other credential is two, of which one has the
+//!    results of its successful actions. An edge calls for many users with one credential, and the
+//!    failing calls of one must not displace what the others have done.
 //!
 //! Example: tenant `b` deletes a trip, and tenant `a` then updates its own 10,000 times. The chain
 //! has only entries of `a`. The kept entries are the two of `b`, and 2,046 of `a`.
@@ -14,6 +16,7 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, VecDeque};
 
+use aws_lc_rs::digest::{SHA256, digest};
 use bytes::Bytes;
 use prost::Message as _;
 use proto::pb::{AuditLog, AuditLogEntry};
@@ -25,7 +28,7 @@ use crate::metadata::{State, Transaction};
 /// Precedes the id of a pending request.
 const PENDING: &str = "audit/pending/";
 
-/// Precedes `TENANT/SEQUENCE`. The tenant is empty for other callers.
+/// Precedes `PARTY/SEQUENCE`.
 const KEPT: &str = "audit/kept/";
 
 const MAX_KEPT: usize = 2_048;
@@ -36,7 +39,10 @@ const ABANDONED_AFTER_MS: u64 = 60_000;
 /// Abandoned requests per transaction.
 const MAX_ABANDONED: usize = 32;
 
-/// An entry with its party.
+/// The outcome of an action that has succeeded.
+pub(super) const SUCCESS: &str = "OK";
+
+/// An entry with its caller's tenant.
 #[derive(Clone)]
 pub(super) struct Record {
     pub(super) entry: AuditLogEntry,
@@ -46,21 +52,34 @@ pub(super) struct Record {
 
 /// Follows a stored entry. An earlier release skips it as an unknown field of the entry.
 #[derive(Clone, PartialEq, prost::Message)]
-struct Party {
+struct Owner {
     #[prost(string, tag = "100")]
     tenant: String,
 }
 
 impl Record {
     fn encode(&self) -> Bytes {
-        let party = Party { tenant: self.tenant.clone() };
-        [self.entry.encode_to_vec(), party.encode_to_vec()].concat().into()
+        let owner = Owner { tenant: self.tenant.clone() };
+        [self.entry.encode_to_vec(), owner.encode_to_vec()].concat().into()
+    }
+
+    /// A tenant's name, or a short text with a dot, which no tenant's name has.
+    fn party(&self) -> String {
+        if !self.tenant.is_empty() {
+            return self.tenant.clone();
+        }
+        // Without the token's id or the certificate's serial, so that a renewal is no new party.
+        let actor = &self.entry.actor;
+        let name = actor.rsplit_once(" (").map_or(actor.as_str(), |(name, _)| name);
+        let credential = hex::encode(&digest(&SHA256, name.as_bytes()).as_ref()[..8]);
+        let kind = if self.entry.outcome == SUCCESS { "done" } else { "other" };
+        format!("{credential}.{kind}")
     }
 
     /// An undecodable entry is blank, which fails verification.
     fn decode(stored: &Bytes) -> Self {
         let entry = AuditLogEntry::decode(stored.clone()).unwrap_or_default();
-        Self { entry, tenant: Party::decode(stored.clone()).unwrap_or_default().tenant }
+        Self { entry, tenant: Owner::decode(stored.clone()).unwrap_or_default().tenant }
     }
 }
 
@@ -95,8 +114,8 @@ fn pending_key(id: u64) -> String {
     format!("{PENDING}{id:016x}")
 }
 
-fn kept_key(tenant: &str, sequence: u64) -> String {
-    format!("{KEPT}{tenant}/{sequence:020}")
+fn kept_key(party: &str, sequence: u64) -> String {
+    format!("{KEPT}{party}/{sequence:020}")
 }
 
 /// The chain of a log in this node's copy, oldest first.
@@ -115,29 +134,29 @@ pub(crate) fn kept_entries(state: &State, log: AuditLog) -> Vec<AuditLogEntry> {
     all
 }
 
-/// The sequence numbers of the kept entries by tenant, ascending.
+/// The sequence numbers of the kept entries by party, ascending.
 struct Kept(BTreeMap<String, VecDeque<u64>>);
 
 impl Kept {
     fn read(state: &State) -> Self {
         let mut all = BTreeMap::<_, VecDeque<_>>::new();
         for (key, _) in state.scan(KEPT) {
-            let Some((tenant, sequence)) = key[KEPT.len()..].split_once('/') else { continue };
-            all.entry(tenant.to_owned()).or_default().extend(sequence.parse::<u64>().ok());
+            let Some((party, sequence)) = key[KEPT.len()..].split_once('/') else { continue };
+            all.entry(party.to_owned()).or_default().extend(sequence.parse::<u64>().ok());
         }
         Self(all)
     }
 
     /// Returns the key of the entry that has to make room, if one has to.
-    fn add(&mut self, tenant: String, sequence: u64) -> Option<String> {
-        self.0.entry(tenant).or_default().push_back(sequence);
+    fn add(&mut self, party: String, sequence: u64) -> Option<String> {
+        self.0.entry(party).or_default().push_back(sequence);
         if self.0.values().map(VecDeque::len).sum::<usize>() <= MAX_KEPT {
             return None;
         }
         let parties = self.0.iter_mut();
-        let (tenant, own) =
+        let (party, own) =
             parties.max_by_key(|(_, own)| (own.len(), Reverse(own.front().copied())))?;
-        Some(kept_key(tenant, own.pop_front()?))
+        Some(kept_key(party, own.pop_front()?))
     }
 }
 
@@ -220,10 +239,10 @@ impl<'a> Draft<'a> {
         self.writes.insert(key, None);
         // No tenant writes to the other log.
         let Some(stored) = stored.filter(|_| self.log == AuditLog::Trips) else { return };
-        let tenant = Record::decode(stored).tenant;
-        self.writes.insert(kept_key(&tenant, sequence), Some(stored.clone()));
+        let party = Record::decode(stored).party();
+        self.writes.insert(kept_key(&party, sequence), Some(stored.clone()));
         let kept = self.kept.get_or_insert_with(|| Kept::read(state));
-        if let Some(dropped) = kept.add(tenant, sequence) {
+        if let Some(dropped) = kept.add(party, sequence) {
             self.writes.insert(dropped, None);
         }
     }
@@ -258,7 +277,7 @@ fn head_key(log: AuditLog) -> String {
 mod tests {
     use super::*;
     use crate::metadata::Command;
-    use crate::security::audit_chain::verify;
+    use crate::security::audit_chain::{verify, verify_kept};
 
     fn record(tenant: &str) -> Record {
         let entry = AuditLogEntry { actor: tenant.into(), ..Default::default() };
@@ -297,6 +316,30 @@ mod tests {
         assert_eq!(["b", "", "a"].map(count), [2, 1_023, 1_023]);
         assert_eq!(kept[2].sequence, 3_002 - 1_022, "the newest entries of a party remain");
         assert_eq!(kept[MAX_KEPT - 1].sequence + 1, chain[0].sequence);
+        assert_eq!(verify_kept(&kept, &chain), Ok(()));
+    }
+
+    #[test]
+    fn the_failing_calls_of_a_credential_displace_only_their_own_entries() {
+        let action = |actor: String, result: &str| {
+            ["REQUESTED", result].map(|outcome| {
+                let mut record = record("");
+                record.entry.actor.clone_from(&actor);
+                record.entry.outcome = outcome.into();
+                Change::Append(record)
+            })
+        };
+        let mut state = State::default();
+        write(&mut state, 0, &action("certificate admin (1)".into(), "TRIP_NOT_FOUND"));
+        write(&mut state, 0, &action("certificate edge (2)".into(), SUCCESS));
+        // Each call comes with another renewal of the edge's certificate.
+        let failure = |serial| action(format!("certificate edge ({serial})"), "TRIP_NOT_FOUND");
+        let failures = Vec::from_iter((3..4_000).flat_map(failure));
+        failures.chunks(1_000).for_each(|batch| write(&mut state, 0, batch));
+        let kept = kept_entries(&state, AuditLog::Trips);
+        assert_eq!(kept.len(), MAX_KEPT);
+        assert_eq!(Vec::from_iter(kept[..3].iter().map(|entry| entry.sequence)), [1, 2, 4]);
+        assert!(kept[3].sequence > 1_000);
     }
 
     #[test]

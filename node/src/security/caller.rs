@@ -67,6 +67,8 @@ pub(crate) struct Caller {
     pub(super) access: Arc<Access>,
     /// See [`super::scope::mark_changed`].
     pub(super) has_changed: AtomicBool,
+    /// See [`super::scope::mark_no_op`].
+    pub(super) is_no_op: AtomicBool,
     permissions: Permissions,
     /// Set for a client certificate.
     holder: Option<HolderId>,
@@ -80,7 +82,8 @@ impl Caller {
         };
         let holder = (!claims.serial.is_empty()).then(|| HolderId::of_serial(&claims.serial));
         let has_changed = AtomicBool::new(false);
-        Self { claims, is_forwarded, access, has_changed, permissions, holder }
+        let is_no_op = AtomicBool::new(false);
+        Self { claims, is_forwarded, access, has_changed, is_no_op, permissions, holder }
     }
 
     pub(crate) fn reach(&self) -> Reach {

@@ -93,6 +93,7 @@ where
                 let outcome = Outcome {
                     error: failure.as_ref().map(|status| Problem::from_status(status).code()),
                     has_changed: caller.has_changed.load(Ordering::Relaxed),
+                    is_no_op: caller.is_no_op.load(Ordering::Relaxed),
                     note: response.extensions_mut().remove::<AuditNote>(),
                 };
                 action.finish(outcome).await;

@@ -53,6 +53,13 @@ pub(crate) fn mark_changed() {
     }
 }
 
+/// Notes that the call succeeds without changing anything, so that the audit log need not record it.
+pub(crate) fn mark_no_op() {
+    if let Some(caller) = caller() {
+        caller.is_no_op.store(true, Ordering::Relaxed);
+    }
+}
+
 /// Makes the receiving node check a request as the current caller.
 pub(crate) fn forward(metadata: &mut MetadataMap) {
     // A relayed call has its client's headers, and only a node may name a caller.

@@ -1,10 +1,11 @@
 //! `seatgrid audit`: the hash-chained logs of administrative actions.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use clap::{Subcommand, ValueEnum};
 use client_sdk::{Client, pb};
 use futures::future::join_all;
+use node::audit_chain;
 use serde::Serialize;
 
 use crate::base::failure::{Exit, Failure};
@@ -84,26 +85,7 @@ async fn verify(context: &Context, client: &Client, anchors: &[String]) -> Resul
     for (log, copies) in join_all([Log::Cluster, Log::Trips].map(read)).await {
         let Copies { entries, problems } = copies?;
         report.unreachable.extend(problems.into_iter().map(|it| (it.node, it.cause)));
-        // The hash of each entry, and the first node that reported it.
-        let mut hashes = BTreeMap::new();
-        for (node_id, entries) in entries {
-            let mut problem = node::audit_chain::verify(&entries).err().map(|it| it.to_string());
-            for entry in entries {
-                let sequence = entry.sequence;
-                let hash = hex::encode(&entry.hash);
-                missing.retain(|anchor| *anchor != hash);
-                let (first, by) = hashes.entry(sequence).or_insert_with(|| (hash.clone(), node_id));
-                if *first != hash {
-                    problem
-                        .get_or_insert_with(|| format!("entry {sequence} differs from node {by}"));
-                }
-            }
-            let name = log.name();
-            report.problems.extend(problem.map(|why| format!("{name} log, node {node_id}: {why}")));
-        }
-        let entries = hashes.len();
-        let head = hashes.pop_last().map(|(_, (hash, _))| hash);
-        report.logs.push(Summary { log, entries, head });
+        report.check(log, &entries, &mut missing);
     }
     let gone = |hash| format!("no retained entry has the hash {hash}");
     report.problems.extend(missing.into_iter().map(gone));
@@ -113,7 +95,7 @@ async fn verify(context: &Context, client: &Client, anchors: &[String]) -> Resul
 /// The nodes' copies of one log.
 #[derive(Default)]
 struct Copies {
-    entries: BTreeMap<u64, Vec<pb::AuditLogEntry>>,
+    entries: BTreeMap<u64, pb::ListAuditLogResponse>,
     /// The nodes that did not answer, or whose copy stays shorter than another one.
     problems: Vec<NodeProblem>,
 }
@@ -125,11 +107,13 @@ impl Copies {
         log: Log,
         nodes: &[pb::NodeInfo],
     ) -> Result<Self, Failure> {
-        let read =
-            async |node: &pb::NodeInfo| client.audit_log(log.wire(), Some(&node.endpoint)).await;
-        let end = |entries: &[pb::AuditLogEntry]| entries.last().map_or(0, |entry| entry.sequence);
+        let read = async |node: &pb::NodeInfo| {
+            client.list_audit_log(log.wire(), Some(&node.endpoint)).await
+        };
+        let end =
+            |copy: &pb::ListAuditLogResponse| copy.entries.last().map_or(0, |entry| entry.sequence);
         let results = join_all(nodes.iter().map(&read)).await;
-        let newest = results.iter().flatten().map(|entries| end(entries)).max().unwrap_or(0);
+        let newest = results.iter().flatten().map(end).max().unwrap_or(0);
         let mut copies = Self::default();
         let mut behind = Vec::new();
         for (node, result) in nodes.iter().zip(results) {
@@ -174,6 +158,40 @@ struct Report {
     problems: Vec<String>,
     /// By node id, why its copy could not be checked to the end.
     unreachable: BTreeMap<u64, String>,
+}
+
+impl Report {
+    /// Checks the nodes' copies of one log, and removes the hashes that it has from `missing`.
+    fn check(
+        &mut self,
+        log: Log,
+        copies: &BTreeMap<u64, pb::ListAuditLogResponse>,
+        missing: &mut Vec<String>,
+    ) {
+        // The hash of each entry, and the first node that reported it.
+        let mut hashes = BTreeMap::new();
+        let mut chained = BTreeSet::new();
+        for (&node_id, pb::ListAuditLogResponse { entries, kept_entries }) in copies {
+            let verified = audit_chain::verify(entries)
+                .and_then(|()| audit_chain::verify_kept(kept_entries, entries));
+            let mut problem = verified.err().map(|it| it.to_string());
+            chained.extend(entries.iter().map(|entry| entry.sequence));
+            for entry in kept_entries.iter().chain(entries) {
+                let sequence = entry.sequence;
+                let hash = hex::encode(&entry.hash);
+                missing.retain(|anchor| *anchor != hash);
+                let (first, by) = hashes.entry(sequence).or_insert_with(|| (hash.clone(), node_id));
+                if *first != hash {
+                    problem
+                        .get_or_insert_with(|| format!("entry {sequence} differs from node {by}"));
+                }
+            }
+            let name = log.name();
+            self.problems.extend(problem.map(|why| format!("{name} log, node {node_id}: {why}")));
+        }
+        let head = hashes.pop_last().map(|(_, (hash, _))| hash);
+        self.logs.push(Summary { log, entries: chained.len(), head });
+    }
 }
 
 #[derive(Serialize)]
@@ -248,5 +266,22 @@ impl Show for Entries {
             table.add_row([&sequence, &time, action, outcome, detail, actor]);
         }
         table_text(&table)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn kept_entries_are_searched_and_verified() {
+        let altered =
+            pb::AuditLogEntry { sequence: 7, hash: vec![0xab].into(), ..Default::default() };
+        let copy = pb::ListAuditLogResponse { entries: Vec::new(), kept_entries: vec![altered] };
+        let mut missing = vec!["ab".to_owned(), "cd".to_owned()];
+        let mut report = Report::default();
+        report.check(Log::Trips, &[(1, copy)].into(), &mut missing);
+        assert_eq!(missing, ["cd"]);
+        assert_eq!(report.problems, ["trips log, node 1: entry 7 does not match its hash"]);
     }
 }

@@ -144,3 +144,26 @@ async fn racing_seasons_keep_to_the_share_of_a_tenant() {
     call!(channels[0], Seasons.set_season, set("a:000", &trips[..1])).unwrap();
     rig.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_write_that_leaves_a_season_of_a_tenant_as_it_is_is_not_logged() {
+    let rig = Rig::start(1, &secure_settings()).await;
+    let admin = rig.admin_with_tenants().await;
+    let a = rig.tenant_channels("a").remove(0);
+    open_trip(a.clone(), "a:1").await;
+    let delete = |name: &str| pb::DeleteSeasonRequest { name: name.into() };
+    for _ in 0..3 {
+        call!(a, Seasons.delete_season, delete("a:none")).unwrap();
+        call!(a, Seasons.set_season, set("a:s", &["a:1".to_owned()])).unwrap();
+    }
+    call!(a, Seasons.delete_season, delete("a:s")).unwrap();
+    let done = eventually("the deletion's result", async || {
+        let mut log = admin.audit_log(pb::AuditLog::Trips, None).await.unwrap();
+        log.retain(|entry| entry.outcome == "OK");
+        log.last().is_some_and(|entry| entry.detail == "a:s").then_some(log)
+    })
+    .await;
+    let actions = Vec::from_iter(done.iter().map(|entry| entry.action.as_str()));
+    assert_eq!(actions, ["SetSeason", "DeleteSeason"]);
+    rig.stop().await;
+}
