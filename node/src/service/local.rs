@@ -32,6 +32,7 @@ impl Backend {
     ) -> Result<(ShardId, Answered), Problem> {
         let arrived_at = Instant::now();
         let routed = routed.borrowed();
+        let mut opening = None;
         if let Some(caller) = scope::caller() {
             let grant = caller.grant()?;
             grant.check_command(&routed, resent)?;
@@ -39,7 +40,7 @@ impl Backend {
                 let node = self.clone();
                 let trip = routed.trip.clone();
                 // Boxed to keep the future of other commands small.
-                Box::pin(async move {
+                opening = Box::pin(async move {
                     Forwarder::new(node).check_trip_limit(&tenant, &trip, resent).await
                 })
                 .await?;
@@ -55,7 +56,10 @@ impl Backend {
             spans::routed(hold, &routed, shard);
         }
         let (sink, answer) = UnarySink::new();
-        let waiter = Waiter { sink: traces::unary(sink, &routed, shard), tag: 0 };
+        let mut waiter = Waiter { sink: traces::unary(sink, &routed, shard), tag: 0 };
+        if let Some(opening) = opening {
+            waiter.sink = opening.until_answered(waiter.sink);
+        }
         let mut batch = CommandBatch::with_capacity(1);
         // The gRPC deadline is enforced by dropping this future.
         batch.push(routed.trip, &routed.command, waiter, resent, NEVER);

@@ -31,6 +31,7 @@ use super::pipeline_reads::{self, Read};
 use super::refusal_mask::{MarkedRequests, needs_mask};
 use super::reply_sinks::{Attempt, Queue, StreamSink, put, tagged};
 use super::spans;
+use super::trip_reservations::Opening;
 use crate::faults::{Faults, Injection, Late, overloaded};
 use crate::net::closed;
 use crate::net::task_group::Spawner;
@@ -168,6 +169,8 @@ struct Admission {
     by_shard: BTreeMap<ShardId, CommandBatch>,
     reads: Vec<Read>,
     enquiries: pipeline_enquiries::Admitted,
+    /// The reservation of the next command, which opens a trip of a tenant.
+    opening: Option<Opening>,
     /// Replies to rejected commands.
     refused: Vec<pb::PipelineReply>,
 }
@@ -239,7 +242,10 @@ impl Reader {
             let mut admission = self.admission(1);
             let command = Incoming { envelope, traceparent, routed: Ok(&routed.borrowed()) };
             match checked {
-                Ok(()) => self.take(command, &mut admission),
+                Ok(opening) => {
+                    admission.opening = opening;
+                    self.take(command, &mut admission);
+                }
                 Err(problem) => admission.refuse(envelope.tag, problem.into()),
             }
             refused.extend(self.dispatch(admission));
@@ -258,6 +264,7 @@ impl Reader {
             by_shard: BTreeMap::new(),
             reads: Vec::new(),
             enquiries: Default::default(),
+            opening: None,
             refused: Vec::new(),
         }
     }
@@ -318,6 +325,9 @@ impl Reader {
         };
         if let Some(traceparent) = traceparent {
             waiter.sink = traces::pipelined(waiter.sink, routed, shard, &traceparent);
+        }
+        if let Some(opening) = admission.opening.take() {
+            waiter.sink = opening.until_answered(waiter.sink);
         }
         let wanted_until_ms =
             if timeout_ms > 0 { admission.now_ms.saturating_add(timeout_ms.into()) } else { NEVER };

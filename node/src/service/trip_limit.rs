@@ -8,18 +8,19 @@
 //! Example: the limit is 10, and 9 trips exist. Two leaders claim one each, and both count 11. Both
 //! withdraw and answer `OVERLOADED`. The first retry counts 10, and opens the last trip.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use actors::limits::OVERLOAD_RETRY_MS;
 use actors::shard::ReadFailure;
-use futures::future::{join_all, try_join_all};
-use proto::ids::{ShardId, TripId};
+use futures::future::try_join_all;
+use proto::ids::TripId;
 use proto::pb::{self, Code, Problem};
 use tokio::time::{sleep, timeout};
 use tonic::Request;
 
 use super::forward::{Call, CallKind, Forwarder};
-use super::trip_reservations::Reservations;
+use super::trip_reservations::{Opening, Reservations};
 use crate::peers::Client;
 use crate::security::Tenant;
 
@@ -28,9 +29,6 @@ const CHECK_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Longest pause after a lost race, in which another leader can count without this one's claim.
 const MAX_BACKOFF_MS: u64 = 20;
-
-/// Admitted trips that are looked up at once.
-const CONCURRENT_LOOKUPS: usize = 64;
 
 impl Forwarder {
     /// What a prefix uses on the shard of `call`, according to its leader if it has one.
@@ -43,7 +41,8 @@ impl Forwarder {
         let local = |body: pb::GetUsageRequest| async move {
             let local = table.readable(call.shard)?;
             // In this order, a trip that opens meanwhile is counted twice instead of not at all.
-            let reserved_trips = self.reserved_trips(&body.prefix, call.shard).await;
+            let reservations = self.node.trip_reservations.get(&body.prefix);
+            let reserved_trips = reservations.map_or(0, |it| it.count(call.shard));
             let usage = local.handle.usage(body.prefix).await;
             let (trips, idempotency_records) =
                 usage.map_err(|failure| table.read_problem(call.shard, failure))?;
@@ -53,41 +52,30 @@ impl Forwarder {
         self.run(call, request, local, remote).await
     }
 
-    async fn reserved_trips(&self, prefix: &str, shard: ShardId) -> u64 {
-        let Some(reservations) = self.node.trip_reservations.get(prefix) else { return 0 };
-        for trips in reservations.opening(shard).chunks(CONCURRENT_LOOKUPS) {
-            let mut lookups = Vec::new();
-            for trip in trips {
-                lookups.push(self.exists(trip));
-            }
-            let found = join_all(lookups).await;
-            let opened = trips.iter().zip(found).filter(|(_, found)| matches!(found, Ok(true)));
-            reservations.opened(shard, &Vec::from_iter(opened.map(|(trip, _)| trip.clone())));
-        }
-        reservations.count(shard)
-    }
-
-    /// Checks that `tenant` may open `trip`, whose shard this node leads.
+    /// Checks that `tenant` may open `trip`, whose shard this node leads. Reserves a new trip.
     pub(super) async fn check_trip_limit(
         &self,
         tenant: &Tenant,
         trip: &TripId,
         resent: bool,
-    ) -> Result<(), Problem> {
+    ) -> Result<Option<Opening>, Problem> {
         let tenant = &tenant.settings;
         let reservations = self.node.trip_reservations.of(&tenant.prefix);
         let check = async {
             let mut room = reservations.room.lock().await;
+            let shard = self.node.shards.shard_of(trip);
+            // Before the lookup, which could miss a trip whose reservation ends meanwhile.
+            if let Some(opening) = reservations.join(shard, trip) {
+                return Ok(Some(opening));
+            }
             // Opening an existing trip adds none, and a retry must get its first answer.
             if self.exists(trip).await? {
-                return Ok(());
+                return Ok(None);
             }
-            let shard = self.node.shards.shard_of(trip);
-            let is_admitted = reservations.try_admit(shard, trip, tenant.max_trips);
-            if is_admitted {
-                return Ok(());
+            if let Some(opening) = reservations.take_spare(shard, trip, tenant.max_trips) {
+                return Ok(Some(opening));
             }
-            self.reserve_trip(tenant, trip, &reservations, &mut room, resent).await
+            self.reserve_trip(tenant, trip, &reservations, &mut room, resent).await.map(Some)
         };
         let late = |_| Err(retry_later("cannot count the tenant's trips in time".into()));
         timeout(CHECK_TIMEOUT, check).await.unwrap_or_else(late)
@@ -97,10 +85,10 @@ impl Forwarder {
         &self,
         tenant: &pb::Tenant,
         trip: &TripId,
-        reservations: &Reservations,
+        reservations: &Arc<Reservations>,
         room: &mut u64,
         resent: bool,
-    ) -> Result<(), Problem> {
+    ) -> Result<Opening, Problem> {
         let name = &tenant.name;
         let limit = tenant.max_trips;
         // Every shard's leader may be doing the same, and half of the room stays unclaimed.
@@ -112,8 +100,7 @@ impl Forwarder {
         *room = limit.saturating_sub(without_spare);
         // The count lacks the claim if this node has just lost the shard.
         if usage.trips < limit && without_spare <= limit {
-            claim.grant(trip, if with_spare <= limit { spare } else { 0 }, limit);
-            return Ok(());
+            return Ok(claim.grant(trip, if with_spare <= limit { spare } else { 0 }, limit));
         }
         drop(claim);
         let message = format!("tenant {name} has reached its limit of {limit} trips");

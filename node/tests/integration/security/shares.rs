@@ -2,6 +2,9 @@
 
 use futures::future::join_all;
 use futures::{StreamExt as _, stream};
+use proto::pb::inventory_client::InventoryClient;
+use proto::pb::pipeline_command::Command;
+use proto::pb::pipeline_reply::Reply;
 use proto::pb::{self, Code};
 use testkit::{eventually, until};
 use tonic::transport::Channel;
@@ -165,5 +168,36 @@ async fn a_write_that_leaves_a_season_of_a_tenant_as_it_is_is_not_logged() {
     .await;
     let actions = Vec::from_iter(done.iter().map(|entry| entry.action.as_str()));
     assert_eq!(actions, ["SetSeason", "DeleteSeason"]);
+    rig.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_reservation_of_a_trip_ends_with_its_open() {
+    let rig = Rig::start(1, &secure_settings()).await;
+    let admin = rig.admin_with_tenants().await;
+    let limit =
+        pb::UpdateTenantRequest { name: "a".into(), max_trips: Some(2), ..Default::default() };
+    admin.update_tenant(limit).await.unwrap();
+    let a = rig.tenant_channels("a").remove(0);
+    let assert_room = async || {
+        let usage = admin.usage("a:").await.unwrap();
+        assert_eq!((usage.trips, usage.reserved_trips), (1, 0));
+    };
+    open_trip(a.clone(), "a:1").await;
+    open_trip(a.clone(), "a:2").await;
+    call!(a, Management.delete_trip, deletion("a:2", 2)).unwrap();
+    assert_room().await;
+
+    let command = Some(Command::OpenTrip(trip_of("a:3", 4).into()));
+    let commands = vec![pb::PipelineCommand { command, ..Default::default() }];
+    until("an open in a pipeline", async || {
+        let message = stream::iter([pb::PipelineRequest { commands: commands.clone() }]);
+        let mut replies = InventoryClient::new(a.clone()).pipeline(message).await.unwrap();
+        let reply = replies.get_mut().message().await.unwrap().unwrap().replies.remove(0);
+        matches!(reply.reply, Some(Reply::Opened(_)))
+    })
+    .await;
+    call!(a, Management.delete_trip, deletion("a:3", 3)).unwrap();
+    assert_room().await;
     rig.stop().await;
 }
