@@ -26,3 +26,4 @@ pub(crate) use directory::{Tenant, is_decodable};
 pub(crate) use layer::{AccessLayer, guard_admin_port};
 pub(crate) use rate::Priority;
 pub(crate) use reach::Reach;
+pub(crate) use registry::NameUse;

@@ -66,6 +66,24 @@ fn is_live(token: &pb::Token) -> bool {
     token.revoked_at_ms == 0 && token.expires_at_ms > unix_ms()
 }
 
+fn validate_tenant(pb::Tenant { name, prefix, .. }: &pb::Tenant) -> Result<(), Problem> {
+    let is_plain = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-';
+    if !(1..=MAX_TENANT_NAME_BYTES).contains(&name.len()) || !name.bytes().all(is_plain) {
+        let why = format!("must be 1 to {MAX_TENANT_NAME_BYTES} lower-case letters, digits or -");
+        return Err(Problem::invalid("name", why));
+    }
+    TripId::new(prefix).map_err(|_| Problem::invalid("prefix", "must be a valid trip id"))?;
+    Ok(())
+}
+
+/// What the cluster knows about the name of a tenant.
+pub(crate) enum NameUse {
+    Present,
+    Deleted,
+    /// It is new, or was deleted by an earlier release or too long ago.
+    Unknown,
+}
+
 impl Access {
     /// Commits the transaction of `change`, repeating it if the directory has changed meanwhile.
     async fn update<T>(
@@ -159,30 +177,33 @@ impl Access {
         .await
     }
 
-    /// Whether `name` is that of a deleted tenant, and of no present one. If so, waits until a new
-    /// certificate for it can be told from the old ones, which takes at most a second.
-    pub(crate) async fn await_reuse(&self, name: &str) -> Result<bool, Problem> {
+    /// Whether the tenant exists, according to the metadata group's leader.
+    pub(crate) async fn has_tenant(&self, name: &str) -> Result<bool, Problem> {
         self.metadata.catch_up().await?;
-        let directory = self.directory();
-        let is_present = directory.tenants.contains_key(name);
-        let Some(deleted) = directory.deleted_tenants.get(name).filter(|_| !is_present) else {
-            return Ok(false);
-        };
-        let left_ms = deleted.valid_certificates_from_ms().saturating_sub(unix_ms());
-        tokio::time::sleep(Duration::from_millis(left_ms.min(1_000))).await;
-        Ok(true)
+        Ok(self.directory().tenants.contains_key(name))
     }
 
-    pub(crate) async fn create_tenant(&self, tenant: &pb::Tenant) -> Result<(), Problem> {
-        let is_plain =
-            |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-';
-        let pb::Tenant { name, prefix, .. } = tenant;
-        if !(1..=MAX_TENANT_NAME_BYTES).contains(&name.len()) || !name.bytes().all(is_plain) {
-            let why =
-                format!("must be 1 to {MAX_TENANT_NAME_BYTES} lower-case letters, digits or -");
-            return Err(Problem::invalid("name", why));
+    /// Validates a new tenant, and says how its name has been used. After a deletion, it waits
+    /// until a new certificate can be told from the old ones, which takes at most a second.
+    pub(crate) async fn prepare_tenant(&self, tenant: &pb::Tenant) -> Result<NameUse, Problem> {
+        validate_tenant(tenant)?;
+        let name = &tenant.name;
+        if self.has_tenant(name).await? {
+            return Ok(NameUse::Present);
         }
-        TripId::new(prefix).map_err(|_| Problem::invalid("prefix", "must be a valid trip id"))?;
+        let directory = self.directory();
+        if let Some(deleted) = directory.deleted_tenants.get(name) {
+            let left_ms = deleted.valid_certificates_from_ms().saturating_sub(unix_ms());
+            tokio::time::sleep(Duration::from_millis(left_ms.min(1_000))).await;
+            return Ok(NameUse::Deleted);
+        }
+        let has_tokens = directory.tokens.values().any(|stored| stored.token.tenant == *name);
+        Ok(if has_tokens { NameUse::Deleted } else { NameUse::Unknown })
+    }
+
+    /// Follows [`Self::prepare_tenant`].
+    pub(crate) async fn create_tenant(&self, tenant: &pb::Tenant) -> Result<(), Problem> {
+        let pb::Tenant { name, prefix, .. } = tenant;
         self.update(|directory, transaction| {
             for other in directory.tenants.values().map(|other| &other.settings) {
                 if other == tenant {

@@ -38,7 +38,7 @@ impl MembershipService {
     /// Returns the revision that contains the change.
     async fn change(
         &self,
-        edit: impl Fn(&mut ClusterMap) -> Result<(), Problem> + Sync,
+        edit: impl Fn(&mut ClusterMap) -> Result<(), Problem>,
     ) -> Result<u64, Status> {
         let checked = |map: &mut ClusterMap| {
             let before = map.clone();

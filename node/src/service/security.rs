@@ -13,8 +13,9 @@ use super::backend::Backend;
 use super::feed::FeedService;
 use super::forward::{CallKind, Forwarder};
 use super::local::respond;
+use super::tenant_groups::Shards;
 use crate::metadata::Metadata;
-use crate::security::{Access, AuditNote, audit_entries, kept_audit_entries, scope};
+use crate::security::{Access, AuditNote, NameUse, audit_entries, kept_audit_entries, scope};
 
 type Reply<T> = Result<Response<T>, Status>;
 
@@ -41,14 +42,17 @@ pub(crate) fn server(
 impl SecurityService {
     /// A tenant inherits no consumer group, even if a shard was down when its name was freed.
     async fn create(&self, tenant: &pb::Tenant) -> Result<(), Problem> {
-        let is_reuse = self.access.await_reuse(&tenant.name).await?;
-        if is_reuse {
-            self.feed.delete_groups_of(&tenant.name).await.map_err(|why| {
-                let cause = why.sentence();
-                let message = format!("cannot delete the groups of the earlier tenant: {cause}");
-                Problem::new(Code::Unavailable, message)
-            })?;
-        }
+        let shards = match self.access.prepare_tenant(tenant).await? {
+            NameUse::Present => return self.access.create_tenant(tenant).await,
+            NameUse::Deleted => Shards::All,
+            // The name is probably new, and a new tenant must not depend on every shard.
+            NameUse::Unknown => Shards::Responding,
+        };
+        self.feed.delete_groups_of(&tenant.name, &self.access, shards).await.map_err(|why| {
+            let cause = why.sentence();
+            let message = format!("cannot delete the groups of the earlier tenant: {cause}");
+            Problem::new(Code::Unavailable, message)
+        })?;
         self.access.create_tenant(tenant).await
     }
 
@@ -56,8 +60,9 @@ impl SecurityService {
     async fn delete(&self, tenant: String) -> Result<u32, Problem> {
         let revoked_tokens = self.access.delete_tenant(&tenant).await?;
         let feed = self.feed.clone();
+        let access = Arc::clone(&self.access);
         let deletion = tokio::spawn(async move {
-            if let Err(why) = feed.delete_groups_of(&tenant).await {
+            if let Err(why) = feed.delete_groups_of(&tenant, &access, Shards::All).await {
                 let why = why.sentence();
                 warn!(tenant, %why, "consumer groups of a deleted tenant remain");
             }

@@ -3,16 +3,17 @@
 use std::time::Duration;
 
 use actors::feed::MAX_GROUPS;
-use futures::future::try_join_all;
+use futures::future::{join_all, try_join_all};
 use proto::ids::ShardId;
 use proto::metadata::select_shards;
 use proto::pb::{self, Code, Problem};
+use tokio::time::timeout;
 use tonic::Request;
 
 use super::feed::{FeedService, unprefixed};
 use super::forward::{Call, CallKind};
 use crate::peers::Client;
-use crate::security::scope;
+use crate::security::{Access, scope};
 use crate::share;
 
 /// Consumer groups of one tenant on a shard.
@@ -20,6 +21,16 @@ const MAX_TENANT_GROUPS: usize = 32;
 
 /// Time limit of each call that deletes a tenant's groups.
 const DELETE_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// How long a shard has to count as one of [`Shards::Responding`].
+const RESPONSE_WAIT: Duration = Duration::from_secs(1);
+
+/// The shards on which a tenant's groups must be deleted.
+#[derive(Clone, Copy)]
+pub(super) enum Shards {
+    All,
+    Responding,
+}
 
 impl FeedService {
     /// Like [`Self::update`], within the groups of the caller's tenant.
@@ -81,22 +92,44 @@ impl FeedService {
         Ok(info.groups.into_iter().map(|group| group.name).collect())
     }
 
-    /// Deletes the groups of `tenant` on all shards. The caller must have no tenant.
-    pub(super) async fn delete_groups_of(&self, tenant: &str) -> Result<(), Problem> {
-        let prefix = scope::group_prefix_of(tenant);
+    /// Deletes the groups of `tenant`, unless it exists. The caller must have no tenant.
+    pub(super) async fn delete_groups_of(
+        &self,
+        tenant: &str,
+        access: &Access,
+        shards: Shards,
+    ) -> Result<(), Problem> {
         let mut deletions = Vec::new();
         for shard in self.node.shards.ids() {
-            deletions.push(self.delete_groups_on(shard, &prefix));
+            deletions.push(self.delete_groups_on(shard, tenant, access, shards));
         }
-        try_join_all(deletions).await.map(drop)
+        join_all(deletions).await.into_iter().collect()
     }
 
-    async fn delete_groups_on(&self, shard: ShardId, prefix: &str) -> Result<(), Problem> {
+    async fn delete_groups_on(
+        &self,
+        shard: ShardId,
+        tenant: &str,
+        access: &Access,
+        shards: Shards,
+    ) -> Result<(), Problem> {
+        let listing = self.groups_of_leader(shard);
+        let mut groups = match shards {
+            Shards::All => listing.await?,
+            Shards::Responding => match timeout(RESPONSE_WAIT, listing).await {
+                Ok(Ok(groups)) => groups,
+                Ok(Err(_)) | Err(_) => return Ok(()),
+            },
+        };
+        let prefix = scope::group_prefix_of(tenant);
+        groups.retain(|group| group.name.starts_with(&prefix));
+        // Another attempt may have created the tenant during the listing, and these are its groups.
+        if groups.is_empty() || access.has_tenant(tenant).await? {
+            return Ok(());
+        }
         let mut deletions = Vec::new();
-        for group in self.groups_of_leader(shard).await? {
-            if group.name.starts_with(prefix) {
-                deletions.push(self.delete_group(shard, group.name));
-            }
+        for group in groups {
+            deletions.push(self.delete_group(shard, group.name));
         }
         try_join_all(deletions).await.map(drop)
     }

@@ -201,3 +201,28 @@ async fn the_reservation_of_a_trip_ends_with_its_open() {
     assert_room().await;
     rig.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_new_tenant_inherits_no_group_and_a_repeated_creation_deletes_none() {
+    let rig = Rig::start(1, &secure_settings()).await;
+    let admin = rig.admin_with_tenants().await;
+    let groups = async || {
+        let shard = admin.describe_feed().await.unwrap().remove(0);
+        Vec::from_iter(shard.groups.into_iter().map(|group| group.name))
+    };
+    let tenant =
+        |name: &str| pb::Tenant { name: name.into(), prefix: "c:".into(), ..Default::default() };
+    // As release 0.4.0 leaves it, without a record of the tenant's deletion.
+    let operator = rig.channel(1, Port::Client, Some("admin"));
+    call!(operator, Feed.update_group, claim("tenant.c.old".into())).unwrap();
+    admin.create_tenant(tenant("c")).await.unwrap();
+    assert!(groups().await.is_empty());
+
+    let c = rig.tenant_channels("c").remove(0);
+    call!(c, Feed.update_group, claim("x.y".into())).unwrap();
+    admin.create_tenant(tenant("c")).await.unwrap();
+    // The groups of this invalid name would include that of the tenant `c`.
+    admin.create_tenant(tenant("c.x")).await.unwrap_err();
+    assert_eq!(groups().await, ["tenant.c.x.y"]);
+    rig.stop().await;
+}
