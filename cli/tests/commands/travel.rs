@@ -79,3 +79,18 @@ async fn a_new_date_of_a_season_does_not_take_the_seats_of_an_earlier_vehicle() 
         bundle show a #1 | 0 | a confirmed 2A | b confirmed 1A | c confirmed 1A",
     );
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_deleted_trip_returns_with_its_progress_and_the_rides_that_are_over() {
+    let folder = tempfile::tempdir().unwrap();
+    let backup = folder.path().join("backup");
+    under_way().await.script(&format!(
+        "trip swap-vehicle t --layout ~/two-seats.txt --last-stop-left Birch
+        backup create {0}
+        trip delete t --force
+        trip restore t --from {0} --force | 0 | its ride is over | !lost
+        trip manifest t | 0 | bookings 3 | 1A Ash Dale cy | places of an earlier vehicle
+        trip show t | 0 | has left Birch (corrected)",
+        backup.display()
+    ));
+}

@@ -122,6 +122,10 @@ impl<'a> LiveTrip<'a> {
         if needed <= ClusterVersion::V6 {
             return Ok(());
         }
+        // A deleted trip has no mapping to reverse, and cannot be asked for the version.
+        if plan.opens_trip() {
+            return Ok(());
+        }
         let trip = self.client.trip(self.id, TripView::default()).await.map_err(failure)?;
         let needed = needed.get();
         if trip.cluster_version >= needed {
