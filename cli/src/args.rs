@@ -13,12 +13,13 @@ use crate::seller::trips::{
     import, layout, lifecycle, manifest, sale, seat, show, trip, update, watch,
 };
 
+const EXIT_CODES: &str = "Exit codes: 0 success, 1 failure, 2 invalid usage, 3 not found, \
+                          4 refused, 5 unavailable or timed out, 130 interrupted.";
+
 /// Run, inspect and use a Seatgrid seat inventory cluster.
-///
-/// Exit codes: 0 success, 1 failure, 2 invalid usage, 3 not found, 4 refused, 5 unavailable or
-/// timed out, 130 interrupted.
 #[derive(Debug, Parser)]
 #[command(name = "seatgrid", version, max_term_width = 100, disable_help_subcommand = true)]
+#[command(after_help = EXIT_CODES)]
 pub(crate) struct Cli {
     #[command(flatten)]
     pub(crate) global: Global,
@@ -155,7 +156,9 @@ pub(crate) enum Command {
         #[arg(long, requires = "durable")]
         follower: Option<std::net::SocketAddr>,
     },
-    /// Audit replica consistency, seat totals and, with a ledger, acknowledged commands.
+    /// Audit replica consistency and seat totals.
+    ///
+    /// With a ledger, also audits the acknowledged commands.
     Check(check::Args),
     /// Start a local cluster and shop with sample trips.
     #[cfg_attr(not(feature = "edge"), command(about = "Start a local cluster with sample trips"))]

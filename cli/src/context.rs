@@ -6,7 +6,7 @@ use std::time::Duration;
 use client_sdk::{Client, Options};
 use serde::Serialize;
 
-use crate::base::connection::ConnectionArgs;
+use crate::base::connection::{ConnectionArgs, GLOBAL_HEADING};
 use crate::base::failure::Failure;
 use crate::base::node_problem::NodeProblem;
 use crate::base::output::{Output, Show};
@@ -30,12 +30,15 @@ pub(crate) struct Global {
         value_parser = value::endpoint,
         value_name = "URL,…"
     )]
+    #[arg(help_heading = GLOBAL_HEADING)]
     pub(crate) endpoints: Vec<String>,
     /// Output format for results and errors.
     #[arg(long, short = 'o', global = true, value_enum, default_value_t = Output::Table)]
+    #[arg(help_heading = GLOBAL_HEADING)]
     pub(crate) output: Output,
     /// Timeout for each request, including retries.
     #[arg(long, global = true, value_parser = value::positive_duration, default_value = "5s")]
+    #[arg(help_heading = GLOBAL_HEADING)]
     pub(crate) timeout: Duration,
     #[command(flatten)]
     pub(crate) connection: ConnectionArgs,

@@ -1,13 +1,12 @@
 //! Runs the subcommand that the arguments name.
 
-use clap::CommandFactory as _;
-
-use crate::args::{Cli, Command, TripCommand};
+use crate::args::{Command, TripCommand};
 use crate::base::failure::Failure;
 use crate::context::Context;
 #[cfg(feature = "bench")]
 use crate::developer::{bench, capacity};
 use crate::developer::{clock, completions, dev, fault, man};
+use crate::help;
 use crate::operator::cluster::{member, node, subcommands as cluster};
 use crate::operator::security::{audit_log, certs, tenant, token};
 use crate::operator::{data, debug, feed};
@@ -79,8 +78,8 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<(), Failu
         #[cfg(feature = "bench")]
         Command::BenchNullServer { .. } => unreachable!("handled before the runtime starts"),
         Command::Check(args) => crate::operator::check::run(context, args).await,
-        Command::Completions(args) => completions::run(context, args, Cli::command()),
-        Command::Man(args) => man::run(context, args, Cli::command()),
+        Command::Completions(args) => completions::run(context, args, help::command()),
+        Command::Man(args) => man::run(context, args, help::command()),
         Command::Top(args) => crate::operator::top::run(context, args).await,
         Command::Dev(args) => dev::run(context, args).await,
         Command::Node(args) => node::run(context, args, None).await,

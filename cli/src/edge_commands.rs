@@ -53,10 +53,11 @@ pub(crate) enum ShopCommand {
     ///
     /// Prints one line per code. Exits with 0 if all were admitted, and with 4 if any was refused.
     CheckIn(check_in::Args),
-    /// Rehearse an on-sale rush, from the waiting room to the ticket, and audit the result.
+    /// Rehearse an on-sale rush and audit the result.
     ///
-    /// Starts its own cluster and shop unless --url is given. Takes no money and sends no messages.
-    /// Exits with 1 if the audit fails, a buyer fails or the time runs out.
+    /// Buyers go from the waiting room to the ticket. Starts its own cluster and shop unless --url
+    /// is given. Takes no money and sends no messages. Exits with 1 if the audit fails, a buyer
+    /// fails or the time runs out.
     Rush(rush::Args),
     /// Inspect, retry and reconcile checkout jobs.
     Saga(saga::Args),

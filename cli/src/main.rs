@@ -12,6 +12,7 @@ mod dispatch;
 #[cfg(feature = "gateway")]
 mod edge_commands;
 mod health;
+mod help;
 mod operator;
 mod process;
 #[cfg(test)]
@@ -24,7 +25,7 @@ mod shop;
 use std::ffi::{OsStr, OsString};
 use std::process::ExitCode;
 
-use clap::Parser as _;
+use clap::FromArgMatches as _;
 use clap::error::ErrorKind;
 
 use crate::args::{Cli, Command};
@@ -40,7 +41,7 @@ fn main() -> ExitCode {
     // First, because parsing the arguments already touches much of the heap.
     let small_pages = crate::process::huge_pages::Suspended::begin();
     let words: Vec<OsString> = std::env::args_os().collect();
-    let cli = match Cli::try_parse_from(&words) {
+    let cli = match parse(&words) {
         Ok(cli) => cli,
         Err(error) => return report_parse_error(&words, error),
     };
@@ -52,6 +53,11 @@ fn main() -> ExitCode {
             failure.exit_code()
         }
     }
+}
+
+fn parse(words: &[OsString]) -> Result<Cli, clap::Error> {
+    let matches = help::command().try_get_matches_from(words)?;
+    Cli::from_arg_matches(&matches)
 }
 
 /// Reports a parse error, or prints help or the version.

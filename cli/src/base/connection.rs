@@ -6,7 +6,9 @@ use client_sdk::Credentials;
 
 use super::failure::Failure;
 
-const HEADING: &str = "Security";
+/// The help's heading for the options that every command accepts.
+pub(crate) const GLOBAL_HEADING: &str = "Global options";
+
 const MAX_TOKEN_FILE_BYTES: u64 = 4 << 10;
 
 /// The token itself has no flag, because other users can see a process's arguments.
@@ -16,19 +18,19 @@ const TOKEN_VARIABLE: &str = "SEATGRID_AUTH_TOKEN";
 pub(crate) struct ConnectionArgs {
     /// Connect with TLS and trust the CA certificates in this file.
     #[arg(long, global = true, env = "SEATGRID_TLS_CA", value_name = "FILE")]
-    #[arg(help_heading = HEADING)]
+    #[arg(help_heading = GLOBAL_HEADING)]
     pub(crate) tls_ca: Option<PathBuf>,
     /// Client certificate.
     #[arg(long, global = true, env = "SEATGRID_TLS_CERT", value_name = "FILE")]
-    #[arg(help_heading = HEADING)]
+    #[arg(help_heading = GLOBAL_HEADING)]
     pub(crate) tls_cert: Option<PathBuf>,
     /// Key of the client certificate. Default: the certificate's path, ending in .key.
     #[arg(long, global = true, env = "SEATGRID_TLS_KEY", value_name = "FILE")]
-    #[arg(help_heading = HEADING)]
+    #[arg(help_heading = GLOBAL_HEADING)]
     pub(crate) tls_key: Option<PathBuf>,
     /// File with a bearer token. SEATGRID_AUTH_TOKEN can hold the token instead.
     #[arg(long, global = true, env = "SEATGRID_AUTH_TOKEN_FILE", value_name = "FILE")]
-    #[arg(help_heading = HEADING)]
+    #[arg(help_heading = GLOBAL_HEADING)]
     pub(crate) auth_token_file: Option<PathBuf>,
 }
 

@@ -36,7 +36,6 @@ pub(crate) struct Args {
 #[derive(Debug, Subcommand)]
 pub(crate) enum FaultCommand {
     /// Inject a fault for a limited time.
-    #[command(after_help = EXAMPLES)]
     Order(OrderArgs),
     /// List active faults.
     List,
@@ -56,11 +55,6 @@ pub(crate) enum FaultCommand {
         hold: Option<HoldId>,
     },
 }
-
-const EXAMPLES: &str = "Examples:
-  seatgrid fault order --lose --command confirm --trip coach-101 --share 50 --for 30s
-  seatgrid fault order --delay 800ms --buyer alice --for 1m
-  seatgrid fault order --change-leaders 2s --for 20s";
 
 #[derive(Debug, clap::Args)]
 #[command(group = ArgGroup::new("effect").required(true))]
