@@ -21,6 +21,7 @@ mod reference;
 mod seller;
 #[cfg(feature = "gateway")]
 mod shop;
+mod subject;
 
 use std::ffi::{OsStr, OsString};
 use std::process::ExitCode;
@@ -33,6 +34,7 @@ use crate::base::failure::Failure;
 use crate::base::output::Output;
 use crate::context::Context;
 use crate::operator::feed::FeedCommand;
+use crate::subject::Subject;
 
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
@@ -41,12 +43,12 @@ fn main() -> ExitCode {
     // First, because parsing the arguments already touches much of the heap.
     let small_pages = crate::process::huge_pages::Suspended::begin();
     let words: Vec<OsString> = std::env::args_os().collect();
-    let cli = match parse(&words) {
-        Ok(cli) => cli,
+    let (cli, subject) = match parse(&words) {
+        Ok(parsed) => parsed,
         Err(error) => return report_parse_error(&words, error),
     };
     let output = cli.global.output;
-    match start(cli, small_pages) {
+    match start(cli, subject, small_pages) {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
             output.report(&failure);
@@ -55,9 +57,9 @@ fn main() -> ExitCode {
     }
 }
 
-fn parse(words: &[OsString]) -> Result<Cli, clap::Error> {
+fn parse(words: &[OsString]) -> Result<(Cli, Option<Subject>), clap::Error> {
     let matches = help::command().try_get_matches_from(words)?;
-    Cli::from_arg_matches(&matches)
+    Ok((Cli::from_arg_matches(&matches)?, Subject::of(&matches)))
 }
 
 /// Reports a parse error, or prints help or the version.
@@ -88,6 +90,7 @@ fn asks_for_json(words: &[OsString]) -> bool {
 
 fn start(
     cli: Cli,
+    subject: Option<Subject>,
     small_pages: Option<crate::process::huge_pages::Suspended>,
 ) -> Result<(), Failure> {
     let small_pages = small_pages.filter(|_| matches!(cli.command, Command::Node(_)));
@@ -136,6 +139,11 @@ fn start(
         }
     });
     let finished = finished.map_err(|failure| runtime.block_on(context.diagnose(failure)));
+    let finished = finished.map_err(|failure| match subject {
+        // An earlier failure is about the connection or a local file.
+        Some(subject) if context.connected.get().is_some() => subject.name_in(failure),
+        _ => failure,
+    });
     // Background tasks, such as reconnects, must not delay exit.
     runtime.shutdown_timeout(std::time::Duration::from_millis(100));
     finished

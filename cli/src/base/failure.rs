@@ -75,6 +75,25 @@ impl Failure {
         self
     }
 
+    /// Names a subject, such as `node 3`, unless the message already does.
+    pub(crate) fn about(self, subject: &str) -> Self {
+        // `node 31` is another subject.
+        let ends_name = |rest: &str| rest.is_empty() || rest.starts_with([' ', ':', ',', ';']);
+        let is_named = self.message.split(subject).skip(1).any(ends_name);
+        if is_named { self } else { self.within(subject) }
+    }
+
+    /// Replaces a placeholder in the commands that the hint suggests.
+    pub(crate) fn fill_hint(mut self, placeholder: &str, value: &str) -> Self {
+        if let Some(hint) = &mut self.hint {
+            // A placeholder is a whole word, and may be the last one of a quoted command.
+            for end in [' ', '`'] {
+                *hint = hint.replace(&format!(" {placeholder}{end}"), &format!(" {value}{end}"));
+            }
+        }
+        self
+    }
+
     /// Adds a field for `--output json`.
     pub(crate) fn with_field(mut self, name: &str, value: &impl serde::Serialize) -> Self {
         self.detail[name] = json!(value);

@@ -203,10 +203,18 @@ async fn on_each<T>(
             Err(error) if error.is_retryable() && nodes.len() > 1 => {
                 problems.push(NodeProblem::explained(client, node, node_problem::cause(&error)));
             }
-            Err(error) => return Err(error.into()),
+            Err(error) => return Err(Failure::from(error).about(&node_name(node))),
         }
     }
     Ok((values, join_all(problems).await))
+}
+
+/// A node from `--node` is known only by its address.
+fn node_name(node: &pb::NodeInfo) -> String {
+    match node.node_id {
+        0 => format!("node {}", node.endpoint),
+        id => format!("node {id}"),
+    }
 }
 
 fn complete(outcome: &str, problems: &[NodeProblem]) -> Result<(), Failure> {

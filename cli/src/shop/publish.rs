@@ -110,7 +110,7 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
             Err(error) if by_prefix && error.status() == 410 => result.cancelled += 1,
             Err(error) => {
                 let hint = format!("stopped at {trip}; {}; it is safe to run again", result.text());
-                return Err(Failure::from(error).hint(hint));
+                return Err(Failure::from(error).about(&format!("trip {trip}")).hint(hint));
             }
         }
     }

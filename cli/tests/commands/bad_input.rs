@@ -109,6 +109,8 @@ fn ids_and_names() -> Vec<Case> {
         case("a used id", &id(HOLD), REFUSED, &["used before", "use a new id"]),
         case("unknown trip", "hold nowhere 1B", NOT_FOUND, &["not on sale", "trip list"]),
         case("unknown trip shown", "trip show nowhere", NOT_FOUND, &["not on sale", "trip list"]),
+        case("the seat before the trip", "hold 1B trip", NOT_FOUND, &["error: trip 1B: "]),
+        case("a hint to copy", "block hall 99Z", NOT_FOUND, &["trip hall: ", "show hall --seats"]),
         case("unknown seat", "hold trip 99Z", NOT_FOUND, &["no seat 99Z", "--seats"]),
         case("unknown seat told", "seat explain trip 99Z", NOT_FOUND, &["no seat 99Z"]),
         case("empty seat", "hold trip <empty>", USAGE, &["[SEATS]"]),
