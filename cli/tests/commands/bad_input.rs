@@ -173,6 +173,7 @@ fn endpoints() -> Vec<Case> {
         case("no host", &list("http://:7001"), USAGE, &["--endpoints", "invalid host"]),
         case("a port too high", &list("http://x:99999"), USAGE, &["--endpoints", "1 to 65535"]),
         case("one of two", &list("127.0.0.1:1,x"), USAGE, &["--endpoints", "missing port"]),
+        case("no room for the admin ports", "dev --port 65334", USAGE, &["--port", "1 to 65333"]),
         case("no time", "trip list --timeout 0", USAGE, &["--timeout", "at least 1ms"]),
     ]
 }

@@ -31,6 +31,18 @@ impl Dev {
         Self { _process: process, banner }
     }
 
+    /// Runs the commands that the banner suggests, in a shell that is set up for no cluster.
+    fn follow_hints(&self) {
+        let (_, hints) = self.banner.split_once("another terminal:").expect(&self.banner);
+        let output = Command::new("bash")
+            .args(["-euxc", &format!("seatgrid() {{ \"$BINARY\" \"$@\"; }}\n{hints}")])
+            .env("BINARY", BINARY)
+            .env("SEATGRID_ENDPOINTS", "invalid")
+            .output()
+            .unwrap();
+        assert!(output.status.success(), "{output:?}");
+    }
+
     /// The word after `label` in the banner.
     fn printed(&self, label: &str) -> String {
         let (_, rest) = self.banner.split_once(&format!("  {label} ")).expect(&self.banner);
@@ -105,6 +117,9 @@ async fn the_readme_examples_work_and_leave_seats_for_sale() {
     let show = &api.get("/shows?q=gedser").await[0];
     assert_eq!(show["min_price"], 1490);
     assert_eq!(show["time_zones"][0], "Europe/Berlin");
+
+    dev.follow_hints();
+    assert_eq!(api.get("/trips/coach-101/seats/7A").await["owners"][0]["state"], "held");
 }
 
 #[tokio::test]

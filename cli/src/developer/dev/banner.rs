@@ -43,7 +43,7 @@ pub(super) struct ShopInfo {
 
 impl Show for Banner {
     fn text(&self) -> String {
-        let Self { dir, nodes, trips, shop, env_file, endpoints: _ } = self;
+        let Self { dir, nodes, trips, shop, env_file, endpoints } = self;
         let size = match nodes.len() {
             1 => "1 node".to_owned(),
             count => format!("{count} nodes"),
@@ -73,9 +73,30 @@ impl Show for Banner {
             ]);
         }
         lines.push("\nTry it in another terminal:\n".to_owned());
-        lines.extend(env_file.iter().map(|file| format!("  source {file}")));
+        // Also on the default ports, because that terminal may be set up for another cluster.
+        lines.push(match env_file {
+            Some(file) => format!("  source {}", shell_word(file)),
+            None => format!("  export SEATGRID_ENDPOINTS={}", endpoints.join(",")),
+        });
         let commands = if trips.is_empty() { "  seatgrid trip --help" } else { SAMPLE_COMMANDS };
         lines.push(format!("{commands}\n\nCtrl-C stops the nodes and keeps the data."));
         lines.join("\n")
+    }
+}
+
+/// Quotes a path if a shell would split or expand it.
+fn shell_word(path: &str) -> String {
+    let is_plain = path.chars().all(|c| c.is_alphanumeric() || "/._-".contains(c));
+    if is_plain { path.to_owned() } else { format!("'{}'", path.replace('\'', r"'\''")) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_path_is_quoted_only_if_a_shell_needs_it() {
+        assert_eq!(shell_word("seatgrid-data/client.env"), "seatgrid-data/client.env");
+        assert_eq!(shell_word("Ann's data/client.env"), r"'Ann'\''s data/client.env'");
     }
 }

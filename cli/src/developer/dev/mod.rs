@@ -96,6 +96,16 @@ impl Args {
         [0, 1, 2].map(|kind| self.port + kind * self.port_stride + node)
     }
 
+    /// Checks that the ports of all nodes exist.
+    fn check_port(&self) -> Result<(), Failure> {
+        let highest = u16::MAX - 2 * self.port_stride - (self.nodes - 1);
+        if (1..=highest).contains(&self.port) {
+            return Ok(());
+        }
+        let failure = Failure::usage(format!("--port must be 1 to {highest}"));
+        Err(failure.hint("the nodes also use higher ports; --ephemeral chooses free ones"))
+    }
+
     fn clock_file(&self) -> Option<PathBuf> {
         self.ephemeral.then(|| self.dir.join("clock"))
     }
@@ -120,6 +130,7 @@ impl Args {
 }
 
 pub(crate) async fn run(context: &Context, mut args: Args) -> Result<(), Failure> {
+    args.check_port()?;
     create_private_files();
     let ephemeral = args.ephemeral.then(|| Ephemeral::prepare(&mut args)).transpose()?;
     let edge = Edge::listen(&args)?;
