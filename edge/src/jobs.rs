@@ -76,6 +76,8 @@ pub enum JobKind {
     AwaitSale,
     /// Removes the former ids of parties that join a waitlist again.
     LeaveWaitlist,
+    /// Hands a push message to the push service.
+    SendPush,
 }
 text_enum!(JobKind);
 

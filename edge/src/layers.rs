@@ -36,7 +36,7 @@ impl Layers {
     #[base::boxed]
     pub(crate) async fn new(config: Config, store: Store, client: Client) -> Result<App> {
         let base = base::app::Services::new(config, store, client, manifest());
-        let identity = identity::app::Services::new(base, shop::has_sms).await?;
+        let identity = identity::app::Services::new(base, shop::has_template).await?;
         let below = gateway::app::Services::new(identity)?;
         let shop = Shop::new(&below).await?;
         Ok(Arc::new(Self {

@@ -46,6 +46,7 @@ pub(crate) fn check_settings(config: &Config) -> Result<()> {
         ("edge.external", is_set(&config.external)),
         ("edge.email", is_set(&config.email)),
         ("edge.sms", is_set(&config.sms)),
+        ("edge.push", is_set(&config.push)),
         ("edge.notifications", is_set(&config.notifications)),
         ("edge.checkout", is_set(&config.checkout)),
         ("edge.fraud", is_set(&config.fraud)),
@@ -90,7 +91,7 @@ pub(crate) async fn trace_context(_: &Store, _: &Job) -> Option<String> {
     None
 }
 
-pub(crate) fn has_sms(_: &Config, _: &str) -> bool {
+pub(crate) fn has_template(_: &Config, _: &str) -> bool {
     false
 }
 

@@ -15,7 +15,7 @@ use crate::layers::Visitor;
 pub(crate) use sales::guests::check_link;
 pub(crate) use sales::orders::jobs::trace_context;
 pub(crate) use sales::payments::failure::register_metrics;
-pub(crate) use services::notifications::has_sms;
+pub(crate) use services::notifications::has_template;
 
 pub(crate) struct Shop(pub(crate) services::app::App);
 

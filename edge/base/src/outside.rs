@@ -22,6 +22,7 @@ pub struct Service {
 
 pub const EMAIL: Service = Service { label: "email", name: "e-mail delivery" };
 pub const SMS: Service = Service { label: "sms", name: "the SMS provider" };
+pub const PUSH: Service = Service { label: "push", name: "the push service" };
 pub const OIDC: Service = Service { label: "oidc", name: "the OIDC issuer" };
 pub const STORAGE: Service = Service { label: "ticket_storage", name: "edge.tickets.storage" };
 pub const RISK_HOOK: Service = Service { label: "risk_hook", name: "the risk hook" };
@@ -45,7 +46,7 @@ impl Service {
 pub fn register_metrics() {
     // See `docs/shop/outside-calls.md`.
     describe_counter!("outside_calls_total", "Calls to outside services, by result");
-    for service in [EMAIL, SMS, OIDC, STORAGE, RISK_HOOK, WEBHOOK, NATS, KAFKA] {
+    for service in [EMAIL, SMS, PUSH, OIDC, STORAGE, RISK_HOOK, WEBHOOK, NATS, KAFKA] {
         service.calls(None).increment(0);
         for class in [Class::Transient, Class::Rejected, Class::Misconfigured] {
             service.calls(Some(class)).increment(0);

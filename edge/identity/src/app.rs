@@ -25,20 +25,23 @@ pub struct Services {
     below: base::app::App,
     pub auth: Authenticator,
     pub tenants: Option<Tenants>,
-    /// Whether the template with this name has a text for SMS.
-    pub has_sms: fn(&Config, &str) -> bool,
+    /// Whether a template file with this name exists.
+    pub has_template: fn(&Config, &str) -> bool,
 }
 base::layer!(Services, base::app::App);
 
 impl Services {
-    pub async fn new(below: base::app::App, has_sms: fn(&Config, &str) -> bool) -> Result<App> {
+    pub async fn new(
+        below: base::app::App,
+        has_template: fn(&Config, &str) -> bool,
+    ) -> Result<App> {
         crate::orgs::personal::complete_migrated(&below).await?;
         let config = &below.config;
         let store = &below.store;
         Ok(Arc::new(Self {
             auth: Authenticator::new(config, store).await?,
             tenants: Tenants::new(config)?,
-            has_sms,
+            has_template,
             below,
         }))
     }

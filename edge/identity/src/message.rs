@@ -24,8 +24,9 @@ const URGENT_LEAD_S: u32 = 86_400;
 // Their subject is the id of the booking, or else of the user.
 base::job!(pub SendEmail(String) = "send_email");
 base::job!(pub SendSms(String) = "send_sms");
+base::job!(pub SendPush(String) = "send_push");
 
-/// Leaves out the jobs for which [`Message::recipient`] would find none.
+/// Leaves out the e-mails and SMS for which [`Message::recipient`] would find none.
 static INSERT: Write = NewJob::conditional_insert(
     "{insert} AND (if_has IS NULL OR 0 < (SELECT COUNT(*) FROM users u WHERE u.id = if_user
         AND CASE if_has WHEN 'phone' THEN u.phone WHEN 'email' THEN u.email
@@ -38,6 +39,7 @@ static INSERT: Write = NewJob::conditional_insert(
 pub enum Channel {
     Email,
     Sms,
+    Push,
 }
 text_enum!(Channel);
 
@@ -45,7 +47,8 @@ text_enum!(Channel);
 pub fn channels(config: &Config) -> Vec<(Channel, NonZeroU32)> {
     let email = config.email.as_ref().map(|email| (Channel::Email, email.per_second));
     let sms = config.sms.as_ref().map(|sms| (Channel::Sms, sms.per_second));
-    email.into_iter().chain(sms).filter(|_| !config.gateway_only).collect()
+    let push = config.push.as_ref().map(|push| (Channel::Push, push.per_second));
+    email.into_iter().chain(sms).chain(push).filter(|_| !config.gateway_only).collect()
 }
 
 pub(crate) fn sends(config: &Config, channel: Channel) -> bool {
@@ -74,7 +77,8 @@ pub struct Message {
 }
 
 impl Message {
-    /// An e-mail, and an SMS too if the user has a phone number and `TEMPLATE.sms` exists.
+    /// An e-mail, and an SMS too if the user has a phone number and `TEMPLATE.sms` exists. An
+    /// account also gets a push message if `TEMPLATE.push` exists.
     pub fn to_user(template: &str, user: &str) -> Self {
         Self { template: template.into(), user: Some(user.into()), ..Self::default() }
     }
@@ -132,13 +136,12 @@ impl Message {
         // Staff can add an address to the order of a guest that gave none.
         let is_guest_order = self.booking.is_some() && user.and_then(guests::seller).is_some();
         for (channel, _) in channels(&app.config) {
-            if channel == Channel::Sms && !(app.has_sms)(&app.config, &self.template)
-                || self.only.is_some_and(|only| only != channel)
-            {
+            if !self.uses(app, channel) {
                 continue;
             }
             let needed = match (channel, &self.address) {
                 (Channel::Sms, _) => Some("phone"),
+                (Channel::Push, _) => None,
                 _ if is_guest_order => None,
                 (Channel::Email, None) => Some("email"),
                 (Channel::Email, Some(_)) => user.and(Some("any address")),
@@ -147,12 +150,37 @@ impl Message {
             let job = match channel {
                 Channel::Email => SendEmail(subject.to_owned()).job(tenant),
                 Channel::Sms => SendSms(subject.to_owned()).job(tenant),
+                Channel::Push => SendPush(subject.to_owned()).job(tenant),
             };
             let is_urgent = self.booking.is_none();
             let job = if is_urgent { job.at(Time::now().minus_s(URGENT_LEAD_S)) } else { job };
             let job = job.message(&self.template, app.store.vault.seal(&to_json(&self)));
             job.add_with(writes, &INSERT, fields!(if_user = user, if_has = needed));
         }
+    }
+
+    fn uses(&self, app: &App, channel: Channel) -> bool {
+        if self.only.is_some_and(|only| only != channel) {
+            return false;
+        }
+        let has_text = || (app.has_template)(&app.config, &self.text_file(channel));
+        // A guest cannot sign in on a device, so no push service knows a guest's id.
+        let is_for_account = self.user.as_deref().is_some_and(|id| guests::seller(id).is_none());
+        match channel {
+            Channel::Email => true,
+            Channel::Sms => has_text(),
+            Channel::Push => is_for_account && has_text(),
+        }
+    }
+
+    /// The template file with the message's plain text for `channel`.
+    pub fn text_file(&self, channel: Channel) -> String {
+        let extension = match channel {
+            Channel::Email => "txt",
+            Channel::Sms => "sms",
+            Channel::Push => "push",
+        };
+        format!("{}.{extension}", self.template)
     }
 
     /// `None` if the job's row was erased after it was leased.
@@ -171,6 +199,7 @@ impl Message {
             Channel::Email if user.is_some_and(has_no_address) => None,
             Channel::Email => self.address.as_deref().or_else(|| user?.email.as_deref()),
             Channel::Sms => user?.phone.as_deref(),
+            Channel::Push => self.user.as_deref(),
         }
     }
 }

@@ -90,6 +90,9 @@ pub struct Config {
     /// Sends text messages through Twilio.
     #[doc(hidden)]
     pub sms: Option<Sms>,
+    /// Hands push messages to your own push service. See `docs/shop/notifications.md`.
+    #[doc(hidden)]
+    pub push: Option<Push>,
     #[doc(hidden)]
     pub notifications: Notifications,
     #[doc(hidden)]
@@ -112,7 +115,7 @@ pub struct Config {
     /// See `docs/shop/privacy.md`.
     #[doc(hidden)]
     pub encryption: Encryption,
-    /// The origins to which webhook sinks may send.
+    /// The origins to which webhook sinks and push messages may be sent.
     #[doc(hidden)]
     pub webhook_origins: Vec<String>,
     /// Each sink has exactly one of `webhook`, `nats` and `kafka`. See `docs/gateway/sinks.md`.
@@ -145,6 +148,7 @@ impl Default for Config {
             saga: Saga::default(),
             email: None,
             sms: None,
+            push: None,
             notifications: Notifications::default(),
             waiting_room: WaitingRoom::default(),
             fraud: fraud::Fraud::default(),

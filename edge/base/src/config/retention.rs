@@ -14,7 +14,7 @@ section!(Retention {
     order_events_days: u32 = 400,
     // Stored PDF tickets, from the end of the payment window. A later download renders the file.
     pdfs_days: u32 = 90,
-    // The log of e-mails and SMS.
+    // The log of e-mails, SMS and push messages.
     deliveries_days: u32 = 90,
     // Fraud checks that are decided.
     risk_checks_days: u32 = 365,

@@ -262,6 +262,21 @@ pub struct Sms {
     pub per_second: NonZeroU32,
 }
 
+#[derive(Clone, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Push {
+    /// The receiver. Its scheme, host and port must be in `edge.webhook_origins`.
+    pub url: SecretString,
+    /// Each is `whsec_` and 24 to 64 bytes in base64. List two to rotate.
+    pub secrets: Vec<SecretString>,
+    /// The deadline for sending one message.
+    #[serde(default = "positive::<10_000>")]
+    pub timeout_ms: NonZeroU32,
+    /// The sending rate per process.
+    #[serde(default = "positive::<50>")]
+    pub per_second: NonZeroU32,
+}
+
 section!(Notifications {
     // A directory of templates that replace or add to the built-in ones.
     templates: Option<PathBuf> = None,

@@ -62,7 +62,7 @@ async fn redeliver(app: App, Redeliver(name): Redeliver) -> Result<Progress> {
         return Ok(Progress::waiting());
     };
     while let Some(letter) = dead_letters.next_queued().await? {
-        if let Err(undelivered) = webhook.post(&letter).await {
+        if let Err(undelivered) = webhook.endpoint.post(&letter.id, letter.body.clone()).await {
             let error = undelivered.failure.into();
             attempts.begin().failed(&error);
             dead_letters.failed_again(&letter.id, &error).await?;
@@ -94,8 +94,7 @@ enum Target {
 impl Sink {
     /// Checks the settings of every sink, without connecting.
     pub fn all(config: &Config, store: &Store) -> Result<Vec<Arc<Self>>> {
-        let origins = config.webhook_origins.iter().map(|text| webhook::parse_origin(text));
-        let origins = origins.collect::<Result<Vec<_>>>()?;
+        let origins = webhook::allowed_origins(config)?;
         let sinks = config.sinks.iter().map(|(name, sink)| {
             let invalid =
                 |error| Error::invalid(&format!("edge.sinks.{}", name.escape_debug()), error);
@@ -171,7 +170,8 @@ impl Sink {
         let mut operation = self.attempts.begin();
         let error = loop {
             self.pause.until_running().await;
-            let Err(undelivered) = webhook.post(message).await else {
+            let posted = webhook.endpoint.post(&message.id, message.body.clone()).await;
+            let Err(undelivered) = posted else {
                 return self.attempts.delivered(1);
             };
             let class = undelivered.failure.class;

@@ -4,7 +4,7 @@ use std::num::NonZeroU32;
 use std::time::Duration;
 
 use aws_lc_rs::hmac;
-use base::config::sinks as config;
+use base::config::{Config, sinks as config};
 use base::error::{Error, Result};
 use base::http::header;
 use base::http_client;
@@ -14,20 +14,24 @@ use base64::prelude::{BASE64_STANDARD, Engine as _};
 use reqwest::{Client, RequestBuilder, StatusCode, Url};
 use secrecy::{ExposeSecret as _, SecretString};
 
-use super::message::Message;
-
+/// The target of a sink.
 pub(super) struct Webhook {
+    pub(super) endpoint: Endpoint,
+    pub(super) max_retries: u32,
+}
+
+/// A receiver's URL, and the keys that sign the requests to it.
+pub struct Endpoint {
     client: Client,
     peer: Peer,
     url: Url,
     /// More than one while a secret is being rotated.
     keys: Vec<hmac::Key>,
-    pub(super) max_retries: u32,
 }
 
 /// An attempt that the receiver did not acknowledge.
-pub(super) struct Undelivered {
-    pub(super) failure: CallFailure,
+pub struct Undelivered {
+    pub failure: CallFailure,
     /// The receiver wants no more messages.
     pub(super) is_gone: bool,
     /// The shortest delay that the receiver asks for.
@@ -40,26 +44,40 @@ impl Webhook {
         allowed: &[Url],
         timeout_ms: NonZeroU32,
     ) -> Result<Self> {
-        let url = http_client::parse_url("webhook.url", config.url.expose_secret())?;
+        let peer = Peer::new(outside::WEBHOOK, timeout_ms);
+        let endpoint = Endpoint::new("webhook", &config.url, &config.secrets, allowed, peer)?;
+        Ok(Self { endpoint, max_retries: config.max_retries })
+    }
+}
+
+impl Endpoint {
+    /// Errors name the settings `url` and `secrets` of `table`.
+    pub fn new(
+        table: &str,
+        url: &SecretString,
+        secrets: &[SecretString],
+        allowed: &[Url],
+        peer: Peer,
+    ) -> Result<Self> {
+        let url_setting = format!("{table}.url");
+        let url = http_client::parse_url(&url_setting, url.expose_secret())?;
         if !allowed.iter().any(|target| target.origin() == url.origin()) {
             let origin = url.origin().ascii_serialization();
             let reason = format!("{origin} is not in edge.webhook_origins");
-            return Err(Error::invalid("webhook.url", reason));
+            return Err(Error::invalid(&url_setting, reason));
         }
-        let keys: Option<Vec<_>> = config.secrets.iter().map(signing_key).collect();
+        let keys: Option<Vec<_>> = secrets.iter().map(signing_key).collect();
         let keys = keys.filter(|keys| !keys.is_empty()).ok_or_else(|| {
             let reason = "must list secrets of the form whsec_ and 24 to 64 bytes in base64";
-            Error::invalid("webhook.secrets", reason)
+            Error::invalid(&format!("{table}.secrets"), reason)
         })?;
-        let client = http_client::for_peer()?;
-        let peer = Peer::new(outside::WEBHOOK, timeout_ms);
-        Ok(Self { client, peer, url, keys, max_retries: config.max_retries })
+        Ok(Self { client: http_client::for_peer()?, peer, url, keys })
     }
 
     /// Makes one attempt.
-    pub(super) async fn post(&self, message: &Message) -> Result<(), Undelivered> {
+    pub async fn post(&self, id: &str, body: String) -> Result<(), Undelivered> {
         let request = self.client.post(self.url.clone());
-        let request = sign(request, &self.keys, &message.id, message.body.clone());
+        let request = sign(request, &self.keys, id, body);
         let mut is_gone = false;
         let mut retry_after = Duration::ZERO;
         let call = async {
@@ -99,8 +117,13 @@ pub fn signing_key(secret: &SecretString) -> Option<hmac::Key> {
     (24..=64).contains(&bytes.len()).then(|| hmac::Key::new(hmac::HMAC_SHA256, &bytes))
 }
 
+/// The allow-list `edge.webhook_origins`.
+pub fn allowed_origins(config: &Config) -> Result<Vec<Url>> {
+    config.webhook_origins.iter().map(|text| parse_origin(text)).collect()
+}
+
 /// An entry of the allow-list. A path is refused, because it would not restrict anything.
-pub(super) fn parse_origin(text: &str) -> Result<Url> {
+fn parse_origin(text: &str) -> Result<Url> {
     let url = http_client::parse_url("edge.webhook_origins", text)?;
     if url.as_str() != format!("{}/", url.origin().ascii_serialization()) {
         return Err(Error::invalid("edge.webhook_origins", "must be SCHEME://HOST[:PORT] only"));

@@ -50,6 +50,7 @@ async fn enqueue_link(
             ("e-mail address", present || user.pending_email.is_some())
         }
         Channel::Sms => ("phone number", user.phone.is_some() && !user.phone_verified),
+        Channel::Push => return Err(Error::invalid("channel", "must be email or sms")),
     };
     if !message::sends(&app.config, channel) {
         return Err(Code::CONFLICT.error(format!("this shop sends no messages to any {what}")));

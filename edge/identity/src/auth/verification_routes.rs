@@ -22,7 +22,7 @@ pub(super) fn routes() -> Routes {
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 struct VerificationRequest {
-    /// `email` if omitted.
+    /// `email` or `sms`. The default is `email`.
     channel: Option<Channel>,
 }
 

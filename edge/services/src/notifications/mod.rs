@@ -1,8 +1,9 @@
-//! E-mail and SMS, sent from the outbox.
+//! E-mail, SMS and push messages, sent from the outbox.
 
 mod compose;
 mod email;
 mod log;
+mod push;
 mod sms;
 mod smtp;
 mod templates;
@@ -16,17 +17,18 @@ use base::outside::Class;
 use base::store::{Table, sql};
 use base::time::Time;
 use identity::accounts::users;
-use identity::message::{Channel, Message, SendEmail, SendSms, channels};
+use identity::message::{Channel, Message, SendEmail, SendPush, SendSms, channels};
 use sales::orders::reminders;
 use sales::tickets::BookingDetails;
 use serde_json::Value;
 
 use self::email::Mailer;
+use self::push::PushSender;
 use self::sms::SmsSender;
 use self::templates::Templates;
 use crate::app::{App, Service, Tasks};
 
-pub use self::templates::has_sms;
+pub use self::templates::has_template;
 
 pub const SERVICE: Service = Service {
     direct_routes: log::routes,
@@ -54,6 +56,9 @@ fn tasks(tasks: &mut Tasks<'_>) {
             Channel::Sms => {
                 tasks.jobs_with_row(policy, move |app, _: SendSms, job| run(app, channel, job))
             }
+            Channel::Push => {
+                tasks.jobs_with_row(policy, move |app, _: SendPush, job| run(app, channel, job))
+            }
         }
     }
 }
@@ -67,7 +72,7 @@ async fn run(app: App, channel: Channel, job: Job) -> Result<()> {
 
 async fn discard_unsent(app: App, user: String) -> Result<()> {
     let select = concat!(
-        "SELECT id FROM jobs WHERE kind IN ('send_email', 'send_sms')
+        "SELECT id FROM jobs WHERE kind IN ('send_email', 'send_sms', 'send_push')
         AND (subject = $1 OR subject IN ",
         sales::bookings_of_user!(),
         ")"
@@ -89,6 +94,7 @@ pub struct Notifier {
     templates: Templates,
     mailer: Option<Mailer>,
     sms: Option<SmsSender>,
+    push: Option<PushSender>,
 }
 
 impl Notifier {
@@ -97,6 +103,7 @@ impl Notifier {
             templates: Templates::new(config)?,
             mailer: config.email.as_ref().map(Mailer::new).transpose()?,
             sms: config.sms.as_ref().map(SmsSender::new).transpose()?,
+            push: config.push.as_ref().map(|push| PushSender::new(push, config)).transpose()?,
         })
     }
 }
@@ -106,20 +113,28 @@ async fn deliver(
     channel: Channel,
     job: &Job,
     to: &str,
-    template: &str,
+    message: &Message,
     booking: Option<&BookingDetails>,
     variables: &Value,
 ) -> Result<Outcome> {
-    let Notifier { templates, mailer, sms } = &app.notifier;
-    let sent = match (channel, mailer, sms) {
-        (Channel::Email, Some(mailer), _) => {
-            let email = compose::email(app, job, template, booking, variables).await?;
+    let Notifier { templates, mailer, sms, push } = &app.notifier;
+    let not_configured = || Error::internal(format!("[edge.{channel}] is not configured"));
+    let sent = match channel {
+        Channel::Email => {
+            let mailer = mailer.as_ref().ok_or_else(not_configured)?;
+            let email = compose::email(app, job, &message.template, booking, variables).await?;
             mailer.send(&job.id, to, email).await
         }
-        (Channel::Sms, _, Some(sms)) => {
-            sms.send(to, templates.render(&format!("{template}.sms"), variables)?.trim()).await
+        Channel::Sms => {
+            let sms = sms.as_ref().ok_or_else(not_configured)?;
+            let text = templates.render(&message.text_file(channel), variables)?;
+            sms.send(to, text.trim()).await
         }
-        _ => return Err(Error::internal(format!("[edge.{channel}] is not configured"))),
+        Channel::Push => {
+            let push = push.as_ref().ok_or_else(not_configured)?;
+            let text = templates.render(&message.text_file(channel), variables)?;
+            push.send(job, message, &text, variables["link"].as_str()).await
+        }
     };
     match sent {
         Ok(()) => Ok(Outcome::Sent),
@@ -150,10 +165,14 @@ async fn send(app: &App, channel: Channel, job: &Job, message: &Message) -> Resu
     let corrected =
         booking.and_then(|it| it.contact.as_deref()).filter(|_| channel == Channel::Email);
     let Some(to) = corrected.or(message.recipient(channel, user)) else { return Ok(()) };
+    // Erasure removes an account's address and number, but its id stays.
+    if channel == Channel::Push && users::is_erased(&app.store.reader, to).await? {
+        return Ok(());
+    }
     let Some(variables) = variables::of(app, message, user, booking, to).await? else {
         return Ok(());
     };
-    let result = deliver(app, channel, job, to, &message.template, booking, &variables).await;
+    let result = deliver(app, channel, job, to, message, booking, &variables).await;
     crash::point("message_sent");
     let error = match &result {
         Ok(Outcome::Sent) => None,

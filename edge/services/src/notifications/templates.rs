@@ -55,9 +55,9 @@ impl Templates {
 }
 
 /// An unreadable file counts too, so that its job reports the error.
-pub fn has_sms(config: &Config, template: &str) -> bool {
+pub fn has_template(config: &Config, file: &str) -> bool {
     let overrides = config.notifications.templates.as_deref();
-    !matches!(load(overrides, &format!("{template}.sms")), Ok(None))
+    !matches!(load(overrides, file), Ok(None))
 }
 
 pub(super) fn local_time(time: Timestamp, zone: TimeZone) -> String {

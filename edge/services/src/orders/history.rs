@@ -27,7 +27,7 @@ pub(super) fn routes() -> Routes {
 #[schema(as = OrderHistoryEntry)]
 struct Entry {
     at: Time,
-    /// `event`, `staff`, `email`, `sms` or `check_in`.
+    /// `event`, `staff`, `email`, `sms`, `push` or `check_in`.
     source: String,
     /// The kind of the event, the audit action, or the template of the message.
     kind: String,

@@ -20,6 +20,9 @@ const EVENTS = {
 };
 
 /** @type {Record<string, string>} */
+const CHANNELS = { email: "E-mail", sms: "SMS", push: "Push message" };
+
+/** @type {Record<string, string>} */
 const MESSAGES = {
   tickets_returned: "tickets returned or exchanged",
   trip_changed: "seats or trip changed",
@@ -58,8 +61,8 @@ function describe({ source, kind, details }, currency, timeZone) {
   const { status, quantity, amount } =
     /** @type {{status?: string, quantity?: number, amount?: number}} */ (details);
   const own = /** @type {{currency?: string}} */ (details).currency;
-  if (source === "email" || source === "sms") {
-    return [`${source === "sms" ? "SMS" : "E-mail"} ${status}: ${MESSAGES[kind] ?? words(kind)}`];
+  if (source in CHANNELS) {
+    return [`${CHANNELS[source]} ${status}: ${MESSAGES[kind] ?? words(kind)}`];
   }
   if (source === "event") {
     const title = kind === "refunded" && Number(amount) < 0 ? "Refund failed" : EVENTS[kind];
