@@ -152,10 +152,10 @@ test("a guest books a free wheelchair place, and the theatre admits it by name",
 
   await put("/catalog/events/rehearsal", { status: "draft" });
   await staff.follow("Check-in");
-  await staff.page.getByLabel("Trip", { exact: true }).selectOption({ index: 1 });
+  await staff.page.getByLabel("Show", { exact: true }).selectOption({ index: 1 });
   await staff.submit("Find", { "Reference or name": "guest" });
   await staff.assertSees("Test Guest");
-  await staff.page.getByLabel("Trip", { exact: true }).selectOption("Any trip");
+  await staff.page.getByLabel("Show", { exact: true }).selectOption("Any show");
   await staff.press("Check in Test Guest");
   await staff.assertSees("Not for today");
   await staff.audit("check-in-other-day");
@@ -173,7 +173,7 @@ async function undoFromTwoTabs(t, staff, session) {
   const [{ order_id }] = await shop.api("/operator/orders", undefined, session.access_token);
   const office = await visit(t, `/console/orders/${order_id}`, { session });
   await office.press("Undo check-in: Test Guest");
-  await staff.page.getByLabel("Trip", { exact: true }).selectOption({ index: 1 });
+  await staff.page.getByLabel("Show", { exact: true }).selectOption({ index: 1 });
   await staff.page.getByRole("row", { name: "Test Guest" }).getByText("Undo").click();
   await staff.press("Yes, undo");
   await staff.assertSees("Check-in undone");

@@ -24,6 +24,8 @@ pub(super) fn routes() -> Routes {
 struct BoardingTrip {
     show_id: String,
     trip_id: String,
+    /// Null unless it is a show of an event.
+    event_id: Option<String>,
     title: String,
     /// False for a draft, which is listed only if it has tickets.
     on_sale: bool,
@@ -32,7 +34,7 @@ struct BoardingTrip {
     booked: i64,
     checked_in: i64,
 }
-row!(BoardingTrip: show_id, trip_id, title, on_sale, starts_at, booked, checked_in);
+row!(BoardingTrip: show_id, trip_id, event_id, title, on_sale, starts_at, booked, checked_in);
 
 /// List the next 100 trips with their check-in counts, including those under way
 #[utoipa::path(get, path = "/api/v1/operator/boarding", security(("token" = ["staff:check_in"])),
@@ -41,14 +43,14 @@ async fn list_boarding_trips(
     State(app): State<App>,
     staff: Staff<can::CheckIn>,
 ) -> Result<Data<Vec<BoardingTrip>>> {
-    let select = "SELECT id AS show_id, trip_id, title, starts_at,
+    let select = "SELECT id AS show_id, trip_id, event_id, title, starts_at,
             CAST(CASE WHEN status = 'published' AND trip_state = 'open' THEN 1 ELSE 0 END AS BIGINT)
                 AS on_sale,
             (SELECT COUNT(*) FROM tickets WHERE show_id = upcoming.id AND state <> 'void')
                 AS booked,
             (SELECT COUNT(*) FROM tickets WHERE show_id = upcoming.id AND state = 'used')
                 AS checked_in
-        FROM (SELECT id, trip_id, title, starts_at, status, trip_state
+        FROM (SELECT id, trip_id, event_id, title, starts_at, status, trip_state
             FROM (SELECT * FROM shows WHERE tenant_id = $1 AND listed_until > $2
                 UNION ALL SELECT * FROM shows WHERE tenant_id = $1 AND listed_until IS NULL) AS own
             WHERE trip_state IN ('open', 'unpriced') AND (status = 'published'

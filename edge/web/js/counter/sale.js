@@ -14,6 +14,7 @@ import { scheduleLine, stopPicker, validLegs } from "../show/stops.js";
 import { lineItems } from "../show/summary.js";
 import { wheelchairOption } from "../show/wheelchair.js";
 import { zoneList } from "../show/zones.js";
+import { holderLabel } from "../ui/audience.js";
 import { assign, fill, h, setText } from "../ui/dom.js";
 import { button, field, form, linkButton, submitButton } from "../ui/form.js";
 import { count, joined, money } from "../ui/format.js";
@@ -194,7 +195,7 @@ function outcome({ booking, pdf_url }) {
       "toolbar sale-actions",
       assign(linkButton("Print tickets", pdf_url), { target: "_blank" }),
       amount > 0 && linkButton("Receipt", `#/console/receipts/${id}`, "secondary"),
-      linkButton("Passenger list", `#/console/passengers/${show_id}`, "secondary"),
+      linkButton(`${holderLabel(booking)} list`, `#/console/passengers/${show_id}`, "secondary"),
       button("Next sale", reloadPage),
     ),
   );

@@ -82,7 +82,7 @@ function refusedPlan(error) {
 /** @param {Schema<"TimetablePlan">} plan */
 function describePlan({ bookings, shrunk }) {
   const allocations = shrunk > 0 ? ` and shrinks ${count(shrunk, "allocation")}` : "";
-  return `This ends ${count(bookings, "booking")}${allocations}. The shop notifies its passengers and refunds them in full.`;
+  return `This ends ${count(bookings, "booking")}${allocations}. The shop notifies the buyers and refunds them in full.`;
 }
 
 /** @param {string} path Below #/console. */

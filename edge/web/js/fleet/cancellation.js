@@ -2,6 +2,7 @@
 
 import { checkbox, confirmAction, panel, table } from "../console/ui.js";
 import { reloadPage } from "../router.js";
+import { holderLabel } from "../ui/audience.js";
 import { h } from "../ui/dom.js";
 import { field } from "../ui/form.js";
 import { count, money } from "../ui/format.js";
@@ -27,7 +28,11 @@ export function cancelButton(trip) {
     trip.event_id ? "Cancel show" : "Cancel trip",
     `This cannot be undone. The shop's tickets (${trip.shop_tickets}) are refunded unless the ride or show is over, and their holders are notified.${others}`,
     ({ reason, not_departed }) => cancel(trip, { reason, not_departed: Boolean(not_departed) }),
-    field("Reason (optional)", { name: "reason", maxlength: 200 }, "Passengers see this."),
+    field(
+      "Reason (optional)",
+      { name: "reason", maxlength: 200 },
+      `${holderLabel(trip)}s see this.`,
+    ),
     trip.departed_stops > 0 &&
       checkbox(`${neverLeft(trip)}: refund every ticket`, { name: "not_departed" }),
   );

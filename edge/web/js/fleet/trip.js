@@ -3,6 +3,7 @@
 import { checkbox, consolePage, openDialog, panel, stats, table } from "../console/ui.js";
 import { reloadPage } from "../router.js";
 import { seatControl } from "../seat-control/panel.js";
+import { holderLabel } from "../ui/audience.js";
 import { fill, h } from "../ui/dom.js";
 import { button, form, linkButton, submitButton } from "../ui/form.js";
 import { dateAndTime, joined, money, timeOfDay } from "../ui/format.js";
@@ -51,9 +52,13 @@ export async function tripPage({ id, org, signal }) {
       (now) => fill(status, ...statusOf(now)),
       () => {},
     );
+  const back =
+    trip.event_id && org.permissions.includes("catalog")
+      ? { label: "Events", href: "#/console/events" }
+      : { label: "Trips", href: "#/console/trips" };
   return consolePage(
     trip.title,
-    { back: { label: "Trips", href: "#/console/trips" }, intro, actions },
+    { back, intro, actions },
     status,
     trip.vehicle_conflict && h("p", "notice warning", `Double-booked: ${trip.vehicle_conflict}.`),
     stats([
@@ -73,7 +78,8 @@ export async function tripPage({ id, org, signal }) {
 }
 
 /** @param {Trip} trip @param {ConsoleContext["org"]} org */
-function shortcuts({ id, state }, { permissions }) {
+function shortcuts(trip, { permissions }) {
+  const { id, state } = trip;
   /** @param {string} label @param {string} path */
   const link = (label, path) => linkButton(label, `#/console/${path}`, "secondary");
   const mayBoard = permissions.includes("check_in");
@@ -81,7 +87,7 @@ function shortcuts({ id, state }, { permissions }) {
     "div",
     "toolbar",
     mayBoard && ["on_sale", "departed"].includes(state) && link("Sell tickets", `counter/${id}`),
-    mayBoard && link("Passenger list", `passengers/${id}`),
+    mayBoard && link(`${holderLabel(trip)} list`, `passengers/${id}`),
     permissions.includes("catalog") && link("Find orders", `orders?show=${id}`),
   );
 }
@@ -94,9 +100,13 @@ function statusOf(trip) {
 }
 
 /** @param {Trip} trip */
-function remark({ state, cancel_reason, schedule_id, overrides, unrefunded }) {
+function remark(trip) {
+  const { state, cancel_reason, schedule_id, overrides, unrefunded } = trip;
   if (state === "cancelled") {
-    return joined(cancel_reason, unrefunded ? "" : "Passengers are notified and refunded.");
+    return joined(
+      cancel_reason,
+      unrefunded ? "" : `${holderLabel(trip)}s are notified and refunded.`,
+    );
   }
   if (!schedule_id) return "";
   if (overrides.length === 0) return "Follows its schedule.";

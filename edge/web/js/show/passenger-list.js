@@ -1,6 +1,7 @@
 // A passenger type for each selected ticket, where the type changes the price.
 
 import { PASSENGER_LABELS, offeredTypes } from "../checkout/passengers.js";
+import { holderLabel } from "../ui/audience.js";
 import { fill, h } from "../ui/dom.js";
 import { labelled } from "../ui/form.js";
 import { joined, money } from "../ui/format.js";
@@ -9,7 +10,8 @@ import { joined, money } from "../ui/format.js";
 export function passengerList(selection) {
   const { availability } = selection;
   const fields = h("div", "passenger-fields");
-  const card = h("section", "card stack", h("h2", {}, "Passengers"), fields);
+  const holder = holderLabel(availability.show);
+  const card = h("section", "card stack", h("h2", {}, `${holder}s`), fields);
   let drawn = "";
   selection.subscribe(() => {
     const types = offeredTypes(availability.fares, selection.passengers);
@@ -19,7 +21,7 @@ export function passengerList(selection) {
       selection.pricesOf(tickets.map(({ zone }) => ({ zone, passenger }))),
     );
     const rows = tickets.map(({ seat }, index) => ({
-      label: seat ? `Passenger in ${availability.seatText(seat)}` : `Passenger ${index + 1}`,
+      label: seat ? `${holder} in ${availability.seatText(seat)}` : `${holder} ${index + 1}`,
       prices: prices.map((each) => money(each[index], availability.show.currency)),
     }));
     card.hidden = types.length < 2 || rows.length === 0;

@@ -2,6 +2,7 @@
 
 import { staffCommand, staffRequest } from "../console/api.js";
 import { consolePage, panel } from "../console/ui.js";
+import { holderLabel, holderNoun } from "../ui/audience.js";
 import { fill, h } from "../ui/dom.js";
 import { button, labelled, submitButton } from "../ui/form.js";
 import { count, dateAndTime, joined } from "../ui/format.js";
@@ -122,16 +123,20 @@ async function tripChooser(timeZone) {
   const options = trips.map(({ trip_id, title, starts_at }) =>
     h("option", { value: trip_id }, joined(dateAndTime(starts_at, timeZone), title)),
   );
-  const any = h("option", { value: "" }, "Any trip");
+  const hasOnlyEvents = trips.length > 0 && trips.every((trip) => trip.event_id);
+  const [label, noun] = hasOnlyEvents ? ["Show", "show"] : ["Trip", "trip"];
+  const any = h("option", { value: "" }, `Any ${noun}`);
   const select = h("select", { name: "trip", onchange: () => reload() }, any, ...options);
   const progress = h("p", "muted");
   const current = () => trips.find(({ trip_id }) => trip_id === select.value);
 
   function show() {
     const trip = current();
-    const counts = trip && `${trip.checked_in} of ${count(trip.booked, "passenger")} checked in.`;
-    const list = trip && h("a", { href: `#/console/passengers/${trip.show_id}` }, "Passenger list");
-    fill(progress, counts ?? "Choose a trip to refuse tickets for other trips.", " ", list);
+    const counts =
+      trip && `${trip.checked_in} of ${count(trip.booked, holderNoun(trip))} checked in.`;
+    const list =
+      trip && h("a", { href: `#/console/passengers/${trip.show_id}` }, `${holderLabel(trip)} list`);
+    fill(progress, counts ?? `Choose a ${noun} to refuse tickets for other ${noun}s.`, " ", list);
   }
 
   /** The counts are only informative, so a failure keeps the old ones. */
@@ -143,7 +148,7 @@ async function tripChooser(timeZone) {
 
   show();
   return {
-    element: h("div", "trip-chooser", labelled("Trip", select), progress),
+    element: h("div", "trip-chooser", labelled(label, select), progress),
     selected: () => select.value || null,
     showId: () => current()?.show_id,
     reload,

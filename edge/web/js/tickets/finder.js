@@ -18,7 +18,7 @@ export function passengerFinder(selectedShow, admit, onUndone) {
 
   async function search() {
     const list = table(
-      "Passengers found",
+      "Tickets found",
       [
         { label: "Name", cell: (it) => h("strong", {}, h("bdi", {}, it.name || "No name")) },
         { label: "Place", cell: (it) => joined(it.seat_label ?? it.seat, it.zone) },

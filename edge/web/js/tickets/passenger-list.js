@@ -6,6 +6,7 @@ import { changeTexts } from "../checkout/seat-changes.js";
 import { staffCommand } from "../console/api.js";
 import { badge, consolePage, table } from "../console/ui.js";
 import { read } from "../fleet/api.js";
+import { holderLabel, holderNoun } from "../ui/audience.js";
 import { assign, fill, h, setText } from "../ui/dom.js";
 import { button, form, submitButton } from "../ui/form.js";
 import { count, dateAndTime, joined, timeOfDay } from "../ui/format.js";
@@ -27,13 +28,13 @@ export async function passengerListPage({ id, org }) {
     const done = own.filter((passenger) => passenger.checked_in_at).length;
     const others = passengers.length - own.length;
     const rest = others > 0 ? ` ${count(others, "more place")} sold elsewhere.` : "";
-    setText(progress, `${done} of ${count(own.length, "passenger")} checked in.${rest}`);
+    setText(progress, `${done} of ${count(own.length, holderNoun(show))} checked in.${rest}`);
   };
   showProgress();
   const cells = new CheckInCells(show, showProgress);
   const [timeZone] = show.time_zones;
   return consolePage(
-    "Passenger list",
+    `${holderLabel(show)} list`,
     {
       back: { label: show.title, href: `#/console/trips/${id}` },
       intro: joined(show.title, dateAndTime(show.starts_at, timeZone), show.venue),

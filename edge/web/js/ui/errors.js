@@ -11,7 +11,7 @@ const MESSAGES = {
   MAX_PER_USER_EXCEEDED: "Together with your other bookings, this exceeds the ticket limit.",
   NAMES_CHANGED: "The seats or stops have just changed. Reload the page and choose again.",
   NETWORK: "We could not reach the shop. Check your connection and try again.",
-  NOT_ENTITLED: "These seats are reserved for eligible passengers. Please choose again.",
+  NOT_ENTITLED: "These seats are reserved for eligible buyers. Please choose again.",
   RESERVATION_CHANGED: "This reservation has just changed. Check it and try again.",
   RESERVATION_EXPIRED: "This reservation has expired.",
   SALE_NOT_OPEN: "The sale has not begun yet.",

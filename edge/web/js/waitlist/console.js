@@ -38,12 +38,12 @@ async function overviewPage({ query, org }) {
     "Waitlists",
     [
       {
-        label: "Trip",
+        label: "Trip or show",
         cell: (row) => h("a", { href: `#/console/waitlist/${row.show_id}` }, row.title),
       },
-      { label: "Departs", cell: (row) => dateAndTime(row.starts_at, org.time_zone) },
+      { label: "Starts", cell: (row) => dateAndTime(row.starts_at, org.time_zone) },
       { label: "Parties waiting", numeric: true, cell: (row) => `${row.waiting_parties}` },
-      { label: "Passengers waiting", numeric: true, cell: (row) => `${row.waiting_passengers}` },
+      { label: "People waiting", numeric: true, cell: (row) => `${row.waiting_passengers}` },
       { label: "Offers made", numeric: true, cell: (row) => `${row.offers}` },
       { label: "Booked", numeric: true, cell: (row) => `${row.booked}` },
     ],
