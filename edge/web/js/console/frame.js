@@ -2,26 +2,17 @@
 
 import { hasCode, ignoring } from "../api/http.js";
 import { currentUser, selectOrg, selectedOrgId, userRequest } from "../api/session.js";
-import { sections as counter } from "../counter/console.js";
-import { sections as fleet } from "../fleet/console.js";
-import { sections as fraud } from "../fraud/console.js";
-import { sections as halls } from "../halls/console.js";
-import { sections as orders } from "../orders/console.js";
 import { ADMIN_PAGES } from "../orgs/admin.js";
-import { sections as orgs } from "../orgs/console.js";
 import { capitalised } from "../orgs/roles.js";
 import { newOrgPage } from "../orgs/settings.js";
 import { errorPage, notFoundPage } from "../pages/error.js";
-import { sections as payments } from "../payments/console.js";
-import { sections as pricing } from "../pricing/console.js";
-import { sections as reports } from "../reports/console.js";
 import { mayLeave } from "../router.js";
-import { sections as seasons } from "../seasons/console.js";
-import { sections as tickets } from "../tickets/console.js";
+import { ownersFirstPath } from "../start/console.js";
+import { wayBack } from "../start/way-back.js";
 import { h } from "../ui/dom.js";
 import { statusCard } from "../ui/layout.js";
-import { sections as waitlist } from "../waitlist/console.js";
 import { openOrg, staffRequest } from "./api.js";
+import { SECTIONS, menu } from "./menu.js";
 import { select } from "./ui.js";
 
 /** @import { Schema } from "#api" */
@@ -39,21 +30,6 @@ import { select } from "./ui.js";
  * @property {{path: RegExp, page: (context: ConsoleContext) => HTMLElement | Promise<HTMLElement>}[]} routes
  */
 
-const SECTIONS = [
-  ...fleet,
-  ...halls,
-  ...seasons,
-  ...orders,
-  ...pricing,
-  ...waitlist,
-  ...counter,
-  ...tickets,
-  ...fraud,
-  ...payments,
-  ...reports,
-  ...orgs,
-];
-
 /** @param {PageContext} context Its `id` is the path below #/console. */
 export async function consoleFrame(context) {
   const adminPages = currentUser()?.role === "admin" ? ADMIN_PAGES : [];
@@ -64,41 +40,33 @@ export async function consoleFrame(context) {
   if (context.id === "/new" || (!org && !adminPages.length)) return newOrgPage();
   if (org) selectOrg(org.id);
   const allowed = SECTIONS.filter(({ permission }) => org?.permissions.includes(permission));
-  const path = context.id.length > 1 ? context.id : [...allowed, ...adminPages][0].path;
+  const path = context.id.length > 1 ? context.id : await firstPath([...allowed, ...adminPages]);
   const adminPage = adminPages.find((page) => page.path === path);
   const section = SECTIONS.find(({ routes }) => routes.some((route) => route.path.test(path)));
-  /** @param {{label: string, path: string}} entry */
-  const link = (entry) => {
-    const current = entry === section || entry === adminPage;
-    return h(
-      "a",
-      { href: `#/console${entry.path}`, "aria-current": current && "page" },
-      entry.label,
-    );
-  };
   const others = [...adminPages, { label: "New organisation", path: "/new" }];
   const side = h(
     "div",
     "console-side",
     org && switcher(org, choices),
     org && menuButton(),
-    h(
-      "nav",
-      { "aria-label": "Console" },
-      ...allowed.map(link),
-      org && h("hr"),
-      ...others.map(link),
-    ),
+    menu(allowed, others, adminPage ?? section),
   );
   const page = adminPage?.page(context) ?? (org && content(section, path, { ...context, org }));
   const main = (await page) ?? notFoundPage();
   const reason = !adminPage && org?.suspension_reason;
+  const notices = [reason && suspensionNotice(reason), org && wayBack(org.id)].filter(Boolean);
   return h(
     "div",
     "container page console",
     side,
-    reason ? h("div", "stack", suspensionNotice(reason), main) : main,
+    notices.length > 0 ? h("div", "stack", ...notices, main) : main,
   );
+}
+
+/** @param {{path: string}[]} entries The pages that the user may open. */
+function firstPath([{ path }]) {
+  // After a failure the page itself shows the error, next to the menu.
+  return path === "/start" ? ownersFirstPath().catch(() => path) : path;
 }
 
 /** Opens the navigation, which is collapsed on a phone. */

@@ -10,7 +10,7 @@ import { tripPage } from "./trip.js";
 import { newTripPage, tripsPage } from "./trips.js";
 
 /** @type {import("../console/frame.js").Section[]} */
-export const sections = [
+export const tripSections = [
   {
     label: "Trips",
     path: "/trips",
@@ -44,6 +44,10 @@ export const sections = [
       { path: /^\/fleet\/([\w-]+)$/, page: busPage },
     ],
   },
+];
+
+/** @type {import("../console/frame.js").Section[]} */
+export const eventSections = [
   {
     label: "Events",
     path: "/events",

@@ -20,6 +20,7 @@ export const STYLESHEETS = /** @type {const} */ ([
   "passengers",
   "reports",
   "waitlist",
+  "start",
 ]);
 
 /** @typedef {(typeof STYLESHEETS)[number]} Stylesheet */
