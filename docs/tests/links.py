@@ -28,11 +28,6 @@ def parse(page: Path) -> list[Token]:
     return MarkdownIt().enable("table").parse(page.read_text(encoding="utf-8"))
 
 
-def is_forwarding(page: Path) -> bool:
-    """Whether the page only keeps a path alive that a release names."""
-    return page.read_text(encoding="utf-8").startswith("This page has moved")
-
-
 def anchors(page: Path) -> Iterator[str]:
     """Yields the ids that GitHub gives to the headings."""
     seen: Counter[str] = Counter()
@@ -55,13 +50,11 @@ def links(page: Path) -> Iterator[tuple[str, Path, str]]:
 
 
 def problems(page: Path, indexed: set[Path]) -> Iterator[str]:
-    if page not in indexed and not is_forwarding(page):
+    if page not in indexed:
         yield f"not listed in {INDEX.relative_to(ROOT)}"
     for url, target, anchor in links(page):
         if not (target.is_relative_to(ROOT) and target.exists()):
             yield f"{url}: no such file in the repository"
-        elif target.suffix == ".md" and is_forwarding(target):
-            yield f"{url}: the page has moved"
         elif anchor and target.suffix == ".md" and anchor not in anchors(target):
             yield f"{url}: no such heading"
 

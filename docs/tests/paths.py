@@ -6,7 +6,7 @@ import sys
 import tomllib
 from collections.abc import Iterator
 
-from links import ROOT, anchors, is_forwarding, markdown_files
+from links import ROOT, anchors
 
 PATH = re.compile(r"(?:(?<![\w/-])|(?<=\.\./))(docs/[\w./-]*\w)(?:#([\w-]+))?")
 # This test names files of an imaginary package.
@@ -34,13 +34,19 @@ def mentions(*arguments: str) -> Iterator[tuple[str, str, str]]:
             yield from ((file, path, anchor) for path, anchor in PATH.findall(text))
 
 
+def redirected_paths() -> set[str]:
+    """Returns the old paths of moved pages. html_links.py checks where they lead."""
+    book = tomllib.loads((ROOT / "docs/book.toml").read_text())
+    return {f"docs{url.removesuffix('.html')}.md" for url in book["output"]["html"]["redirect"]}
+
+
 def problems() -> Iterator[str]:
     releases = tomllib.loads((ROOT / "compat/releases.toml").read_text())["release"]
     released = set(mentions(*(it["commit"] for it in releases), "--", *RELEASED))
     current = set(mentions("--", *CURRENT))
-    forwarding = {str(it.relative_to(ROOT)) for it in markdown_files() if is_forwarding(it)}
+    redirected = redirected_paths()
     for file, path, anchor in sorted(released | current):
-        if path in forwarding:
+        if path in redirected:
             if (file, path, anchor) in current:
                 yield f"{file}: {path} has moved"
         # A page may also name a path below its own directory.
@@ -48,8 +54,8 @@ def problems() -> Iterator[str]:
             yield f"{file}: {path} does not exist"
         elif anchor and anchor not in anchors(ROOT / path):
             yield f"{file}: {path} has no heading #{anchor}"
-    for path in sorted(forwarding - {path for _, path, _ in released}):
-        yield f"{path}: no release names this path; delete the page"
+    for path in sorted(redirected - {path for _, path, _ in released}):
+        yield f"{path}: no release names this path; delete its redirect"
 
 
 def main() -> None:
