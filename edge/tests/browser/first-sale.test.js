@@ -55,7 +55,7 @@ test("a theatre's owner gets from sign-up to a sold ticket on a phone", async (t
   await returnToSteps(owner, ["Done", "Next", "To do", "To do"]);
 
   await takeNextStep(owner);
-  await owner.submit("Save event", { "Event name": "Hamlet", "Short name": "hamlet" });
+  await owner.submit("Save event", { "Event name": "Hamlet" });
   await owner.assertSees("No upcoming shows.");
   await returnToSteps(owner, ["Done", "Done", "Next", "To do"]);
 
@@ -120,4 +120,20 @@ test("the steps for trips follow the organisation's data, and the menu has group
   await owner.press("Sell for cash");
   await owner.assertSees("Take €12.00");
   await returnToSteps(owner, ["Done", "Done", "Done", "Done"]);
+});
+
+test("an event's short name follows its name, and its errors use the form's word", async (t) => {
+  const [rival, session] = [await shop.register(), await shop.register()];
+  for (const { access_token } of [rival, session])
+    await shop.api("/orgs", { name: "Opera", time_zone: "UTC", currency: "EUR" }, access_token);
+  const taken = { name: "Die Zauberflöte", slug: "die-zauberflote" };
+  await shop.api("/catalog/events", taken, rival.access_token);
+
+  const owner = await visit(t, "/console/events/_new", { session });
+  await owner.submit("Save event", { "Event name": taken.name });
+  await owner.assertSees("This short name is taken");
+  await owner.submit("Save event", { "Short name": "Magic Flute" });
+  await owner.assertSees("The short name must be");
+  await owner.submit("Save event", { "Short name": "flute", "Event name": "The Magic Flute" });
+  await owner.page.waitForURL(/events\/flute$/);
 });

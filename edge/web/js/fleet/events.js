@@ -20,7 +20,7 @@ import { fill, h } from "../ui/dom.js";
 import { alertBox, describeError } from "../ui/errors.js";
 import { readText } from "../ui/file-text.js";
 import { fileWarnings } from "../ui/file-warnings.js";
-import { field, form, linkButton, submitButton } from "../ui/form.js";
+import { field, form, labelled, linkButton, submitButton } from "../ui/form.js";
 import { pager } from "../ui/layout.js";
 import { go, read, readAll, write } from "./api.js";
 import { PriceFields, fromLocal, hallOptions, toLocal } from "./fields.js";
@@ -33,6 +33,7 @@ import { tripTable } from "./trips.js";
 
 /** Not a valid slug, so that no event can have it. */
 const NEW = "_new";
+const MAX_SLUG_LENGTH = 64;
 
 export async function eventsPage() {
   const events = await readAll("/catalog/events");
@@ -89,7 +90,7 @@ async function eventForm({ time_zone, currency }, event) {
   const start = event?.sale_start_at && toLocal(event.sale_start_at, time_zone);
   const limit = { name: "max_per_user", type: "number", min: 1, max: 1000, required: "" };
   const total = { name: "max_total_per_user", type: "number", min: 1, max: 10_000 };
-  const slug = { name: "slug", required: "", maxlength: 64 };
+  const name = h("input", { name: "name", required: "", maxlength: 200, value: event?.name });
   return form(
     async (values) => {
       const { others, save } = policy.read(values);
@@ -109,9 +110,9 @@ async function eventForm({ time_zone, currency }, event) {
       go(`/events/${saved.slug}`);
     },
     fieldRow(
-      field("Event name", { name: "name", required: "", maxlength: 200, value: event?.name }),
+      labelled("Event name", name),
       field("Venue", { name: "venue", maxlength: 200, value: event?.venue }),
-      !event && field("Short name", slug, "Lowercase letters, digits and hyphens."),
+      !event && slugField(name),
     ),
     textArea("Description", { name: "description", maxlength: 10_000, value: event?.description }),
     fieldRow(
@@ -130,6 +131,21 @@ async function eventForm({ time_zone, currency }, event) {
     policy.element,
     submitButton("Save event", event ? "secondary" : "primary"),
   );
+}
+
+/** Follows the event's name until the user types another. @param {HTMLInputElement} name */
+function slugField(name) {
+  const slug = h("input", { name: "slug", required: "", maxlength: MAX_SLUG_LENGTH });
+  let suggested = "";
+  name.addEventListener("input", () => {
+    if (slug.value !== suggested) return;
+    const unaccented = name.value.toLowerCase().normalize("NFKD").replace(/\p{M}/gu, "");
+    const words = unaccented.replaceAll("ß", "ss").match(/[a-z0-9]+/g) ?? [];
+    suggested = words.join("-").slice(0, MAX_SLUG_LENGTH);
+    slug.value = suggested;
+  });
+  const hint = "Lowercase letters, digits and hyphens. No two events in the shop have the same.";
+  return labelled("Short name", slug, hint);
 }
 
 /**

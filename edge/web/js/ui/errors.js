@@ -27,6 +27,7 @@ const FIELDS = {
   phone: "The mobile number",
   quantity: "The number of tickets",
   reply_to: "The reply address",
+  slug: "The short name",
   token: "This link",
 };
 
@@ -38,6 +39,9 @@ export function describeError(error) {
   const message =
     field === "layout" ? error.message : error.message.replace(/ at line 1 column \d+$/, "");
   if (code in MESSAGES) return MESSAGES[code];
+  // The event that has it may be another seller's, which the user cannot see.
+  if (code === "CONFLICT" && field === "slug")
+    return "This short name is taken, possibly by another seller. Choose a different one.";
   const retry = `Please try again in ${count(error.retryAfterMs / 1000, "second")}.`;
   if (code === "RATE_LIMITED") return `Too many attempts. ${retry}`;
   if (error.outcomeUnknown) return "The shop is unavailable right now. Please try again shortly.";
