@@ -5,7 +5,7 @@ import { test } from "node:test";
 
 import { PHONE } from "./buyer.js";
 import { useShop } from "./fixture.js";
-import { PASSWORD, eventually } from "./shop.js";
+import { PASSWORD, eventually, sampleLayout } from "./shop.js";
 
 const { shop, visit } = useShop();
 const YEAR = new Date().getFullYear() + 1;
@@ -136,4 +136,28 @@ test("an event's short name follows its name, and its errors use the form's word
   await owner.assertSees("The short name must be");
   await owner.submit("Save event", { "Short name": "flute", "Event name": "The Magic Flute" });
   await owner.page.waitForURL(/events\/flute$/);
+});
+
+test("the last step leads to the event while its sale has not begun", async (t) => {
+  const session = await shop.register();
+  const api = (path, body) => shop.api(path, body, session.access_token);
+  await api("/orgs", { name: "Arena", time_zone: "UTC", currency: "EUR" });
+  const sale_start_at = `${YEAR}-03-01T10:00:00Z`;
+  await api("/catalog/events", { name: "Gala", slug: "gala", sale_start_at });
+  await api("/catalog/events/gala/shows", {
+    starts_at: `${YEAR}-06-15T20:00:00Z`,
+    layout: await sampleLayout("coach-50.json"),
+    currency: "EUR",
+    prices: [{ amount: 1000 }],
+  });
+  const owner = await visit(t, "/console", { session });
+  await owner.assertSees("The sale has not begun yet.");
+
+  await takeNextStep(owner);
+  await owner.page.getByLabel("Sale starts").fill("");
+  // Saving ends by loading the event's page again, which would undo an earlier click.
+  const isReload = (request) => request.method() === "GET" && request.url().endsWith("/gala");
+  await Promise.all([owner.page.waitForRequest(isReload), owner.press("Save event")]);
+  await owner.follow("Back to the steps");
+  await owner.assertSees("Sell at the counter");
 });

@@ -1,5 +1,7 @@
 // The steps to a first sale, for events and for trips.
 
+import { hasPassed } from "../api/clock.js";
+
 /** @import { Progress } from "./progress.js" */
 
 /**
@@ -15,6 +17,16 @@
 export function eventSteps({ hasHall, hasSold, newestEvent, nextShow }) {
   // A show that is over is no longer listed, but its sales prove that it was on sale.
   const hadShow = Boolean(nextShow || (hasSold && newestEvent));
+  const eventLinks = newestEvent
+    ? [{ label: "Open the event", href: `#/console/events/${newestEvent.slug}` }]
+    : [];
+  const sale = saleStep(hasSold && hadShow, nextShow);
+  const saleStart = newestEvent?.sale_start_at;
+  // Until then the counter refuses too, so its link would be a dead end.
+  if (saleStart && !hasPassed(saleStart) && nextShow?.event_id === newestEvent.id) {
+    sale.text = "The sale has not begun yet. To sell now, clear “Sale starts” on the event’s page.";
+    sale.links = eventLinks;
+  }
   return [
     {
       title: "Save your hall",
@@ -39,11 +51,9 @@ export function eventSteps({ hasHall, hasSold, newestEvent, nextShow }) {
           ? "Your event is a draft. Set its status to Published, and press “Add show” for each date."
           : "On the event’s page, press “Add show”. Choose the date, the hall and the prices.",
       isDone: hadShow,
-      links: newestEvent
-        ? [{ label: "Open the event", href: `#/console/events/${newestEvent.slug}` }]
-        : [],
+      links: eventLinks,
     },
-    saleStep(hasSold && hadShow, nextShow),
+    sale,
   ];
 }
 
