@@ -106,6 +106,23 @@ def test_own_templates_are_pushed_but_secret_links_are_not(
     assert [(it["title"], it["text"]) for it in accepted(receiver)] == [("Yours & paid", "1A")]
 
 
+@pytest.mark.parametrize(
+    ("refunded", "ending"), [(500, "You will get 10.00 EUR back."), (1500, "is cancelled.")]
+)
+def test_a_cancellation_promises_only_what_has_not_been_refunded(
+    new_shop: NewShop, receiver: WebhookReceiver, refunded: int, ending: str
+) -> None:
+    shop = new_shop(**push_only(receiver))
+    org = shop.org()
+    purchase = Purchase(shop, org_show(shop, org), "1A")
+    assert purchase.amount == 1500
+    assert org.owner.post(f"operator/{purchase.path}/refunds", amount=refunded).is_success
+    await_saga(shop)
+    ok(shop.inventory(purchase.show).post("cancel"))
+    [message] = until(lambda: [it for it in accepted(receiver) if it["title"] == "Cancelled"])
+    assert message["text"].endswith(ending)
+
+
 def test_a_rejected_message_is_logged_and_not_retried(
     new_shop: NewShop, receiver: WebhookReceiver
 ) -> None:
