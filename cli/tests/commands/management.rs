@@ -74,6 +74,7 @@ async fn channels_and_entitlements_restrict_seats() {
         hold t 2B | 4
         hold t 2A 2B --entitled accessible --id #1
         confirm t #1
+        channel set t box 2A | 4 | seatgrid holds t | !--force
         channel set t box 5A 5B
         channel set t agent --zone Standard --quota 3 --release-at 2090-01-01T00:00Z
         hold t 5A | 4 | --channel

@@ -119,5 +119,14 @@ pub(crate) async fn run(context: &Context, command: ChannelCommand) -> Result<()
             ("channel removed", SetChannel::remove(&trip, name))
         }
     };
-    context.print(&Outcome::managed(done, send(&client, None, request).await?))
+    let outcome = send(&client, None, request).await.map_err(without_force_hint)?;
+    context.print(&Outcome::managed(done, outcome))
+}
+
+/// The usual hint for this refusal suggests --force, which `channel` does not have.
+fn without_force_hint(failure: Failure) -> Failure {
+    if failure.has_code(pb::Code::BookingsAffected) {
+        return failure.hint("see `seatgrid holds TRIP`");
+    }
+    failure
 }
