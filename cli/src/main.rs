@@ -65,6 +65,15 @@ fn parse(words: &[OsString]) -> Result<(Cli, Option<Subject>), clap::Error> {
 /// Reports a parse error, or prints help or the version.
 fn report_parse_error(words: &[OsString], error: clap::Error) -> ExitCode {
     let output = if asks_for_json(words) { Output::Json } else { Output::Table };
+    // clap prints the help for a missing command only if no option is set, and it counts
+    // variables such as SEATGRID_ENDPOINTS as options.
+    if error.kind() == ErrorKind::MissingSubcommand
+        && output == Output::Table
+        && let Some(help) = short_help(words)
+    {
+        eprint!("{help}");
+        return Failure::from(error).exit_code();
+    }
     let failure = match words.iter().skip(1).find(|word| word.to_str().is_none()) {
         // clap does not identify the offending argument.
         Some(word) if error.kind() == ErrorKind::InvalidUtf8 => {
@@ -78,6 +87,14 @@ fn report_parse_error(words: &[OsString], error: clap::Error) -> ExitCode {
     };
     output.report(&failure);
     failure.exit_code()
+}
+
+/// What `-h` prints after these arguments.
+fn short_help(words: &[OsString]) -> Option<String> {
+    let mut words = words.to_vec();
+    words.push("-h".into());
+    let reply = help::command().try_get_matches_from(words).err()?;
+    (reply.kind() == ErrorKind::DisplayHelp).then(|| reply.render().to_string())
 }
 
 /// Detects a request for JSON output in arguments that failed to parse.

@@ -68,6 +68,18 @@ async fn check(cluster: &Cluster, cases: Vec<Case>) {
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
+#[tokio::test]
+async fn a_missing_command_prints_the_help_also_with_endpoints_in_the_environment() {
+    for (words, expected) in [(vec![], "Getting started:"), (vec!["trip"], "Examples:")] {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_seatgrid"));
+        command.env("SEATGRID_ENDPOINTS", "http://127.0.0.1:1").args(words);
+        let output = command.output().await.unwrap();
+        let text = String::from_utf8_lossy(&output.stderr);
+        assert!(text.contains(expected), "{text}");
+        assert_eq!(output.status.code(), Some(USAGE));
+    }
+}
+
 /// A cluster with a trip of eight seats, of which 1A is held, and a hall with standing places.
 async fn cluster() -> Cluster {
     let cluster = Cluster::start().await;
