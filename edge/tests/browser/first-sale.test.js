@@ -74,6 +74,7 @@ test("a theatre's owner gets from sign-up to a sold ticket on a phone", async (t
   await assertNoPassengers(owner);
   await owner.follow("Visitor list");
   await owner.assertSees("0 of 1 visitor checked in.");
+  assert.ok((await page.locator("thead th").allTextContents()).includes("Ticket"));
   await assertNoPassengers(owner);
   await owner.follow("Hamlet");
   await owner.assertSees("Tickets sold");
@@ -87,6 +88,12 @@ test("a theatre's owner gets from sign-up to a sold ticket on a phone", async (t
   await page.getByRole("link", { name: "Console", exact: true }).click();
   await page.getByRole("heading", { name: "Events", level: 1 }).waitFor();
   assert.equal(await page.getByText("Back to the steps").count(), 0);
+
+  // These pages serve both trips and events.
+  await page.goto("/#/console/pricing");
+  await owner.assertSees("Days before the start");
+  await page.goto("/#/console/plan");
+  await owner.assertSees("Open trips and shows");
 });
 
 test("the steps for trips follow the organisation's data, and the menu has groups", async (t) => {

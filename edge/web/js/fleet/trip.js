@@ -154,18 +154,20 @@ async function pricePanel(trip, mayEdit) {
 }
 
 /** @param {Trip} trip */
-function priceTable({ zones, prices, currency }) {
+function priceTable({ zones, prices, currency, event_id }) {
   /** @param {string} zone @param {"amount" | "per_leg"} part */
   const amount = (zone, part) => {
     const price = priceOf(prices, zone);
     return price?.for_sale === false ? "Not for sale" : money(price?.[part] ?? 0, currency);
   };
+  /** @param {string} zone */
+  const perLeg = (zone) => amount(zone, "per_leg");
   return table(
     "Prices",
     [
       { label: "Zone", cell: (zone) => zone },
-      { label: "Fare", cell: (zone) => amount(zone, "amount"), numeric: true },
-      { label: "Plus per leg", cell: (zone) => amount(zone, "per_leg"), numeric: true },
+      { label: event_id ? "Price" : "Fare", cell: (zone) => amount(zone, "amount"), numeric: true },
+      ...(event_id ? [] : [{ label: "Plus per leg", cell: perLeg, numeric: true }]),
     ],
     zones,
   );

@@ -10,7 +10,7 @@ import { capitalised } from "./roles.js";
 /** @typedef {Schema<"MonthlyUsage">} Month */
 
 const RESOURCES = /** @type {const} */ ([
-  ["trips", "Open trips"],
+  ["trips", "Open trips and shows"],
   ["vehicles", "Vehicles"],
   ["halls", "Halls"],
   ["schedules", "Schedules"],
@@ -54,18 +54,22 @@ function monthTable(months) {
     "Usage by month",
     [
       { label: "Month", cell: name },
-      { label: "Trips published", cell: (row) => amount(row.trips_published), numeric: true },
+      {
+        label: "Trips and shows published",
+        cell: (row) => amount(row.trips_published),
+        numeric: true,
+      },
       { label: "Tickets sold", cell: (row) => amount(row.tickets_sold), numeric: true },
       { label: "Check-ins", cell: (row) => amount(row.check_ins), numeric: true },
     ],
     months,
-    "Usage appears here once you have published a trip.",
+    "Usage appears here once you have published a trip or a show.",
   );
 }
 
 /** @param {{name: string, limits: Limits}[]} plans */
 function planTable(plans) {
-  const limits = [...RESOURCES, /** @type {const} */ (["places", "Places per trip"])].map(
+  const limits = [...RESOURCES, /** @type {const} */ (["places", "Places per trip or show"])].map(
     ([key, label]) => ({
       label,
       cell: (/** @type {{limits: Limits}} */ plan) => amount(plan.limits[key]),

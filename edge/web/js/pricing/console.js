@@ -37,12 +37,12 @@ async function pricingPage(context) {
     preview.refresh();
   };
   const explanation =
-    "Each ticket starts at its zone's fare. Every rule whose condition holds then sets a new" +
+    "Each ticket starts at its zone's price. Every rule whose condition holds then sets a new" +
     " price, from top to bottom.";
   return consolePage(
     scope.title("Pricing"),
     {
-      intro: "Rules adjust your fares. A reservation keeps the price at which it was made.",
+      intro: "Rules adjust your prices. A reservation keeps the price at which it was made.",
       actions: [scope.switcher],
     },
     panel("Rules", h("p", "muted", explanation), saveForm("Save rules", save, editor.element)),

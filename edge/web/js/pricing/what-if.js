@@ -62,7 +62,7 @@ function scenarioFields(currency) {
     number("Legs", "legs", 1, { min: 1 }),
     number("Seats left", "seats_left", 25),
     select("Weekday", { name: "weekday", value: "3" }, weekdays),
-    number("Hour of departure", "hour", 12, { max: 23 }),
+    number("Start hour", "hour", 12, { max: 23 }),
     field("Origin", { name: "origin" }),
     field("Destination", { name: "destination" }),
   );
@@ -70,10 +70,15 @@ function scenarioFields(currency) {
     "div",
     "stack",
     fieldRow(
-      amountField("Base fare", { name: "fare", currency, amount: readAmount("20", currency) }),
-      select("Passenger", { name: "passenger" }, passengers),
+      amountField("Base price", { name: "fare", currency, amount: readAmount("20", currency) }),
+      select("Passenger or visitor", { name: "passenger" }, passengers),
       number("Occupancy (%)", "occupancy_percent", 50, { max: 100 }),
-      field("Days to departure", { name: "days", value: 7, inputmode: "decimal", required: true }),
+      field("Days before the start", {
+        name: "days",
+        value: 7,
+        inputmode: "decimal",
+        required: true,
+      }),
     ),
     h("details", "rule-help", h("summary", {}, "More details"), more),
   );
@@ -109,7 +114,7 @@ function explanation({ base_price, price, current_price, steps }, currency) {
   ];
   return [
     stats([
-      { label: "Base fare", value: money(base_price, currency) },
+      { label: "Base price", value: money(base_price, currency) },
       { label: "With the saved rules", value: money(current_price, currency) },
       { label: "With the rules above", value: money(price, currency) },
     ]),
@@ -141,7 +146,7 @@ function priceGrid(cells, reference, currency) {
   );
   const headers = GRID_OCCUPANCIES.map((percent) => h("th", { scope: "col" }, `${percent}% full`));
   const head = h("thead", {}, h("tr", {}, h("th", { scope: "col" }, "Before"), ...headers));
-  const title = "The same ticket by time to departure and occupancy";
+  const title = "The same ticket by time before the start and occupancy";
   return [
     h("h3", {}, title),
     h(

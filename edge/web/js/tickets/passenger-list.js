@@ -88,7 +88,10 @@ function passengerTable(label, show, rows, cells) {
         cell: (it) => joined(it.seat_label ?? it.seat, it.zone, ...changeTexts(it.seat_changes)),
       },
       ...(show.event_id ? [] : [{ label: "To", cell: destination }]),
-      { label: "Fare", cell: (it) => it.passenger && PASSENGER_LABELS[it.passenger] },
+      {
+        label: show.event_id ? "Ticket" : "Fare",
+        cell: (it) => it.passenger && PASSENGER_LABELS[it.passenger],
+      },
       { label: "Order", cell: (it) => it.reference && h("span", "reference", it.reference) },
       { label: "Check-in", cell: (it) => cells.add(it) },
     ],

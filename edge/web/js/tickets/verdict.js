@@ -99,7 +99,7 @@ function facts(ticket, { title, venue, time_zone, seat_changes = [] }) {
     [isShow ? "Starts" : "Departs", dateAndTime(ticket.departs_at, time_zone)],
     ["Place", joined(seatTitle(ticket), ticket.zone)],
     ["On the way", changeTexts(seat_changes).join(". ")],
-    ["Fare", fare ?? count(ticket.admits, "person")],
+    [isShow ? "Ticket" : "Fare", fare ?? count(ticket.admits, "person")],
   ];
   const shown = rows.filter(([, value]) => value);
   return h(
