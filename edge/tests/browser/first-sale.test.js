@@ -167,4 +167,19 @@ test("the last step leads to the event while its sale has not begun", async (t) 
   await Promise.all([owner.page.waitForRequest(isReload), owner.press("Save event")]);
   await owner.follow("Back to the steps");
   await owner.assertSees("Sell at the counter");
+
+  // A page of the menu links to the steps only until the first sale.
+  const linksToStepsOnOrders = async () => {
+    await owner.page.getByRole("navigation", { name: "Console" }).getByText("Orders").click();
+    await owner.page.getByRole("heading", { name: "Orders", level: 1 }).waitFor();
+    return owner.page.getByText("Back to the steps").count();
+  };
+  await takeNextStep(owner);
+  await owner.seat("1A").waitFor();
+  assert.equal(await linksToStepsOnOrders(), 1);
+  await owner.page.goBack();
+  await owner.seat("1A").click();
+  await owner.press("Sell for cash");
+  await owner.assertSees("Take €10.00");
+  assert.equal(await linksToStepsOnOrders(), 0);
 });

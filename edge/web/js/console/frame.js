@@ -7,7 +7,7 @@ import { capitalised } from "../orgs/roles.js";
 import { newOrgPage } from "../orgs/settings.js";
 import { errorPage, notFoundPage } from "../pages/error.js";
 import { mayLeave } from "../router.js";
-import { ownersFirstPath } from "../start/console.js";
+import { endWayBackIfSold, ownersFirstPath } from "../start/console.js";
 import { wayBack } from "../start/way-back.js";
 import { h } from "../ui/dom.js";
 import { statusCard } from "../ui/layout.js";
@@ -53,6 +53,8 @@ export async function consoleFrame(context) {
   );
   const page = adminPage?.page(context) ?? (org && content(section, path, { ...context, org }));
   const main = (await page) ?? notFoundPage();
+  // The sale's own pages keep the link to the steps. It ends at the next page of the menu.
+  if (org && path === section?.path) await endWayBackIfSold(org);
   const reason = !adminPage && org?.suspension_reason;
   const notices = [reason && suspensionNotice(reason), org && wayBack(org.id)].filter(Boolean);
   return h(

@@ -5,7 +5,7 @@ import { assign, h } from "../ui/dom.js";
 import { linkButton } from "../ui/form.js";
 import { kindOf, readProgress } from "./progress.js";
 import { eventSteps, tripSteps } from "./steps.js";
-import { endWayBack, offerWayBack } from "./way-back.js";
+import { endWayBack, followedKind, offerWayBack } from "./way-back.js";
 
 /** @import { ConsoleContext, Org } from "../console/frame.js" */
 /** @import { Step } from "./steps.js" */
@@ -34,6 +34,15 @@ export async function ownersFirstPath() {
   const progress = await readProgress();
   if (!progress.hasSold) return "/start";
   return kindOf(progress) === "events" ? "/events" : "/trips";
+}
+
+/** Removes the link back to the steps if their last one, the sale, is done. @param {Org} org */
+export async function endWayBackIfSold(org) {
+  const followed = KINDS.find(({ kind }) => kind === followedKind(org.id));
+  if (!followed) return;
+  // After a failure the link stays, and the next page checks again.
+  const steps = await readProgress().then(followed.steps, () => []);
+  if (steps.at(-1)?.isDone) endWayBack(org.id);
 }
 
 /** @param {ConsoleContext} context */
