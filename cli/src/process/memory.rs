@@ -171,7 +171,6 @@ mod tests {
 
     fn a_thread_keeps_the_margin() -> bool {
         let threads = std::fs::read_dir("/proc/self/task").expect("this is Linux").flatten();
-        // Threads of other tests may exit during the scan.
         let mut stats =
             threads.filter_map(|task| std::fs::read_to_string(task.path().join("stat")).ok());
         stats.any(|stat| {
@@ -180,9 +179,26 @@ mod tests {
         })
     }
 
-    // A single test, because allocator state is process-wide.
+    /// Repeats the current test alone in a new process, unless this is that process.
+    fn has_passed_in_own_process() -> bool {
+        const IS_ALONE: &str = "SEATGRID_TEST_IS_ALONE";
+        if std::env::var_os(IS_ALONE).is_some() {
+            return false;
+        }
+        let test = thread::current().name().expect("tests name their threads").to_owned();
+        let mut program = std::process::Command::new(std::env::current_exe().unwrap());
+        let output = program.args(["--exact", &test]).env(IS_ALONE, "1").output().unwrap();
+        let report = String::from_utf8_lossy(&output.stdout);
+        assert!(report.contains("ok. 1 passed"), "{report}");
+        true
+    }
+
     #[test]
     fn reserve_stays_resident_and_margin_avoids_page_faults() {
+        // The allocator is process-wide, so other tests would change the resident memory.
+        if has_passed_in_own_process() {
+            return;
+        }
         let resident = || field("/proc/self/statm", 1) * page_size();
         let before = resident();
         let kept = reserve(64).expect("no thread is needed");
@@ -198,7 +214,6 @@ mod tests {
             margin.renew();
             step_causes_faults(&mut taken)
         });
-        // Other tests allocate concurrently.
         assert!(with_margin.count() <= 1);
 
         margin.renew();
