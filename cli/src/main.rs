@@ -42,7 +42,7 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 fn main() -> ExitCode {
     // First, because parsing the arguments already touches much of the heap.
     let small_pages = crate::process::huge_pages::Suspended::begin();
-    let words: Vec<OsString> = std::env::args_os().collect();
+    let words = help::rewrite_help_command(std::env::args_os().collect());
     let (cli, subject) = match parse(&words) {
         Ok(parsed) => parsed,
         Err(error) => return report_parse_error(&words, error),

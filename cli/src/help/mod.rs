@@ -6,6 +6,8 @@ mod overview;
 mod tests;
 mod usage;
 
+use std::ffi::OsString;
+
 use clap::{Command, CommandFactory as _};
 
 use crate::args::Cli;
@@ -15,6 +17,16 @@ pub(crate) fn command() -> Command {
     let root = document(Cli::command(), "");
     let template = overview::template(&root);
     root.help_template(template)
+}
+
+/// Turns `seatgrid help trip open` into `seatgrid trip open --help`. clap's own `help` command
+/// would appear in every list of subcommands.
+pub(crate) fn rewrite_help_command(mut words: Vec<OsString>) -> Vec<OsString> {
+    if words.get(1).is_some_and(|word| word == "help") {
+        words.remove(1);
+        words.push("--help".into());
+    }
+    words
 }
 
 /// Adds usage lines and examples to the command at `path`, such as `trip open`, and below it.

@@ -80,6 +80,17 @@ async fn a_missing_command_prints_the_help_also_with_endpoints_in_the_environmen
     }
 }
 
+#[tokio::test]
+async fn help_before_a_command_prints_its_help() {
+    let run = |words: &[&str]| Command::new(env!("CARGO_BIN_EXE_seatgrid")).args(words).output();
+    for command in [&[][..], &["hold"], &["trip", "open"]] {
+        let before = run(&[&["help"], command].concat()).await.unwrap();
+        let after = run(&[command, &["--help"]].concat()).await.unwrap();
+        assert!(before.status.success() && !before.stdout.is_empty());
+        assert_eq!(before.stdout, after.stdout);
+    }
+}
+
 /// A cluster with a trip of eight seats, of which 1A is held, and a hall with standing places.
 async fn cluster() -> Cluster {
     let cluster = Cluster::start().await;
