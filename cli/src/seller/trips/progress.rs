@@ -39,6 +39,47 @@ pub(super) fn is_under_way(trip: &pb::GetTripResponse) -> bool {
     progress.has_left(0) && !progress.has_left(last) && progress.left_at(last).is_some()
 }
 
+/// How many of the new `stops` the trip has left, if their times contradict its progress.
+/// `awaited` is the first stop for which the caller expects a departure after `now_ms`.
+pub(super) fn implied_correction(
+    trip: &pb::GetTripResponse,
+    stops: &[pb::Stop],
+    awaited: Option<usize>,
+    now_ms: u64,
+) -> Option<u32> {
+    let progress = trip.progress.as_ref()?;
+    let (left, ahead) = trip.stops.split_at_checked(progress.departed_stops as usize)?;
+
+    // Whoever expects a departure from a stop says that the trip has not left it.
+    if let Some(stop) = awaited
+        && left.iter().any(|old| is_same_stop(old, &stops[stop]))
+    {
+        return Some(stop as u32);
+    }
+
+    // Whoever takes that back lets the times decide again. An earlier correction would otherwise
+    // keep the stop on sale, because it overrides the times that had passed.
+    let has_passed = |stop: &pb::Stop| leaving_ms(stop).is_some_and(|time| time <= now_ms);
+    let is_to_come = |stop: &pb::Stop| leaving_ms(stop).is_some_and(|time| time > now_ms);
+    let was_awaited = |stop| {
+        ahead.iter().any(|old| is_same_stop(old, stop) && old.expected_departure_ms > now_ms)
+    };
+    let behind = &stops[..stops.iter().position(is_to_come).unwrap_or(stops.len())];
+    let is_taken_back = progress.corrected && behind.iter().any(was_awaited);
+    let last_left = behind.iter().rposition(has_passed)?;
+    is_taken_back.then_some(last_left as u32 + 1)
+}
+
+fn is_same_stop(old: &pb::Stop, new: &pb::Stop) -> bool {
+    old.name == new.name && old.departure_ms == new.departure_ms
+}
+
+fn leaving_ms(stop: &pb::Stop) -> Option<u64> {
+    [stop.expected_departure_ms, stop.departure_ms, stop.expected_arrival_ms, stop.arrival_ms]
+        .into_iter()
+        .find(|&time| time != 0)
+}
+
 /// What an update does to the stops that were left, where the caller may not expect it.
 pub(super) fn warnings(update: &pb::TripUpdate, plan: &pb::PreviewUpdateResponse) -> Vec<String> {
     let name = |index: u32| plan.stops.get(index as usize).map_or("", |stop| &stop.name);

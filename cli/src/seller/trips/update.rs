@@ -113,12 +113,11 @@ pub(crate) async fn update(context: &Context, args: UpdateArgs) -> Result<(), Fa
     args.stops.warnings(&stops).iter().for_each(|warning| context.output.status(warning));
     let new_stops = if stops.is_empty() { &old.stops } else { &stops };
     let mut departed_stops = args.target.correction.departed_stops(new_stops)?;
-    if departed_stops.is_none() && old.progress.as_ref().is_some_and(|it| it.has_left(0)) {
-        // Whoever expects a departure from a stop says that the trip has not left it.
+    let has_progress = old.progress.as_ref().is_some_and(|it| it.has_left(0) || it.corrected);
+    if departed_stops.is_none() && has_progress {
         let now_ms = cluster_time::now_ms(&client).await;
         let awaited = args.stops.first_expected_after(new_stops, now_ms);
-        let was_left = |&stop: &usize| has_left(&old, &new_stops[stop]);
-        departed_stops = awaited.filter(was_left).map(|stop| stop as u32);
+        departed_stops = progress::implied_correction(&old, new_stops, awaited, now_ms);
     }
     let base = old.rules.filter(|_| !args.reset_rules).unwrap_or_default();
     let has_rules = args.reset_rules || args.rules != Rules::default();
@@ -139,13 +138,6 @@ pub(crate) async fn update(context: &Context, args: UpdateArgs) -> Result<(), Fa
         return Err(Failure::usage("nothing to change").hint("see `seatgrid trip update --help`"));
     }
     apply(context, &client, args.target, update).await
-}
-
-/// Whether the trip has left the stop with this name and planned departure.
-fn has_left(trip: &pb::GetTripResponse, stop: &pb::Stop) -> bool {
-    let departed = trip.progress.as_ref().map_or(0, |progress| progress.departed_stops);
-    let mut left = trip.stops.iter().take(departed as usize);
-    left.any(|old| old.name == stop.name && old.departure_ms == stop.departure_ms)
 }
 
 pub(crate) async fn swap_vehicle(context: &Context, args: SwapArgs) -> Result<(), Failure> {
