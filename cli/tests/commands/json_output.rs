@@ -140,9 +140,13 @@ const STREAMS: [&str; 3] = [
 fn commands(scratch: &Scratch, parent: &str) -> Vec<String> {
     let help = scratch.command(parent).arg("-h").output().unwrap().stdout;
     let help = String::from_utf8(help).unwrap();
-    let Some((_, list)) = help.split_once("Commands:\n") else { return vec![parent.to_owned()] };
+    let list = match help.split_once("Commands:\n") {
+        Some((_, rest)) => rest.split("\n\n").next().unwrap(),
+        // The main help has a heading for each group of commands.
+        None if parent.is_empty() => help.split("Global options:").next().unwrap(),
+        None => return vec![parent.to_owned()],
+    };
     list.lines()
-        .take_while(|line| !line.is_empty())
         .filter_map(|line| line.strip_prefix("  ")?.split(' ').next())
         .filter(|name| !name.is_empty())
         .flat_map(|name| commands(scratch, &format!("{parent}{name} ")))
