@@ -167,8 +167,9 @@ pub(crate) const SUMMARY_CPU_PERCENT: u32 = 50;
 /// Enquiries that may wait for a summary in one shard: two of the largest calls.
 pub(crate) const MAX_AWAITING_SUMMARY: usize = 2 * proto::limits::MAX_ENQUIRY_ITEMS;
 
-/// The share of one core that a node's shards together use to unload idle trips.
-pub(crate) const PASSIVATION_CPU_PERCENT: u32 = 10;
+/// The share of one core that a node's shards together use to unload idle trips. After a rush, a
+/// core unloads about 350 MiB per second, so 3 GiB take a little over half a minute.
+pub(crate) const PASSIVATION_CPU_PERCENT: u32 = 25;
 
 /// Records per snapshot step.
 pub const SNAPSHOT_STEP_RECORDS: usize = 32;

@@ -34,7 +34,7 @@ const MIN_IDLE_TICKS: u64 = 1_000 / TICK_MS;
 
 /// Near the budget, unloading gets this many times its share of the CPU. It must keep up with the
 /// commands that load trips.
-const URGENT_CPU_FACTOR: u64 = 4;
+const URGENT_CPU_FACTOR: u64 = 2;
 
 /// Less memory is not worth a snapshot or a move, unless the budget is very small.
 const WORTHWHILE_BYTES: usize = 1 << 20;

@@ -51,7 +51,7 @@ async fn a_second_audit_does_not_make_commands_wait_for_the_first() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn trips_that_become_idle_together_are_unloaded_in_a_tenth_of_the_time() {
+async fn trips_that_become_idle_together_are_unloaded_in_a_quarter_of_the_time() {
     let rig = Rig::new(Duration::from_secs(60)).await;
     for number in 1..TRIPS {
         let open = CommandBody::Open(Arc::new(trip()));
@@ -61,9 +61,9 @@ async fn trips_that_become_idle_together_are_unloaded_in_a_tenth_of_the_time() {
     sleep(Duration::from_secs(61)).await;
     make_trips_slow(&rig);
     rig.snapshot().await;
-    sleep(1_000 * TRIP_TIME).await;
+    sleep(600 * TRIP_TIME).await;
     let unloaded = TRIPS as usize - rig.handle.count().await.active;
-    assert!((85..=101).contains(&unloaded), "{unloaded}");
+    assert!((120..=151).contains(&unloaded), "{unloaded}");
 
     // A trip that is used while it waits for its turn stays in memory.
     assert!(is_held(&rig.ask_trip("trip-199", NEVER, 30_000, hold_of("1A")).await));
