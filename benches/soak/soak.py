@@ -18,6 +18,7 @@ from growth import growth
 from hold_cost import hold_cost
 from moves import move_cost
 from nodes import CLIENT, IDS, Nodes, cluster, wait_for
+from railway import railway
 from regression import regression
 from scaling import scale_out, threads
 from security import noisy_tenant, tls_cost
@@ -179,10 +180,10 @@ if __name__ == "__main__":
     imported = (hold_cost, class_cost, growth, move_cost, backup, tls_cost, noisy_tenant)
     runs: dict[str, Callable[[Path], None]] = {
         run.__name__.replace("_", "-"): run
-        for run in (*own, *imported, scale_out, threads, regression)
+        for run in (*own, *imported, scale_out, threads, regression, railway)
     }
     if len(sys.argv) < 2 or not set(sys.argv[2:]) <= set(runs):
         sys.exit(f"usage: benches/soak/run BINARY [{' | '.join(runs)}]...")
-    for name in sys.argv[2:] or [name for name in runs if name != "regression"]:
+    for name in sys.argv[2:] or [name for name in runs if name not in ("regression", "railway")]:
         print(f"== {name}")
         runs[name](Path(sys.argv[1]).resolve())
