@@ -21,7 +21,7 @@ jobs:
       matrix:
         runner: [ubuntu-24.04, ubuntu-24.04-arm]
     runs-on: ${{ matrix.runner }}
-    timeout-minutes: 120
+    timeout-minutes: 240
     # It has glibc 2.34, like RHEL 9 and Amazon Linux 2023. A build on Debian 12 needs 2.35.
     container: almalinux:9
     steps:
@@ -29,6 +29,8 @@ jobs:
       - run: dnf install -y binutils findutils gcc gcc-c++ git-core gzip make python3.11 tar
       - run: ln -s /usr/bin/python3.11 /usr/local/bin/python3
       - uses: dtolnay/rust-toolchain@1.95.0
+        with:
+          components: llvm-tools
       - uses: actions/checkout@v5
         with:
           persist-credentials: false

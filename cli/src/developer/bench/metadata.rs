@@ -7,7 +7,7 @@ use std::process::Command;
 use benches::results::Run;
 use jiff::Timestamp;
 
-/// Describes a non-standard build. Set by `benches/tools/tuned`.
+/// Describes a non-standard build. Set by `deploy/build-tuned`.
 const BUILD: Option<&str> = option_env!("SEATGRID_BUILD");
 
 /// Describes the current run.
