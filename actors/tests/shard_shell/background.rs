@@ -63,7 +63,7 @@ async fn trips_that_become_idle_together_are_unloaded_in_a_quarter_of_the_time()
     rig.snapshot().await;
     sleep(600 * TRIP_TIME).await;
     let unloaded = TRIPS as usize - rig.handle.count().await.active;
-    assert!((120..=151).contains(&unloaded), "{unloaded}");
+    assert!((128..=151).contains(&unloaded), "{unloaded}");
 
     // A trip that is used while it waits for its turn stays in memory.
     assert!(is_held(&rig.ask_trip("trip-199", NEVER, 30_000, hold_of("1A")).await));
