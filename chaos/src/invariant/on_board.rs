@@ -64,7 +64,7 @@ fn must_stay(
     if progress.is_over(lost.legs) {
         return Some("but its ride is over");
     }
-    // Nobody boards at a stop that has become the last one.
+    // No ride starts at a stop that has become the last one.
     let has_boarded =
         |it: &Booking| progress.has_left(it.legs.from()) && it.legs.from() < map.trip().leg_count();
     let is_on_board = |it: &Booking| has_boarded(it) && !progress.is_over(it.legs);

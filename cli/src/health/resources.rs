@@ -66,7 +66,10 @@ impl Health {
     fn lagging_archives(&self, max: Duration) -> Vec<Finding> {
         let reports = self.responses().map(|(_, it)| it).filter(|it| !it.archives.is_empty());
         let newest = reports.max_by_key(|status| status.last_archive_at_ms);
-        let Some(status) = newest.filter(|_| !max.is_zero()) else { return Vec::new() };
+        let Some(status) = newest else { return Vec::new() };
+        if max.is_zero() {
+            return Vec::new();
+        }
         let hint = "start its archiver or read its log; `seatgrid backup list -o json` shows the \
                     ids; if the archive is retired, run `seatgrid backup forget-archives`";
         let finding = |pb::ArchiveStatus { id, time_ms }: &pb::ArchiveStatus| {

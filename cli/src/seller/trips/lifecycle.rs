@@ -125,7 +125,8 @@ async fn preview_cancel(context: &Context, args: &CancelArgs) -> Result<(), Fail
     let pb::GetTripResponse { version, incarnation, progress, .. } =
         client.trip(&args.trip, TripView::default()).await?;
     let holds = live_holds(&client, &args.trip).await?;
-    let progress = progress.filter(|_| !args.not_departed).unwrap_or_default();
+    let progress = if args.not_departed { None } else { progress };
+    let progress = progress.unwrap_or_default();
     let over = RidesOver::among(&holds, &progress);
     let has_rides_over = !over.bookings_over.is_empty();
     let holds = holds.into_iter().map(HoldView::from).collect();

@@ -50,15 +50,15 @@ pub(super) fn implied_correction(
     let progress = trip.progress.as_ref()?;
     let (left, ahead) = trip.stops.split_at_checked(progress.departed_stops as usize)?;
 
-    // Whoever expects a departure from a stop says that the trip has not left it.
+    // A future expected departure from a stop means that the trip has not left it.
     if let Some(stop) = awaited
         && left.iter().any(|old| is_same_stop(old, &stops[stop]))
     {
         return Some(stop as u32);
     }
 
-    // Whoever takes that back lets the times decide again. An earlier correction would otherwise
-    // keep the stop on sale, because it overrides the times that had passed.
+    // If that departure is removed or moved into the past, the times apply again. The earlier
+    // correction would otherwise keep the stop on sale, because it overrides past times.
     let has_passed = |stop: &pb::Stop| leaving_ms(stop).is_some_and(|time| time <= now_ms);
     let is_to_come = |stop: &pb::Stop| leaving_ms(stop).is_some_and(|time| time > now_ms);
     let was_awaited = |stop| {
@@ -91,7 +91,7 @@ pub(super) fn warnings(update: &pb::TripUpdate, plan: &pb::PreviewUpdateResponse
             name(last)
         ));
     }
-    // Nobody boards at the last stop.
+    // No ride starts at the last stop.
     let reopened = plan.reopened_stops.iter().filter(|&&stop| stop as usize + 1 < plan.stops.len());
     let reopened = Vec::from_iter(reopened.map(|&stop| name(stop))).join(", ");
     if !reopened.is_empty() {

@@ -1,7 +1,7 @@
 //! Decides what an update does with the records whose legs are over.
 //!
 //! 1. They come after all others, and are never reseated.
-//! 2. One keeps its places if the new layout has them and nobody else has got them.
+//! 2. Such a ride keeps its places if the new layout has them and no other ride was given them.
 //! 3. Otherwise it is *unseated*: it stays live and keeps the places that it had as a record, but
 //!    occupies none.
 //! 4. If a correction shows that the ride of an unseated record is not over, it needs places again.

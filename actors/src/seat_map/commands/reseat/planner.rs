@@ -5,7 +5,7 @@
 //!
 //! 1. A split booking that loses the stop of a seat change gets new segments (`split.rs`).
 //! 2. A record that can no longer board or alight does not fit, unless its ride is shortened
-//!    (`journey.rs`). Closing a stop that the trip has left affects nobody.
+//!    (`journey.rs`). Closing a stop that the trip has left affects no ride.
 //! 3. General admission stays in its zone, and a block keeps the seats that exist. Neither gets
 //!    other places.
 //! 4. A party keeps its seats, unless that separates it, its companion or a unit.

@@ -79,7 +79,7 @@ fn must_keep_times(
     new: &Redefinition,
     stop: Pair,
 ) -> bool {
-    // Nobody boards at the last stop, and a trip that should have arrived can still be late.
+    // No ride starts at the last stop, and a trip that should have arrived can still be late.
     let is_last = stop.new == usize::from(new.open.leg_count());
     // The caller knows better than the times.
     let is_denied = update.departed_stops.is_some_and(|count| stop.new >= count as usize);
