@@ -9,6 +9,7 @@ mod audit_log;
 mod audit_queue;
 mod audit_store;
 mod caller;
+mod deleted_tenants;
 mod directory;
 mod expiry;
 mod layer;

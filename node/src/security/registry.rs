@@ -10,18 +10,14 @@ use tls::Role;
 use tls::clock::unix_ms;
 
 use super::access::Access;
-use super::directory::{
-    DELETED_TENANTS, DeletedTenant, Directory, REVISION, REVOKED, StoredToken, TENANTS, TOKENS,
-};
+use super::deleted_tenants;
+use super::directory::{Directory, REVISION, REVOKED, StoredToken, TENANTS, TOKENS};
 use crate::metadata::{ProposeError, Transaction};
 
 /// Limits that keep the metadata small. At a limit, a record that no longer matters is dropped.
 const MAX_TOKENS: usize = 2_000;
 const MAX_REVOKED: usize = 2_000;
 const MAX_TENANTS: usize = 1_000;
-
-/// Names whose old certificates are rejected. Beyond it, the oldest deletion is forgotten.
-const MAX_DELETED_TENANTS: usize = 2_000;
 
 /// Tokens of one tenant. Deleting it revokes them all in one transaction.
 const MAX_TENANT_TOKENS: usize = 256;
@@ -218,6 +214,7 @@ impl Access {
             if directory.tenants.len() >= MAX_TENANTS {
                 return Err(full("tenants", MAX_TENANTS));
             }
+            let transaction = deleted_tenants::inherit(directory, transaction, name);
             Ok((put(transaction, TENANTS, name, tenant), ()))
         })
         .await
@@ -244,7 +241,7 @@ impl Access {
         self.update(|directory, mut transaction| {
             let tenant = directory.tenants.get(name).ok_or_else(|| unknown_tenant("name"))?;
             transaction = transaction.delete(tenant.seasons_revision_key());
-            transaction = remember_deletion(directory, transaction, name);
+            transaction = deleted_tenants::record(directory, transaction, name, unix_ms());
             let mut revoked = 0;
             for (id, stored) in &directory.tokens {
                 if stored.token.tenant == name && is_live(&stored.token) {
@@ -273,20 +270,6 @@ impl Access {
     pub(crate) fn tenants(&self) -> Vec<pb::Tenant> {
         self.directory().tenants.values().map(|tenant| tenant.settings.clone()).collect()
     }
-}
-
-/// Certificates name only their tenant, so it takes the time of its deletion to reject them later.
-fn remember_deletion(
-    directory: &Directory,
-    mut transaction: Transaction,
-    name: &str,
-) -> Transaction {
-    let all = &directory.deleted_tenants;
-    let is_full = all.len() >= MAX_DELETED_TENANTS && !all.contains_key(name);
-    if is_full && let Some((oldest, _)) = all.iter().min_by_key(|(_, deleted)| deleted.at_ms) {
-        transaction = transaction.delete(format!("{DELETED_TENANTS}{oldest}"));
-    }
-    put(transaction, DELETED_TENANTS, name, &DeletedTenant { at_ms: unix_ms() })
 }
 
 fn new_token(request: pb::CreateTokenRequest) -> Result<pb::Token, Problem> {
