@@ -25,6 +25,7 @@ mod parts;
 mod pipeline;
 mod pipeline_enquiries;
 mod pipeline_reads;
+mod pipeline_writer;
 mod progress;
 mod refusal_mask;
 mod relay;

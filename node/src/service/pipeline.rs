@@ -1,6 +1,6 @@
 //! `Pipeline`: multiplexes tagged commands over one stream. Replies may be out of order.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Instant;
@@ -17,7 +17,6 @@ use proto::ids::ShardId;
 use proto::limits::PIPELINE_WINDOW;
 use proto::metadata::wants_exact_codes;
 use proto::pb::{self, Code, Problem, pipeline_reply::Reply};
-use proto::pipeline::replies::ReplyWriter;
 use proto::pipeline::{Commands, Envelope, Replies};
 use tokio::sync::mpsc;
 use tonic::{Request, Status, Streaming};
@@ -28,8 +27,9 @@ use super::call_limits::decoding_problem;
 use super::forward::Forwarder;
 use super::pipeline_enquiries::{self, StreamEnquiries};
 use super::pipeline_reads::{self, Read};
+use super::pipeline_writer::Writer;
 use super::refusal_mask::{MarkedRequests, needs_mask};
-use super::reply_sinks::{Attempt, Queue, StreamSink, put, tagged};
+use super::reply_sinks::{Attempt, Queue, StreamSink, tagged};
 use super::spans;
 use super::trip_reservations::Opening;
 use crate::faults::{Faults, Injection, Late, overloaded};
@@ -38,14 +38,8 @@ use crate::net::task_group::Spawner;
 use crate::security::{Caller, Reach, scope};
 use crate::shards::ShardTable;
 use crate::telemetry::traces;
-use crate::telemetry::traffic::{OpenPipeline, Timed, Traffic};
+use crate::telemetry::traffic::{Timed, Traffic};
 use crate::wire::{Incoming, RoutedRef, Unrouted};
-
-/// Maximum number of replies in one message.
-const MAX_REPLIES_PER_MESSAGE: usize = 2_048;
-
-/// A message of this size takes no further reply. Only the replies to enquiries reach it.
-const FULL_MESSAGE_BYTES: usize = 1 << 20;
 
 /// Capacity of the queue of rejected batches. Rejections bypass the window, so this bound applies
 /// backpressure to a client that does not read them.
@@ -68,7 +62,7 @@ pub(super) fn serve(node: &Backend, request: Request<Streaming<Commands>>) -> Ou
     let reader = Reader {
         sinks: shards.ids().map(|shard| queue.sink(shard, Attempt::Unmarked)).collect(),
         queue: Arc::clone(&queue),
-        shards: shards.clone(),
+        shards,
         in_flight: Arc::clone(&in_flight),
         refusals,
         traffic: Arc::clone(&node.traffic),
@@ -82,20 +76,7 @@ pub(super) fn serve(node: &Backend, request: Request<Streaming<Commands>>) -> Ou
     let connection = request.extensions().get::<Spawner>().cloned();
     let requests = request.into_inner().take_until(closed(node.closing.clone())).boxed();
     connection.expect("the client port adds it to every pipeline").spawn(reader.run(requests));
-    let ready = VecDeque::new();
-    let _pipeline = node.traffic.pipeline();
-    let broken = None;
-    let writer = Writer {
-        shards,
-        queue,
-        in_flight,
-        refused,
-        open: true,
-        broken,
-        ready,
-        legacy_codes,
-        _pipeline,
-    };
+    let writer = Writer::new(node, queue, in_flight, refused, legacy_codes);
     futures::stream::unfold(writer, |mut writer| async move {
         writer.next().await.map(|message| (message, writer))
     })
@@ -105,7 +86,7 @@ pub(super) fn serve(node: &Backend, request: Request<Streaming<Commands>>) -> Ou
 /// Counts a stream's in-flight commands, up to [`PIPELINE_WINDOW`]. Only the reader increments it,
 /// so capacity cannot shrink between its check and its increment.
 #[derive(Default)]
-struct Window(AtomicUsize);
+pub(super) struct Window(AtomicUsize);
 
 impl Window {
     /// Remaining capacity.
@@ -117,11 +98,11 @@ impl Window {
         self.0.fetch_add(commands, Ordering::Relaxed);
     }
 
-    fn leave(&self, commands: usize) {
+    pub(super) fn leave(&self, commands: usize) {
         self.0.fetch_sub(commands, Ordering::AcqRel);
     }
 
-    fn is_empty(&self) -> bool {
+    pub(super) fn is_empty(&self) -> bool {
         self.0.load(Ordering::Acquire) == 0
     }
 }
@@ -151,7 +132,7 @@ struct Guard {
 }
 
 /// Replies to reads and rejected commands, or the error that ends the stream.
-type Refused = Result<Vec<pb::PipelineReply>, Status>;
+pub(super) type Refused = Result<Vec<pb::PipelineReply>, Status>;
 
 /// Admission state for one request message.
 struct Admission {
@@ -415,69 +396,6 @@ impl AnswerSink for Lost {
         self.in_flight.leave(1);
         self.queue.lost();
     }
-}
-
-struct Writer {
-    shards: ShardTable,
-    queue: Arc<Queue>,
-    in_flight: Arc<Window>,
-    refused: mpsc::Receiver<Refused>,
-    /// Whether the reader or one of its reads is still running.
-    open: bool,
-    /// The reader's error, sent as the final status after all pending replies.
-    broken: Option<Status>,
-    /// Encoded messages in send order.
-    ready: VecDeque<Replies>,
-    /// The client may know only the refusal codes of 0.1.0.
-    legacy_codes: bool,
-    _pipeline: OpenPipeline,
-}
-
-impl Writer {
-    /// Returns the next message, or `None` once the requests have ended and all have replies.
-    async fn next(&mut self) -> Option<Result<Replies, Status>> {
-        loop {
-            if let Some(message) = self.ready.pop_front() {
-                return Some(Ok(message));
-            }
-            if !self.open && self.in_flight.is_empty() {
-                return self.broken.take().map(Err);
-            }
-            tokio::select! {
-                answers = self.queue.take() => {
-                    self.in_flight.leave(answers.len());
-                    if is_followed() {
-                        self.queue.traced.replied(&answers);
-                    }
-                    let put = |into: &mut _, one| put(into, &self.shards, self.legacy_codes, one);
-                    self.ready = messages(answers, put);
-                }
-                refused = self.refused.recv(), if self.open => match refused {
-                    Some(Ok(replies)) => self.ready = messages(replies, |into, one| into.push(&one)),
-                    Some(Err(status)) => self.broken = Some(status),
-                    None => self.open = false,
-                },
-            }
-        }
-    }
-}
-
-/// Writes replies into messages of at most [`MAX_REPLIES_PER_MESSAGE`].
-fn messages<T>(all: Vec<T>, mut put: impl FnMut(&mut ReplyWriter, T)) -> VecDeque<Replies> {
-    let mut all = all.into_iter();
-    let mut writer = ReplyWriter::default();
-    let mut messages = VecDeque::new();
-    while all.len() > 0 {
-        writer.reserve(all.len().min(MAX_REPLIES_PER_MESSAGE));
-        for one in all.by_ref().take(MAX_REPLIES_PER_MESSAGE) {
-            put(&mut writer, one);
-            if writer.bytes() >= FULL_MESSAGE_BYTES {
-                break;
-            }
-        }
-        messages.push_back(writer.finish());
-    }
-    messages
 }
 
 #[cfg(test)]
