@@ -173,6 +173,8 @@ async fn a_majority_resumes_unattended_after_a_long_outage() {
     assert_eq!(days_ahead(&cluster, "undated", 1).await, 30);
     assert_eq!(cluster.hold(TRIP, 3, "1C").await.unwrap_err().code(), Code::SaleClosed);
     reports(&cluster, 1, [0, 0]).await;
+    // A shard without these trips may not have a leader yet. This gives each one a new entry.
+    cluster.audit().await;
 
     // The clocks turn out to be wrong. Archiving has waited, so nothing is lost.
     clocks.iter().for_each(|clock| clock.days.store(0, Ordering::Relaxed));

@@ -333,8 +333,12 @@ impl Cluster {
 
 /// Whether a call may succeed later, or on another node.
 fn passes(status: &Status) -> bool {
-    let code = Problem::from_status(status).code();
-    matches!(code, Code::NotLeader | Code::Unavailable | Code::UnknownOutcome)
+    let problem = Problem::from_status(status);
+    // On a busy machine, a single entry can wait long enough for a shard to shed the next command.
+    // The SDKs retry that. The other causes of `OVERLOADED` are returned, because tests check them.
+    let is_shard_late = problem.message == "too many commands are waiting for the shard";
+    matches!(problem.code(), Code::NotLeader | Code::Unavailable | Code::UnknownOutcome)
+        || is_shard_late
         || status.code() == GrpcCode::Unavailable
 }
 
