@@ -42,8 +42,8 @@ impl Invariant for OnBoard {
             return Ok(());
         }
         let before = self.trips.insert(trip.clone(), bookings(map)).unwrap_or_default();
-        let is_update = matches!(command.body.manage(), Some(Manage::Update(_)));
-        let Some(progress) = map.progress(map.clock()).filter(|_| is_update) else { return Ok(()) };
+        let Some(Manage::Update(_)) = command.body.manage() else { return Ok(()) };
+        let Some(progress) = map.progress(map.clock()) else { return Ok(()) };
         let after = &self.trips[trip];
         for (id, lost) in before.iter().filter(|(id, _)| !after.contains_key(id)) {
             if let Some(why) = must_stay(map, &progress, lost, &before) {

@@ -89,7 +89,8 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
         places += booking.seats.len().max(booking.quantity as usize);
         let mut view = HoldView::from(booking.clone());
         view.changes = seat_changes(&booking.segments, &manifest.trip.stops);
-        let seat_labels = manifest.seat_labels(&booking.seats).filter(|_| !booking.former_places);
+        let seat_labels =
+            if booking.former_places { None } else { manifest.seat_labels(&booking.seats) };
         let label_text = manifest.label_text(booking);
         bookings.push(Entry { booking: view, origin, destination, seat_labels, label_text });
     }

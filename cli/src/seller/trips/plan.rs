@@ -101,7 +101,10 @@ struct Retiming {
 impl Move {
     /// `stops` are those after the update.
     fn new(one: pb::Move, stops: &[pb::Stop]) -> Self {
-        let end = one.new_legs.filter(|_| one.shortened).and_then(|it| stops.get(it.to as usize));
+        let end = match one.new_legs {
+            Some(legs) if one.shortened => stops.get(legs.to as usize),
+            _ => None,
+        };
         let hold = one.hold.unwrap_or_default();
         let is_block = hold.state() == pb::HoldState::Unspecified;
         let mut hold = HoldView::from(hold);

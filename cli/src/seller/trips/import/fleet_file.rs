@@ -66,7 +66,7 @@ impl FleetFile {
     /// The layout file of a rule, if that has positions or labels.
     pub(super) fn layout_with_geometry(&self, rule: usize) -> Option<&Path> {
         let has_geometry = self.fleet.rules[rule].vehicle.as_ref()?.layout.geometry.is_some();
-        self.sources[rule].layout_path.as_deref().filter(|_| has_geometry)
+        if has_geometry { self.sources[rule].layout_path.as_deref() } else { None }
     }
 
     /// What each rule matches in `days` days of the feed.

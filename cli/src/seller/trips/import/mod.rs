@@ -192,7 +192,8 @@ pub(crate) async fn run(context: &Context, command: ImportCommand) -> Result<(),
     for (rule, trip) in opened {
         let file = match fleet.as_ref().zip(rule) {
             Some((fleet, rule)) => fleet.layout_with_geometry(rule),
-            None => args.layout.as_deref().filter(|_| import.layout.geometry.is_some()),
+            None if import.layout.geometry.is_some() => args.layout.as_deref(),
+            None => None,
         };
         if let Some(file) = file {
             geometry::warn_if_dropped(context.output, &client, &trip, file).await;
