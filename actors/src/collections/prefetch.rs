@@ -36,6 +36,14 @@ pub(crate) fn fetch_first<T>(value: *const T, bytes: usize) {
     }
 }
 
+/// Prefetches a slice that will be scanned, up to [`START_BYTES`].
+#[inline]
+pub(crate) fn fetch_start<T>(list: &[T]) {
+    if !list.is_empty() {
+        fetch_first(list.as_ptr(), size_of_val(list).min(START_BYTES));
+    }
+}
+
 /// Prefetches two lines [`AHEAD_BYTES`] into `rest`, the unread part of a sequential scan. The
 /// hardware prefetcher only does this when there is little other memory traffic.
 #[inline]
@@ -62,6 +70,9 @@ fn fetch_ahead(place: *const u8) {
 
 /// Prefetch distance for sequential reads and writes.
 const AHEAD_BYTES: usize = 3 << 10;
+
+/// The hardware prefetcher takes over for the rest of a scan.
+const START_BYTES: usize = 1 << 10;
 
 /// Cache line size.
 pub(crate) const LINE_BYTES: usize = 64;

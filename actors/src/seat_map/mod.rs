@@ -46,6 +46,7 @@ pub use commands::{ClassPlaces, Enquiry, EnquiryAnswer, SaleStatus, Summary, Zon
 #[expect(deprecated)]
 pub use deprecated::{Coming, Few, PlainHold};
 pub use model::*;
+pub(crate) use state::CountStage;
 pub(crate) use state::Rewind;
 pub use state::{
     Counts, HoldDetails, HoldFilter, HoldView, Journal, KeptPages, Link, Owner, PagesToWrite,

@@ -18,8 +18,8 @@ use crate::seat_map::{Enquiry, EnquiryAnswer, Refusal, gate};
 use crate::trips::directory::Slot;
 use crate::trips::trip::guarded;
 
-/// Items without a party between two readings of the clock.
-const ITEMS_PER_CLOCK_READING: usize = 16;
+/// Items that are prefetched together. The clock is read after each such group.
+const ITEMS_PER_GROUP: usize = 16;
 
 /// Leaves the other half of the queue to the reads that checkouts need.
 const MAX_WAITING_BATCHES: usize = MAX_WAITING_READS / 2;
@@ -148,15 +148,22 @@ impl Shard {
         let position = self.progress.included_position();
         let mut outcomes = Vec::with_capacity(batch.open.len());
         let mut without_summary = Vec::new();
-        while let Some(index) = batch.open.pop() {
+        let mut left_in_group = 0;
+        while let Some(&index) = batch.open.last() {
+            if left_in_group == 0 {
+                let group = batch.open.iter().rev().take(ITEMS_PER_GROUP);
+                self.fetch_counts(group.map(|&index| batch.items[index].trip.as_str()));
+                left_in_group = ITEMS_PER_GROUP;
+            }
+            batch.open.pop();
+            left_in_group -= 1;
             let item = &batch.items[index];
             match self.answer_enquiry(item, turn).transpose() {
                 Some(result) => outcomes.push(EnquiryOutcome { index, position, result }),
                 None => without_summary.push(index),
             }
             // The search for a party can take a hundred times as long as a count.
-            let reads_clock = item.enquiry.party_size > 0
-                || batch.open.len() % ITEMS_PER_CLOCK_READING == ITEMS_PER_CLOCK_READING - 1;
+            let reads_clock = item.enquiry.party_size > 0 || left_in_group == 0;
             if reads_clock && self.clock.micros() >= until {
                 break;
             }
@@ -203,6 +210,7 @@ impl Shard {
         if !self.progress.version.has(gate::NAMES_ID) {
             answer.names_id = 0;
         }
+        self.answers.metrics.enquiries += 1;
         Ok(Some(answer))
     }
 

@@ -1,4 +1,4 @@
-//! Batched prefetching of trips for admission and expiry.
+//! Batched prefetching of trips for admission, expiry, scans and enquiries.
 //!
 //! See [`crate::seat_map::SeatMap::prefetch_tables`] for the rationale and `lookahead.rs` for
 //! prefetching during apply.
@@ -6,8 +6,8 @@
 use super::Shard;
 use crate::collections::prefetch::fetch;
 use crate::ids::Timestamp;
-use crate::seat_map::{CommandRef, Link};
-use crate::trips::directory::Directory;
+use crate::seat_map::{CommandRef, CountStage, Link};
+use crate::trips::directory::{Directory, Slot};
 use crate::trips::trip::{Trip, guarded};
 
 /// Commands prefetched together: enough to overlap cache misses, few enough that the data stays
@@ -42,6 +42,38 @@ impl Shard {
         numbers.iter().for_each(|&number| fetch(&self.directory.cells()[number as usize]));
         let trips = numbers.iter().filter_map(|&number| self.directory.active_trip(number));
         trips.for_each(Trip::prefetch_deadline);
+    }
+
+    /// Prefetches the trip that the scan for idle trips reaches [`PREFETCH_WINDOW`] after this one.
+    #[inline]
+    pub(super) fn fetch_for_scan(&self, number: usize) {
+        let later = self.directory.cells().get(number + PREFETCH_WINDOW);
+        if let Some(Slot::Active(trip)) = later.map(|cell| &cell.slot) {
+            trip.prefetch_for_scan();
+        }
+    }
+
+    /// Prefetches what enquiries read from these trips, at most [`PREFETCH_WINDOW`] of them.
+    pub(super) fn fetch_counts<'a>(&self, trips: impl Iterator<Item = &'a str> + Clone) {
+        let numbers = find_trips(&self.directory, trips);
+        let cells = self.directory.cells();
+        let slots = numbers.iter().flatten().map(|&number| &cells[number as usize].slot);
+        for slot in slots.clone() {
+            if let Slot::Passive(passive) = slot {
+                fetch(&passive.summary);
+            }
+        }
+        for stage in [CountStage::Fields, CountStage::Tables, CountStage::Seats] {
+            for slot in slots.clone() {
+                match slot {
+                    Slot::Active(trip) => trip.map().prefetch_counts(stage),
+                    Slot::Passive(passive) => {
+                        passive.summary.iter().for_each(|summary| summary.prefetch_counts(stage));
+                    }
+                    Slot::Fenced(..) | Slot::Vacant => {}
+                }
+            }
+        }
     }
 
     /// Prefetches the state that the pre-check reads from active trips. Panics are ignored here so

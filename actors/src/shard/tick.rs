@@ -94,6 +94,7 @@ impl Shard {
         let may_archive = leads && self.proposer.sequencer.waiting() < MAX_ENTRY_COMMANDS;
         let archive_until = self.clock.trusted_now().filter(|_| may_archive);
         for number in self.upkeep.passivation.next_scan(&self.directory) {
+            self.fetch_for_scan(number);
             let archive_at = || match &self.directory.cells()[number].slot {
                 Slot::Active(trip) => trip.map().archive_at(),
                 Slot::Passive(passive) => passive.archive_at,

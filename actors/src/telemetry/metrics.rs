@@ -89,6 +89,8 @@ pub struct ShardMetrics {
     pub before_log: u64,
     /// Commands answered after apply.
     pub through_log: u64,
+    /// Items of enquiries that this replica has answered.
+    pub enquiries: u64,
     /// Commands per non-empty entry proposed by this replica.
     pub entry_commands: Histogram<ENTRY_STEPS>,
     /// Latency from proposal to apply.
@@ -136,6 +138,7 @@ impl Default for ShardMetrics {
             answers: [[0; OUTCOMES]; KINDS],
             before_log: 0,
             through_log: 0,
+            enquiries: 0,
             entry_commands: Histogram::default(),
             commit_micros: Histogram::default(),
             expired_holds: 0,
@@ -204,6 +207,7 @@ impl ShardMetrics {
         }
         self.before_log += other.before_log;
         self.through_log += other.through_log;
+        self.enquiries += other.enquiries;
         self.entry_commands.add_all(&other.entry_commands);
         self.commit_micros.add_all(&other.commit_micros);
         self.expired_holds += other.expired_holds;

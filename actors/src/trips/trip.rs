@@ -126,6 +126,13 @@ impl Trip {
         self.map.prefetch_deadline();
     }
 
+    /// Prefetches the time of its last use, and its rule for archiving.
+    #[inline]
+    pub(crate) fn prefetch_for_scan(&self) {
+        fetch(&self.touched_at_tick);
+        self.map.prefetch_policy();
+    }
+
     /// The seat map, for reading.
     pub(crate) fn map(&self) -> &SeatMap {
         &self.map

@@ -150,6 +150,7 @@ impl Reading {
         };
         way("before_log", all.before_log);
         way("through_log", all.through_log);
+        counter!("seatgrid_enquiries_total").absolute(all.enquiries);
     }
 
     /// Publishes the overload rejections of each queue to the current recorder.
@@ -249,6 +250,8 @@ pub(crate) fn describe() {
     describe_counter!("seatgrid_commands_total", "Commands by type and outcome.");
     // `before_log` counts replays and refusals from committed state, and `through_log` the rest.
     describe_counter!("seatgrid_answers_total", "Replies by path: before or through the log.");
+    // Each item counts once, on the node whose replica has counted its places.
+    describe_counter!("seatgrid_enquiries_total", "Items of enquiries that were answered.");
     // Rejected requests get `OVERLOADED`. The queue is `stream`, `mailbox`, `entry` or `reads`.
     describe_counter!(
         "seatgrid_overload_refusals_total",

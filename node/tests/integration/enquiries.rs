@@ -67,6 +67,11 @@ async fn any_node_answers_for_every_shard_and_an_item_fails_on_its_own() {
         panic!("the call has failed as a whole")
     };
     assert_eq!(places(response), expected);
+    let mut answered = 0.0;
+    for node in 1..=3 {
+        answered += cluster.metric(node, "seatgrid_enquiries_total").await;
+    }
+    assert_eq!(answered, 4.0 * 12.0, "a forwarded item counts once, and a failed one never");
 
     let too_many = request(vec![item(TRIP); 257]);
     let refused = cluster.pipelined(Command::Enquire(too_many.clone())).await;

@@ -2,7 +2,7 @@
 
 use proto::ids::{Legs, ZoneNo};
 
-use crate::collections::prefetch::fetch;
+use crate::collections::prefetch::{fetch, fetch_start};
 use crate::seat_map::model::Class;
 
 /// Taken places of one zone on one leg, by [`Class`].
@@ -60,6 +60,13 @@ impl Counters {
         let cells = &cells[self.start_of(0, zone)..];
         fetch(&cells[usize::from(legs.from())]);
         fetch(&cells[usize::from(legs.to() - 1)]);
+    }
+
+    /// Prefetches the first counters of a class.
+    #[inline]
+    pub(crate) fn prefetch_class(&self, class: Class) {
+        let start = self.start_of(class as usize, ZoneNo::new(0));
+        fetch_start(&self.cells()[start..][..self.stride as usize]);
     }
 
     /// A zone's counts on one leg.

@@ -238,6 +238,10 @@ impl SeatMap {
 
     /// When the trip's policy archives it.
     pub fn archive_at(&self) -> Option<Timestamp> {
+        // The leader scans all trips for this, and the route is outside the hot prefix.
+        if self.policy.archive_after_ms == 0 {
+            return None;
+        }
         self.route().archive_at(self.policy.archive_after_ms)
     }
 

@@ -41,6 +41,7 @@ pub(super) use map::ApplyContext;
 pub use map::SeatMap;
 pub(super) use occupancy::Occupancy;
 pub use pages::{KeptPages, PagesToWrite};
+pub(crate) use prefetch::CountStage;
 pub use prefetch::Link;
 pub use queries::{HoldDetails, HoldFilter};
 pub(crate) use rewind::Rewind;

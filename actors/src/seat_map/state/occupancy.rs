@@ -14,7 +14,7 @@ use proto::ids::{Legs, SeatNo};
 
 use super::packed::{LegBits, Packed};
 use super::steps::step;
-use crate::collections::prefetch::{fetch, fetch_item};
+use crate::collections::prefetch::{fetch, fetch_item, fetch_start};
 use crate::seat_map::model::NONE;
 use crate::seat_map::model::limits::MAX_LEGS;
 
@@ -223,6 +223,15 @@ impl Occupancy {
     #[inline]
     pub(crate) fn prefetch(&self, seat: SeatNo) {
         fetch_item(&self.seats, self.start_of(seat));
+    }
+
+    /// Prefetches the first seats, for [`Occupancy::count_free`].
+    #[inline]
+    pub(crate) fn prefetch_seats(&self) {
+        match self.packed() {
+            Some(packed) => packed.occupied.prefetch(),
+            None => fetch_start(&self.seats),
+        }
     }
 
     /// Whether any seat has, or had, more than one claim.

@@ -5,6 +5,7 @@ use std::ops::Range;
 use proto::ids::Legs;
 
 use super::occupancy::{mask, words_touched};
+use crate::collections::prefetch::fetch_start;
 
 /// The legs on which each seat is occupied, in the narrowest words that fit the trip.
 #[derive(Clone, Debug)]
@@ -58,6 +59,16 @@ impl LegBits {
                 words[seats].iter().map(|word| u32::from(word & mask == 0)).sum()
             }
             Self::Long { .. } => seats.map(|seat| u32::from(self.is_clear(seat, legs))).sum(),
+        }
+    }
+
+    /// Prefetches the first seats.
+    #[inline]
+    pub(super) fn prefetch(&self) {
+        match self {
+            Self::Short(words) => fetch_start(words),
+            Self::Medium(words) => fetch_start(words),
+            Self::Long { words, .. } => fetch_start(words),
         }
     }
 

@@ -1,4 +1,4 @@
-//! Prefetches a trip's state before a command is applied.
+//! Prefetches a trip's state before a command is applied or an enquiry is answered.
 //!
 //! A shard's trips do not fit in the CPU cache, so a command would incur a series of dependent
 //! misses. Each stage reads what the previous one prefetched, and the shard applies other commands
@@ -7,8 +7,8 @@
 use proto::ids::{Legs, SeatNo, Timestamp};
 
 use super::map::SeatMap;
-use crate::collections::prefetch::fetch_whole;
-use crate::seat_map::model::{CommandRef, HoldRef, OpRef, SeatsRef, Span, hold_of};
+use crate::collections::prefetch::{fetch, fetch_first, fetch_whole};
+use crate::seat_map::model::{Class, CommandRef, HoldRef, OpRef, SeatsRef, Span, hold_of};
 
 /// Prefetch stages, in order, for the holds that a command targets or expires. Each stage also
 /// prefetches one more claim on each requested seat.
@@ -20,6 +20,17 @@ pub enum Link {
     Record,
     /// The state that is updated when the holds end.
     End,
+}
+
+/// Prefetch stages, in order, for an enquiry.
+#[derive(Clone, Copy)]
+pub(crate) enum CountStage {
+    /// The fields of the state.
+    Fields,
+    /// What those fields point to.
+    Tables,
+    /// The occupancy of the seats.
+    Seats,
 }
 
 impl SeatMap {
@@ -52,7 +63,27 @@ impl SeatMap {
         fetch_whole(&self.deadlines);
     }
 
-    /// Runs one prefetch stage.
+    /// Prefetches the data that [`SeatMap::archive_at`] reads first.
+    #[inline]
+    pub(crate) fn prefetch_policy(&self) {
+        fetch(&self.policy.archive_after_ms);
+    }
+
+    /// Runs one prefetch stage for an enquiry.
+    #[inline]
+    pub(crate) fn prefetch_counts(&self, stage: CountStage) {
+        match stage {
+            CountStage::Fields => fetch_first(self, Self::HOT_BYTES + size_of_val(&self.open)),
+            CountStage::Tables => {
+                fetch_whole(&raw const *self.open);
+                self.counters.prefetch_class(Class::Blocked);
+                self.occupancy.packed().into_iter().for_each(fetch);
+            }
+            CountStage::Seats => self.occupancy.prefetch_seats(),
+        }
+    }
+
+    /// Runs one prefetch stage for a command.
     #[inline]
     pub(crate) fn prefetch_holds(&self, link: Link, command: &CommandRef<'_>, at: Timestamp) {
         if let Some(slot) =

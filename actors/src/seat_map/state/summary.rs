@@ -37,6 +37,7 @@ impl SeatMap {
             cancelled: self.cancelled,
             settings: self.settings,
             policy: self.policy,
+            terms: self.terms.clone(),
             channels: self.channels.clone(),
             classes: self.classes.clone(),
             occupancy: self.occupancy.without_owners(self.blocked_seats().as_ref()),

@@ -11,6 +11,8 @@ use crate::seat_map::model::{LatePolicy, Layout, Open};
 pub(crate) struct Terms {
     /// The seats and zones.
     pub(crate) layout: Arc<Layout>,
+    /// See [`Open::names_id`], which reads the name of every stop.
+    pub(crate) names_id: u64,
     /// Start of the sale, inclusive.
     pub(crate) sale_opens_at: Timestamp,
     /// End of the sale, exclusive; `Timestamp::MAX` if unset.
@@ -37,6 +39,7 @@ impl Terms {
         let rules = &open.rules;
         Self {
             layout: Arc::clone(&open.layout),
+            names_id: open.names_id(),
             sale_opens_at: rules.sale_opens_at.unwrap_or_default(),
             sale_closes_at: rules.sale_closes_at.unwrap_or(Timestamp::MAX),
             ttl_min_ms: rules.ttl_min_ms,

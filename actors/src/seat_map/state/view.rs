@@ -7,6 +7,9 @@ use crate::seat_map::model::{
     Change, Class, HoldOptions, HoldState, Note, Places, Record, ZoneKind,
 };
 
+/// From this size on, it pays to read a zone's counters first, which can show that it is full.
+const LARGE_ZONE_SEATS: u32 = 2_000;
+
 /// A read-only view of the applied state. An overdue hold appears live until the next command.
 #[derive(Clone, Copy, Debug)]
 pub struct View<'a>(&'a SeatMap);
@@ -164,11 +167,14 @@ impl<'a> View<'a> {
 
     /// How many places of a zone are free on all of the legs.
     pub fn free(&self, zone: ZoneNo, legs: Legs) -> u32 {
-        let layout = &self.0.open.layout;
+        let layout = self.0.layout();
         let Some(spec) = layout.zone(zone) else { return 0 };
-        let upper = layout.capacity(zone) - self.0.counters.most_taken(zone, legs);
-        if upper == 0 || matches!(spec.kind, ZoneKind::GeneralAdmission { .. }) {
-            return upper;
+        let free_on_fullest_leg = || layout.capacity(zone) - self.0.counters.most_taken(zone, legs);
+        if matches!(spec.kind, ZoneKind::GeneralAdmission { .. }) {
+            return free_on_fullest_leg();
+        }
+        if layout.capacity(zone) >= LARGE_ZONE_SEATS && free_on_fullest_leg() == 0 {
+            return 0;
         }
         let runs = layout.runs_of(zone).iter();
         runs.map(|run| self.0.occupancy.count_free(run.clone(), legs)).sum()

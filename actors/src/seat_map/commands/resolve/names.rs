@@ -18,7 +18,7 @@ pub struct NameMapping {
 impl SeatMap {
     /// The id that a command can require, or `None` before cluster version 6.
     pub fn names_id(&self) -> Option<u64> {
-        self.has(gate::NAMES_ID).then(|| self.open.names_id())
+        self.has(gate::NAMES_ID).then_some(self.terms.names_id)
     }
 
     /// Composes the mappings of all updates since the trip last had this names id. Returns `None`
@@ -59,7 +59,7 @@ impl SeatMap {
     #[inline]
     fn check_names_of_one(&self, body: &BodyRef<'_>) -> Result<(), Refusal> {
         let required = body.conditions().if_names;
-        if required == 0 || required == self.open.names_id() {
+        if required == 0 || required == self.terms.names_id {
             return Ok(());
         }
         Err(Cause::NamesChanged(()).into())

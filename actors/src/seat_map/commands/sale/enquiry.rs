@@ -129,7 +129,7 @@ impl SeatMap {
             &enquiry.from_stop,
             &enquiry.to_stop,
         )?;
-        answer(self, at, enquiry, legs, self.open.names_id())
+        answer(self, at, enquiry, legs)
     }
 }
 
@@ -139,7 +139,6 @@ pub(super) fn answer(
     at: Timestamp,
     enquiry: &Enquiry,
     legs: Legs,
-    names_id: u64,
 ) -> Result<EnquiryAnswer, Refusal> {
     let at = at.max(map.clock);
     grant::check_legs(map, legs)?;
@@ -178,8 +177,15 @@ pub(super) fn answer(
             available: if has_ended { 0 } else { status.available },
         }));
     }
-    let layout = Arc::clone(&map.terms.layout);
-    Ok(EnquiryAnswer { sale, legs, version: map.version, names_id, layout, zones: places, classes })
+    Ok(EnquiryAnswer {
+        sale,
+        legs,
+        version: map.version,
+        names_id: map.terms.names_id,
+        layout: Arc::clone(&map.terms.layout),
+        zones: places,
+        classes,
+    })
 }
 
 /// In the order in which [`grant::check`] refuses a hold.

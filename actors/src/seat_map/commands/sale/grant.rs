@@ -116,8 +116,9 @@ fn has_departed(map: &SeatMap, at: Timestamp, legs: Legs) -> bool {
 
 /// The times at which stops can close, if the trip closes at departure.
 pub(crate) fn closing_times(map: &SeatMap) -> impl Iterator<Item = Timestamp> {
-    let stops = (0..map.open.stops.len()).filter(|_| map.policy.close_at_departure);
-    stops.filter_map(|stop| map.route().leaving_time(stop)).map(|time| closing_time(map, time))
+    let closing_stops = if map.policy.close_at_departure { map.open.stops.len() } else { 0 };
+    let leaving_times = (0..closing_stops).filter_map(|stop| map.route().leaving_time(stop));
+    leaving_times.map(|time| closing_time(map, time))
 }
 
 fn closing_time(map: &SeatMap, left_at: Timestamp) -> Timestamp {
@@ -157,10 +158,21 @@ pub(crate) fn check_ttl(map: &SeatMap, ttl_ms: u64) -> Result<(), Refusal> {
 /// Refuses more places than one buyer may have.
 #[inline]
 pub(crate) fn check_buyer(map: &SeatMap, buyer: BuyerRef<'_>, more: u32) -> Result<(), Refusal> {
-    let max = map.terms.max_seats_per_buyer;
-    if max == 0 {
-        return Ok(());
+    match map.terms.max_seats_per_buyer {
+        0 => Ok(()),
+        max => check_buyer_limit(map, buyer, more, max),
     }
+}
+
+/// Not inlined, because the compiler would load the counts for trips without a limit too. They are
+/// outside the prefetched part of the state, so that was a cache miss for every hold.
+#[inline(never)]
+fn check_buyer_limit(
+    map: &SeatMap,
+    buyer: BuyerRef<'_>,
+    more: u32,
+    max: u32,
+) -> Result<(), Refusal> {
     if buyer.is_anonymous() {
         return Err(Refusal::BuyerRequired);
     }

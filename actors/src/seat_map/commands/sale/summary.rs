@@ -5,7 +5,7 @@ use proto::ids::Timestamp;
 use super::enquiry::{self, Enquiry, EnquiryAnswer};
 use crate::seat_map::commands::resolve::ride::{self, StopNames};
 use crate::seat_map::model::{EntrySettings, Open, Refusal};
-use crate::seat_map::state::SeatMap;
+use crate::seat_map::state::{CountStage, SeatMap};
 
 /// The occupancy, limits and times of a trip. It answers enquiries like the state that it was made
 /// from, at any later time. It is never stored.
@@ -14,22 +14,23 @@ pub struct Summary {
     /// Without records; it is private so that nothing but an enquiry can read it.
     map: SeatMap,
     stops: PackedNames,
-    names_id: u64,
 }
 
 impl Summary {
     /// Summarises a trip.
     pub fn of(map: &SeatMap) -> Self {
-        Self {
-            map: map.without_records(),
-            stops: PackedNames::of(map.route()),
-            names_id: map.open.names_id(),
-        }
+        Self { map: map.without_records(), stops: PackedNames::of(map.route()) }
     }
 
     /// Like [`SeatMap::configure`].
     pub(crate) fn configure(&mut self, settings: EntrySettings) {
         self.map.configure(settings);
+    }
+
+    /// Like [`SeatMap::prefetch_counts`].
+    #[inline]
+    pub(crate) fn prefetch_counts(&self, stage: CountStage) {
+        self.map.prefetch_counts(stage);
     }
 
     /// Like [`SeatMap::enquire`].
@@ -41,7 +42,7 @@ impl Summary {
             &enquiry.from_stop,
             &enquiry.to_stop,
         )?;
-        enquiry::answer(&self.map, at, enquiry, legs, self.names_id)
+        enquiry::answer(&self.map, at, enquiry, legs)
     }
 
     /// Bytes that it takes in memory, without the layout, which trips share.
