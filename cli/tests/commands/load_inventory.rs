@@ -72,5 +72,7 @@ async fn enquire_prints_every_trip_and_exits_like_the_first_that_failed() {
     assert_eq!(results[0]["zones"][0]["available"], SEATS - 1);
     assert_eq!(results[0]["zones"][0]["together"], true);
     assert_eq!(results[1]["error"]["code"], "TRIP_NOT_FOUND");
+    let names_id = results[0]["names_id"].as_str().expect("the answer has a names id");
+    run(&cluster, &format!("hold trip 1B --if-names {names_id}"), 0).await;
     cluster.stop().await;
 }

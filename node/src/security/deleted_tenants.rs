@@ -28,16 +28,22 @@ pub(super) fn record(
     at_ms: u64,
 ) -> Transaction {
     let listed = &directory.deleted_tenants;
+    // A listed time never goes back, even if this node's clock is behind.
+    let listed_ms = |name: &str| listed.get(name).map_or(0, |deleted| deleted.at_ms);
     let is_free = |name: &str| name != UNLISTED && !directory.tenants.contains_key(name);
     let free = listed.iter().filter(|(name, _)| is_free(name));
     if free.clone().count() >= MAX_FREE_NAMES
         && let Some((oldest, deleted)) = free.min_by_key(|(_, deleted)| deleted.at_ms)
     {
-        let earlier_ms = listed.get(UNLISTED).map_or(0, |unlisted| unlisted.at_ms);
         transaction = transaction.delete(key(oldest));
-        transaction = put(transaction, UNLISTED, deleted.at_ms.max(earlier_ms));
+        transaction = put(transaction, UNLISTED, deleted.at_ms.max(listed_ms(UNLISTED)));
     }
-    put(transaction, name, at_ms)
+    put(transaction, name, at_ms.max(listed_ms(name)))
+}
+
+/// Whether any name has left the list.
+pub(super) fn has_overflowed(directory: &Directory) -> bool {
+    directory.deleted_tenants.contains_key(UNLISTED)
 }
 
 /// Lists the name of a new tenant, if an earlier deletion of that name may have left the list.
@@ -106,9 +112,11 @@ mod tests {
         rig.delete("dropped", 20);
         let others = (1..MAX_FREE_NAMES).map(|number| format!("t{number}"));
         rig.commit(others.fold(Transaction::default(), |all, name| put(all, &name, 30 * DAY_MS)));
+        assert!(!has_overflowed(&rig.directory()));
 
         rig.create("last");
         rig.delete("last", 40);
+        assert!(has_overflowed(&rig.directory()));
         let listed = rig.directory().deleted_tenants;
         assert!(!listed.contains_key("dropped"));
         assert_eq!(listed.len(), MAX_FREE_NAMES + ["reused", UNLISTED].len());
@@ -121,5 +129,7 @@ mod tests {
         // A listed name keeps its own, later time.
         rig.create("last");
         assert!(rig.rejects("last", 39));
+        rig.delete("last", 5);
+        assert!(rig.rejects("last", 39), "a clock that is behind has lowered the time");
     }
 }

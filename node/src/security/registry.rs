@@ -75,8 +75,9 @@ fn validate_tenant(pb::Tenant { name, prefix, .. }: &pb::Tenant) -> Result<(), P
 /// What the cluster knows about the name of a tenant.
 pub(crate) enum NameUse {
     Present,
+    /// It was deleted, or may have left the list of deletions.
     Deleted,
-    /// It is new, or was deleted by an earlier release or too long ago.
+    /// It is new, or was deleted by an earlier release.
     Unknown,
 }
 
@@ -194,7 +195,8 @@ impl Access {
             return Ok(NameUse::Deleted);
         }
         let has_tokens = directory.tokens.values().any(|stored| stored.token.tenant == *name);
-        Ok(if has_tokens { NameUse::Deleted } else { NameUse::Unknown })
+        let may_be_unlisted = deleted_tenants::has_overflowed(&directory);
+        Ok(if has_tokens || may_be_unlisted { NameUse::Deleted } else { NameUse::Unknown })
     }
 
     /// Follows [`Self::prepare_tenant`].

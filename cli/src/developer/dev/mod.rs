@@ -73,7 +73,8 @@ pub(crate) struct Args {
     /// Memory each node reserves at startup, in MiB. More avoids page faults under load.
     #[arg(long, default_value_t = 1)]
     reserve_mib: u32,
-    /// Idle seconds after which a trip is evicted from memory. Default: 60.
+    /// Idle seconds after which a trip is evicted from memory. A few small trips that have changed
+    /// also wait for a snapshot, such as `seatgrid cluster snapshot`. Default: 60.
     #[arg(long, value_parser = clap::value_parser!(u64).range(1..=86_400))]
     passivate_after_s: Option<u64>,
     /// Do not restart nodes that exit.

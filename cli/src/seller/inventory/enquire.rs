@@ -11,6 +11,7 @@ use crate::base::failure::Failure;
 use crate::base::output::{Show, optional, table, table_text};
 use crate::base::value;
 use crate::context::Context;
+use crate::seller::options::names;
 use crate::seller::options::stops::Ride;
 
 #[derive(Debug, clap::Args)]
@@ -47,8 +48,16 @@ struct TripResult {
 #[derive(Debug, Serialize)]
 #[serde(untagged)]
 enum Outcome {
-    Answered { sale: &'static str, version: u64, zones: Vec<Zone>, classes: Vec<Class> },
-    Failed { error: ItemError },
+    Answered {
+        sale: &'static str,
+        version: u64,
+        names_id: Option<String>,
+        zones: Vec<Zone>,
+        classes: Vec<Class>,
+    },
+    Failed {
+        error: ItemError,
+    },
 }
 
 #[derive(Debug, Serialize)]
@@ -104,8 +113,13 @@ impl From<&Result<pb::EnquiryAnswer, Error>> for Outcome {
             pb::SaleStatus::Cancelled => "cancelled",
             pb::SaleStatus::Unspecified => "unknown",
         };
-        let version = answer.version;
-        Self::Answered { sale, version, zones: zones.collect(), classes: classes.collect() }
+        Self::Answered {
+            sale,
+            version: answer.version,
+            names_id: names::id_text(answer.names_id),
+            zones: zones.collect(),
+            classes: classes.collect(),
+        }
     }
 }
 
