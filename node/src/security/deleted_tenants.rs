@@ -1,7 +1,7 @@
 //! Remembers when tenants were deleted, so that their certificates stay rejected.
 //!
 //! A certificate names only its tenant. It is rejected if it was issued before the last deletion of
-//! that name. The list of deletions is limited, and the limit never makes a certificate valid again:
+//! that name. The list of deletions has a limit, which never makes a certificate valid again:
 //!
 //! - A name stays listed while a tenant has it.
 //! - When another name leaves the list, its time counts for every new tenant that is not listed.
