@@ -1,4 +1,4 @@
-"""Compares the .proto files and the OpenAPI document with each release; compiles its examples."""
+"""Compares the gRPC and HTTP APIs with the latest release, and compiles its examples."""
 
 import json
 import os
@@ -10,28 +10,21 @@ from pathlib import Path
 
 from compat.exceptions import Report
 from compat.openapi_diff import breaking_changes
-from compat.releases import ROOT, TARGET, Release, releases
+from compat.releases import ROOT, TARGET, latest_release
 
 BUF_VERSION = "1.76.0"
 BUF_HAS_FINDINGS = 100
 OPENAPI = "edge/openapi.json"
 EXAMPLE_CRATES = "seatgrid_client_sdk", "futures", "parking_lot", "serde", "serde_json", "tokio"
 
-# The name and content of each file of an example.
-Sources = frozenset[tuple[Path, bytes]]
-
 
 def main() -> None:
     report = Report("protobuf", "openapi", "rust-example")
-    compiled: dict[Sources, list[str]] = {}
-    for release in releases():
-        with tempfile.TemporaryDirectory() as scratch:
-            old = release.extract(Path(scratch), "proto/proto", "client-sdk/examples")
-            report.add("protobuf", release, protobuf_changes(old))
-            if "edge" not in release.lacks:
-                report.add("openapi", release, openapi_changes(release, old))
-            errors = example_errors(old / "client-sdk/examples", compiled)
-            report.add("rust-example", release, errors)
+    with tempfile.TemporaryDirectory() as scratch:
+        old = latest_release().extract(Path(scratch), "proto/proto", OPENAPI, "client-sdk/examples")
+        report.add("protobuf", protobuf_changes(old))
+        report.add("openapi", openapi_changes(old))
+        report.add("rust-example", example_errors(old / "client-sdk/examples"))
     report.exit_on_errors()
 
 
@@ -59,22 +52,16 @@ def install_buf() -> Path:
     return buf
 
 
-def openapi_changes(release: Release, scratch: Path) -> list[str]:
-    # Only a release that did not commit its document has a recorded one.
-    old = release.data / "openapi.json"
-    if not old.exists():
-        old = release.extract(scratch, OPENAPI) / OPENAPI
-    return breaking_changes(json.loads(old.read_bytes()), json.loads((ROOT / OPENAPI).read_bytes()))
+def openapi_changes(old: Path) -> list[str]:
+    before = json.loads((old / OPENAPI).read_bytes())
+    after = json.loads((ROOT / OPENAPI).read_bytes())
+    return breaking_changes(before, after)
 
 
-def example_errors(directory: Path, compiled: dict[Sources, list[str]]) -> Iterator[str]:
-    """Compiles each example, unedited, with the new SDK, unless another release had the same."""
+def example_errors(directory: Path) -> Iterator[str]:
+    """Compiles each example, unedited, with the new SDK."""
     for example in sorted([*directory.glob("*.rs"), *directory.glob("*/main.rs")]):
-        files = [example] if example.parent == directory else list(example.parent.rglob("*.rs"))
-        sources = frozenset((file.relative_to(directory), file.read_bytes()) for file in files)
-        if sources not in compiled:
-            compiled[sources] = compile_example(directory, example.relative_to(directory))
-        yield from compiled[sources]
+        yield from compile_example(directory, example.relative_to(directory))
 
 
 def compile_example(directory: Path, name: Path) -> list[str]:

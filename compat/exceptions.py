@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from pathlib import Path
 
-from compat.releases import ROOT, Release
+from compat.releases import ROOT
 
 
 @dataclass
@@ -15,51 +15,44 @@ class Rule:
     table: str
     pattern: str
     reason: str
-    # Empty if the rule applies to all releases.
-    releases: list[str]
     is_used: bool = False
 
 
 class Report:
     """Fails on findings without an exception, and on exceptions in `tables` that match nothing.
 
-    An exception that names only releases in `unchecked` need not match. Nor does one that is marked
-    as `slow`, if the check skips the slow tests.
+    An exception that is marked as `slow` need not match if the check skips the slow tests.
     """
 
     def __init__(
         self,
         *tables: str,
-        unchecked: Iterable[Release] = (),
         skips_slow: bool = False,
         source: Path = ROOT / "compat/exceptions.toml",
     ) -> None:
         listed = tomllib.loads(source.read_text())
-        ignored = {str(release) for release in unchecked}
         self._rules = [
-            Rule(table, pattern, entry["reason"], entry.get("releases", []))
+            Rule(table, pattern, entry["reason"])
             for table in tables
             for entry in listed.get(table, [])
-            if not entry.get("releases") or not ignored.issuperset(entry["releases"])
             if not (skips_slow and entry.get("slow"))
             for pattern in entry["patterns"]
         ]
         self._errors: list[str] = []
 
-    def is_excepted(self, table: str, release: Release, text: str) -> bool:
+    def is_excepted(self, table: str, text: str) -> bool:
         for rule in self._rules:
-            applies = rule.table == table and (not rule.releases or str(release) in rule.releases)
-            if applies and re.search(rule.pattern, text):
+            if rule.table == table and re.search(rule.pattern, text):
                 rule.is_used = True
                 return True
         return False
 
-    def add(self, table: str, release: Release, findings: Iterable[str]) -> None:
+    def add(self, table: str, findings: Iterable[str]) -> None:
         found = list(findings)
-        breaking = [each for each in found if not self.is_excepted(table, release, each)]
-        self._errors += (f"{table} of {release}: {each}" for each in breaking)
+        breaking = [each for each in found if not self.is_excepted(table, each)]
+        self._errors += (f"{table}: {each}" for each in breaking)
         accepted = len(found) - len(breaking)
-        print(f"{table} of {release}: {len(breaking)} breaking, {accepted} accepted as exceptions")
+        print(f"{table}: {len(breaking)} breaking, {accepted} accepted as exceptions")
 
     def exit_on_errors(self) -> None:
         unused = [

@@ -12,7 +12,7 @@ ROOT = Path(__file__).resolve().parents[1]
 DATA = ROOT / "compat/data"
 TARGET = ROOT / "target"
 
-Part = Literal["backup", "crates", "edge", "sdks", "testkit"]
+Part = Literal["backup", "edge"]
 
 
 @dataclass(frozen=True)
@@ -40,3 +40,8 @@ class Release:
 def releases(having: Part | None = None) -> list[Release]:
     listed = tomllib.loads((ROOT / "compat/releases.toml").read_text())["release"]
     return [Release(**each) for each in listed if having not in each.get("lacks", ())]
+
+
+def latest_release() -> Release:
+    """The only release whose programs must keep working."""
+    return releases()[0]

@@ -95,8 +95,7 @@ class Tree:
 
 
 def extract_release(release: Release, directory: Path) -> Tree:
-    testkit = [] if "testkit" in release.lacks else ["testkit"]
-    return Tree(release.extract(directory.resolve(), *PATHS, *testkit))
+    return Tree(release.extract(directory.resolve(), *PATHS, "testkit"))
 
 
 def copy_work_tree(directory: Path) -> Tree:

@@ -1,4 +1,4 @@
-"""Runs a release's SDK tests against new nodes, with the new SDKs and with its own."""
+"""Runs the latest release's SDK tests against new nodes, with the new SDKs and with its own."""
 
 import argparse
 import os
@@ -6,7 +6,7 @@ import tempfile
 from pathlib import Path
 
 from compat.exceptions import Report
-from compat.releases import TARGET, Release, releases
+from compat.releases import TARGET, latest_release
 from compat.sdk_builds import SOURCES, Tree, copy_work_tree, extract_release
 from compat.sdk_exports import removed_exports
 from compat.sdk_suites import SUITES, Suite
@@ -17,13 +17,12 @@ SKIPPED, SLOW = "skip-sdk-test", "slow-sdk-test"
 def main() -> None:
     parser = argparse.ArgumentParser(prog=".ci/released-sdks", description=__doc__)
     parser.add_argument("binary", type=Path)
-    by_commit = {str(release): release for release in releases("sdks")}
     mode = parser.add_mutually_exclusive_group()
-    mode.add_argument("--all", action="store_true", help="add earlier releases and the slow tests")
-    mode.add_argument("--build", choices=by_commit, help="only build this release's SDKs")
+    mode.add_argument("--all", action="store_true", help="add the slow tests")
+    mode.add_argument("--build", action="store_true", help="only build the released SDKs")
     arguments = parser.parse_args()
     if arguments.build:
-        tree = released_tree(by_commit[arguments.build])
+        tree = released_tree()
         for language in SOURCES:
             tree.build(language)
         return
@@ -31,34 +30,33 @@ def main() -> None:
     # The released tests would otherwise take the ports of the recorded clusters.
     os.environ.setdefault("SEATGRID_TEST_PORT", "27000")
 
-    newest, *earlier = by_commit.values()
     tables = "sdk-export", "sdk-test", SKIPPED
     if arguments.all:
-        check([newest, *earlier], Report(*tables))
+        check(Report(*tables))
     else:
-        check([newest], Report(*tables, SLOW, unchecked=earlier, skips_slow=True))
+        check(Report(*tables, SLOW, skips_slow=True))
 
 
-def released_tree(release: Release) -> Tree:
+def released_tree() -> Tree:
     """Its builds are kept for later runs, and for benches/soak."""
+    release = latest_release()
     return extract_release(release, TARGET / f"sdks-{release}")
 
 
-def check(checked: list[Release], report: Report) -> None:
+def check(report: Report) -> None:
     with tempfile.TemporaryDirectory() as directory:
         scratch = Path(directory).resolve()
         new = copy_work_tree(scratch / "new")
         coverage = Coverage()
         for suite in SUITES:
             coverage.add(suite, new, new, suite.files(new))
-        for release in checked:
-            old = released_tree(release)
-            upgraded = extract_release(release, scratch / str(release))
-            upgraded.replace_sdks(new)
-            report.add("sdk-export", release, removed_exports(old, new))
-            failed = run_suites(report, coverage, release, tests=upgraded, sdks=new)
-            failed += run_suites(report, coverage, release, tests=old, sdks=old)
-            report.add("sdk-test", release, failed)
+        old = released_tree()
+        upgraded = extract_release(latest_release(), scratch / "upgraded")
+        upgraded.replace_sdks(new)
+        report.add("sdk-export", removed_exports(old, new))
+        failed = run_suites(report, coverage, tests=upgraded, sdks=new)
+        failed += run_suites(report, coverage, tests=old, sdks=old)
+        report.add("sdk-test", failed)
     report.exit_on_errors()
 
 
@@ -82,9 +80,7 @@ class Coverage:
         return is_new
 
 
-def run_suites(
-    report: Report, coverage: Coverage, release: Release, tests: Tree, sdks: Tree
-) -> list[str]:
+def run_suites(report: Report, coverage: Coverage, tests: Tree, sdks: Tree) -> list[str]:
     """Returns the tests that failed."""
     which = "released" if sdks == tests else "new"
     failed: list[str] = []
@@ -93,10 +89,10 @@ def run_suites(
         wanted = [
             file
             for file in files
-            if not any(report.is_excepted(it, release, f"{which} {file}") for it in (SKIPPED, SLOW))
+            if not any(report.is_excepted(it, f"{which} {file}") for it in (SKIPPED, SLOW))
         ]
         due = coverage.add(suite, tests, sdks, wanted)
-        print(f"\n== {suite.directory} tests of {release} with the {which} SDK")
+        print(f"\n== released {suite.directory} tests with the {which} SDK")
         print_files("not run, see compat/exceptions.toml", {*files} - {*wanted})
         print_files("not repeated, same test and SDK as in .ci/sdks or above", {*wanted} - {*due})
         print_files("running", {*due})

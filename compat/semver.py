@@ -1,9 +1,8 @@
-"""Compares the publishable Rust libraries of each release with the new ones."""
+"""Compares the Rust SDK of the latest release with the new one."""
 
 import os
 import shutil
 import subprocess
-import tomllib
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
@@ -11,7 +10,7 @@ from itertools import chain
 from pathlib import Path
 
 from compat.exceptions import Report
-from compat.releases import ROOT, TARGET, releases
+from compat.releases import ROOT, TARGET, latest_release
 
 TOOL = "cargo-semver-checks"
 TOOL_VERSION = "0.51.0"
@@ -24,6 +23,8 @@ TOOL_PROFILE = (
 )
 WORK = TARGET / "semver"
 NEW = WORK / "json"
+# The SDK exports types of the protocol crate. The other crates have no stable API.
+CRATES = "seatgrid-client-sdk", "seatgrid-proto"
 
 
 def main() -> None:
@@ -37,45 +38,29 @@ def main() -> None:
         install += [f"--config=profile.dev.{each}" for each in TOOL_PROFILE]
         subprocess.run([*install, f"{TOOL}@{TOOL_VERSION}"], check=True)
 
-    report = Report("semver", "skip-crate")
-    baselines = []
-    for release in releases("crates"):
-        source, old = release.extract(WORK / str(release)), WORK / f"{release}-json"
-        crates = [
-            each
-            for each in libraries(source)
-            if not report.is_excepted("skip-crate", release, each)
-        ]
-        if not all((old / json_name(crate)).exists() for crate in crates):
-            document(source, crates, old)
-        baselines.append((release, old, crates))
-    document(ROOT, sorted({crate for _, _, crates in baselines for crate in crates}), NEW)
+    release = latest_release()
+    old = WORK / f"{release}-json"
+    if not all((old / json_name(crate)).exists() for crate in CRATES):
+        document(release.extract(WORK / str(release)), old)
+    document(ROOT, NEW)
 
+    report = Report("semver")
     # The tool loads its input on one thread.
     with ThreadPoolExecutor(2) as pool:
-        for release, old, crates in baselines:
-            report.add("semver", release, chain(*pool.map(partial(compare, old), crates)))
-    print(f"The full reports are in {WORK}/*-json/*.txt")
+        report.add("semver", chain(*pool.map(partial(compare, old), CRATES)))
+    print(f"The full reports are in {old}/*.txt")
     report.exit_on_errors()
-
-
-def libraries(source: Path) -> Iterator[str]:
-    patterns = tomllib.loads((source / "Cargo.toml").read_text())["workspace"]["members"]
-    for member in chain.from_iterable(map(source.glob, patterns)):
-        package = tomllib.loads((member / "Cargo.toml").read_text())["package"]
-        if package.get("publish", True) and (member / "src/lib.rs").exists():
-            yield package["name"]
 
 
 def json_name(crate: str) -> str:
     return f"{crate.replace('-', '_')}.json"
 
 
-def document(source: Path, crates: list[str], output: Path) -> None:
+def document(source: Path, output: Path) -> None:
     """By itself, the tool would ignore Cargo.lock and build the dependencies once per crate."""
     command = ["cargo", "doc", "--locked", "--lib", "--no-deps", f"--target-dir={WORK / 'build'}"]
-    command += [f"--manifest-path={source}/Cargo.toml", *(f"--package={each}" for each in crates)]
-    # With the same profiles, the releases share the builds of their dependencies.
+    command += [f"--manifest-path={source}/Cargo.toml", *(f"--package={each}" for each in CRATES)]
+    # With the same profiles, the two releases share the builds of their dependencies.
     command += [f"--config={ROOT}/Cargo.toml"]
     environment = os.environ | {"RUSTDOC": str(ROOT / "compat/rustdoc-json")}
     subprocess.run(command, env=environment, check=True)

@@ -16,7 +16,7 @@ from nodes import CLIENT, IDS, Nodes, cluster, wait_for
 
 HERE = Path(__file__).resolve().parent
 TARGET = HERE.parents[1] / "target"
-SDKS = TARGET / "sdks-88ac380"
+SDKS = TARGET / "sdks-c4ccc24"
 ENDPOINT = f"127.0.0.1:{CLIENT + 1}"
 TRIPS = [f"hall-{number}" for number in range(32)]
 CONFIRMED = 3
@@ -30,7 +30,7 @@ def growth(binary: Path) -> None:
 
     The Rust SDK is that of the binary in SEATGRID_OLD, if set.
     """
-    assert SDKS.exists(), "run `.ci/released-sdks BINARY --build 88ac380` first"
+    assert SDKS.exists(), "run `.ci/released-sdks BINARY --build` first"
     with cluster(binary) as nodes:
         nodes.open_trips(range(2000))
         rows = [{"places": [{"seat": f"{r}-{s}"} for s in range(40)]} for r in range(50)]

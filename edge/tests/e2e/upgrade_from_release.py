@@ -1,4 +1,4 @@
-"""Upgrades three nodes and the edge from an earlier release while buyers pay and cancel.
+"""Upgrades three nodes and the edge from the latest release while buyers pay and cancel.
 
 It needs that binary, so it runs only when named:
 
@@ -18,21 +18,14 @@ import httpx
 import pytest
 
 from harness.client import ok
-from harness.journey import trips
-from harness.order import await_saga
-from harness.payments import platform, resolve
-from harness.processes import BINARY, Edge, free_port, seatgrid
-from harness.shop import Shop, User, stops
+from harness.processes import BINARY, Edge
+from harness.shop import Shop, User
 from harness.three_nodes import ThreeNodes
-from harness.tickets import org_show, standing_show
+from harness.tickets import standing_show
 from harness.waiting import until, until_equal
 
 OLD = os.environ["SEATGRID_OLD"]
-# The major and minor version.
-RELEASE = tuple(map(int, seatgrid("--version", program=OLD).stdout.split()[1].split(".")[:2]))
-# The last breaking migration is in 0.3.0.
-IS_BREAKING = RELEASE < (0, 3)
-CLUSTER_VERSION = 7
+CLUSTER_VERSION = 8
 BUYERS = 3
 PAUSE_S = 1
 SETTINGS = {"payments": {"provider": "sandbox"}, "stripe": None, "saga": {"step_timeout_ms": 5000}}
@@ -150,14 +143,10 @@ def test_an_upgrade_under_load_loses_nothing(old_shop):
             cluster.run_node(number, BINARY)
             cluster.await_ready()
         until_equal(cluster.versions, {CLUSTER_VERSION})
-        if IS_BREAKING:
-            early = shop.run("edge", "--listen", f"127.0.0.1:{free_port()}", status=None)
-            assert "stop all edge processes of earlier releases" in early.stderr
-        else:
-            # The release must be able to take over again after additive migrations.
-            for program in (BINARY, OLD):
-                await_sales()
-                restart_edge(shop, program)
+        # The release must be able to take over again after additive migrations.
+        for program in (BINARY, OLD):
+            await_sales()
+            restart_edge(shop, program)
         await_sales()
         reserved, paying = (reserve(shop.user(), shows[0]) for _ in range(2))
         paying.begin_payment()
@@ -171,89 +160,3 @@ def test_an_upgrade_under_load_loses_nothing(old_shop):
     for buyer in buyers:
         buyer.result()
     audit(shop, shows, sales)
-
-
-@pytest.mark.skipif(not IS_BREAKING, reason="no breaking migration follows the release")
-@pytest.mark.parametrize("backend", ["postgres"])
-def test_an_old_edge_that_was_frozen_during_the_migration_takes_no_payment(old_shop):
-    shop = old_shop
-    show, user = standing_show(shop, 10), shop.user()
-    sale = reserve(user, show)
-    shop.edge.process.send_signal(signal.SIGSTOP)
-    shop.db.query(
-        """SELECT pg_terminate_backend(pid) FROM pg_stat_activity
-        WHERE datname = current_database() AND pid <> pg_backend_pid()"""
-    )
-    shop.run("saga", "list")
-    shop.edge.process.send_signal(signal.SIGCONT)
-    assert user.pay(sale.booking).is_server_error
-    assert shop.db.query("SELECT status FROM bookings") == [{"status": "reserved"}]
-
-
-class Exchanges:
-    """Pays for an order in the sandbox, and exchanges its tickets."""
-
-    def __init__(self, user: User, booking: dict) -> None:
-        self.user, self.id, self.payments = user, booking["id"], []
-        self.pay(booking)
-
-    def pay(self, booking: dict) -> None:
-        if booking.get("exchange") is None or booking["exchange"]["amount_due"]:
-            self.payments.append(ok(self.user.pay(booking), 201)["id"])
-            self.simulate("succeed")
-        ok(self.user.post(f"bookings/{booking['id']}/confirm"))
-
-    def simulate(self, outcome: str) -> None:
-        ok(self.user.post(f"payments/{self.payments[-1]}/sandbox", outcome=outcome), 202)
-
-    def exchange(self, ticket: str, show: dict) -> str:
-        path = f"bookings/{ticket.split('.')[0]}/exchanges"
-        new = ok(self.user.post(path, tickets=[ticket], show_id=show["id"]), 201)
-        self.pay(new)
-        return new["id"]
-
-    def held(self, shop: Shop) -> int:
-        await_saga(shop)
-        rows = shop.db.query("SELECT * FROM sandbox_intents")
-        own = [it for it in rows if it["payment_id"] in self.payments]
-        return sum(it["amount"] - it["refunded_amount"] for it in own)
-
-
-@pytest.mark.skipif(RELEASE != (0, 2), reason="only 0.2.0 has exchanges without a ledger")
-def test_money_that_the_release_has_mishandled_is_accounted_for(old_shop):
-    shop, user = old_shop, old_shop.user()
-    a, b = shop.org(), shop.org()
-
-    def show(org, price: int, **trip) -> dict:
-        return org_show(shop, org, [{"amount": price}], **trip)
-
-    rides = trips([show(a, 2000), show(b, 2000, stops=stops(27, 28, 29))], seats=["1A", "1B"])
-    short = Exchanges(user, ok(user.post("journeys", trips=rides), 201))
-    dearer = short.exchange(f"{short.id}.1", show(a, 5000))
-    other = short.exchange(f"{short.id}.2", show(a, 2000))
-    for booking in (short.exchange(f"{dearer}.1", show(a, 5500)), other):
-        ok(user.post(f"bookings/{booking}/cancel"))
-    ok(user.post(f"journeys/{short.id}/cancel"))
-    disputed = Exchanges(user, ok(user.reserve(show(a, 10_000), "1A"), 201))
-    disputed.exchange(f"{disputed.id}.1", show(a, 10_100))
-    for outcome in ("dispute", "lose_dispute"):
-        disputed.simulate(outcome)
-    assert (short.held(shop), disputed.held(shop)) == (3000, 0)
-
-    restart_edge(shop, BINARY)
-    # The money is in a payment to one seller, and is owed by the other.
-    [issue] = ok(platform(shop).get("operator/payment-issues"))
-    assert (issue["kind"], issue["amount"], issue["order_id"]) == ("unbalanced", 3000, short.id)
-    assert [it["total"] for it in ok(user.get(f"orders/{disputed.id}/receipts"))] == [0]
-    shop.run("saga", "reconcile", status=1)
-    assert short.held(shop) == 3000
-    ok(resolve(platform(shop), issue, "refund"))
-    assert short.held(shop) == 0
-    shop.run("saga", "reconcile")
-    for org in (a, b):
-        report = until(partial(read_report, org), lambda it: it["up_to_date"])
-        assert report["currencies"][0]["total"]["revenue"] == 0
-
-
-def read_report(org) -> dict:
-    return ok(org.owner.get("operator/reports/sales"))
