@@ -7,7 +7,7 @@ use base::store::{Migration, Migrations, Store};
 use crate::{layers, shop};
 
 /// Applied in order. A released migration is never edited. A name starts with `breaking: ` if the
-/// previous release cannot run after the migration; docs/shop/upgrading.md has the rules.
+/// previous release cannot run after the migration; docs/shop/database.md has the rules.
 const MIGRATIONS: &[Migration] = &[
     ("initial", include_str!("../migrations/0001_initial.sql")),
     ("trip changes", include_str!("../migrations/0002_trip_changes.sql")),
