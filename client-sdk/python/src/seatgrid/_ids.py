@@ -1,31 +1,32 @@
 """Hold and command ids."""
 
 import hashlib
-import os
-import time
 from typing import TypeAlias
 from uuid import UUID
+
+from uuid_utils import reseed_rng
+from uuid_utils.compat import uuid7
 
 from seatgrid._errors import invalid
 
 Id: TypeAlias = UUID | str
 
 _VERSION_AND_VARIANT = 0xF << 76 | 0b11 << 62
-
-
-def _with_version(bits: int, version: int) -> UUID:
-    return UUID(int=bits & ~_VERSION_AND_VARIANT | version << 76 | 0b10 << 62)
+_VERSION_8 = 8 << 76 | 0b10 << 62
 
 
 def new_id() -> UUID:
     """Generates a hold or command id: a UUIDv7, so ids sort roughly by creation time."""
-    return _with_version(time.time_ns() // 1_000_000 << 80 | int.from_bytes(os.urandom(10)), 7)
+    # Servers such as uWSGI fork without Python's hooks. Their workers would otherwise share the
+    # state of the library's random generator, and could give two holds one id.
+    reseed_rng()
+    return uuid7()
 
 
 def part_id(batch: UUID, index: int) -> UUID:
     """The id of a batch's command. The TypeScript SDK derives the same one."""
     digest = hashlib.sha256(f"{batch}/{index}".encode()).digest()
-    return _with_version(int.from_bytes(digest[:16]), 8)
+    return UUID(int=int.from_bytes(digest[:16]) & ~_VERSION_AND_VARIANT | _VERSION_8)
 
 
 def parse_id(field: str, value: Id) -> UUID:
