@@ -64,6 +64,8 @@ class Node:
         self.cluster, self.number = cluster, number
         #: Whether attempts to connect to it get no answer.
         self.drops_connects = False
+        #: Whether it acts like a release without cluster uids and enquiries.
+        self.is_too_old = False
         self._server, self._transports = Server([self]), []
 
     def listen(self, port):
@@ -82,6 +84,7 @@ class Node:
 
     def __mapping__(self):
         special = {"GetTopology": self._topology, "Pipeline": self._pipeline, "Watch": self._watch}
+        special["Enquire"] = self._enquire
         mapping = {}
         for module in MODULES:
             for service in module.DESCRIPTOR.services_by_name.values():
@@ -95,14 +98,26 @@ class Node:
 
     async def _topology(self, stream):
         await stream.recv_message()
-        await stream.send_message(self.cluster.view())
+        view = self.cluster.view()
+        if self.is_too_old:
+            view.ClearField("cluster_uid")
+        await stream.send_message(view)
+
+    async def _enquire(self, stream):
+        """Clients of these tests enquire only to check the node's release."""
+        await stream.recv_message()
+        await stream.send_initial_metadata()
+        if self.is_too_old:
+            await stream.send_trailing_metadata(status=Status.UNIMPLEMENTED)
+        else:
+            await stream.send_message(inventory_pb2.EnquireResponse())
 
     async def _is_rejected(self, stream):
         """Like a real node, it does not wait for the request."""
         cluster = self.cluster
         uid, _, name = stream.metadata["seatgrid-cluster-bin"].decode().partition("/")
         is_own = name == cluster.name and uid in ("", cluster.uid)
-        if is_own or not cluster.uid:
+        if is_own:
             return False
         message = f"this node belongs to cluster `{cluster.name}`"
         cluster.rejections += 1
@@ -152,7 +167,9 @@ class Node:
         self.cluster.watches.append((self.number, request.from_version))
         for version in range(request.from_version + 1, self.cluster.version + 1):
             await stream.send_message(changes_pb2.WatchResponse(change={"version": version}))
-        await asyncio.Future()
+        while True:
+            await stream.send_message(changes_pb2.WatchResponse(progress=True))
+            await asyncio.sleep(request.progress_ms / 1000)
 
 
 async def _fail(stream, problem):
@@ -162,7 +179,7 @@ async def _fail(stream, problem):
 
 
 class Cluster:
-    """Two nodes, of which the first leads. Without a uid, they act like nodes before 0.5.0."""
+    """Two nodes, of which the first leads."""
 
     def __init__(self, name, uid, ports):
         self.name, self.uid, self.ports = name, uid, ports

@@ -39,6 +39,7 @@ async def test_every_request_declares_finality_and_names_its_cluster(world):
         for it in cluster.seen
     ]
     assert sent == [("1", "u1/städte")] * 2
+    assert [it.metadata["seatgrid-exact-codes"] for it in cluster.seen] == ["1"] * 2
 
 
 @pytest.mark.parametrize("is_final", [False, True])
@@ -115,7 +116,7 @@ async def test_the_last_open_attempt_decides_how_a_refused_call_ends(world, endi
 
 
 @story
-async def test_an_older_node_shows_a_stored_refusal_by_replaying_it(world):
+async def test_a_replayed_refusal_of_the_second_marked_attempt_is_final(world):
     cluster, call, _, marked = await overlapping(world)
     cluster.answer = lambda it: it.refuse("SEAT_TAKEN", replayed=True)
     marked.refuse("SEAT_TAKEN")

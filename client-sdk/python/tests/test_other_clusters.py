@@ -8,10 +8,8 @@ from virtual_time import now
 
 import seatgrid as sg
 
-#: The name and uid of a cluster that is not the client's. One without a uid predates 0.5.0.
-each_other = pytest.mark.parametrize(
-    "other", [("production", "u2"), ("staging", "u2"), ("production", "")], ids=str
-)
+#: The name and uid of a cluster that is not the client's.
+each_other = pytest.mark.parametrize("other", [("production", "u2"), ("staging", "u2")], ids=str)
 
 
 def misrouted(world, other):

@@ -153,13 +153,6 @@ def test_a_bad_argument_is_named(field, build):
     assert raised.value.field == field
 
 
-def test_new_options_are_kept_from_older_nodes():
-    assert commands.hold("trip", "1A", fare_class="Saver").v4_field == "fare_class"
-    assert commands.hold_best("trip", 1, split_seats=True).v4_field == "split_seats"
-    assert commands.join_waitlist("trip", 1, cheapest_class=True).v4_field == "cheapest_class"
-    assert commands.open_trip("trip", tables(["A"])).v4_field == "unit"
-
-
 def test_classes_change_together_and_count_what_a_seller_can_hold(client, name):
     client.open_trip(name, Layout.grid(2), stops=list("xyz"))
     saver = commands.set_class(name, "Saver", limit=3)

@@ -1,14 +1,12 @@
-"""A trip's progress in reads, plans and the feed, and on an older cluster."""
+"""A trip's progress in reads, plans and the feed."""
 
-from contextlib import closing
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 
 import pytest
 
 import seatgrid as sg
-from seatgrid import Client, Layout, Row, Stop, TripUpdate
-from testkit.cluster import Cluster
+from seatgrid import Layout, Row, Stop, TripUpdate
 
 NOW, HOUR = datetime.now(UTC).replace(microsecond=0), timedelta(hours=1)
 TIMES = (NOW - 2 * HOUR, NOW - HOUR, NOW + HOUR, NOW + 2 * HOUR)
@@ -56,24 +54,3 @@ def test_a_view_follows_a_breakdown_and_an_early_end_through_the_feed(client, tr
     assert (view.seats(), view.progress) == (present.seats, present.progress)
     assert [it.change.hold_id for it in changes if it.former_places] == [arrived.id]
     assert changes[-1].booked_to_stop == "D"
-
-
-def test_an_older_cluster_gets_no_field_that_its_nodes_could_ignore(tmp_path, patient):
-    with closing(Cluster(tmp_path)) as cluster:
-        cluster.configure()
-        cluster.start_nodes("--max-cluster-version", 6)
-        with Client(cluster.address(1), options=patient) as client:
-            client.open_trip("coach", Layout.grid(1), stops=STOPS)
-            before = client.get_trip("coach")
-            calls = {
-                "departed_stops": lambda: client.update_trip("coach", TripUpdate(departed_stops=0)),
-                "shorten_rides": lambda: client.preview_update(
-                    "coach", TripUpdate(stops=STOPS[:2], shorten_rides=True)
-                ),
-                "not_departed": lambda: client.cancel_trip("coach", not_departed=True),
-            }
-            for field, call in calls.items():
-                with pytest.raises(sg.InvalidRequestError, match="needs cluster version 7") as it:
-                    call()
-                assert it.value.field == field
-            assert (before.progress, client.get_trip("coach").version) == (None, before.version)

@@ -1,11 +1,11 @@
-"""What the client sends, as seen by a mock of a node that predates cluster version 4."""
+"""What the client sends, as seen by a mock node."""
 
 import asyncio
 import socket
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from grpclib.const import Cardinality, Handler, Status
+from grpclib.const import Cardinality, Handler
 from grpclib.server import Server
 from opentelemetry import trace
 
@@ -17,7 +17,7 @@ from seatgrid.v1 import cluster_pb2, inventory_pb2, management_pb2
 BOOKING = sg.HoldRef("trip", sg.new_id())
 
 
-class OldNode:
+class MockNode:
     """Grants every hold and transfer, and records them by buyer."""
 
     def __init__(self, endpoint):
@@ -31,20 +31,14 @@ class OldNode:
         return (
             route(cluster_pb2, "Cluster", "GetTopology", self.topology)
             | route(management_pb2, "Management", "Transfer", self.transfer)
-            | route(management_pb2, "Management", "ListBlocks", self.unimplemented)
             | route(inventory_pb2, "Inventory", "Pipeline", self.hold, Cardinality.STREAM_STREAM)
         )
 
     async def topology(self, stream):
         nodes = [{"node_id": 1, "endpoint": self.endpoint}]
         await stream.recv_message()
-        await stream.send_message(cluster_pb2.GetTopologyResponse(shard_count=1, nodes=nodes))
-
-    async def unimplemented(self, stream):
-        # grpclib's own response to an unknown method has no content type.
-        await stream.recv_message()
-        await stream.send_initial_metadata()
-        await stream.send_trailing_metadata(status=Status.UNIMPLEMENTED)
+        view = cluster_pb2.GetTopologyResponse(cluster_uid="u1", shard_count=1, nodes=nodes)
+        await stream.send_message(view)
 
     async def transfer(self, stream):
         request = await stream.recv_message()
@@ -67,7 +61,7 @@ def node():
         return server
 
     thread, listener = LoopThread(), socket.create_server(("127.0.0.1", 0))
-    mock = OldNode(f"127.0.0.1:{listener.getsockname()[1]}")
+    mock = MockNode(f"127.0.0.1:{listener.getsockname()[1]}")
     server = thread.run(start())
     yield mock
     thread.call(server.close)
@@ -126,22 +120,3 @@ def test_an_unsampled_or_invalid_trace_is_not_sent(client, node):
         with sg.trace_context(header):
             client.transfer(BOOKING, "bob")
     assert [it.get("traceparent") for it in node.transfers] == [None] * len(headers)
-
-
-@pytest.mark.parametrize(
-    ("field", "command"),
-    [
-        ("from_stop", commands.hold("trip", "1A", from_stop="b")),
-        ("to_stop", commands.batch([commands.hold_best("trip", 1, to_stop="b")])),
-        ("to_stop", commands.join_waitlist("trip", 1, to_stop="b")),
-        ("fence", commands.cancel(BOOKING, fence=1)),
-        ("if_version", commands.cancel_trip("trip", if_version=1)),
-        ("if_plan", commands.update_trip("trip", sg.TripUpdate(), if_plan=1)),
-        ("zone_mapping", commands.update_trip("trip", sg.TripUpdate(zone_mapping={"a": "b"}))),
-        ("stops", commands.open_trip("trip", sg.Layout(), stops=[sg.Stop("a", id="1")])),
-    ],
-)
-def test_a_field_that_the_node_would_ignore_is_refused(client, node, field, command):
-    with pytest.raises(sg.InvalidRequestError, match=f"^{field}: needs cluster version 4"):
-        client.send(command)
-    assert node.traces == {}

@@ -21,7 +21,6 @@ from seatgrid._bundles import (
     from_bundle,
 )
 from seatgrid._command import Command
-from seatgrid._compatibility import GET_TRIP, LIST_BLOCKS
 from seatgrid._consumer import AsyncConsumer
 from seatgrid._definition import TripUpdate
 from seatgrid._enquiries import Enquiry, EnquiryAnswer, enquire
@@ -53,10 +52,12 @@ P = ParamSpec("P")
 T = TypeVar("T")
 F = TypeVar("F", bound=Callable[..., Coroutine[Any, Any, Any]])
 
+_GET_TRIP = Method("Inventory/GetTrip", pb.GetTripResponse)
 _GET_HOLD = Method("Inventory/GetHold", pb.GetHoldResponse)
 _EXPLAIN_SEAT = Method("Inventory/ExplainSeat", pb.ExplainSeatResponse)
 _LIST_TRIPS = Method("Inventory/ListTrips", pb.ListTripsResponse)
 _LIST_HOLDS = Method("Management/ListHolds", management.ListHoldsResponse)
+_LIST_BLOCKS = Method("Management/ListBlocks", management.ListBlocksResponse)
 _GET_ENTRY = Method("Waitlist/GetWaitlistEntry", waitlist_pb2.GetWaitlistEntryResponse)
 _LIST_WAITLIST = Method("Waitlist/ListWaitlist", waitlist_pb2.ListWaitlistResponse)
 _GET_BUNDLE = Method("Bundles/GetBundle", bundles_pb2.GetBundleResponse)
@@ -212,7 +213,7 @@ class AsyncClient:
         )
         # Going back in time reads the feed from disk.
         timeout = self._session.deadline if as_of else None
-        return views.from_trip(await read(self._session, GET_TRIP, request, after, timeout))
+        return views.from_trip(await read(self._session, _GET_TRIP, request, after, timeout))
 
     @_call
     async def get_availability(
@@ -237,7 +238,7 @@ class AsyncClient:
         request = pb.GetTripRequest(
             trip_id=trip, seats=seats, legs=wire.to_legs(legs), seller=seller
         )
-        return availability_of(await read(self._session, GET_TRIP, request, after))
+        return availability_of(await read(self._session, _GET_TRIP, request, after))
 
     @_call
     async def enquire(
@@ -255,7 +256,7 @@ class AsyncClient:
     ) -> HoldInfo:
         """Returns a hold or booking. `get_trip` explains `after`."""
         request = pb.GetHoldRequest(trip_id=trip, hold_id=parse_id("hold_id", hold_id).bytes)
-        return views.from_hold(await read(self._session, _GET_HOLD, request, after), trip)
+        return views.from_hold(await read(self._session, _GET_HOLD, request, after))
 
     @_call
     async def get_bundle(self, trip: str, bundle_id: Id) -> Bundle:
@@ -297,7 +298,7 @@ class AsyncClient:
         """Adds a date to a season, and books the places of its confirmed tickets on that date.
 
         Check `unserved` in the result. The trip may be frozen or not on sale yet. After any error,
-        call it again. Needs cluster version 5.
+        call it again.
         """
         responses: list[seasons_pb2.AddSeasonTripResponse] = []
         token = ""
@@ -372,7 +373,7 @@ class AsyncClient:
             trip or 0,
             _LIST_HOLDS,
             request,
-            lambda page: [views.from_hold(it, trip) for it in page.holds],
+            lambda page: [views.from_hold(it) for it in page.holds],
         )
 
     @checked
@@ -382,7 +383,7 @@ class AsyncClient:
         return pages(
             self._session,
             trip,
-            LIST_BLOCKS,
+            _LIST_BLOCKS,
             request,
             lambda page: [views.from_block(it) for it in page.blocks],
         )
@@ -415,7 +416,7 @@ class AsyncClient:
         request = waitlist_pb2.GetWaitlistEntryRequest(trip_id=trip, hold_id=key)
         status = await self._session.call(trip, _GET_ENTRY, request)
         if status.HasField("offer"):
-            return views.from_hold(status.offer, trip)
+            return views.from_hold(status.offer)
         return views.from_entry(status.waiting, trip)
 
     @checked

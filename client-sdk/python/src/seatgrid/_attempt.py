@@ -22,8 +22,6 @@ class Request:
     messages: Sequence[Message]
     #: `None` for a `PipelineCommand`.
     method: Method[Any] | None
-    #: A field that needs cluster version 4, or empty.
-    v4_field: str = ""
     is_read: bool = False
     #: For a call that is slow by nature: the time after which an attempt is overdue.
     slow_timeout: float | None = None

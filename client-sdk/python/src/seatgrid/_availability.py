@@ -4,7 +4,6 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from seatgrid._definition import FareClass, from_class
-from seatgrid._errors import invalid
 from seatgrid.v1 import inventory_pb2 as pb
 
 
@@ -24,8 +23,6 @@ class Availability:
 
 
 def availability_of(trip: pb.GetTripResponse) -> Availability:
-    if not trip.HasField("availability"):
-        raise invalid("trip", "its node is too old to count a seller's places")
     return Availability(
         version=trip.version,
         zones={it.zone: it.available for it in trip.availability.zones},

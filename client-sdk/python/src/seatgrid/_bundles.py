@@ -89,7 +89,7 @@ class AddedSeasonTrip(Season):
 
 def from_added(pages: list[seasons_pb2.AddSeasonTripResponse]) -> AddedSeasonTrip:
     def from_ticket(it: seasons_pb2.UnservedTicket) -> UnservedTicket:
-        part = from_hold(it.part, it.part.trip_id)
+        part = from_hold(it.part)
         return UnservedTicket(part=part, code=Code(it.code), message=it.message)
 
     return AddedSeasonTrip(
@@ -105,7 +105,7 @@ def from_bundle(it: bundles_pb2.Bundle, *, replayed: bool = False) -> Bundle:
         it.lead_trip_id,
         UUID(bytes=it.bundle_id),
         state=HoldState(it.state),
-        parts=tuple(from_hold(part, part.trip_id) for part in it.parts),
+        parts=tuple(map(from_hold, it.parts)),
         expires_at=wire.from_optional_unix_ms(it.expires_at_ms),
         replayed=replayed,
     )

@@ -16,8 +16,7 @@ from seatgrid._topology import Topology
 _MAX_REDIRECTS = 4
 # A shorter attempt would time out, and turn a known outcome into an unknown one.
 _MIN_ATTEMPT_TIME = 0.02
-# Refusals of marked attempts that are not final, after which a call sends no more. The second is
-# for nodes before 0.5.0, which show that they have stored a refusal only by replaying it.
+# Refusals of marked attempts that are not final, after which a call sends no more.
 _MAX_MARKED_REFUSALS = 2
 
 
@@ -37,7 +36,7 @@ async def perform(topology: Topology, retries: RetryState, request: Request) -> 
 
     is_resent = request.follows_lost_call or request.final_refusal
     attempt = Attempt(request, False, is_resent, now, loop.create_future())
-    dispatch(attempt, leader, leader, topology.options)
+    dispatch(attempt, leader, topology.options)
     alarm.add(attempt.waiter, now)
     try:
         await attempt.waiter
@@ -124,7 +123,7 @@ class _Call:
         self._nodes[attempt] = node
         self._count += 1
         self._is_overdue = False
-        dispatch(attempt, node, router.leader, self._topology.options)
+        dispatch(attempt, node, self._topology.options)
 
     def _collect(self) -> Attempt | None:
         """Handles the attempts that have ended. Returns a success, and raises a definite error."""

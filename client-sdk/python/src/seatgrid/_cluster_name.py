@@ -10,7 +10,7 @@ from seatgrid.v1.cluster_pb2 import GetTopologyResponse
 class ClusterName:
     id: str
     shard_count: int
-    #: Differs between clusters with the same id. Empty from a node that starts or predates 0.5.0.
+    #: Differs between clusters with the same id. Empty from a node that starts.
     uid: str
 
     @classmethod

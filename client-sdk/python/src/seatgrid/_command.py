@@ -32,10 +32,6 @@ class Command(Generic[T_co]):
     is_provisional: bool = field(default=False, repr=False)
     #: For a hold: whether the SDK generated its id.
     has_generated_id: bool = field(default=False, repr=False)
-    #: A field of the request that needs cluster version 4, or empty.
-    v4_field: str = field(default="", repr=False)
-    #: The same for cluster version 7.
-    v7_field: str = field(default="", repr=False)
     #: Whether every attempt is marked as resent, so that the node stores a refusal.
     final_refusal: bool = field(default=False, repr=False)
 

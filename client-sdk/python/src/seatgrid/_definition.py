@@ -34,7 +34,7 @@ class Place:
     attributes: Attribute = Attribute.NONE
     #: `hold_best` prefers lower ranks. 0 is unranked and comes last.
     rank: int = 0
-    #: Seats with the same number form a table or compartment; 0 for none. Needs cluster version 4.
+    #: Seats with the same number form a table or compartment; 0 for none.
     unit: int = 0
 
 
@@ -52,7 +52,6 @@ class Layout:
     rows: Sequence[Row] = ()
     zones: Sequence[Zone] = (Zone("Standard"),)
     name: str = ""
-    #: A cluster below version 4 does not store it.
     geometry: Geometry | None = None
     #: The columns and cells of a seat list that `read` did not use or may have misread, each with
     #: its lines. Show them to the user.
@@ -87,7 +86,6 @@ class Stop:
     departure: datetime | None = None
     no_boarding: bool = False
     no_alighting: bool = False
-    # The remaining fields need cluster version 4.
     _: KW_ONLY
     #: A stable id, such as a GTFS `stop_id`, and the id of the station that the stop is part of.
     id: str = ""
@@ -121,7 +119,6 @@ class SaleRules:
     companion_needs_accessible: bool = False
     #: Archives the trip this long after the last time in its stops.
     archive_after: Duration | None = None
-    # The selection rules need cluster version 4.
     #: Sells the seats of a `Place.unit` only all together.
     whole_units: bool = False
     #: Refuses a choice that leaves a free seat without a free neighbour, if another would not.
@@ -186,9 +183,8 @@ class TripUpdate:
     source: int | None = None
     source_key: str | None = None
     #: Whether bookings keep seats that `layout` has in another zone. By default they do only in
-    #: an edited hall. Ignored before cluster version 5.
+    #: an edited hall.
     keep_seats: bool | None = None
-    # The remaining fields need cluster version 7.
     #: Corrects how many of the new stops the trip has left; 0 if it has not departed.
     departed_stops: int | None = None
     #: Treats new planned times as a delay, which leaves past departures alone. Expected times
@@ -220,7 +216,7 @@ class TripDefinition:
     source_key: str
     #: All fare classes, without their counts.
     classes: tuple[FareClass, ...] = ()
-    #: At the time of the change. `None` before cluster version 7.
+    #: At the time of the change. `None` if the stored change does not have it.
     progress: TripProgress | None = None
 
 

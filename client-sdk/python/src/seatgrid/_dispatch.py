@@ -1,12 +1,11 @@
 """Puts an attempt on the wire: into a node's pipeline, or as a unary call."""
 
 import asyncio
-from collections.abc import AsyncIterator, Coroutine, Sequence
+from collections.abc import AsyncIterator, Coroutine
 from contextlib import asynccontextmanager, nullcontext
 from typing import Any
 
 from seatgrid._attempt import Attempt
-from seatgrid._compatibility import require_v4
 from seatgrid._enums import Code
 from seatgrid._failure import AttemptError, failed, lost, queue_full
 from seatgrid._node import Node
@@ -37,18 +36,13 @@ UNARY_FORMS: dict[str, tuple[Method[Any], str]] = {
 }
 
 
-def dispatch(attempt: Attempt, node: Node, leader: Node | None, options: Options) -> None:
-    """Starts an attempt. A direct command needs no task, unless the node's version is unknown."""
-    request = attempt.request
-    unverified: Sequence[Node] = ()
-    if request.v4_field:
-        # A node that forwards and the leader behind it can both drop a field.
-        unverified = [it for it in {node, leader or node} if not it.knows_v4]
-    is_pipelined = request.method is None and not attempt.is_forwarded
-    if is_pipelined and not unverified and not node.foreign_reason:
+def dispatch(attempt: Attempt, node: Node, options: Options) -> None:
+    """Starts an attempt. A direct command needs no task."""
+    is_pipelined = attempt.request.method is None and not attempt.is_forwarded
+    if is_pipelined and not node.foreign_reason:
         _submit(attempt, node)
     else:
-        _start(attempt, node, _run(attempt, node, unverified, options))
+        _start(attempt, node, _run(attempt, node, options))
 
 
 def _start(attempt: Attempt, node: Node, run: Coroutine[Any, Any, None]) -> None:
@@ -72,17 +66,10 @@ def _submit(attempt: Attempt, node: Node) -> None:
         attempt.end(failure=failed(Code.TOO_LARGE, message, sent=False))
 
 
-async def _run(attempt: Attempt, node: Node, unverified: Sequence[Node], options: Options) -> None:
+async def _run(attempt: Attempt, node: Node, options: Options) -> None:
     request = attempt.request
     try:
         node.check_cluster()
-        if unverified:
-            metadata = node.dialer.metadata(forward=attempt.is_forwarded)
-            trip, field = str(request.target), request.v4_field
-            await require_v4(attempt.connection, trip, field, _time_left(attempt), metadata)
-            for reader in unverified:
-                reader.knows_v4 = True
-            node.check_cluster()
         if not attempt.is_open:
             return
         if request.method is None and not attempt.is_forwarded:

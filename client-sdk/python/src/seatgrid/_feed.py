@@ -50,7 +50,7 @@ class FeedChange:
     seats: tuple[str, ...]
     reference: str
     channel: str
-    #: For OPENED and UPDATED, from cluster version 4 on.
+    #: For OPENED and UPDATED.
     definition: TripDefinition | None = None
     #: See `HoldInfo`.
     fare_class: str = ""

@@ -135,7 +135,7 @@ class AsyncHoldGuard:
         result = await self._session.send(command)
         # The session updates the hold only during the `with` block.
         if not self._shared.guards:
-            self._shared.follow(command, result)
+            self._shared.follow(result)
         return result
 
     def _stop_extending(self) -> None:

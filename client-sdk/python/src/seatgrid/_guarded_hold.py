@@ -1,11 +1,8 @@
 """What a client knows about a hold that has guards."""
 
 from dataclasses import dataclass, replace
-from typing import Any
 
-from seatgrid._command import Command
 from seatgrid._results import Changed, Confirmed, Extended, Held, PaymentBegun
-from seatgrid.v1.inventory_pb2 import PipelineCommand
 
 
 @dataclass(slots=True)
@@ -26,11 +23,11 @@ class GuardedHold:
     def is_abandoned(self) -> bool:
         return self.is_owned and not self.guards and not self.is_detached
 
-    def follow(self, command: Command[Any], result: object) -> None:
+    def follow(self, result: object) -> None:
         """Updates `held` from the result of a command on the hold."""
         if not isinstance(result, Changed | Confirmed | Extended | PaymentBegun):
             return
-        held, request = self.held, command.messages[0]
+        held = self.held
         self.has_own_payment |= isinstance(result, PaymentBegun)
         if isinstance(result, Extended):
             held = replace(held, expires_at=result.expires_at)
@@ -38,8 +35,4 @@ class GuardedHold:
             held = replace(held, fence=max(held.fence, result.fence))
         if result.places is not None:
             held = replace(held, seats=result.places.seats, places=result.places)
-        elif isinstance(request, PipelineCommand) and request.HasField("swap"):
-            # Nodes before cluster version 4 do not report places.
-            exchanged = dict(zip(request.swap.give, request.swap.take, strict=True))
-            held = replace(held, seats=tuple(exchanged.get(seat, seat) for seat in held.seats))
         self.held = held

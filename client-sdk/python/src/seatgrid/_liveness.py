@@ -36,12 +36,12 @@ class Liveness:
     @property
     def quiet_at(self) -> float:
         """From when the client looks for a new leader."""
-        return self._heard_at + _QUIET_AFTER if self._expects_message else math.inf
+        return math.inf if self._is_paused else self._heard_at + _QUIET_AFTER
 
     @property
     def silent_at(self) -> float:
         """When the stream is given up."""
-        if not self._expects_message:
+        if self._is_paused:
             return math.inf
         if not self._is_accepted:
             limit = min(self._limit, self._max_open_time)
@@ -85,11 +85,6 @@ class Liveness:
             self.last_silence = self._heard_at
             self._limit = min(self._limit * 2, _MAX_SILENCE_LIMIT)
         if self._is_accepted:
-            served_until = self._heard_at + PROGRESS_INTERVAL if self._expects_message else now
+            served_until = now if self._is_paused else self._heard_at + PROGRESS_INTERVAL
             self._outage_since = min(now, served_until)
         return self._outage_since + self._max_outage
-
-    @property
-    def _expects_message(self) -> bool:
-        """Nodes before 0.4.0 accept a stream like later ones, but send no marks."""
-        return not self._is_paused and (self._has_marks or not self._is_accepted)

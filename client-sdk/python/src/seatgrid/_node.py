@@ -22,15 +22,14 @@ class Node:
     def __init__(self, address: Address, dialer: Dialer, options: Options) -> None:
         self.address, self.dialer = address, dialer
         self.connections = Connections(address, dialer, options)
-        #: Whether the node is known to read the request fields of cluster version 4.
-        self.knows_v4 = False
         #: Whether it has answered as a part of this cluster.
         self.has_answered = False
         #: Failed or silent attempts since its last answer.
         self.failures = 0
         #: Whether the address leads to several nodes, like that of a load balancer.
         self.is_shared = False
-        #: Why it gets no calls, while the address leads to another cluster. Otherwise empty.
+        #: Why it gets no calls, while the address leads to another cluster or to a node that is
+        #: too old. Otherwise empty.
         self.foreign_reason = ""
         self.probed_at = -math.inf
         self._options = options
@@ -45,9 +44,9 @@ class Node:
         self.has_answered, self.failures = True, 0
 
     def exclude(self, reason: str) -> None:
-        """Stops all calls to an address that leads to another cluster."""
+        """Stops all calls to an address that leads to another cluster, or an old release."""
         self.foreign_reason = reason
-        self.has_answered = self.knows_v4 = False
+        self.has_answered = False
         if self._pipeline is not None:
             self._pipeline.reject_waiting(self._foreign_failure())
         self.retire_pipeline()

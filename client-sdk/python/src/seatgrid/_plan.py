@@ -6,7 +6,6 @@ from datetime import datetime
 from uuid import UUID
 
 from seatgrid import _wire as wire
-from seatgrid._compatibility import definition_v4_field, update_v7_field
 from seatgrid._definition import (
     FareClass,
     Stop,
@@ -127,7 +126,7 @@ class UpdatePlan:
     version: int
     kept: int
     moves: tuple[Move, ...]
-    #: Unlike `version`, it stays the same across unaffected sales. 0 before cluster version 4.
+    #: Unlike `version`, it stays the same across unaffected sales.
     plan_id: int = 0
     allocations: tuple[AllocationChange, ...] = ()
     retimings: tuple[Retiming, ...] = ()
@@ -138,7 +137,6 @@ class UpdatePlan:
     classes: tuple[ClassCarryOver, ...] = field(default=(), hash=False)
     units: tuple[UnitChange, ...] = ()
     waitlist: tuple[WaitlistChange, ...] = ()
-    # The remaining fields need cluster version 7.
     #: The progress and the stops after the update.
     progress: TripProgress | None = None
     stops: tuple[Stop, ...] = ()
@@ -159,30 +157,25 @@ class UpdatePlan:
 
 async def preview(session: Session, trip: str, update: TripUpdate, timeout: float) -> UpdatePlan:
     request = pb.PreviewUpdateRequest(trip_id=trip, update=to_update(update))
-    v4_field = definition_v4_field(request.update)
-    if v7_field := update_v7_field(request.update):
-        await session.require_v7(trip, v7_field)
     pages: list[pb.PreviewUpdateResponse] = []
     while not pages or request.page_token:
-        page = await session.call(
-            trip, _PREVIEW_UPDATE, request, timeout=timeout, v4_field=v4_field
-        )
+        page = await session.call(trip, _PREVIEW_UPDATE, request, timeout=timeout)
         pages.append(page)
         request.page_token = page.next_page_token
-    if len({page.plan_id or page.version for page in pages}) > 1:
+    if len({page.plan_id for page in pages}) > 1:
         message = "the trip changed during the preview; freeze its sale first"
         raise RefusedError(Code.VERSION_MISMATCH, message)
     return UpdatePlan(
         version=pages[0].version,
         kept=pages[0].kept,
-        moves=tuple(_from_move(it, trip) for page in pages for it in page.moves),
+        moves=tuple(_from_move(it) for page in pages for it in page.moves),
         plan_id=pages[0].plan_id,
         allocations=tuple(_from_allocation(it) for page in pages for it in page.allocations),
-        retimings=tuple(_from_retiming(it, trip) for page in pages for it in page.retimings),
+        retimings=tuple(_from_retiming(it) for page in pages for it in page.retimings),
         zone_mapping=from_zone_mapping(pages[0].zone_mapping),
         waitlist_dropped=pages[0].waitlist_dropped,
         classes=tuple(_from_class(it) for page in pages for it in page.classes),
-        units=tuple(_from_unit(it, trip) for page in pages for it in page.units),
+        units=tuple(_from_unit(it) for page in pages for it in page.units),
         waitlist=tuple(_from_party(it) for page in pages for it in page.waitlist),
         progress=from_progress(pages[0].progress) if pages[0].HasField("progress") else None,
         stops=tuple(map(from_stop, pages[0].stops)),
@@ -191,9 +184,9 @@ async def preview(session: Session, trip: str, update: TripUpdate, timeout: floa
     )
 
 
-def _from_move(it: pb.Move, trip: str) -> Move:
+def _from_move(it: pb.Move) -> Move:
     return Move(
-        hold=from_hold(it.hold, trip),
+        hold=from_hold(it.hold),
         new_seats=tuple(it.new_seats),
         unfit_reason=it.unfit_reason,
         lost_attributes=Attribute(it.lost_attributes),
@@ -217,9 +210,9 @@ def _from_class(it: pb.ClassCarryOver) -> ClassCarryOver:
     )
 
 
-def _from_unit(it: pb.UnitChange, trip: str) -> UnitChange:
+def _from_unit(it: pb.UnitChange) -> UnitChange:
     return UnitChange(
-        hold=from_hold(it.hold, trip),
+        hold=from_hold(it.hold),
         needs_force=it.needs_force,
         unsellable_seats=tuple(it.unsellable_seats),
         seat_labels=tuple(it.seat_labels),
@@ -249,9 +242,9 @@ def _from_allocation(it: pb.AllocationChange) -> AllocationChange:
     )
 
 
-def _from_retiming(it: pb.Retiming, trip: str) -> Retiming:
+def _from_retiming(it: pb.Retiming) -> Retiming:
     return Retiming(
-        hold=from_hold(it.hold, trip),
+        hold=from_hold(it.hold),
         departure=wire.from_optional_unix_ms(it.departure_ms),
         new_departure=wire.from_optional_unix_ms(it.new_departure_ms),
         arrival=wire.from_optional_unix_ms(it.arrival_ms),

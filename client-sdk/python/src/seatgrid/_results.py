@@ -194,5 +194,5 @@ class Receipt(Done):
     #: The part of `moved` whose ride was shortened.
     shortened: int = 0
     #: For an update: the part of `moved` that has `Move.ride_over`. For a cancellation: the
-    #: bookings of `ended` whose ride was over. 0 before cluster version 7.
+    #: bookings of `ended` whose ride was over.
     rides_over: int = 0

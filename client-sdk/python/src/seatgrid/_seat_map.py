@@ -20,7 +20,7 @@ _STATES = (SeatState.FREE, SeatState.HELD, SeatState.PAYING, SeatState.SOLD, Sea
 
 
 class SeatMapView:
-    """The state of every place of one trip on every leg. Needs cluster version 4.
+    """The state of every place of one trip on every leg.
 
     Apply either the events of `watch(trip, owners=True)`, or the trip's feed changes from its
     opening on. Where a method takes `legs`, the default is the whole trip.
@@ -131,8 +131,7 @@ class SeatMapView:
         standing = {zone: trip.zones[zone].capacity for zone in trip.general_admission}
         lacks_seats = len(trip.seats) + sum(standing.values()) < trip.totals.capacity
         if lacks_seats or (trip.totals.free < trip.totals.capacity and not trip.owners):
-            reason = "the snapshot needs `watch(trip, owners=True)` and cluster version 4"
-            raise invalid("event", reason)
+            raise invalid("event", "the snapshot needs `watch(trip, owners=True)`")
         self._reset(trip.id, trip.incarnation)
         self.version, self.title, self.stops = trip.version, trip.title, trip.stops
         self.names_id = trip.names_id
@@ -232,7 +231,7 @@ class SeatMapView:
 
 def _complete(definition: TripDefinition | None) -> TripDefinition:
     if definition is None:
-        raise invalid("event", "only a `FeedChange` of cluster version 4 has the trip's definition")
+        raise invalid("event", "only a `FeedChange` has the trip's definition")
     if definition.layout_omitted:
         raise invalid("event", "the layout is omitted; read the feed with `large_layouts=True`")
     return definition

@@ -17,9 +17,7 @@ from google.protobuf.message import Message
 from seatgrid._attempt import Request
 from seatgrid._call import perform
 from seatgrid._command import Command
-from seatgrid._compatibility import GET_TRIP
 from seatgrid._deadline import current_deadline
-from seatgrid._enums import Code
 from seatgrid._errors import (
     InternalError,
     InvalidRequestError,
@@ -37,7 +35,6 @@ from seatgrid._tasks import ignore_result, wait_until
 from seatgrid._topology import Topology
 from seatgrid._trace import current_traceparent
 from seatgrid._transport import Dialer, Method
-from seatgrid.v1.inventory_pb2 import GetTripRequest
 
 T = TypeVar("T")
 R = TypeVar("R", bound=Message)
@@ -72,8 +69,6 @@ class Session:
         self._discovery: asyncio.Task[None] | None = None
         self._retries = RetryState(options)
         self._unanswered = Unanswered()
-        #: Whether the cluster is known to have reached version 7.
-        self._has_v7 = False
         self._background: set[asyncio.Task[Any]] = set()
         #: The application's tasks that are in a call.
         self._callers: set[asyncio.Task[Any]] = set()
@@ -168,7 +163,7 @@ class Session:
     async def send(self, command: Command[T], *, avoid_overlap: bool = False) -> T:
         command.is_provisional = False
         method, caller = command.method, None
-        request = Request(command.trip, command.messages, method, command.v4_field)
+        request = Request(command.trip, command.messages, method)
         request.avoids_overlap = avoid_overlap
         request.final_refusal = command.final_refusal
         request.follows_lost_call = command in self._unanswered
@@ -179,8 +174,6 @@ class Session:
             caller = self._admit(topology, self.is_closing and self._is_for_open_guard(command))
             if self.settling:
                 self._stop_settling(command)
-            if command.v7_field:
-                await self.require_v7(command.trip, command.v7_field)
             if not self._prepare(topology, request):
                 await self.connect()
             reply, was_resent = await perform(topology, self._retries, request)
@@ -201,21 +194,6 @@ class Session:
             raise
         finally:
             self._dismiss(caller)
-
-    async def require_v7(self, trip: str, field: str) -> None:
-        """Fails before cluster version 7, because a node of an earlier release ignores `field`."""
-        if self._has_v7:
-            return
-        try:
-            read = await self.call(trip, GET_TRIP, GetTripRequest(trip_id=trip))
-        except RefusedError as refusal:
-            # Only the reply to the request itself tells whether that refusal is final.
-            if refusal.code is Code.TRIP_NOT_FOUND:
-                return
-            raise
-        if read.cluster_version < 7:
-            raise invalid(field, "needs cluster version 7")
-        self._has_v7 = True
 
     def _note_error(self, command: Command[Any], request: Request, error: SeatgridError) -> None:
         """Records whether an attempt of a failed command can still arrive.
@@ -239,7 +217,6 @@ class Session:
         is_read: bool = True,
         is_poll: bool = False,
         any_replica: bool = False,
-        v4_field: str = "",
     ) -> R:
         """A unary call for a trip or a shard.
 
@@ -249,7 +226,6 @@ class Session:
             target,
             [message],
             method,
-            v4_field,
             is_read=is_read,
             slow_timeout=timeout,
             is_for_any_replica=any_replica,
@@ -298,7 +274,7 @@ class Session:
             for part in zip(command.parts, result.results, strict=True):
                 self._update_guards(*part)
         elif guarded := self.guarded.get((command.trip, command.subject)):
-            guarded.follow(command, result)
+            guarded.follow(result)
 
     def _own_topology(self) -> Topology:
         if self._topology is None:

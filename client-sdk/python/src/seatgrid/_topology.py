@@ -20,6 +20,7 @@ from seatgrid._errors import InvalidRequestError, SeatgridError, invalid
 from seatgrid._failure import AttemptError, failed, lost, to_error
 from seatgrid._node import Node
 from seatgrid._options import Options
+from seatgrid._release import is_too_old, too_old
 from seatgrid._tasks import backoff, wake
 from seatgrid._transport import Address, Dialer, Method, log
 from seatgrid.v1 import cluster_pb2 as pb
@@ -255,8 +256,6 @@ class Topology:
         log.debug("topology refresh failed: %s", answer.failure)
         if self._replacement(answer) and (self._survey is None or self._survey.done()):
             self._survey = self.loop.create_task(self._ask_all(), context=Context())
-        # The node may come back with another release.
-        node.knows_v4 = False
         if node not in self.members:
             # The node has left the cluster or changed its address.
             for shard in self.shards:
@@ -308,7 +307,7 @@ class Topology:
         self.restores += 1
         self._history = 0
         for node in self._nodes.values():
-            node.has_answered = node.knows_v4 = False
+            node.has_answered = False
         for shard in self.shards:
             shard.term = 0
             shard.set_leader(None, 0)
@@ -328,6 +327,10 @@ class Topology:
         request, timeout = pb.GetTopologyRequest(), self.options.connect_timeout
         try:
             view = await connection.unary(_GET_TOPOLOGY, [request], timeout)
+            if await is_too_old(connection, view, timeout):
+                refusal = too_old(connection)
+                node.exclude(str(refusal))
+                raise refusal
         except AttemptError as failure:
             if failure.is_lost:
                 connection.retire()

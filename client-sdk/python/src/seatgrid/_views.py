@@ -104,10 +104,9 @@ class Trip:
     geometry_id: int = 0
     #: `None` unless requested, or if the layout has none.
     geometry: Geometry | None = None
-    #: Identifies what the seat names, zones and stop indexes mean. Pass it as `if_names`. It is 0,
-    #: which checks nothing, before cluster version 6.
+    #: Identifies what the seat names, zones and stop indexes mean. Pass it as `if_names`.
     names_id: int = 0
-    #: At the time of the read. `None` before cluster version 7.
+    #: At the time of the read.
     progress: TripProgress | None = None
 
 
@@ -188,7 +187,7 @@ class Change:
     zone: str
     quantity: int
     position: Position
-    # Watches and the feed set the remaining fields from cluster version 4 on.
+    # Watches and the feed set the remaining fields.
     #: The state of these places after the change.
     state: SeatState = SeatState.UNSPECIFIED
     #: The owner's fencing token after the change.
@@ -293,10 +292,9 @@ def from_trip(trip: pb.GetTripResponse) -> Trip:
     )
 
 
-def from_hold(hold: pb.GetHoldResponse, trip: str) -> HoldInfo:
-    """`trip` is for older nodes, which do not report it."""
+def from_hold(hold: pb.GetHoldResponse) -> HoldInfo:
     return HoldInfo(
-        hold.trip_id or trip,
+        hold.trip_id,
         UUID(bytes=hold.hold_id),
         hold.fence,
         state=HoldState(hold.state),

@@ -157,8 +157,6 @@ class AsyncWatch(AsyncSubscription[Trip | Change]):
                 # The stream can move during this wait, so the event does not count as received yet.
                 with liveness.paused():
                     await self._wait_for_room()
-                # A node before 0.5.0 also serves the clients of other clusters.
-                router.node.check_cluster()
                 liveness.note_message(is_mark=response.progress)
                 if liveness.is_idle:
                     self._failures = 0

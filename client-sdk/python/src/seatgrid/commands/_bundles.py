@@ -1,4 +1,4 @@
-"""Commands for bundles and seasons. All need cluster version 4."""
+"""Commands for bundles and seasons."""
 
 from collections.abc import Iterable
 

@@ -6,7 +6,6 @@ from seatgrid import _replies as replies
 from seatgrid import _wire as wire
 from seatgrid._arguments import checked
 from seatgrid._command import Command
-from seatgrid._compatibility import first_set
 from seatgrid._enums import Attribute, LatePolicy
 from seatgrid._ids import Id, id_or_new, parse_id
 from seatgrid._results import (
@@ -25,8 +24,6 @@ from seatgrid.v1 import inventory_pb2 as pb
 from seatgrid.v1 import management_pb2
 
 _TRANSFER = Method("Management/Transfer", management_pb2.TransferResponse, slow_share=None)
-_V4_FIELDS = ("from_stop", "to_stop", "fare_class", "cheapest_class", "override_rules")
-_V4_BEST_FIELDS = (*_V4_FIELDS, "split_seats")
 
 
 @checked
@@ -61,10 +58,10 @@ def hold(
     open. `override_rules` skips the selection rules, and the class's limit and sale window.
 
     `after_close` grants the hold although `set_sale` has closed the sale, for a paid booking that a
-    restore has lost. It needs cluster version 5; older nodes refuse it like any other hold.
+    restore has lost.
 
     `override_buyer_limit` grants it although the buyer then exceeds `max_seats_per_buyer`, for
-    places that replace others. They still count. It also needs cluster version 5.
+    places that replace others. They still count.
 
     `if_names` is the `Trip.names_id` that the seats, zone and legs were chosen from. The hold fails
     with NAMES_CHANGED if an update has changed their meaning. Other commands take it likewise.
@@ -94,7 +91,7 @@ def hold(
         if_names=wire.to_uint("if_names", if_names, 64),
     )
     message = pb.PipelineCommand(hold=request)
-    return _new_hold(request, message, key, hold_id is None, final_refusal)
+    return _new_hold(trip, message, key, hold_id is None, final_refusal)
 
 
 @checked
@@ -158,7 +155,7 @@ def hold_best(
         if_names=wire.to_uint("if_names", if_names, 64),
     )
     message = pb.PipelineCommand(hold_best=request)
-    return _new_hold(request, message, key, hold_id is None, final_refusal)
+    return _new_hold(trip, message, key, hold_id is None, final_refusal)
 
 
 @checked
@@ -207,26 +204,24 @@ def hold_quantity(
         if_names=wire.to_uint("if_names", if_names, 64),
     )
     message = pb.PipelineCommand(hold_quantity=request)
-    return _new_hold(request, message, key, hold_id is None, final_refusal)
+    return _new_hold(trip, message, key, hold_id is None, final_refusal)
 
 
 def _new_hold(
-    request: pb.HoldRequest | pb.HoldBestRequest | pb.HoldQuantityRequest,
+    trip: str,
     message: pb.PipelineCommand,
     key: UUID,
     is_generated: bool,
     final_refusal: bool,
 ) -> Command[Held]:
-    v4_fields = _V4_BEST_FIELDS if isinstance(request, pb.HoldBestRequest) else _V4_FIELDS
     return Command(
-        request.trip_id,
+        trip,
         key,
         (message,),
         replies.held,
         subject=key,
         is_provisional=is_generated,
         has_generated_id=is_generated,
-        v4_field=first_set(request, *v4_fields),
         final_refusal=wire.to_flag("final_refusal", final_refusal),
     )
 
@@ -330,7 +325,6 @@ def cancel(
         replies.cancelled,
         subject=booking.id,
         is_provisional=key is not None and command_id is None,
-        v4_field=first_set(request, "fence"),
     )
 
 
@@ -346,7 +340,7 @@ def swap(
 ) -> Command[Changed]:
     """Exchanges seats of a hold or booking. The result has the new fencing token.
 
-    `override_rules` skips the selection rules and the class's limit, and needs cluster version 5.
+    `override_rules` skips the selection rules and the class's limit.
     """
     key = id_or_new("command_id", command_id)
     request = pb.SwapRequest(

@@ -12,7 +12,6 @@ from seatgrid import _replies as replies
 from seatgrid import _wire as wire
 from seatgrid._arguments import checked
 from seatgrid._command import Command
-from seatgrid._compatibility import definition_v4_field, first_set, update_v7_field
 from seatgrid._definition import Channel, Layout, SaleRules, Stop, TripUpdate
 from seatgrid._enums import SaleAction
 from seatgrid._errors import invalid
@@ -65,15 +64,12 @@ def open_trip(
         source=wire.to_uint("source", source, 64),
         source_key=source_key,
     )
-    v4_field = definition_v4_field(request)
     if request.ByteSize() <= _CHUNK_BYTES:
-        return Command(
-            trip, key, (pb.PipelineCommand(open_trip=request),), replies.opened, v4_field=v4_field
-        )
+        return Command(trip, key, (pb.PipelineCommand(open_trip=request),), replies.opened)
     chunks = list(_chunks(request))
     request.layout.ClearField("rows")
     header = pb.OpenTripStreamRequest(header=request)
-    return Command(trip, key, (header, *chunks), replies.opened, _OPEN_STREAM, v4_field=v4_field)
+    return Command(trip, key, (header, *chunks), replies.opened, _OPEN_STREAM)
 
 
 def _chunks(request: pb.OpenTripRequest) -> Iterator[pb.OpenTripStreamRequest]:
@@ -184,7 +180,6 @@ def batch(commands: Iterable[Command[Any]], *, command_id: Id | None = None) -> 
             _assign_id(part, message, part_id(key, tag))
         request.commands.append(message)
         request.commands[-1].tag = tag
-    v4_field = max(part.v4_field for part in parts)
     message = pb.PipelineCommand(batch=request)
     return Command(
         trip,
@@ -192,7 +187,6 @@ def batch(commands: Iterable[Command[Any]], *, command_id: Id | None = None) -> 
         (message,),
         replies.batched,
         parts=parts,
-        v4_field=v4_field,
         final_refusal=any(part.final_refusal for part in parts),
     )
 
@@ -222,9 +216,6 @@ def update_trip(
     the plan lists, or fails with VERSION_MISMATCH.
     """
     if isinstance(if_plan, UpdatePlan):
-        if not if_plan.plan_id:
-            # Before cluster version 4, only its version identifies a plan.
-            if_version = if_plan.version
         if_plan = if_plan.plan_id
     key = id_or_new("command_id", command_id)
     request = management.UpdateTripRequest(
@@ -236,11 +227,7 @@ def update_trip(
         if_plan=wire.to_uint("if_plan", if_plan, 64),
         if_names=wire.to_uint("if_names", if_names, 64),
     )
-    v4_field = first_set(request, "if_plan") or definition_v4_field(request.update)
-    v7_field = update_v7_field(request.update)
-    return Command(
-        trip, key, (request,), replies.receipt, _UPDATE, v4_field=v4_field, v7_field=v7_field
-    )
+    return Command(trip, key, (request,), replies.receipt, _UPDATE)
 
 
 @checked
@@ -255,8 +242,8 @@ def cancel_trip(
     """Ends every hold, booking and block, and closes the sale. The trip stays readable.
 
     With a `Trip`'s version and incarnation, it fails with VERSION_MISMATCH after any change.
-    `not_departed` says that the trip never left, so that no ride counts as over. It needs cluster
-    version 7, and also applies to a trip that is cancelled already.
+    `not_departed` says that the trip never left, so that no ride counts as over. It also applies
+    to a trip that is cancelled already.
     """
     key = id_or_new("command_id", command_id)
     request = management.CancelTripRequest(
@@ -266,11 +253,7 @@ def cancel_trip(
         if_incarnation=wire.to_uint("if_incarnation", if_incarnation, 64),
         not_departed=not_departed,
     )
-    v4_field = first_set(request, "if_version", "if_incarnation")
-    v7_field = first_set(request, "not_departed")
-    return Command(
-        trip, key, (request,), replies.receipt, _CANCEL, v4_field=v4_field, v7_field=v7_field
-    )
+    return Command(trip, key, (request,), replies.receipt, _CANCEL)
 
 
 @checked
@@ -323,7 +306,7 @@ def set_class(
     `None` keeps a setting. `limit` counts places per leg, on `legs` or else on all. A lower `rank`
     is cheaper, and a new class is the dearest. A `nested` class may also sell the places of cheaper
     nested ones. A time of 0 removes that bound of the sale window. `closed` stops or resumes new
-    holds, on `legs` or else on all, and needs cluster version 5.
+    holds, on `legs` or else on all.
     """
 
     def bound(field: str, value: datetime | Literal[0] | None) -> int | None:
@@ -346,14 +329,9 @@ def set_class(
     )
     if nested is not None:
         request.nested = nested
-    if closed is None:
-        return Command(trip, key, (request,), replies.receipt, _SET_CLASS)
-    # An older node would ignore the field, but refuses the other method.
-    request.closed = closed
-    several = management.SetClassesRequest(
-        trip_id=trip, command_id=key.bytes, changes=[request], if_names=request.if_names
-    )
-    return Command(trip, key, (several,), replies.receipt, _SET_CLASSES)
+    if closed is not None:
+        request.closed = closed
+    return Command(trip, key, (request,), replies.receipt, _SET_CLASS)
 
 
 @checked
@@ -365,7 +343,7 @@ def set_classes(
     if_names: int = 0,
     command_id: Id | None = None,
 ) -> Command[Receipt]:
-    """Applies commands from `commands.set_class` in order, all or none. Needs cluster version 5.
+    """Applies commands from `commands.set_class` in order, all or none.
 
     `replace` removes all classes first.
     """
@@ -377,11 +355,7 @@ def set_classes(
         if_names=wire.to_uint("if_names", if_names, 64),
     )
     for change in commands:
-        match change.messages:
-            case (management.SetClassRequest() as one,):
-                request.changes.append(one)
-            case (management.SetClassesRequest(replace=False) as several,):
-                request.changes.extend(several.changes)
-            case _:
-                raise invalid("commands", "must be made by commands.set_class")
+        if not isinstance(message := change.messages[0], management.SetClassRequest):
+            raise invalid("commands", "must be made by commands.set_class")
+        request.changes.append(message)
     return Command(trip, key, (request,), replies.receipt, _SET_CLASSES)

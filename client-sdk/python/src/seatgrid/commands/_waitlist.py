@@ -4,7 +4,6 @@ from seatgrid import _replies as replies
 from seatgrid import _wire as wire
 from seatgrid._arguments import checked
 from seatgrid._command import Command
-from seatgrid._compatibility import first_set
 from seatgrid._enums import Attribute
 from seatgrid._ids import Id, id_or_new
 from seatgrid._results import HoldRef, Joined, Receipt
@@ -63,7 +62,6 @@ def join_waitlist(
         entitlements=entitlements,
         if_names=wire.to_uint("if_names", if_names, 64),
     )
-    v4_field = first_set(request, "from_stop", "to_stop", "fare_class", "cheapest_class")
     return Command(
         trip,
         key,
@@ -71,7 +69,6 @@ def join_waitlist(
         replies.joined,
         _JOIN,
         subject=key,
-        v4_field=v4_field,
         final_refusal=wire.to_flag("final_refusal", final_refusal),
     )
 
