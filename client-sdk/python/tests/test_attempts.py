@@ -26,7 +26,7 @@ each_once_call = pytest.mark.parametrize("call", ONCE.values(), ids=ONCE)
 
 def test_each_pipeline_command_has_a_unary_form():
     kinds = pb.PipelineCommand.DESCRIPTOR.oneofs_by_name["command"].fields
-    assert UNARY_FORMS.keys() == {it.name for it in kinds} - {"get_hold"}
+    assert UNARY_FORMS.keys() == {it.name for it in kinds}
     for kind, (method, name) in UNARY_FORMS.items():
         rpc = pb.DESCRIPTOR.services_by_name["Inventory"].methods_by_name[method.name.split("/")[1]]
         assert rpc.input_type is pb.PipelineCommand.DESCRIPTOR.fields_by_name[kind].message_type

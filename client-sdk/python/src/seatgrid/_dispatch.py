@@ -1,9 +1,11 @@
 """Puts an attempt on the wire: into a node's pipeline, or as a unary call."""
 
 import asyncio
-from collections.abc import AsyncIterator, Coroutine
+from collections.abc import AsyncIterator, Coroutine, Iterator
 from contextlib import asynccontextmanager, nullcontext
 from typing import Any
+
+from google.protobuf.message_factory import GetMessageClass
 
 from seatgrid._attempt import Attempt
 from seatgrid._enums import Code
@@ -16,24 +18,21 @@ from seatgrid.v1 import inventory_pb2 as pb
 # The node's request limit, less the command's envelope.
 _MAX_COMMAND_BYTES = (4 << 20) - 128
 
+
+def _unary_forms() -> Iterator[tuple[str, tuple[Method[Any], str]]]:
+    """Matches the fields of a pipeline with the RPCs by their message types."""
+    rpcs = {it.input_type: it for it in pb.DESCRIPTOR.services_by_name["Inventory"].methods}
+    replies = {it.message_type: it.name for it in pb.PipelineReply.DESCRIPTOR.fields}
+    for command in pb.PipelineCommand.DESCRIPTOR.oneofs_by_name["command"].fields:
+        rpc = rpcs[command.message_type]
+        method = Method(f"Inventory/{rpc.name}", GetMessageClass(rpc.output_type))
+        # Some responses only wrap the message that the pipeline returns.
+        reply = replies.get(rpc.output_type) or replies[rpc.output_type.fields[0].message_type]
+        yield command.name, (method, reply)
+
+
 #: For each kind of `PipelineCommand`: its unary method, and the field of its `PipelineReply`.
-UNARY_FORMS: dict[str, tuple[Method[Any], str]] = {
-    "hold": (Method("Inventory/Hold", pb.HoldResponse), "held"),
-    "hold_best": (Method("Inventory/HoldBest", pb.HoldBestResponse), "held"),
-    "hold_quantity": (Method("Inventory/HoldQuantity", pb.HoldQuantityResponse), "held"),
-    "extend": (Method("Inventory/Extend", pb.ExtendResponse), "extended"),
-    "begin_payment": (Method("Inventory/BeginPayment", pb.BeginPaymentResponse), "payment_begun"),
-    "confirm": (Method("Inventory/Confirm", pb.ConfirmResponse), "confirmed"),
-    "release": (Method("Inventory/Release", pb.ReleaseResponse), "released"),
-    "cancel": (Method("Inventory/Cancel", pb.CancelResponse), "cancelled"),
-    "swap": (Method("Inventory/Swap", pb.SwapResponse), "swapped"),
-    "block": (Method("Inventory/Block", pb.BlockResponse), "blocked"),
-    "unblock": (Method("Inventory/Unblock", pb.UnblockResponse), "unblocked"),
-    "set_sale": (Method("Inventory/SetSale", pb.SetSaleResponse), "sale_set"),
-    "open_trip": (Method("Inventory/OpenTrip", pb.OpenTripResponse), "opened"),
-    "batch": (Method("Inventory/Batch", pb.BatchResponse), "batch"),
-    "enquire": (Method("Inventory/Enquire", pb.EnquireResponse), "enquired"),
-}
+UNARY_FORMS = dict(_unary_forms())
 
 
 def dispatch(attempt: Attempt, node: Node, options: Options) -> None:
@@ -124,7 +123,6 @@ async def _unary(attempt: Attempt, node: Node) -> object:
     response = await connection.unary(method, messages, timeout, metadata, on_send)
     reply = pb.PipelineReply()
     wrapped = getattr(reply, field)
-    # Some responses only wrap the message that the pipeline returns.
     wrapped.CopyFrom(response if type(response) is type(wrapped) else getattr(response, field))
     return reply
 
