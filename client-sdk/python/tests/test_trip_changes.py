@@ -86,9 +86,11 @@ def test_a_plan_is_applied_only_while_it_lists_every_affected_booking(client, tr
     assert (retiming.hold.id, plan.needs_force) == (booking.id, False)
     assert (retiming.departure, retiming.new_departure) == (AT, AT + HOUR / 2)
     client.hold(trip, "2A")
-    for outdated in (plan, plan.plan_id, replace(plan, plan_id=0)):
+    for outdated in (plan, plan.plan_id):
         with refused(Code.VERSION_MISMATCH):
             client.update_trip(trip, late, if_plan=outdated)
+    with pytest.raises(sg.InvalidRequestError, match="if_plan: has no plan_id"):
+        client.update_trip(trip, late, if_plan=replace(plan, plan_id=0))
     plan = client.preview_update(trip, late)
     client.hold(trip, "3A", from_stop="b")
     assert client.update_trip(trip, late, if_plan=plan).ended == 0

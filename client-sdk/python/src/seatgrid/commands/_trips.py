@@ -216,6 +216,9 @@ def update_trip(
     the plan lists, or fails with VERSION_MISMATCH.
     """
     if isinstance(if_plan, UpdatePlan):
+        # On the wire, 0 would apply the update without any check.
+        if not if_plan.plan_id:
+            raise invalid("if_plan", "has no plan_id; preview the update again")
         if_plan = if_plan.plan_id
     key = id_or_new("command_id", command_id)
     request = management.UpdateTripRequest(
