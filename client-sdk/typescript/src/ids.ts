@@ -1,6 +1,8 @@
 // Hold and command ids: UUID strings in the API, 16 bytes on the wire.
 
-import { createHash, randomFillSync } from "node:crypto";
+import { createHash } from "node:crypto";
+
+import { v7 } from "uuid";
 
 import { invalid } from "./errors.js";
 
@@ -8,25 +10,15 @@ const UUID = /^(?:[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}|[0-9a-f]{32})$/i;
 const HYPHEN = 45;
 const DIGITS = Buffer.from("0123456789abcdef");
 
-/** Random bytes for the next ids, because each request for more is a native call. */
-const pool = Buffer.alloc(4_096);
-let poolAt = pool.length;
 const text = Buffer.from("00000000-0000-0000-0000-000000000000");
 /** The newest id, which is usually parsed next. */
 let newest: { id: string; bytes: Uint8Array } | undefined;
 
 /** Generates a hold or command id: a UUIDv7, so ids sort roughly by creation time. */
 export function newId(): string {
-  if (poolAt === pool.length) {
-    randomFillSync(pool);
-    poolAt = 0;
-  }
-  const bytes = new Uint8Array(16);
-  for (let index = 0; index < 16; index++) bytes[index] = pool[poolAt++]!;
-  for (let index = 5, time = Date.now(); index >= 0; index--, time = Math.floor(time / 256)) {
-    bytes[index] = time % 256;
-  }
-  newest = { id: formatId(withVersion(bytes, 7)), bytes };
+  // Without options, the library would put a counter in place of 32 of the random bits.
+  const bytes = v7({}, new Uint8Array(16));
+  newest = { id: formatId(bytes), bytes };
   return newest.id;
 }
 
@@ -36,13 +28,11 @@ export function newId(): string {
  */
 export function idFromKey(key: string): string {
   if (typeof key !== "string" && !ArrayBuffer.isView(key)) throw invalid("key", "must be a string");
-  return formatId(withVersion(createHash("sha256").update(key).digest().subarray(0, 16), 8));
-}
-
-function withVersion(bytes: Uint8Array, version: number): Uint8Array {
-  bytes[6] = (bytes[6]! & 0x0f) | (version << 4);
+  const bytes = createHash("sha256").update(key).digest().subarray(0, 16);
+  // The version and the variant.
+  bytes[6] = (bytes[6]! & 0x0f) | 0x80;
   bytes[8] = (bytes[8]! & 0x3f) | 0x80;
-  return bytes;
+  return formatId(bytes);
 }
 
 /** Returns an empty string for an absent id. */

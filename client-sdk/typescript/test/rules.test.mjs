@@ -62,6 +62,7 @@ test("trips map to the shards of the Rust golden test", async () => {
 test("ids survive the wire in every spelling, and derived ids never change", () => {
   for (let round = 0; round < 1_000; round++) {
     const id = newId();
+    assert.match(id, /^.{14}7.{4}[89ab]/);
     for (const text of [id, id.toUpperCase(), id.replaceAll("-", "")]) {
       assert.equal(formatId(parseId("holdId", text)), id);
     }
