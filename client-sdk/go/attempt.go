@@ -15,24 +15,12 @@ const (
 	stageEnded
 )
 
-// A purpose says whether an attempt sends its call's request, or a harmless read that must precede it.
-type purpose int
-
-const (
-	sendsRequest purpose = iota
-	// probesTopology shows the node's cluster, and from release 0.5.0 on also that it is current.
-	probesTopology
-	// probesRelease is for the older nodes; see probeResult.
-	probesRelease
-)
-
 // An attempt is one transmission of a call's request. The call's goroutine owns it. The pipeline or
 // the goroutine of a unary call only sends and finishes it.
 type attempt struct {
-	call    *call
-	route   route
-	conn    *connection
-	purpose purpose
+	call  *call
+	route route
+	conn  *connection
 	// isResent asks the node to store even a refusal.
 	isResent  bool
 	startedAt time.Time
@@ -54,7 +42,7 @@ type attempt struct {
 }
 
 func (a *attempt) isPipelined() bool {
-	return a.call.command != nil && !a.route.isForwarded && !a.isProbe()
+	return a.call.command != nil && !a.route.isForwarded
 }
 
 func (a *attempt) acquireConnection(connectedSince time.Time) {
@@ -80,63 +68,10 @@ func transmit(ctx context.Context, a *attempt) {
 
 func (a *attempt) rpc() rpc {
 	c := a.call
-	if a.purpose == probesTopology {
-		return rpc{method: pb.Cluster_GetTopology_FullMethodName, messages: [][]byte{{}}}
+	return rpc{
+		method: c.method, messages: c.messages, mayForward: a.route.isForwarded,
+		isResent: a.isResent, traceparent: c.traceparent,
 	}
-	if a.purpose == sendsRequest {
-		return rpc{
-			method: c.method, messages: c.messages, mayForward: a.route.isForwarded,
-			isResent: a.isResent, traceparent: c.traceparent,
-		}
-	}
-	// The trip id has been encoded before, as a part of the command.
-	body, _ := encode(&pb.ListBlocksRequest{TripId: routingKey(c.request), PageSize: 1})
-	return rpc{method: pb.Management_ListBlocks_FullMethodName, messages: [][]byte{body}, mayForward: a.route.isForwarded}
-}
-
-// purposeAt returns a probe if a command must not go to the node until its release is known.
-func purposeAt(n *node, c *call, cluster clusterName) purpose {
-	_, hasTrip := c.request.(onTrip)
-	if !hasTrip || c.isRead() || n.isCurrent.Load() {
-		return sendsRequest
-	}
-	// If the endpoint has reported a uid, this node will most likely do so too.
-	if cluster.uid != "" && !n.isVerified.Load() {
-		return probesTopology
-	}
-	return probesRelease
-}
-
-func (a *attempt) isProbe() bool { return a.purpose != sendsRequest }
-
-// topologyResult is nil if the node belongs to the client's cluster.
-func (a *attempt) topologyResult(t *topology) *failure {
-	if a.failure != nil {
-		return a.failure.beforeSending()
-	}
-	view := &pb.GetTopologyResponse{}
-	if f := decode(pb.Cluster_GetTopology_FullMethodName, a.body, view); f != nil {
-		return f
-	}
-	return t.accept(answer{node: a.route.node, view: view})
-}
-
-// probeResult keeps commands from nodes before 0.2.0, which would ignore fields such as from_stop.
-// Booking credentials cannot read a node's status, so a probe calls a method of that release. The
-// result is nil if the command may follow.
-func (a *attempt) probeResult() *failure {
-	switch f := a.failure; {
-	case f == nil || f.Code == pb.Code_CODE_TRIP_NOT_FOUND:
-		a.route.node.isCurrent.Store(true)
-	case f.unimplemented:
-		tooOld := invalid("endpoints", "%s runs a release before 0.2.0", a.conn.address)
-		tooOld.unimplemented = true
-		return tooOld
-	case f.retryable():
-		return f.beforeSending()
-	}
-	// The command gets its own reply to a bad trip id or credential.
-	return nil
 }
 
 // beginSending returns false if the attempt has been withdrawn.
@@ -163,7 +98,7 @@ func (a *attempt) publish(f *failure) {
 }
 
 // mayExecute is false if the attempt is known not to deliver a command.
-func (a *attempt) mayExecute() bool { return !a.call.isRead() && !a.isProbe() && !a.endedUnsent() }
+func (a *attempt) mayExecute() bool { return !a.call.isRead() && !a.endedUnsent() }
 
 // isInFlight is true for a command that has been sent and has no result.
 func (a *attempt) isInFlight() bool { return a.mayExecute() && a.stage.Load() == stageSent }

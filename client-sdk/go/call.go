@@ -51,9 +51,6 @@ func (s *session) invoke(
 	if interruption != nil {
 		return interrupted(interruption, wasInDoubt)
 	}
-	if err := s.requireVersion7(ctx, request, options); err != nil {
-		return err
-	}
 	retrier := retrier{session: s, call: call, finality: finality{followsUnknownOutcome: wasInDoubt}}
 	err := retrier.run(ctx)
 	switch {

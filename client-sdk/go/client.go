@@ -91,7 +91,6 @@ func (c *Client) GetTripAfter(
 			return nil, err
 		}
 		request = proto.Clone(request).(*pb.GetTripRequest)
-		// Nodes before 0.4.0 ignore the position, and must then read from the leader.
 		request.Mode, request.MinPosition = pb.ReadMode_READ_MODE_LINEARIZABLE, after.Index
 	}
 	return c.GetTrip(ctx, request)

@@ -10,7 +10,7 @@ import (
 // A clusterName tells a cluster from others, including those with the same configured id.
 type clusterName struct {
 	id string
-	// uid is empty while a node starts, and on nodes before 0.5.0.
+	// uid is empty while a node starts.
 	uid string
 }
 
@@ -69,13 +69,18 @@ func (t *topology) hasOtherUID(view *pb.GetTopologyResponse) bool {
 // cluster. It returns the failure that they get instead. The reason names the other cluster.
 func (n *node) markForeign(reason string) *failure {
 	f := unsent("%s does not lead to cluster %v: %s", n.address, n.dialer.cluster.Load(), reason)
+	n.exclude(f)
+	return f
+}
+
+// exclude has calls to the address fail with f, and move on to another one.
+func (n *node) exclude(f *failure) {
 	f.OtherCluster = true
 	n.foreign.Store(f)
 	n.isVerified.Store(false)
-	// These connections would stay with the other cluster even after the address has changed hands.
+	// These connections would stay with the same node even after the address has changed hands.
 	n.calls.discard()
 	n.commands.discard()
-	return f
 }
 
 func (n *node) isForeign() bool { return n.foreign.Load() != nil }

@@ -159,7 +159,7 @@ func TestAClusterThatHasAnsweredBesideTheOwnIsAdoptedOnlyIfItIsARestore(t *testi
 	}
 }
 
-func TestAWatchLeavesAnOlderNodeOfAnotherCluster(t *testing.T) {
+func TestAWatchLeavesANodeOfAnotherCluster(t *testing.T) {
 	s := newScript(t)
 	stream := &watchStream{route: route{node: s.node(1)}, isAccepted: true}
 	w := &Watch{request: &pb.WatchRequest{FromVersion: 5}, stream: stream}

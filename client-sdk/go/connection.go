@@ -65,12 +65,15 @@ type rpc struct {
 	mayForward  bool
 	isResent    bool
 	traceparent string
+	// isDiscovery is set for a request that finds out what is at the address. It does not count as
+	// a reply on the connection.
+	isDiscovery bool
 }
 
 // open starts a call, without its messages. It replaces the metadata of ctx.
 func (c *connection) open(ctx context.Context, r rpc, kind *grpc.StreamDesc) (grpc.ClientStream, *failure) {
-	// Only a topology request can show that the address leads to the client's cluster again.
-	if f := c.node.foreign.Load(); f != nil && r.method != pb.Cluster_GetTopology_FullMethodName {
+	// Only discovery can show that the address leads to the client's cluster again.
+	if f := c.node.foreign.Load(); f != nil && !r.isDiscovery {
 		return nil, f
 	}
 	var pairs []string
@@ -113,7 +116,7 @@ func (c *connection) exchange(ctx context.Context, r rpc, maySend func() bool, r
 	}
 	_ = stream.CloseSend()
 	f = c.receive(stream, response)
-	if (f == nil || f.isReply) && r.method != pb.Cluster_GetTopology_FullMethodName {
+	if (f == nil || f.isReply) && !r.isDiscovery {
 		c.replies.Add(1)
 	}
 	return f
@@ -121,16 +124,17 @@ func (c *connection) exchange(ctx context.Context, r rpc, maySend func() bool, r
 
 // ask makes one attempt at a call that needs no leader. A timeout discards the connection.
 func (c *connection) ask(
-	ctx context.Context, timeout time.Duration, method string, request, response proto.Message,
+	ctx context.Context, timeout time.Duration, r rpc, request, response proto.Message,
 ) *failure {
 	body, f := encode(request)
 	if f != nil {
 		return f
 	}
+	r.messages = [][]byte{body}
 	deadline := time.Now().Add(timeout)
 	limited, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	f = c.exchange(limited, rpc{method: method, messages: [][]byte{body}}, func() bool { return true }, response)
+	f = c.exchange(limited, r, func() bool { return true }, response)
 	isUnanswered := f != nil && !f.isReply && ctx.Err() == nil
 	if remote := c.remote.Load(); remote != nil && isUnanswered {
 		// A host can accept connections and never answer, as a paused node does.

@@ -178,7 +178,7 @@ func (f *failure) isRefusal() bool {
 // toError converts the failure that ends a call. inDoubt means that another attempt can still arrive.
 func (f *failure) toError(inDoubt bool) error {
 	if f.Replayed {
-		// Nodes before 0.5.0 do not set this.
+		// A replayed refusal is stored, whether or not the node calls it final.
 		f.IsFinal = true
 	}
 	kind := ErrInternal

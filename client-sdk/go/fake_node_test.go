@@ -26,7 +26,6 @@ const testTimeout = time.Minute
 type fakeNode struct {
 	pb.UnimplementedClusterServer
 	pb.UnimplementedInventoryServer
-	pb.UnimplementedManagementServer
 	pb.UnimplementedChangesServer
 
 	address string
@@ -34,6 +33,8 @@ type fakeNode struct {
 	leader atomic.Uint64
 	// uid is that of the node's cluster. It refuses calls that name another.
 	uid atomic.Value
+	// isTooOld hides a method that every supported release has.
+	isTooOld atomic.Bool
 	// topologyFailures is the number of topology requests that are yet to fail.
 	topologyFailures atomic.Int64
 	holds            chan *receivedHold
@@ -69,7 +70,6 @@ func startFakeNode(t *testing.T) *fakeNode {
 	n.uid.Store("a")
 	pb.RegisterClusterServer(server, n)
 	pb.RegisterInventoryServer(server, n)
-	pb.RegisterManagementServer(server, n)
 	pb.RegisterChangesServer(server, n)
 	go server.Serve(listener)
 	t.Cleanup(server.Stop)
@@ -94,10 +94,6 @@ func (n *fakeNode) GetTopology(context.Context, *pb.GetTopologyRequest) (*pb.Get
 		ShardCount: 1, Nodes: []*pb.NodeInfo{{NodeId: leader, Endpoint: n.address}},
 		Shards: []*pb.ShardInfo{{Leader: leader, Term: leader}},
 	}, nil
-}
-
-func (*fakeNode) ListBlocks(context.Context, *pb.ListBlocksRequest) (*pb.ListBlocksResponse, error) {
-	return &pb.ListBlocksResponse{}, nil
 }
 
 func refuse(ctx context.Context, problem *pb.Problem) error {

@@ -17,8 +17,7 @@ import (
 //  3. Otherwise the call goes on with marked attempts, whose refusal a node stores if it can. After
 //     maxMarkedRefusals it only waits for its open attempts.
 
-// Nodes before 0.5.0 do not say that a refusal is final. If they have stored that of one marked
-// attempt, they replay it to the second.
+// Marked attempts that may be refused without finality, before the call only waits.
 const maxMarkedRefusals = 2
 
 // A finality has what a call's ended attempts mean for its outcome.

@@ -29,10 +29,9 @@ type node struct {
 
 	// isVerified is set if the node's last topology was that of the client's cluster and history.
 	isVerified atomic.Bool
-	// foreign is what calls fail with while the address leads to another cluster.
+	// foreign is what calls fail with while the address leads to another cluster, or to a node
+	// that is too old.
 	foreign atomic.Pointer[failure]
-	// isCurrent is set once the node is known to read all request fields; see probeResult.
-	isCurrent atomic.Bool
 	// isShared is set if the address leads to several nodes, like that of a load balancer.
 	isShared atomic.Bool
 	// isHealthy is set if the node has answered and has not failed since.
@@ -62,7 +61,7 @@ func newNode(ctx context.Context, dialer *dialer, address string) (*node, *failu
 func (n *node) ask(ctx context.Context, timeout time.Duration, method string, request, response proto.Message) *failure {
 	conn := n.calls.acquire(time.Time{})
 	defer conn.release()
-	f := conn.ask(ctx, timeout, method, request, response)
+	f := conn.ask(ctx, timeout, rpc{method: method}, request, response)
 	if f != nil && f.isReply && f.OtherCluster {
 		return n.markForeign(describe(f.Problem))
 	}

@@ -73,47 +73,6 @@ func TestACallCanHaveItsOwnTimeout(t *testing.T) {
 	}
 }
 
-func TestACommandFollowsAProbeIfItsNodeMayBeTooOld(t *testing.T) {
-	s := newScript(t)
-	for id := range uint64(3) {
-		s.node(id + 1).isCurrent.Store(false)
-	}
-	s.prepareCancel().begin().finish(0, lost("the connection broke"))
-	s.sleep(backoffBase)
-	s.finish(1, nil)
-	s.expectRunning(3)
-	if command := s.attempts[2]; !s.attempts[1].isProbe() || command.isProbe() || command.isResent {
-		t.Error("a lost probe must be repeated, and must not count as a lost command")
-	}
-}
-
-func TestANodeThatHasNotAnsweredIsAskedForItsTopologyFirst(t *testing.T) {
-	for name, c := range map[string]struct {
-		view *pb.GetTopologyResponse
-		next purpose
-		node uint64
-	}{
-		"current": {viewOf("staging", "a", 1, 1), sendsRequest, 1},
-		"older":   {viewOf("staging", "", 1, 1), probesRelease, 1},
-		"foreign": {viewOf("production", "", 1, 1), sendsRequest, 2},
-	} {
-		t.Run(name, func(t *testing.T) {
-			s := newScript(t)
-			s.node(1).isCurrent.Store(false)
-			s.node(1).isVerified.Store(false)
-			s.node(3).isHealthy.Store(false)
-			s.prepareCancel().begin()
-			s.attempts[0].body, _ = encode(c.view)
-			s.finish(0, nil)
-			s.sleep(backoffBase)
-			s.expectRunning(2)
-			if next := s.attempts[1]; next.purpose != c.next || next.route.node != s.node(c.node) {
-				t.Errorf("got purpose %d at %s", next.purpose, next.conn.address)
-			}
-		})
-	}
-}
-
 func TestABusyNodeGetsNoEarlyAttempt(t *testing.T) {
 	s := newScript(t).prepareCancel().begin()
 	s.attempts[0].conn.replies.Add(1)
@@ -188,7 +147,7 @@ func TestNoCodeIsFinalByItself(t *testing.T) {
 	}
 }
 
-func TestAnOlderNodeReplaysAStoredRefusalToTheFollowUp(t *testing.T) {
+func TestARefusalWithoutFinalityIsFollowedUpOnItsRoute(t *testing.T) {
 	s := overlapping(t)
 	s.reply(1, &pb.Problem{Code: pb.Code_CODE_SEAT_TAKEN})
 	s.expectRunning(3)

@@ -99,15 +99,11 @@ func (r *retrier) send(ctx context.Context) {
 	} else {
 		next = topology.route(r.call.shard, r.plan)
 	}
-	r.start(ctx, next, purposeAt(next.node, r.call, r.session.topology.name()))
-}
-
-func (r *retrier) start(ctx context.Context, next route, purpose purpose) {
 	if r.newest != nil && r.newest.isQueued {
 		r.newest.withdraw()
 	}
 	isResent := r.call.wantsFinalRefusal || r.inDoubt() || r.hasOpenCommand()
-	a := &attempt{call: r.call, route: next, purpose: purpose, isResent: isResent, startedAt: r.session.now()}
+	a := &attempt{call: r.call, route: next, isResent: isResent, startedAt: r.session.now()}
 	a.acquireConnection(r.plan.connectedSince)
 	r.session.transmit(ctx, a)
 	r.open = append(r.open, a)
@@ -144,12 +140,6 @@ func (r *retrier) examine(ctx context.Context, a *attempt) bool {
 			r.session.latency.record(r.session.now().Sub(a.startedAt))
 		}
 	}
-	if a.isProbe() {
-		a.failure = r.examineProbe(ctx, a)
-		if a.failure == nil {
-			return false
-		}
-	}
 	switch f := a.failure; {
 	case f == nil:
 		return true
@@ -161,28 +151,6 @@ func (r *retrier) examine(ctx context.Context, a *attempt) bool {
 		r.rememberRefusal(a, r.session.now())
 	}
 	return false
-}
-
-// examineProbe starts the attempt that follows a successful probe, and otherwise returns the failure.
-func (r *retrier) examineProbe(ctx context.Context, a *attempt) *failure {
-	next := sendsRequest
-	if a.purpose == probesTopology {
-		if f := a.topologyResult(r.session.topology); f != nil {
-			return f
-		}
-		if !a.route.node.isCurrent.Load() {
-			next = probesRelease
-		}
-	} else if f := a.probeResult(); f != nil {
-		return f
-	}
-	isNeeded := a == r.newest || !r.hasOpenCommand()
-	if isNeeded && r.maySend() && !r.isOver(ctx) {
-		r.start(ctx, a.route, next)
-	} else if a == r.newest {
-		r.backOff(0)
-	}
-	return nil
 }
 
 // planRetry handles a retryable failure.
@@ -261,7 +229,7 @@ func (r *retrier) advance(ctx context.Context) (time.Duration, bool) {
 func (r *retrier) review(now time.Time) {
 	a := r.newest
 	timeoutAt := a.startedAt.Add(r.call.attemptTimeout)
-	if !r.call.isHedged && !a.isProbe() && now.Before(timeoutAt) {
+	if !r.call.isHedged && now.Before(timeoutAt) {
 		// A slow call need not wait for a connection, because nothing has been sent.
 		if r.due = timeoutAt; a.isSilent() {
 			a.withdraw()
@@ -281,7 +249,7 @@ func (r *retrier) review(now time.Time) {
 	}
 	a.conn.reportSilence(a.repliesBefore)
 	a.route.node.recordFailure()
-	if !r.call.isHedged && !a.isProbe() {
+	if !r.call.isHedged {
 		r.plan.connectedSince = a.startedAt
 	}
 }

@@ -30,8 +30,6 @@ type session struct {
 	budget     retryBudget
 	latency    averageLatency
 	unanswered unanswered
-	// hasVersion7 is set once the cluster is known to have reached that version.
-	hasVersion7 atomic.Bool
 	// feed is for the client's own calls, which continue while it closes.
 	feed pb.FeedClient
 	// transmit sends an attempt without blocking. Tests of the retry policy replace it.

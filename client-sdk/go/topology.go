@@ -180,8 +180,6 @@ func (t *topology) refreshFrom(n *node, conn *connection) {
 		return
 	}
 	n.isHealthy.Store(false)
-	// The node may come back with another release.
-	n.isCurrent.Store(false)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.mayBeSuccessor(a) {
@@ -210,9 +208,12 @@ func (t *topology) ask(ctx context.Context, n *node) answer {
 }
 
 func (t *topology) askOn(ctx context.Context, conn *connection) answer {
-	method := pb.Cluster_GetTopology_FullMethodName
+	call := rpc{method: pb.Cluster_GetTopology_FullMethodName, isDiscovery: true}
 	view := &pb.GetTopologyResponse{}
-	if f := conn.ask(ctx, t.options.ConnectTimeout, method, &pb.GetTopologyRequest{}, view); f != nil {
+	if f := conn.ask(ctx, t.options.ConnectTimeout, call, &pb.GetTopologyRequest{}, view); f != nil {
+		return answer{node: conn.node, failure: f}
+	}
+	if f := t.checkRelease(ctx, conn, view); f != nil {
 		return answer{node: conn.node, failure: f}
 	}
 	return answer{node: conn.node, view: view}
@@ -224,10 +225,6 @@ func (t *topology) accept(a answer) *failure {
 		return a.failure
 	}
 	f := t.merge(a.node, a.view)
-	// Only nodes of release 0.5.0 or later report a uid.
-	if f == nil && a.view.ClusterUid != "" {
-		a.node.isCurrent.Store(true)
-	}
 	a.node.isVerified.Store(f == nil)
 	if f == nil {
 		a.node.recordTopology()

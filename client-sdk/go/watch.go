@@ -2,7 +2,6 @@ package seatgrid
 
 import (
 	"context"
-	"math"
 	"runtime"
 	"time"
 
@@ -136,17 +135,18 @@ func (w *Watch) await(ctx context.Context) (_ watchMessage, ok bool) {
 		return message, true
 	default:
 	}
-	now, timeout := time.Now(), time.Duration(math.MaxInt64)
-	if limit, quiet := w.silenceLimit(), now.Sub(s.heardAt); s.expectsMessages() {
-		if timeout = limit - quiet; timeout <= 0 {
-			w.leaveSilentStream(limit)
-			return watchMessage{}, false
-		} else if quiet < quietLimit {
-			timeout = min(timeout, quietLimit-quiet)
-		} else {
-			w.owner.topology.startPolling()
-			defer w.owner.topology.stopPolling()
-		}
+	now := time.Now()
+	limit, quiet := w.silenceLimit(), now.Sub(s.heardAt)
+	timeout := limit - quiet
+	switch {
+	case timeout <= 0:
+		w.leaveSilentStream(limit)
+		return watchMessage{}, false
+	case quiet < quietLimit:
+		timeout = min(timeout, quietLimit-quiet)
+	default:
+		w.owner.topology.startPolling()
+		defer w.owner.topology.stopPolling()
 	}
 	if !s.isAccepted && w.options.MaxOutage > 0 {
 		timeout = min(timeout, w.options.MaxOutage-w.outage)
@@ -185,7 +185,8 @@ func (w *Watch) accept(message watchMessage) (isNew bool, _ *failure) {
 	case message.failure != nil:
 		return false, message.failure
 	case foreign != nil:
-		// A node before 0.5.0 serves any client, so the position can be that of its cluster.
+		// The node has not refused a watch that began before the client knew its cluster's uid, so
+		// the position can be that of the other cluster.
 		if s.isAccepted {
 			w.resetPosition()
 		}

@@ -48,9 +48,6 @@ func startWatchStream(ctx context.Context, r route, conn *connection, request []
 	return s
 }
 
-// expectsMessages is false for the idle stream of a node before 0.4.0, which sends no marks.
-func (s *watchStream) expectsMessages() bool { return !s.isAccepted || s.hasMarks }
-
 // read returns why the stream has ended.
 func (s *watchStream) read(ctx context.Context, request []byte) *failure {
 	call := rpc{method: pb.Changes_Watch_FullMethodName, mayForward: s.route.isForwarded}

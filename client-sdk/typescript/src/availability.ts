@@ -1,9 +1,8 @@
 // The places that one seller can hold on a trip.
 
 import type { Dispatcher } from "./dispatcher.js";
-import { invalid } from "./errors.js";
 import * as pb from "./generated/seatgrid/v1/inventory.js";
-import { attributeBits, type Legs, type SeatAttribute } from "./model/basics.js";
+import { attributeBits, required, type Legs, type SeatAttribute } from "./model/basics.js";
 import { fareClass, type FareClass } from "./model/definition.js";
 import type { CallOptions } from "./options.js";
 import { methods } from "./transport/methods.js";
@@ -50,8 +49,6 @@ export async function getAvailability(
   const timeoutMs = seats ? dispatcher.settings.attemptTimeoutMs : undefined;
   const rpc = { shard: dispatcher.shardOf(tripId), timeoutMs };
   const trip = await dispatcher.call(methods.getTrip, request, rpc, options);
-  if (!trip.availability)
-    throw invalid("tripId", "is on a node that is too old to count a seller's places");
   const classes = trip.classes.map((it) => ({
     ...fareClass(it),
     used: it.used,
@@ -60,7 +57,7 @@ export async function getAvailability(
   return {
     version: trip.version,
     classes,
-    ...trip.availability,
+    ...required("availability", trip.availability),
     ...(trip.namesId > 0 && { namesId: trip.namesId }),
   };
 }

@@ -1,4 +1,4 @@
-// Holds places on several trips, all or nothing. Needs cluster version 4.
+// Holds places on several trips, all or nothing.
 
 import { builders } from "./commands/build.js";
 import { supersededHold } from "./commands/superseded.js";

@@ -213,7 +213,7 @@ export class Client implements AsyncDisposable {
     return this.#call("setClass", manage.setClass, request, options);
   }
 
-  /** Changes several fare classes, all or none. Needs cluster version 5. */
+  /** Changes several fare classes, all or none. */
   setClasses(request: manage.SetClassesRequest, options?: CallOptions): Promise<manage.Receipt> {
     return this.#call("setClasses", manage.setClasses, request, options);
   }
@@ -303,7 +303,7 @@ export class Client implements AsyncDisposable {
 
   /**
    * Adds a date to a season, and books the places of its confirmed tickets on that date. Check
-   * `unserved` in the result. After any error, call it again. Needs cluster version 5.
+   * `unserved` in the result. After any error, call it again.
    */
   addSeasonTrip(
     date: { name: string; tripId: string },

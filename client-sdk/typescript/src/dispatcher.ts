@@ -10,7 +10,6 @@ import { resolveSettings, type CallOptions, type ClientOptions, type Settings } 
 import { BACKOFF_CAP_MS } from "./retry/backoff.js";
 import type { Policy, Request, Send } from "./retry/call.js";
 import { Retrier } from "./retry/retrier.js";
-import { checkFeature, knowsFeatures, type Feature } from "./routing/features.js";
 import { loadHash, Ring, type Hash } from "./routing/ring.js";
 import { Router } from "./routing/router.js";
 import { Topology } from "./routing/topology.js";
@@ -22,7 +21,6 @@ import { unaryCommands, unaryRequest } from "./transport/unary-commands.js";
 export interface Rpc extends Policy {
   /** The idempotency key of a command that has one. */
   id?: string;
-  needs?: Feature;
 }
 
 /** What the two dispatchers of a client share. */
@@ -98,7 +96,7 @@ export class Dispatcher {
 
   /** Sends a command over the pipeline of its shard's leader, or through another node. */
   async execute<Result>(command: Command<Result>, options?: CallOptions): Promise<Result> {
-    const { id, wire, needs, timeoutMs } = command;
+    const { id, wire, timeoutMs } = command;
     const shard = this.shardOf(wire.value.tripId);
     const envelope = PipelineCommand.create();
     envelope.command = wire;
@@ -111,7 +109,7 @@ export class Dispatcher {
     this.settlements.notice(wire, options?.signal);
     const key = (): string => this.#key(wire.$case, id, body);
     const request = { policy: { shard, timeoutMs }, id, key, isOnce: false, send };
-    const reply = await this.#run(request, needs, options);
+    const reply = await this.#run(request, options);
     const refusal = supersededError(wire, reply);
     if (refusal === undefined) return command.result(reply);
     refusal.id = id;
@@ -129,30 +127,17 @@ export class Dispatcher {
     const bodies = messages.map((message) => encodeRequest(method.request, message));
     const send: Send<Response> = ({ node }, attempt, done) =>
       void node.connection.send(method, bodies, attempt).then(done);
-    const { id, needs } = rpc;
+    const { id } = rpc;
     const commandKey = (): string => this.#key(method.path, id, Buffer.concat(bodies));
     const key = method.class === "Read" ? undefined : commandKey;
     const isOnce = method.class === "Once";
-    const response = this.#run({ policy: rpc, id, key, isOnce, send }, needs, options);
+    const response = this.#run({ policy: rpc, id, key, isOnce, send }, options);
     // The callback keeps the dispatcher reachable, and thus connected, until the call has ended.
     return response.finally(() => this);
   }
 
-  #run<T>(request: Request<T>, needs: Feature | undefined, options?: CallOptions): Promise<T> {
-    if (needs !== undefined) request.send = this.#checked(request, needs);
+  #run<T>(request: Request<T>, options?: CallOptions): Promise<T> {
     return this.#retrier.run(request, options, this.lifecycle.isClosing && this !== this.admitted);
-  }
-
-  /** Sends an attempt only over a route whose nodes know the feature. */
-  #checked<T>({ send, policy }: Request<T>, needs: Feature): Send<T> {
-    return (route, attempt, done) => {
-      const path = { ...route, leader: this.topology.leader(policy.shard) };
-      if (knowsFeatures(path)) return send(route, attempt, done);
-      void checkFeature(path, needs, this.settings.attemptTimeoutMs).then((failure) => {
-        if (failure !== undefined) done(failure);
-        else if (attempt.isOpen) send(route, attempt, done);
-      });
-    };
   }
 
   #key(kind: string, id: string | undefined, body: Uint8Array): string {

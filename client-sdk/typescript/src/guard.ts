@@ -89,13 +89,7 @@ export class HoldGuard implements AsyncDisposable {
 
   /** Exchanges seats. The guard continues with the new seats and their fencing token. */
   async swap(request: Fields<api.SwapRequest>, options?: CallOptions): Promise<api.Swapped> {
-    const swapped = await this.#execute(this.#build("swap", request, options), options);
-    if (swapped.places === undefined) {
-      // Older nodes send no places.
-      const kept = this.#held.seats.filter((seat) => !request.give.includes(seat));
-      this.#setSeats([...kept, ...request.take]);
-    }
-    return swapped;
+    return this.#execute(this.#build("swap", request, options), options);
   }
 
   /** Extends the hold to `ttlMs` from now. */

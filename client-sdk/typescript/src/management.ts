@@ -1,6 +1,5 @@
 // Changes trips that are on sale.
 
-import { requireVersion7 } from "./cluster-version.js";
 import { done } from "./commands/build.js";
 import { supersededHold } from "./commands/superseded.js";
 import type { Done, HoldCommand, NamesPlaces, TripCommand } from "./commands/types.js";
@@ -19,7 +18,6 @@ import {
 import * as definition from "./model/definition.js";
 import { presentPlaces, type HoldPlaces } from "./model/places.js";
 import type { CallOptions } from "./options.js";
-import { feature, type Feature } from "./routing/features.js";
 import { methods, type Method } from "./transport/methods.js";
 
 /** Omitted fields keep their value. */
@@ -36,19 +34,15 @@ export interface TripUpdate {
   /** The new vehicle. */
   layout?: definition.Layout;
   source?: bigint;
-  /** This and `zoneMapping` need cluster version 4. */
   sourceKey?: string;
   /** Where zones go in `layout`. Others are matched by name, or to their only replacement. */
   zoneMapping?: readonly definition.ZoneMapping[];
   /**
    * Whether bookings keep seats that `layout` has in another zone. By default they do only in an
-   * edited hall. Ignored before cluster version 5.
+   * edited hall.
    */
   keepSeats?: boolean;
-  /**
-   * Corrects how many of the new stops the trip has left; 0 if it has not departed. This and the
-   * next two options need cluster version 7.
-   */
+  /** Corrects how many of the new stops the trip has left; 0 if it has not departed. */
   departedStops?: number;
   /** Treats new planned times as a delay, which leaves past departures alone. */
   keepPastDepartures?: boolean;
@@ -66,12 +60,12 @@ export interface UpdateTripRequest extends TripUpdate, TripCommand, NamesPlaces 
 }
 
 export interface CancelTripRequest extends TripCommand {
-  /** Fails with `VERSION_MISMATCH` unless the trip has these. Needs cluster version 4. */
+  /** Fails with `VERSION_MISMATCH` unless the trip has these. */
   ifVersion?: bigint;
   ifIncarnation?: bigint;
   /**
    * The trip never left, so no ride counts as over. It also applies to a trip that is cancelled
-   * already. Needs cluster version 7.
+   * already.
    */
   notDeparted?: boolean;
 }
@@ -107,7 +101,7 @@ export interface ClassChange {
   closesAtMs?: number;
   /** Removes the class. Its holds and bookings stay. */
   remove?: boolean;
-  /** Stops or resumes new holds, on `legs` or else on all. Needs cluster version 5. */
+  /** Stops or resumes new holds, on `legs` or else on all. */
   closed?: boolean;
 }
 
@@ -138,7 +132,7 @@ export interface Receipt extends Done {
   shortened?: number;
   /**
    * For an update: the part of `moved` that has `Move.rideOver`. For a cancellation: the bookings
-   * of `ended` whose ride was over. Undefined if there is none, and before cluster version 7.
+   * of `ended` whose ride was over. Undefined if there is none.
    */
   ridesOver?: number;
 }
@@ -154,9 +148,9 @@ export async function updateTrip(
   request: UpdateTripRequest,
   options?: CallOptions,
 ): Promise<Receipt> {
-  const { tripId, force, ifVersion, ifPlan, ifNames } = request;
-  // On the wire, the `planId` of an older cluster would skip the check.
-  if (ifPlan === 0n) throw invalid("ifPlan", "needs cluster version 4; use ifVersion");
+  const { force, ifVersion, ifPlan, ifNames } = request;
+  // On the wire, 0 would skip the check that the caller has asked for.
+  if (ifPlan === 0n) throw invalid("ifPlan", "must be the planId of a preview");
   const wire = pb.UpdateTripRequest.create({
     update: wireUpdate(request),
     force,
@@ -164,10 +158,7 @@ export async function updateTrip(
     ifPlan,
     ifNames,
   });
-  const needs = feature(tripId, { ifPlan }) ?? updateFeature(request);
-  const option = version7Option(request);
-  if (option) await requireVersion7(dispatcher, tripId, option, options);
-  return receipt(await sendCommand(dispatcher, methods.updateTrip, request, wire, options, needs));
+  return receipt(await sendCommand(dispatcher, methods.updateTrip, request, wire, options));
 }
 
 export async function cancelTrip(
@@ -175,11 +166,9 @@ export async function cancelTrip(
   request: CancelTripRequest,
   options?: CallOptions,
 ): Promise<Receipt> {
-  const { tripId, ifVersion, ifIncarnation, notDeparted } = request;
+  const { ifVersion, ifIncarnation, notDeparted } = request;
   const wire = pb.CancelTripRequest.create({ ifVersion, ifIncarnation, notDeparted });
-  if (notDeparted) await requireVersion7(dispatcher, tripId, "notDeparted", options);
-  const needs = feature(tripId, { ifVersion, ifIncarnation });
-  return receipt(await sendCommand(dispatcher, methods.cancelTrip, request, wire, options, needs));
+  return receipt(await sendCommand(dispatcher, methods.cancelTrip, request, wire, options));
 }
 
 export async function deleteTrip(
@@ -206,10 +195,6 @@ export async function setClass(
   request: SetClassRequest,
   options?: CallOptions,
 ): Promise<Receipt> {
-  // An older node would ignore `closed`, but refuses the other method.
-  if (request.closed !== undefined) {
-    return setClasses(dispatcher, { ...request, changes: [request], replace: false }, options);
-  }
   const wire = { ...wireClass(request), ifNames: request.ifNames ?? 0n };
   return receipt(await sendCommand(dispatcher, methods.setClass, request, wire, options));
 }
@@ -269,28 +254,11 @@ export function sendCommand<Request extends { tripId: string; commandId: Uint8Ar
   { tripId, commandId: id = newId() }: TripCommand,
   fields: Request,
   options: CallOptions | undefined,
-  needs?: Feature,
 ): Promise<Response> {
   const request = { ...fields, tripId, commandId: parseId("commandId", id) };
   const shard = dispatcher.shardOf(tripId);
-  const rpc = { shard, id, timeoutMs: dispatcher.longTimeoutMs, needs };
+  const rpc = { shard, id, timeoutMs: dispatcher.longTimeoutMs };
   return dispatcher.call(method, request, rpc, options);
-}
-
-export function updateFeature(update: TripUpdate): Feature | undefined {
-  return feature(update.tripId, {
-    sourceKey: update.sourceKey,
-    zoneMapping: update.zoneMapping?.length,
-    ...definition.newStopFields(update.stops),
-    ...definition.selectionFields(update),
-  });
-}
-
-/** The first option of an update that needs cluster version 7. */
-export function version7Option(update: TripUpdate): string | undefined {
-  if (update.departedStops !== undefined) return "departedStops";
-  if (update.keepPastDepartures) return "keepPastDepartures";
-  return update.shortenRides ? "shortenRides" : undefined;
 }
 
 export function wireUpdate(update: TripUpdate): pb.TripUpdate {

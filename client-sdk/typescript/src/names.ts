@@ -1,4 +1,4 @@
-// Translates the stops and zones of an earlier definition of a trip. Needs cluster version 6.
+// Translates the stops and zones of an earlier definition of a trip.
 
 import type { Dispatcher } from "./dispatcher.js";
 import type { Legs } from "./model/basics.js";
@@ -8,7 +8,7 @@ import { methods } from "./transport/methods.js";
 /** An earlier `Trip` is one. */
 export interface NamesQuery {
   tripId: string;
-  /** Required. It is optional only because a trip has none before cluster version 6. */
+  /** Required. It is optional only so that a `Trip` has this type. */
   namesId?: bigint;
 }
 

@@ -1,11 +1,10 @@
 // Reads what an update would do to a trip's bookings and allocations.
 
-import { requireVersion7 } from "./cluster-version.js";
 import type { Dispatcher } from "./dispatcher.js";
 import { hasCode, RefusedError } from "./errors.js";
 import * as pb from "./generated/seatgrid/v1/management.js";
 import { formatId } from "./ids.js";
-import { updateFeature, version7Option, wireUpdate, type TripUpdate } from "./management.js";
+import { wireUpdate, type TripUpdate } from "./management.js";
 import {
   attributeNames,
   optionalMs,
@@ -35,7 +34,6 @@ export interface UpdatePlan {
   moves: Move[];
 }
 
-/** A plan with the parts that need cluster version 4. Before that, they are 0 or empty. */
 export interface UpdatePreview extends UpdatePlan {
   /** Pass it as `ifPlan`. Unlike `version`, it survives sales that the update would leave alone. */
   planId: bigint;
@@ -52,7 +50,7 @@ export interface UpdatePreview extends UpdatePlan {
   classes?: ClassCarryOver[];
   units?: UnitChange[];
   waitlist?: WaitlistChange[];
-  /** The progress after the update. This and the remaining fields need cluster version 7. */
+  /** The progress after the update. */
   progress?: TripProgress;
   /** As they will be stored. */
   stops?: Stop[];
@@ -153,8 +151,6 @@ export async function previewUpdate(
   update: TripUpdate,
   options?: CallOptions,
 ): Promise<UpdatePreview> {
-  const option = version7Option(update);
-  if (option) await requireVersion7(dispatcher, update.tripId, option, options);
   for (let attempt = 0; attempt < READ_ATTEMPTS; attempt++) {
     const pages = await readPages(dispatcher, update, options);
     if (pages !== undefined) return preview(pages);
@@ -172,13 +168,12 @@ async function readPages(
   const { tripId } = update;
   const request = pb.PreviewUpdateRequest.create({ tripId, update: wireUpdate(update) });
   const shard = dispatcher.shardOf(tripId);
-  const rpc = { shard, timeoutMs: dispatcher.longTimeoutMs, needs: updateFeature(update) };
-  const identity = (page: pb.PreviewUpdateResponse): bigint => page.planId || page.version;
+  const rpc = { shard, timeoutMs: dispatcher.longTimeoutMs };
   const pages: pb.PreviewUpdateResponse[] = [];
   try {
     do {
       const page = await dispatcher.call(methods.previewUpdate, request, rpc, options);
-      if (identity(page) !== identity(pages[0] ?? page)) return undefined;
+      if (page.planId !== (pages[0] ?? page).planId) return undefined;
       pages.push(page);
       request.pageToken = page.nextPageToken;
     } while (request.pageToken !== "");
@@ -218,7 +213,7 @@ function preview(pages: pb.PreviewUpdateResponse[]): UpdatePreview {
   };
 }
 
-/** The parts of a plan that need cluster version 7. They are the same on every page. */
+/** The parts of a plan about the trip's progress. They are the same on every page. */
 function travel(page: pb.PreviewUpdateResponse): Partial<UpdatePreview> {
   const { progress, stops, keptDepartures, reopenedStops, shortened, ridesOver } = page;
   if (progress === undefined) return {};

@@ -1,4 +1,4 @@
-// Named sets of trips with one layout. Needs cluster version 4.
+// Named sets of trips with one layout.
 
 import { wireSeller, type Seller } from "./availability.js";
 import { heldBundle, wirePart, type BundlePart, type HeldBundle } from "./bundles.js";

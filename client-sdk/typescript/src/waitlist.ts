@@ -1,6 +1,6 @@
 // Joins, leaves and reads the waitlists of trips.
 
-import { holdFeature, wireHoldBest } from "./commands/build.js";
+import { wireHoldBest } from "./commands/build.js";
 import { supersededHold } from "./commands/superseded.js";
 import type { HoldBestRequest, HoldCommand, HoldRef } from "./commands/types.js";
 import type { Dispatcher } from "./dispatcher.js";
@@ -58,7 +58,6 @@ export async function joinWaitlist(
     shard: dispatcher.shardOf(value.tripId),
     timeoutMs: dispatcher.settings.attemptTimeoutMs,
     id,
-    needs: holdFeature(value),
   };
   const wire = pb.JoinWaitlistRequest.create(value);
   const reply = await dispatcher.call(methods.joinWaitlist, wire, rpc, options);

@@ -81,7 +81,7 @@ test("a final refusal completes the call although an attempt is open", async (t)
   assert.deepEqual([call.error.code, call.error.isFinal], ["HOLD_RELEASED", true]);
 });
 
-test("an older node's refusal is final once it is replayed to the follow-up", async (t) => {
+test("a refusal is final once it is replayed to the follow-up", async (t) => {
   const { call, sent } = await overlap(t);
   await sent[1].refuse("SEAT_TAKEN");
   assert.equal(call.isDone, false);

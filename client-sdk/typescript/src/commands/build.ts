@@ -17,7 +17,6 @@ import {
   type Position,
 } from "../model/basics.js";
 import { AllPlaces, presentPlaces, type Part } from "../model/places.js";
-import { feature, type Feature } from "../routing/features.js";
 import type * as api from "./types.js";
 
 export type WireCommand = NonNullable<pb.PipelineCommand["command"]>;
@@ -29,7 +28,6 @@ export interface Command<Result> {
   /** The idempotency key, unless the node derives it from the request. */
   id: string | undefined;
   wire: TripCommand;
-  needs?: Feature;
   /** The attempt timeout of a command that must get no early attempts. */
   timeoutMs?: number;
   result(reply: WireReply): Result;
@@ -102,7 +100,7 @@ export const builders: Builders = {
   },
 
   cancel(request, generateId) {
-    const { tripId, holdId, ifFence, ifNames } = request;
+    const { holdId, ifFence, ifNames } = request;
     const selected = part(holdId, request);
     // A whole booking is cancelled only once, so that needs no id.
     const isWhole = selected.seats.length + selected.quantity === 0;
@@ -113,8 +111,7 @@ export const builders: Builders = {
       fence: ifFence,
       ifNames,
     });
-    const needs = feature(tripId, { ifFence });
-    return { ...command(id, { $case: "cancel", value }, "cancelled", reduced), needs };
+    return command(id, { $case: "cancel", value }, "cancelled", reduced);
   },
 
   swap(request, generateId) {
@@ -191,13 +188,12 @@ export function buildBatch<List extends readonly api.BatchCommand[]>(
   });
   const commands = parts.map((part, tag) => ({ tag, command: part.wire }));
   const value = pb.BatchRequest.create({ tripId, commandId, commands });
-  const batch = command(id, { $case: "batch", value }, "batch", (reply) => ({
+  return command(id, { $case: "batch", value }, "batch", (reply) => ({
     ...done(reply),
     results: parts.map((part, index) =>
       part.result(required("reply for a command", reply.replies[index]?.reply)),
     ) as api.Batched<List>["results"],
   }));
-  return { ...batch, needs: parts.find((part) => part.needs)?.needs };
 }
 
 export type ReplyOf<Case extends WireReply["$case"]> = Extract<WireReply, { $case: Case }>["value"];
@@ -284,28 +280,12 @@ function holdCommand(
     if (reply.fareClass !== "") held.fareClass = reply.fareClass;
     return reply.places === undefined ? held : { ...held, ...presentPlaces(reply) };
   };
-  return { id, wire, needs: holdFeature(wire.value), result };
+  return { id, wire, result };
 }
 
 /** The ids in a batch are derived, so a duplicate of the batch has them too. */
 function isPrivate(request: api.NewHold, generateId: () => string): boolean {
   return !request.holdId && generateId === newId;
-}
-
-export function holdFeature(
-  wire: (pb.HoldRequest | pb.HoldBestRequest | pb.HoldQuantityRequest) & { splitSeats?: boolean },
-): Feature | undefined {
-  const { tripId, fromStop, toStop, fareClass, cheapestClass, overrideRules, splitSeats } = wire;
-  const isPlain = !(
-    fromStop ||
-    toStop ||
-    fareClass ||
-    cheapestClass ||
-    overrideRules ||
-    splitSeats
-  );
-  if (isPlain) return undefined;
-  return feature(tripId, { fromStop, toStop, fareClass, cheapestClass, overrideRules, splitSeats });
 }
 
 function target(request: api.HoldRef, id: string | undefined): Partial<pb.ReleaseRequest> {

@@ -5,15 +5,8 @@ import * as pb from "../generated/seatgrid/v1/inventory.js";
 import { Row } from "../generated/seatgrid/v1/types.js";
 import { parseOptionalId } from "../ids.js";
 import { required, wireText } from "../model/basics.js";
-import {
-  newStopFields,
-  selectionFields,
-  wireLayout,
-  wireRules,
-  wireStop,
-} from "../model/definition.js";
+import { wireLayout, wireRules, wireStop } from "../model/definition.js";
 import type { CallOptions } from "../options.js";
-import { feature } from "../routing/features.js";
 import { encode, methods } from "../transport/methods.js";
 import { command, done } from "./build.js";
 import type { Opened, OpenTripRequest } from "./types.js";
@@ -37,22 +30,17 @@ export async function openTrip(
     sourceKey,
   });
   const layout = wireLayout(request.layout);
-  const needs = feature(tripId, {
-    sourceKey,
-    ...newStopFields(request.stops),
-    ...selectionFields(request),
-  });
   value.layout = layout;
   if (encode(pb.OpenTripRequest, value).length <= CHUNK_BYTES) {
     const open = command(id, { $case: "openTrip", value }, "opened", opened);
-    return dispatcher.execute({ ...open, needs }, options);
+    return dispatcher.execute(open, options);
   }
   const header = { ...value, layout: { ...layout, rows: [] } };
   const parts: pb.OpenTripStreamRequest[] = [
     { part: { $case: "header", value: header } },
     ...chunks(layout.rows).map((rows) => ({ part: { $case: "rows" as const, value: { rows } } })),
   ];
-  const rpc = { shard: dispatcher.shardOf(tripId), id, timeoutMs: Infinity, needs };
+  const rpc = { shard: dispatcher.shardOf(tripId), id, timeoutMs: Infinity };
   const response = await dispatcher.call(methods.openTripStream, parts, rpc, options);
   return opened(required("result", response.opened));
 }

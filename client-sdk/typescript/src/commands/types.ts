@@ -22,7 +22,7 @@ export interface HoldCommand extends TripCommand, HoldRef {}
 export interface NamesPlaces {
   /**
    * The `namesId` of the trip that they were chosen from. Fails with `NAMES_CHANGED` if an update
-   * has changed their meaning. Needs cluster version 6. Default: no check.
+   * has changed their meaning. Default: no check.
    */
   ifNames?: bigint;
 }
@@ -38,7 +38,6 @@ export interface NewHold extends NamesPlaces {
   /**
    * The boarding and alighting stop, each by id, else station, else name. Default: that end of the
    * trip. With `legs`, the hold fails with `VERSION_MISMATCH` unless the legs connect these stops.
-   * Needs cluster version 4.
    */
   fromStop?: string;
   toStop?: string;
@@ -48,19 +47,19 @@ export interface NewHold extends NamesPlaces {
   reference?: string;
   /** Sells from this channel's allocation instead of general sale. */
   channel?: string;
-  /** Exempts a hold, but not a waitlist entry, from `closeAtDeparture`. Needs cluster version 4. */
+  /** Exempts a hold, but not a waitlist entry, from `closeAtDeparture`. */
   afterDeparture?: boolean;
   /**
    * Grants a hold although `setSale` has closed the sale, for a paid booking that a restore has
-   * lost. Needs cluster version 5; older nodes refuse it like any other hold.
+   * lost.
    */
   afterClose?: boolean;
   /**
    * Grants a hold although its buyer then exceeds `maxSeatsPerBuyer`, for places that replace
-   * others. They still count. Needs cluster version 5.
+   * others. They still count.
    */
   overrideBuyerLimit?: boolean;
-  /** The class that the places count against. The fields from here on need cluster version 4. */
+  /** The class that the places count against. */
   fareClass?: string;
   /** Takes the cheapest class that is open on all legs. */
   cheapestClass?: boolean;
@@ -88,7 +87,7 @@ export interface HoldBestRequest extends NewHold {
   adjacent?: boolean;
   /**
    * If no seats are free for the whole ride, grants it with the fewest seat changes, which
-   * `places.segments` lists. Needs cluster version 4.
+   * `places.segments` lists.
    */
   splitSeats?: boolean;
   entitlements?: readonly SeatAttribute[];
@@ -121,7 +120,7 @@ export interface ConfirmRequest extends HoldCommand {
 export interface CancelRequest extends HoldCommand, Part, NamesPlaces {
   /**
    * The expected fencing token, which keeps a former owner from cancelling a transferred booking.
-   * The `fence` of an earlier result is not checked. Needs cluster version 4.
+   * The `fence` of an earlier result is not checked.
    */
   ifFence?: bigint;
 }
@@ -130,7 +129,7 @@ export interface SwapRequest extends HoldCommand, NamesPlaces {
   give: readonly string[];
   /** As many seats as in `give`. */
   take: readonly string[];
-  /** Skips the selection rules and the limit of the fare class. Needs cluster version 5. */
+  /** Skips the selection rules and the limit of the fare class. */
   overrideRules?: boolean;
   /** The expected fencing token. Default: no check. */
   fence?: bigint;
@@ -162,7 +161,7 @@ export interface OpenTripRequest extends TripCommand {
   rules?: SaleRules;
   /** An opaque 64-bit tag. */
   source?: bigint;
-  /** Identifies the trip within `source`. At most 512 bytes. Needs cluster version 4. */
+  /** Identifies the trip within `source`. At most 512 bytes. */
   sourceKey?: string;
 }
 

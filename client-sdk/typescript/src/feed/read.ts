@@ -37,7 +37,7 @@ export interface FeedChange extends Change, HoldLinks, RideChanges {
   seats: string[];
   reference: string;
   channel: string;
-  /** For `OPENED` and `UPDATED`, from cluster version 4 on. */
+  /** For `OPENED` and `UPDATED`. */
   definition?: TripDefinition;
 }
 
@@ -103,7 +103,7 @@ export async function pollFeed(
   }
 }
 
-/** A paused leader does not answer. Before 0.4.0, one that is cut off reports no changes. */
+/** A paused leader does not answer. */
 function hedgedRead(
   dispatcher: Dispatcher,
   query: FeedQuery,

@@ -25,7 +25,6 @@ export interface Layout {
   zones: readonly Zone[];
   /** Seat numbers are assigned in this order. */
   rows?: readonly Row[];
-  /** A cluster below version 4 does not store it. */
   geometry?: Geometry;
   /**
    * The columns and cells of a seat list that `readLayout` did not use or may have misread, each
@@ -54,7 +53,7 @@ export interface Place {
   attributes?: readonly SeatAttribute[];
   /** `holdBest` prefers lower ranks. Unranked seats come last. */
   rank?: number;
-  /** Seats with the same number, from 1, form a table or compartment. Needs cluster version 4. */
+  /** Seats with the same number, from 1, form a table or compartment. */
   unit?: number;
 }
 
@@ -65,7 +64,7 @@ export interface Stop {
   departureMs?: number;
   noBoarding?: boolean;
   noAlighting?: boolean;
-  /** A stable id, such as a GTFS `stop_id`. The fields from here on need cluster version 4. */
+  /** A stable id, such as a GTFS `stop_id`. */
   id?: string;
   /** The id of the station that the stop is part of. */
   station?: string;
@@ -101,7 +100,7 @@ export interface TripDefinition {
   sourceKey: string;
   /** All fare classes, if it has any. */
   classes?: FareClass[];
-  /** At the time of the change. Undefined before cluster version 7. */
+  /** At the time of the change. Undefined if the trip did not record it then. */
   progress?: TripProgress;
 }
 
@@ -133,7 +132,7 @@ export interface SaleRules {
   companionNeedsAccessible?: boolean;
   /** Archives the trip this long after the last time in its stops. */
   archiveAfterMs?: number;
-  /** Sells the seats of a `Place.unit` only all together. This and the next need version 4. */
+  /** Sells the seats of a `Place.unit` only all together. */
   wholeUnits?: boolean;
   /** Refuses a choice that leaves a free seat without a free neighbour, if another would not. */
   noSingleGaps?: boolean;
@@ -242,31 +241,6 @@ export function stop(wire: pb.Stop): Stop {
     ...(platform && { platform }),
     ...(expectedArrivalMs > 0 && { expectedArrivalMs: Number(expectedArrivalMs) }),
     ...(expectedDepartureMs > 0 && { expectedDepartureMs: Number(expectedDepartureMs) }),
-  };
-}
-
-/** For each field that needs cluster version 4, whether a stop has it. */
-export function newStopFields(stops?: readonly (Stop | string)[]): Record<string, unknown> {
-  const names = ["id", "station", "platform", "expectedArrivalMs", "expectedDepartureMs"] as const;
-  const isUsed = (name: keyof Stop): unknown =>
-    stops?.some((each) => typeof each !== "string" && each[name]);
-  return Object.fromEntries(names.map((name) => [`stops.${name}`, isUsed(name)]));
-}
-
-/** Like `newStopFields`, for the selection rules and the units of a layout. */
-export function selectionFields({
-  rules,
-  layout,
-}: {
-  rules?: SaleRules;
-  layout?: Layout;
-}): Record<string, unknown> {
-  const hasUnit = (place: Place | string | null): unknown =>
-    typeof place !== "string" && place?.unit;
-  return {
-    wholeUnits: rules?.wholeUnits,
-    noSingleGaps: rules?.noSingleGaps,
-    unit: layout?.rows?.some((row) => row.places.some(hasUnit)),
   };
 }
 

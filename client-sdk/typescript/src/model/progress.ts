@@ -20,7 +20,6 @@ export interface TripProgress {
   corrected: boolean;
 }
 
-/** Has no field before cluster version 7. */
 export function presentProgress(wire: WireProgress | undefined): { progress?: TripProgress } {
   if (wire === undefined) return {};
   const { departedStops, leftAtMs, corrected } = wire;

@@ -69,11 +69,10 @@ export interface Trip {
   /** Set if it was requested and the layout has one. */
   geometry?: Required<Geometry>;
   /**
-   * Identifies what the seat names, zones and stop indexes mean. Pass it as `ifNames`. Undefined
-   * before cluster version 6.
+   * Identifies what the seat names, zones and stop indexes mean. Pass it as `ifNames`.
    */
   namesId?: bigint;
-  /** At the time of the read. Undefined before cluster version 7. */
+  /** At the time of the read. */
   progress?: TripProgress;
 }
 
@@ -194,9 +193,9 @@ export interface Change extends OwnedPlaces {
   atMs: number;
   kind: ChangeKind;
   /**
-   * The state of these places and their owner after the change. Set in the feed and in watches,
-   * from cluster version 4 on. `FREE` takes the places from the owner, `SWAPPED_IN` adds them, and
-   * any other change lists all its places.
+   * The state of these places and their owner after the change. Set in the feed and in watches.
+   * `FREE` takes the places from the owner, `SWAPPED_IN` adds them, and any other change lists all
+   * its places.
    */
   after?: OwnerState;
   /** For `TRANSFERRED`, unless that buyer was anonymous. */

@@ -15,10 +15,7 @@ import type { Scheduled, Scheduler } from "./scheduler.js";
 /** New leaders that a call follows at once and free of charge. Stale hints can form a loop. */
 const MAX_MOVES = 8;
 
-/**
- * Marked attempts that may be refused without finality. Nodes before 0.5.0 never say that a refusal
- * is final, but they replay a stored one to the second attempt.
- */
+/** Marked attempts that may be refused without finality, before the call only waits. */
 const MAX_MARKED_REFUSALS = 2;
 
 /** A shorter attempt would time out, and turn a known outcome into an unknown one. */

@@ -2,7 +2,7 @@
 
 import type { GetTopologyResponse } from "../generated/seatgrid/v1/cluster.js";
 
-/** The uid is empty while a node starts, and on nodes before 0.5.0. */
+/** The uid is empty while a node starts. */
 export type ClusterName = Pick<GetTopologyResponse, "clusterId" | "clusterUid" | "shardCount">;
 
 /** Whether the clusters have the same configuration, as a recreated one has. */

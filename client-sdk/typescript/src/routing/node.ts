@@ -25,7 +25,8 @@ export class Node {
   balancedUntil = 0;
   /**
    * A configured endpoint is unknown until it answers or is advertised. An outdated node last
-   * answered from before a restore, and a foreign one for another cluster.
+   * answered from before a restore, and a foreign one for another cluster or with a release that
+   * is too old.
    */
   #membership: Membership = "unknown";
 
@@ -43,7 +44,7 @@ export class Node {
     return this.#membership;
   }
 
-  /** For a foreign node: a message that names its address and both clusters. */
+  /** For a foreign node: a message that names its address and why it is excluded. */
   get mismatch(): string | undefined {
     return this.connection.refusal?.message;
   }

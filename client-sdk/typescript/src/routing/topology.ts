@@ -1,13 +1,19 @@
 // The client's view of the cluster: its nodes and the leader of each shard.
 
-import { invalid, malformed, UnavailableError, type AnyError } from "../errors.js";
+import {
+  invalid,
+  InvalidRequestError,
+  malformed,
+  UnavailableError,
+  type AnyError,
+} from "../errors.js";
 import type { GetTopologyResponse } from "../generated/seatgrid/v1/cluster.js";
 import type { LeaderHint } from "../generated/seatgrid/v1/types.js";
 import type { Dialer } from "../transport/dialer.js";
 import { Failure } from "../transport/failure.js";
-import { methods } from "../transport/methods.js";
 import { describe, isAlike, isForeign, wireName, type ClusterName } from "./cluster-name.js";
 import { Node, type NodeSettings } from "./node.js";
+import { supportedView } from "./release.js";
 
 const MAX_SHARDS = 4_096;
 const IDLE_POLL_INTERVAL_MS = 10_000;
@@ -230,8 +236,8 @@ export class Topology {
 
   /** Merges one node's view. */
   #ask(node: Node): Promise<Answer> {
-    const call = { timeoutMs: this.settings.connectTimeoutMs + VIEW_TIMEOUT_MS, isTopology: true };
-    const response = node.connection.call(methods.getTopology, [new Uint8Array()], call);
+    const timeoutMs = this.settings.connectTimeoutMs + VIEW_TIMEOUT_MS;
+    const response = supportedView(node.connection, timeoutMs);
     const { generation } = node.connection;
     const answer = response.then((result): Answer => {
       if (this.#asking.get(node)?.generation === generation) this.#asking.delete(node);
@@ -242,16 +248,23 @@ export class Topology {
     return answer;
   }
 
-  #record(node: Node, result: GetTopologyResponse | Failure): Answer {
-    const error = result instanceof Failure ? unanswered(node, result) : this.#accept(node, result);
-    if (error === undefined) {
-      node.breaker.success();
-    } else {
-      node.breaker.failure();
-      this.#views.delete(node);
-      this.#forgetIfUnlisted(node);
+  #record(node: Node, result: GetTopologyResponse | Failure | InvalidRequestError): Answer {
+    if (result instanceof Failure) return this.#recordError(node, unanswered(node, result));
+    if (result instanceof InvalidRequestError) {
+      this.#exclude(node, result.message);
+      return this.#recordError(node, result);
     }
-    return { node, view: result instanceof Failure ? undefined : result, error };
+    const error = this.#accept(node, result);
+    if (error !== undefined) return this.#recordError(node, error, result);
+    node.breaker.success();
+    return { node, view: result, error };
+  }
+
+  #recordError(node: Node, error: AnyError, view?: GetTopologyResponse): Answer {
+    node.breaker.failure();
+    this.#views.delete(node);
+    this.#forgetIfUnlisted(node);
+    return { node, view, error };
   }
 
   #accept(node: Node, view: GetTopologyResponse): AnyError | undefined {
@@ -282,8 +295,8 @@ export class Topology {
   #learnUid(node: Node, view: GetTopologyResponse): void {
     // An advertised address could lead to another cluster with the same id.
     if (view.clusterUid !== "" && this.#seeds.has(node)) return this.#setName(view);
-    // A new cluster gets its uid within seconds, but one before 0.5.0 never does. So the interval
-    // grows with the client's age.
+    // A new cluster gets its uid within seconds, but the configured endpoints may be gone for good.
+    // So the interval grows with the client's age.
     this.markStale(Math.max(performance.now() - this.#createdAt, UID_POLL_INTERVAL_MS));
   }
 
@@ -306,7 +319,7 @@ export class Topology {
     const wasForeign = node.membership === "foreign";
     node.exclude(mismatch);
     if (wasForeign) return;
-    // A foreign node before 0.5.0 refuses nothing, so the watches there have to be moved.
+    // The node has not refused a watch that began before the client knew its cluster's uid.
     for (const shard of this.#shards) {
       if (shard.leader?.node === node) shard.listeners.forEach((listener) => listener());
     }

@@ -49,6 +49,8 @@ export class Failure {
     readonly message: string,
     /** The node's answer. Undefined if none arrived. */
     readonly problem?: Problem,
+    /** Whether the node does not know the method. */
+    readonly isUnimplemented = false,
   ) {}
 
   static notSent(message: string): Failure {
@@ -77,8 +79,10 @@ export class Failure {
         return nearest(Code.INVALID_ARGUMENT, result.details);
       case status.OUT_OF_RANGE:
         return nearest(Code.TOO_LARGE, result.details);
-      case status.UNIMPLEMENTED:
-        return nearest(Code.INTERNAL, result.details || "the node is too old for this call");
+      case status.UNIMPLEMENTED: {
+        const message = result.details || "the node is too old for this call";
+        return new Failure("INTERNAL", message, Problem.create({ code: Code.INTERNAL }), true);
+      }
       case status.DEADLINE_EXCEEDED:
         return Failure.lost("request timed out");
       default:

@@ -47,8 +47,8 @@ const SALE_CHANGES: Partial<Record<Change["kind"], Partial<ViewedTrip>>> = {
 };
 
 /**
- * The state of every place of one trip on every leg. Needs cluster version 4. Its queries give the
- * results of `getTrip` at the same version, and default to the whole trip.
+ * The state of every place of one trip on every leg. Its queries give the results of `getTrip`
+ * at the same version, and default to the whole trip.
  */
 export class SeatMapView {
   #trip: ViewedTrip;
@@ -143,7 +143,7 @@ export class SeatMapView {
     const { tripId, title, stops, rules, version, incarnation, frozen, closed, cancelled } = trip;
     if (tripId !== this.#trip.tripId) throw invalid("event", `is a snapshot of the trip ${tripId}`);
     if (trip.owners === undefined) {
-      throw invalid("event", "has no owners; watch with `withOwners`, from cluster version 4 on");
+      throw invalid("event", "has no owners; watch with `withOwners`");
     }
     const sale = { frozen, closed, cancelled, removed: false };
     this.#trip = { tripId, title, stops, rules, version, incarnation, ...sale };
@@ -158,12 +158,12 @@ export class SeatMapView {
     const { kind, version, after } = change;
     if (!this.#isNext(change)) return false;
     if (kind === "OPENED" || kind === "UPDATED") {
-      this.#define(kind, definition ?? tooOld(change));
+      this.#define(kind, definition ?? incomplete(change));
     } else if (removesTrip(change)) {
       this.#trip = { ...this.#trip, closed: true, removed: true };
       this.#occupancy = new Occupancy();
     } else if (change.seatNumbers.length + change.quantity > 0) {
-      this.#occupancy.apply(change, after ?? tooOld(change));
+      this.#occupancy.apply(change, after ?? incomplete(change));
     }
     this.#trip = { ...this.#trip, ...SALE_CHANGES[kind], version };
     return true;
@@ -208,6 +208,9 @@ export class SeatMapView {
   }
 }
 
-function tooOld({ version }: Change): never {
-  throw invalid("event", `${version} is from before cluster version 4; start from a snapshot`);
+function incomplete({ version }: Change): never {
+  throw invalid(
+    "event",
+    `${version} was stored without its owner's state or the trip's definition; start from a snapshot`,
+  );
 }

@@ -36,7 +36,7 @@ export class Liveness {
     this.#schedule(QUIET_MS);
   }
 
-  /** Stops the clocks while the reader is busy, or while the node may be one without marks. */
+  /** Stops the clocks while the reader is busy. */
   suspend(): void {
     this.#waitingSince = this.#servedUntil = Infinity;
   }

@@ -53,7 +53,7 @@ export class WatchStream {
         this.liveness.suspend();
         if (event !== undefined) yield event;
         if (this.ended.aborted) return;
-        if (this.#marks > 0) this.liveness.expect();
+        this.liveness.expect();
       }
     } catch (error) {
       if (!(error instanceof Error && "metadata" in error)) throw error;
@@ -83,7 +83,7 @@ export class WatchStream {
     call.on("metadata", (headers: Metadata) => {
       if (this.ended.aborted) return;
       node.breaker.success();
-      this.liveness.suspend();
+      this.liveness.expect();
       if (!this.checkHeaders(headers)) this.end();
     });
     call.on("status", () => channel.release(call));
