@@ -5,6 +5,7 @@ from collections.abc import AsyncIterator, Coroutine, Iterator
 from contextlib import asynccontextmanager, nullcontext
 from typing import Any
 
+from google.protobuf.descriptor import MethodDescriptor
 from google.protobuf.message_factory import GetMessageClass
 
 from seatgrid._attempt import Attempt
@@ -21,7 +22,8 @@ _MAX_COMMAND_BYTES = (4 << 20) - 128
 
 def _unary_forms() -> Iterator[tuple[str, tuple[Method[Any], str]]]:
     """Matches the fields of a pipeline with the RPCs by their message types."""
-    rpcs = {it.input_type: it for it in pb.DESCRIPTOR.services_by_name["Inventory"].methods}
+    service = pb.DESCRIPTOR.services_by_name["Inventory"]
+    rpcs: dict[object, MethodDescriptor] = {it.input_type: it for it in service.methods}
     replies = {it.message_type: it.name for it in pb.PipelineReply.DESCRIPTOR.fields}
     for command in pb.PipelineCommand.DESCRIPTOR.oneofs_by_name["command"].fields:
         rpc = rpcs[command.message_type]
