@@ -1,11 +1,14 @@
-//! Compiles the `.proto` files without protoc and saves their descriptors for gRPC reflection.
+//! Compiles the `.proto` files without protoc, saves their descriptors for gRPC reflection, and
+//! generates the tables of methods and commands from their options.
 
+mod commands;
+mod methods;
 mod shapes;
+mod spec;
 
 use std::{env, fs, path::PathBuf};
 
 use prost::Message as _;
-use protox::prost_reflect::DescriptorPool;
 
 const FILES: &[&str] = &[
     "seatgrid/v1/types.proto",
@@ -52,10 +55,16 @@ const LARGE: &[&str] = &[
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     println!("cargo:rerun-if-changed=proto");
     println!("cargo:rerun-if-changed=build");
-    let descriptors = protox::compile(FILES, ["proto"])?;
+    let mut compiler = protox::Compiler::new(["proto"])?;
+    compiler.include_source_info(true).include_imports(true).open_files(FILES)?;
+    let descriptors = compiler.file_descriptor_set();
     let out = PathBuf::from(env::var("OUT_DIR")?);
     fs::write(out.join("seatgrid_descriptor.bin"), descriptors.encode_to_vec())?;
-    let pool = DescriptorPool::from_file_descriptor_set(descriptors.clone())?;
+    // Only the pool has the custom options.
+    let pool = compiler.descriptor_pool();
+    let specs = spec::read_all(&pool)?;
+    fs::write(out.join("methods.rs"), methods::table(&specs))?;
+    fs::write(out.join("commands.rs"), commands::table(&specs, &pool))?;
     fs::write(out.join("shapes.rs"), shapes::of_requests(&pool))?;
     let generate = || LARGE.iter().fold(tonic_prost_build::configure(), |all, one| all.boxed(one));
     generate()

@@ -5,6 +5,7 @@
 //! - [`ring`]: consistent hashing of trips to shards and shards to nodes.
 //! - [`code`] and [`problem`]: error codes and their gRPC and HTTP representations.
 //! - [`metadata`]: request metadata of unary calls.
+//! - `methods` and `commands`: the tables that are generated from the options of the RPCs.
 //! - [`codec`]: server-side decoding with a memory limit.
 //! - [`pipeline`]: incremental encoding and decoding for the `Pipeline` RPC.
 //! - [`spans`]: names of the tracing spans along a hold's path.

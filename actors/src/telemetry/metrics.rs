@@ -8,7 +8,7 @@ use crate::request::{Answer, Failure};
 use crate::seat_map::{ALL_CODES, ClusterVersion, CommandBody};
 
 /// The names of the `Inventory` commands.
-pub const NAMES: &[&str] = CommandKind::LABELS.split_at(CommandKind::Batch as usize + 1).0;
+pub const NAMES: &[&str] = proto::commands::INVENTORY_LABELS;
 
 /// The name of a command.
 #[must_use]

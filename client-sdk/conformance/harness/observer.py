@@ -8,9 +8,11 @@ import uuid
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
+from typing import Any
 
 import grpc
 from google.protobuf import descriptor_pb2, descriptor_pool, message_factory
+from google.protobuf.descriptor import MethodDescriptor
 
 from harness.waiting import until
 
@@ -35,6 +37,14 @@ def _pool():
 def services():
     names = (path.relative_to(PROTOS).as_posix() for path in PROTOS.rglob("*.proto"))
     return [it for file in names for it in _pool().FindFileByName(file).services_by_name.values()]
+
+
+def method_spec(rpc: MethodDescriptor) -> Any:
+    """The option `(method)` of an RPC."""
+    extension = _pool().FindExtensionByName("seatgrid.v1.method")
+    # Only the pool's own class of the options knows the extension.
+    options = message_factory.GetMessageClass(extension.containing_type)
+    return options.FromString(rpc.GetOptions().SerializeToString()).Extensions[extension]
 
 
 def name(enum, number):

@@ -1,12 +1,8 @@
-"""The RPCs of the .proto files, and their classes in proto/src/methods.rs."""
+"""The RPCs of the .proto files, and the classes that their options declare."""
 
 import functools
-import re
 
-from harness.observer import PROTOS, services
-
-TABLE = PROTOS.parent / "src" / "methods.rs"
-ROW = re.compile(r"^\s*(\w+) (\w+) (Read|Internal|Id|Precondition|Once);", re.MULTILINE)
+from harness.observer import method_spec, services
 
 #: Only the Rust SDK calls these services to change something, so the drivers do not.
 ADMINISTRATION = {
@@ -30,18 +26,23 @@ def requests():
 
 @functools.cache
 def classes() -> dict[str, str]:
-    rows = ROW.findall(TABLE.read_text())
-    return {f"{service}/{method}": kind for service, method, kind in rows}
+    """The name of every RPC's `MethodSpec.RetryClass`."""
+    found = {}
+    for service in services():
+        for rpc in service.methods:
+            spec = method_spec(rpc)
+            found[f"{service.name}/{rpc.name}"] = spec.RetryClass.Name(spec.retry)
+    return found
 
 
 def changing() -> list[str]:
     """The RPCs that need a case."""
-    found = {rpc for rpc, kind in classes().items() if kind not in ("Read", "Internal")}
+    found = {rpc for rpc, kind in classes().items() if kind not in ("READ", "INTERNAL")}
     return sorted(rpc for rpc in found - {PIPELINE} if rpc.split("/")[0] not in ADMINISTRATION)
 
 
 def is_sent_once(rpc: str) -> bool:
-    return classes()[rpc] == "Once"
+    return classes()[rpc] == "ONCE"
 
 
 def is_upload(rpc: str) -> bool:

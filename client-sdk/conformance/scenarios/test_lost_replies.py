@@ -13,7 +13,6 @@ from harness.waiting import until
 
 def test_every_changing_rpc_has_a_case():
     requests = rpcs.requests()
-    assert rpcs.classes().keys() == requests.keys(), f"{rpcs.TABLE} must list every RPC"
     assert sorted(CASES) == rpcs.changing(), "add a case to harness/rpc_cases.py"
     with_ids = {rpc for rpc in requests if rpcs.id_field(rpc) == "command_id"}
     assert with_ids <= CASES.keys()

@@ -51,13 +51,16 @@ def test_each_code_has_the_exception_that_its_table_row_implies():
         assert isinstance(error, seatgrid.InvalidRequestError) == (is_invalid and actor == "Caller")
 
 
-def test_the_calls_that_are_sent_once_are_those_of_the_method_table():
-    table = CODE_TABLE.with_name("methods.rs").read_text()
-    classes = {f"{a}/{b}": it for a, b, it in re.findall(r"(?m)^ +(\w+) (\w+) (\w+);$", table)}
+def test_the_calls_without_an_id_or_a_precondition_are_sent_once():
     modules = [it for name, it in sys.modules.items() if name.startswith("seatgrid.")]
     methods = [it for module in modules for it in vars(module).values() if isinstance(it, Method)]
     once = {it.name for it in methods if it.is_once}
-    assert once == {it.name for it in methods if classes[it.name] == "Once"} != set()
+    assert once == {
+        "Seasons/SetSeason",
+        "Seasons/AddSeasonTrip",
+        "Seasons/DeleteSeason",
+        "Feed/UpdateGroup",
+    }
 
 
 def test_a_future_code_is_a_refusal_only_in_the_reserved_ranges():

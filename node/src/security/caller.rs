@@ -16,7 +16,7 @@ use super::access::Access;
 use super::directory::Tenant;
 use super::rate::{Priority, RateLimiter};
 use super::reach::Reach;
-use super::rules::{DISCOVER, MONITOR, Permissions, READ};
+use super::rules::{Needs, Permissions, READ};
 use crate::wire::RoutedRef;
 
 /// The longest retry delay that a throttled tenant is given.
@@ -132,11 +132,9 @@ impl Caller {
 
     /// Checks a call. Until the node has the metadata, a certificate can only inspect the cluster,
     /// which is what it takes to find out why.
-    pub(super) fn authorize(&self, what: &str, needs: Permissions) -> Result<Grant<'_>, Problem> {
+    pub(super) fn authorize(&self, what: &str, needs: Needs) -> Result<Grant<'_>, Problem> {
         let grant = match self.grant() {
-            Err(problem)
-                if problem.code() == Code::Unavailable && needs.meet(DISCOVER | MONITOR) =>
-            {
+            Err(problem) if problem.code() == Code::Unavailable && needs.only_inspects() => {
                 Grant { caller: self, tenant: None, now_nanos: 0 }
             }
             grant => grant?,
@@ -146,7 +144,7 @@ impl Caller {
     }
 
     #[inline]
-    fn require(&self, what: &str, needs: Permissions) -> Result<(), Problem> {
+    fn require(&self, what: &str, needs: Needs) -> Result<(), Problem> {
         if self.permissions.meet(needs) {
             return Ok(());
         }
@@ -218,7 +216,7 @@ impl Grant<'_> {
             _ => std::slice::from_ref(&routed.command),
         };
         for command in commands {
-            self.caller.require("this command", Permissions::for_command(command.body.kind()))?;
+            self.caller.require("this command", Needs::of_command(command.body.kind()))?;
         }
         if self.tenant.is_none() {
             return Ok(());

@@ -23,12 +23,13 @@ use tonic::{Status, Streaming};
 use tower::{Layer, Service};
 
 use super::access::{Access, CALLER_KEY};
+use super::audit_details::Audited;
 use super::audit_log::{Action, AuditNote, Outcome};
 use super::audit_store::Record;
 use super::caller::Caller;
 use super::directory::Tenant;
 use super::rate::Priority;
-use super::rules::{self, Audited, MONITOR, Rule};
+use super::rules::{self, MONITOR, Rule};
 use super::scope::CALLER;
 use crate::net::connection::ClientInfo;
 use crate::net::until_revoked::UntilRevoked;

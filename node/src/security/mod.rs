@@ -5,6 +5,7 @@
 
 mod access;
 pub mod audit_chain;
+mod audit_details;
 mod audit_log;
 mod audit_queue;
 mod audit_store;

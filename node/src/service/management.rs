@@ -112,7 +112,7 @@ macro_rules! handler {
 #[tonic::async_trait]
 impl Management for ManagementService {
     proto::receipt_commands!(handler);
-    // Their rows have no `receipt` part, because the SDK does more than send them.
+    // Their options have no `receipt`, because the SDK does more than send them.
     handler! { CancelTrip: cancel_trip(CancelTripRequest) -> CancelTripResponse }
     handler! { SetClass: set_class(SetClassRequest) -> SetClassResponse }
 

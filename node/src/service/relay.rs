@@ -8,6 +8,7 @@ use std::task::{Context, Poll};
 use futures::FutureExt as _;
 use futures::future::{BoxFuture, Either};
 use proto::metadata::{NODE_KEY, NodeName};
+use proto::methods::{Method, Route};
 use proto::pb::{Code, Problem};
 use tonic::body::Body;
 use tonic::codegen::http::{HeaderValue, Request, Response};
@@ -17,24 +18,6 @@ use tower::{Service, ServiceExt as _};
 
 use crate::peers::Peers;
 use crate::security::scope;
-
-/// The calls whose answer depends on the node.
-const METHODS: [&str; 14] = [
-    "Cluster/GetStatus",
-    "Cluster/GetAudit",
-    "Cluster/SnapshotNow",
-    "Monitoring/GetActivity",
-    "Scrubber/StartScrub",
-    "Membership/ReserveStop",
-    "Security/ListTokens",
-    "Security/ListRevokedCertificates",
-    "Security/ListTenants",
-    "Security/ListAuditLog",
-    "Seasons/ListSeasons",
-    "Faults/OrderFault",
-    "Faults/ListFaults",
-    "Faults/EndFault",
-];
 
 /// Serves a call from `routes`, unless its headers name another node.
 #[derive(Clone)]
@@ -74,8 +57,8 @@ impl Relay {
         target: HeaderValue,
         request: Request<Body>,
     ) -> Result<Response<Body>, Problem> {
-        let method = request.uri().path().strip_prefix("/seatgrid.v1.");
-        if !method.is_some_and(|method| METHODS.contains(&method)) {
+        let route = Method::of_path(request.uri().path()).map(Method::route);
+        if route != Some(Route::NamedNode) {
             return Err(Problem::invalid(NODE_KEY, "does not apply to this call"));
         }
         let node = target.to_str().ok().and_then(|id| id.parse::<u64>().ok());

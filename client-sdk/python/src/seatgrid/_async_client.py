@@ -61,7 +61,7 @@ _LIST_BLOCKS = Method("Management/ListBlocks", management.ListBlocksResponse)
 _GET_ENTRY = Method("Waitlist/GetWaitlistEntry", waitlist_pb2.GetWaitlistEntryResponse)
 _LIST_WAITLIST = Method("Waitlist/ListWaitlist", waitlist_pb2.ListWaitlistResponse)
 _GET_BUNDLE = Method("Bundles/GetBundle", bundles_pb2.GetBundleResponse)
-_ADD_SEASON_TRIP = Method("Seasons/AddSeasonTrip", seasons_pb2.AddSeasonTripResponse, is_once=True)
+_ADD_SEASON_TRIP = Method("Seasons/AddSeasonTrip", seasons_pb2.AddSeasonTripResponse)
 _GET_SEASON = Method("Seasons/GetSeason", seasons_pb2.GetSeasonResponse)
 _LIST_SEASONS = Method("Seasons/ListSeasons", seasons_pb2.ListSeasonsResponse)
 

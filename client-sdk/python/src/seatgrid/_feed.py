@@ -29,9 +29,9 @@ R = TypeVar("R", bound=Message)
 FeedStart: TypeAlias = Literal["oldest", "end"] | datetime | int
 
 _READ = Method("Feed/ReadFeed", pb.ReadFeedResponse)
-_UPDATE_GROUP = Method("Feed/UpdateGroup", pb.UpdateGroupResponse)
+_UPDATE_GROUP = Method("Feed/UpdateGroup", pb.UpdateGroupResponse, has_precondition=True)
 # A reset or a deletion has no lease or epoch that would refuse a late copy.
-_OVERRIDE_GROUP = Method("Feed/UpdateGroup", pb.UpdateGroupResponse, is_once=True)
+_OVERRIDE_GROUP = Method("Feed/UpdateGroup", pb.UpdateGroupResponse)
 _DESCRIBE = Method("Feed/DescribeFeed", pb.DescribeFeedResponse)
 _POLL_WAIT = 2.0
 # The delay before a read is repeated that failed with a non-retryable error.

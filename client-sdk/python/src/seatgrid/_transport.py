@@ -8,7 +8,7 @@ import logging
 import ssl
 from collections import defaultdict
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Generic, NamedTuple, TypeAlias, TypeVar
 from urllib.parse import urlsplit
@@ -26,7 +26,8 @@ from seatgrid._enums import Code
 from seatgrid._errors import InvalidRequestError, invalid
 from seatgrid._failure import AttemptError, failed, lost
 from seatgrid._options import Credentials
-from seatgrid.v1.types_pb2 import Problem
+from seatgrid.v1 import types_pb2
+from seatgrid.v1.types_pb2 import MethodSpec, Problem
 
 R = TypeVar("R", bound=Message)
 Metadata: TypeAlias = Mapping[str, str | bytes]
@@ -68,9 +69,19 @@ class Method(Generic[R]):
     #: For a slow command: its attempt timeout is at least this share of the deadline. `None` for a
     #: command that is overdue after the hedge delay, like those of a pipeline.
     slow_share: float | None = 0.5
+    #: Whether the client's requests have a precondition, although the RPC does not demand one.
+    has_precondition: bool = False
     #: Whether a late copy would execute again, because the call has neither an id nor a condition.
-    #: A test compares this with the table in proto/src/methods.rs.
-    is_once: bool = False
+    is_once: bool = field(init=False)
+
+    def __post_init__(self) -> None:
+        pool = self.response.DESCRIPTOR.file.pool
+        declared = pool.FindMethodByName("seatgrid.v1." + self.name.replace("/", "."))
+        # The generated stubs do not say what type an extension has.
+        options: Any = declared.GetOptions()
+        spec: MethodSpec = options.Extensions[types_pb2.method]
+        is_once = spec.retry == MethodSpec.ONCE and not self.has_precondition
+        object.__setattr__(self, "is_once", is_once)
 
 
 class Address(NamedTuple):

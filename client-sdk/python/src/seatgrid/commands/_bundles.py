@@ -23,8 +23,8 @@ _BEGIN_PAYMENT = Method("Bundles/BeginBundlePayment", pb.BeginBundlePaymentRespo
 _CONFIRM = Method("Bundles/ConfirmBundle", pb.ConfirmBundleResponse)
 _RELEASE = Method("Bundles/ReleaseBundle", pb.ReleaseBundleResponse)
 _CANCEL = Method("Bundles/CancelBundle", pb.CancelBundleResponse)
-_SET_SEASON = Method("Seasons/SetSeason", seasons_pb2.SetSeasonResponse, is_once=True)
-_DELETE_SEASON = Method("Seasons/DeleteSeason", seasons_pb2.DeleteSeasonResponse, is_once=True)
+_SET_SEASON = Method("Seasons/SetSeason", seasons_pb2.SetSeasonResponse)
+_DELETE_SEASON = Method("Seasons/DeleteSeason", seasons_pb2.DeleteSeasonResponse)
 _HOLD_SEASON = Method("Seasons/HoldSeason", seasons_pb2.HoldSeasonResponse)
 
 #: The field of a `BundlePart` for each kind of `PipelineCommand`.

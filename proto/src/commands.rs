@@ -1,10 +1,29 @@
-//! Expands the command table into `CommandKind`, accessors of pipeline commands and
-//! `receipt_commands!`.
+//! The command table: one row per command on a trip, shared by the node, the actors and the SDK.
+//!
+//! `build/commands.rs` writes the rows, from the RPCs whose option has a `command`. A row has the
+//! command's name, its label in metrics and traces, its roles and scope, and its [`Retry`] rule.
+//! These parts are optional:
+//!
+//! - `pipeline(id, target)`: a pipeline carries it. `id` is the field with its idempotency key, and
+//!   `target` the field with the existing hold or block that it acts on.
+//! - `receipt(…)`: the node's handler and the SDK's method are generated.
+
+use crate::methods::{Role, Scope};
+
+/// What a retry of a command does.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Retry {
+    /// It gets the first outcome.
+    Replay,
+    /// It runs again, which is safe.
+    Rerun,
+    /// There is none: the command is shard maintenance, and no client waits for it.
+    Never,
+}
 
 macro_rules! commands {
     ($(
-        $name:ident $label:literal $access:ident $version:literal $retry:ident
-        $(in $service:ident)?
+        $name:ident $label:literal [$($role:ident)*] $scope:ident $retry:ident
         $(pipeline($id:ident $(, $target:ident)?))?
         $(receipt($(#[$doc:meta])+ $method:ident($request:ident) -> $response:ident))?;
     )*) => {
@@ -21,29 +40,21 @@ macro_rules! commands {
             /// The label of each row. Rows may share one.
             pub const LABELS: &[&str] = &[$($label),*];
 
-            /// The command that an RPC runs. `service` is without its package.
-            pub fn of_rpc(service: &str, method: &str) -> Option<Self> {
-                match (service, method) {
-                    $($((stringify!($service), stringify!($name)) => Some(Self::$name),)?)*
-                    _ => None,
-                }
-            }
-
             /// Its name in metrics and traces.
             pub const fn label(self) -> &'static str {
                 Self::LABELS[self as usize]
             }
 
-            /// The permission that it needs.
+            /// A client needs one of these roles to send it. Empty if no client may.
             #[inline]
-            pub const fn access(self) -> Access {
-                match self { $(Self::$name => Access::$access,)* }
+            pub const fn roles(self) -> &'static [Role] {
+                match self { $(Self::$name => &[$(Role::$role),*],)* }
             }
 
-            /// The cluster version that introduced it. Some of its fields may need a later one.
+            /// Whether a tenant may send it.
             #[inline]
-            pub const fn cluster_version(self) -> u32 {
-                match self { $(Self::$name => $version,)* }
+            pub const fn scope(self) -> Scope {
+                match self { $(Self::$name => Scope::$scope,)* }
             }
 
             /// What a retry does.
@@ -104,4 +115,19 @@ macro_rules! commands {
     };
 }
 
-pub(super) use commands;
+include!(concat!(env!("OUT_DIR"), "/commands.rs"));
+
+impl CommandKind {
+    /// The cluster version that introduced it. Some of its fields may need a later one.
+    #[inline]
+    pub const fn cluster_version(self) -> u32 {
+        match self {
+            Self::UpdateTrip | Self::CancelTrip | Self::DeleteTrip | Self::ArchiveIfDue => 3,
+            Self::SetChannel | Self::Transfer | Self::JoinWaitlist | Self::LeaveWaitlist => 3,
+            Self::SetClass | Self::BundleStep => 4,
+            Self::SetClasses => 5,
+            Self::RestoreTrip => 6,
+            _ => 1,
+        }
+    }
+}
