@@ -7,6 +7,7 @@ directly below it, or below a line `src/`. Files named `tests.rs` or `*_tests.rs
 import re
 import sys
 from collections.abc import Iterator
+from functools import cache
 from graphlib import CycleError, TopologicalSorter
 from pathlib import Path
 
@@ -24,7 +25,14 @@ REQUIRED = (
     "chaos/src",
 )
 # Below these, the files of one folder must not form a cycle either.
-WITHOUT_CYCLES = ("actors/src/seat_map/commands", "cli/src")
+WITHOUT_CYCLES = (
+    "actors/src/seat_map/model",
+    "actors/src/seat_map/hashes",
+    "actors/src/seat_map/matching",
+    "actors/src/seat_map/prepare",
+    "actors/src/seat_map/commands",
+    "cli/src",
+)
 # The files that declare a folder's modules, and may use all of them.
 PARENTS = ("lib", "main", "mod")
 
@@ -118,13 +126,46 @@ def module_path(path: Path) -> ModulePath:
     return tuple(part for part in parts[parts.index("src") + 1 :] if part != "mod")
 
 
+def module_code(module: Path) -> str:
+    """The code of a module's own file, which is the parent file if the module is a folder."""
+    files = [module / f"{name}.rs" for name in PARENTS] + [module.with_suffix(".rs")]
+    return without_comments("".join(file.read_text() for file in files if file.exists()))
+
+
+def exported_names(module: Path) -> set[str]:
+    """The names that `use module::*` imports."""
+    item = r"(?:const fn|async fn|const|enum|fn|mod|static|struct|trait|type)"
+    own = re.findall(rf"(?m)^pub(?:\(.*?\))? {item} (\w+)", module_code(module))
+    return {*own, *reexports(module)} if module.is_dir() else set(own)
+
+
+@cache
 def reexports(folder: Path) -> dict[str, str]:
     """The module of each name that the folder's parent file re-exports."""
-    files = [folder / f"{name}.rs" for name in PARENTS] + [folder.with_suffix(".rs")]
-    code = without_comments("".join(file.read_text() for file in files if file.exists()))
     own = "".join(f"{name}::" for name in module_path(folder))
-    uses = re.findall(rf"(?m)^(?:pub(?:\(.*?\))? )?use (?:crate::{own}|self::)?(\w+)([^;]*);", code)
-    return {name: module for module, names in uses for name in re.findall(r"\w+", names)}
+    use = rf"(?m)^(?:pub(?:\(.*?\))? )?use (?:crate::{own}|self::)?(\w+)([^;]*);"
+    by_glob: dict[str, str] = {}
+    by_name: dict[str, str] = {}
+    for module, names in re.findall(use, module_code(folder)):
+        if names == "::*":
+            by_glob |= dict.fromkeys(exported_names(folder / module), module)
+        else:
+            by_name |= dict.fromkeys(re.findall(r"\w+", names), module)
+    return by_glob | by_name
+
+
+def name_in(folder: Path, path: ModulePath) -> str | None:
+    """The folder's module or item that a path names, also through a re-export further up."""
+    base = module_path(folder)
+    for depth, step in enumerate(base):
+        if len(path) <= depth:
+            return None
+        if path[depth] != step:
+            above = folder.parents[len(base) - depth - 1]
+            if reexports(above).get(path[depth]) != step:
+                return None
+            path = (*path[:depth], step, *path[depth:])
+    return path[len(base)] if len(path) > len(base) else None
 
 
 def imports(folder: Path) -> Iterator[tuple[Path, str, str, str]]:
@@ -138,16 +179,19 @@ def imports(folder: Path) -> Iterator[tuple[Path, str, str, str]]:
             continue
         # A former name is exported where it used to be. Nothing there uses it.
         source = re.sub(r"pub use crate::deprecated::[^;]*;", "", file.read_text())
-        paths = used_paths(source, own)
-        names = {path[len(base)] for path in paths if path[:-1][: len(base)] == base and path}
-        for name in sorted(names & owners.keys()):
+        names = {name_in(folder, path) for path in used_paths(source, own)}
+        for name in sorted(name for name in owners if name in names):
             yield file.relative_to(ROOT), own[len(base)], name, owners[name]
+
+
+def is_test(module: str) -> bool:
+    return re.fullmatch(r"(\w+_)?tests", module) is not None
 
 
 def order_problems(folder: Path, order: list[str]) -> Iterator[str]:
     where = folder.relative_to(ROOT)
     for module in sorted(modules_in(folder).symmetric_difference(order)):
-        if module in order or not re.fullmatch(r"(\w+_)?tests", module):
+        if module in order or not is_test(module):
             yield f"{PAGE}: `{module}` must be both in the code map and in {where}"
     for file, module, name, owner in imports(folder):
         if module in order and (owner == "*" or owner in order[order.index(module) + 1 :]):
@@ -156,8 +200,10 @@ def order_problems(folder: Path, order: list[str]) -> Iterator[str]:
 
 def cycle_problems(folder: Path) -> Iterator[str]:
     graph: TopologicalSorter[str] = TopologicalSorter()
-    for _, module, _, owner in imports(folder):
-        if owner != module:
+    for file, module, _, owner in imports(folder):
+        if owner == "*" and not is_test(module):
+            yield f"{file}: imports `*` from its folder, which can hide a cycle"
+        elif owner != module:
             graph.add(module, owner)
     try:
         graph.prepare()
@@ -181,8 +227,17 @@ use super::super::e::*;"""
     }
 
 
+def check_reexports() -> None:
+    """`FareClass` reaches `seat_map` through two globs, and must still lead to its file."""
+    model = ROOT / "actors/src/seat_map/model"
+    assert name_in(model, ("seat_map", "FareClass")) == "FareClass"
+    assert name_in(model, ("seat_map", "SeatMap")) is None
+    assert reexports(model)["FareClass"] == "fare_class"
+
+
 def main() -> None:
     check_parser()
+    check_reexports()
     code_map = (ROOT / PAGE).read_text().split("## Code map")[1].split("```")[1]
     orders = dict(ordered_folders(ROOT, outline(code_map)))
     found = [f"{PAGE}: list the modules of {it}" for it in REQUIRED if ROOT / it not in orders]

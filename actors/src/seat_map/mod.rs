@@ -12,6 +12,9 @@
 //! | `commands`, `codec` | Sale rules; snapshots of the state, and the public encoders and decoders |
 //! | `state` | Occupancy, holds, deadlines, idempotency records, the waitlist |
 //! | `encoding` | Encodings and fingerprints of model types |
+//! | `prepare` | Size checks and the ranking of seats, before a command is logged |
+//! | `matching`, `progress` | Which seats of two layouts are the same; how far a trip has come |
+//! | `hashes` | Derived command ids, names ids, layout hashes |
 //! | `model` | Commands, replies, refusals, layouts, rules |
 //!
 //! # Idempotency
@@ -30,7 +33,11 @@ mod commands;
 mod cost_tests;
 mod deprecated;
 mod encoding;
+mod hashes;
+mod matching;
 mod model;
+mod prepare;
+mod progress;
 #[doc(hidden)]
 pub mod restore;
 mod state;
@@ -45,7 +52,9 @@ pub use commands::{Availability, Availability as WholeTripAvailability, ClassSta
 pub use commands::{ClassPlaces, Enquiry, EnquiryAnswer, SaleStatus, Summary, ZonePlaces};
 #[expect(deprecated)]
 pub use deprecated::{Coming, Few, PlainHold};
+pub use hashes::derived_id;
 pub use model::*;
+pub use progress::Progress;
 pub(crate) use state::CountStage;
 pub(crate) use state::Rewind;
 pub use state::{

@@ -12,12 +12,22 @@ fn files_below(path: &Path) -> Vec<PathBuf> {
 
 #[test]
 fn layers_import_only_lower_layers() {
-    let layers: [(&str, &[&str]); 5] = [
+    let layers: [(&str, &[&str]); 9] = [
         ("model", &[]),
+        ("hashes", &["model"]),
+        ("progress.rs", &["model"]),
+        ("matching", &["model"]),
+        ("prepare", &["model"]),
         ("encoding", &["model"]),
-        ("state", &["model", "encoding"]),
-        ("codec/snapshot", &["model", "encoding", "state"]),
-        ("commands", &["model", "encoding", "state", "commands"]),
+        ("state", &["model", "hashes", "progress", "matching", "encoding"]),
+        ("codec/snapshot", &["model", "prepare", "encoding", "state"]),
+        (
+            "commands",
+            &[
+                "model", "hashes", "progress", "matching", "prepare", "encoding", "state",
+                "commands",
+            ],
+        ),
     ];
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/seat_map");
     for (layer, lower) in layers {

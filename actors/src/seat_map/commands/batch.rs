@@ -5,11 +5,11 @@ use proto::ids::{CommandId, HoldId};
 
 use super::sale::segments;
 use super::selection;
-use crate::seat_map::model::bounds::check_batch_shape;
 use crate::seat_map::model::limits::MAX_SEARCH_WORK;
 use crate::seat_map::model::{
     BatchFault, Check, CommandRef, OpRef, Outcome, Refusal, Reply, gate, hold_of, stored_wording,
 };
+use crate::seat_map::prepare::bounds::check_batch_shape;
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
 /// Applies the commands in order and rolls back at the first refusal. After a rollback, only the

@@ -34,11 +34,13 @@ use crate::seat_map::encoding::fingerprint;
 use crate::seat_map::encoding::finished::Finished;
 use crate::seat_map::encoding::history;
 use crate::seat_map::encoding::stored_outcome::StoredOutcome;
+use crate::seat_map::hashes::derived_id;
 use crate::seat_map::model::limits::MAX_HISTORY_BYTES;
 use crate::seat_map::model::{
     BodyRef, CommandRef, Manage, OpRef, Open, Outcome, Record, Refusal, RejectionCode, Reply,
-    TripDetails, TripPolicy, derived_id, gate, hold_of, without_geometry, without_stage_ranks,
+    TripDetails, TripPolicy, gate, hold_of,
 };
+use crate::seat_map::prepare::{without_geometry, without_stage_ranks};
 use crate::seat_map::state::registry::Stored;
 use crate::seat_map::state::{ApplyContext, SeatMap};
 

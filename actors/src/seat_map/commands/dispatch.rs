@@ -28,10 +28,10 @@ use super::sale::{
 use super::waitlist::offer;
 use super::{batch, bundles, lifecycle, restore, update, waitlist};
 use crate::seat_map::encoding::fingerprint;
-use crate::seat_map::model::bounds::check_batch_shape;
 use crate::seat_map::model::{
     BodyRef, Check, Command, CommandRef, Manage, OpRef, Outcome, Receipt, Refusal, Reply,
 };
+use crate::seat_map::prepare::bounds::check_batch_shape;
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
 impl SeatMap {

@@ -2,9 +2,12 @@
 
 use std::borrow::Cow;
 
+use proto::commands::CommandKind;
+
 use super::arguments::Seats;
 use super::borrowed::{BodyRef, CommandRef, HoldRef, OpRef, SeatsRef};
-use super::command::{Command, CommandBody, Hold, WithOptions};
+use super::command::{Command, CommandBody, WithOptions};
+use super::operations::Hold;
 
 impl Command {
     #[doc(hidden)]
@@ -20,6 +23,31 @@ impl CommandRef<'_> {
 }
 
 impl CommandBody {
+    /// Whether the command pays for or ends a hold or booking. These go first under overload.
+    #[must_use]
+    pub fn is_checkout(&self) -> bool {
+        self.borrowed().is_checkout()
+    }
+
+    /// Its row in the command table.
+    #[doc(hidden)]
+    #[inline]
+    pub fn kind(&self) -> CommandKind {
+        self.borrowed().kind()
+    }
+
+    /// Whether this is shard maintenance, which has no waiting client and is not deduplicated.
+    #[inline]
+    pub fn is_upkeep(&self) -> bool {
+        self.borrowed().is_upkeep()
+    }
+
+    /// Whether a retry gets the first outcome. Other commands may safely run again.
+    #[inline]
+    pub fn is_deduplicated(&self) -> bool {
+        self.borrowed().is_deduplicated()
+    }
+
     pub(crate) fn borrowed(&self) -> BodyRef<'_> {
         BodyRef::from(match self {
             Self::WithOptions(with) => {

@@ -1,5 +1,7 @@
 //! The arguments that several commands share: seats, zones, legs and notes.
 
+use std::collections::BTreeMap;
+
 use proto::ids::{Legs, SeatNo, ZoneNo};
 
 use super::limits::MAX_NOTE_BYTES;
@@ -51,6 +53,9 @@ impl ZoneRef {
         }
     }
 }
+
+/// The new name of each zone that has one, by its old name.
+pub type ZoneMapping = BTreeMap<String, String>;
 
 /// Legs as a caller names them.
 #[derive(Clone, Copy, Debug, PartialEq)]

@@ -10,14 +10,15 @@ use proto::commands::{CommandKind, Retry};
 use proto::ids::{BuyerRef, CommandId, HoldId, Timestamp};
 
 use super::arguments::{SeatList, Span};
-use super::command::{
+use super::conditions::Conditions;
+use super::invalid_option::InvalidOption;
+use super::manage::Manage;
+use super::open::Open;
+use super::operations::{
     BeginPayment, Block, Cancel, Confirm, ExpireNow, Extend, HoldBest, HoldQuantity, Release, Swap,
     Unblock,
 };
-use super::conditions::Conditions;
-use super::manage::Manage;
-use super::open::Open;
-use super::options::{InvalidOption, OptionsRef};
+use super::options::OptionsRef;
 use crate::collections::InlineVec;
 
 /// A borrowed [`Command`](super::Command).

@@ -1,12 +1,7 @@
 //! What each part knows about its bundle from cluster version 5 on.
 
-use proto::ids::{BuyerId, CommandId, HoldId, TripId};
+use proto::ids::{CommandId, TripId};
 use proto::limits::MAX_BUNDLE_TRIPS;
-
-use super::arguments::{Seats, Span, ZoneRef};
-use super::command::{BeginPayment, Command, CommandBody, Extend, Hold, HoldQuantity};
-use super::limits::{MAX_SEAT_NAME_BYTES, MAX_SEATS_PER_HOLD, MAX_ZONE_NAME_BYTES};
-use super::options::HoldOptions;
 
 /// Lets any part find the others. Every part has a copy, so each list is one string of ids that
 /// are separated by spaces.
@@ -68,13 +63,13 @@ impl BundleLinks {
 pub struct BundleIntent {
     /// An [`IntentKind`].
     #[prost(enumeration = "IntentKind", tag = "1")]
-    kind: i32,
+    pub(super) kind: i32,
     /// The id of an extension or payment.
     #[prost(bytes = "vec", tag = "2")]
-    command_id: Vec<u8>,
+    pub(super) command_id: Vec<u8>,
     /// Its time to live or window.
     #[prost(uint64, tag = "3")]
-    duration_ms: u64,
+    pub(super) duration_ms: u64,
 }
 
 /// The command of a [`BundleIntent`].
@@ -100,28 +95,6 @@ impl From<IntentKind> for BundleIntent {
 }
 
 impl BundleIntent {
-    /// `None` unless the command is an extension or a payment.
-    pub fn of(command: &Command) -> Option<Self> {
-        let (kind, duration_ms) = match &command.body {
-            CommandBody::Extend(extend) => (IntentKind::Extend, extend.ttl_ms),
-            CommandBody::BeginPayment(payment) => (IntentKind::BeginPayment, payment.window_ms),
-            _ => return None,
-        };
-        Some(Self { kind: kind.into(), command_id: command.id.as_bytes().to_vec(), duration_ms })
-    }
-
-    /// The inverse of [`BundleIntent::of`].
-    pub fn command(&self, hold: HoldId) -> Option<Command> {
-        let body = match self.kind() {
-            IntentKind::Extend => CommandBody::Extend(Extend { hold, ttl_ms: self.duration_ms }),
-            IntentKind::BeginPayment => {
-                CommandBody::BeginPayment(BeginPayment { hold, window_ms: self.duration_ms })
-            }
-            IntentKind::Release | IntentKind::Cancel | IntentKind::Join => return None,
-        };
-        Some(Command { id: CommandId::from_slice(&self.command_id).ok()?, body })
-    }
-
     /// Whether it announces this command, whose default duration has been filled in.
     pub(crate) fn announces(&self, id: CommandId, duration_ms: u64) -> bool {
         self.command_id == id.as_bytes() && [0, duration_ms].contains(&self.duration_ms)
@@ -134,54 +107,5 @@ impl BundleIntent {
             }
             kind => kind.is_ok_and(|kind| *self == kind.into()),
         }
-    }
-}
-
-/// A booking for a whole trip that is added to a confirmed bundle.
-#[derive(Clone, PartialEq, Eq, prost::Message)]
-#[non_exhaustive]
-pub struct JoiningPart {
-    /// The buyer.
-    #[prost(string, tag = "1")]
-    pub buyer: String,
-    /// The names of its seats; empty for general admission.
-    #[prost(string, repeated, tag = "2")]
-    pub seats: Vec<String>,
-    /// The general-admission zone.
-    #[prost(string, tag = "3")]
-    pub zone: String,
-    /// The places in that zone.
-    #[prost(uint32, tag = "4")]
-    pub quantity: u32,
-    /// Its options, with a bundle mark.
-    #[prost(message, required, tag = "5")]
-    pub options: HoldOptions,
-    /// The names id that the trip must have, or 0 to skip the check. Needs cluster version 6.
-    #[prost(fixed64, tag = "6")]
-    pub if_names: u64,
-}
-
-impl JoiningPart {
-    /// A hold of the same places, without options.
-    pub(crate) fn hold(&self) -> CommandBody {
-        let buyer = BuyerId::new(&self.buyer).unwrap_or_default();
-        let legs = Span::Whole;
-        let ttl_ms = 0;
-        if self.seats.is_empty() {
-            let zone = ZoneRef::Name(self.zone.as_str().into());
-            let quantity = self.quantity;
-            return CommandBody::HoldQuantity(HoldQuantity { buyer, zone, quantity, legs, ttl_ms });
-        }
-        let seats = Seats::Names(self.seats.iter().map(|name| name.as_str().into()).collect());
-        CommandBody::Hold(Hold { buyer, seats, legs, ttl_ms })
-    }
-
-    pub(super) fn is_valid(&self) -> bool {
-        BuyerId::new(&self.buyer).is_ok()
-            && self.seats.len() <= MAX_SEATS_PER_HOLD as usize
-            && self.seats.iter().all(|name| name.len() <= MAX_SEAT_NAME_BYTES)
-            && self.zone.len() <= MAX_ZONE_NAME_BYTES
-            && self.options.bundle.is_some()
-            && self.options.borrowed().validate_request().is_ok()
     }
 }

@@ -4,11 +4,10 @@ use std::sync::Arc;
 
 use proto::ids::{BuyerId, Fence, HoldId, Legs, LogPosition, Timestamp};
 
-use super::arguments::Note;
+use super::arguments::{Note, ZoneMapping};
 use super::details::TripDetails;
-use super::layout_match::{LayoutMatch, SeatMatch, ZoneMapping};
-use super::manage::TripPolicy;
 use super::open::Open;
+use super::policy::TripPolicy;
 use super::refusal::Class;
 use super::reply::Places;
 
@@ -159,16 +158,4 @@ pub(crate) struct Replaced {
     pub(crate) zones: ZoneMapping,
     /// Whether a seat name has passed to another seat. False before cluster version 5.
     pub(crate) reuses_seat_names: bool,
-}
-
-impl Replaced {
-    /// Relates its layout to that of the definition that replaced it.
-    pub(crate) fn layouts<'a>(&'a self, new: &'a Open) -> LayoutMatch<'a> {
-        LayoutMatch {
-            old: &self.open.layout,
-            new: &new.layout,
-            zones: &self.zones,
-            seats: SeatMatch::BY_NAME,
-        }
-    }
 }

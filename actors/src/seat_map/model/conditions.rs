@@ -3,8 +3,8 @@
 use proto::commands::CommandKind;
 use proto::ids::SeatNo;
 
+use super::invalid_option::InvalidOption;
 use super::limits::{MAX_SEATS, MAX_STOP_NAME_BYTES};
-use super::options::InvalidOption;
 
 /// The stops and excluded seats of a hold, the fence of a cancel, or the names id of any command
 /// that names places. They need cluster version 4, and the names id needs version 6.

@@ -2,14 +2,7 @@
 
 use proto::ids::{Legs, Timestamp};
 
-use super::limits::MAX_STOP_NAME_BYTES;
 use super::open::Stop;
-use super::progress::Correction;
-use super::refusal::Refusal;
-use super::stored_wording;
-
-/// Fits a timetable's route id, trip id and departure time.
-pub(super) const MAX_SOURCE_KEY_BYTES: usize = 512;
 
 /// The identity and the expected times of a [`Stop`]. All fields are optional.
 #[derive(Clone, PartialEq, Eq, prost::Message)]
@@ -82,29 +75,22 @@ impl TripDetails {
         let ends = [legs.from(), legs.to()].map(|stop| self.retimed_at_ms.get(usize::from(stop)));
         ends.into_iter().flatten().any(|&at_ms| at_ms >= since.as_unix_ms())
     }
-
-    pub(crate) fn check(&self, stop_count: usize) -> Result<(), Refusal> {
-        check_details(&self.stops, stop_count, &self.source_key)
-    }
 }
 
-pub(super) fn check_details(
-    stops: &[StopDetails],
-    stop_count: usize,
-    source_key: &str,
-) -> Result<(), Refusal> {
-    let is_too_long = |stop: &StopDetails| {
-        stop.id.len().max(stop.station.len()).max(stop.platform.len()) > MAX_STOP_NAME_BYTES
-    };
-    if stops.len() > stop_count {
-        Err(stored_wording::too_many_stop_details(stops.len(), stop_count))
-    } else if let Some(stop) = stops.iter().position(is_too_long) {
-        Err(stored_wording::stop_details_too_long(stop))
-    } else if source_key.len() > MAX_SOURCE_KEY_BYTES {
-        Err(stored_wording::source_key_too_long())
-    } else {
-        Ok(())
-    }
+/// What a caller has said about the progress of a trip.
+#[derive(Clone, Copy, PartialEq, Eq, prost::Message)]
+pub(crate) struct Correction {
+    /// How many stops the trip had left.
+    #[prost(uint32, tag = "1")]
+    pub(crate) departed_stops: u32,
+    /// The log time of the correction, in Unix milliseconds.
+    #[prost(uint64, tag = "2")]
+    pub(crate) at_ms: u64,
+}
+
+impl Correction {
+    /// No time is later than this correction, so the trip never leaves a stop.
+    pub(crate) const NEVER_DEPARTED: Self = Self { departed_stops: 0, at_ms: u64::MAX };
 }
 
 /// A trip's stops with their details.
@@ -128,7 +114,7 @@ impl Route<'_> {
     }
 
     /// The latest time of this stop or a later one.
-    pub(super) fn last_time_from(self, first: usize) -> Option<Timestamp> {
+    pub(crate) fn last_time_from(self, first: usize) -> Option<Timestamp> {
         (first..self.stops.len()).flat_map(|index| <[_; 2]>::from(self.times(index))).max()?
     }
 

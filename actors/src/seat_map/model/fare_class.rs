@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use proto::ids::{Legs, Timestamp, ZoneNo};
 
+use super::invalid_option::InvalidOption;
 use super::limits::{MAX_CLASS_CHANGES, MAX_CLASS_NAME_BYTES, MAX_ZONE_NAME_BYTES};
-use super::options::InvalidOption;
 
 /// The entry of a fare class for one zone, or for all zones together.
 #[derive(Clone, PartialEq, Eq, prost::Message)]

@@ -13,12 +13,11 @@ use xxhash_rust::xxh3::xxh3_128;
 
 use super::attributes::Attributes;
 use super::geometry::Geometry;
+use super::invalid_option::InvalidOption;
 use super::layout_check;
 use super::layout_check::LayoutFault;
-use super::layout_hashes::LayoutHashes;
+use super::layout_index::{Place, Segment, ZoneIndex, index_zones};
 use super::layout_spec::{LayoutSpec, SeatSpec, ZoneKind, ZoneSpec};
-use super::names_id::hash_names;
-use super::options::InvalidOption;
 use super::units::Units;
 use crate::collections::name_key::NameKey;
 
@@ -38,13 +37,17 @@ impl fmt::Debug for LayoutDigest {
     }
 }
 
-/// A seat's position in its row.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Place {
-    /// The row, counted from 0 in the layout's order.
-    pub row: u32,
-    /// The place in the row, counted from 0 at the left, gaps included.
-    pub place: u32,
+/// The hashes of one layout. Nodes of different releases compare them, so they must not change.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct LayoutHashes {
+    /// Covers the names of the zones and seats, and the zone of each seat.
+    pub names: u64,
+    /// Covers `seat_labels`. 0 if that is empty.
+    pub labels: u64,
+    /// Covers each seat's section, row and number, and is 0 for a seat that is shown by its name.
+    /// Empty if all are.
+    pub seat_labels: Box<[u64]>,
 }
 
 /// A validated, indexed layout, created by [`Layout::new`].
@@ -69,40 +72,10 @@ pub struct Layout {
     accessible: Box<[SeatNo]>,
     rows_ascend: bool,
     digest: LayoutDigest,
-    /// Computed on first use, because it decodes the geometry.
-    names_hash: OnceLock<u64>,
+    /// `hashes/` computes it on first use, because it decodes the geometry.
+    pub(in crate::seat_map) names_hash: OnceLock<u64>,
     /// Likewise.
-    hashes: OnceLock<LayoutHashes>,
-}
-
-/// Where the seats of a zone are.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct ZoneIndex {
-    /// How many seats it has.
-    pub(crate) seats: u32,
-    /// Its seats as runs of consecutive numbers, ascending.
-    pub(crate) runs: Vec<Range<u32>>,
-    /// Its seats in order of rows and places, then those without a row.
-    pub(crate) segments: Vec<Segment>,
-}
-
-/// A maximal run of adjacent seats of one zone, with bounds that let a search skip it.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Segment {
-    /// `None` for a seat without a row.
-    pub(crate) first: Option<Place>,
-    pub(crate) len: u32,
-    pub(crate) lowest_seat: SeatNo,
-    /// The lowest [`rank_cost`].
-    pub(crate) best_rank: u32,
-    /// The attributes that any seat has.
-    pub(crate) attributes: Attributes,
-}
-
-/// A seat's rank, counted from 0. An unranked seat comes last.
-#[inline]
-pub(crate) fn rank_cost(ranks: &[u16], seat: SeatNo) -> u32 {
-    ranks.get(seat.index()).map_or(0, |rank| rank.wrapping_sub(1).into())
+    pub(in crate::seat_map) hashes: OnceLock<LayoutHashes>,
 }
 
 impl Layout {
@@ -128,7 +101,7 @@ impl Layout {
         let by_name = layout_check::index_names(&spec)?;
         let places = layout_check::place_seats(&spec)?;
         let zone_of = spec.seats.iter().map(|seat| seat.zone).collect();
-        let zones = layout_check::index_zones(&spec, &places, &ranks);
+        let zones = index_zones(&spec, &places, &ranks);
         let in_rows = spec.rows.iter().flatten().flatten();
         let rows_ascend = in_rows.is_sorted();
         let seats = (0..).map(SeatNo::new).zip(&spec.seats);
@@ -189,8 +162,8 @@ impl Layout {
     }
 
     /// Replaces the ranks with one for each seat, or with none.
-    pub(super) fn with_ranks(mut self, ranks: Vec<u16>) -> Self {
-        self.zones = layout_check::index_zones(&self.spec, &self.places, &ranks);
+    pub(crate) fn with_ranks(mut self, ranks: Vec<u16>) -> Self {
+        self.zones = index_zones(&self.spec, &self.places, &ranks);
         self.ranks = ranks.into();
         self.with_digest()
     }
@@ -202,16 +175,6 @@ impl Layout {
         self.names_hash = Default::default();
         self.hashes = Default::default();
         self
-    }
-
-    /// The layout's part of a trip's names id.
-    pub(super) fn names_hash(&self) -> u64 {
-        *self.names_hash.get_or_init(|| hash_names(self))
-    }
-
-    /// The hashes by which seasons compare layouts.
-    pub fn hashes(&self) -> &LayoutHashes {
-        self.hashes.get_or_init(|| LayoutHashes::of(self))
     }
 
     /// Appends the stored form: the geometry, units and ranks that the layout has, then its spec.

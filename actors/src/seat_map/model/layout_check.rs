@@ -1,11 +1,11 @@
-//! Layout validation and indexing.
+//! Checks a layout, and finds its seats by name and place on the way.
 
 use std::fmt;
 
 use hashbrown::HashTable;
 use proto::ids::{SeatNo, ZoneNo};
 
-use super::layout::{Place, Segment, ZoneIndex, rank_cost};
+use super::layout_index::Place;
 use super::layout_spec::{LayoutSpec, ZoneKind};
 use super::limits::{
     MAX_PLACES, MAX_ROWS, MAX_SEAT_NAME_BYTES, MAX_SEATS, MAX_ZONE_CAPACITY, MAX_ZONE_NAME_BYTES,
@@ -156,41 +156,4 @@ pub(crate) fn place_seats(spec: &LayoutSpec) -> Result<Box<[Option<Place>]>, Lay
         }
     }
     Ok(places.into())
-}
-
-/// Finds the seats of every zone.
-pub(crate) fn index_zones(
-    spec: &LayoutSpec,
-    places: &[Option<Place>],
-    ranks: &[u16],
-) -> Box<[ZoneIndex]> {
-    let mut zones = vec![ZoneIndex::default(); spec.zones.len()];
-    for (number, seat) in (0_u32..).zip(&spec.seats) {
-        let zone = &mut zones[seat.zone.index()];
-        zone.seats += 1;
-        match zone.runs.last_mut() {
-            Some(run) if run.end == number => run.end += 1,
-            _ => zone.runs.push(number..number + 1),
-        }
-    }
-    let loose =
-        (0..places.len() as u32).map(SeatNo::new).filter(|seat| places[seat.index()].is_none());
-    for seat in spec.rows.iter().flatten().flatten().copied().chain(loose) {
-        let spec = &spec.seats[seat.index()];
-        let first = places[seat.index()];
-        let best_rank = rank_cost(ranks, seat);
-        let attributes = spec.attributes;
-        let end = |of: &Segment| of.first.map(|at| Place { place: at.place + of.len, ..at });
-        let segments = &mut zones[spec.zone.index()].segments;
-        match segments.last_mut() {
-            Some(last) if first.is_some() && end(last) == first => {
-                last.len += 1;
-                last.lowest_seat = last.lowest_seat.min(seat);
-                last.best_rank = last.best_rank.min(best_rank);
-                last.attributes = last.attributes | attributes;
-            }
-            _ => segments.push(Segment { first, len: 1, lowest_seat: seat, best_rank, attributes }),
-        }
-    }
-    zones.into()
 }

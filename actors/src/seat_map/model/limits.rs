@@ -36,6 +36,9 @@ pub const MAX_ZONE_NAME_BYTES: usize = 64;
 /// Longest stop name, in bytes: station names with their town.
 pub const MAX_STOP_NAME_BYTES: usize = 128;
 
+/// Fits a timetable's route id, trip id and departure time.
+pub(crate) const MAX_SOURCE_KEY_BYTES: usize = 512;
+
 /// Longest title of a trip, in bytes: one line of a page.
 pub const MAX_TITLE_BYTES: usize = 256;
 

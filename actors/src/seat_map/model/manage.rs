@@ -5,19 +5,16 @@ use std::sync::Arc;
 use proto::commands::CommandKind;
 use proto::ids::{BuyerId, Fence, HoldId};
 
+use super::arguments::ZoneMapping;
 use super::attributes::Attributes;
-use super::bounds::{check_channel, check_update, check_zone};
-use super::bundle::BundleStep;
-use super::command::CommandBody;
+use super::bundle_step::BundleStep;
+use super::channel::Channel;
 use super::details::{StopDetails, TripDetails};
 use super::fare_class::{ClassChanges, ClassUpdate};
 use super::layout::Layout;
-use super::layout_match::ZoneMapping;
-use super::open::{Open, Rules, Stop, TripFault};
-use super::opening::Opening;
-use super::refusal::Refusal;
+use super::open::{Open, Rules, Stop};
+use super::policy::TripPolicy;
 use super::restore::RestoreStep;
-use super::stored_wording::{self, invalid_option};
 use super::waitlist::Join;
 
 /// A management command. It cannot be part of a batch.
@@ -92,37 +89,6 @@ impl Manage {
             Self::Restore(_) => CommandKind::RestoreTrip,
         }
     }
-
-    /// Checks that it is within the log decoder's limits.
-    pub(super) fn check_readable(&self) -> Result<(), Refusal> {
-        match self {
-            Self::Open(..) | Self::OpenDetailed(..) => {
-                self.opening().map_or(Ok(()), Opening::check)
-            }
-            Self::Restore(step) => step.check(),
-            Self::Update(update) => check_update(update),
-            Self::SetChannel(channel) => check_channel(channel),
-            Self::JoinWaitlist(join) => {
-                join.options
-                    .borrowed()
-                    .validate()
-                    .and(join.conditions.validate_entry())
-                    .map_err(invalid_option)?;
-                join.request.zone.as_ref().map_or(Ok(()), check_zone)
-            }
-            Self::SetClasses(changes) => changes.validate().map_err(invalid_option),
-            Self::SetClass(update) => update.validate().map_err(invalid_option),
-            Self::Bundle(step) if step.action.is_valid() => Ok(()),
-            Self::Bundle(_) => Err(stored_wording::malformed_bundle_step()),
-            Self::CancelTrip
-            | Self::CancelTripIf(_)
-            | Self::CancelNotDeparted(_)
-            | Self::Delete { .. }
-            | Self::ArchiveIfDue
-            | Self::Transfer(_)
-            | Self::LeaveWaitlist(_) => Ok(()),
-        }
-    }
 }
 
 /// The state that a trip must have. `None` skips a check.
@@ -135,56 +101,6 @@ pub struct TripGuard {
     /// The packed log position at which it was opened.
     #[prost(uint64, optional, tag = "2")]
     pub incarnation: Option<u64>,
-}
-
-impl From<Manage> for CommandBody {
-    fn from(manage: Manage) -> Self {
-        Self::Manage(Box::new(manage))
-    }
-}
-
-/// Sale rules in addition to [`Rules`]. All are off by default.
-#[derive(Clone, Copy, PartialEq, Eq, prost::Message)]
-#[non_exhaustive]
-pub struct TripPolicy {
-    /// Refuse a hold once its boarding stop has been left.
-    #[prost(bool, tag = "1")]
-    pub close_at_departure: bool,
-    /// Added to the departure time.
-    #[prost(sint64, tag = "2")]
-    pub close_offset_ms: i64,
-    /// Bits of the [`Attributes::KEPT`] for which a hold must state an entitlement.
-    #[prost(uint32, tag = "3")]
-    pub entitlements: u32,
-    /// Sell a companion seat only together with its accessible seat.
-    #[prost(bool, tag = "4")]
-    pub companion_needs_accessible: bool,
-    /// Archive the trip this long after the last time in its stops; 0 for never.
-    #[prost(uint64, tag = "5")]
-    pub archive_after_ms: u64,
-    /// An opaque tag for the origin of the trip. Only [`Update::source`] changes it.
-    #[prost(fixed64, tag = "6")]
-    pub source: u64,
-    /// Sell the seats of a [unit](Layout::with_units) only all together.
-    #[prost(bool, tag = "7")]
-    pub whole_units: bool,
-    /// Refuse a choice that isolates a free seat, if another choice would not.
-    #[prost(bool, tag = "8")]
-    pub no_single_gaps: bool,
-}
-
-impl TripPolicy {
-    #[inline]
-    pub(crate) fn has_selection_rules(&self) -> bool {
-        self.whole_units || self.no_single_gaps
-    }
-
-    pub(crate) fn check(&self) -> Result<(), TripFault> {
-        if !Attributes::KEPT.contains(Attributes::from_bits(self.entitlements)) {
-            return Err(TripFault::Rule { rule: "entitlements" });
-        }
-        Ok(())
-    }
 }
 
 /// A change to a trip's definition. `None` keeps the current value.
@@ -243,34 +159,6 @@ impl Update {
     }
 }
 
-/// Seats or a quota reserved for one seller. It uses names, which survive a change of layout.
-#[derive(Clone, PartialEq, Eq, prost::Message)]
-#[non_exhaustive]
-pub struct Channel {
-    /// Unique in the trip.
-    #[prost(string, tag = "1")]
-    pub name: String,
-    /// The reserved seats; empty for a quota.
-    #[prost(string, repeated, tag = "2")]
-    pub seats: Vec<String>,
-    /// The zone of the quota.
-    #[prost(string, tag = "3")]
-    pub zone: String,
-    /// Places per leg.
-    #[prost(uint32, tag = "4")]
-    pub quota: u32,
-    /// When unsold places go on general sale, in Unix milliseconds; 0 for never.
-    #[prost(uint64, tag = "5")]
-    pub release_at_ms: u64,
-}
-
-impl Channel {
-    /// The number of its seats, or its quota.
-    pub(crate) fn places(&self) -> u32 {
-        self.quota.max(self.seats.len() as u32)
-    }
-}
-
 /// Gives a booking to another buyer, under a new fence.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
@@ -290,29 +178,4 @@ impl Transfer {
     pub fn new(hold: HoldId, buyer: BuyerId) -> Self {
         Self { hold, buyer, fence: None, entitlements: Attributes::NONE }
     }
-}
-
-/// The result of a management command.
-#[derive(Clone, Copy, PartialEq, Eq, prost::Message)]
-#[non_exhaustive]
-pub struct Receipt {
-    /// The trip's version after the command.
-    #[prost(uint64, tag = "1")]
-    pub version: u64,
-    /// Holds, bookings and blocks that got other places.
-    #[prost(uint32, tag = "2")]
-    pub moved: u32,
-    /// Holds, bookings and blocks that were ended or archived.
-    #[prost(uint32, tag = "3")]
-    pub ended: u32,
-    /// The position of a party that joined the waitlist, from 1; 0 if it got its hold at once.
-    #[prost(uint32, tag = "4")]
-    pub queue_position: u32,
-    /// Holds and bookings whose ride was shortened.
-    #[prost(uint32, tag = "5")]
-    pub shortened: u32,
-    /// The records that an update has unseated, or the bookings whose ride was over when their trip
-    /// was cancelled. 0 before cluster version 7.
-    #[prost(uint32, tag = "6")]
-    pub rides_over: u32,
 }

@@ -197,7 +197,7 @@ impl Rules {
     }
 }
 
-pub(super) fn check_title(title: &str) -> Result<(), TripFault> {
+pub(crate) fn check_title(title: &str) -> Result<(), TripFault> {
     if title.len() > MAX_TITLE_BYTES {
         let bytes = u32::try_from(title.len()).unwrap_or(u32::MAX);
         return Err(TripFault::TitleTooLong { bytes });
@@ -205,7 +205,7 @@ pub(super) fn check_title(title: &str) -> Result<(), TripFault> {
     Ok(())
 }
 
-pub(super) fn check_stops(stops: &[Stop]) -> Result<(), TripFault> {
+pub(crate) fn check_stops(stops: &[Stop]) -> Result<(), TripFault> {
     if stops.len() < 2 || stops.len() > MAX_LEGS + 1 {
         let stops = u32::try_from(stops.len()).unwrap_or(u32::MAX);
         return Err(TripFault::StopCount { stops });

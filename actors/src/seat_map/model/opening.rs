@@ -5,9 +5,10 @@ use std::sync::Arc;
 use super::borrowed::{BodyRef, OpRef};
 use super::command::CommandBody;
 use super::details::TripDetails;
-use super::manage::{Manage, TripPolicy};
+use super::manage::Manage;
 use super::open::Open;
-use super::refusal::Refusal;
+use super::policy::TripPolicy;
+use super::restore::{RestoreAction, RestoreStep, Source};
 
 /// The whole definition of a new trip.
 #[derive(Clone, Copy)]
@@ -21,11 +22,6 @@ impl<'a> Opening<'a> {
     /// A trip without a policy or details.
     pub(crate) fn plain(open: &'a Arc<Open>) -> Self {
         Self { open, policy: TripPolicy::default(), details: None }
-    }
-
-    pub(crate) fn check(self) -> Result<(), Refusal> {
-        self.open.check().and(self.policy.check())?;
-        self.details.map_or(Ok(()), |details| details.check(self.open.stops.len()))
     }
 
     pub(crate) fn details_or_default(self) -> Arc<TripDetails> {
@@ -64,7 +60,7 @@ impl BodyRef<'_> {
 }
 
 impl Manage {
-    pub(super) fn opening(&self) -> Option<Opening<'_>> {
+    pub(crate) fn opening(&self) -> Option<Opening<'_>> {
         let (open, &policy, details) = match self {
             Self::Open(open, policy) => (open, policy, None),
             Self::OpenDetailed(open, policy, details) => (open, policy, Some(details)),
@@ -72,5 +68,18 @@ impl Manage {
             _ => return None,
         };
         Some(Opening { open, policy, details })
+    }
+}
+
+impl RestoreStep {
+    fn opening(&self) -> Option<Opening<'_>> {
+        let RestoreAction::Open { source, .. } = &self.action else { return None };
+        Some(source.opening())
+    }
+}
+
+impl Source {
+    pub(crate) fn opening(&self) -> Opening<'_> {
+        Opening { open: &self.open, policy: self.policy, details: Some(&self.details) }
     }
 }

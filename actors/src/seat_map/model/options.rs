@@ -3,15 +3,15 @@
 //! A field added to [`HoldOptions`] is logged, fingerprinted and snapshotted through one codec.
 //! Tags are never reused, and each release that adds fields needs a new [`ClusterVersion`].
 
-use std::fmt;
 use std::ops::Deref;
 use std::sync::Arc;
 
 use proto::commands::CommandKind;
-use proto::ids::{HoldId, is_ascii_from};
+use proto::ids::HoldId;
 use smol_str::SmolStr;
 
 use super::bundle::BundleMark;
+use super::invalid_option::InvalidOption;
 use super::limits::{MAX_CHANNEL_NAME_BYTES, MAX_CLASS_NAME_BYTES};
 use super::ride_note::RideNote;
 use super::split::Split;
@@ -288,45 +288,3 @@ impl<T: Deref<Target = str>> Options<T> {
         self.validate_request()
     }
 }
-
-/// An option that is malformed or does not apply to its command.
-#[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct InvalidOption {
-    /// The name of the field.
-    pub field: &'static str,
-    /// The rule that it violates.
-    pub reason: String,
-}
-
-impl InvalidOption {
-    pub(super) fn not_a_hold() -> Self {
-        Self { field: "options", reason: "apply only to holds".into() }
-    }
-
-    #[inline]
-    pub(crate) fn check_text(field: &'static str, text: &str, max: usize) -> Result<(), Self> {
-        match text.len() <= max && is_ascii_from(b' ', text) {
-            true => Ok(()),
-            false => Self::check_characters(field, text, max),
-        }
-    }
-
-    #[cold]
-    fn check_characters(field: &'static str, text: &str, max: usize) -> Result<(), Self> {
-        if text.len() > max || text.contains(char::is_control) {
-            let reason = format!("must be at most {max} bytes, without control characters");
-            return Err(Self { field, reason });
-        }
-        Ok(())
-    }
-}
-
-// Refusals can store this text; see `stored_wording.rs` before changing it.
-impl fmt::Display for InvalidOption {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: {}", self.field, self.reason)
-    }
-}
-
-impl std::error::Error for InvalidOption {}

@@ -7,9 +7,9 @@ use proto::ids::{BuyerId, Fence, HoldId, Legs, LogPosition, Timestamp};
 use super::arguments::Note;
 use super::bundle::{BundleMark, BundleStage};
 use super::bundle_links::BundleIntent;
+use super::hold_state::HoldState;
 use super::limits::PIN_CHECK_MS;
 use super::options::{KeptOptions, OptionsRef};
-use super::refusal::Class;
 use super::reply::{Grant, Places, Reply};
 use super::ride_note::RideNote;
 use super::split::Split;
@@ -65,55 +65,6 @@ pub(crate) struct Extra {
 
 // The allocator's next size classes are a quarter larger.
 const _: () = assert!(size_of::<Record>() <= 128 && size_of::<Extra>() <= 64);
-
-/// Lifecycle state of a hold, booking or block.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum HoldState {
-    /// A live hold.
-    Held,
-    /// A live hold that waits for its payment.
-    Paying,
-    /// A booking.
-    Sold,
-    /// A block.
-    Blocked,
-    /// A hold that expired.
-    Expired,
-    /// A hold that was released.
-    Released,
-    /// A booking that was cancelled as a whole.
-    Cancelled,
-    /// A block that was lifted as a whole.
-    Unblocked,
-}
-
-impl HoldState {
-    /// The occupancy class, or `None` once finished.
-    pub fn class(self) -> Option<Class> {
-        match self {
-            Self::Held => Some(Class::Held),
-            Self::Paying => Some(Class::Paying),
-            Self::Sold => Some(Class::Sold),
-            Self::Blocked => Some(Class::Blocked),
-            Self::Expired | Self::Released | Self::Cancelled | Self::Unblocked => None,
-        }
-    }
-
-    /// Whether the state is subject to expiry.
-    pub fn can_expire(self) -> bool {
-        matches!(self, Self::Held | Self::Paying)
-    }
-
-    /// Whether it counts towards its buyer's limit.
-    pub(crate) fn counts_for_buyer(self) -> bool {
-        matches!(self, Self::Held | Self::Paying | Self::Sold)
-    }
-
-    /// Whether it is or was a block.
-    pub(crate) fn is_block(self) -> bool {
-        matches!(self, Self::Blocked | Self::Unblocked)
-    }
-}
 
 impl Record {
     /// Roughly the bytes that it owns on the heap. Short texts count although they are inline.

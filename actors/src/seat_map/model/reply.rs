@@ -5,9 +5,8 @@ use std::sync::Arc;
 use proto::ids::{Fence, HoldId, Legs, LogPosition, Timestamp, ZoneNo};
 
 use super::arguments::SeatList;
+use super::hold_state::HoldState;
 use super::layout::Layout;
-use super::manage::Receipt;
-use super::record::HoldState;
 use super::refusal::Refusal;
 use super::split::SeatSegment;
 
@@ -230,4 +229,29 @@ pub enum Lateness {
     InTime,
     /// The hold had expired, but its places were still free and were taken again.
     Reacquired,
+}
+
+/// The result of a management command.
+#[derive(Clone, Copy, PartialEq, Eq, prost::Message)]
+#[non_exhaustive]
+pub struct Receipt {
+    /// The trip's version after the command.
+    #[prost(uint64, tag = "1")]
+    pub version: u64,
+    /// Holds, bookings and blocks that got other places.
+    #[prost(uint32, tag = "2")]
+    pub moved: u32,
+    /// Holds, bookings and blocks that were ended or archived.
+    #[prost(uint32, tag = "3")]
+    pub ended: u32,
+    /// The position of a party that joined the waitlist, from 1; 0 if it got its hold at once.
+    #[prost(uint32, tag = "4")]
+    pub queue_position: u32,
+    /// Holds and bookings whose ride was shortened.
+    #[prost(uint32, tag = "5")]
+    pub shortened: u32,
+    /// The records that an update has unseated, or the bookings whose ride was over when their trip
+    /// was cancelled. 0 before cluster version 7.
+    #[prost(uint32, tag = "6")]
+    pub rides_over: u32,
 }

@@ -4,21 +4,19 @@ use std::sync::Arc;
 
 use proto::ids::{BuyerId, CommandId, HoldId, Legs, LogPosition, Timestamp};
 
-use super::arguments::Note;
-use super::bounds::check_channel;
+use super::arguments::{Note, ZoneMapping};
 use super::bundle_links::BundleLinks;
 use super::change::Change;
+use super::channel::Channel;
 use super::details::TripDetails;
 use super::fare_class::FareClass;
+use super::hold_state::HoldState;
 use super::layout::Layout;
-use super::layout_match::ZoneMapping;
-use super::limits::{MAX_CHANNELS, MAX_CLASSES, MAX_RECORDS, MAX_RESTORE_BATCH};
-use super::manage::{Channel, TripPolicy};
 use super::open::{Open, Rules, Stop};
-use super::opening::Opening;
 use super::options::HoldOptions;
-use super::record::{HoldState, Record};
-use super::refusal::{Cause, Class, Refusal};
+use super::policy::TripPolicy;
+use super::record::Record;
+use super::refusal::Class;
 use super::reply::Places;
 use super::waitlist::WaitlistEntry;
 
@@ -199,36 +197,6 @@ impl RestoreStep {
             _ => self.source().is_some_and(|source| source.details.correction.is_some()),
         }
     }
-
-    pub(super) fn opening(&self) -> Option<Opening<'_>> {
-        let RestoreAction::Open { source, .. } = &self.action else { return None };
-        Some(source.opening())
-    }
-
-    /// Checks what the decoders of the log and of snapshots require, apart from the trip's state.
-    pub(crate) fn check(&self) -> Result<(), Refusal> {
-        self.source().map_or(Ok(()), |source| source.opening().check())?;
-        let is_valid = match &self.action {
-            RestoreAction::Rearrange(Rearrangement { channels, classes, moves, ends, .. }) => {
-                channels.iter().try_for_each(check_channel)?;
-                channels.len() <= MAX_CHANNELS
-                    && classes.len() <= MAX_CLASSES
-                    && moves.len().max(ends.len()) <= MAX_RECORDS
-            }
-            RestoreAction::Return(claims) => {
-                claims.len() <= MAX_RESTORE_BATCH && claims.iter().all(Claim::is_valid)
-            }
-            RestoreAction::Rejoin(entries) => entries.len() <= MAX_RESTORE_BATCH,
-            _ => true,
-        };
-        if is_valid { Ok(()) } else { Err(Cause::RestoreMalformed(()).into()) }
-    }
-}
-
-impl Source {
-    fn opening(&self) -> Opening<'_> {
-        Opening { open: &self.open, policy: self.policy, details: Some(&self.details) }
-    }
 }
 
 impl Seating {
@@ -300,19 +268,5 @@ impl Claim {
             *record.options_mut() = self.options.borrowed().convert();
         }
         record
-    }
-
-    /// The ids of all segments of its booking, in travel order. Empty unless it is the first.
-    pub(crate) fn segment_ids(&self) -> Vec<HoldId> {
-        match &self.options.split {
-            None => vec![self.id],
-            Some(split) if split.index == 0 => split.ids().collect(),
-            Some(_) => Vec::new(),
-        }
-    }
-
-    fn is_valid(&self) -> bool {
-        self.options.validate().is_ok()
-            && self.options.bundle.as_ref().is_none_or(|mark| mark.intents.is_empty())
     }
 }

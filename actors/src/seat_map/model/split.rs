@@ -7,7 +7,6 @@ use std::sync::Arc;
 use proto::ids::{HoldId, Legs};
 
 use super::arguments::SeatList;
-use super::derived_id;
 use super::layout::Layout;
 use super::limits::MAX_SEGMENTS;
 
@@ -38,12 +37,6 @@ impl Split {
 
     pub(crate) fn booking(&self) -> HoldId {
         HoldId::from_slice(&self.booking).expect("options are validated when they are decoded")
-    }
-
-    /// The ids of all segments, in travel order.
-    pub(crate) fn ids(&self) -> impl Iterator<Item = HoldId> + use<> {
-        let booking = self.booking();
-        (0..self.count).map(move |index| derived_id::of_segment(booking, index))
     }
 }
 

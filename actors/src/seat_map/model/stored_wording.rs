@@ -9,17 +9,16 @@ use std::ops::RangeInclusive;
 use proto::ids::{HoldId, Legs};
 
 use super::attributes::Attributes;
-use super::details::MAX_SOURCE_KEY_BYTES;
+use super::channel::Channel;
 use super::fare_class::{FareClass, Obstacle};
+use super::invalid_option::InvalidOption;
 use super::layout::Layout;
 use super::layout_check::LayoutFault;
 use super::limits::{
     MAX_CHANNEL_NAME_BYTES, MAX_CHANNELS, MAX_CLASSES, MAX_LEG_LIMITS, MAX_RECORDS, MAX_REVISIONS,
-    MAX_SEATS_PER_COMMAND, MAX_STOP_NAME_BYTES, MAX_ZONES,
+    MAX_SEATS_PER_COMMAND, MAX_SOURCE_KEY_BYTES, MAX_STOP_NAME_BYTES, MAX_ZONES,
 };
-use super::manage::Channel;
 use super::open::TripFault;
-use super::options::InvalidOption;
 use super::refusal::{Refusal, Rejection, RejectionCode};
 use super::reply::Places;
 

@@ -5,9 +5,9 @@ use std::ops::Range;
 
 use proto::ids::{SeatNo, ZoneNo};
 
+use super::invalid_option::InvalidOption;
 use super::layout_spec::SeatSpec;
 use super::limits::MAX_UNIT_SEATS;
-use super::options::InvalidOption;
 
 #[derive(Clone, Default)]
 pub(super) struct Units {

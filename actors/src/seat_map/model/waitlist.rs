@@ -2,8 +2,8 @@
 
 use proto::ids::{HoldId, LogPosition, Timestamp};
 
-use super::command::HoldBest;
 use super::conditions::Conditions;
+use super::operations::HoldBest;
 use super::options::HoldOptions;
 
 /// A request for a hold that is granted as soon as places are free.

@@ -17,9 +17,10 @@ use super::revisions::Revision;
 use super::terms::Terms;
 use super::waitlist::Waitlist;
 use crate::seat_map::model::{
-    ClusterVersion, EntrySettings, Layout, Open, Progress, RestoreStatus, Route, TripDetails,
-    TripPolicy, gate,
+    ClusterVersion, EntrySettings, Layout, Open, RestoreStatus, Route, TripDetails, TripPolicy,
+    gate,
 };
+use crate::seat_map::progress::Progress;
 
 /// The state of one trip. Fields used by every hold come first, to reduce cache misses.
 #[derive(Clone)]

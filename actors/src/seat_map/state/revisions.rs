@@ -15,9 +15,8 @@ use super::counters::Counters;
 use super::map::SeatMap;
 use super::occupancy::Occupancy;
 use super::terms::Terms;
-use crate::seat_map::model::{
-    FareClass, LayoutMatch, Open, Record, Replaced, SeatMatch, ZoneMapping, gate,
-};
+use crate::seat_map::matching::{LayoutMatch, SeatMatch};
+use crate::seat_map::model::{FareClass, Open, Record, Replaced, ZoneMapping, gate};
 
 #[derive(Clone, Debug)]
 pub(crate) struct Revision {

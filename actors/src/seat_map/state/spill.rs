@@ -11,7 +11,8 @@ use super::idempotency::Entry;
 use super::map::SeatMap;
 use super::registry::Stored;
 use crate::seat_map::encoding::finished::{self, Finished};
-use crate::seat_map::model::{HoldState, derived_id, gate};
+use crate::seat_map::hashes::derived_id;
+use crate::seat_map::model::{HoldState, gate};
 
 /// Storage for spilled entries. A key is a number that identifies the trip, and a command id.
 ///

@@ -6,12 +6,12 @@ use crate::seat_map::encoding::error::DecodeError;
 use crate::seat_map::encoding::manage::StoredJoin;
 use crate::seat_map::encoding::open::{Resolver, get_replaced, put_replaced};
 use crate::seat_map::encoding::wire::{from_bytes, invalid, to_bytes};
-use crate::seat_map::model::bounds::check_channel;
 use crate::seat_map::model::limits::{MAX_CHANNELS, MAX_REVISIONS};
 use crate::seat_map::model::{
     Channel, FareClass, HoldBest, RestoreStatus, Span, TripDetails, TripPolicy, WaitlistEntry,
     ZoneRef,
 };
+use crate::seat_map::prepare::bounds::check_channel;
 use crate::seat_map::state::SeatMap;
 use crate::seat_map::state::classes;
 use crate::seat_map::state::revisions::Revision;

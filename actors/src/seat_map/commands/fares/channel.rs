@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use proto::ids::{Legs, SeatNo, Timestamp, ZoneNo};
 
-use crate::seat_map::model::bounds::{check_channel, unknown_seat, unknown_zone};
 use crate::seat_map::model::limits::MAX_CHANNELS;
 use crate::seat_map::model::{Channel, Class, Places, Receipt, Record, Refusal, stored_wording};
+use crate::seat_map::prepare::bounds::{check_channel, unknown_seat, unknown_zone};
 use crate::seat_map::state::channels::{ChannelSet, ChannelState, indexes};
 use crate::seat_map::state::{ApplyContext, SeatMap};
 

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use crate::seat_map::model::bounds::unknown_zone;
 use crate::seat_map::model::limits::{MAX_CLASSES, MAX_LEG_LIMITS, MAX_WAITLIST_WORK};
 use crate::seat_map::model::{
     ClassChanges, ClassUpdate, FareClass, Receipt, Refusal, stored_wording,
 };
+use crate::seat_map::prepare::bounds::unknown_zone;
 use crate::seat_map::state::classes::{order, overlap};
 use crate::seat_map::state::{ApplyContext, SeatMap};
 

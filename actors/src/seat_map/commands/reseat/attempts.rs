@@ -24,7 +24,8 @@ use super::journey::Journey;
 use super::occupants::Occupants;
 use super::placement::Placed;
 use super::planner::{Planner, Task};
-use crate::seat_map::model::{HoldState, LayoutMatch, Open, Refusal, TripPolicy, gate};
+use crate::seat_map::matching::LayoutMatch;
+use crate::seat_map::model::{HoldState, Open, Refusal, TripPolicy, gate};
 use crate::seat_map::state::SeatMap;
 
 /// Who comes first when there is too little room.

@@ -14,7 +14,8 @@ use std::collections::BTreeMap;
 
 use proto::ids::SeatNo;
 
-use crate::seat_map::model::{Attributes, Layout, LayoutMatch, Record};
+use crate::seat_map::matching::LayoutMatch;
+use crate::seat_map::model::{Attributes, Layout, Record};
 use crate::seat_map::state::SeatMap;
 
 /// The distance between rows, in places: more than that across an aisle.

@@ -14,7 +14,8 @@
 
 use proto::ids::Legs;
 
-use crate::seat_map::model::{Open, Progress, Record};
+use crate::seat_map::model::{Open, Record};
+use crate::seat_map::progress::Progress;
 use crate::seat_map::state::SeatMap;
 use crate::seat_map::state::revisions::map_legs;
 

@@ -25,9 +25,10 @@ use super::units::{UnitRequest, UnitSeating};
 use crate::seat_map::commands::fares::channel::Access;
 use crate::seat_map::commands::selection::choose::{IntoSorted as _, Search};
 use crate::seat_map::commands::selection::{choose, together};
+use crate::seat_map::matching::LayoutMatch;
 use crate::seat_map::model::stored_wording::{NO_ROOM, NO_SEAT_OF_KIND, NO_ZONE};
 use crate::seat_map::model::{
-    Adjacent, Attributes, HoldBest, LayoutMatch, Places, Record, SeatList, Span, gate,
+    Adjacent, Attributes, HoldBest, Places, Record, SeatList, Span, gate,
 };
 use crate::seat_map::state::SeatMap;
 

@@ -15,8 +15,9 @@ use proto::ids::Legs;
 use super::companions;
 use super::party::Party;
 use super::planner::Planner;
+use crate::seat_map::matching::{LayoutMatch, SeatMatch};
 use crate::seat_map::model::stored_wording::NO_ROOM;
-use crate::seat_map::model::{LayoutMatch, Places, Record, SeatMatch};
+use crate::seat_map::model::{Places, Record};
 use crate::seat_map::state::revisions::map_legs;
 
 impl Planner<'_> {

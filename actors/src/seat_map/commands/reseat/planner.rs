@@ -30,11 +30,12 @@ use super::party::Party;
 use super::placement::{Movement, Placed, Placement};
 use super::units::UnitSeating;
 use crate::seat_map::commands::selection::together;
+use crate::seat_map::matching::{LayoutMatch, SeatMatch};
 use crate::seat_map::model::limits::MAX_RESEAT_WORK;
 use crate::seat_map::model::stored_wording::{NO_BLOCKED_SEAT, NO_ROOM, NO_STOP, NO_ZONE};
 use crate::seat_map::model::{
-    Attributes, Channel, Class, Layout, LayoutMatch, Open, Places, Record, Refusal, SeatMatch,
-    TripPolicy, gate, stored_wording,
+    Attributes, Channel, Class, Layout, Open, Places, Record, Refusal, TripPolicy, gate,
+    stored_wording,
 };
 use crate::seat_map::state::SeatMap;
 use crate::seat_map::state::channels::by_zone;

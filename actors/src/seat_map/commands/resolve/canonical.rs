@@ -5,12 +5,12 @@ use proto::ids::{Legs, LogPosition, SeatNo, ZoneNo};
 use smallvec::SmallVec;
 
 use super::ride;
-use crate::seat_map::model::bounds::{check_seat_count, unknown_seat, unknown_zone};
 use crate::seat_map::model::limits::MAX_SEATS_PER_COMMAND;
 use crate::seat_map::model::{
     BodyRef, Command, HoldBest, HoldRef, Layout, OpRef, Open, Part, Refusal, Rules, SeatList,
     Seats, SeatsRef, Span, Stock, ZoneRef, gate,
 };
+use crate::seat_map::prepare::bounds::{check_seat_count, unknown_seat, unknown_zone};
 use crate::seat_map::state::SeatMap;
 use crate::seat_map::state::terms::Terms;
 

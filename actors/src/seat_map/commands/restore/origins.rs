@@ -17,9 +17,8 @@ use proto::ids::SeatNo;
 
 use super::settings::Settings;
 use crate::seat_map::commands::update::match_stops;
-use crate::seat_map::model::{
-    Layout, Open, Renaming, SeatMatch, ZoneKind, ZoneMapping, match_by_labels,
-};
+use crate::seat_map::matching::{SeatMatch, match_by_labels};
+use crate::seat_map::model::{Layout, Open, Renaming, ZoneKind, ZoneMapping};
 
 type ZoneOrigins = BTreeMap<String, BTreeSet<String>>;
 

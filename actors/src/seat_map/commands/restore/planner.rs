@@ -32,10 +32,11 @@ use super::{notes, run};
 use crate::seat_map::commands::update::redefinition::Redefinition;
 use crate::seat_map::encoding::open::Layouts;
 use crate::seat_map::encoding::restore::{put_claim, put_rearrangement};
+use crate::seat_map::hashes::derived_id;
 use crate::seat_map::model::{
-    Claim, Class, Progress, Rearrangement, Record, RestoreAction, Seating, Source, TripDetails,
-    WaitlistEntry, derived_id,
+    Claim, Class, Rearrangement, Record, RestoreAction, Seating, Source, TripDetails, WaitlistEntry,
 };
+use crate::seat_map::progress::Progress;
 use crate::seat_map::state::SeatMap;
 
 const UNPAID: &str = "an unconfirmed hold does not return";

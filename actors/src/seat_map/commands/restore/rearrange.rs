@@ -23,9 +23,10 @@ use crate::seat_map::commands::reseat::placement::{Movement, Placed, Placement};
 use crate::seat_map::commands::update::plan::UpdatePlan;
 use crate::seat_map::commands::update::redefinition::Redefinition;
 use crate::seat_map::commands::update::{self, Departures};
+use crate::seat_map::matching::{LayoutMatch, SeatMatch};
 use crate::seat_map::model::{
-    Cause, Channel, Class, LayoutMatch, Open, Places, Rearrangement, Receipt, Record, Refusal,
-    Renaming, SeatMatch, Seating, Source, TripDetails, TripPolicy, Update,
+    Cause, Channel, Class, Open, Places, Rearrangement, Receipt, Record, Refusal, Renaming,
+    Seating, Source, TripDetails, TripPolicy, Update,
 };
 use crate::seat_map::state::revisions::map_legs;
 use crate::seat_map::state::{ApplyContext, SeatMap, classes};

@@ -21,10 +21,10 @@ use super::report::PlanError;
 use crate::seat_map::encoding::open::Layouts;
 use crate::seat_map::encoding::restore::{put_claim, put_rearrangement};
 use crate::seat_map::encoding::wire::to_bytes;
+use crate::seat_map::hashes::derived_id;
 use crate::seat_map::model::limits::MAX_RESTORE_BATCH;
 use crate::seat_map::model::{
     Claim, Class, ClusterVersion, Command, Manage, Rearrangement, RestoreAction, RestoreStep,
-    derived_id,
 };
 use crate::seat_map::state::SeatMap;
 

@@ -21,7 +21,8 @@ use super::rearrange::restored_details;
 use super::report::{ItemAction, ItemKind, PlanItem};
 use crate::seat_map::commands::update::redefinition::Redefinition;
 use crate::seat_map::model::stored_wording::{NO_ROOM, NO_STOP, OTHER_SEGMENT};
-use crate::seat_map::model::{Claim, Places, Progress, Seating, Source};
+use crate::seat_map::model::{Claim, Places, Seating, Source};
+use crate::seat_map::progress::Progress;
 use crate::seat_map::state::revisions::map_legs;
 
 const RIDE_OVER: &str = "its ride is over, so it takes no place";

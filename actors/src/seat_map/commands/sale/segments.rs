@@ -9,9 +9,10 @@ use super::grant;
 use super::grant::{CheckedPlaces, GrantRequest};
 use crate::seat_map::commands::selection::split_ride::Choice;
 use crate::seat_map::commands::selection::together;
+use crate::seat_map::hashes::derived_id;
 use crate::seat_map::model::{
     BeginPayment, BodyRef, Cancel, Confirm, ExpireNow, Extend, Manage, OpRef, OptionsRef, Outcome,
-    Part, Places, Refusal, Release, Split, Transfer, derived_id, hold_of, stored_wording,
+    Part, Places, Refusal, Release, Split, Transfer, hold_of, stored_wording,
 };
 use crate::seat_map::state::{ApplyContext, SeatMap};
 

@@ -16,9 +16,8 @@ use std::sync::Arc;
 use proto::ids::Timestamp;
 
 use super::redefinition::Redefinition;
-use crate::seat_map::model::{
-    Cause, Correction, Progress, Refusal, StopDetails, TripDetails, Update,
-};
+use crate::seat_map::model::{Cause, Correction, Refusal, StopDetails, TripDetails, Update};
+use crate::seat_map::progress::Progress;
 use crate::seat_map::state::SeatMap;
 
 /// The effect of an update on the progress of its trip. Stops are in the new numbering.

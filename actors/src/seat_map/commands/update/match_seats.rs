@@ -15,9 +15,8 @@ use prost::Message as _;
 use proto::ids::SeatNo;
 use proto::pb;
 
-use crate::seat_map::model::{
-    Attributes, Layout, Open, SeatMatch, TripPolicy, Update, gate, match_by_labels, renamed_seats,
-};
+use crate::seat_map::matching::{SeatMatch, match_by_labels, renamed_seats};
+use crate::seat_map::model::{Attributes, Layout, Open, TripPolicy, Update, gate};
 use crate::seat_map::state::SeatMap;
 
 /// How the trip's seats relate to those of `open`.

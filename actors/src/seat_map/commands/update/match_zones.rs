@@ -14,9 +14,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use proto::ids::{SeatNo, ZoneNo};
 use unicode_normalization::UnicodeNormalization as _;
 
-use crate::seat_map::model::{
-    Layout, Refusal, SeatMatch, SeatSpec, ZoneKind, ZoneMapping, stored_wording,
-};
+use crate::seat_map::matching::SeatMatch;
+use crate::seat_map::model::{Layout, Refusal, SeatSpec, ZoneKind, ZoneMapping, stored_wording};
 
 /// What two zones must have in common to match.
 #[derive(Clone, Copy)]

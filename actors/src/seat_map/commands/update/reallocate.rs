@@ -17,7 +17,8 @@ use std::collections::{BTreeMap, VecDeque};
 use proto::ids::{SeatNo, ZoneNo};
 
 use crate::seat_map::commands::reseat::placement::{Placed, Placement};
-use crate::seat_map::model::{Channel, LayoutMatch, Places};
+use crate::seat_map::matching::LayoutMatch;
+use crate::seat_map::model::{Channel, Places};
 use crate::seat_map::state::SeatMap;
 use crate::seat_map::state::channels::ChannelState;
 

@@ -16,12 +16,13 @@ use std::sync::Arc;
 use proto::ids::SeatNo;
 
 use super::{match_seats, match_stops, match_zones};
-use crate::seat_map::model::bounds::{check_update_details, unknown_zone};
+use crate::seat_map::matching::{LayoutMatch, SeatMatch};
 use crate::seat_map::model::limits::MAX_REVISIONS;
 use crate::seat_map::model::{
-    Correction, Layout, LayoutMatch, Open, Refusal, Renaming, Replaced, Route, SeatMatch,
-    StopDetails, TripDetails, TripPolicy, Update, ZoneKind, ZoneMapping, gate, stored_wording,
+    Correction, Layout, Open, Refusal, Renaming, Replaced, Route, StopDetails, TripDetails,
+    TripPolicy, Update, ZoneKind, ZoneMapping, gate, stored_wording,
 };
+use crate::seat_map::prepare::bounds::{check_update_details, unknown_zone};
 use crate::seat_map::state::SeatMap;
 
 /// A new definition, and how the trip's stops, zones and seats relate to it.

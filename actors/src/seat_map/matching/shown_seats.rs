@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use proto::ids::{SeatNo, ZoneNo};
 use unicode_normalization::UnicodeNormalization as _;
 
-use super::layout::Layout;
 use super::seat_identity::Labelled;
+use crate::seat_map::model::Layout;
 
 /// Stands for the same text in both layouts.
 pub(super) type Label = u32;

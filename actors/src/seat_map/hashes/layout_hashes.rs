@@ -7,24 +7,17 @@ use proto::ids::SeatNo;
 use proto::pb;
 use xxhash_rust::xxh3::{Xxh3, xxh3_64_with_seed};
 
-use super::layout::Layout;
-use super::layout_spec::ZoneKind;
+use crate::seat_map::model::{Layout, LayoutHashes, ZoneKind};
 
-/// The hashes of one layout. Nodes of different releases compare them, so they must not change.
-#[derive(Clone, Debug)]
-#[non_exhaustive]
-pub struct LayoutHashes {
-    /// Covers the names of the zones and seats, and the zone of each seat.
-    pub names: u64,
-    /// Covers `seat_labels`. 0 if that is empty.
-    pub labels: u64,
-    /// Covers each seat's section, row and number, and is 0 for a seat that is shown by its name.
-    /// Empty if all are.
-    pub seat_labels: Box<[u64]>,
+impl Layout {
+    /// The hashes by which seasons compare layouts.
+    pub fn hashes(&self) -> &LayoutHashes {
+        self.hashes.get_or_init(|| LayoutHashes::of(self))
+    }
 }
 
 impl LayoutHashes {
-    pub(super) fn of(layout: &Layout) -> Self {
+    fn of(layout: &Layout) -> Self {
         let seat_labels = seat_labels(layout);
         let add = |hash, seat: &u64| xxh3_64_with_seed(&seat.to_le_bytes(), hash).max(1);
         Self { names: names(layout), labels: seat_labels.iter().fold(0, add), seat_labels }

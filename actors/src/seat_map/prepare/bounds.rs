@@ -5,19 +5,16 @@
 
 use proto::ids::CommandId;
 
-use super::arguments::{Part, Stock, ZoneRef};
-use super::borrowed::{BodyRef, CommandRef, OpRef, SeatsRef};
-use super::command::Command;
-use super::details::check_details;
-use super::limits::{
-    MAX_BATCH, MAX_CHANNEL_NAME_BYTES, MAX_SEAT_NAME_BYTES, MAX_SEATS_PER_COMMAND,
+use crate::seat_map::model::limits::{
+    MAX_BATCH, MAX_CHANNEL_NAME_BYTES, MAX_CHANNELS, MAX_CLASSES, MAX_RECORDS, MAX_RESTORE_BATCH,
+    MAX_SEAT_NAME_BYTES, MAX_SEATS_PER_COMMAND, MAX_SOURCE_KEY_BYTES, MAX_STOP_NAME_BYTES,
     MAX_ZONE_NAME_BYTES, MAX_ZONES,
 };
-use super::manage::{Channel, Update};
-use super::open::{check_stops, check_title};
-use super::opening::Opening;
-use super::refusal::{BatchFault, Refusal, SeatRef};
-use super::stored_wording;
+use crate::seat_map::model::{
+    BatchFault, BodyRef, Cause, Channel, Claim, Command, CommandRef, Manage, OpRef, Opening, Part,
+    Rearrangement, Refusal, RestoreAction, RestoreStep, SeatRef, SeatsRef, Stock, StopDetails,
+    TripDetails, Update, ZoneRef, check_stops, check_title, stored_wording,
+};
 
 impl Command {
     /// Checks that the command is within the log decoder's limits. No trip would accept one that
@@ -67,7 +64,100 @@ fn check_body(id: CommandId, body: &BodyRef<'_>) -> Result<(), Refusal> {
     }
 }
 
-pub(super) fn check_update(update: &Update) -> Result<(), Refusal> {
+impl Manage {
+    /// Checks that it is within the log decoder's limits.
+    fn check_readable(&self) -> Result<(), Refusal> {
+        match self {
+            Self::Open(..) | Self::OpenDetailed(..) => {
+                self.opening().map_or(Ok(()), Opening::check)
+            }
+            Self::Restore(step) => step.check(),
+            Self::Update(update) => check_update(update),
+            Self::SetChannel(channel) => check_channel(channel),
+            Self::JoinWaitlist(join) => {
+                join.options
+                    .borrowed()
+                    .validate()
+                    .and(join.conditions.validate_entry())
+                    .map_err(stored_wording::invalid_option)?;
+                join.request.zone.as_ref().map_or(Ok(()), check_zone)
+            }
+            Self::SetClasses(changes) => changes.validate().map_err(stored_wording::invalid_option),
+            Self::SetClass(update) => update.validate().map_err(stored_wording::invalid_option),
+            Self::Bundle(step) if step.action.is_valid() => Ok(()),
+            Self::Bundle(_) => Err(stored_wording::malformed_bundle_step()),
+            Self::CancelTrip
+            | Self::CancelTripIf(_)
+            | Self::CancelNotDeparted(_)
+            | Self::Delete { .. }
+            | Self::ArchiveIfDue
+            | Self::Transfer(_)
+            | Self::LeaveWaitlist(_) => Ok(()),
+        }
+    }
+}
+
+impl Opening<'_> {
+    pub(crate) fn check(self) -> Result<(), Refusal> {
+        self.open.check().and(self.policy.check())?;
+        self.details.map_or(Ok(()), |details| details.check(self.open.stops.len()))
+    }
+}
+
+impl TripDetails {
+    pub(crate) fn check(&self, stop_count: usize) -> Result<(), Refusal> {
+        check_details(&self.stops, stop_count, &self.source_key)
+    }
+}
+
+impl RestoreStep {
+    /// Checks what the decoders of the log and of snapshots require, apart from the trip's state.
+    pub(crate) fn check(&self) -> Result<(), Refusal> {
+        self.source().map_or(Ok(()), |source| source.opening().check())?;
+        let is_valid = match &self.action {
+            RestoreAction::Rearrange(Rearrangement { channels, classes, moves, ends, .. }) => {
+                channels.iter().try_for_each(check_channel)?;
+                channels.len() <= MAX_CHANNELS
+                    && classes.len() <= MAX_CLASSES
+                    && moves.len().max(ends.len()) <= MAX_RECORDS
+            }
+            RestoreAction::Return(claims) => {
+                claims.len() <= MAX_RESTORE_BATCH && claims.iter().all(Claim::is_valid)
+            }
+            RestoreAction::Rejoin(entries) => entries.len() <= MAX_RESTORE_BATCH,
+            _ => true,
+        };
+        if is_valid { Ok(()) } else { Err(Cause::RestoreMalformed(()).into()) }
+    }
+}
+
+impl Claim {
+    fn is_valid(&self) -> bool {
+        self.options.validate().is_ok()
+            && self.options.bundle.as_ref().is_none_or(|mark| mark.intents.is_empty())
+    }
+}
+
+fn check_details(
+    stops: &[StopDetails],
+    stop_count: usize,
+    source_key: &str,
+) -> Result<(), Refusal> {
+    let is_too_long = |stop: &StopDetails| {
+        stop.id.len().max(stop.station.len()).max(stop.platform.len()) > MAX_STOP_NAME_BYTES
+    };
+    if stops.len() > stop_count {
+        Err(stored_wording::too_many_stop_details(stops.len(), stop_count))
+    } else if let Some(stop) = stops.iter().position(is_too_long) {
+        Err(stored_wording::stop_details_too_long(stop))
+    } else if source_key.len() > MAX_SOURCE_KEY_BYTES {
+        Err(stored_wording::source_key_too_long())
+    } else {
+        Ok(())
+    }
+}
+
+fn check_update(update: &Update) -> Result<(), Refusal> {
     update.title.as_deref().map_or(Ok(()), check_title)?;
     update.stops.as_deref().map_or(Ok(()), check_stops)?;
     check_update_details(update)
@@ -125,7 +215,7 @@ fn check_seats(seats: &SeatsRef<'_>) -> Result<(), Refusal> {
     }
 }
 
-pub(super) fn check_zone(zone: &ZoneRef) -> Result<(), Refusal> {
+fn check_zone(zone: &ZoneRef) -> Result<(), Refusal> {
     match zone {
         ZoneRef::Name(name) if name.len() > MAX_ZONE_NAME_BYTES => Err(unknown_zone(name)),
         ZoneRef::Name(_) | ZoneRef::Number(_) => Ok(()),

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use prost::Message as _;
 use proto::pb;
 
-use super::layout::Layout;
+use crate::seat_map::model::Layout;
 
 /// Imported plans have no kinds of shapes. These labels, without spaces, mark their stages.
 const STAGE_LABELS: &str = "stage mainstage thestage screen bühne buehne leinwand scène scene \

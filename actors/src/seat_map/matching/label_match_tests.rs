@@ -4,9 +4,10 @@ use prost::Message as _;
 use proto::ids::{SeatNo, ZoneNo};
 use proto::pb;
 
+use super::label_match::match_by_labels;
 use super::shown_seats::without_leading_zeros;
-use super::{
-    Attributes, Geometry, Layout, LayoutSpec, SeatSpec, ZoneKind, ZoneSpec, match_by_labels,
+use crate::seat_map::model::{
+    Attributes, Geometry, Layout, LayoutSpec, SeatSpec, ZoneKind, ZoneSpec,
 };
 
 /// Each row is `section/row/names`, then optionally `/x` of its first seat and `/zone`. Its seats

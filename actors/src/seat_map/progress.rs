@@ -12,24 +12,7 @@
 
 use proto::ids::{Legs, Timestamp};
 
-use super::details::{Route, TripDetails};
-use super::open::Open;
-
-/// What a caller has said about the progress of a trip.
-#[derive(Clone, Copy, PartialEq, Eq, prost::Message)]
-pub(crate) struct Correction {
-    /// How many stops the trip had left.
-    #[prost(uint32, tag = "1")]
-    pub(crate) departed_stops: u32,
-    /// The log time of the correction, in Unix milliseconds.
-    #[prost(uint64, tag = "2")]
-    pub(crate) at_ms: u64,
-}
-
-impl Correction {
-    /// No time is later than this correction, so the trip never leaves a stop.
-    pub(crate) const NEVER_DEPARTED: Self = Self { departed_stops: 0, at_ms: u64::MAX };
-}
+use super::model::{Correction, Open, Route, TripDetails};
 
 /// How far a trip has come at one time.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

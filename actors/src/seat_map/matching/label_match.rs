@@ -16,12 +16,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use proto::ids::SeatNo;
 
-use super::layout::Layout;
 use super::seat_links::{Links, NEW, OLD};
 use super::section_match::{Section, SectionPair, Sections};
 use super::shown_seats::{
     Label, Shown, groups, is_most, shown_seats, unambiguous_pairs, without_leading_zeros,
 };
+use crate::seat_map::model::Layout;
 
 /// Each round can find the sections that a better match of the previous round had hidden.
 const SIMILARITY_ROUNDS: usize = 3;

@@ -4,8 +4,9 @@ use prost::Message as _;
 use proto::ids::{SeatNo, ZoneNo};
 use proto::pb;
 
-use super::{
-    Attributes, Geometry, Layout, LayoutSpec, SeatSpec, ZoneKind, ZoneSpec, renamed_seats,
+use super::seat_identity::renamed_seats;
+use crate::seat_map::model::{
+    Attributes, Geometry, Layout, LayoutSpec, SeatSpec, ZoneKind, ZoneSpec,
 };
 
 const NORTH: &str = "Grand balcony on the northern side";

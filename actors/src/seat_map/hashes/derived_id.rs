@@ -3,9 +3,9 @@
 use proto::ids::{CommandId, Fence, HoldId};
 use xxhash_rust::xxh3::xxh3_128_with_seed;
 
-use super::borrowed::{BodyRef, CommandRef, OpRef};
-use super::command::{Command, CommandBody};
-use super::open::LatePolicy;
+use crate::seat_map::model::{
+    BodyRef, Claim, Command, CommandBody, CommandRef, LatePolicy, OpRef, Split,
+};
 
 #[derive(Clone, Copy)]
 enum Seed {
@@ -71,6 +71,25 @@ impl CommandRef<'_> {
         self.body.derived_id() == Some(self.id)
             || matches!(&self.body.op, OpRef::Confirm(confirm)
             if of_confirm(confirm.hold, confirm.fence, None) == self.id)
+    }
+}
+
+impl Split {
+    /// The ids of all segments, in travel order.
+    pub(crate) fn ids(&self) -> impl Iterator<Item = HoldId> + use<> {
+        let booking = self.booking();
+        (0..self.count).map(move |index| of_segment(booking, index))
+    }
+}
+
+impl Claim {
+    /// The ids of all segments of its booking, in travel order. Empty unless it is the first.
+    pub(crate) fn segment_ids(&self) -> Vec<HoldId> {
+        match &self.options.split {
+            None => vec![self.id],
+            Some(split) if split.index == 0 => split.ids().collect(),
+            Some(_) => Vec::new(),
+        }
     }
 }
 

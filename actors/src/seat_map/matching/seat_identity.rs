@@ -12,8 +12,8 @@ use prost::Message as _;
 use proto::ids::SeatNo;
 use proto::pb;
 
-use super::layout::Layout;
-use super::limits::MAX_SEAT_NAME_BYTES;
+use crate::seat_map::model::Layout;
+use crate::seat_map::model::limits::MAX_SEAT_NAME_BYTES;
 
 /// The most lookups of seats that are spent on comparing every section with every other.
 const MAX_COMPARISONS: usize = 1_000_000;

@@ -9,9 +9,7 @@ use proto::ids::SeatNo;
 use proto::pb;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
-use super::layout::Layout;
-use super::layout_spec::ZoneKind;
-use super::open::Open;
+use crate::seat_map::model::{Layout, Open, ZoneKind};
 
 impl Open {
     /// Identifies the meaning of its names. Equal layouts and stop names give equal ids, whatever
@@ -22,8 +20,15 @@ impl Open {
     }
 }
 
+impl Layout {
+    /// The layout's part of a trip's names id.
+    fn names_hash(&self) -> u64 {
+        *self.names_hash.get_or_init(|| hash_names(self))
+    }
+}
+
 /// Hashes the zones, and each seat's name, zone, deck, attributes and labels.
-pub(super) fn hash_names(layout: &Layout) -> u64 {
+fn hash_names(layout: &Layout) -> u64 {
     let geometry = layout.geometry().and_then(|it| pb::Geometry::decode(&it.bytes()[..]).ok());
     let pb::Geometry { sections, row_labels, seat_labels, .. } = geometry.unwrap_or_default();
     let out = &mut (layout.zones().len() as u32).to_le_bytes().to_vec();

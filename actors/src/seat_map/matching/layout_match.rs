@@ -17,13 +17,7 @@ use std::collections::BTreeMap;
 use proto::ids::{SeatNo, ZoneNo};
 use unicode_normalization::UnicodeNormalization as _;
 
-use super::attributes::Attributes;
-use super::layout::Layout;
-use super::layout_spec::ZoneKind;
-use super::reply::Places;
-
-/// The new name of each zone that has one, by its old name.
-pub type ZoneMapping = BTreeMap<String, String>;
+use crate::seat_map::model::{Attributes, Layout, Open, Places, Replaced, ZoneKind, ZoneMapping};
 
 /// Where seats are not matched by name and zone alone. Empty before cluster version 5.
 #[derive(Default)]
@@ -63,6 +57,18 @@ pub(crate) struct LayoutMatch<'a> {
     pub(crate) new: &'a Layout,
     pub(crate) zones: &'a ZoneMapping,
     pub(crate) seats: &'a SeatMatch,
+}
+
+impl Replaced {
+    /// Relates its layout to that of the definition that replaced it.
+    pub(crate) fn layouts<'a>(&'a self, new: &'a Open) -> LayoutMatch<'a> {
+        LayoutMatch {
+            old: &self.open.layout,
+            new: &new.layout,
+            zones: &self.zones,
+            seats: SeatMatch::BY_NAME,
+        }
+    }
 }
 
 impl<'a> LayoutMatch<'a> {
