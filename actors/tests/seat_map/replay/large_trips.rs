@@ -4,15 +4,15 @@
 
 use std::sync::Arc;
 
+use super::Dice;
 use crate::store::Store;
 use crate::venue::*;
 use proto::ids::{HoldId, ZoneNo};
 use seatgrid_actors::seat_map::*;
-use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-/// Random commands. Numbers come from a hash, so that no library update can change them.
+/// Random commands.
 struct Workload {
-    state: u64,
+    dice: Dice,
     seats: u32,
     legs: u16,
     /// Ids of holds, blocks and waiting parties.
@@ -20,67 +20,58 @@ struct Workload {
 }
 
 impl Workload {
-    fn below(&mut self, limit: u32) -> u32 {
-        self.state = xxh3_64_with_seed(b"next", self.state);
-        (self.state % u64::from(limit)) as u32
-    }
-
-    fn pick<T: Copy>(&mut self, items: &[T]) -> T {
-        items[self.below(items.len() as u32) as usize]
-    }
-
     fn attributes(&mut self, one_in: u32) -> Attributes {
         use Attributes as A;
         let all = [A::WINDOW, A::WINDOW, A::TABLE, A::ACCESSIBLE, A::COMPANION, A::KEPT];
-        if self.below(one_in) == 0 { self.pick(&all) } else { A::NONE }
+        if self.dice.below(one_in) == 0 { self.dice.pick(&all) } else { A::NONE }
     }
 
     fn layout(&mut self) -> (LayoutSpec, Vec<u16>) {
-        let mut spec = with_floor(hall(self.seats, self.pick(&[1, 3, 4, 12, 90]), 2), 12);
-        let one_in = self.pick(&[3, 12, 1000]);
+        let mut spec = with_floor(hall(self.seats, self.dice.pick(&[1, 3, 4, 12, 90]), 2), 12);
+        let one_in = self.dice.pick(&[3, 12, 1000]);
         for seat in &mut spec.seats {
             seat.attributes = self.attributes(one_in);
-            seat.deck = u8::from(self.below(one_in) == 0);
-            if self.below(one_in * 3) == 0 {
+            seat.deck = u8::from(self.dice.below(one_in) == 0);
+            if self.dice.below(one_in * 3) == 0 {
                 seat.zone = ZoneNo::new(0);
             }
         }
         for place in spec.rows.iter_mut().flatten() {
-            place.take_if(|_| self.below(one_in * 3) == 0);
+            place.take_if(|_| self.dice.below(one_in * 3) == 0);
         }
-        match self.below(5) {
+        match self.dice.below(5) {
             0 => spec.rows.reverse(),
             1 => spec.rows.iter_mut().for_each(|row| row.reverse()),
             _ => {}
         }
-        let (lowest, spread) = self.pick(&[(0, 1), (0, 1), (2, 1), (0, 4), (1, 50)]);
-        (spec, (0..self.seats).map(|_| (lowest + self.below(spread)) as u16).collect())
+        let (lowest, spread) = self.dice.pick(&[(0, 1), (0, 1), (2, 1), (0, 4), (1, 50)]);
+        (spec, (0..self.seats).map(|_| (lowest + self.dice.below(spread)) as u16).collect())
     }
 
     fn party(&mut self, Join { request, options, .. }: &mut Join) {
-        request.buyer = buyer(&format!("b{}", self.below(12)));
-        request.quantity = self.pick(&[1, 1, 2, 2, 2, 3, 5, 9, 70]);
-        let zone = self.pick(&[None, None, None, Some("z0"), Some("z1"), Some("floor")]);
+        request.buyer = buyer(&format!("b{}", self.dice.below(12)));
+        request.quantity = self.dice.pick(&[1, 1, 2, 2, 2, 3, 5, 9, 70]);
+        let zone = self.dice.pick(&[None, None, None, Some("z0"), Some("z1"), Some("floor")]);
         request.zone = zone.map(|name| ZoneRef::Name(name.into()));
         [request.required, request.wanted, request.avoided] = [6, 3, 9].map(|n| self.attributes(n));
-        request.adjacent = self.pick(&[Adjacent::Required, Adjacent::Preferred]);
-        if self.below(2) == 0 {
-            let [a, b] = [(); 2].map(|()| self.below(self.legs.into()) as u16);
+        request.adjacent = self.dice.pick(&[Adjacent::Required, Adjacent::Preferred]);
+        if self.dice.below(2) == 0 {
+            let [a, b] = [(); 2].map(|()| self.dice.below(self.legs.into()) as u16);
             request.legs = Span::Legs(legs(a.min(b), a.max(b) + 1));
         }
-        request.ttl_ms = self.pick(&[60_000, 0, HOUR_MS]);
-        options.channel = self.pick(&["", "", "", "", "c0", "c1"]).into();
-        options.entitlements = self.pick(&[0, Attributes::KEPT.bits()]);
+        request.ttl_ms = self.dice.pick(&[60_000, 0, HOUR_MS]);
+        options.channel = self.dice.pick(&["", "", "", "", "c0", "c1"]).into();
+        options.entitlements = self.dice.pick(&[0, Attributes::KEPT.bits()]);
     }
 
     fn places(&mut self) -> String {
-        let first = self.below(self.seats);
-        let count = self.pick(&[1, 1, 2, 4, 80]);
-        names((first..self.seats).step_by(self.pick(&[1, 2])).take(count))
+        let first = self.dice.below(self.seats);
+        let count = self.dice.pick(&[1, 1, 2, 4, 80]);
+        names((first..self.seats).step_by(self.dice.pick(&[1, 2])).take(count))
     }
 
     fn earlier(&mut self) -> HoldId {
-        let back = self.below(self.ids.len().min(40) as u32) as usize;
+        let back = self.dice.below(self.ids.len().min(40) as u32) as usize;
         self.ids[self.ids.len() - 1 - back]
     }
 
@@ -89,43 +80,47 @@ impl Workload {
         let id = self.earlier();
         let own = map.view().hold(id).and_then(|hold| hold.places.seats().first().copied());
         let own = names(own.map(|seat| seat.get()));
-        match self.below(64) {
+        match self.dice.below(64) {
             0..20 => {
                 let body = join(0, |join| self.party(join));
                 let Some(Manage::JoinWaitlist(join)) = body.manage().cloned() else { panic!() };
                 CommandBody::HoldBest(join.request).with_options(join.options).unwrap()
             }
-            20..26 => hold_for(&format!("b{}", self.below(12)), &self.places(), Span::Whole, 0),
+            20..26 => {
+                hold_for(&format!("b{}", self.dice.below(12)), &self.places(), Span::Whole, 0)
+            }
             26..38 => release(id),
             38..44 => reacquire(id),
             44..48 => cancel(id, &own),
-            48..52 => swap(id, &own, &names([self.below(self.seats)])),
+            48..52 => swap(id, &own, &names([self.dice.below(self.seats)])),
             52..54 => block(&self.places()),
-            54..57 => unblock(id, self.pick(&["", &own])),
+            54..57 => unblock(id, self.dice.pick(&["", &own])),
             57 => pay(id, 0),
-            58 => CommandBody::ExpireNow(ExpireNow { hold: (self.below(4) > 0).then_some(id) }),
+            58 => {
+                CommandBody::ExpireNow(ExpireNow { hold: (self.dice.below(4) > 0).then_some(id) })
+            }
             59 => CommandBody::Freeze,
             _ => CommandBody::Thaw,
         }
     }
 
     fn management(&mut self) -> CommandBody {
-        match self.below(40) {
-            0 => nth_channel(self.below(2), &self.places()),
-            1 => nth_channel(self.below(2), self.pick(&["z0=3", "z1=6", "floor=4", ""])),
+        match self.dice.below(40) {
+            0 => nth_channel(self.dice.below(2), &self.places()),
+            1 => nth_channel(self.dice.below(2), self.dice.pick(&["z0=3", "z1=6", "floor=4", ""])),
             2 => rules(|rules, policy| {
-                rules.max_seats_per_buyer = self.pick(&[0, 0, 6, 20]);
-                rules.max_seats_per_hold = self.pick(&[4, 100, 100]);
-                policy.companion_needs_accessible = self.below(3) > 0;
-                policy.close_at_departure = self.below(4) == 0;
-                policy.entitlements = self.pick(&[0, Attributes::KEPT.bits()]);
+                rules.max_seats_per_buyer = self.dice.pick(&[0, 0, 6, 20]);
+                rules.max_seats_per_hold = self.dice.pick(&[4, 100, 100]);
+                policy.companion_needs_accessible = self.dice.below(3) > 0;
+                policy.close_at_departure = self.dice.below(4) == 0;
+                policy.entitlements = self.dice.pick(&[0, Attributes::KEPT.bits()]);
             }),
-            3 if self.below(3) == 0 => {
+            3 if self.dice.below(3) == 0 => {
                 let (spec, ranks) = self.layout();
                 let layout = Arc::new(Layout::ranked(spec, ranks).unwrap());
                 forced(&update(|update| update.layout = Some(layout)))
             }
-            3 => forced(&capacity(8 + self.below(8))),
+            3 => forced(&capacity(8 + self.dice.below(8))),
             4 => transfer(self.earlier(), "b0"),
             5..8 => Manage::LeaveWaitlist(self.earlier()).into(),
             _ => {
@@ -139,18 +134,19 @@ impl Workload {
 
 /// The digest of the final state, which includes the outcome of every command.
 fn replay(seed: u64, version: ClusterVersion) -> u64 {
-    let mut work = Workload { state: seed, seats: 0, legs: 0, ids: vec![id(2)] };
-    work.seats = work.pick(&[16, 40, 40, 150, 150, 2500]);
-    work.legs = work.pick(&[1, 3, 7, 150]);
+    let mut work = Workload { dice: Dice(seed), seats: 0, legs: 0, ids: vec![id(2)] };
+    work.seats = work.dice.pick(&[16, 40, 40, 150, 150, 2500]);
+    work.legs = work.dice.pick(&[1, 3, 7, 150]);
     let (spec, ranks) = work.layout();
     let store = Arc::<Store>::default();
     let mut venue = Venue::ranked(spec, ranks, work.legs);
     for step in 0..500 {
-        venue.now = venue.now.plus_ms(work.below(20_000).into());
-        let body = match work.below(10) {
+        venue.now = venue.now.plus_ms(work.dice.below(20_000).into());
+        let body = match work.dice.below(10) {
             0..4 if version >= ClusterVersion::V3 => work.management(),
             4 | 5 => {
-                let parts: Vec<_> = (0..2 + work.below(3)).map(|_| work.sale(&venue.map)).collect();
+                let parts: Vec<_> =
+                    (0..2 + work.dice.below(3)).map(|_| work.sale(&venue.map)).collect();
                 venue.batch(parts)
             }
             _ => work.sale(&venue.map),
@@ -158,7 +154,7 @@ fn replay(seed: u64, version: ClusterVersion) -> u64 {
         if step % 100 == 0 || matches!(body.manage(), Some(Manage::Update(_))) {
             invariants::check(&venue.map).unwrap();
             let restored = store.restored(&venue.map);
-            if work.below(2) == 0 {
+            if work.dice.below(2) == 0 {
                 venue.map = restored;
             }
         }
