@@ -27,8 +27,10 @@ impl ClusterVersion {
     pub const V6: Self = Self(6);
     /// Snapshots record which log positions a restore has lost. Trip restores carry a mapping.
     pub const V7: Self = Self(7);
+    /// The version of release 0.6.0. New formats and apply rules go here.
+    pub const V8: Self = Self(8);
     /// The highest version that this build supports.
-    pub const LATEST: Self = Self::V7;
+    pub const LATEST: Self = Self::V8;
 
     /// Returns `None` if this build does not support the version.
     pub fn new(number: u32) -> Option<Self> {

@@ -302,7 +302,8 @@ proptest! {
             1 => Just(ClusterVersion::V4),
             2 => Just(ClusterVersion::V5),
             2 => Just(ClusterVersion::V6),
-            3 => Just(ClusterVersion::V7),
+            2 => Just(ClusterVersion::V7),
+            3 => Just(ClusterVersion::V8),
         ],
     ) {
         plans::run(&setting, &steps, version);

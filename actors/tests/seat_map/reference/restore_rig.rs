@@ -211,7 +211,7 @@ fn trip() -> TripId {
 }
 
 fn settings() -> EntrySettings {
-    let mut settings = EntrySettings::from(ClusterVersion::V7);
+    let mut settings = EntrySettings::from(ClusterVersion::LATEST);
     settings.idempotency_window_ms = HOUR_MS;
     settings
 }
