@@ -1,36 +1,30 @@
 //! A token's places with their prices, and the version of that list.
 //!
-//! A version stands for exactly one digest. A read that finds another digest takes the next
-//! version, so a change counts whichever interface or process has made it.
-
-use std::collections::BTreeMap;
-use std::sync::Arc;
+//! A version stands for exactly one digest, so a buyer who names a version has seen those places at
+//! those prices. A read computes the [`Contents`] from the cluster, and then applies these rules in
+//! order:
+//!
+//! 1. If a trip was updated or deleted meanwhile, the read starts again.
+//! 2. If the digest is the stored one, the cart keeps its version.
+//! 3. If a change may be running, a second read must find the same digest, or it starts again.
+//! 4. The digest takes the next version. If another request was first, the read starts again.
+//!
+//! So a change counts whichever interface or process has made it. For example, a cart of version 3
+//! has seats 5A and 5B, and the hold of 5B expires. The next read finds only 5A, and saves version
+//! 4. A checkout that names version 3 then fails with `CART_CHANGED`.
 
 use base::error::{Code, Error, Result};
-use base::ids;
-use base::store::columns::to_json;
-use client_sdk::ids::TripId;
 use client_sdk::pb;
 use tokio::time::Instant;
 
-use super::places::{CartHold, Place, TripNames};
+use super::contents::{Contents, Layouts};
+use super::places::{CartHold, Place};
 use super::tokens::{Quote, StoredPlace, Token, in_flight};
-use super::updates::{mapping_to, terms_outdated};
+use super::updates::terms_outdated;
 use crate::app::App;
-use crate::inventory::names::NamesId;
-use crate::inventory::seating::Directory;
-use crate::inventory::views::id_text;
 
 /// A read starts again whenever it overlaps a change.
 const MAX_READS: usize = 20;
-
-/// How old the zones and labels of seats may be before cluster version 6. From then on, the
-/// `names_id` tells whether they are current. Holds always are.
-#[derive(Clone, Copy)]
-pub(super) enum Layouts {
-    Cached,
-    Current,
-}
 
 pub(super) struct Cart {
     pub(super) token: Token,
@@ -42,16 +36,10 @@ impl Cart {
     pub(super) async fn read(app: &App, token: Token, layouts: Layouts) -> Result<Self> {
         let mut token = token;
         for _ in 0..MAX_READS {
-            if let Some(contents) = Contents::read(app, &mut token, layouts).await? {
-                let Contents { holds, digest, trip_versions } = contents;
-                if digest == token.row.cart_digest
-                    || (is_repeatable(app, &mut token, &digest).await?
-                        && token.save_version(app, &digest, trip_versions).await?)
-                {
-                    return Ok(Self { token, holds });
-                }
+            match read_once(app, &mut token, layouts).await? {
+                Attempt::Versioned(holds) => return Ok(Self { token, holds }),
+                Attempt::Overlapped => token = token.reload(app).await?,
             }
-            token = token.reload(app).await?;
         }
         Err(in_flight())
     }
@@ -110,17 +98,26 @@ impl Cart {
 
     /// The hold of a place that the buyer may change.
     pub(super) fn changeable(&self, field: &str, id: &str) -> Result<(&CartHold, &Place)> {
-        let mut all = self.holds.iter().flat_map(|it| it.places.iter().map(move |at| (it, at)));
-        match all.find(|(_, place)| place.id == id) {
-            None => Err(Error::invalid(field, format!("the cart has no place {id:.64}"))),
-            Some((hold, place)) if hold.is_held() => Ok((hold, place)),
-            Some((_, place)) => {
-                Err(Code::CONFLICT.error(format!("{} is being paid for or sold", place.label)))
-            }
+        let Some((hold, place)) = self.find_place(id) else {
+            return Err(Error::invalid(field, format!("the cart has no place {id:.64}")));
+        };
+        // A payment is for exactly the places that its hold had when it began.
+        if !hold.is_held() {
+            return Err(Code::CONFLICT.error(format!("{} is being paid for or sold", place.label)));
         }
+        Ok((hold, place))
     }
 
-    /// The price of the places that are not confirmed.
+    fn find_place(&self, id: &str) -> Option<(&CartHold, &Place)> {
+        for hold in &self.holds {
+            if let Some(place) = hold.places.iter().find(|place| place.id == id) {
+                return Some((hold, place));
+            }
+        }
+        None
+    }
+
+    /// The price of the places that are not confirmed. `None` if one of them has no price.
     pub(super) fn due(&self) -> Option<u64> {
         self.unsold().map(|place| place.price).sum()
     }
@@ -135,124 +132,53 @@ impl Cart {
         self.quoted_places(|hold| !hold.is_held())
     }
 
+    /// The places as the token's row stores them. Those of a hold that `is_quoted` keep their
+    /// present price, whatever the terms say later.
     pub(super) fn quoted_places(&self, is_quoted: fn(&CartHold) -> bool) -> Vec<StoredPlace> {
-        let of_hold = |hold: &CartHold| {
-            Vec::from_iter(hold.places.iter().map(|place| StoredPlace {
-                quote: (is_quoted(hold) && !place.outdated).then_some(Quote { price: place.price }),
-                ..place.stored(&hold.id, hold.chosen)
-            }))
-        };
-        self.holds.iter().flat_map(of_hold).collect()
-    }
-}
-
-/// The holds are read one by one, so a running change can show half of its effect. A change that
-/// starts after the row was read keeps the version from being saved.
-async fn is_repeatable(app: &App, token: &mut Token, digest: &str) -> Result<bool> {
-    if token.row.locked_by.is_none() {
-        return Ok(true);
-    }
-    Ok(Contents::read(app, token, Layouts::Cached).await?.is_some_and(|it| it.digest == digest))
-}
-
-struct Contents {
-    holds: Vec<CartHold>,
-    digest: String,
-    trip_versions: Vec<(String, u64)>,
-}
-
-impl Contents {
-    /// `None` if a trip was deleted or updated during the read.
-    async fn read(app: &App, token: &mut Token, layouts: Layouts) -> Result<Option<Self>> {
-        let Some(live) = read_holds(app, token).await? else { return Ok(None) };
-        let mut by_trip = BTreeMap::<&str, Vec<&pb::GetHoldResponse>>::new();
-        for hold in &live {
-            by_trip.entry(&hold.trip_id).or_default().push(hold);
+        let mut stored = Vec::new();
+        for hold in &self.holds {
+            for place in &hold.places {
+                // An outdated place has no price to keep. It gets one from the next terms.
+                let keeps_price = is_quoted(hold) && !place.outdated;
+                let quote = if keeps_price { Some(Quote { price: place.price }) } else { None };
+                stored.push(StoredPlace { quote, ..place.stored(&hold.id, hold.chosen) });
+            }
         }
-        let mut trips = BTreeMap::new();
-        let mut trip_versions = Vec::new();
-        for (trip, holds) in by_trip {
-            let (names, version) = match read_names(app, token, &holds, layouts).await {
-                Err(error) if error.status() == 404 => return Ok(None),
-                Ok(None) => return Ok(None),
-                Ok(Some(found)) => found,
-                Err(error) => return Err(error),
-            };
-            trips.insert(trip.to_owned(), names);
-            trip_versions.extend(version.map(|version| (trip.to_owned(), version)));
-        }
-        let holds = live.into_iter().map(|hold| {
-            let trip = trips.get(&hold.trip_id)?;
-            CartHold::new(token, hold, trip)
-        });
-        let Some(holds) = holds.collect::<Option<Vec<_>>>() else { return Ok(None) };
-        Ok(Some(Self { digest: digest(token, &holds), holds, trip_versions }))
+        stored
     }
 }
 
-/// The holds, in the names that the token's terms have afterwards. A hold does not say which names
-/// it has, so the trip must have the same ones before and after it is read.
-async fn read_holds(app: &App, token: &mut Token) -> Result<Option<Vec<pb::GetHoldResponse>>> {
-    // The first attempt compares with the names that the terms were written in.
-    for _ in 0..2 {
-        let holds = token.holds(app).await?;
-        if token.follow_updates(app, &holds).await? {
-            return Ok(Some(holds));
-        }
-    }
-    Ok(None)
+/// The result of one attempt to read a cart.
+enum Attempt {
+    /// The version in the token's row stands for these holds.
+    Versioned(Vec<CartHold>),
+    /// Something changed during the attempt. The next one needs the present row.
+    Overlapped,
 }
 
-/// The names of the trip that `holds` are on, and the version of the seats if they were read.
-async fn read_names(
-    app: &App,
-    token: &Token,
-    holds: &[&pb::GetHoldResponse],
-    layouts: Layouts,
-) -> Result<Option<(TripNames, Option<u64>)>> {
-    let id: TripId = holds[0].trip_id.parse()?;
-    let read = match token.terms.trip(id.as_str()) {
-        Some(_) => token.trip(id.as_str())?,
-        // A late confirm can bring back a hold on a trip that new terms have left out.
-        None => app.trips.current(&id).await?,
+/// Applies the rules of this module once.
+async fn read_once(app: &App, token: &mut Token, layouts: Layouts) -> Result<Attempt> {
+    let Some(contents) = Contents::read(app, token, layouts).await? else {
+        return Ok(Attempt::Overlapped);
     };
-    let mut names = TripNames { read, directory: Arc::default(), mappings: Vec::new() };
-    let seats = Vec::from_iter(holds.iter().flat_map(|hold| &hold.seats));
-    if seats.is_empty() {
-        return Ok(Some((names, None)));
+    let is_unchanged = contents.digest == token.row.cart_digest;
+    if is_unchanged {
+        return Ok(Attempt::Versioned(contents.holds));
     }
-    // Another process must not return to an older layout from its cache.
-    let seen = token.row.trip_versions.iter().find(|(trip, _)| trip == id.as_str());
-    let min_version = match layouts {
-        Layouts::Cached => seen.map_or(0, |(_, version)| *version),
-        Layouts::Current => u64::MAX,
-    };
-    let found = Directory::with_seats(app, &id, &names.read, &seats, min_version).await?;
-    let Some((directory, version)) = found else { return Ok(None) };
-    names.directory = directory;
-    let hold_ids = Vec::from_iter(holds.iter().filter_map(|hold| id_text(&hold.hold_id)));
-    let stored = token.row.places.iter().filter(|place| hold_ids.contains(&place.hold_id));
-    let present = NamesId::from_wire(names.read.names_id);
-    for since in Vec::from_iter(stored.filter_map(|place| place.position.names_id)) {
-        if Some(since) != present && names.mappings.iter().all(|(known, _)| *known != since) {
-            let mapping = mapping_to(app, &id, Some(since), &names.read).await?;
-            let Some(mapping) = mapping else { return Ok(None) };
-            names.mappings.push((since, mapping));
+    // The holds are read one by one, so a running change can show half of its effect. A cart that
+    // never existed must not get a version.
+    let may_be_changing = token.row.locked_by.is_some();
+    if may_be_changing {
+        let again = Contents::read(app, token, Layouts::Cached).await?;
+        let is_repeatable = again.is_some_and(|again| again.digest == contents.digest);
+        if !is_repeatable {
+            return Ok(Attempt::Overlapped);
         }
     }
-    Ok(Some((names, Some(version))))
-}
-
-fn digest(token: &Token, holds: &[CartHold]) -> String {
-    let places = Vec::from_iter(holds.iter().flat_map(|hold| &hold.places));
-    if places.is_empty() {
-        return String::new();
+    // This fails if a change has started since the row was read, or another read took the version.
+    let is_saved = token.save_version(app, &contents.digest, contents.trip_versions).await?;
+    if !is_saved {
+        return Ok(Attempt::Overlapped);
     }
-    let priced = to_json(&(places, token.terms.currency()));
-    // Earlier releases left out the stops' names. Their carts keep the version that buyers saw.
-    let without_stops = ids::hash(&priced);
-    if without_stops == token.row.cart_digest {
-        return without_stops;
-    }
-    ids::hash(priced + &to_json(&Vec::from_iter(holds.iter().map(|hold| &hold.stops))))
+    Ok(Attempt::Versioned(contents.holds))
 }

@@ -13,7 +13,8 @@ use serde_json::json;
 use tokio::time::Instant;
 
 use super::batch::{Batch, hold_id};
-use super::cart::{Cart, Layouts};
+use super::cart::Cart;
+use super::contents::Layouts;
 use super::credential::{Claims, Holder};
 use super::edit::Edit;
 use super::tokens::Token;

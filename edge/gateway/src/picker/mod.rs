@@ -8,6 +8,7 @@ mod batch;
 mod cart;
 mod change;
 mod checkout;
+mod contents;
 mod credential;
 mod edit;
 mod places;

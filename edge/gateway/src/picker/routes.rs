@@ -11,8 +11,9 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
-use super::cart::{Cart, Layouts};
+use super::cart::Cart;
 use super::change::{Action, Change};
+use super::contents::Layouts;
 use super::credential::Holder;
 use super::edit::{CartChange, Edit, Selection};
 use super::seating::{LegNames, seat_map};

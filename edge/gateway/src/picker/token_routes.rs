@@ -12,7 +12,8 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
-use super::cart::{Cart, Layouts};
+use super::cart::Cart;
+use super::contents::Layouts;
 use super::positions::{QueueTokens, SkipQueue};
 use super::terms::Terms;
 use super::tokens::Token;
