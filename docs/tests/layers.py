@@ -23,6 +23,7 @@ REQUIRED = (
     "client-sdk/src",
     "cli/src",
     "chaos/src",
+    "chaos/src/sim",
 )
 # Below these, the files of one folder must not form a cycle either.
 WITHOUT_CYCLES = (
@@ -32,6 +33,7 @@ WITHOUT_CYCLES = (
     "actors/src/seat_map/prepare",
     "actors/src/seat_map/commands",
     "cli/src",
+    "chaos/src",
 )
 # The files that declare a folder's modules, and may use all of them.
 PARENTS = ("lib", "main", "mod")

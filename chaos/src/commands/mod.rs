@@ -4,7 +4,6 @@ mod changes;
 mod known;
 pub(crate) mod mutants;
 pub(crate) mod node;
-mod outcome;
 mod page;
 pub(crate) mod plans;
 mod rules_table;
@@ -13,6 +12,7 @@ pub(crate) mod service;
 pub(crate) mod shop;
 pub(crate) mod sim;
 pub(crate) mod verify;
+mod wording;
 
 /// Exit codes.
 pub(crate) mod exit {

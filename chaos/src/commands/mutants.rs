@@ -7,10 +7,10 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use mutants::{FaultMutant, InventoryMutant};
 use raft::mutant::{Mutant, SplitMutant};
-use seatgrid_chaos::sim::run::{
-    simulate_fault_mutant, simulate_inventory_mutant, simulate_split_mutant,
+use seatgrid_chaos::sim::{
+    INVENTORY_SEEDS, Plan, Report, RunMode, simulate, simulate_fault_mutant,
+    simulate_inventory_mutant, simulate_split_mutant,
 };
-use seatgrid_chaos::sim::{INVENTORY_SEEDS, Plan, Report, RunMode, simulate};
 
 use super::exit;
 use super::known::{KNOWN_INVENTORY, seed_of};

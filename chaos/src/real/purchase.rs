@@ -1,59 +1,43 @@
-//! One buyer's calls, from the hold to its confirmation, release or expiry.
+//! One buyer's hold. Retries each call for it, and records every attempt in the history.
 
 use std::time::Duration;
 
 use client_sdk::ids::{HoldId, Legs, TripId};
-use client_sdk::{
-    BeginPayment, Cancel, Client, Confirm, Extend, Held, Hold, Release, Swap, new_hold_id,
-};
+use client_sdk::{Client, Confirmed, Done, Error, Extended, Held, PaymentBegun, Reduced, Swapped};
 
-use super::buyers::{Buyers, SERVICES};
 use super::history::{History, Record};
-use super::trips::seat_name;
 use crate::devices::rng::SeededRng;
 use crate::verify::call::{Kind, Outcome};
 
-/// Range of hold TTLs.
-const TTL_MS: (u64, u64) = (2_000, 6_000);
+/// Deadline of a call: longer than an election, shorter than the buyer's timeout.
+pub(super) const DEADLINE: Duration = Duration::from_secs(3);
 
-/// Maximum think time between calls.
-const THINK_MS: u64 = 250;
+/// Maximum attempts per request.
+const TRIES: usize = 3;
 
-/// Share of holds that are extended.
-const EXTENDED_PER_MILLE: u64 = 150;
+/// Share of calls abandoned while waiting for the reply.
+const LEAVING_PER_MILLE: u64 = 30;
 
-/// Share of holds that are confirmed.
-const CONFIRMED_PER_MILLE: u64 = 400;
+/// Share of successful requests that are repeated to test idempotency.
+const REPEATED_PER_MILLE: u64 = 100;
 
-/// Share of holds that are released. The rest expire.
-const RELEASED_PER_MILLE: u64 = 300;
-
-/// Share of confirms preceded by `BeginPayment`.
-const PAID_PER_MILLE: u64 = 300;
-
-/// Share of bookings that are cancelled.
-const CANCELLED_PER_MILLE: u64 = 200;
-
-/// Share of bookings that swap a seat, on trips with swaps.
-const EXCHANGED_PER_MILLE: u64 = 300;
-
-/// Only one in this many trips has swaps, because they weaken the checks of refusals.
-const EXCHANGES_ON_ONE_OF: usize = 4;
+/// Share of unknown outcomes that are retried.
+const ASKED_AGAIN_PER_MILLE: u64 = 700;
 
 /// Parameters of one buyer's hold.
 pub(super) struct Purchase<'a> {
     pub(super) history: &'a History,
-    client: &'a Client,
-    trip: &'a TripId,
-    hold: HoldId,
-    seats: Vec<u32>,
-    legs: Legs,
-    ttl_ms: u64,
+    pub(super) client: &'a Client,
+    pub(super) trip: &'a TripId,
+    pub(super) hold: HoldId,
+    pub(super) seats: Vec<u32>,
+    pub(super) legs: Legs,
+    pub(super) ttl_ms: u64,
 }
 
 impl Purchase<'_> {
     /// The record of a call that has no answer yet.
-    pub(super) fn record(&self, kind: Kind, again: bool) -> Record {
+    fn record(&self, kind: Kind, again: bool) -> Record {
         // A swap changes the hold's seats, so record none.
         let seats = if kind == Kind::Other { Vec::new() } else { self.seats.clone() };
         Record {
@@ -77,86 +61,148 @@ impl Purchase<'_> {
         }
     }
 
-    fn ttl(&self) -> Duration {
+    pub(super) fn ttl(&self) -> Duration {
         Duration::from_millis(self.ttl_ms)
     }
-}
 
-impl Buyers {
-    /// Runs one buyer.
-    pub(super) async fn purchase(&self, history: &History, mut rng: SeededRng) {
-        let client = &self.services[rng.below(SERVICES as u64) as usize];
-        let number = rng.below(self.trips.len() as u64) as usize;
-        let trip = &self.trips[number];
-        let first = rng.below(self.seats.into()) as u32;
-        let mut seats = vec![first];
-        if rng.per_mille(300) && first + 1 < self.seats {
-            seats.push(first + 1);
-        }
-        let from = rng.below(self.legs.into()) as u16;
-        let to = rng.between(u64::from(from) + 1, self.legs.into()) as u16;
-        let Ok(legs) = Legs::new(from, to) else { return };
-        let ttl_ms = rng.between(TTL_MS.0, TTL_MS.1);
-        let purchase = Purchase { history, client, trip, hold: new_hold_id(), seats, legs, ttl_ms };
-        let hold = Hold::numbers(trip, purchase.seats.clone())
-            .id(purchase.hold)
-            .legs(legs)
-            .ttl(purchase.ttl());
-        let held = self.ask(&purchase, Kind::Hold, &mut rng, || client.send(hold.clone())).await;
-        let Some(held) = held else { return };
-        if rng.per_mille(EXTENDED_PER_MILLE) {
-            think(&mut rng).await;
-            let extend = Extend::new(trip, purchase.hold, purchase.ttl());
-            self.ask(&purchase, Kind::Extend, &mut rng, || client.send(extend.clone())).await;
-        }
-        think(&mut rng).await;
-        match rng.below(1_000) {
-            0..CONFIRMED_PER_MILLE => {
-                let exchanges = number % EXCHANGES_ON_ONE_OF == EXCHANGES_ON_ONE_OF - 1;
-                self.buy(&purchase, &held, exchanges, &mut rng).await;
-            }
-            n if n < CONFIRMED_PER_MILLE + RELEASED_PER_MILLE => {
-                let release = Release::new(trip, purchase.hold);
-                self.ask(&purchase, Kind::Release, &mut rng, || client.send(release.clone())).await;
-            }
-            _ => {}
-        }
-    }
-
-    /// Confirms the hold, then sometimes swaps a seat or cancels.
-    async fn buy(
+    /// Retries a call until it gets a reply or the buyer gives up.
+    pub(super) async fn ask<T: Answer, F>(
         &self,
-        purchase: &Purchase<'_>,
-        held: &Held,
-        exchanges: bool,
+        kind: Kind,
         rng: &mut SeededRng,
-    ) {
-        let Purchase { client, trip, hold, .. } = *purchase;
-        if rng.per_mille(PAID_PER_MILLE) {
-            let begin = BeginPayment::new(trip, hold);
-            self.ask(purchase, Kind::Extend, rng, || client.send(begin.clone())).await;
-            think(rng).await;
+        call: impl Fn() -> F,
+    ) -> Option<T>
+    where
+        F: Future<Output = Result<client_sdk::Outcome<T>, Error>>,
+    {
+        for turn in 0..TRIES {
+            let timeout = if rng.per_mille(LEAVING_PER_MILLE) {
+                Duration::from_millis(rng.below(20))
+            } else {
+                // The SDK's own deadline fires first.
+                2 * DEADLINE
+            };
+            match self.once(kind, turn > 0, timeout, call()).await {
+                Some(Ok(answer)) => {
+                    if rng.per_mille(REPEATED_PER_MILLE) {
+                        // The history checker compares the two replies.
+                        let _ = self.once(kind, true, 2 * DEADLINE, call()).await;
+                    }
+                    return Some(answer);
+                }
+                Some(Err(error)) if error.is_retryable() => {}
+                Some(Err(_)) => return None,
+                // An abandoned call may be retried.
+                None => {}
+            }
+            if !rng.per_mille(ASKED_AGAIN_PER_MILLE) {
+                return None;
+            }
         }
-        let confirm = Confirm::from(held);
-        let confirmed =
-            self.ask(purchase, Kind::Confirm, rng, || client.send(confirm.clone())).await;
-        if confirmed.is_none() {
-            return;
+        None
+    }
+
+    /// Makes and records one SDK call. Returns `None` on timeout.
+    async fn once<T: Answer>(
+        &self,
+        kind: Kind,
+        again: bool,
+        timeout: Duration,
+        call: impl Future<Output = Result<client_sdk::Outcome<T>, Error>>,
+    ) -> Option<Result<T, Error>> {
+        let mut record = self.record(kind, again);
+        record.invoked_us = self.history.now_us();
+        let answer = tokio::time::timeout(timeout, call).await.ok();
+        // The history needs the first answer, even if the hold has ended since.
+        let answer = answer.map(|answer| answer.map(|outcome| outcome.value));
+        match &answer {
+            Some(Ok(answer)) => {
+                record.outcome = Outcome::Ok;
+                answer.write(&mut record);
+            }
+            Some(Err(error)) => {
+                record.outcome = outcome(error);
+                record.code = error.code().as_str_name().to_owned();
+                if let Some(position) = error.refusal().and_then(|refusal| refusal.position) {
+                    record.shard = position.shard.get();
+                    record.position = position.log.packed();
+                }
+            }
+            None => "LEFT".clone_into(&mut record.code),
         }
-        think(rng).await;
-        if exchanges && rng.per_mille(EXCHANGED_PER_MILLE) {
-            let take = rng.below(self.seats.into()) as u32;
-            let swap = Swap::new(trip, hold, [seat_name(purchase.seats[0])], [seat_name(take)]);
-            self.ask(purchase, Kind::Other, rng, || client.send(swap.clone())).await;
-            think(rng).await;
-        }
-        if rng.per_mille(CANCELLED_PER_MILLE) {
-            let cancel = Cancel::all(trip, hold);
-            self.ask(purchase, Kind::Cancel, rng, || client.send(cancel.clone())).await;
-        }
+        self.history.add(record);
+        answer
     }
 }
 
-async fn think(rng: &mut SeededRng) {
-    tokio::time::sleep(Duration::from_millis(rng.below(THINK_MS))).await;
+fn outcome(error: &Error) -> Outcome {
+    match error {
+        Error::Refused(_) => Outcome::Refused,
+        Error::Overloaded { .. } | Error::Unavailable { .. } | Error::DeadlineExceeded { .. } => {
+            Outcome::Failed
+        }
+        Error::Unknown { .. } => Outcome::Unknown,
+        _ => Outcome::Defect,
+    }
+}
+
+/// A successful reply.
+pub(super) trait Answer {
+    /// Copies the reply's fields into the record.
+    fn write(&self, record: &mut Record);
+}
+
+impl Answer for Held {
+    fn write(&self, record: &mut Record) {
+        record.shard = self.position.shard.get();
+        record.position = self.position.log.packed();
+        record.fence = self.fence.get();
+        record.expires_at_ms = self.expires_at.as_unix_ms();
+    }
+}
+
+impl Answer for Confirmed {
+    fn write(&self, record: &mut Record) {
+        record.shard = self.position.shard.get();
+        record.position = self.position.log.packed();
+        record.fence = self.fence.get();
+        record.reacquired = self.reacquired;
+    }
+}
+
+impl Answer for Done {
+    fn write(&self, record: &mut Record) {
+        record.shard = self.position.shard.get();
+        record.position = self.position.log.packed();
+    }
+}
+
+impl Answer for Extended {
+    fn write(&self, record: &mut Record) {
+        record.shard = self.position.shard.get();
+        record.position = self.position.log.packed();
+        record.expires_at_ms = self.expires_at.as_unix_ms();
+    }
+}
+
+impl Answer for PaymentBegun {
+    fn write(&self, record: &mut Record) {
+        record.shard = self.position.shard.get();
+        record.position = self.position.log.packed();
+        record.expires_at_ms = self.pinned_until.as_unix_ms();
+    }
+}
+
+impl Answer for Reduced {
+    fn write(&self, record: &mut Record) {
+        record.shard = self.position.shard.get();
+        record.position = self.position.log.packed();
+    }
+}
+
+impl Answer for Swapped {
+    fn write(&self, record: &mut Record) {
+        record.shard = self.position.shard.get();
+        record.position = self.position.log.packed();
+    }
 }

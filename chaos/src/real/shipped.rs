@@ -87,6 +87,14 @@ pub fn text(name: &str) -> Option<&'static str> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::real::plan::PlanFile;
+
+    #[test]
+    fn a_file_sets_the_fsync_delay() {
+        let text = super::text("failover-with-slow-fsyncs").unwrap();
+        let file = PlanFile::parse(Path::new("p.toml"), text).unwrap();
+        assert_eq!(file.hardware.fsync_delay_ms, 200);
+    }
 
     #[test]
     fn every_plan_of_the_folder_is_shipped_and_can_be_used() {

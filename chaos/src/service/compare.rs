@@ -1,28 +1,16 @@
 //! Compares the orders of a script with the change feed of its trips.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use client_sdk::ids::{HoldId, TripId};
 use client_sdk::pb::{ChangeKind, FeedChange};
 
+use super::comparison::Comparison;
 use super::money::{self, Payment};
 use super::orders::{Order, State};
 use super::owners::{Owners, is_kind, seats_of};
 use super::rule::Rule;
-use super::text::printable;
 use super::traffic::Traffic;
-
-/// The result for the purchases of one phase.
-#[derive(Clone, Debug, Default)]
-#[non_exhaustive]
-pub struct Comparison {
-    /// What does not match, as printable text.
-    pub mismatches: Vec<(Rule, String)>,
-    /// Whether the service is still working on an order.
-    pub is_pending: bool,
-    /// How many items each rule was checked for.
-    checked: BTreeMap<Rule, usize>,
-}
 
 /// What the service and the cluster say about the trips of a script.
 #[derive(Default, PartialEq)]
@@ -31,29 +19,6 @@ pub(super) struct Snapshot {
     pub(super) feed: Vec<FeedChange>,
     /// Absent without the command `payments`.
     pub(super) payments: Option<Vec<Payment>>,
-}
-
-impl Comparison {
-    /// Whether nothing is left that the service could put right.
-    pub(super) fn is_settled(&self) -> bool {
-        !self.is_pending && self.mismatches.iter().all(|(rule, _)| *rule == Rule::RetryUnderNewId)
-    }
-
-    pub(super) fn has(&self, wanted: Rule) -> bool {
-        self.mismatches.iter().any(|(rule, _)| *rule == wanted)
-    }
-
-    pub(super) fn checked(&self, rule: Rule) -> usize {
-        self.checked.get(&rule).copied().unwrap_or(0)
-    }
-
-    pub(super) fn count(&mut self, rule: Rule, items: usize) {
-        *self.checked.entry(rule).or_default() += items;
-    }
-
-    pub(super) fn add(&mut self, rule: Rule, text: &str) {
-        self.mismatches.push((rule, printable(text)));
-    }
 }
 
 /// Compares the orders and changes of `trip`, on which exactly one purchase was made. A hold

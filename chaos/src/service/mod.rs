@@ -12,6 +12,7 @@
 
 mod advice;
 mod compare;
+mod comparison;
 mod config;
 mod countdown;
 mod coverage;
@@ -36,13 +37,15 @@ mod shell;
 mod step;
 mod text;
 mod traffic;
+mod trial;
 
-pub use compare::{Comparison, compare};
+pub use compare::compare;
+pub use comparison::Comparison;
 pub use config::Config;
 pub use coverage::{Coverage, Status};
 pub use journal::Event;
 pub use orders::{Order, parse_orders};
-pub use player::Fired;
 pub use report::{Finding, Report};
 pub use rule::Rule;
 pub use run::run;
+pub use trial::Fired;

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Deserialize;
 
-use super::compare::Comparison;
+use super::comparison::Comparison;
 use super::orders::{Id, Order, State, parse_list};
 use super::rule::Rule;
 

@@ -5,7 +5,6 @@ use std::process::Output;
 use anyhow::Result;
 use client_sdk::ids::TripId;
 use futures::future::try_join_all;
-use serde::Serialize;
 
 use super::compare::{Snapshot, compare_script};
 use super::config::Config;
@@ -17,36 +16,10 @@ use super::operator::Operator;
 use super::orders::{Order, State};
 use super::phase::{Kind, Script};
 use super::program::{Program, succeeded, summary};
-use super::settle::Trial;
 use super::step::{Action, Gate, Step, Taken};
 use super::traffic::{Request, Traffic, Waves};
+use super::trial::{Fired, Trial};
 use crate::verify::call;
-
-/// The result of a phase.
-#[derive(Clone, Debug, Serialize)]
-#[non_exhaustive]
-pub struct Fired {
-    /// Its name, or `random`.
-    pub phase: &'static str,
-    /// What it does.
-    pub means: &'static str,
-    /// The trip of its purchases.
-    pub trip: String,
-    /// When it began, in milliseconds since the run began.
-    pub began_ms: u64,
-    /// When it ended.
-    pub ended_ms: u64,
-    /// Why it proves nothing, if its fault did not strike or its purchase did not complete.
-    pub missed: Option<String>,
-    /// Whether its fault ended right after the change of the trip, instead of after `fault_ms`.
-    pub brief: bool,
-    /// The seed that chose its steps, in a random run.
-    pub seed: Option<u64>,
-    /// Its requests and faults, up to where it stopped. A step that missed says why.
-    pub steps: Vec<String>,
-    /// The number of purchase requests that it sent.
-    pub purchases: usize,
-}
 
 /// The reason why a step proves nothing, if there is one.
 pub(super) type Missed = Option<String>;

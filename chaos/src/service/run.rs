@@ -19,7 +19,8 @@ use super::player::{Rig, play};
 use super::program::Program;
 use super::random;
 use super::report::{Record, Report};
-use super::settle::{Trial, settle};
+use super::settle::settle;
+use super::trial::Trial;
 
 /// Tests a service against nodes that `program` runs. Data and logs go in `dir`, and progress
 /// messages to `say`. Dropping the future kills all processes.

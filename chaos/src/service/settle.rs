@@ -3,41 +3,18 @@
 use std::time::Duration;
 
 use anyhow::Result;
-use client_sdk::ids::TripId;
 
-use super::compare::{Comparison, Snapshot, compare_script};
+use super::compare::{Snapshot, compare_script};
 use super::countdown::Countdown;
-use super::coverage::Outcomes;
-use super::journal::Event;
-use super::phase::Script;
-use super::player::{Fired, Rig};
+use super::player::Rig;
 use super::rule::Rule;
-use super::step::Taken;
-use super::traffic::Traffic;
+use super::trial::Trial;
 
 /// How many settle periods a service gets that keeps changing its orders.
 const MAX_PERIODS: u32 = 5;
 
 const COLLIDED: &str = "a hold was refused with SEAT_TAKEN, because an earlier hold of the same \
                         purchase had the seat";
-
-/// A script that has run.
-pub(super) struct Trial {
-    pub(super) script: Script,
-    pub(super) taken: Vec<Taken>,
-    pub(super) trips: Vec<TripId>,
-    pub(super) traffic: Traffic,
-    pub(super) fired: Fired,
-    /// Its outcomes other than refusals.
-    pub(super) met: Outcomes,
-    /// Whether a hold was refused because the same purchase already had the seat.
-    pub(super) has_collided: bool,
-    pub(super) comparison: Comparison,
-    /// Set once it has failed a comparison. It is not compared again.
-    pub(super) timeline: Option<Vec<Event>>,
-    /// Whether the harness stopped waiting before it had a quiet settle period.
-    pub(super) is_busy: bool,
-}
 
 /// A trial that is being compared.
 struct Watched<'a> {

@@ -9,8 +9,9 @@ use super::api::refusal;
 use super::journal::Journal;
 use super::observation::Observation;
 use super::rules::{Recorded, Rule};
-use super::setup::{LIMITS, PROBE_TRIP, STOPS, Shop};
+use super::setup::{LIMITS, PROBE_TRIP, Shop};
 use super::staff;
+use super::timetable::STOPS;
 use super::wait::until;
 
 type Checks = Vec<(Rule, Result<()>)>;

@@ -8,8 +8,9 @@ use shop_invariants::{Booking, Ticket};
 
 use super::api::{refusal, text};
 use super::journal::Paid;
-use super::setup::{ROWS, Shop};
+use super::setup::Shop;
 use super::system::Session;
+use super::timetable::ROWS;
 use crate::devices::rng::SeededRng;
 
 /// Buyers choose among this many of the newest trips.

@@ -4,7 +4,9 @@ use anyhow::Result;
 
 use super::api::Api;
 use super::process::{Process, Seatgrid};
-use super::provider::WEBHOOK_SECRET;
+
+/// With which the edges verify the payment provider's events.
+pub(super) const WEBHOOK_SECRET: &str = "whsec_chaos";
 
 /// Selects the edges' settings in the operator's commands.
 pub(super) const CONFIG: &str = "--config edge-1.toml";

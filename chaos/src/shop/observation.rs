@@ -8,7 +8,8 @@ use serde_json::Value;
 use shop_invariants::{Booking, Hold, Ledger, Ticket};
 
 use super::buyers;
-use super::setup::{PROBE_TRIP, Shop, Show, date};
+use super::setup::{PROBE_TRIP, Shop, Show};
+use super::timetable::date;
 
 pub(super) struct Sale {
     pub(super) buyer_id: String,

@@ -8,7 +8,7 @@ use super::api::refusal;
 use super::edges::CONFIG;
 use super::journal::Paid;
 use super::rules::Rule;
-use super::setup::{Shop, Show, probe_request};
+use super::setup::{Shop, Show, apply_schedule, probe_request};
 use super::wait::until;
 use super::{Fault, Step, audit, buyers, probes, staff};
 
@@ -88,7 +88,7 @@ fn any_seat(show: &Show) -> Value {
 /// Lets the schedule open a trip.
 pub(super) async fn open_trip(shop: &Shop<'_>) -> Result<()> {
     shop.timetable.lock().await.add_day();
-    shop.system.findings.require(Rule::SellsAgain, staff::apply_schedule(shop).await)
+    shop.system.findings.require(Rule::SellsAgain, apply_schedule(shop).await)
 }
 
 /// Buys a seat on the newest trip, and opens another if that is sold out.
@@ -107,7 +107,7 @@ pub(super) async fn buy_seat(shop: &Shop<'_>) -> Result<Paid> {
 /// Edits the schedule, reserves a seat on each trip that has one, and pays on the newest trips.
 async fn sell_every_trip(shop: &Shop<'_>) -> Result<()> {
     shop.timetable.lock().await.raise_price();
-    staff::apply_schedule(shop).await?;
+    apply_schedule(shop).await?;
     let shows = shop.shows.lock().clone();
     for (age, show) in shows.iter().rev().enumerate() {
         let sold = until(async || {

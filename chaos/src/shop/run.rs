@@ -1,12 +1,11 @@
 //! Drives one run of a plan.
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
 use futures::future::join_all;
-use mutants::ProcessMutant;
 use serde::Serialize;
 
 use super::nemesis::{Fired, Nemesis};
@@ -14,33 +13,13 @@ use super::rules::{Recorded, Rule, Violation};
 use super::setup::Shop;
 use super::system::System;
 use super::wait::until;
-use super::{Fault, Plan, Step, buyers, probes, recovery, staff};
+use super::{Fault, Options, Plan, Step, buyers, probes, recovery, staff};
 use crate::devices::rng::SeededRng;
 use crate::real::Verdict;
 use crate::verify::{History, RuleReport};
 
 /// Undisturbed load before each step.
 const CALM: Duration = Duration::from_secs(1);
-
-/// What to run a plan on.
-#[derive(Clone, Debug)]
-#[non_exhaustive]
-pub struct Options {
-    /// The `seatgrid` binary.
-    pub binary: PathBuf,
-    /// A bug to plant in all its processes. Needs a debug binary or the feature `mutants`.
-    pub mutant: Option<ProcessMutant>,
-    /// Use SQLite even if PostgreSQL is installed.
-    pub sqlite: bool,
-}
-
-impl Options {
-    /// The defaults for a `seatgrid` binary.
-    #[must_use]
-    pub fn new(binary: PathBuf) -> Self {
-        Self { binary, mutant: None, sqlite: false }
-    }
-}
 
 /// Results of a run.
 #[derive(Debug, Serialize)]

@@ -1,6 +1,6 @@
 //! The shop's accounts, organisation and catalog.
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 use parking_lot::Mutex;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -9,13 +9,11 @@ use tokio::sync::RwLock;
 
 use super::api::{Caller, refusal, text};
 use super::edges::CONFIG;
-use super::staff::{self, Timetable};
 use super::system::{Session, System};
+use super::timetable::{Timetable, date};
+use super::wait::until;
 
 pub(super) const LIMITS: Limits = Limits { tickets_per_day: 10_000, unpaid_tickets: 8 };
-pub(super) const STOPS: [&str; 3] = ["Hills", "Market", "Coast"];
-/// Rows of seats A and B. Trips are small, so that buyers compete and waitlists form.
-pub(super) const ROWS: u64 = 6;
 /// Belongs to no organisation, and never sells out.
 pub(super) const PROBE_TRIP: &str = "probe";
 const ORGANISATION: &str = "coast";
@@ -74,7 +72,7 @@ impl<'a> Shop<'a> {
             gateway,
             buyers,
         };
-        staff::apply_schedule(&shop).await?;
+        apply_schedule(&shop).await?;
         Ok(shop)
     }
 
@@ -87,6 +85,27 @@ impl<'a> Shop<'a> {
     }
 }
 
+/// Saves the schedule, and waits until its trips are up to date.
+pub(super) async fn apply_schedule(shop: &Shop<'_>) -> Result<()> {
+    let timetable = shop.timetable.lock().await;
+    let staff = shop.staff();
+    let path = &timetable.path;
+    until(async || staff.put(path, timetable.schedule.clone()).await).await?;
+    until(async || {
+        let saved = staff.get(path).await?;
+        ensure!(saved["up_to_date"] == true && saved["problem"].is_null(), "not applied: {saved}");
+        read_trips(shop).await
+    })
+    .await
+}
+
+/// Shows the trips to the buyers.
+pub(super) async fn read_trips(shop: &Shop<'_>) -> Result<()> {
+    let shows = shop.staff().list("catalog/trips").await?;
+    *shop.shows.lock() = shows;
+    Ok(())
+}
+
 pub(super) fn probe_request() -> Value {
     json!({"trip_id": PROBE_TRIP, "quantity": 1})
 }
@@ -95,13 +114,6 @@ pub(super) fn probe_request() -> Value {
 async fn create(session: Session<'_>, path: &str, body: Value) -> Result<()> {
     let created = session.post(path, body).await;
     if refusal(&created) == Some("CONFLICT") { Ok(()) } else { created.map(drop) }
-}
-
-/// The UTC date in some days.
-pub(super) fn date(days: i64) -> String {
-    (jiff::Timestamp::now() + jiff::SignedDuration::from_hours(24 * days))
-        .strftime("%F")
-        .to_string()
 }
 
 fn probe_trip() -> Value {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use anyhow::{Context as _, Result, anyhow, bail, ensure};
+use anyhow::{Context as _, Result, anyhow, bail};
 use serde_json::{Value, json};
 use shop_invariants::{Booking, Ticket};
 
@@ -10,54 +10,10 @@ use super::api::{refusal, text};
 use super::buyers::pick_paid;
 use super::edges::CONFIG;
 use super::rules::Rule;
-use super::setup::{ROWS, STOPS, Shop, date};
-use super::system::Session;
-use super::wait::until;
+use super::setup::{Shop, read_trips};
 use crate::devices::rng::SeededRng;
 
 const MEAN_PAUSE_MS: u64 = 3_000;
-/// No trip departs during a run.
-const FIRST_DAY: i64 = 2;
-const HORIZON_DAYS: i64 = 366;
-
-/// The schedule as staff want it.
-pub(super) struct Timetable {
-    path: String,
-    schedule: Value,
-    last_day: i64,
-}
-
-impl Timetable {
-    pub(super) async fn create(staff: Session<'_>) -> Result<Self> {
-        let stops = (0..).zip(STOPS).map(|(nth, name)| json!({"name": name, "minutes": 60 * nth}));
-        let route = json!({"name": "Coast line", "stops": Value::from_iter(stops)});
-        let route = staff.post("operator/routes", route).await?;
-        let layout = json!({
-            "name": "Minibus",
-            "zones": [{"name": "Standard"}, {"name": "Floor", "capacity": 2}],
-            "rows": [{"from": 1, "to": ROWS, "pattern": "AB", "zone": "Standard"}],
-        });
-        let bus = staff.post("operator/buses", json!({"plate": "B-1", "layout": layout})).await?;
-        let last_day = FIRST_DAY + 1;
-        let schedule = json!({
-            "route_id": route["id"], "bus_id": bus["id"], "departure": "08:00",
-            "prices": [{"amount": 1000, "per_leg": 250}], "horizon_days": HORIZON_DAYS,
-            "first_day": date(FIRST_DAY), "last_day": date(last_day),
-        });
-        let id = text(&staff.post("operator/schedules", schedule.clone()).await?, "id")?;
-        Ok(Self { path: format!("operator/schedules/{id}"), schedule, last_day })
-    }
-
-    pub(super) fn add_day(&mut self) {
-        self.last_day += 1;
-        self.schedule["last_day"] = json!(date(self.last_day));
-    }
-
-    pub(super) fn raise_price(&mut self) {
-        let amount = &mut self.schedule["prices"][0]["amount"];
-        *amount = json!(amount.as_i64().map(|amount| amount + 10));
-    }
-}
 
 /// Acts until dropped.
 pub(super) async fn run(shop: &Shop<'_>, mut rng: SeededRng) {
@@ -91,27 +47,6 @@ async fn act(shop: &Shop<'_>, rng: &mut SeededRng) -> Result<()> {
 async fn save_schedule(shop: &Shop<'_>) -> Result<()> {
     let timetable = shop.timetable.lock().await;
     shop.staff().put(&timetable.path, timetable.schedule.clone()).await.map(drop)
-}
-
-/// Saves the schedule, and waits until its trips are up to date.
-pub(super) async fn apply_schedule(shop: &Shop<'_>) -> Result<()> {
-    let timetable = shop.timetable.lock().await;
-    let staff = shop.staff();
-    let path = &timetable.path;
-    until(async || staff.put(path, timetable.schedule.clone()).await).await?;
-    until(async || {
-        let saved = staff.get(path).await?;
-        ensure!(saved["up_to_date"] == true && saved["problem"].is_null(), "not applied: {saved}");
-        read_trips(shop).await
-    })
-    .await
-}
-
-/// Shows the trips to the buyers.
-async fn read_trips(shop: &Shop<'_>) -> Result<()> {
-    let shows = shop.staff().list("catalog/trips").await?;
-    *shop.shows.lock() = shows;
-    Ok(())
 }
 
 /// Uses the inventory API, so the shop learns of it from the feed.

@@ -98,3 +98,15 @@ faults! {
     /// A deposed leader reconnects to a node that has lost its vote for the new leader.
     DeposedLeader = "deposed_leader",
 }
+
+/// A scheduled fault.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Event {
+    /// When, in virtual milliseconds after the first buyer came.
+    pub at_ms: u64,
+    /// The fault kind.
+    pub fault: Fault,
+    /// Seeds the choice of target and duration.
+    pub draw: u64,
+}

@@ -26,6 +26,7 @@ mod supervisor;
 mod wrong_clocks;
 
 pub use plan::Plan;
+pub use planted::{simulate_fault_mutant, simulate_inventory_mutant, simulate_split_mutant};
 pub use report::Report;
 pub use run::{RunMode, simulate, simulate_recorded};
 pub use shrink::{Shrunk, shrink};

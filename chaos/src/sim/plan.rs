@@ -11,10 +11,11 @@ use raft::disk::SECTOR_BYTES;
 use raft::mutant::Mutant;
 use serde::{Deserialize, Serialize, de};
 
-use super::fault::{ALL_FAULTS, Fault};
+use super::fault::{ALL_FAULTS, Event, Fault};
 use super::scenario::{Scenario, splits};
 use crate::devices::rng::SeededRng;
 use crate::workload::{PERSONAS, Persona};
+use crate::world::AMPLE_MEMORY_BYTES;
 use crate::world::variant::{INVENTORY_SEEDS, MOVING_NODES, has_moves, has_shared_log};
 
 pub use crate::world::Storage;
@@ -52,26 +53,11 @@ pub struct Plan {
     pub events: Vec<Event>,
 }
 
-/// A scheduled fault.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Event {
-    /// When, in virtual milliseconds after the first buyer came.
-    pub at_ms: u64,
-    /// The fault kind.
-    pub fault: Fault,
-    /// Seeds the choice of target and duration.
-    pub draw: u64,
-}
-
 /// Default duration of the fault phase, in virtual milliseconds.
 pub const FAULTS_MS: u64 = 120_000;
 
 /// The same for [`INVENTORY_SEEDS`], whose workload is heavier.
 const INVENTORY_FAULTS_MS: u64 = 30_000;
-
-/// An idempotency budget that no simulation reaches.
-pub(super) const AMPLE_MEMORY_BYTES: usize = 1 << 30;
 
 /// Share of faults that immediately follow the previous one, in per mille.
 const AT_ONCE: u64 = 250;

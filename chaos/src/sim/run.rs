@@ -15,8 +15,7 @@ use super::audits::{audit, keep_auditing};
 use super::cluster::Cluster;
 use super::nemesis::Nemesis;
 use super::node::End;
-use super::plan::{AMPLE_MEMORY_BYTES, Plan};
-pub use super::planted::{simulate_fault_mutant, simulate_inventory_mutant, simulate_split_mutant};
+use super::plan::Plan;
 use super::report::{Report, invalid};
 use super::scenario::{Scenario, membership};
 use super::{final_state, wrong_clocks};
@@ -30,9 +29,9 @@ use crate::workload::{
     Buyer, Client, Consumer, Dispatcher, Manager, Restorer, SessionReader, Tally, inventory,
     start_service,
 };
-use crate::world::World;
 use crate::world::placement::{keep_moving, keep_splitting};
 use crate::world::transport::Network;
+use crate::world::{AMPLE_MEMORY_BYTES, World};
 
 #[allow(deprecated)]
 pub use crate::deprecated::Manner;

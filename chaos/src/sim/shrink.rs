@@ -3,7 +3,8 @@
 //! Uses delta debugging: removes large chunks first, then smaller ones. Removing parts changes
 //! later random choices, so each candidate is tried with several seeds.
 
-use super::plan::{Event, Plan};
+use super::fault::Event;
+use super::plan::Plan;
 use super::report::Report;
 use super::run::{RunMode, simulate};
 

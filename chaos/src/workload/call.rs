@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use actors::ids::{CommandId, ShardId, TripId};
 use actors::request::Answer;
-use actors::seat_map::{Command, CommandBody, RejectionCode, ReplyStatus, SeatMap};
+use actors::seat_map::{Command, CommandBody, RejectionCode, SeatMap};
 use actors::shard::ShardHandle;
 use client_sdk::simulation::{Attempt, Call, Failure};
 use client_sdk::{Error, Lost};
@@ -17,7 +17,7 @@ use proto::ring;
 use raft::mutant::{Mutant, planted};
 use tokio::sync::mpsc;
 
-use super::request::{Request, unary};
+use super::request::{Decision, Request, unary};
 use super::service::{Service, SimNode, hint};
 use crate::devices::rng::SeededRng;
 use crate::invariant::Observation;
@@ -30,9 +30,6 @@ pub const MAX_COPIES: u64 = 5;
 
 /// Longer than a node's delay, which keeps the logs of simulations short.
 const PINNED_RETRY_MS: u64 = 200;
-
-/// An answer that carries an outcome, and its status.
-pub(super) type Decision = (Answer, Box<ReplyStatus>);
 
 /// What a caller knows about the id of its command.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -14,11 +14,13 @@ use client_sdk::simulation::Failure;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 
-use super::call::Decision;
 use crate::devices::network::{CLIENTS, Incarnation};
 use crate::invariant::Admission;
 use crate::oracle::Asked;
 use crate::world::World;
+
+/// An answer that carries an outcome, and its status.
+pub(super) type Decision = (Answer, Box<ReplyStatus>);
 
 /// The leader of `shard` as `node` knows it, unless that is `node` itself.
 fn other_leader(world: &World, node: u64, shard: ShardId) -> Option<u64> {

@@ -30,6 +30,9 @@ use crate::devices::network::{Arrival, CLIENTS, Incarnation, KEEP_ALIVE};
 use crate::devices::trace::Trace;
 use crate::oracle::Oracle;
 
+/// An idempotency budget that no simulation reaches.
+pub(crate) const AMPLE_MEMORY_BYTES: usize = 1 << 30;
+
 /// Storage settings, kept small so that short runs rotate segments and write snapshots.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]

@@ -5,7 +5,8 @@ use std::path::Path;
 use seatgrid_chaos::report::{Page, Tone, checks_of};
 use seatgrid_chaos::verify::{History, Judgement, Verdict};
 
-use super::{counted, here, write};
+use super::{here, write};
+use crate::commands::wording::counted;
 
 /// Writes the report for a history.
 pub(in crate::commands) fn write_history(

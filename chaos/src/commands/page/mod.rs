@@ -1,9 +1,6 @@
 //! `--report`: builds HTML reports from verdicts and host details.
 
 mod history;
-mod run;
-mod service;
-mod shop;
 mod sim;
 
 use std::path::{Path, PathBuf};
@@ -12,17 +9,9 @@ use seatgrid_chaos::real::Verdict;
 use seatgrid_chaos::report::{self, Page, Tone};
 
 pub(super) use history::write_history;
-pub(super) use run::write_run;
-pub(super) use service::write_service;
-pub(super) use shop::write_shop;
 pub(super) use sim::write_simulation;
 
-/// Formats a count with a singular or plural noun.
-pub(super) fn counted(count: u64, thing: &str) -> String {
-    if count == 1 { format!("1 {thing}") } else { format!("{count} {thing}s") }
-}
-
-fn tone(verdict: Verdict) -> Tone {
+pub(super) fn tone(verdict: Verdict) -> Tone {
     match verdict {
         Verdict::Passed => Tone::Good,
         Verdict::Invalid => Tone::Open,
@@ -31,7 +20,7 @@ fn tone(verdict: Verdict) -> Tone {
 }
 
 /// Version and host details.
-fn here() -> Vec<(&'static str, String)> {
+pub(super) fn here() -> Vec<(&'static str, String)> {
     let read = |path: &str| std::fs::read_to_string(PathBuf::from(path)).unwrap_or_default();
     let cpus = read("/proc/cpuinfo");
     let model = cpus.lines().find_map(|line| line.strip_prefix("model name")?.split(": ").nth(1));
@@ -45,7 +34,7 @@ fn here() -> Vec<(&'static str, String)> {
     ]
 }
 
-fn write(path: &Path, page: &Page<'_>) -> Result<(), String> {
+pub(super) fn write(path: &Path, page: &Page<'_>) -> Result<(), String> {
     std::fs::write(path, report::render(page))
         .map_err(|error| format!("{}: {error}", path.display()))
 }

@@ -5,7 +5,8 @@ use std::path::Path;
 use seatgrid_chaos::report::{Page, Tone, checks_of};
 use seatgrid_chaos::sim::{Plan, Recording, Report};
 
-use super::{counted, here, write};
+use super::{here, write};
+use crate::commands::wording::counted;
 use crate::verdict::{Verdict, trace_hash};
 
 /// Explains which calls the report includes.

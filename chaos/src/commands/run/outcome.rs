@@ -8,12 +8,10 @@ use seatgrid_chaos::real::failover::percentile;
 use seatgrid_chaos::real::{Plan, Report, Verdict};
 use serde::Serialize;
 
+use super::args::Args;
 use super::page;
-use super::rules_table::rules_table;
-use super::run::Args;
-
-/// Maximum violations printed per run; all are counted.
-const PRINTED: usize = 8;
+use crate::commands::rules_table::rules_table;
+use crate::commands::wording::{name, write_problems};
 
 /// Runs of one plan.
 #[derive(Debug, Serialize)]
@@ -138,14 +136,6 @@ impl Spread {
     }
 }
 
-pub(super) fn name(verdict: Verdict) -> &'static str {
-    match verdict {
-        Verdict::Passed => "PASSED",
-        Verdict::Invalid => "INVALID",
-        Verdict::Violated => "VIOLATED",
-    }
-}
-
 impl fmt::Display for Outcome {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "plan              {}", self.plan.display())?;
@@ -220,26 +210,4 @@ fn write_run(f: &mut fmt::Formatter<'_>, run: &Run) -> fmt::Result {
     )?;
     writeln!(f, "  watched         {} changes", found.watched)?;
     write_problems(f, &report.violations, &report.invalid, run.files.as_deref())
-}
-
-/// Ends the text of a run.
-pub(super) fn write_problems(
-    f: &mut fmt::Formatter<'_>,
-    violations: &[impl fmt::Display],
-    invalid: &[String],
-    files: Option<&Path>,
-) -> fmt::Result {
-    for violation in violations.iter().take(PRINTED) {
-        writeln!(f, "  violation:      {violation}")?;
-    }
-    if violations.len() > PRINTED {
-        writeln!(f, "  violations      {} in total", violations.len())?;
-    }
-    for why in invalid {
-        writeln!(f, "  invalid:        {why}")?;
-    }
-    if let Some(files) = files {
-        writeln!(f, "  files           {}", files.display())?;
-    }
-    writeln!(f)
 }

@@ -8,11 +8,11 @@ use seatgrid_chaos::report::{
     Check, ClusterEvents, FailoverTimes, FaultRecord, Page, Tone, checks_of,
 };
 
-use super::{counted, here, tone, write};
-use crate::commands::outcome;
+use crate::commands::page::{here, tone, write};
+use crate::commands::wording::{self, counted};
 
 /// Writes the report for one run, with a summary of all runs of its plan.
-pub(in crate::commands) fn write_run(
+pub(super) fn write_run(
     path: &Path,
     name: &Path,
     plan: &Plan,
@@ -34,7 +34,7 @@ pub(in crate::commands) fn write_run(
     let course = course(plan, report);
     let page = Page {
         tone: tone(report.verdict),
-        word: outcome::name(report.verdict),
+        word: wording::name(report.verdict),
         sentence: sentence(report),
         proves: Some(&plan.proves),
         reproduce,

@@ -6,15 +6,11 @@ use seatgrid_chaos::real::Verdict;
 use seatgrid_chaos::report::{ClusterEvents, FaultRecord, Page, Tone, checks_of};
 use seatgrid_chaos::service::{Finding, Fired, Status};
 
-use super::{here, tone, write};
-use crate::commands::outcome::name;
-use crate::commands::service::{Outcome, title};
+use super::outcome::{Outcome, title};
+use crate::commands::page::{here, tone, write};
+use crate::commands::wording::name;
 
-pub(in crate::commands) fn write_service(
-    path: &Path,
-    file: &Path,
-    outcome: &Outcome,
-) -> Result<(), String> {
+pub(super) fn write_service(path: &Path, file: &Path, outcome: &Outcome) -> Result<(), String> {
     let report = &outcome.report;
     let mut facts = vec![("service", file.display().to_string())];
     // The facts come before the findings, so the long list of other outcomes goes with the faults.

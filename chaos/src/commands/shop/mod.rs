@@ -1,6 +1,7 @@
 //! `seatgrid-chaos shop`: runs a plan on a whole shop one or more times.
 
 mod outcome;
+mod page;
 
 use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt as _;
@@ -8,15 +9,14 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::{Context as _, Result, anyhow, ensure};
-use jiff::SignedDuration;
 use mutants::ProcessMutant;
 use seatgrid_chaos::real::Verdict;
 use seatgrid_chaos::shop::{self, Options, PLANS, Plan};
 use tokio::time::Instant;
 
-pub(super) use self::outcome::{Outcome, Run};
-use super::{exit, page};
-use crate::options::Output;
+use self::outcome::{Outcome, Run};
+use super::exit;
+use crate::options::{Output, duration};
 
 /// Arguments of `shop`.
 #[derive(Debug, clap::Args)]
@@ -54,11 +54,6 @@ pub(crate) struct Args {
     /// Print the payment stand-in's objects and events as JSON Lines.
     #[arg(long, hide = true)]
     provider_samples: bool,
-}
-
-pub(super) fn duration(text: &str) -> Result<std::time::Duration, &'static str> {
-    let parsed = text.parse::<SignedDuration>().and_then(TryInto::try_into);
-    parsed.map_err(|_| "expected a duration such as 90s, 30m or 2h")
 }
 
 fn mutant(name: &str) -> Result<ProcessMutant, String> {

@@ -7,9 +7,8 @@ use seatgrid_chaos::real::Verdict;
 use seatgrid_chaos::shop::{Plan, Report};
 use serde::Serialize;
 
-use crate::commands::outcome::{name, write_problems};
-use crate::commands::page::counted;
 use crate::commands::rules_table::rules_table;
+use crate::commands::wording::{counted, name, write_problems};
 
 #[derive(Serialize)]
 pub(crate) struct Outcome {

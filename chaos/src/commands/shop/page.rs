@@ -6,12 +6,12 @@ use seatgrid_chaos::real::Verdict;
 use seatgrid_chaos::report::{ClusterEvents, FaultRecord, Page, Tone, checks_of};
 use seatgrid_chaos::shop::{Fired, Plan, Report};
 
-use super::{counted, here, tone, write};
-use crate::commands::outcome::name;
-use crate::commands::shop::{Outcome, Run};
+use super::outcome::{Outcome, Run};
+use crate::commands::page::{here, tone, write};
+use crate::commands::wording::{counted, name};
 
 /// Writes the report for one run, with a summary of all runs of its plan.
-pub(in crate::commands) fn write_shop(
+pub(super) fn write_shop(
     path: &Path,
     plan: &Plan,
     outcome: &Outcome,

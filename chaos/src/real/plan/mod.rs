@@ -282,13 +282,6 @@ mod tests {
     }
 
     #[test]
-    fn a_file_sets_the_fsync_delay() {
-        let text = crate::real::shipped::text("failover-with-slow-fsyncs").unwrap();
-        let file = PlanFile::parse(Path::new("p.toml"), text).unwrap();
-        assert_eq!(file.hardware.fsync_delay_ms, 200);
-    }
-
-    #[test]
     fn errors_name_the_line() {
         let step = "[[step]]\nat_ms = 2000\n";
         let cases = [

@@ -19,10 +19,8 @@ use tokio::task::JoinSet;
 
 use self::account::Account;
 use self::api::{Params, Response};
-use super::edges::Edge;
+use super::edges::{Edge, WEBHOOK_SECRET};
 use super::wait::POLL;
-
-pub(super) const WEBHOOK_SECRET: &str = "whsec_chaos";
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Mode {

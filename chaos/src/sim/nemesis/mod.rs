@@ -13,9 +13,8 @@ use tokio::sync::mpsc;
 use tokio::time::Instant;
 
 use super::cluster::Cluster;
-use super::fault::Fault;
+use super::fault::{Event, Fault};
 use super::node::End;
-use super::plan::Event;
 use crate::devices::network::Conditions;
 use crate::devices::rng::SeededRng;
 use crate::report::{FaultRecord, Tone};

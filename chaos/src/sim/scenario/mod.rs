@@ -23,8 +23,8 @@ use tokio::time::Instant;
 
 use super::nemesis::Nemesis;
 use super::node::End;
-use super::plan::AMPLE_MEMORY_BYTES;
 use crate::devices::rng::SeededRng;
+use crate::world::AMPLE_MEMORY_BYTES;
 use crate::world::timing::Timing;
 use crate::world::variant::{INVENTORY_SEEDS, has_shared_log};
 use script::Script;
