@@ -1,19 +1,15 @@
 """Packs the binary as a wheel and an npm package. `deploy/release` calls this."""
 
 import argparse
-import base64
 import gzip
-import hashlib
 import io
 import json
 import os
 import re
-import stat
 import subprocess
 import sys
 import tarfile
-import time
-import zipfile
+import tempfile
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -61,6 +57,7 @@ class Release:
     licences: dict[str, bytes]
     # Every file gets this Unix time, so that a package depends only on its contents.
     time: int
+    # The gzip level of the npm package.
     level: int
 
     def mode(self, content: bytes) -> int:
@@ -89,16 +86,16 @@ def write_wheel(release: Release, out: Path) -> Path:
         f"{info}/METADATA": "\n".join(metadata).encode(),
         f"{info}/WHEEL": wheel.encode(),
     }
-    record = [f"{file},sha256={digest(data)},{len(data)}\n" for file, data in files.items()]
-    files[f"{info}/RECORD"] = "".join([*record, f"{info}/RECORD,,\n"]).encode()
-
-    path = out / f"{name}-{tag}.whl"
-    with zipfile.ZipFile(path, "w") as archive:
+    with tempfile.TemporaryDirectory() as directory:
         for file, content in files.items():
-            entry = zipfile.ZipInfo(file, time.gmtime(release.time)[:6])
-            entry.external_attr = (stat.S_IFREG | release.mode(content)) << 16
-            archive.writestr(entry, content, zipfile.ZIP_DEFLATED, release.level)
-    return path
+            path = Path(directory, file)
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.write_bytes(content)
+            path.chmod(release.mode(content))
+        command = [sys.executable, "-m", "wheel", "pack", directory, f"--dest-dir={out}"]
+        environment = os.environ | {"SOURCE_DATE_EPOCH": str(release.time)}
+        subprocess.run(command, env=environment, stdout=subprocess.DEVNULL, check=True)
+    return out / f"{name}-{tag}.whl"
 
 
 def python_version(version: str) -> str:
@@ -107,10 +104,6 @@ def python_version(version: str) -> str:
     if not parts:
         sys.exit(f"error: a wheel cannot have the version {version}")
     return "".join(filter(None, parts.groups()))
-
-
-def digest(content: bytes) -> str:
-    return base64.urlsafe_b64encode(hashlib.sha256(content).digest()).decode().rstrip("=")
 
 
 def write_npm_package(release: Release, out: Path) -> Path:

@@ -4,7 +4,7 @@ import os
 import platform
 import re
 import subprocess
-import sys
+import zipfile
 from pathlib import Path
 
 import pytest
@@ -24,7 +24,13 @@ def binary(tmp_path: Path) -> Path:
 
 
 def pack(binary: Path, *flags: str) -> subprocess.CompletedProcess[str]:
-    command = [sys.executable, str(ROOT / "deploy/packaging/pack_binary.py"), str(binary), *flags]
+    tools = subprocess.check_output([ROOT / "deploy/packaging/tools"], text=True).strip()
+    command = [
+        f"{tools}/bin/python",
+        str(ROOT / "deploy/packaging/pack_binary.py"),
+        str(binary),
+        *flags,
+    ]
     command += ["--version=1.0.0", "--level=0", f"--out={binary.parent}"]
     command += ["--licences", str(ROOT / "LICENSE-MIT")]
     environment = os.environ | {"SOURCE_DATE_EPOCH": "0"}
@@ -38,6 +44,18 @@ def test_a_binary_is_packed_only_for_a_glibc_that_it_starts_on(binary: Path) -> 
         refused = pack(binary, f"--glibc=2.{older}")
         assert (refused.returncode, refused.stdout) == (1, "")
         assert f"needs glibc 2.{minor}; build it on 2.{older} or older" in refused.stderr
+
+
+def test_a_wheel_has_an_executable_and_depends_only_on_its_contents(binary: Path) -> None:
+    wheel = Path(pack(binary).stdout.splitlines()[0])
+    first = wheel.read_bytes()
+    with zipfile.ZipFile(wheel) as archive:
+        script = archive.getinfo("seatgrid_bin-1.0.0.data/scripts/seatgrid")
+        assert script.external_attr >> 16 == 0o100755
+        assert {entry.date_time for entry in archive.infolist()} == {(1980, 1, 1, 0, 0, 0)}
+    wheel.unlink()
+    assert pack(binary).returncode == 0
+    assert wheel.read_bytes() == first
 
 
 def test_the_release_checks_the_version_that_the_manual_states() -> None:
