@@ -13,13 +13,13 @@ use crate::clock::coarse_unix_time;
 /// Uses the periodically reseeded thread-local RNG, which avoids a system call per id.
 #[must_use]
 pub fn new_hold_id() -> HoldId {
-    HoldId::new(uuid_v7(unix_ms(), rand::rng().random())).expect("the version bits are never zero")
+    HoldId::new(uuid_v7()).expect("the version bits are never zero")
 }
 
 /// Like [`new_hold_id`], for a request whose caller gave none. Its last bits are a keyed hash of
 /// the others, because a request has only public fields and cannot record where its id came from.
 pub(crate) fn default_hold_id() -> HoldId {
-    let mut id = uuid_v7(unix_ms(), rand::rng().random());
+    let mut id = uuid_v7();
     let tag = tag_of(&id);
     id[TAGGED_BYTES..].copy_from_slice(&tag);
     HoldId::new(id).expect("the version bits are never zero")
@@ -44,17 +44,12 @@ pub fn new_command_id() -> CommandId {
     new_hold_id().into()
 }
 
-/// Builds a UUIDv7 from a timestamp and random bits.
-fn uuid_v7(unix_ms: u64, random: u128) -> [u8; 16] {
-    const VERSION: u128 = 0x7 << 76;
-    const VARIANT: u128 = 0b10 << 62;
-    const TAKEN: u128 = 0xffff_ffff_ffff << 80 | 0xf << 76 | 0b11 << 62;
-    let random = random & !TAKEN;
-    (u128::from(unix_ms) << 80 | VERSION | VARIANT | random).to_be_bytes()
-}
-
-fn unix_ms() -> u64 {
-    u64::try_from(coarse_unix_time().as_millis()).unwrap_or(u64::MAX) & 0xffff_ffff_ffff
+/// `Uuid::now_v7` would take a lock, and make a system call for its random bits.
+fn uuid_v7() -> [u8; 16] {
+    let unix_ms = u64::try_from(coarse_unix_time().as_millis()).unwrap_or(u64::MAX);
+    let mut random = [0; 10];
+    rand::rng().fill(&mut random);
+    uuid::Builder::from_unix_timestamp_millis(unix_ms, &random).into_uuid().into_bytes()
 }
 
 #[cfg(test)]
@@ -64,10 +59,13 @@ mod tests {
 
     #[test]
     fn an_id_is_a_uuid_of_version_7() {
-        let text = HoldId::new(uuid_v7(0x0190_f3a2_7b1c, u128::MAX)).map(|id| id.to_string());
-        assert_eq!(text.as_deref(), Ok("0190f3a2-7b1c-7fff-bfff-ffffffffffff"));
-        let text = HoldId::new(uuid_v7(0, 0)).map(|id| id.to_string());
-        assert_eq!(text.as_deref(), Ok("00000000-0000-7000-8000-000000000000"));
+        let before = coarse_unix_time().as_secs();
+        for id in [new_hold_id(), default_hold_id()] {
+            let id = uuid::Uuid::from_bytes(*id.as_bytes());
+            assert_eq!((id.get_version_num(), id.get_variant()), (7, uuid::Variant::RFC4122));
+            let (seconds, _) = id.get_timestamp().unwrap().to_unix();
+            assert!((before..=coarse_unix_time().as_secs()).contains(&seconds));
+        }
     }
 
     #[test]
