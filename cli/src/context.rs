@@ -14,7 +14,8 @@ use crate::base::value;
 use crate::health::Health;
 
 /// Time limit for the nodes' status when a failed command is diagnosed. The topology gets twice
-/// that, because it is asked of one node after the other.
+/// that, because it is asked of one node after the other. A node's answer about the quorums
+/// gets the same as the status.
 const DIAGNOSIS_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Options accepted by every command.
@@ -93,7 +94,7 @@ impl Context {
         let is_unexplained = failure.reports_outage() && !failure.names_nodes();
         let Some(client) = self.connected.get().filter(|_| is_unexplained) else { return failure };
         let health = Health::read(client, DIAGNOSIS_TIMEOUT);
-        let Ok(Ok(health)) = tokio::time::timeout(3 * DIAGNOSIS_TIMEOUT, health).await else {
+        let Ok(Ok(health)) = tokio::time::timeout(4 * DIAGNOSIS_TIMEOUT, health).await else {
             return failure;
         };
         let nodes = health.statuses.iter().filter_map(|(&node, it)| NodeProblem::of(node, it));

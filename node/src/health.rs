@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use proto::pb;
+pub use raft::quorum::has_majority;
 
 /// The share of a limit at which a resource is low.
 pub const LOW_PERCENT: u64 = 80;
@@ -28,6 +29,12 @@ pub const MAX_PROBE_AGE: Duration = Duration::from_secs(5);
 
 /// The longest time for which a stop can be reserved.
 pub const MAX_STOP_LEASE: Duration = Duration::from_mins(10);
+
+/// The longest time that a node takes to say whether a stop is safe.
+pub const MAX_STOP_CHECK_TIME: Duration = Duration::from_millis(7_600);
+
+/// Log entries by which a replica may be behind its leader.
+pub const MAX_LAG_ENTRIES: u64 = 2_000;
 
 /// The name of a resource in findings and metrics.
 #[must_use]
@@ -72,8 +79,8 @@ pub fn has_clock_jump(status: &pb::GetStatusResponse) -> bool {
     Duration::from_millis(status.clock_jump_ms) > MAX_CLOCK_ERROR
 }
 
-/// The voters of the node's groups that it cannot reach. A connected peer that has never answered a
-/// probe is not among them, because older releases ignore probes.
+/// The voters of the node's groups that it cannot reach. A peer that has just connected is
+/// not among them, although it has answered no probe yet.
 #[must_use]
 pub fn unreachable_peers(status: &pb::GetStatusResponse) -> BTreeSet<u64> {
     let is_silent = |age_ms| Duration::from_millis(age_ms) > MAX_PROBE_AGE;
@@ -81,6 +88,24 @@ pub fn unreachable_peers(status: &pb::GetStatusResponse) -> BTreeSet<u64> {
     let links = groups.flat_map(|group| &group.links);
     let broken = links.filter(|link| !link.connected || link.probe_age_ms.is_some_and(is_silent));
     broken.map(|link| link.node_id).collect()
+}
+
+/// Describes the link between two nodes, unless it works in both directions.
+#[must_use]
+pub fn describe_link([a, b]: [u64; 2], reaches: impl Fn(u64, u64) -> bool) -> Option<String> {
+    match (reaches(a, b), reaches(b, a)) {
+        (true, true) => None,
+        (false, false) => Some(format!("nodes {a} and {b} cannot reach each other")),
+        (false, true) => Some(format!("node {a} cannot reach node {b}")),
+        (true, false) => Some(format!("node {b} cannot reach node {a}")),
+    }
+}
+
+/// The node's replica of the Raft group that holds `shard`.
+#[must_use]
+pub fn group_of(status: &pb::GetStatusResponse, shard: u32) -> Option<&pb::GroupStatus> {
+    let groups = &status.quorum.as_ref()?.groups;
+    groups.iter().find(|group| (group.first_shard..group.end_shard).contains(&shard))
 }
 
 /// The node's replicas that know of damage to their data, including that of the metadata group.

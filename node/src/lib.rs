@@ -32,6 +32,7 @@ mod net;
 mod node;
 mod peers;
 mod placement;
+mod quorum;
 mod replication;
 mod scrub;
 mod security;

@@ -26,6 +26,7 @@ pub mod machine;
 pub mod mutant;
 pub mod network;
 pub mod node;
+pub mod quorum;
 mod rank;
 pub mod runtime;
 #[doc(hidden)]

@@ -3,8 +3,7 @@
 use client_sdk::pb;
 
 use super::finding::{Finding, Kind};
-use super::quorum::Group;
-use super::{Diagnosis, Health, list};
+use super::{Diagnosis, Group, Health, list};
 
 impl Health {
     pub(super) fn control_plane(&self) -> Vec<Finding> {

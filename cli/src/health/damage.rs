@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use client_sdk::pb;
 
 use super::finding::{Finding, Kind};
-use super::quorum::Group;
 use super::{Health, list};
 use crate::base::value::unix_ms_text;
 
@@ -39,7 +38,7 @@ impl Health {
     }
 
     pub(super) fn is_damaged(&self, node: u64, shard: u32) -> bool {
-        self.replicas_of(Group::Shard(shard)).get(&node).is_some_and(|it| !it.damage.is_empty())
+        self.replicas_of(shard).get(&node).is_some_and(|it| !it.damage.is_empty())
     }
 
     /// A pass that has failed counts at once, because the next one may be a day away.

@@ -7,14 +7,11 @@ use serde::Serialize;
 use super::list;
 use crate::base::value;
 
-/// Log entries by which a replica may be behind its leader.
-pub(super) const DEFAULT_MAX_LAG: u64 = 2_000;
-
 /// The limits above which a measurement is a finding.
 #[derive(Clone, Copy, Debug, clap::Args)]
 pub(crate) struct Limits {
     /// Warn if a replica has applied this many log entries fewer than its leader.
-    #[arg(long, value_name = "ENTRIES", default_value_t = DEFAULT_MAX_LAG)]
+    #[arg(long, value_name = "ENTRIES", default_value_t = node::health::MAX_LAG_ENTRIES)]
     pub(super) max_lag: u64,
     /// Warn if the mean or p99 fsync latency of the last minute is higher.
     #[arg(long, value_name = "DURATION", default_value = "100ms", value_parser = value::duration)]

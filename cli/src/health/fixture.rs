@@ -39,6 +39,21 @@ pub(super) fn health(change: impl FnOnce(&mut Vec<pb::GetStatusResponse>)) -> He
     Health::new(pb::GetTopologyResponse { nodes, shards, ..Default::default() }, statuses)
 }
 
+/// The node's replica of the shard's group.
+pub(super) fn group(node: &mut pb::GetStatusResponse) -> &mut pb::GroupStatus {
+    let groups = vec![pb::GroupStatus { end_shard: 1, ..Default::default() }];
+    &mut node.quorum.get_or_insert(pb::QuorumStatus { groups, metadata: None }).groups[0]
+}
+
+pub(super) fn link(from: &mut pb::GetStatusResponse, node_id: u64, connected: bool) {
+    group(from).links.push(pb::PeerLink { node_id, connected, probe_age_ms: Some(400) });
+}
+
+pub(super) fn cut(nodes: &mut [pb::GetStatusResponse], a: u64, b: u64) {
+    link(&mut nodes[a as usize - 1], b, false);
+    link(&mut nodes[b as usize - 1], a, false);
+}
+
 pub(super) fn messages(health: &Health) -> Vec<String> {
     health.findings(LIMITS).into_iter().map(|finding| finding.message).collect()
 }

@@ -7,18 +7,17 @@ pub(crate) mod finding;
 mod findings;
 #[cfg(test)]
 mod fixture;
-pub(crate) mod quorum;
+mod hung;
+mod quorum;
 mod replication;
 mod resources;
-mod stops;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use client_sdk::{Client, Error, pb};
+use node::health::has_majority;
 use tokio::task::JoinSet;
-
-use self::quorum::Group;
 
 /// The cluster as its nodes report it.
 pub(crate) struct Health {
@@ -26,7 +25,7 @@ pub(crate) struct Health {
     pub(crate) topology: pb::GetTopologyResponse,
     /// The response of each known node.
     pub(crate) statuses: Statuses,
-    /// The clocks of the nodes that report one.
+    /// The clocks of the responding nodes.
     clocks: BTreeMap<u64, Clock>,
     /// This machine's clock at the same moment, in Unix milliseconds.
     local_ms: u64,
@@ -36,6 +35,15 @@ pub(crate) struct Health {
     pub(crate) non_members: BTreeSet<u64>,
     /// The newest history id that a node reports.
     pub(crate) history: u64,
+    /// What a node says about the quorums, if a finding needs that and a node has answered.
+    pub(crate) quorum: Option<pb::GetQuorumResponse>,
+}
+
+/// A Raft group, named by any of its shards.
+#[derive(Clone, Copy)]
+enum Group {
+    Shard(u32),
+    Metadata,
 }
 
 /// A node's wall clock at the moment when the query of all nodes began.
@@ -64,17 +72,17 @@ type Check = fn(&Health, &pb::ShardInfo) -> Option<Diagnosis>;
 type Statuses = BTreeMap<u64, Result<pb::GetStatusResponse, Error>>;
 
 impl Health {
-    /// Queries all nodes concurrently, allowing each one `timeout`.
+    /// Like [`Self::read_statuses`], and asks a node about the quorums if a finding needs that.
     pub(crate) async fn read(client: &Client, timeout: Duration) -> Result<Self, Error> {
-        Self::query(client, timeout, false).await
+        let mut health = Self::read_statuses(client, timeout).await?;
+        if health.needs_quorum_answer() {
+            health.quorum = health.ask_quorum(client, timeout).await;
+        }
+        Ok(health)
     }
 
-    /// Like [`Self::read`], and starts a write on each node whose disk is idle.
-    pub(crate) async fn probe(client: &Client, timeout: Duration) -> Result<Self, Error> {
-        Self::query(client, timeout, true).await
-    }
-
-    async fn query(client: &Client, timeout: Duration, probes: bool) -> Result<Self, Error> {
+    /// Queries all nodes concurrently, allowing each one `timeout`.
+    pub(crate) async fn read_statuses(client: &Client, timeout: Duration) -> Result<Self, Error> {
         let topology = client.node_topology().await?;
         let mut calls = JoinSet::new();
         let started = Instant::now();
@@ -82,10 +90,7 @@ impl Health {
         for pb::NodeInfo { node_id, endpoint } in topology.nodes.clone() {
             let client = client.clone();
             calls.spawn(async move {
-                let status = match probes {
-                    true => tokio::time::timeout(timeout, client.probing_status(&endpoint)).await,
-                    false => tokio::time::timeout(timeout, client.status(&endpoint)).await,
-                };
+                let status = tokio::time::timeout(timeout, client.status(&endpoint)).await;
                 let timed_out = |_| Err(Error::Unavailable { message: "request timed out".into() });
                 (node_id, status.unwrap_or_else(timed_out), started.elapsed())
             });
@@ -98,9 +103,7 @@ impl Health {
                 return Err(error);
             }
             let uncertainty_ms = u64::try_from(elapsed.as_millis() / 2).unwrap_or(u64::MAX);
-            if let Ok(status) = &status
-                && status.wall_clock_ms > 0
-            {
+            if let Ok(status) = &status {
                 let unix_ms = status.wall_clock_ms.saturating_sub(uncertainty_ms);
                 clocks.insert(node, Clock { unix_ms, uncertainty_ms });
             }
@@ -130,21 +133,17 @@ impl Health {
                 if !replica.voters.is_empty() {
                     shard.voters.clone_from(&replica.voters);
                 }
-                if replica.has_live_leader.unwrap_or(replica.role == "leader") {
+                if replica.has_live_leader() {
                     shard.leader = replica.leader;
                     shard.term = replica.term;
                 }
             }
         }
         let reports = || statuses.values().flatten();
-        // Older nodes report no replication factor: every configured node holds every shard.
-        let reported = reports().map(|status| status.replication_factor as usize).max();
-        let (replication_factor, mut non_members): (_, BTreeSet<u64>) = match reported {
-            Some(factor @ 1..) => {
-                (factor, reports().flat_map(|it| &it.non_members).copied().collect())
-            }
-            _ => (statuses.len(), statuses.keys().copied().collect()),
-        };
+        let factors = reports().map(|status| status.replication_factor as usize);
+        let replication_factor = factors.max().unwrap_or(0);
+        let mut non_members: BTreeSet<u64> =
+            reports().flat_map(|status| &status.non_members).copied().collect();
         non_members.retain(|node| {
             topology.shards.iter().all(|it| !it.voters.is_empty() && !it.voters.contains(node))
         });
@@ -156,6 +155,7 @@ impl Health {
             replication_factor,
             non_members,
             history,
+            quorum: None,
         }
     }
 
@@ -233,12 +233,11 @@ impl Health {
     ) -> Diagnosis {
         let (down, up): (Vec<u64>, Vec<u64>) = voters.iter().partition(|&&id| self.is_down(id));
         let empty = Vec::from_iter(up.iter().copied().filter(|&id| is_empty(id)));
-        let voters = voters.len();
-        let up = up.len();
-        let (why, hint) = if voters == 0 {
+        let has_data = |node: u64| !empty.contains(&node);
+        let (why, hint) = if voters.is_empty() {
             let hint = "start and connect all configured nodes";
             ("no responding node is a member yet".to_owned(), hint.to_owned())
-        } else if voters - empty.len() <= voters / 2 {
+        } else if !has_majority(voters, has_data) {
             let hint = "check that those nodes run on their own data directories; otherwise see \
                         `seatgrid data inspect --help` and `seatgrid cluster unsafe-recover --help`";
             let nodes = list("node", &empty);
@@ -246,12 +245,12 @@ impl Health {
                 format!("the data of {nodes} is gone or damaged, and the rest are no majority"),
                 hint.to_owned(),
             )
-        } else if up - empty.len() <= voters / 2 {
+        } else if !has_majority(voters, |node| has_data(node) && up.contains(&node)) {
             let hint = format!(
                 "start {}, or if that data is lost, see `seatgrid cluster unsafe-recover --help`",
                 list("node", &down)
             );
-            let mut why = format!("no majority with {up} of {voters} voters up");
+            let mut why = format!("no majority with {} of {} voters up", up.len(), voters.len());
             if !empty.is_empty() {
                 why += &format!(", and the data of {} is gone", list("node", &empty));
             }
@@ -291,7 +290,8 @@ mod tests {
     use super::*;
 
     /// The warnings when the first `up` of three nodes respond and all name node 1 as the leader.
-    fn warnings(up: u64, has_live_leader: Option<bool>) -> Vec<String> {
+    fn warnings(up: u64, has_live_leader: bool) -> Vec<String> {
+        let has_live_leader = Some(has_live_leader);
         let shard = pb::ShardInfo { shard: 0, leader: 1, term: 1, voters: vec![1, 2, 3] };
         let status = |id| {
             let role = if id == 1 { "leader" } else { "follower" }.to_owned();
@@ -306,10 +306,9 @@ mod tests {
 
     #[test]
     fn a_leader_counts_only_while_it_has_a_majority() {
-        assert!(warnings(2, Some(true)).is_empty());
-        assert!(warnings(3, None).is_empty(), "older nodes report only their role");
+        assert!(warnings(2, true).is_empty());
         let no_majority = "shard 0: no leader: no majority with 1 of 3 voters up; start nodes 2, 3";
-        assert!(warnings(1, Some(false))[0].starts_with(no_majority));
-        assert!(warnings(3, Some(false))[0].starts_with("shard 0: no leader: a majority is up"));
+        assert!(warnings(1, false)[0].starts_with(no_majority));
+        assert!(warnings(3, false)[0].starts_with("shard 0: no leader: a majority is up"));
     }
 }

@@ -2,33 +2,30 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use node::health::unreachable_peers;
+use client_sdk::pb::{self, QuorumCauseKind};
+use node::health::{describe_link, group_of, unreachable_peers};
 
 use super::finding::{Finding, Kind};
-use super::quorum::{Baseline, CauseKind, Group, link_problem};
-use super::{Diagnosis, Health, list};
+use super::{Diagnosis, Group, Health, list};
 
 impl Health {
     /// A link to a node that does not respond is left to the finding about that node.
-    pub(super) fn broken_links(&self) -> Vec<Finding> {
+    pub(super) fn link_problems(&self) -> Vec<([u64; 2], String)> {
         let reporting = self.responses().filter(|(_, status)| status.history == self.history);
         let unreachable: BTreeMap<u64, BTreeSet<u64>> =
             reporting.map(|(node, status)| (node, unreachable_peers(status))).collect();
         let pairs =
             unreachable.keys().flat_map(|&a| unreachable.range(a + 1..).map(move |it| [a, *it.0]));
         let reaches = |from: u64, to: u64| !unreachable[&from].contains(&to);
-        let broken =
-            Vec::from_iter(pairs.filter_map(|pair| Some((pair, link_problem(pair, reaches)?))));
-        if broken.is_empty() {
-            return Vec::new();
-        }
-        let is_needed =
-            |&node: &u64| !self.blockers(&BTreeSet::from([node]), &Baseline::default()).is_empty();
-        let needed = Vec::from_iter(unreachable.keys().copied().filter(is_needed));
-        let effect = match needed.len() {
-            0 => "any one node is still safe to stop".to_owned(),
-            1 => format!("{} is not safe to stop", list("node", &needed)),
-            _ => format!("{} are not safe to stop", list("node", &needed)),
+        pairs.filter_map(|pair| Some((pair, describe_link(pair, reaches)?))).collect()
+    }
+
+    pub(super) fn broken_links(&self) -> Vec<Finding> {
+        let effect = match self.quorum.as_ref().map(|answer| &answer.needed_nodes[..]) {
+            None => "no node says which nodes are safe to stop".to_owned(),
+            Some([]) => "any one node is still safe to stop".to_owned(),
+            Some([node]) => format!("node {node} is not safe to stop"),
+            Some(needed) => format!("{} are not safe to stop", list("node", needed)),
         };
         let hint = "repair the route between their peer ports; until then, ask \
                     `seatgrid member ok-to-stop` before stopping a node";
@@ -36,12 +33,18 @@ impl Health {
             nodes: pair.into(),
             ..Finding::new(Kind::BrokenLink, format!("{problem}; {effect}"), hint)
         };
-        broken.into_iter().map(finding).collect()
+        self.link_problems().into_iter().map(finding).collect()
+    }
+
+    /// The report of each node that has a replica of `shard`.
+    pub(super) fn replicas_of(&self, shard: u32) -> BTreeMap<u64, &pb::GroupStatus> {
+        let replica = |(node, status)| Some((node, group_of(status, shard)?));
+        self.responses().filter_map(replica).collect()
     }
 
     /// Explains that a restored shard cannot start, because its voters have different states.
     pub(super) fn different_restores(&self, shard: u32, voters: &[u64]) -> Option<Diagnosis> {
-        let mut replicas = self.replicas_of(Group::Shard(shard));
+        let mut replicas = self.replicas_of(shard);
         replicas.retain(|node, _| voters.contains(node));
         let seeds = || replicas.iter().filter_map(|(&node, it)| Some((node, it.seed.as_ref()?)));
         let (_, waiting) = seeds().find(|(_, seed)| seed.waiting)?;
@@ -70,15 +73,21 @@ impl Health {
 
     /// What keeps a majority of running voters from electing a leader, and what to do.
     pub(super) fn failed_election(&self, group: Group) -> (String, String) {
-        use CauseKind::{Lag, NoLeader, NoReport};
-        let mut causes = self.causes(group, &BTreeSet::new(), &Baseline::default());
-        causes.retain(|cause| !matches!(cause.kind, NoLeader | NoReport | Lag));
+        let mut blockers = self.quorum.iter().flat_map(|answer| &answer.blockers);
+        let blocker = blockers.find(|blocker| match group {
+            Group::Shard(shard) => blocker.shards.contains(&shard),
+            Group::Metadata => blocker.metadata_group,
+        });
+        let mut causes = Vec::from_iter(blocker.into_iter().flat_map(|blocker| &blocker.causes));
+        // These are effects of the failed election.
+        causes.retain(|it| !matches!(it.kind(), QuorumCauseKind::NoLeader | QuorumCauseKind::Lag));
         let problem = "a majority is up but has not elected one";
         if causes.is_empty() {
             let hint = "no node reports a cause; if this persists, read the nodes' logs";
             return (problem.to_owned(), hint.to_owned());
         }
-        let causes = Vec::from_iter(causes.into_iter().map(|cause| cause.message)).join("; ");
+        let causes =
+            Vec::from_iter(causes.into_iter().map(|cause| cause.message.as_str())).join("; ");
         let hint =
             "stop no further node; a leader is elected once a majority is connected and can vote";
         (format!("{problem}: {causes}"), hint.to_owned())
@@ -87,54 +96,67 @@ impl Health {
 
 #[cfg(test)]
 mod tests {
-    use client_sdk::pb;
+    use super::super::fixture::{cut, group, health, messages};
+    use super::*;
 
-    use super::super::fixture::messages;
-    use super::super::quorum::tests::Reports;
-
-    fn leaderless() -> Reports {
-        let mut reports = Reports::new(3);
-        for node in 1..=3 {
-            reports.node(node).replicas[0].has_live_leader = Some(false);
-            reports.shard(node).leader = 0;
-        }
-        reports
+    fn lose_leader(nodes: &mut [pb::GetStatusResponse]) {
+        nodes[..3].iter_mut().for_each(|node| node.replicas[0].has_live_leader = Some(false));
     }
 
     #[test]
-    fn a_broken_link_is_named_before_and_after_it_costs_the_leader() {
-        let mut reports = Reports::new(3);
-        assert!(messages(&reports.health(3)).is_empty());
-        reports.cut(2, 3);
+    fn a_broken_link_is_named_with_the_nodes_that_the_answer_calls_needed() {
+        let found = |needed: Option<Vec<u64>>| {
+            let mut health = health(|nodes| cut(nodes, 2, 3));
+            health.quorum = needed
+                .map(|needed_nodes| pb::GetQuorumResponse { needed_nodes, ..Default::default() });
+            messages(&health)
+        };
         let link = "nodes 2 and 3 cannot reach each other";
-        assert_eq!(messages(&reports.health(3)), [format!("{link}; node 1 is not safe to stop")]);
+        assert_eq!(found(Some(vec![1])), [format!("{link}; node 1 is not safe to stop")]);
+        assert_eq!(found(Some(vec![])), [format!("{link}; any one node is still safe to stop")]);
+        assert_eq!(found(None), [format!("{link}; no node says which nodes are safe to stop")]);
+    }
 
-        let mut reports = leaderless();
-        reports.cut(2, 3);
-        reports.0.remove(&1);
-        let found = messages(&reports.health(3)).remove(0);
-        assert!(
-            found.ends_with(&format!("elected one: node 1 does not respond (refused); {link}")),
-            "{found}"
-        );
+    #[test]
+    fn a_failed_election_is_explained_by_the_causes_of_its_group() {
+        let blocker = |shard: u32, kinds: &[QuorumCauseKind]| {
+            let cause = |&kind: &QuorumCauseKind| pb::QuorumCause {
+                kind: kind.into(),
+                nodes: Vec::new(),
+                message: format!("{kind:?}"),
+            };
+            let causes = kinds.iter().map(cause).collect();
+            pb::QuorumBlocker { shards: vec![shard], causes, ..Default::default() }
+        };
+        use QuorumCauseKind::{BrokenLink, DiskFull, Lag, NoLeader, Unreachable};
+        let blockers =
+            vec![blocker(1, &[DiskFull]), blocker(0, &[NoLeader, Unreachable, Lag, BrokenLink])];
+        let mut health = health(|nodes| lose_leader(nodes));
+        health.quorum = Some(pb::GetQuorumResponse { blockers, ..Default::default() });
+        let found = messages(&health).remove(0);
+        assert!(found.ends_with("elected one: Unreachable; BrokenLink"), "{found}");
     }
 
     #[test]
     fn replicas_with_different_restores_are_told_apart() {
         let message = |third: Option<(&'static str, u64)>| {
-            let mut reports = leaderless();
-            for (node, seed) in (1..).zip([Some(("a", 5)), Some(("a", 5)), third]) {
-                let seed =
-                    seed.map(|(id, index)| pb::GroupSeed { id: id.into(), index, waiting: true });
-                reports.shard(node).seed = seed;
-            }
-            messages(&reports.health(3)).remove(0)
+            let health = health(|nodes| {
+                lose_leader(nodes);
+                for (node, seed) in nodes.iter_mut().zip([Some(("a", 5)), Some(("a", 5)), third]) {
+                    group(node).seed = seed.map(|(id, index)| pb::GroupSeed {
+                        id: id.into(),
+                        index,
+                        waiting: true,
+                    });
+                }
+            });
+            messages(&health).remove(0)
         };
         for (third, expected) in [
             (Some(("b", 9)), "restored to different log entries (nodes 1, 2 at 5; node 3 at 9)"),
             (Some(("b", 5)), "the restore of node 3 used another backup"),
             (None, "the restore was not run for node 3"),
-            (Some(("a", 5)), "node 1 was restored and waits for all other voters"),
+            (Some(("a", 5)), "a majority is up but has not elected one"),
         ] {
             assert!(message(third).contains(expected), "{}", message(third));
         }

@@ -13,6 +13,7 @@ use testkit::DEADLINE;
 use testkit::blocking::{retry, until};
 use tokio::net::TcpListener;
 use tokio::runtime::Runtime;
+use tonic::Status;
 use tonic::body::Body;
 use tonic::codegen::http::{Request, Response};
 use tonic::codegen::{BoxFuture, Service};
@@ -82,14 +83,45 @@ fn a_reservation_holds_back_only_other_reservations_until_its_lease_ends() {
     // As after a lost reply, or in a hook that follows the operator's own question.
     cluster.text("member ok-to-stop 1 --reserve --wait", 0);
 
+    assert_eq!(reserve(&cluster, 2, 0).until_ms, None);
+    assert_eq!(reserve(&cluster, 1, 0).until_ms, None, "a late copy of a safe request");
+}
+
+/// Calls `ReserveStop` on node 3 without any check of its own, and with a wrong process id.
+fn reserve(cluster: &Processes, node_id: u64, revision: u64) -> pb::ReserveStopResponse {
     Runtime::new().unwrap().block_on(async {
         let endpoint = format!("http://{}", cluster.addresses(3)[0]);
         let options = Options::default().deadline(DEADLINE);
         let client = Client::connect([&endpoint], options).await.unwrap();
-        let nodes = vec![pb::StopReservation { node_id: 2, ..Default::default() }];
-        let late_copy = pb::ReserveStopRequest { nodes, lease_ms: 600_000, revision: 0 };
-        assert_eq!(client.reserve_stop(&endpoint, late_copy).await.unwrap().until_ms, None);
-    });
+        let nodes = vec![pb::StopReservation { node_id, process_id: Some(0), until_ms: 0 }];
+        let request = pb::ReserveStopRequest { nodes, lease_ms: 600_000, revision };
+        client.reserve_stop(&endpoint, request, DEADLINE).await.unwrap()
+    })
+}
+
+#[test]
+fn the_node_refuses_to_reserve_an_unsafe_stop_for_any_client() {
+    let mut cluster = Processes::start(3, 1, "");
+    let assert_refused = |cluster: &Processes, node_id, revision, cause: &str| {
+        retry(cause, || {
+            let refused = reserve(cluster, node_id, revision);
+            assert_eq!(refused.until_ms, None);
+            let mut causes = refused.blockers.iter().flat_map(|blocker| &blocker.causes);
+            if causes.any(|it| it.message.contains(cause)) {
+                Ok(())
+            } else {
+                Err(format!("{refused:?}"))
+            }
+        });
+    };
+    cluster.text("member ok-to-stop 2 --wait", 0);
+    cluster.kill(2);
+    assert_refused(&cluster, 1, 0, "node 2 does not respond");
+
+    cluster.spawn_node(2, "--config 2.toml");
+    cluster.wait_until_up(3);
+    until("the reservation", || reserve(&cluster, 1, 0).until_ms.is_some());
+    assert_refused(&cluster, 2, 1, "node 1 has reserved its stop");
 }
 
 #[test]
@@ -135,7 +167,7 @@ fn a_stop_is_reserved_before_the_newest_cluster_version_is_active() {
     assert!(cluster.json("member ok-to-stop 1 --reserve --wait")["reserved_until_ms"].is_u64());
 }
 
-type Refusal = Arc<dyn Fn(&Request<Body>) -> Option<pb::Problem> + Send + Sync>;
+type Refusal = Arc<dyn Fn(&Request<Body>) -> Option<Status> + Send + Sync>;
 
 /// Passes calls on to a node, unless it refuses them.
 #[derive(Clone)]
@@ -151,8 +183,8 @@ impl Service<Request<Body>> for Relay {
     }
 
     fn call(&mut self, request: Request<Body>) -> Self::Future {
-        if let Some(problem) = (self.1)(&request) {
-            let response: Response<Body> = problem.into_status().into_http();
+        if let Some(status) = (self.1)(&request) {
+            let response: Response<Body> = status.into_http();
             return Box::pin(std::future::ready(Ok(response)));
         }
         Box::pin(self.0.call(request))
@@ -182,7 +214,7 @@ fn no_node_counts_as_hung_if_every_status_call_fails() {
     let refusal = move |request: &Request<Body>| {
         let is_status = request.uri().path().ends_with("/GetStatus");
         let problem = pb::Problem::new(pb::Code::Unavailable, "the relay is busy");
-        (is_status && fails.load(Ordering::Relaxed)).then_some(problem)
+        (is_status && fails.load(Ordering::Relaxed)).then(|| problem.into_status())
     };
     let (site, entrance) = behind_relay(&runtime, Arc::new(refusal));
     switch.store(true, Ordering::Relaxed);
@@ -192,19 +224,31 @@ fn no_node_counts_as_hung_if_every_status_call_fails() {
 }
 
 #[test]
-fn a_relay_that_cannot_pass_on_a_reservation_gives_the_plain_answer_with_a_warning() {
+fn a_relay_that_does_not_know_the_check_is_never_taken_for_a_yes() {
     let runtime = Runtime::new().unwrap();
-    // As a node of release 0.4.0 does.
+    // As a node of release 0.5.0 does.
     let refusal = |request: &Request<Body>| {
-        let is_relayed = request.headers().contains_key(NODE_KEY);
-        let is_reservation = request.uri().path().ends_with("/ReserveStop");
-        let problem = pb::Problem::invalid(NODE_KEY, "does not apply to this call");
-        (is_relayed && is_reservation).then_some(problem)
+        if !request.uri().path().ends_with("/CheckStop") {
+            return None;
+        }
+        Some(match request.headers().contains_key(NODE_KEY) {
+            true => pb::Problem::invalid(NODE_KEY, "does not apply to this call").into_status(),
+            false => Status::unimplemented(""),
+        })
     };
     let (site, entrance) = behind_relay(&runtime, Arc::new(refusal));
     let ask = |line: &str, code| site.cluster.text(&format!("{line} --endpoints {entrance}"), code);
-    let text = ask("member ok-to-stop 1 --reserve --wait", 0);
-    assert!(text.contains("warning: the stop is not reserved"), "{text}");
-    assert!(text.contains("ok to stop node 1") && !text.contains("reserved until"), "{text}");
-    ask("member ok-to-stop 1,3 --reserve", 4);
+    for (line, code) in [
+        ("member ok-to-stop 1", 1),
+        ("member ok-to-stop 1 --reserve --wait --or-hung", 1),
+        ("member drain 1", 0),
+        ("member drain 1 --strict", 1),
+    ] {
+        let text = ask(line, code);
+        assert!(text.contains("`member ok-to-stop` of release 0.5.0"), "{line}: {text}");
+    }
+
+    let upgraded = &site.cluster.addresses(3)[0];
+    let line = format!("member ok-to-stop 1 --reserve --wait --endpoints {entrance},{upgraded}");
+    assert!(site.cluster.text(&line, 0).contains("reserved until"));
 }

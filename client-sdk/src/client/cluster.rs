@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use proto::ids::{NodeId, ShardId};
-use proto::metadata::{NODE_KEY, PROBE_DISK_KEY};
+use proto::metadata::NODE_KEY;
 use proto::methods::Method;
 use proto::pb;
 use proto::pb::cluster_client::ClusterClient;
@@ -69,15 +69,6 @@ impl Client {
         let node = self.node(endpoint)?;
         let mut cluster = cluster(&node);
         self.call_node(&node, cluster.get_status(pb::GetStatusRequest {})).await
-    }
-
-    /// Like [`Client::status`], and starts a write. A later status shows whether that hangs.
-    #[doc(hidden)]
-    pub async fn probing_status(&self, endpoint: &str) -> Result<pb::GetStatusResponse, Error> {
-        let node = self.node(endpoint)?;
-        let mut request = tonic::Request::new(pb::GetStatusRequest {});
-        request.metadata_mut().insert(PROBE_DISK_KEY, 1.into());
-        self.call_node(&node, cluster(&node).get_status(request)).await
     }
 
     /// Returns the counters and the busiest trips of the node at `endpoint`.

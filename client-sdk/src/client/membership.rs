@@ -71,16 +71,4 @@ impl Client {
         };
         Ok(self.metadata_rpc(Method::PreviewMembership, request, send).await?.warnings)
     }
-
-    /// Reserves a stop through the node at `endpoint`, which must report `stops` in its status.
-    #[doc(hidden)]
-    pub async fn reserve_stop(
-        &self,
-        endpoint: &str,
-        request: pb::ReserveStopRequest,
-    ) -> Result<pb::ReserveStopResponse, Error> {
-        let node = self.node(endpoint)?;
-        let mut membership = MembershipClient::new(node.channel());
-        self.call_node(&node, membership.reserve_stop(request)).await
-    }
 }

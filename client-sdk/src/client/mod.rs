@@ -19,6 +19,7 @@ mod open_trip;
 pub(crate) mod operation;
 mod operator_routes;
 mod polling;
+mod quorum;
 pub(crate) mod reads;
 mod seasons;
 mod security;

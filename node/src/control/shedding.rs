@@ -6,6 +6,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use raft::quorum::has_majority;
+
 use super::Control;
 use crate::data_dir::disk::DiskSpace;
 use crate::shards::ShardTable;
@@ -45,8 +47,10 @@ fn needed_full_disks(
     works: impl Fn(u64) -> bool,
     is_full: impl Fn(u64) -> bool,
 ) -> Vec<u64> {
-    let with_space = voters.iter().filter(|&&id| works(id) && !is_full(id)).count();
-    voters.iter().copied().filter(|&id| with_space <= voters.len() / 2 && is_full(id)).collect()
+    if has_majority(voters, |id| works(id) && !is_full(id)) {
+        return Vec::new();
+    }
+    voters.iter().copied().filter(|&id| is_full(id)).collect()
 }
 
 #[cfg(test)]

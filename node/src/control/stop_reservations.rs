@@ -1,18 +1,19 @@
 //! The nodes that have been told that they may stop, and are expected to do so soon.
 //!
-//! A caller reads the reservations, checks that the cluster works without those nodes and its own,
-//! and then adds its own on the condition that nothing was added in between. If the callers for
-//! nodes 1 and 2 both read revision 7, one stores revision 8. The other must check again.
+//! The node reads the reservations, checks that the cluster works without those nodes and the
+//! caller's, and then adds these on the condition that nothing was added in between. If the checks
+//! for nodes 1 and 2 both read revision 7, one stores revision 8. The other caller must ask again.
 //!
 //! A change of the members is refused if it leaves a group that cannot spare the reserved nodes.
 //!
-//! They are one value in the key-value space of the metadata group. Nodes of earlier releases
-//! replicate it without reading it, so it needs no cluster version.
+//! They are one value in the key-value space of the metadata group.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use prost::Message as _;
 use proto::pb::{self, ClusterMap, Problem};
+use raft::quorum::{assume_linked, keeps_quorum};
 
 use crate::health::MAX_STOP_LEASE;
 use crate::metadata::{Metadata, ProposeError, State, Transaction};
@@ -38,13 +39,19 @@ fn is_current(until_ms: u64, now_ms: u64) -> bool {
     !left.is_zero() && is_plausible
 }
 
-/// The reserved nodes that are not known to have restarted since.
-pub(crate) fn awaited(stops: &pb::StopReservations, survey: &Survey) -> Vec<u64> {
-    let has_restarted = |reservation: &pb::StopReservation| {
-        let running = survey.reports.get(&reservation.node_id).map(|report| report.process_id);
-        reservation.process_id.zip(running).is_some_and(|(reserved, running)| reserved != running)
+/// The reserved nodes that are not known to have restarted since, and the ends of their leases.
+/// `running` gives a node's process id, if it responds.
+pub(crate) fn awaited(
+    stops: &pb::StopReservations,
+    running: impl Fn(u64) -> Option<u64>,
+) -> BTreeMap<u64, u64> {
+    let has_restarted = |it: &pb::StopReservation| match (it.process_id, running(it.node_id)) {
+        (Some(reserved), Some(running)) => reserved != running,
+        // A node that did not respond may have been paused, and still be about to stop.
+        _ => false,
     };
-    stops.reservations.iter().filter(|it| !has_restarted(it)).map(|it| it.node_id).collect()
+    let awaited = stops.reservations.iter().filter(|it| !has_restarted(it));
+    awaited.map(|it| (it.node_id, it.until_ms)).collect()
 }
 
 /// Refuses a change after which a group has no majority once the `reserved` nodes stop.
@@ -65,8 +72,8 @@ pub(crate) fn check_change(
         if old == new || stopping.is_empty() {
             continue;
         }
-        let left = new.iter().filter(|&&id| survey.is_up(id) && !stopping.contains(&id)).count();
-        if left > new.len() / 2 {
+        let stays_up = |id: u64| survey.is_up(id) && !stopping.contains(&id);
+        if keeps_quorum(&[&new], stays_up, assume_linked) {
             continue;
         }
         let group = match after.placements.get(index) {
@@ -83,30 +90,30 @@ pub(crate) fn check_change(
     Ok(())
 }
 
-/// Returns the end of the lease, or `None` if the request's revision is not the current one.
-pub(crate) async fn reserve(
+/// Stores a stop that was found safe at `revision`. Returns whether that was still the current one.
+pub(crate) async fn store(
     metadata: &Metadata,
-    request: &pb::ReserveStopRequest,
+    nodes: &[pb::StopReservation],
+    revision: u64,
     now_ms: u64,
-) -> Result<Option<u64>, Problem> {
-    validate(request)?;
+    until_ms: u64,
+) -> Result<bool, Problem> {
     let cluster = metadata.adopted_map()?;
     let state = metadata.state();
     let mut stops = read(&state, now_ms);
-    if stops.revision != request.revision {
-        return Ok(None);
+    if stops.revision != revision {
+        return Ok(false);
     }
-    let until_ms = now_ms + request.lease_ms;
-    add(&mut stops, &cluster, &request.nodes, until_ms);
+    add(&mut stops, &cluster, nodes, until_ms);
     let unchanged = Transaction::default().expect(KEY, state.get(KEY).cloned());
     match metadata.transact(unchanged.put(KEY, stops.encode_to_vec().into())).await {
-        Ok(()) => Ok(Some(until_ms)),
-        Err(ProposeError::Conflict) => Ok(None),
+        Ok(()) => Ok(true),
+        Err(ProposeError::Conflict) => Ok(false),
         Err(error) => Err(error.into()),
     }
 }
 
-fn validate(request: &pb::ReserveStopRequest) -> Result<(), Problem> {
+pub(crate) fn validate(request: &pb::ReserveStopRequest) -> Result<(), Problem> {
     if !(1..=MAX_MEMBERS).contains(&request.nodes.len()) {
         return Err(Problem::invalid("nodes", format!("expected 1 to {MAX_MEMBERS} nodes")));
     }
@@ -153,6 +160,18 @@ mod tests {
         add(&mut stops, &cluster(3), &[node(1, 10, 0), node(2, 21, 0)], 300);
         assert_eq!(stops.revision, 2);
         assert_eq!(stops.reservations, [node(1, 10, 500), node(2, 21, 300)]);
+    }
+
+    #[test]
+    fn a_reserved_node_counts_again_once_it_is_known_to_have_restarted() {
+        let is_awaited = |process_id, running| {
+            let reservation = pb::StopReservation { node_id: 3, process_id, until_ms: 1_000 };
+            let stops = pb::StopReservations { revision: 1, reservations: vec![reservation] };
+            awaited(&stops, |_| running).contains_key(&3)
+        };
+        assert!(is_awaited(Some(7), Some(7)));
+        assert!(is_awaited(None, Some(7)) && is_awaited(Some(7), None));
+        assert!(!is_awaited(Some(7), Some(8)) && !is_awaited(Some(0), Some(8)));
     }
 
     #[test]

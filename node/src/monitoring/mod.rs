@@ -9,6 +9,7 @@ mod health;
 mod histogram;
 mod membership;
 mod metrics;
+pub(crate) mod quorum_check;
 mod readiness;
 pub(crate) mod recent_flushes;
 mod resources;

@@ -222,14 +222,17 @@ impl Monitor {
         self.clock.wall_ms().saturating_add_signed(offset_ms.saturating_neg())
     }
 
+    pub(crate) fn stop_reservations(&self) -> pb::StopReservations {
+        stop_reservations::read(&self.control.metadata.state(), self.majority_time_ms())
+    }
+
     fn metadata_status(&self) -> Option<pb::MetadataStatus> {
         let known = self.control.directory.map();
         let voters = self.control.metadata.voters();
-        let state = self.control.metadata.state();
         map::is_adopted(&known).then(|| pb::MetadataStatus {
             leader: self.control.metadata.live_leader().unwrap_or(0),
             zone_dependencies: Voters::current(&known, &voters).zone_dependencies(),
-            stops: Some(stop_reservations::read(&state, self.majority_time_ms())),
+            stops: Some(self.stop_reservations()),
             voters,
             catching_up: self.control.metadata.replica().is_none_or(|replica| !replica.may_vote()),
             revision: known.revision,

@@ -21,6 +21,10 @@ use crate::history::layer::PEER_KEY;
 /// client's third attempt comes after about this long.
 const MAX_SILENCE: Duration = Duration::from_millis(500);
 
+/// The extension of a request that a node of another history should answer too.
+#[derive(Clone, Copy)]
+pub(crate) struct AnyHistory;
+
 #[derive(Clone)]
 pub(crate) struct Connection {
     channel: Channel,
@@ -43,7 +47,9 @@ impl Connection {
     /// Makes a node of another cluster or history refuse the call.
     fn mark(&self, request: &mut Request<Body>) {
         let mut metadata = MetadataMap::from_headers(std::mem::take(request.headers_mut()));
-        metadata.insert(PEER_KEY, self.directory.history.peer_id().into());
+        if request.extensions().get::<AnyHistory>().is_none() {
+            metadata.insert(PEER_KEY, self.directory.history.peer_id().into());
+        }
         metadata.insert_bin(CLUSTER_KEY, self.directory.cluster_name().to_value());
         *request.headers_mut() = metadata.into_headers();
     }

@@ -25,6 +25,7 @@ use tonic::codegen::http::{Request, Response};
 use tonic::transport::Endpoint;
 use tower::ServiceExt as _;
 
+pub(crate) use self::connection::AnyHistory;
 use self::connection::Connection;
 use crate::directory::Directory;
 use crate::net::node_tls::NodeTls;

@@ -2,6 +2,7 @@
 //! retried. A rule edits a copy of the map, which the caller discards after an error.
 
 use proto::pb::{self, ClusterMap, Code, Member, MemberState, Problem};
+use raft::quorum::{assume_linked, keeps_quorum};
 
 use super::map::{self, name_nodes};
 use super::survey::Survey;
@@ -164,8 +165,8 @@ fn check_quorums(
             return Err(refused(format!("node {id} has the last replica of {group}")));
         }
         for voters in [&after[..], now] {
-            let down = survey.down(voters);
-            if 2 * down.len() >= voters.len() {
+            if !keeps_quorum(&[voters], |voter| survey.is_up(voter), assume_linked) {
+                let down = survey.down(voters);
                 return Err(refused(format!(
                     "removing node {id} would leave {group} without a quorum: {} of its {} voters \
                      would be up; start or replace {} first",

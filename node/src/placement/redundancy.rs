@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use proto::pb::{ClusterMap, ZoneDependency};
+use raft::quorum::{assume_linked, keeps_quorum};
 
 use super::map;
 use crate::health::describe_zone_dependency;
@@ -65,9 +66,9 @@ impl<'a> Voters<'a> {
                 *counts.entry(member.zone.as_str()).or_default() += 1;
             }
         }
-        counts.retain(|_, inside| {
-            let has_majority_outside = voters.len() - *inside > voters.len() / 2;
-            *inside > 1 && !has_majority_outside
+        counts.retain(|&zone, inside| {
+            let is_outside = |id| map::member(self.map, id).is_none_or(|it| it.zone != zone);
+            *inside > 1 && !keeps_quorum(&[voters], is_outside, assume_linked)
         });
         counts.into_keys().collect()
     }

@@ -1,5 +1,6 @@
-//! `Membership`: lists and changes members, and controls the rebalancer.
+//! `Membership`: lists and changes members, judges their stops, and controls the rebalancer.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -8,8 +9,12 @@ use proto::pb::preview_membership_request::Change;
 use proto::pb::{self, ClusterMap, MemberState, Problem};
 use tonic::{Request, Response, Status};
 
+use super::local::respond;
 use crate::control::{Control, stop_reservations};
 use crate::monitoring::Monitor;
+use crate::monitoring::quorum_check::{QuorumCheck, Reservations};
+use crate::peers::Peers;
+use crate::placement::members::MAX_MEMBERS;
 use crate::placement::redundancy::Voters;
 use crate::placement::{groups, map, members};
 
@@ -21,13 +26,16 @@ const REPORT_POLL_INTERVAL: Duration = Duration::from_millis(50);
 pub(crate) struct MembershipService {
     control: Arc<Control>,
     monitor: Arc<Monitor>,
+    quorum: QuorumCheck,
 }
 
 pub(crate) fn server(
-    control: Arc<Control>,
     monitor: Arc<Monitor>,
+    peers: Arc<Peers>,
 ) -> MembershipServer<MembershipService> {
-    MembershipServer::new(MembershipService { control, monitor })
+    let control = Arc::clone(&monitor.control);
+    let quorum = QuorumCheck { monitor: Arc::clone(&monitor), peers };
+    MembershipServer::new(MembershipService { control, monitor, quorum })
 }
 
 impl MembershipService {
@@ -50,14 +58,60 @@ impl MembershipService {
     }
 
     fn check_reserved_stops(&self, before: &ClusterMap, after: &ClusterMap) -> Result<(), Problem> {
-        let metadata = &self.control.metadata;
-        let stops = stop_reservations::read(&metadata.state(), self.monitor.majority_time_ms());
         let survey = self.control.survey();
-        let reserved = stop_reservations::awaited(&stops, &survey);
+        let running = |id: u64| survey.reports.get(&id).map(|report| report.process_id);
+        let reserved = stop_reservations::awaited(&self.monitor.stop_reservations(), running);
         if reserved.is_empty() {
             return Ok(());
         }
-        stop_reservations::check_change(before, after, &metadata.voters(), &reserved, &survey)
+        let reserved = Vec::from_iter(reserved.into_keys());
+        let voters = self.control.metadata.voters();
+        stop_reservations::check_change(before, after, &voters, &reserved, &survey)
+    }
+
+    async fn check(&self, request: pb::CheckStopRequest) -> Result<pb::CheckStopResponse, Problem> {
+        if !(1..=MAX_MEMBERS).contains(&request.node_ids.len()) {
+            return Err(Problem::invalid("node_ids", format!("expected 1 to {MAX_MEMBERS} nodes")));
+        }
+        let nodes = BTreeSet::from_iter(request.node_ids);
+        // No group needs an unknown node, so a mistyped id would always get a yes.
+        let is_known = |id: u64| self.monitor.shards.routing().endpoints.contains_key(&id);
+        if let Some(id) = nodes.iter().find(|&&id| !is_known(id)) {
+            return Err(Problem::invalid("node_ids", format!("node {id} is not a member")));
+        }
+        let reservations =
+            if request.count_reserved { Reservations::Respected } else { Reservations::Ignored };
+        let verdict = self.quorum.stop(&nodes, reservations).await?;
+        let revision = map::is_adopted(&self.control.directory.map()).then_some(verdict.revision);
+        Ok(pb::CheckStopResponse { blockers: verdict.blockers, revision })
+    }
+
+    async fn reserve(
+        &self,
+        request: pb::ReserveStopRequest,
+    ) -> Result<pb::ReserveStopResponse, Problem> {
+        stop_reservations::validate(&request)?;
+        // Without a metadata group, the call fails before the time for a check is spent.
+        self.control.metadata.adopted_map()?;
+        let nodes = BTreeSet::from_iter(request.nodes.iter().map(|node| node.node_id));
+        let verdict = self.quorum.stop(&nodes, Reservations::Respected).await?;
+        let is_late = request.revision != verdict.revision;
+        if is_late || !verdict.blockers.is_empty() {
+            return Ok(pb::ReserveStopResponse { until_ms: None, blockers: verdict.blockers });
+        }
+        // A caller's wrong process id would end the reservation at once, so the node finds it.
+        let reservation = |node_id: u64| {
+            let process_id = verdict.statuses.process_id(node_id);
+            pb::StopReservation { node_id, process_id, until_ms: 0 }
+        };
+        let stops = Vec::from_iter(nodes.into_iter().map(reservation));
+        let now_ms = self.monitor.majority_time_ms();
+        let until_ms = now_ms + request.lease_ms;
+        let metadata = &self.control.metadata;
+        let is_stored =
+            stop_reservations::store(metadata, &stops, verdict.revision, now_ms, until_ms).await?;
+        let until_ms = is_stored.then_some(until_ms);
+        Ok(pb::ReserveStopResponse { until_ms, blockers: Vec::new() })
     }
 
     /// Whether every member that is not known to be dead reports.
@@ -186,15 +240,29 @@ impl Membership for MembershipService {
         Ok(Response::new(pb::PreviewMembershipResponse { warnings }))
     }
 
+    async fn get_quorum(
+        &self,
+        request: Request<pb::GetQuorumRequest>,
+    ) -> Result<Response<pb::GetQuorumResponse>, Status> {
+        let limit = match request.into_inner().status_timeout_ms {
+            0 => Duration::MAX,
+            ms => Duration::from_millis(ms),
+        };
+        respond(self.quorum.health(limit).await)
+    }
+
+    async fn check_stop(
+        &self,
+        request: Request<pb::CheckStopRequest>,
+    ) -> Result<Response<pb::CheckStopResponse>, Status> {
+        respond(self.check(request.into_inner()).await)
+    }
+
     async fn reserve_stop(
         &self,
         request: Request<pb::ReserveStopRequest>,
     ) -> Result<Response<pb::ReserveStopResponse>, Status> {
-        let request = request.into_inner();
-        let now_ms = self.monitor.majority_time_ms();
-        let reserved = stop_reservations::reserve(&self.control.metadata, &request, now_ms).await;
-        let until_ms = reserved.map_err(Problem::into_status)?;
-        Ok(Response::new(pb::ReserveStopResponse { until_ms }))
+        respond(self.reserve(request.into_inner()).await)
     }
 
     async fn get_rebalance(

@@ -69,6 +69,7 @@ pub(crate) fn client_services(handles: Handles) -> Result<Services, StartError> 
     let store = SeasonStore::new(node, metadata.clone(), Arc::clone(&peers));
     let marked = Arc::clone(&backend.marked);
     let coordinators = Arc::new(Coordinators::new(backend.clone()));
+    let membership = membership::server(Arc::clone(&monitor), Arc::clone(&peers));
     let routes = Routes::new(inventory::server(backend.clone()).accept_compressed(Gzip))
         .add_service(management::server(backend.clone()).accept_compressed(Gzip))
         .add_service(waitlist::server(backend.clone()).accept_compressed(Gzip))
@@ -82,7 +83,7 @@ pub(crate) fn client_services(handles: Handles) -> Result<Services, StartError> 
         .add_service(trip_restore::server(backend.clone()))
         .add_service(changes.accept_compressed(Gzip))
         .add_service(ClusterServer::new(cluster).accept_compressed(Gzip))
-        .add_service(membership::server(Arc::clone(&control), monitor).accept_compressed(Gzip))
+        .add_service(membership.accept_compressed(Gzip))
         .add_service(security.accept_compressed(Gzip))
         .add_service(faults.accept_compressed(Gzip))
         .add_service(test_clock::server(backend, test_clock).accept_compressed(Gzip))

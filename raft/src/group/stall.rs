@@ -121,6 +121,6 @@ impl<M: Machine> Replica<M> {
     pub(super) fn has_majority(&self, counts: impl Fn(u64) -> bool) -> bool {
         let stored = self.stored_membership();
         let mut sets = stored.get_joint_config().iter();
-        sets.all(|voters| voters.iter().filter(|&&id| counts(id)).count() > voters.len() / 2)
+        sets.all(|voters| crate::quorum::has_majority(voters, &counts))
     }
 }

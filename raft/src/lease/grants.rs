@@ -94,10 +94,10 @@ impl LeaseGrants {
                 && now < grant.sent_at + lease_for(grant.timeout)
                 && resumed_at < Some(grant.sent_at)
         };
-        let counts = |id: &&u64| **id == leader.node_id || grants.get(id).is_some_and(is_valid);
+        let counts = |id: u64| id == leader.node_id || grants.get(&id).is_some_and(is_valid);
         let configs = membership.get_joint_config();
         hook!(let configs = super::planted::keep_new_voters(configs));
-        configs.iter().all(|voters| voters.iter().filter(counts).count() > voters.len() / 2)
+        configs.iter().all(|voters| crate::quorum::has_majority(voters, counts))
     }
 
     /// The shortest election timeout among the followers that have responded in `term`.

@@ -235,8 +235,9 @@ fn decide(
         (RecoveryMode::Discard, Some(_)) => return (RecoveryAction::Discard, BTreeSet::new()),
         (RecoveryMode::Survivors, Some(membership)) => membership,
     };
-    let has_majority = |voters: &BTreeSet<u64>| (voters - lost).len() > voters.len() / 2;
-    if membership.get_joint_config().iter().all(has_majority) {
+    let survives = |id: u64| !lost.contains(&id);
+    let mut voter_sets = membership.get_joint_config().iter();
+    if voter_sets.all(|voters| crate::quorum::has_majority(voters, survives)) {
         return (RecoveryAction::HasQuorum, membership.voter_ids().collect());
     }
     let mut survivors: BTreeSet<u64> =

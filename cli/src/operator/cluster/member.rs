@@ -1,7 +1,5 @@
 //! `seatgrid member`: lists, adds, changes and removes the nodes of a cluster.
 
-use std::collections::BTreeSet;
-
 use clap::{ArgGroup, Subcommand};
 use client_sdk::{Client, pb};
 use node::config::HostPort;
@@ -9,9 +7,9 @@ use serde::Serialize;
 use serde_json::json;
 
 use super::join::address;
-use super::ok_to_stop::Verdict;
 use super::rebalance::Wait;
 use super::rebalance_progress::ids;
+use super::stop_verdict::Verdict;
 use super::{member_change, ok_to_stop, rebalance};
 use crate::base::failure::{Exit, Failure};
 use crate::base::output::{Show, table, table_text};
@@ -192,12 +190,17 @@ async fn report_drain(
     strict: bool,
 ) -> Result<(), Failure> {
     let member = changed_member(context, client, id).await?;
-    let verdict = match ok_to_stop::check(context, client, &BTreeSet::from([id])).await {
+    let verdict = match ok_to_stop::check(context, client, id).await {
+        Ok(None) if !strict => {
+            let advice = "run `member ok-to-stop` of release 0.5.0 until one node is upgraded";
+            context.output.warn(&format!("no node can say whether {id} is ok to stop; {advice}"));
+            return context.output.done(&member.summary(), &json!(member));
+        }
         Err(failure) if !strict && failure.reports_outage() => {
             context.output.status(&format!("warning: no node says whether {id} is ok to stop"));
             return context.output.done(&member.summary(), &json!(member));
         }
-        verdict => verdict?,
+        verdict => verdict?.ok_or_else(ok_to_stop::nodes_too_old)?,
     };
     let Verdict { ok_to_stop, blockers, .. } = &verdict;
     let mut result = json!(member);

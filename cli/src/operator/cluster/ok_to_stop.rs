@@ -1,33 +1,28 @@
-//! `seatgrid member ok-to-stop`: whether the cluster keeps working without some of its nodes.
+//! `seatgrid member ok-to-stop`: asks a node whether the cluster keeps working without some nodes.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use client_sdk::pb::Code;
-use client_sdk::{Client, Error};
-use node::health::MAX_STOP_LEASE;
-use proto::metadata::NODE_KEY;
-use serde::Serialize;
+use client_sdk::{Client, Error, pb};
+use node::health::{MAX_STOP_CHECK_TIME, MAX_STOP_LEASE};
 
+use super::stop_verdict::Verdict;
 use crate::base::failure::{Exit, Failure};
-use crate::base::output::Show;
-use crate::base::{escape, value};
+use crate::base::value;
 use crate::context::Context;
-use crate::health::quorum::Blocker;
-use crate::health::{Health, list};
+use crate::health::Health;
 
-/// How long one check waits for evidence. A busy node or an election takes less.
-const CHECK_TIME: Duration = Duration::from_secs(5);
+/// How long the command waits for the status of the nodes.
+const STATUS_WAIT: Duration = Duration::from_secs(5);
 
-/// Just above the interval of the nodes' probes.
 const POLL_INTERVAL: Duration = Duration::from_millis(600);
 
 /// Checks for one reservation. Another caller's reservation or a lost reply takes a further one.
 const RESERVE_ATTEMPTS: u32 = 5;
 
-const NOT_SUPPORTED: &str = "the stop is not reserved, because that needs a metadata group and a \
-                             connection to a node of release 0.5.0 or later; stop no other node \
-                             meanwhile";
+const NO_METADATA_GROUP: &str = "the stop is not reserved, because the cluster has no metadata \
+                                 group yet; stop no other node meanwhile";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
@@ -58,44 +53,26 @@ fn lease(text: &str) -> Result<Duration, String> {
     Ok(lease)
 }
 
-#[derive(Debug, Serialize)]
-pub(crate) struct Verdict {
-    nodes: Vec<u64>,
-    pub(crate) ok_to_stop: bool,
-    pub(crate) blockers: Vec<Blocker>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    reserved_until_ms: Option<u64>,
-    /// The yes is only because the nodes do not work anyway.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    hung: bool,
-}
-
-/// Whether the nodes that other callers have reserved count as down.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Reservations {
-    Ignored,
-    Respected,
-}
-
 pub(crate) async fn run(context: &Context, client: &Client, args: Args) -> Result<(), Failure> {
     let started = Instant::now();
     let mut shown = String::new();
-    let nodes = BTreeSet::from_iter(args.ids);
+    let question = Question { context, client, nodes: BTreeSet::from_iter(args.ids) };
     let verdict = loop {
-        if args.or_hung && are_hung(context, client, &nodes).await? {
-            break Verdict { hung: true, ..Verdict::new(&nodes, Vec::new()) };
-        }
-        let checked = match args.reserve {
-            Some(lease) => check_and_reserve(context, client, &nodes, lease).await,
-            None => check(context, client, &nodes).await,
+        let health = question.read_statuses().await;
+        let checked = match health {
+            Ok(health) if args.or_hung && question.nodes.iter().all(|&id| health.is_hung(id)) => {
+                break Verdict::hung(&question.nodes);
+            }
+            Ok(health) => question.answer(&health, args.reserve).await,
+            // A stop hook must not wait for a cluster that is down.
+            Err(failure) if args.or_hung => return Err(failure),
+            Err(failure) => Err(failure),
         };
         let may_wait = args.wait.is_some_and(|wait| started.elapsed() < wait);
         let waits_for = match checked {
-            Ok(verdict) if may_wait && !verdict.blockers.iter().all(Blocker::is_permanent) => {
-                verdict.reasons()
-            }
+            Ok(Some(verdict)) if may_wait && verdict.is_worth_waiting() => verdict.reasons(),
             Err(failure) if may_wait && failure.reports_outage() => "no node responds".to_owned(),
-            checked => break checked?,
+            checked => break checked?.ok_or_else(nodes_too_old)?,
         };
         if waits_for != shown {
             context.output.status(&format!("waiting: {waits_for}"));
@@ -107,147 +84,137 @@ pub(crate) async fn run(context: &Context, client: &Client, args: Args) -> Resul
     if verdict.ok_to_stop { Ok(()) } else { Err(Failure::silent(Exit::Refused)) }
 }
 
-/// Fails if no node at all responds, so that a stop does not wait for a cluster that is down.
-async fn are_hung(
+/// The plain question, which neither makes nor reads reservations. `None` if the nodes are too old.
+pub(super) async fn check(
     context: &Context,
     client: &Client,
-    nodes: &BTreeSet<u64>,
-) -> Result<bool, Failure> {
-    let started = Instant::now();
-    loop {
-        let read = Health::read(client, context.timeout.min(CHECK_TIME)).await;
-        match read.and_then(require_response) {
-            Ok(health) => {
-                require_members(&health, nodes)?;
-                return Ok(nodes.iter().all(|&node| health.is_hung(node)));
+    node: u64,
+) -> Result<Option<Verdict>, Failure> {
+    let question = Question { context, client, nodes: BTreeSet::from([node]) };
+    question.answer(&question.read_statuses().await?, None).await
+}
+
+pub(super) fn nodes_too_old() -> Failure {
+    Failure::new("no node that this command reaches can check a stop; that needs release 0.6.0")
+        .hint(
+            "run `member ok-to-stop` of release 0.5.0 until one node is upgraded; behind a load \
+         balancer, add that node to --endpoints",
+        )
+}
+
+/// Whether `nodes` can stop.
+struct Question<'a> {
+    context: &'a Context,
+    client: &'a Client,
+    nodes: BTreeSet<u64>,
+}
+
+impl Question<'_> {
+    /// Fails if no node at all responds, or if the question names an unknown node.
+    async fn read_statuses(&self) -> Result<Health, Failure> {
+        let started = Instant::now();
+        let timeout = self.context.timeout.min(STATUS_WAIT);
+        let health = loop {
+            match Health::read_statuses(self.client, timeout).await.and_then(require_response) {
+                Err(error) if error.is_retryable() && started.elapsed() < STATUS_WAIT => {
+                    tokio::time::sleep(POLL_INTERVAL).await;
+                }
+                read => break read?,
             }
-            Err(error) if error.is_retryable() && started.elapsed() < CHECK_TIME => {
-                tokio::time::sleep(POLL_INTERVAL).await;
-            }
-            Err(error) => return Err(error.into()),
+        };
+        if let Some(node) = self.nodes.iter().find(|node| !health.statuses.contains_key(node)) {
+            let unknown = Failure::usage(format!("node {node} is not a member"));
+            return Err(unknown.hint("see `seatgrid member list`"));
         }
+        Ok(health)
+    }
+
+    /// Reserves the stop too, if there is a `lease`. `None` if the nodes are too old.
+    async fn answer(
+        &self,
+        health: &Health,
+        lease: Option<Duration>,
+    ) -> Result<Option<Verdict>, Failure> {
+        let mut why = String::new();
+        for _ in 0..RESERVE_ATTEMPTS {
+            // A no comes from this read, so that waiting fills no audit log with reservations.
+            let Some((endpoint, checked)) = self.ask(health, lease.is_some()).await? else {
+                return Ok(None);
+            };
+            let verdict = Verdict::new(&self.nodes, checked.blockers);
+            if !verdict.ok_to_stop {
+                return Ok(Some(verdict));
+            }
+            let Some(lease) = lease else { return Ok(Some(verdict)) };
+            let Some(revision) = checked.revision else {
+                self.context.output.warn(NO_METADATA_GROUP);
+                return Ok(Some(verdict));
+            };
+            why = match self.reserve(&endpoint, lease, revision).await {
+                Ok(pb::ReserveStopResponse { until_ms: Some(until_ms), .. }) => {
+                    return Ok(Some(Verdict::reserved(&self.nodes, until_ms)));
+                }
+                Ok(refused) if !refused.blockers.is_empty() => {
+                    return Ok(Some(Verdict::new(&self.nodes, refused.blockers)));
+                }
+                Ok(_) => "another caller has just reserved one".to_owned(),
+                Err(error)
+                    if matches!(error.code(), Code::PermissionDenied | Code::Unauthenticated) =>
+                {
+                    return Err(error.into());
+                }
+                // If it was stored after all, it does not block the next check of the same nodes.
+                Err(error) => error.to_string(),
+            };
+        }
+        Ok(Some(Verdict::not_reserved(&self.nodes, &why)))
+    }
+
+    /// The first answer, and the endpoint that gave it. `None` if the nodes are too old.
+    async fn ask(
+        &self,
+        health: &Health,
+        count_reserved: bool,
+    ) -> Result<Option<(String, pb::CheckStopResponse)>, Error> {
+        let mut endpoints = health.endpoints_to_ask();
+        // A relay that is too old hides the upgraded nodes, but the user may have listed one.
+        if endpoints.iter().any(|endpoint| Client::split_relayed(endpoint).is_some()) {
+            endpoints.extend(self.context.endpoints.iter().map(String::as_str));
+        }
+        let node_ids = self.nodes.iter().copied().collect();
+        let request = pb::CheckStopRequest { node_ids, count_reserved };
+        let mut first_error = None;
+        for endpoint in endpoints {
+            match self.client.check_stop(endpoint, request.clone(), self.call_timeout()).await {
+                Ok(Some(checked)) => return Ok(Some((endpoint.to_owned(), checked))),
+                Ok(None) => {}
+                Err(error) => first_error = first_error.or(Some(error)),
+            }
+        }
+        first_error.map_or(Ok(None), Err)
+    }
+
+    async fn reserve(
+        &self,
+        endpoint: &str,
+        lease: Duration,
+        revision: u64,
+    ) -> Result<pb::ReserveStopResponse, Error> {
+        let stop = |&node_id: &u64| pb::StopReservation { node_id, ..Default::default() };
+        let nodes = self.nodes.iter().map(stop).collect();
+        let lease_ms = u64::try_from(lease.as_millis()).unwrap_or(u64::MAX);
+        let request = pb::ReserveStopRequest { nodes, lease_ms, revision };
+        self.client.reserve_stop(endpoint, request, self.call_timeout()).await
+    }
+
+    fn call_timeout(&self) -> Duration {
+        MAX_STOP_CHECK_TIME.saturating_add(self.context.timeout)
     }
 }
 
 fn require_response(health: Health) -> Result<Health, Error> {
-    if health.has_responses() {
+    if health.statuses.values().any(Result::is_ok) {
         return Ok(health);
     }
     Err(Error::Unavailable { message: "no node reports its status".into() })
-}
-
-/// Says yes only if no stop was reserved between the check's last reports and its own reservation.
-async fn check_and_reserve(
-    context: &Context,
-    client: &Client,
-    nodes: &BTreeSet<u64>,
-    lease: Duration,
-) -> Result<Verdict, Failure> {
-    let mut why = String::new();
-    for _ in 0..RESERVE_ATTEMPTS {
-        let (verdict, health) = observe(context, client, nodes, Reservations::Respected).await?;
-        if !verdict.ok_to_stop {
-            return Ok(verdict);
-        }
-        // The first node of an upgrade must be able to stop.
-        let Some((endpoint, request)) = health.stop_request(nodes, lease) else {
-            context.output.warn(NOT_SUPPORTED);
-            return Ok(verdict);
-        };
-        why = match client.reserve_stop(endpoint, request).await {
-            Ok(response) if response.until_ms.is_some() => {
-                return Ok(Verdict { reserved_until_ms: response.until_ms, ..verdict });
-            }
-            Ok(_) => "another caller has just reserved one".to_owned(),
-            // The connection to a load balancer ends at a 0.4.0 node, which cannot relay the call.
-            Err(Error::Invalid(invalid)) if invalid.field == NODE_KEY => {
-                context.output.warn(NOT_SUPPORTED);
-                return Ok(verdict);
-            }
-            Err(error)
-                if matches!(error.code(), Code::PermissionDenied | Code::Unauthenticated) =>
-            {
-                return Err(error.into());
-            }
-            // If it was stored after all, it does not block the next check of the same nodes.
-            Err(error) => error.to_string(),
-        };
-    }
-    Ok(Verdict::new(nodes, vec![Blocker::not_reserved(&why)]))
-}
-
-/// The plain question, which neither makes nor reads reservations.
-pub(crate) async fn check(
-    context: &Context,
-    client: &Client,
-    nodes: &BTreeSet<u64>,
-) -> Result<Verdict, Failure> {
-    Ok(observe(context, client, nodes, Reservations::Ignored).await?.0)
-}
-
-/// Says yes only on evidence from after its start: probes of links and disks that began since, and
-/// replicas that have applied what any had applied then. It therefore sees every earlier fault.
-/// Also returns the reports that decided.
-async fn observe(
-    context: &Context,
-    client: &Client,
-    nodes: &BTreeSet<u64>,
-    reservations: Reservations,
-) -> Result<(Verdict, Health), Failure> {
-    let started = Instant::now();
-    let timeout = context.timeout.min(CHECK_TIME);
-    let mut health = Health::probe(client, timeout).await?;
-    require_members(&health, nodes)?;
-    let mut baseline = health.baseline();
-    loop {
-        tokio::time::sleep(POLL_INTERVAL).await;
-        baseline.max_age = started.elapsed().min(CHECK_TIME);
-        baseline.require_writes(&health, POLL_INTERVAL);
-        health = Health::probe(client, timeout).await?;
-        if reservations == Reservations::Respected {
-            baseline.reserved = health.reserved_stops();
-        }
-        let blockers = health.blockers(nodes, &baseline);
-        if blockers.iter().all(Blocker::is_permanent) || started.elapsed() >= CHECK_TIME {
-            return Ok((Verdict::new(nodes, blockers), health));
-        }
-    }
-}
-
-fn require_members(health: &Health, nodes: &BTreeSet<u64>) -> Result<(), Failure> {
-    if let Some(node) = nodes.iter().find(|node| !health.statuses.contains_key(node)) {
-        let unknown = Failure::usage(format!("node {node} is not a member"));
-        return Err(unknown.hint("see `seatgrid member list`"));
-    }
-    Ok(())
-}
-
-impl Verdict {
-    fn new(nodes: &BTreeSet<u64>, blockers: Vec<Blocker>) -> Self {
-        let nodes = nodes.iter().copied().collect();
-        let ok_to_stop = blockers.is_empty();
-        Self { nodes, ok_to_stop, blockers, reserved_until_ms: None, hung: false }
-    }
-
-    /// The blockers on one line.
-    pub(crate) fn reasons(&self) -> String {
-        Vec::from_iter(self.blockers.iter().map(ToString::to_string)).join(". ")
-    }
-}
-
-impl Show for Verdict {
-    fn text(&self) -> String {
-        let nodes = list("node", &self.nodes);
-        if self.hung {
-            return format!("ok to stop {nodes}: no answer to this command or to any peer");
-        }
-        if self.ok_to_stop {
-            let until = self.reserved_until_ms.map(value::unix_ms_text);
-            let lease = until.map(|time| format!("; reserved until {time}")).unwrap_or_default();
-            return format!("ok to stop {nodes}: every group keeps a working majority{lease}");
-        }
-        let lines =
-            self.blockers.iter().map(|it| format!("\n  {}", escape::inline(&it.to_string())));
-        format!("not ok to stop {nodes}:{}", String::from_iter(lines))
-    }
 }

@@ -8,8 +8,8 @@ use serde_json::{Value, json};
 use super::Bundle;
 use crate::base::failure::Failure;
 use crate::context::Context;
-use crate::health::Health;
 use crate::health::finding::Limits;
+use crate::health::{Health, list};
 
 /// A JSON object with the named fields of a message.
 macro_rules! pick {
@@ -28,6 +28,13 @@ pub(super) async fn collect(
     // A violation may name a trip, a hold or a buyer.
     for alarm in health.statuses.values_mut().flatten().flat_map(|it| &mut it.audit_alarms) {
         alarm.violations = vec![format!("{} violations", alarm.violations.len())];
+    }
+    // The cause of a lost quorum may repeat the description of damage.
+    let blockers = health.quorum.iter_mut().flat_map(|it| &mut it.blockers);
+    for cause in blockers.flat_map(|blocker| &mut blocker.causes) {
+        if cause.kind() == pb::QuorumCauseKind::Damaged {
+            cause.message = format!("{} has damaged data", list("node", &cause.nodes));
+        }
     }
     // Users choose the names of trips, tenants, consumer groups and credentials.
     for status in health.statuses.values_mut().flatten() {

@@ -39,6 +39,7 @@ const EXPECTED: &str = "
     it     Seasons.SetSeason Seasons.AddSeasonTrip Seasons.DeleteSeason
     ro     Cluster.GetStatus Cluster.GetAudit Monitoring.GetActivity
     ro     Membership.ListMembers Membership.GetRebalance Membership.PreviewMembership
+    ro     Membership.GetQuorum Membership.CheckStop
     o      Cluster.TransferLeader Cluster.SnapshotNow Cluster.StartAudit Scrubber.StartScrub
     o      Membership.AddMember Membership.UpdateMember Membership.RemoveMember Membership.Rebalance
     o      Membership.SplitGroups Membership.ReserveStop

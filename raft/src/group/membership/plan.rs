@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use mutants::{Mutant, planted};
 
 use super::{MembershipError, MembershipStatus, MembershipStep, MembershipTarget};
+use crate::quorum::{assume_linked, keeps_quorum, spare_voters};
 use crate::transport::version::BASE_VERSION;
 
 /// Entries by which a node may lag and still be promoted or take over: a few requests.
@@ -93,11 +94,12 @@ impl Planner<'_> {
     /// Completes a joint configuration. Returns to the old voters instead if they are the target
     /// again, or if a new voter has failed and they tolerate more failures.
     fn leave_joint(&self, old: &Nodes, new: &Nodes) -> Result<Action, MembershipError> {
+        let is_healthy = |node| self.is_healthy(node);
         let newcomer_failed = !self.down(&(new - old)).is_empty()
-            && self.spare(new, 0) < self.spare(old, 0)
+            && spare_voters(new, is_healthy) < spare_voters(old, is_healthy)
             && !planted(Mutant::PromotesEmptyLearners);
         let voters = if *old == self.target.voters || newcomer_failed { old } else { new };
-        if self.spare(voters, 0) < 0 {
+        if !keeps_quorum(&[voters], is_healthy, assume_linked) {
             return Err(MembershipError::NoQuorum { down: self.down(voters) });
         }
         if !voters.contains(&self.leader) {
@@ -146,25 +148,24 @@ impl Planner<'_> {
     ) -> Result<(), MembershipError> {
         let target = &self.target.voters;
         let down = self.down(&(target - promoted));
-        let spare = self.spare(target, self.down(promoted).len());
-        if spare < 0 {
+        let will_work = |node: u64| self.is_healthy(node) || promoted.contains(&node);
+        if !keeps_quorum(&[target], will_work, assume_linked) {
             return Err(MembershipError::NoQuorum { down });
         }
-        if spare < self.spare(voters, 0).min((target.len() as isize - 1) / 2) {
+        let spare_now = spare_voters(voters, |node| self.is_healthy(node));
+        let most_spare = spare_voters(target, |_| true);
+        if spare_voters(target, will_work) < spare_now.min(most_spare) {
             return Err(MembershipError::ReducesFaultTolerance { down });
         }
         Ok(())
     }
 
-    /// Healthy voters beyond a majority, if `recovering` of those that are down become healthy.
-    fn spare(&self, voters: &Nodes, recovering: usize) -> isize {
-        let healthy = voters.len() - self.down(voters).len() + recovering;
-        healthy as isize - (voters.len() / 2 + 1) as isize
+    fn is_healthy(&self, node: u64) -> bool {
+        node == self.leader || self.peers.get(&node).is_some_and(|peer| peer.is_healthy)
     }
 
     fn down(&self, nodes: &Nodes) -> Vec<u64> {
-        let is_healthy = |node: &u64| self.peers.get(node).is_some_and(|peer| peer.is_healthy);
-        nodes.iter().copied().filter(|node| *node != self.leader && !is_healthy(node)).collect()
+        nodes.iter().copied().filter(|&node| !self.is_healthy(node)).collect()
     }
 
     fn is_current(&self, node: u64) -> bool {

@@ -1,17 +1,18 @@
 //! Single faults with their wording, and random faults against a model of Raft elections.
 
-use client_sdk::Error;
+use std::collections::BTreeMap;
+
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
 
 use super::*;
 
 /// The reports of a cluster with one shard and the metadata group.
-pub(in crate::health) struct Reports(pub(in crate::health) BTreeMap<u64, pb::GetStatusResponse>);
+struct Reports(BTreeMap<u64, pb::GetStatusResponse>);
 
 impl Reports {
     /// Healthy nodes, all of which are voters. Node 1 leads.
-    pub(in crate::health) fn new(nodes: u64) -> Self {
+    fn new(nodes: u64) -> Self {
         let voters = Vec::from_iter(1..=nodes);
         let link = |node_id| pb::PeerLink { node_id, connected: true, probe_age_ms: Some(400) };
         let status = |node_id| {
@@ -24,15 +25,8 @@ impl Reports {
                 links: (1..=nodes).filter(|&peer| peer != node_id).map(link).collect(),
                 ..Default::default()
             };
-            let replica = pb::ReplicaStatus {
-                leader: 1,
-                has_live_leader: Some(true),
-                voters: voters.clone(),
-                ..Default::default()
-            };
             let status = pb::GetStatusResponse {
                 node_id,
-                replicas: vec![replica],
                 metadata: Some(pb::MetadataStatus { leader: 1, ..Default::default() }),
                 quorum: Some(pb::QuorumStatus {
                     groups: vec![group.clone()],
@@ -45,11 +39,11 @@ impl Reports {
         Self((1..=nodes).map(status).collect())
     }
 
-    pub(in crate::health) fn node(&mut self, node: u64) -> &mut pb::GetStatusResponse {
+    fn node(&mut self, node: u64) -> &mut pb::GetStatusResponse {
         self.0.get_mut(&node).unwrap()
     }
 
-    pub(in crate::health) fn shard(&mut self, node: u64) -> &mut pb::GroupStatus {
+    fn shard(&mut self, node: u64) -> &mut pb::GroupStatus {
         &mut self.node(node).quorum.as_mut().unwrap().groups[0]
     }
 
@@ -57,7 +51,7 @@ impl Reports {
         self.shard(from).links.iter_mut().find(|link| link.node_id == to).unwrap()
     }
 
-    pub(in crate::health) fn cut(&mut self, a: u64, b: u64) {
+    fn cut(&mut self, a: u64, b: u64) {
         self.link(a, b).connected = false;
         self.link(b, a).connected = false;
     }
@@ -69,13 +63,24 @@ impl Reports {
     }
 
     /// A node whose report was removed does not respond.
-    pub(in crate::health) fn health(&self, nodes: u64) -> Health {
-        let down = || Error::Unavailable { message: "refused".into() };
-        let statuses = (1..=nodes).map(|node| (node, self.0.get(&node).cloned().ok_or_else(down)));
-        let shards = vec![pb::ShardInfo::default()];
-        let topology = pb::GetTopologyResponse { shard_count: 1, shards, ..Default::default() };
-        Health::new(topology, statuses.collect())
+    fn statuses(&self, nodes: u64) -> Statuses {
+        let status = |node| (node, self.0.get(&node).cloned().ok_or_else(|| "refused".to_owned()));
+        Statuses::new(1, (1..=nodes).map(status).collect())
     }
+}
+
+fn text(blockers: &[pb::QuorumBlocker]) -> String {
+    let line = |blocker: &pb::QuorumBlocker| {
+        let groups = match (&blocker.shards[..], blocker.metadata_group) {
+            ([0], true) => "shard 0 and the metadata group",
+            ([0], false) => "shard 0",
+            ([], true) => "the metadata group",
+            _ => panic!("{blocker:?}"),
+        };
+        let causes = Vec::from_iter(blocker.causes.iter().map(|cause| cause.message.as_str()));
+        format!("{groups}: {}", causes.join("; "))
+    };
+    Vec::from_iter(blockers.iter().map(line)).join(" | ")
 }
 
 type Fault<'a> = &'a dyn Fn(&mut Reports);
@@ -83,10 +88,9 @@ type Fault<'a> = &'a dyn Fn(&mut Reports);
 /// Why `stopped` cannot be stopped after `change`, or "" if it can.
 fn verdict(nodes: u64, stopped: &[u64], change: impl FnOnce(&mut Reports)) -> String {
     let mut reports = Reports::new(nodes);
-    let baseline = reports.health(nodes).baseline();
+    let baseline = Baseline::after(&reports.statuses(nodes));
     change(&mut reports);
-    let blockers = reports.health(nodes).blockers(&stopped.iter().copied().collect(), &baseline);
-    Vec::from_iter(blockers.iter().map(ToString::to_string)).join(" | ")
+    text(&blockers(&reports.statuses(nodes), &stopped.iter().copied().collect(), &baseline))
 }
 
 #[test]
@@ -105,9 +109,11 @@ fn a_healthy_cluster_can_lose_a_minority() {
 fn each_fault_of_a_needed_voter_is_named_and_that_voter_can_be_stopped() {
     let full = pb::DiskStatus { full: true, ..Default::default() };
     let hung = pb::LogStatus { write_age_ms: 5_001, ..Default::default() };
-    let faults: [(Fault<'_>, &str); 15] = [
+    let waiting = pb::GroupSeed { waiting: true, ..Default::default() };
+    let faults: [(Fault<'_>, &str); 16] = [
+        (&|it| it.shard(3).seed = Some(waiting.clone()), "node 3 was restored and waits for all"),
         (&|it| drop(it.0.remove(&3)), "node 3 does not respond (refused)"),
-        (&|it| it.node(3).quorum = None, "node 3 runs an older release"),
+        (&|it| it.node(3).quorum = None, "node 3 has no replica"),
         (
             &|it| {
                 it.node(1).history = 7;
@@ -143,7 +149,46 @@ fn a_group_without_a_leader_or_without_reports_is_not_safe() {
     let found = verdict(3, &[1], |it| (1..=3).for_each(|node| it.shard(node).leader = 0));
     assert_eq!(found, "shard 0: no node reports a leader");
     let found = verdict(3, &[1], |it| (1..=3).for_each(|node| it.node(node).quorum = None));
-    assert_eq!(found.matches("runs an older release").count(), 3, "{found}");
+    assert_eq!(found, "shard 0 and the metadata group: no node reports a leader");
+    let found = verdict(3, &[1], |it| it.0.clear());
+    assert_eq!(found.matches("does not respond").count(), 3, "{found}");
+}
+
+#[test]
+fn a_node_that_has_reserved_its_stop_does_not_count() {
+    let verdict = |nodes| {
+        let mut baseline = Baseline::default();
+        baseline.reserved.insert(3, 1_000);
+        text(&blockers(&Reports::new(nodes).statuses(nodes), &[1].into(), &baseline))
+    };
+    let no = "shard 0 and the metadata group: node 3 has reserved its stop until \
+              1970-01-01T00:00:01Z";
+    assert_eq!(verdict(3), no);
+    assert_eq!(verdict(5), "", "five voters can spare two");
+}
+
+#[test]
+fn only_too_few_voters_are_permanent() {
+    let mut reports = Reports::new(3);
+    reports.0.remove(&3);
+    let is_permanent = |stopped: BTreeSet<u64>| {
+        blockers(&reports.statuses(3), &stopped, &Baseline::default())[0].permanent
+    };
+    assert!(is_permanent([1, 2].into()) && !is_permanent([1].into()));
+}
+
+#[test]
+fn health_names_the_needed_nodes_and_then_the_causes_of_a_lost_quorum() {
+    let mut reports = Reports::new(3);
+    assert_eq!(health(&reports.statuses(3)), pb::GetQuorumResponse::default());
+    reports.cut(2, 3);
+    let found = health(&reports.statuses(3));
+    assert_eq!((found.needed_nodes, found.blockers), (vec![1], Vec::new()));
+
+    reports.0.remove(&1);
+    let found = text(&health(&reports.statuses(3)).blockers);
+    let causes = "node 1 does not respond (refused); nodes 2 and 3 cannot reach each other";
+    assert!(found.starts_with(&format!("shard 0: {causes}")), "{found}");
 }
 
 #[test]
@@ -219,7 +264,7 @@ fn the_answer_matches_a_search_of_all_elections() {
             reports.node(node).metadata = None;
             reports.set_voters(node, &sets, 1);
         }
-        let baseline = reports.health(nodes).baseline();
+        let baseline = Baseline::after(&reports.statuses(nodes));
         for &(from, to) in &cut {
             match rng.random_range(0..3) {
                 0 => reports.link(from, to).connected = false,
@@ -241,7 +286,7 @@ fn the_answer_matches_a_search_of_all_elections() {
             sets.concat().contains(node) && !stopped.contains(node) && !faulty.contains(node)
         };
         let model = Model { working: (1..=nodes).filter(works).collect(), sets, cut };
-        let found = reports.health(nodes).blockers(&stopped.into_iter().collect(), &baseline);
+        let found = blockers(&reports.statuses(nodes), &stopped.into_iter().collect(), &baseline);
         let elects = model.always_elects(&mut Vec::new());
         assert_eq!(found.is_empty(), elects, "seed {seed}: {model:?} {found:?}");
         answers[usize::from(elects)] += 1;
