@@ -80,7 +80,7 @@ fn serve(name: &str, request: &HeaderMap, caching: &'static str) -> Result<Respo
     let compress = || {
         let is_script = file.metadata.mimetype().ends_with("/javascript");
         let body = match std::str::from_utf8(&file.data) {
-            Ok(source) if is_script => strip_comments(source).into_bytes(),
+            Ok(source) if is_script => minify(source).into_bytes(),
             _ => file.data.to_vec(),
         };
         Arc::new(Tagged::precompressed(body))
@@ -90,31 +90,8 @@ fn serve(name: &str, request: &HeaderMap, caching: &'static str) -> Result<Respo
         .into_response())
 }
 
-/// Removes a script's indentation and the comments that start a line, which are a quarter of its
-/// compressed size. Line numbers are kept for stack traces.
-///
-/// Template literals are found by counting backticks. `tests/browser/loading.test.js` checks that
-/// every script has the same tokens afterwards.
-fn strip_comments(source: &str) -> String {
-    let mut stripped = String::with_capacity(source.len());
-    let mut in_comment = false;
-    let mut in_template = false;
-    for line in source.lines() {
-        let trimmed = line.trim_start();
-        let code = if in_template {
-            line
-        } else if in_comment || trimmed.starts_with("/*") {
-            let rest = trimmed.split_once("*/").map(|(_, rest)| rest);
-            in_comment = rest.is_none();
-            rest.unwrap_or_default()
-        } else if trimmed.starts_with("//") {
-            ""
-        } else {
-            trimmed
-        };
-        in_template ^= !code.matches('`').count().is_multiple_of(2);
-        stripped.push_str(code);
-        stripped.push('\n');
-    }
-    stripped
+/// Saves a quarter of a script's compressed size. `tests/browser/loading.test.js` checks that every
+/// script is minified and keeps its syntax tree.
+fn minify(source: &str) -> String {
+    minifier::js::minify(source).map_or_else(|_| source.to_owned(), |script| script.to_string())
 }

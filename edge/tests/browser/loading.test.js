@@ -5,7 +5,7 @@ import { readFile, readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 
-import { tokenizer } from "acorn";
+import { parse } from "acorn";
 
 import { useShop } from "./fixture.js";
 import { ROOT } from "./shop.js";
@@ -13,17 +13,21 @@ import { ROOT } from "./shop.js";
 const { shop, visit } = useShop();
 const WEB = join(ROOT, "edge/web");
 
-function tokens(source) {
-  const all = tokenizer(source, { ecmaVersion: "latest", sourceType: "module", locations: true });
-  return Array.from(all, ({ start, end, loc }) => `${loc.start.line} ${source.slice(start, end)}`);
+/** The syntax tree of a script, without positions. */
+function syntaxTree(source) {
+  const tree = parse(source, { ecmaVersion: "latest", sourceType: "module" });
+  return JSON.stringify(tree, (key, value) => {
+    if (key === "start" || key === "end") return undefined;
+    return typeof value === "bigint" ? String(value) : value;
+  });
 }
 
-test("a script is served without comments, with every token on its line", async () => {
+test("a script is served without comments, and with the same syntax tree", async () => {
   const names = (await readdir(WEB, { recursive: true })).filter((name) => name.endsWith(".js"));
   assert.ok(names.includes("js/main.js"));
   for (const name of names) {
     const served = await (await fetch(`${shop.url}/assets/${name}`)).text();
-    assert.deepEqual(tokens(served), tokens(await readFile(join(WEB, name), "utf8")), name);
+    assert.equal(syntaxTree(served), syntaxTree(await readFile(join(WEB, name), "utf8")), name);
     assert.doesNotMatch(served, /^\s*\/\*\*/m, name);
   }
 });
