@@ -12,7 +12,6 @@
 extern crate self as seatgrid_actors;
 
 mod collections;
-mod deprecated;
 pub mod feed;
 #[cfg(feature = "fuzzing")]
 #[doc(hidden)]
@@ -26,8 +25,6 @@ mod storage;
 pub mod telemetry;
 mod trips;
 
-#[expect(deprecated)]
-pub use deprecated::{ask, line, measures};
 pub use log::{clock, entry};
 pub use proto::ids;
 pub use shard::machine;

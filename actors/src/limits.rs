@@ -40,10 +40,6 @@ pub(crate) const MAX_ROUND_WAIT_MS: u64 = 10;
 /// How long sealed entries wait for the other shards of their round, to share a log entry.
 pub(crate) const MAX_SEAL_WAIT_MS: u64 = 1;
 
-/// Has no effect.
-#[deprecated(note = "every hold is checked before it is proposed")]
-pub const DOUBTS_AFTER_A_NO: u8 = 16;
-
 /// Commands queued for proposal per shard at which ordinary ones get `OVERLOADED`.
 pub const MAX_WAITING_COMMANDS: usize = 65_536;
 

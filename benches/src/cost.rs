@@ -6,9 +6,6 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 use std::time::Duration;
 
-#[allow(deprecated)]
-pub use crate::deprecated::Processors;
-
 /// `USER_HZ`, which is 100 on all Debian architectures.
 const TICKS_PER_SECOND: u64 = 100;
 

@@ -15,8 +15,6 @@ pub mod capacity;
 pub mod comparison;
 #[cfg(feature = "comparison")]
 pub mod cost;
-#[cfg(feature = "comparison")]
-mod deprecated;
 #[doc(hidden)]
 pub mod enquiries;
 #[cfg(feature = "comparison")]
@@ -40,7 +38,3 @@ pub mod system;
 pub mod systems;
 #[cfg(feature = "comparison")]
 pub mod workload;
-
-#[cfg(feature = "comparison")]
-#[allow(deprecated)]
-pub use deprecated::{contest, course, watch, work};

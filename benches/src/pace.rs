@@ -9,10 +9,6 @@ use rand::rngs::SmallRng;
 use rand::{RngExt as _, SeedableRng as _};
 use tokio::sync::Notify;
 
-#[cfg(feature = "comparison")]
-#[allow(deprecated)]
-pub use crate::deprecated::Metronome;
-
 /// Minimum and maximum tick interval in seconds. Tokio's 1 ms timers are too coarse for
 /// sub-millisecond latencies.
 const TICK: (f64, f64) = (250e-6, 500e-6);

@@ -12,7 +12,6 @@
 
 #![warn(missing_docs)]
 
-mod deprecated;
 mod devices;
 pub mod invariant;
 pub mod oracle;

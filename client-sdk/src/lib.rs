@@ -41,7 +41,6 @@ mod backoff;
 mod client;
 mod clock;
 mod credentials;
-mod deprecated;
 mod error;
 mod feed;
 mod health;
@@ -87,8 +86,6 @@ pub use self::client::operation::Operation;
 pub use self::client::reads::TripView;
 pub use self::client::waitlist::{Joined, WaitlistStatus};
 pub use self::credentials::Credentials;
-#[allow(deprecated)]
-pub use self::deprecated::SNAPSHOT_PATIENCE;
 pub use self::error::{Error, Invalid, Refusal};
 pub use self::feed::{Consumer, Delivery, FeedBatch, FeedStart, FeedTail, GroupOptions};
 pub use self::layout::wire::{attribute_bits, attribute_names, layout_seats, wire_layout};

@@ -179,9 +179,7 @@ def imports(folder: Path) -> Iterator[tuple[Path, str, str, str]]:
         own = module_path(file)
         if len(own) == len(base) or own[len(base)] not in modules:
             continue
-        # A former name is exported where it used to be. Nothing there uses it.
-        source = re.sub(r"pub use crate::deprecated::[^;]*;", "", file.read_text())
-        names = {name_in(folder, path) for path in used_paths(source, own)}
+        names = {name_in(folder, path) for path in used_paths(file.read_text(), own)}
         for name in sorted(name for name in owners if name in names):
             yield file.relative_to(ROOT), own[len(base)], name, owners[name]
 

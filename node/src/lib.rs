@@ -13,7 +13,6 @@ pub mod config;
 mod consensus;
 mod control;
 mod data_dir;
-mod deprecated;
 mod directory;
 mod error;
 mod faults;
@@ -62,7 +61,6 @@ pub use config::options::{
 pub use config::security::{AuthOptions, TlsMode, TlsOptions};
 pub use config::{Config, ConfigError};
 pub use control::join::identify_cluster;
-pub use deprecated::*;
 pub use directory::initial_voters;
 pub use error::StartError;
 #[doc(hidden)]

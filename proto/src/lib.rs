@@ -17,7 +17,6 @@ pub mod code;
 pub mod codec;
 #[doc(hidden)]
 pub mod commands;
-mod deprecated;
 pub mod ids;
 pub mod limits;
 pub mod metadata;
@@ -29,6 +28,3 @@ pub mod problem;
 pub mod ring;
 pub mod spans;
 pub mod trace;
-
-#[allow(deprecated)]
-pub use self::deprecated::{fields, hold_end, line, replies, seat_hold, shape};

@@ -31,7 +31,6 @@ pub mod codec;
 mod commands;
 #[cfg(test)]
 mod cost_tests;
-mod deprecated;
 mod encoding;
 mod hashes;
 mod matching;
@@ -50,8 +49,6 @@ pub use commands::{
 pub use commands::{Availability, Availability as WholeTripAvailability, ClassStatus};
 #[doc(hidden)]
 pub use commands::{ClassPlaces, Enquiry, EnquiryAnswer, SaleStatus, Summary, ZonePlaces};
-#[expect(deprecated)]
-pub use deprecated::{Coming, Few, PlainHold};
 pub use hashes::derived_id;
 pub use model::*;
 pub use progress::Progress;

@@ -233,36 +233,6 @@ fn a_fixed_width_hold_decodes_to_the_ordinary_command() {
 }
 
 #[test]
-#[expect(deprecated)]
-fn deprecated_grant_applies_a_hold_once() {
-    let pos = |index| LogPosition::new(LogIndex::new(index), 0);
-    let at = Timestamp::from_unix_ms(5);
-    let mut map = SeatMap::open(at, pos(1), CommandId::from(hold_id(100)), &open()).unwrap();
-    let bytes = encode_command(&hold(1, &[0, 2]), Layouts::ByDigest);
-    let hold = codec::LoggedHold::find(&bytes).expect("most holds are like this").read().unwrap();
-    assert!(map.grant(at, pos(2), &hold));
-    assert_eq!((map.view().live().len(), map.position()), (1, pos(2)));
-    let digest = map.digest();
-    assert!(!map.grant(at, pos(3), &hold), "its id is known: the first answer is due");
-    assert_eq!((map.digest(), map.position()), (digest, pos(2)));
-}
-
-#[test]
-#[expect(deprecated)]
-fn deprecated_grant_matches_apply_after_an_expiry() {
-    let pos = |index| LogPosition::new(LogIndex::new(index), 0);
-    let at = Timestamp::from_unix_ms(5);
-    let mut map = SeatMap::open(at, pos(1), CommandId::from(hold_id(100)), &open()).unwrap();
-    map.apply(at, pos(2), &hold(1, &[0, 2])).unwrap();
-    let due = map.next_deadline().unwrap();
-    let mut the_long_way = map.clone();
-    the_long_way.apply(due, pos(3), &hold(2, &[2])).unwrap();
-    let bytes = encode_command(&hold(2, &[2]), Layouts::ByDigest);
-    assert!(map.grant(due, pos(3), &codec::LoggedHold::find(&bytes).unwrap().read().unwrap()));
-    assert_eq!((map.swept(), map.digest()), (1, the_long_way.digest()));
-}
-
-#[test]
 fn a_decoded_state_behaves_like_the_original() {
     let mut map = busy_trip();
     let bytes = encode_state(&map);

@@ -22,9 +22,6 @@ use super::{Missing, version};
 use crate::lane::{Answer, Lane};
 use crate::workload::{LEGS_PER_HOLD, SeatRequest, Step, Workload};
 
-#[allow(deprecated)]
-pub use crate::deprecated::Way;
-
 /// The server's `max_connections`.
 const MAX_CONNECTIONS: u32 = 1_100;
 

@@ -9,9 +9,6 @@ use tokio::sync::Notify;
 
 use super::rng::SeededRng;
 
-#[allow(deprecated)]
-pub use crate::deprecated::Spindle;
-
 /// The speed of one node's disk. It survives a restart of the process.
 pub struct DiskLatency {
     state: Mutex<State>,

@@ -15,9 +15,6 @@ use tokio::time::Instant;
 
 use super::rng::SeededRng;
 
-#[allow(deprecated)]
-pub use crate::deprecated::{Census, Life, Weather};
-
 /// The node id that represents all clients.
 pub const CLIENTS: u64 = 0;
 

@@ -68,9 +68,6 @@ pub use subject::Subject;
 use timeline::SharedTimeline;
 pub(crate) use timeline::Timeline;
 
-#[allow(deprecated)]
-pub use crate::deprecated::{Judge, Standing};
-
 /// Maximum violations stored per run; all are counted.
 pub const MAX_VIOLATIONS_KEPT: usize = 50;
 

@@ -36,8 +36,6 @@ use xxhash_rust::xxh3::xxh3_64;
 pub use coverage::Coverage;
 pub use recording::Recording;
 
-pub use crate::deprecated::Witness;
-
 /// The bits of an incarnation number above those that processes and replicas use.
 const RELOAD_SHIFT: u32 = 56;
 

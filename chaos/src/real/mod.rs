@@ -39,6 +39,3 @@ pub mod watchers;
 pub use cluster::Site;
 pub use plan::{Hardware, Plan, PlanError, PlanFile};
 pub use run::{Report, Verdict, run, run_on};
-
-#[allow(deprecated)]
-pub use crate::deprecated::book;

@@ -18,9 +18,6 @@ use html::Esc;
 pub use cluster_events::{ClusterEvents, FailoverTimes, FaultRecord, LeaderChange};
 pub use tables::{Check, checks_of};
 
-#[allow(deprecated)]
-pub use crate::deprecated::{Course, Led, Struck, Waits};
-
 /// Maximum contradictions drawn as charts.
 const DRAWN: usize = 6;
 

@@ -2,9 +2,6 @@
 
 use serde::{Deserialize, Serialize};
 
-#[allow(deprecated)]
-pub use crate::deprecated::MENU;
-
 macro_rules! faults {
     ($($(#[doc = $doc:literal])+ $name:ident = $text:literal,)+) => {
         /// A kind of fault.

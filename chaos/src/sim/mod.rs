@@ -35,6 +35,3 @@ pub use crate::devices::{clock, disk, network, rng, trace};
 pub use crate::oracle::{Recording, recording};
 pub use crate::world::transport;
 pub use crate::world::variant::{INVENTORY_SEEDS, RESTORE_SEEDS, TRAVEL_SEEDS};
-
-#[allow(deprecated)]
-pub use crate::deprecated::{Manner, chance};

@@ -27,8 +27,6 @@ use crate::world::Witness;
 use crate::world::timing::Timing;
 use crate::world::transport::SimTransport;
 
-#[allow(deprecated)]
-pub use crate::deprecated::Shown;
 pub use crate::world::{Endpoint, World};
 
 /// Interval between checks for a due snapshot.

@@ -33,9 +33,6 @@ use crate::world::placement::{keep_moving, keep_splitting};
 use crate::world::transport::Network;
 use crate::world::{AMPLE_MEMORY_BYTES, World};
 
-#[allow(deprecated)]
-pub use crate::deprecated::Manner;
-
 /// How long a healed cluster may take until every shard has a leader that answers.
 const LEADERS_WITHIN: Duration = Duration::from_secs(30);
 

@@ -31,9 +31,6 @@ use hold_summary::HoldSummary;
 use log_clock::LogClock;
 use watermarks::Watermarks;
 
-#[allow(deprecated)]
-pub use crate::deprecated::{floors, life};
-
 /// A history and the indexes that the rules share.
 pub(crate) struct Facts<'a> {
     /// The calls.

@@ -18,8 +18,6 @@ use prost::encoding::{
 };
 use prost::{DecodeError, Message};
 
-#[allow(deprecated)]
-pub use crate::deprecated::Addition;
 use crate::pb::{PipelineCommand, PipelineReply};
 use crate::pipeline::fields::{Fields, Writer};
 

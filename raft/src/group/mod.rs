@@ -1,7 +1,6 @@
 //! The handle to this node's replica of one Raft group.
 
 pub(crate) mod clocks;
-mod deprecated;
 mod election_timer;
 mod heartbeats;
 pub(crate) mod membership;

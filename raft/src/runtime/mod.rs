@@ -3,7 +3,6 @@
 //! Production uses system randomness. After [`simulate`], a thread uses a seeded generator and runs
 //! blocking work inline, which makes it deterministic.
 
-mod deprecated;
 mod gate;
 mod watch;
 
@@ -19,8 +18,6 @@ use rand::rngs::StdRng;
 use rand::{Rng as _, SeedableRng as _, TryRng};
 use tokio::runtime::{Builder, Handle, RuntimeFlavor};
 
-#[allow(deprecated)]
-pub use deprecated::Chance;
 pub use gate::{Gate, Gated};
 pub use watch::OrderedWatch;
 

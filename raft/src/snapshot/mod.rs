@@ -18,7 +18,6 @@
 
 mod blocks;
 mod damage;
-mod deprecated;
 mod failure;
 #[cfg(target_os = "linux")]
 mod flush;
@@ -45,8 +44,6 @@ mod versions;
 mod view;
 mod writer;
 
-#[allow(deprecated)]
-pub use deprecated::MOVED_ASIDE;
 pub use mem::MemSnapshots;
 pub use open::Opened;
 pub use pin::SnapshotPin;

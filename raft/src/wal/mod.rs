@@ -112,7 +112,6 @@
 //! are instead quarantined and an empty log is created.
 
 mod batch;
-mod deprecated;
 mod disk_state;
 mod error;
 mod format;
@@ -137,8 +136,6 @@ mod shared;
 mod stats;
 mod writer;
 
-#[allow(deprecated)]
-pub use deprecated::PUT_ASIDE;
 pub use error::{Damage, FlushFailed, Refusal, WalError};
 pub use handle::Wal;
 pub use limits::{

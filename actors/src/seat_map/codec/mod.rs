@@ -5,15 +5,12 @@
 //! and, apart from a trip's seat and leg tables, allocates at most a small multiple of the input
 //! size.
 
-mod deprecated;
 mod snapshot;
 
 use super::encoding::wire::Reader;
 use super::encoding::{command, layout};
 use super::model::{Command, CommandRef, Layout, LayoutDigest};
 use super::state::SeatMap;
-#[expect(deprecated)]
-pub use deprecated::LoggedHold;
 use snapshot::{idempotency, state};
 
 pub(crate) use super::encoding::change::{StoredChange, StoredDefinition};

@@ -6,8 +6,8 @@ use std::ops::Range;
 use std::sync::OnceLock;
 
 use hashbrown::HashTable;
-use proto::fields::put_varint;
 use proto::ids::{SeatNo, ZoneNo};
+use proto::pipeline::fields::put_varint;
 use unicode_normalization::{UnicodeNormalization as _, is_nfc};
 use xxhash_rust::xxh3::xxh3_128;
 

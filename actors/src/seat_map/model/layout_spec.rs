@@ -1,7 +1,7 @@
 //! The zones, seats and rows of a layout, before it is validated and indexed.
 
-use proto::fields::put_varint;
 use proto::ids::{SeatNo, ZoneNo};
+use proto::pipeline::fields::put_varint;
 
 use super::attributes::Attributes;
 

@@ -22,9 +22,6 @@ use super::{Missing, installed, version};
 use crate::lane::{Answer, Lane};
 use crate::workload::{SeatRequest, Step};
 
-#[allow(deprecated)]
-pub use crate::deprecated::Asking;
-
 /// Holds all seats and returns 1, or returns 0 if any is taken. ARGV: buyer, TTL in seconds. A
 /// single seat needs only one call.
 const HOLD: &str = "if #KEYS == 1 then \

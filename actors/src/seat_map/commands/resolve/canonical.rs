@@ -276,7 +276,7 @@ fn is_canonical_part(part: &Part) -> bool {
     }
 }
 
-pub(crate) fn is_numbered(seats: &SeatsRef<'_>) -> bool {
+fn is_numbered(seats: &SeatsRef<'_>) -> bool {
     matches!(seats, SeatsRef::Numbers(numbers)
         if numbers.len() <= MAX_SEATS_PER_COMMAND && is_ascending(numbers))
 }
