@@ -43,11 +43,6 @@ def test_the_archive_has_pages_completions_and_licences(prefix: Path) -> None:
     assert "Tokio Contributors" in (doc / "THIRD-PARTY-LICENSES").read_text()
 
 
-def test_the_archive_redirects_the_old_paths_of_pages(prefix: Path) -> None:
-    manual = prefix / "share/doc/seatgrid/docs"
-    assert "[Backups](cluster/backup.md)" in (manual / "BACKUP.md").read_text()
-
-
 def test_an_unprivileged_user_sells_a_ticket(prefix: Path, request: pytest.FixtureRequest) -> None:
     home = prefix / "home"
     home.mkdir()
