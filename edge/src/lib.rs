@@ -1,6 +1,9 @@
 //! The edge's server: the gateway and, with the feature `shop`, the shop.
 //!
-//! Applications use it through `seatgrid-edge`.
+//! The edge is an ordinary SDK client. The cluster owns seats; SQL owns users and money. [`Server`]
+//! serves requests, and [`Operator`] and [`Database`] back the administrative commands.
+//!
+//! A part of the `seatgrid` binary, with no stable API of its own.
 
 #![warn(missing_docs)]
 

@@ -1,6 +1,6 @@
 //! Configuration, errors, ids, money, the database and the job queue.
 //!
-//! A layer of `seatgrid-edge`, with no stable API of its own.
+//! A layer of `seatgrid-edge-server`, with no stable API of its own.
 
 pub mod app;
 pub mod breaker;

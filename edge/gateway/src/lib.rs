@@ -1,6 +1,6 @@
 //! The inventory API, live seat maps and sinks.
 //!
-//! A layer of `seatgrid-edge`, with no stable API of its own.
+//! A layer of `seatgrid-edge-server`, with no stable API of its own.
 
 pub mod app;
 pub mod history;

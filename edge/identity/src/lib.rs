@@ -1,6 +1,6 @@
 //! Accounts, keys, organisations, the audit log and personal data.
 //!
-//! A layer of `seatgrid-edge`, with no stable API of its own.
+//! A layer of `seatgrid-edge-server`, with no stable API of its own.
 
 pub mod accounts;
 pub mod app;

@@ -1,6 +1,6 @@
 //! The catalog, prices, orders, tickets and payments.
 //!
-//! A layer of `seatgrid-edge`, with no stable API of its own.
+//! A layer of `seatgrid-edge-server`, with no stable API of its own.
 
 pub mod admission;
 mod after_sale;

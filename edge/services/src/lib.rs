@@ -1,6 +1,6 @@
 //! The services around a sale, which take part in it through hooks and jobs.
 //!
-//! A layer of `seatgrid-edge`, with no stable API of its own.
+//! A layer of `seatgrid-edge-server`, with no stable API of its own.
 
 pub mod app;
 mod fleet;

@@ -3,8 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-const CRATES: [&str; 8] =
-    [".", "base", "gateway", "identity", "invariants", "library", "sales", "services"];
+const CRATES: [&str; 7] = [".", "base", "gateway", "identity", "invariants", "sales", "services"];
 const MARKERS: [&str; 6] =
     ["#[test]", "::test]", "::test(", "cfg(test)", "cfg(all(test", "cfg(any(test"];
 

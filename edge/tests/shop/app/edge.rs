@@ -6,7 +6,7 @@ use std::net::{SocketAddr, TcpListener};
 use anyhow::{Context as _, Result};
 use client_sdk::Client;
 use futures::FutureExt as _;
-use seatgrid_edge::{Config, Database, Operator, Server};
+use seatgrid_edge_server::{Config, Database, Operator, Server};
 use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 

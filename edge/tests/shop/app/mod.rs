@@ -23,7 +23,7 @@ use anyhow::{Context as _, Result};
 use client_sdk::{Client, pb};
 use futures::FutureExt as _;
 use jiff::Timestamp;
-use seatgrid_edge::{Config, Password, Role, Time};
+use seatgrid_edge_server::{Config, Password, Role, Time};
 use serde_json::json;
 
 use self::buyer::Buyer;
@@ -50,7 +50,7 @@ pub(crate) struct TestApp {
     pub(crate) gateway: Http,
     pub(crate) public: Http,
     pub(crate) edge: Edge,
-    accounts: seatgrid_edge::Database,
+    accounts: seatgrid_edge_server::Database,
     mailbox: Mailbox,
     /// Renamed to detect when the edge has read the change feed.
     marker: Show,

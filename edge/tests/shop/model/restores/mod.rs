@@ -16,7 +16,7 @@ use proptest::prelude::*;
 use proptest::sample::select;
 use proptest::strategy::ValueTree as _;
 use proptest::test_runner::{Config, RngSeed, TestRunner};
-use seatgrid_edge::{IssueKind, Resolution};
+use seatgrid_edge_server::{IssueKind, Resolution};
 
 use self::site::Site;
 use self::world::{Action, Stage, TODAY, World};

@@ -3,7 +3,7 @@
 use std::net::TcpListener;
 
 use anyhow::{Context as _, Result};
-use seatgrid_edge::Reconciliation;
+use seatgrid_edge_server::Reconciliation;
 use serde_json::json;
 use sqlx::{AnyConnection, AssertSqlSafe, Connection as _};
 
