@@ -106,8 +106,7 @@ impl Interceptor for Headers {
         if let Some(cluster) = self.cluster.read().clone() {
             request.metadata_mut().insert_bin(CLUSTER_KEY, cluster);
         }
-        proto::metadata::declare_finality(request.metadata_mut());
-        proto::metadata::request_exact_codes(request.metadata_mut());
+        proto::metadata::declare_release(request.metadata_mut());
         Ok(request)
     }
 }
@@ -163,10 +162,6 @@ impl Dialer {
     pub(crate) fn for_node(mut self, node: Addressee) -> Self {
         self.headers.node = Some(node);
         self
-    }
-
-    pub(crate) fn is_relayed(&self) -> bool {
-        matches!(self.headers.node, Some(Addressee::Relayed(_)))
     }
 
     /// Gives `uri` the scheme that this client will use.

@@ -170,10 +170,9 @@ impl Directory {
         self.initial_groups.load(Ordering::Relaxed)
     }
 
-    /// Until the cluster has a map, the node that wants the most groups decides. An earlier release
-    /// reports 0, and needs one per shard.
+    /// Until the cluster has a map, the node that wants the most groups decides.
     pub(crate) fn require_groups(&self, count: u32) {
-        let count = if count == 0 { self.shard_count } else { count.min(self.shard_count) };
+        let count = count.min(self.shard_count);
         let is_more = self.initial_groups.fetch_max(count, Ordering::Relaxed) < count;
         if is_more && !map::is_adopted(&self.map()) {
             warn!(

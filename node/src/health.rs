@@ -79,8 +79,8 @@ pub fn has_clock_jump(status: &pb::GetStatusResponse) -> bool {
     Duration::from_millis(status.clock_jump_ms) > MAX_CLOCK_ERROR
 }
 
-/// The voters of the node's groups that it cannot reach. A peer that has just connected is
-/// not among them, although it has answered no probe yet.
+/// The voters of the node's groups that it cannot reach. A peer that has just connected, and has
+/// not answered a probe yet, is not among them.
 #[must_use]
 pub fn unreachable_peers(status: &pb::GetStatusResponse) -> BTreeSet<u64> {
     let is_silent = |age_ms| Duration::from_millis(age_ms) > MAX_PROBE_AGE;

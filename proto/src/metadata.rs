@@ -4,6 +4,9 @@ use tonic::metadata::{BinaryMetadataValue, MetadataMap, MetadataValue};
 
 use crate::ids::ShardId;
 
+/// The oldest release whose nodes and SDKs work with those of this one.
+pub const OLDEST_RELEASE: &str = "0.5.0";
+
 /// Marks a retry of a command whose outcome is unknown.
 pub const RESENT_KEY: &str = "seatgrid-resent";
 
@@ -85,7 +88,7 @@ impl ClusterName {
 
     /// Whether the two names prove that they belong to different clusters.
     pub fn differs_from(&self, other: &Self) -> bool {
-        // A node that is starting, or is of an earlier release, has no uid to compare.
+        // A node that is starting has no uid to compare.
         let has_both_uids = !self.uid.is_empty() && !other.uid.is_empty();
         self.id != other.id || (has_both_uids && self.uid != other.uid)
     }
@@ -95,10 +98,10 @@ impl ClusterName {
 #[doc(hidden)]
 pub const PROBE_DISK_KEY: &str = "seatgrid-probe-disk";
 
-/// Says that the client reads an unknown refusal code as a refusal.
+/// SDKs and forwarding nodes send it since 0.3.0. Without it, a node of 0.5.0 can send other codes.
 const EXACT_CODES_KEY: &str = "seatgrid-exact-codes";
 
-/// Says that the client decides by `Problem.is_final` whether a refusal completes a call.
+/// They send it since 0.5.0. Without it, a node of 0.5.0 hides the refusals that are not final.
 const FINALITY_KEY: &str = "seatgrid-finality";
 
 /// Set by gRPC libraries on automatic retries. The C core strips it if the application sets it.
@@ -110,11 +113,9 @@ pub fn is_resent(metadata: &MetadataMap) -> bool {
     is_set(metadata, RESENT_KEY) || is_set(metadata, ATTEMPTS_KEY)
 }
 
-/// Marks the call as a retry, also for nodes that predate [`RESENT_KEY`].
+/// Marks the call as a retry.
 pub fn mark_resent(metadata: &mut MetadataMap) {
-    for key in [RESENT_KEY, ATTEMPTS_KEY] {
-        metadata.insert(key, MetadataValue::from_static("1"));
-    }
+    metadata.insert(RESENT_KEY, MetadataValue::from_static("1"));
 }
 
 /// Whether a node may forward the call to the leader.
@@ -128,31 +129,23 @@ pub fn disable_forwarding(metadata: &mut MetadataMap) {
     metadata.insert(NO_FORWARD_KEY, MetadataValue::from_static("1"));
 }
 
-/// Whether the client is exempt from a node's `legacy_codes`.
-#[must_use]
-pub fn wants_exact_codes(metadata: &MetadataMap) -> bool {
-    is_set(metadata, EXACT_CODES_KEY)
+/// Says that the caller is an SDK or a node of [`OLDEST_RELEASE`] or later.
+#[doc(hidden)]
+pub fn declare_release(metadata: &mut MetadataMap) {
+    for key in [EXACT_CODES_KEY, FINALITY_KEY] {
+        metadata.insert(key, MetadataValue::from_static("1"));
+    }
 }
 
-/// Exempts the call from a node's `legacy_codes`.
-pub fn request_exact_codes(metadata: &mut MetadataMap) {
-    metadata.insert(EXACT_CODES_KEY, MetadataValue::from_static("1"));
-}
-
-/// Whether the client reads `Problem.is_final`.
+/// Whether the caller is an SDK or a node of 0.3.0 or 0.4.0. Those of earlier releases send
+/// nothing that a plain gRPC client does not send too.
 #[doc(hidden)]
 #[must_use]
-pub fn reads_finality(metadata: &MetadataMap) -> bool {
-    is_set(metadata, FINALITY_KEY)
+pub fn is_from_unsupported_release(metadata: &MetadataMap) -> bool {
+    is_set(metadata, EXACT_CODES_KEY) && !is_set(metadata, FINALITY_KEY)
 }
 
-/// Declares that the client reads `Problem.is_final`, so that a node sends every refusal as it is.
-#[doc(hidden)]
-pub fn declare_finality(metadata: &mut MetadataMap) {
-    metadata.insert(FINALITY_KEY, MetadataValue::from_static("1"));
-}
-
-/// Sets [`SHARDS_KEY`]. Nodes that predate it answer for all shards.
+/// Sets [`SHARDS_KEY`].
 pub fn select_shards(metadata: &mut MetadataMap, shards: &[ShardId]) {
     let mut bitmap = Vec::new();
     for shard in shards.iter().map(|shard| shard.get() as usize) {

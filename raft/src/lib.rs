@@ -48,3 +48,4 @@ pub use group::stall::Stall;
 pub use group::{Replica, ReplicaStatus};
 pub use machine::{Committed, Machine, MachineFailed};
 pub use node::{RaftNode, ReplicaOrigin};
+pub use transport::version::OldestRelease;

@@ -50,7 +50,7 @@ pub async fn serve(listener: TcpListener) -> io::Result<()> {
         cluster_id: "null".to_owned(),
         history: 0,
         drill: false,
-        cluster_uid: String::new(),
+        cluster_uid: "null".to_owned(),
         shard_count: 1,
         nodes: vec![NodeInfo { node_id: NODE, endpoint }],
         shards: vec![ShardInfo { shard: 0, leader: NODE, term: 1, voters: vec![NODE] }],

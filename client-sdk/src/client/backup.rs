@@ -174,20 +174,12 @@ impl Client {
         Ok(self.on_any_node(Method::GetMetadataDigest, self.options().deadline, call).await?.digest)
     }
 
-    /// Appends an audit entry to every shard at a moment when no bundle is half done. Returns
-    /// `None` while a node's release does not support that.
-    pub async fn take_cut(&self) -> Result<Option<pb::TakeCutResponse>, Error> {
+    /// Appends an audit entry to every shard at a moment when no bundle is half done.
+    pub async fn take_cut(&self) -> Result<pb::TakeCutResponse, Error> {
         let call = |target: Target| async move {
             let mut backup = BackupClient::new(target.channel.clone())
                 .max_decoding_message_size(MAX_PEER_MESSAGE_BYTES);
-            let is_too_old = |status: &Status| {
-                status.code() == tonic::Code::Unimplemented
-                    || pb::Problem::from_status(status).code() == pb::Code::NotSupported
-            };
-            match backup.take_cut(target.request(pb::TakeCutRequest {})).await {
-                Err(status) if is_too_old(&status) => Ok(Response::new(None)),
-                result => result.map(|response| response.map(Some)),
-            }
+            backup.take_cut(target.request(pb::TakeCutRequest {})).await
         };
         self.on_any_node(Method::TakeCut, MESSAGE_TIMEOUT, call).await
     }
@@ -202,7 +194,7 @@ impl Client {
         self.on_any_node(Method::RecordBackup, self.options().deadline, call).await.map(drop)
     }
 
-    /// Tries each node once, because during an upgrade only some have the call.
+    /// Tries each node once, those without recent failures first.
     async fn on_any_node<T, R: Future<Output = Result<Response<T>, Status>>>(
         &self,
         method: Method,

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use proto::ids::{NodeId, ShardId};
-use proto::metadata::NODE_KEY;
+use proto::metadata::{NODE_KEY, PROBE_DISK_KEY};
 use proto::methods::Method;
 use proto::pb;
 use proto::pb::cluster_client::ClusterClient;
@@ -76,7 +76,7 @@ impl Client {
         self.get_activity(endpoint, false).await
     }
 
-    /// Returns the Prometheus metrics of the node at `endpoint`. Older nodes return none.
+    /// Returns the Prometheus metrics of the node at `endpoint`.
     pub async fn node_metrics(&self, endpoint: &str) -> Result<String, Error> {
         Ok(self.get_activity(endpoint, true).await?.metrics)
     }
@@ -185,12 +185,6 @@ impl Client {
             return Err(Error::Unavailable { message });
         }
         let failure = match tokio::time::timeout(timeout, call).await {
-            Ok(Ok(answer)) if node.is_relayed() && !answer.metadata().contains_key(NODE_KEY) => {
-                Failure::from(pb::Problem::new(
-                    pb::Code::Unavailable,
-                    "a node before 0.4.0 has answered instead of relaying the call",
-                ))
-            }
             Ok(Ok(answer)) => return Ok(answer.into_inner()),
             Ok(Err(status)) => Failure::from(status),
             Err(_) => Failure::Lost(crate::pipeline::Lost::TimedOut),

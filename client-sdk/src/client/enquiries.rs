@@ -9,7 +9,7 @@ use proto::methods::Method;
 use proto::pb::enquiry_result::Result as Outcome;
 use proto::pb::pipeline_command::Command;
 use proto::pb::pipeline_reply::Reply;
-use proto::pb::{self, Code, Problem};
+use proto::pb::{self, Code};
 use tokio::sync::Semaphore;
 use tracing::Instrument as _;
 
@@ -119,10 +119,6 @@ async fn try_enquire(attempt: Attempt<Node>, command: &Command) -> Progress<'_, 
         // A node forwards the items of a pipeline too.
         let pipelined = Attempt { node: node.clone(), forward: false, ..attempt };
         match call::send(pipelined, command).await {
-            Progress::Done(Err(Failure::Problem(problem))) if problem.field == "command" => {
-                let message = "the node is too old for enquiries; upgrade it to 0.5.0 or later";
-                return Progress::Done(Err(Problem::new(Code::Internal, message).into()));
-            }
             Progress::Done(Err(Failure::Problem(it))) if it.code() == Code::PermissionDenied => {
                 node.needs_unary_enquiries.get_or_init(|| ());
             }

@@ -143,14 +143,8 @@ impl HoldGuard {
         take: impl IntoIterator<Item = impl Into<String>>,
     ) -> Result<Swapped, Error> {
         let swap = Swap::new(&self.held.trip, self.held.hold, give, take).fence(self.held.fence);
-        let swapped = self.send(swap.clone()).await?;
+        let swapped = self.send(swap).await?;
         self.held.fence = swapped.fence;
-        // An older node does not report the places.
-        for (given, taken) in swap.give.iter().zip(swap.take) {
-            if let Some(seat) = self.held.seats.iter_mut().find(|seat| *seat == given) {
-                *seat = taken;
-            }
-        }
         Ok(swapped)
     }
 

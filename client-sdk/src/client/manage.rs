@@ -12,12 +12,11 @@ use proto::pb::{self, Code, Problem};
 
 use crate::client::Client;
 use crate::client::operation::Operation;
-use crate::client::support::{lacks_progress, progress_field, selection_field};
 use crate::credentials::Channel;
 use crate::error::Error;
 use crate::reply::Transferred;
 use crate::reply::outcome::Outcome;
-use crate::request::{CancelTrip, SetClass, SetClasses, Transfer, UpdateTrip};
+use crate::request::{CancelTrip, SetClass, Transfer, UpdateTrip};
 
 /// Times that a preview starts before it gives up on a trip that keeps changing.
 const PREVIEW_ATTEMPTS: usize = 3;
@@ -120,16 +119,10 @@ impl Client {
         &self,
         mut request: pb::PreviewUpdateRequest,
     ) -> Result<pb::PreviewUpdateResponse, Error> {
+        // A node of 0.5.0 can be configured to keep the selection rules without it.
         request.update.iter_mut().for_each(|update| update.knows_selection_rules = true);
-        let field = request.update.as_ref().and_then(progress_field);
         let shard = self.shard_of(&TripId::new(&request.trip_id)?);
-        let page: pb::PreviewUpdateResponse =
-            call!(self, PreviewUpdate, preview_update, shard, None, request)?;
-        match field {
-            // An older node has ignored the field.
-            Some(field) if page.progress.is_none() => Err(lacks_progress(field)),
-            _ => Ok(page),
-        }
+        call!(self, PreviewUpdate, preview_update, shard, None, request)
     }
 
     /// Streams the matching holds and bookings, ordered by trip id and hold id. Each page is read
@@ -210,12 +203,6 @@ impl Operation for UpdateTrip {
 
     async fn run(self, client: &Client) -> Result<Outcome<pb::Receipt>, Error> {
         let shard = client.shard_of(&self.trip);
-        if let Some(field) = selection_field(self.update.rules, self.update.layout.as_ref()) {
-            client.require_support(&self.trip, field).await?;
-        }
-        if let Some(field) = progress_field(&self.update) {
-            client.require_progress(&self.trip, field).await?;
-        }
         outcome(
             call!(client, UpdateTrip, update_trip, shard, Some(self.id), self.into_request())?
                 .receipt,
@@ -228,12 +215,6 @@ impl Operation for CancelTrip {
 
     async fn run(self, client: &Client) -> Result<Outcome<pb::Receipt>, Error> {
         let shard = client.shard_of(&self.trip);
-        if self.if_version != 0 || self.if_incarnation != 0 {
-            client.require_support(&self.trip, "if_version").await?;
-        }
-        if self.not_departed {
-            client.require_progress(&self.trip, "not_departed").await?;
-        }
         outcome(
             call!(client, CancelTrip, cancel_trip, shard, Some(self.id), self.into_request())?
                 .receipt,
@@ -245,12 +226,6 @@ impl Operation for SetClass {
     type Output = pb::Receipt;
 
     async fn run(self, client: &Client) -> Result<Outcome<pb::Receipt>, Error> {
-        // An older node would ignore the field, but refuses the other method.
-        if self.closed.is_some() {
-            let trip = self.trip.clone();
-            let id = self.id;
-            return SetClasses::new(&trip, [self]).id(id).run(client).await;
-        }
         let shard = client.shard_of(&self.trip);
         outcome(
             call!(client, SetClass, set_class, shard, Some(self.id), self.into_request())?.receipt,

@@ -57,18 +57,10 @@ impl Client {
         Ok(call!(self, SplitGroups, split_groups, request).await?.revision)
     }
 
-    /// Describes the redundancy that a change would remove. A node before 0.5.0 describes none.
+    /// Describes the redundancy that a change would remove.
     #[doc(hidden)]
     pub async fn preview_membership(&self, change: Change) -> Result<Vec<String>, Error> {
         let request = pb::PreviewMembershipRequest { change: Some(change) };
-        let send = |channel, request| async move {
-            match MembershipClient::new(channel).preview_membership(request).await {
-                Err(status) if status.code() == tonic::Code::Unimplemented => {
-                    Ok(tonic::Response::new(pb::PreviewMembershipResponse::default()))
-                }
-                result => result,
-            }
-        };
-        Ok(self.metadata_rpc(Method::PreviewMembership, request, send).await?.warnings)
+        Ok(call!(self, PreviewMembership, preview_membership, request).await?.warnings)
     }
 }

@@ -24,7 +24,6 @@ pub(crate) mod reads;
 mod seasons;
 mod security;
 mod settle;
-mod support;
 mod trip_restore;
 pub(crate) mod unary;
 pub(crate) mod waitlist;
@@ -118,7 +117,7 @@ impl Client {
             }
             tokio::time::sleep(pause).await;
         }
-        // A node before 0.5.0 shows only in its topology that it belongs to another cluster.
+        // The advertised addresses are not checked yet: one may lead to a node that is too old.
         shared.topology.refresh.request();
         Ok(Self::start(shared))
     }

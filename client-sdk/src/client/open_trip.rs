@@ -12,7 +12,6 @@ use proto::pb::pipeline_reply::Reply;
 
 use crate::client::Client;
 use crate::client::operation::Operation;
-use crate::client::support::selection_field;
 use crate::client::unary::Target;
 use crate::error::Error;
 use crate::reply::outcome::Outcome;
@@ -52,9 +51,6 @@ impl Operation for OpenTripWith {
     async fn run(self, client: &Client) -> Result<Outcome<Opened>, Error> {
         let shard = client.shard_of(&self.trip);
         let request = self.request;
-        if let Some(field) = selection_field(request.rules, request.layout.as_ref()) {
-            client.require_support(&self.trip, field).await?;
-        }
         let opened = if request.encoded_len() <= PIPELINED_BYTES {
             let call = client.call_to(Method::OpenTrip, shard);
             match client.shared.execute(call, &Command::OpenTrip(request.into())).await?.0 {

@@ -8,7 +8,6 @@ use proto::pb::pipeline_command::Command;
 use proto::pb::pipeline_reply::Reply;
 
 use crate::client::Client;
-use crate::client::support::newer_field;
 use crate::error::Error;
 use crate::reply::outcome::{Outcome, status};
 use crate::reply::{
@@ -46,9 +45,6 @@ impl Client {
         trip: &TripId,
         command: &Command,
     ) -> Result<Outcome<Reply>, Error> {
-        if let Some(field) = newer_field(command) {
-            Box::pin(self.require_support(trip, field)).await?;
-        }
         let mut call = self.call_to(Method::Pipeline, self.shard_of(trip));
         if !self.hedges {
             call = call.slow(self.options().attempt_timeout);

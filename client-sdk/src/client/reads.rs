@@ -23,7 +23,6 @@ use crate::credentials::Channel;
 use crate::error::Error;
 use crate::position::Position;
 use crate::reply::unexpected;
-use crate::retry::attempt::Failure;
 use crate::retry::call::{Attempt, Call, Progress};
 use crate::spans;
 use crate::topology::node::Node;
@@ -73,13 +72,11 @@ impl Client {
         after: Position,
     ) -> Result<pb::GetTripResponse, Error> {
         let min_position = self.min_position(trip, after)?;
-        // An older node ignores the position, and must then read from the leader.
-        let view = TripView { stale: false, ..view };
         self.get_trip(trip, view, pb::GetTripRequest { min_position, ..Default::default() }).await
     }
 
     /// Like [`Client::trip`], with `seat_states` and `layout_id`. To follow a large seat map, list
-    /// its seats once, and again only when that id changes. Nodes before 0.3.0 leave both empty.
+    /// its seats once, and again only when that id changes.
     pub async fn trip_with_states(
         &self,
         trip: &TripId,
@@ -110,11 +107,7 @@ impl Client {
         seller: pb::Seller,
     ) -> Result<pb::GetTripResponse, Error> {
         let extras = pb::GetTripRequest { seller: Some(seller), ..Default::default() };
-        let found = self.get_trip(trip, view, extras).await?;
-        if found.availability.is_none() {
-            return Err(Error::invalid("seller", "the node is too old to count a seller's places"));
-        }
-        Ok(found)
+        self.get_trip(trip, view, extras).await
     }
 
     /// Returns a trip as it was at an earlier log time, without its channels.
@@ -339,20 +332,11 @@ impl Client {
     }
 }
 
-/// Uses the pipeline if the node is known to take reads there. A sampled read uses the unary call,
-/// to get the node's span.
+/// Uses the pipeline if the credential is known to open one. A sampled read uses the unary call, to
+/// get the node's span.
 async fn try_read_hold(attempt: Attempt<Node>, read: &Command) -> Progress<'_, Reply> {
-    let node = attempt.node.clone();
-    if node.accepts_pipeline.get().is_some()
-        && node.needs_unary_reads.get().is_none()
-        && proto::trace::current().is_none()
-    {
-        match call::send(Attempt { node: node.clone(), ..attempt }, read).await {
-            Progress::Done(Err(Failure::Problem(problem))) if problem.field == "command" => {
-                node.needs_unary_reads.get_or_init(|| ());
-            }
-            progress => return progress,
-        }
+    if attempt.node.accepts_pipeline.get().is_some() && proto::trace::current().is_none() {
+        return call::send(attempt, read).await;
     }
     call::send_unary(attempt, read).await
 }

@@ -11,7 +11,6 @@ use proto::pb::{self, Code};
 use crate::client::Client;
 use crate::client::manage::outcome;
 use crate::client::operation::Operation;
-use crate::client::support::{class_field, stop_field};
 use crate::credentials::Channel;
 use crate::error::Error;
 use crate::reply::outcome::Outcome;
@@ -102,10 +101,6 @@ impl Operation for JoinWaitlist {
     type Output = Joined;
 
     async fn run(self, client: &Client) -> Result<Outcome<Joined>, Error> {
-        let class = class_field(&self.fare_class, self.cheapest_class);
-        if let Some(field) = stop_field(&self.from_stop, &self.to_stop).or(class) {
-            client.require_support(&self.hold.trip, field).await?;
-        }
         let shard = client.shard_of(&self.hold.trip);
         let hold = self.hold.id;
         let client = client.asking_final_refusal(self.final_refusal);

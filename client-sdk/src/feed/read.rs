@@ -111,8 +111,7 @@ impl Client {
                     read_request(shard, from, max_changes, Duration::ZERO),
                 )
             };
-            // Before 0.4.0, a deposed leader that is cut off keeps answering that nothing has
-            // changed.
+            // A paused leader does not answer, and another replica may have the changes.
             let hedge = async {
                 sleep(HEDGE_DELAY.min(self.options().deadline / 4)).await;
                 others().await

@@ -15,13 +15,13 @@ pub struct Outcome<T> {
     pub value: T,
     /// Whether an earlier attempt or call with the same id executed the command.
     pub replayed: bool,
-    /// The hold's present state. `None` if the command has no single hold, the hold is no longer
-    /// retained, or the node is too old to report it.
+    /// The hold's present state. `None` if the command has no single hold, or the hold is no
+    /// longer retained.
     pub state: Option<HoldState>,
     /// Whether the hold or block has since ended, lost or changed places, or changed its buyer.
     pub superseded: bool,
     /// The hold's present places. If a new hold or a confirm has none here, they are exactly those
-    /// that were granted. Nodes without cluster version 4 never report them.
+    /// that were granted.
     pub places: Option<Box<pb::HoldPlaces>>,
     /// The fare class of a new hold or waitlist offer, if it has one.
     pub fare_class: Option<String>,

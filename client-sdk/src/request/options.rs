@@ -152,7 +152,7 @@ impl HoldWith {
     }
 
     /// Grants the hold although the sale was closed, for a paid booking that a restore has lost.
-    /// Needs cluster version 5; older nodes refuse it like any other hold.
+    /// Needs cluster version 5.
     #[must_use]
     pub fn after_close(mut self, allowed: bool) -> Self {
         set!(self.after_close = allowed);

@@ -71,6 +71,7 @@ impl From<tonic::Status> for Failure {
         if !own && (made_here || matches!(status.code(), Unavailable | Unknown | Cancelled)) {
             return Self::Lost(Lost::Broken);
         }
+        // A node of the previous release lacks the methods that this one has added.
         if status.code() == tonic::Code::Unimplemented && status.message().is_empty() {
             return Problem::new(Code::Internal, "the node is too old to support this call").into();
         }
@@ -107,8 +108,7 @@ pub(crate) enum Verdict {
     FollowUp,
 }
 
-/// Marked attempts that are refused without finality before a call sends no more. A node before
-/// 0.5.0 does not say that it has stored the first refusal, but replays it to the second attempt.
+/// Marked attempts that are refused without finality before a call sends no more.
 const MAX_MARKED_REFUSALS: u32 = 2;
 
 /// Tracks the attempts of one call.

@@ -109,7 +109,7 @@ impl<N: Member> Shared<N> {
         T: Send + 'a,
         R: Future<Output = Progress<'a, T>> + Send + 'a,
     {
-        // A node before 0.5.0 would execute a command that is meant for another cluster.
+        // A node that is too old would execute the command, and ignore fields that it lacks.
         let mut send = move |attempt: Attempt<N>| {
             if attempt.node.health().is_foreign() {
                 let problem = Problem::new(Code::Unavailable, "no address leads to the cluster");

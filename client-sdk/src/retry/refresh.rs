@@ -15,7 +15,7 @@ const MIN_INTERVAL: Duration = Duration::from_millis(50);
 /// How often a new client asks for its cluster's uid.
 const UID_INTERVAL: Duration = Duration::from_millis(500);
 
-/// Nodes before 0.5.0 never have a uid.
+/// After that many, the periodic refresh is left to learn it.
 const MAX_UID_REQUESTS: u32 = 20;
 
 /// Refreshes the topology periodically and on demand, until the last client is dropped.

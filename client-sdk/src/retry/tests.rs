@@ -129,7 +129,7 @@ async fn a_lost_attempt_turns_a_refusal_into_an_unknown_outcome_at_once() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_older_node_proves_that_it_has_stored_a_refusal_by_replaying_it() {
+async fn a_replayed_refusal_is_final() {
     let replayed = Problem { replayed: true, ..Problem::new(Code::SeatTaken, "") };
     let trace = cancel(&[SILENT, refused(Code::SeatTaken), (0, Err(replayed.into()))]).await;
     assert_eq!((trace.code(), trace.ended_ms), (Some(Code::SeatTaken), 100));

@@ -2,7 +2,8 @@
 //!
 //! An advertised address can lead to another cluster, for example through a port forward or a
 //! reused IP address. Such an address is *foreign*, and gets only topology requests until it
-//! answers for the client's cluster. Only the configured endpoints say which cluster that is.
+//! answers for the client's cluster. Only the configured endpoints say which cluster that is. The
+//! address of a node that is too old is treated in the same way.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -105,12 +106,24 @@ impl<N: Member> Topology<N> {
 
     /// Returns the sentence that names both clusters.
     fn set_foreign(&self, node: usize, answer: &str) -> String {
+        let explain = |cluster: &str, address: &str| {
+            format!("the client's cluster is `{cluster}`, but {address} answered: {answer}")
+        };
+        self.exclude(node, explain).unwrap_or_else(|| answer.to_owned())
+    }
+
+    /// Makes the [`Member`] at the memory address `node` foreign, unless it is unknown. Returns the
+    /// reason, which `explain` words from the client's cluster id and the node's address.
+    pub(super) fn exclude(
+        &self,
+        node: usize,
+        explain: impl FnOnce(&str, &str) -> String,
+    ) -> Option<String> {
         let mut state = self.state.write();
         let State { cluster, foreign, by_endpoint, shards, .. } = &mut *state;
-        let known = by_endpoint.iter().find(|(_, known)| Arc::as_ptr(known).addr() == node);
-        let Some((address, node)) = known else { return answer.to_owned() };
-        let sentence =
-            format!("the client's cluster is `{}`, but {address} answered: {answer}", cluster.id);
+        let (address, node) =
+            by_endpoint.iter().find(|(_, known)| Arc::as_ptr(known).addr() == node)?;
+        let sentence = explain(&cluster.id, address);
         foreign.insert(address.clone(), sentence.clone());
         let is_new = node.health().set_foreign(true);
         if is_new {
@@ -122,7 +135,7 @@ impl<N: Member> Topology<N> {
         }
         drop(state);
         self.announce(is_new);
-        sentence
+        Some(sentence)
     }
 
     /// Appends the addresses that lead to other clusters to an error message.

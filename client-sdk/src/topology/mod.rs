@@ -4,6 +4,7 @@ mod identity;
 pub(crate) mod member;
 pub(crate) mod node;
 pub(crate) mod refresh;
+mod release;
 pub(crate) mod routes;
 
 use std::collections::{BTreeMap, HashMap, HashSet};

@@ -46,12 +46,8 @@ pub(crate) struct Node {
     pub(crate) endpoint: String,
     /// The node's circuit breaker.
     pub(crate) health: Arc<Health>,
-    /// Set once the node is known to read the request fields of cluster version 4.
-    pub(crate) supports_version_4: OnceLock<()>,
     /// Set once a pipeline has worked. A read-only credential cannot open one.
     pub(crate) accepts_pipeline: OnceLock<()>,
-    /// Set once the node has turned out to be too old for reads in a pipeline.
-    pub(crate) needs_unary_reads: OnceLock<()>,
     /// Set once the node has refused the credential a pipeline.
     pub(crate) needs_unary_enquiries: OnceLock<()>,
     /// The window of commands that are not pipelined.
@@ -85,9 +81,7 @@ impl Node {
         let pipe = |_| RwLock::new(open_pipe(dialer, &target, &health));
         Ok(Self {
             endpoint: uri,
-            supports_version_4: OnceLock::new(),
             accepts_pipeline: OnceLock::new(),
-            needs_unary_reads: OnceLock::new(),
             needs_unary_enquiries: OnceLock::new(),
             unary_commands: Semaphore::new(options.window.min(MAX_UNARY_COMMANDS)),
             dialer: dialer.clone(),
@@ -115,10 +109,6 @@ impl Node {
         let mut dialer = self.dialer.clone();
         dialer.options.streams_per_node = 0;
         Self::new(&self.endpoint, &dialer)
-    }
-
-    pub(crate) fn is_relayed(&self) -> bool {
-        self.dialer.is_relayed()
     }
 
     pub(super) fn connect_timeout(&self) -> Duration {

@@ -14,9 +14,9 @@ use tokio::sync::Notify;
 use tokio::time::{Instant, timeout};
 
 use crate::error::Error;
-use crate::topology::Topology;
 use crate::topology::member::Member;
 use crate::topology::node::{Node, address};
+use crate::topology::{Topology, release};
 
 /// Timeout for one node's response.
 const TIMEOUT: Duration = Duration::from_millis(500);
@@ -80,7 +80,12 @@ pub(crate) async fn read<N: Member>(topology: &Topology<N>) -> Result<(), Error>
                 round.take(topology, &node, &view);
                 views.push((node, view));
             }
-            Err(error) => round.fail(&node, error),
+            Err(error) => {
+                if release::is_refusal(&error) {
+                    topology.exclude(Arc::as_ptr(&node).addr(), |_, _| error.to_string());
+                }
+                round.fail(&node, error);
+            }
         }
     }
     topology.note_neighbours(&views);
@@ -128,7 +133,7 @@ impl<N: Member> Round<N> {
 
     fn fail(&mut self, node: &Arc<N>, error: Error) {
         self.silent.push(node.clone());
-        // A rejected credential says more than an unreachable node.
+        // A rejected credential or a node that is too old says more than an unreachable node.
         if !matches!(self.error, Error::Invalid(_)) {
             self.error = error;
         }
@@ -159,8 +164,15 @@ pub(crate) async fn fetch(node: &Node) -> Result<GetTopologyResponse, Error> {
     let connection = node.connection();
     let replies = connection.liveness.replies();
     let mut cluster = ClusterClient::new(connection.channel.clone());
-    match timeout(TIMEOUT, cluster.get_topology(GetTopologyRequest {})).await {
-        Ok(Ok(view)) => Ok(view.into_inner()),
+    let ask = async {
+        let view = cluster.get_topology(GetTopologyRequest {}).await?.into_inner();
+        if release::is_too_old(connection.channel.clone(), &view).await? {
+            return Ok(Err(release::refusal(&node.endpoint)));
+        }
+        Ok::<_, tonic::Status>(Ok(view))
+    };
+    match timeout(TIMEOUT, ask).await {
+        Ok(Ok(view)) => view,
         Ok(Err(status)) if is_access_denied(&status) => Err(Problem::from_status(&status).into()),
         Ok(Err(status)) => Err(Error::Unavailable {
             message: format!("{} is unreachable: {}", node.endpoint, describe(&status)),

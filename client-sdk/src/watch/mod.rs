@@ -282,7 +282,7 @@ impl Watch {
     }
 }
 
-/// The history that a stream's versions belong to. Older nodes name none.
+/// The history that a stream's versions belong to.
 fn history_of<T>(response: &tonic::Response<T>) -> u64 {
     let header = response.metadata().get(proto::metadata::HISTORY_KEY);
     header.and_then(|id| id.to_str().ok()?.parse().ok()).unwrap_or(0)

@@ -39,7 +39,7 @@ pub(super) struct OpenStream {
     /// The shard's leader change count when the stream was opened.
     moves: u64,
     heard_at: Instant,
-    /// Nodes before 0.4.0 send none, so their silence says nothing.
+    /// The progress marks that have arrived.
     pub(super) marks: u64,
     polling: Option<Polling>,
 }
@@ -66,7 +66,7 @@ impl OpenStream {
                 biased;
                 message = self.messages.message() => break message,
                 () = topology.moved_since(shard, self.moves) => return Received::Moved,
-                () = sleep_until(self.heard_at + limit), if self.marks > 0 => {
+                () = sleep_until(self.heard_at + limit) => {
                     if self.polling.replace(topology.refresh.poll()).is_some() {
                         return Received::Silent;
                     }

@@ -47,6 +47,8 @@ struct State {
     /// Ends every pipeline when it changes.
     cut: watch::Sender<u64>,
     silent: AtomicBool,
+    /// Lacks `Enquire`, like a node before 0.5.0.
+    too_old: AtomicBool,
     /// The number of upcoming `ListTrips` calls to reject with `OVERLOADED`.
     busy_lists: AtomicUsize,
     /// Rejects requests on connections that outlive the stopped server.
@@ -95,6 +97,7 @@ impl Node {
             commands: AtomicUsize::new(0),
             cut: watch::channel(0).0,
             silent: AtomicBool::new(false),
+            too_old: AtomicBool::new(false),
             busy_lists: AtomicUsize::new(0),
             stopped: AtomicBool::new(false),
         });
@@ -124,6 +127,11 @@ impl Node {
     /// Makes the node accept commands without replying.
     pub fn set_silent(&self, silent: bool) {
         self.state.silent.store(silent, Ordering::SeqCst);
+    }
+
+    /// Makes the node look like one before 0.5.0.
+    pub fn set_too_old(&self, too_old: bool) {
+        self.state.too_old.store(too_old, Ordering::SeqCst);
     }
 
     /// Rejects the next `count` `ListTrips` calls with `OVERLOADED`.
@@ -328,6 +336,16 @@ macro_rules! inventory {
                 Ok(Response::new(pb::ListTripsResponse { trips, ..Default::default() }))
             }
 
+            async fn enquire(
+                &self,
+                _: Request<pb::EnquireRequest>,
+            ) -> Result<Response<pb::EnquireResponse>, Status> {
+                if self.0.too_old.load(Ordering::SeqCst) {
+                    return Err(Status::unimplemented(""));
+                }
+                Ok(Response::new(pb::EnquireResponse::default()))
+            }
+
             $(async fn $method(
                 &self,
                 _: Request<pb::$request>,
@@ -356,7 +374,6 @@ inventory! {
     set_sale SetSaleRequest SetSaleResponse;
     batch BatchRequest BatchResponse;
     get_hold GetHoldRequest GetHoldResponse;
-    enquire EnquireRequest EnquireResponse;
     explain_seat ExplainSeatRequest ExplainSeatResponse;
     map_names MapNamesRequest MapNamesResponse;
 }

@@ -4,15 +4,12 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures::StreamExt as _;
-use seatgrid_client_sdk::ids::{Fence, TripId};
+use seatgrid_client_sdk::ids::TripId;
 use seatgrid_client_sdk::pb::pipeline_command::Command;
 use seatgrid_client_sdk::pb::pipeline_reply::Reply;
 use seatgrid_client_sdk::pb::watch_response::Event as Wire;
 use seatgrid_client_sdk::pb::{self, PipelineCommand};
-use seatgrid_client_sdk::{
-    Batch, Cancel, CancelTrip, Client, Error, Event, Hold, HoldBest, JoinWaitlist, OpenTrip,
-    Options,
-};
+use seatgrid_client_sdk::{Client, Error, Event, Hold, OpenTrip, Options};
 use testkit::until;
 use tokio::sync::watch;
 
@@ -180,24 +177,6 @@ async fn the_guard_of_a_duplicate_request_leaves_the_hold_alone() {
         drop(client.hold_guarded(Hold::seats(&trip(), ["1A"])).await.unwrap());
     }
     assert_eq!(node.commands(), 3, "only the holds were sent");
-}
-
-#[tokio::test(start_paused = true)]
-async fn an_older_node_gets_no_request_whose_stops_or_guard_it_would_ignore() {
-    clock::start();
-    let (node, _) = recording().await;
-    let client = Client::connect([&node.endpoint], Options::default()).await.unwrap();
-    let best = HoldBest::new(&trip(), 1);
-    let cancel = Cancel::all(&trip(), best.id).fence(Fence::new(7));
-    for error in [
-        client.hold(best.clone().between("A", "")).await.unwrap_err(),
-        client.join_waitlist(JoinWaitlist::new(best).between("", "B")).await.unwrap_err(),
-        client.batch(Batch::new(&trip()).cancel(cancel)).await.unwrap_err(),
-        client.cancel_trip(CancelTrip::new(&trip()).if_version(3)).await.unwrap_err(),
-    ] {
-        assert!(error.to_string().contains("needs cluster version 4"), "{error}");
-    }
-    assert_eq!(node.commands(), 0);
 }
 
 #[tokio::test(start_paused = true)]

@@ -7,7 +7,6 @@ mod fake;
 
 mod clock;
 mod closing;
-mod enquiries;
 mod guard_and_watch;
 mod lagging_replica;
 mod layout_formats;
@@ -15,6 +14,7 @@ mod layout_geometry;
 mod layout_refusals;
 mod layout_samples;
 mod layout_seat_lists;
+mod oldest_release;
 mod other_cluster;
 mod overload;
 mod pipeline;

@@ -1,4 +1,4 @@
-//! A client stays with its cluster. The fake node ignores the cluster's name, like one before 0.5.0.
+//! A client stays with its cluster. The fake node ignores the cluster's name.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -395,17 +395,14 @@ async fn a_lane_reports_which_commands_to_retry() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_hold_is_read_through_the_pipeline_unless_the_node_is_too_old() {
+async fn a_hold_is_read_through_the_pipeline_once_that_has_worked() {
     clock::start();
-    let reads = Arc::new(AtomicUsize::new(0));
-    let count = reads.clone();
-    let node = fake::single(Arc::new(move |command: &PipelineCommand| match command.command {
-        Some(Command::GetHold(_)) if count.fetch_add(1, Ordering::SeqCst) == 0 => {
+    let node = fake::single(Arc::new(|command: &PipelineCommand| match command.command {
+        Some(Command::GetHold(_)) => {
             let hold = pb::GetHoldResponse { fence: 7, ..Default::default() };
             let reply = Some(pb::pipeline_reply::Reply::Hold(hold.into()));
             vec![pb::PipelineReply { tag: command.tag, reply }]
         }
-        Some(Command::GetHold(_)) => problem(command, Problem::invalid("command", "is required")),
         _ => yes(command),
     }))
     .await;
@@ -416,6 +413,4 @@ async fn a_hold_is_read_through_the_pipeline_unless_the_node_is_too_old() {
     assert!(is_unary().await, "a client that has only read may not be allowed a pipeline");
     let _held = client.hold(Hold::seats(&trip(), ["1A"])).await.unwrap();
     assert_eq!(read().await.unwrap().fence, 7);
-    assert!(is_unary().await && is_unary().await);
-    assert_eq!(reads.load(Ordering::SeqCst), 2);
 }

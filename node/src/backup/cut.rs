@@ -12,7 +12,7 @@ use bytes::Bytes;
 use futures::future::join_all;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use proto::ids::ShardId;
-use proto::pb::{self, Code, CutStep, Problem};
+use proto::pb::{self, CutStep, Problem};
 use tokio::time::{sleep, timeout};
 use tracing::info;
 
@@ -43,7 +43,7 @@ pub(super) async fn take(taker: &CutTaker) -> Result<pb::TakeCutResponse, Proble
     let mut attempts = 1;
     let (marks, metadata) = loop {
         match attempt(taker).await {
-            Err(why) if why.code() != Code::NotSupported && attempts < ATTEMPTS => {
+            Err(why) if attempts < ATTEMPTS => {
                 info!(why = why.message, "repeating the cut of a backup");
             }
             result => break result?,
@@ -81,10 +81,8 @@ async fn attempt(taker: &CutTaker) -> Result<(Marks, Bytes), Problem> {
     let nodes = taker.shards.routing().endpoints.keys().copied().collect();
     let mut cut = Cut { taker, id: rand::random(), nodes };
     for (id, result) in cut.step(CutStep::Unspecified).await {
-        match result {
-            Ok(_) => {}
-            Err(why) if why.code() == Code::NotSupported => return Err(why),
-            Err(_) => cut.nodes.retain(|&other| other != id),
+        if result.is_err() {
+            cut.nodes.retain(|&other| other != id);
         }
     }
     let paused = async {
@@ -134,9 +132,6 @@ impl Cut<'_> {
         let mut client = self.taker.peers.client(id).ok_or_else(silent)?.parts();
         match timeout(MAX_PAUSE, client.step_cut(request)).await.map_err(|_| silent())? {
             Ok(response) => Ok(response.into_inner()),
-            Err(status) if status.code() == tonic::Code::Unimplemented => {
-                Err(Problem::new(Code::NotSupported, format!("node {id} runs an older release")))
-            }
             Err(status) => Err(unavailable(format!("node {id}: {}", status.message()))),
         }
     }

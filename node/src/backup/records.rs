@@ -1,8 +1,7 @@
 //! What the cluster knows about its backups and archives.
 //!
-//! It is one value in the key-value space of the metadata group, which nodes of earlier releases
-//! replicate without reading it. Backups include it, so a restored cluster reports a missing
-//! archiver too.
+//! It is one value in the key-value space of the metadata group. Backups include it, so a restored
+//! cluster reports a missing archiver too.
 
 use std::collections::BTreeMap;
 

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use actors::seat_map::gate;
 use actors::shard::Retention;
+use config_errors::Mistake;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
 use toml::de::{DeTable, DeValue};
@@ -82,10 +83,20 @@ impl StartOptions {
     /// Like [`StartOptions::read`], for the text of the file.
     pub fn parse(path: &Path, text: &str) -> Result<Self, ConfigError> {
         let mut options: Self =
-            toml::from_str(text).map_err(|error| ConfigError::of_toml(path, text, &error))?;
+            toml::from_str(text).map_err(|error| explain(path, text, &error))?;
         options.tls.iter_mut().for_each(|tls| tls.resolve(path));
         Ok(options)
     }
+}
+
+/// Words an error in the options. A key that only 0.5.0 knows is no typing mistake.
+fn explain(path: &Path, text: &str, error: &toml::de::Error) -> ConfigError {
+    let key = Mistake::of_toml(text, error).key;
+    if !matches!(key.as_str(), "clients.legacy_codes" | "clients.keep_selection_rules") {
+        return ConfigError::of_toml(path, text, error);
+    }
+    let reason = format!("the setting `{key}` no longer exists; delete it");
+    ConfigError::at(path, text, error.span(), reason)
 }
 
 /// `[clients]`
@@ -93,10 +104,6 @@ impl StartOptions {
 #[serde(deny_unknown_fields, default)]
 #[non_exhaustive]
 pub struct ClientOptions {
-    /// Sends the SDKs of 0.1.0 and 0.2.0, whose requests are alike, only refusal codes of 0.1.0.
-    pub legacy_codes: bool,
-    /// Keeps their updates from turning both selection rules off, which 0.1.0 does unknowingly.
-    pub keep_selection_rules: bool,
     /// How long a thread polls for a connection's next request before it sleeps, in microseconds.
     #[serde(deserialize_with = "within::<_, 0, 200>")]
     pub poll_us: u32,

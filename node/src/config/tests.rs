@@ -73,6 +73,18 @@ fn errors_report_their_line() {
 }
 
 #[test]
+fn a_removed_setting_is_an_error_that_says_to_delete_it() {
+    for key in ["legacy_codes", "keep_selection_rules"] {
+        let text = format!("[clients]\npoll_us = 5\n{key} = false\n[cluster]\nid = \"a\"\n{NODE}");
+        let error = StartOptions::parse(Path::new("c.toml"), &text).unwrap_err().to_string();
+        assert_eq!(
+            error,
+            format!("c.toml:3: the setting `clients.{key}` no longer exists; delete it")
+        );
+    }
+}
+
+#[test]
 fn errors_name_the_key_and_not_its_value() {
     for (lines, key) in [
         ("[edge.http]\nmetrics_token = S3CRET", "edge.http.metrics_token"),

@@ -6,10 +6,14 @@ pub(crate) mod thread;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use raft::{Machine, Replica};
+use raft::{Machine, OldestRelease, Replica};
 use tracing::warn;
 
 pub(crate) use self::settings::raft_config;
+
+/// A peer of an older release is refused.
+pub(crate) const OLDEST_PEER: OldestRelease =
+    OldestRelease { name: proto::metadata::OLDEST_RELEASE, cluster_version: 7 };
 
 /// How often a replica is checked for whether it may bootstrap its group.
 const BOOTSTRAP_POLL_INTERVAL: Duration = Duration::from_millis(20);

@@ -32,7 +32,7 @@ const LONE_NODE_WAIT: Duration = Duration::from_secs(5);
 /// A node's answer to `DescribeCluster`.
 pub(crate) enum Answer {
     Described(pb::DescribeClusterResponse),
-    /// The address is served by an older release, or is not a peer port.
+    /// The address is not a peer port.
     Unimplemented,
     Failed(Problem),
 }
@@ -58,7 +58,6 @@ pub(crate) async fn describe(
 #[derive(Default)]
 struct Round {
     described: Vec<(u64, pb::DescribeClusterResponse)>,
-    has_older_release: bool,
 }
 
 impl Round {
@@ -161,15 +160,11 @@ impl Discovery {
         let calls =
             nodes.iter().map(|(id, at)| describe(directory.client(*id, at), request.clone()));
         let mut round = Round::default();
-        for (answer, (id, peer)) in join_all(calls).await.into_iter().zip(&nodes) {
+        for (answer, (_, peer)) in join_all(calls).await.into_iter().zip(&nodes) {
             match answer {
                 // The answer belongs to the history that this node has left meanwhile.
                 _ if request.cluster_id != directory.peer_cluster_id() => {}
                 Answer::Described(response) => self.learn(response, peer, &mut round),
-                Answer::Unimplemented if *id != 0 => {
-                    round.has_older_release = true;
-                    directory.require_groups(0);
-                }
                 Answer::Failed(problem) if problem.code() == pb::Code::MembershipRefused => {
                     self.warn_once(format!("ignoring {peer}: {}", problem.message));
                 }
@@ -218,7 +213,6 @@ impl Discovery {
         let others = directory.configured.keys().copied().filter(|&id| id != directory.id);
         if is_complete
             || nodes <= factor as usize
-            || round.has_older_release
             || round.any(|response| response.replicates_everywhere)
         {
             directory.place_everywhere();

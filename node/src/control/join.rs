@@ -121,9 +121,7 @@ async fn contact(
     }
     match answer {
         Answer::Described(response) => Ok((peer, response)),
-        Answer::Unimplemented => {
-            Err(Problem::invalid("", "it is not the peer port of a node of this release"))
-        }
+        Answer::Unimplemented => Err(Problem::invalid("", "it is not the peer port of a node")),
         Answer::Failed(problem) if problem.code() == Code::MembershipRefused => Err(problem),
         Answer::Failed(problem) => Err(unavailable(&problem.sentence())),
     }

@@ -71,6 +71,7 @@ impl MetadataGroup {
         let transport = metadata.directory.raft_transport(Some(mount::PREFIX));
         let (raft, _) = RaftNode::open(config, Arc::new(RealDisk::new()), transport)?;
         let raft = raft.with_supported_version(ClusterVersion::LATEST.get());
+        let raft = raft.with_oldest_release(consensus::OLDEST_PEER);
         Ok(Self { raft, metadata, replication: replication.clone() })
     }
 

@@ -106,9 +106,7 @@ impl Components {
             faults: Arc::clone(&faults),
             traffic: Arc::default(),
             bundle_pause: Arc::new(BundlePause::new(shards.clone())),
-            marked: Arc::default(),
             trip_reservations: Arc::default(),
-            clients: options.clients.clone(),
             closing,
         };
         let readiness = Readiness {

@@ -26,8 +26,8 @@ use tracing::info;
 use self::components::{Components, Opened};
 use crate::clock::SystemClock;
 use crate::config::{Config, StartOptions};
-use crate::consensus::raft_config;
 use crate::consensus::thread::ReplicationThread;
+use crate::consensus::{OLDEST_PEER, raft_config};
 use crate::control::Control;
 use crate::control::discovery::Discovery;
 use crate::control::history_exchange::Exchange;
@@ -130,6 +130,7 @@ impl Node {
         let (raft, recovery) = RaftNode::open(raft_config.clone(), disk, transport)?;
         let version = options.max_cluster_version.unwrap_or(u32::MAX);
         let raft = raft.with_supported_version(version.clamp(1, ClusterVersion::LATEST.get()));
+        let raft = raft.with_oldest_release(OLDEST_PEER);
         let wall_clock = Arc::clone(&clock);
         let raft = raft.with_wall_clock(move || wall_clock.wall_ms());
         raft.set_snapshot_rate(u64::from(options.membership.snapshot_mib_per_s) << 20);

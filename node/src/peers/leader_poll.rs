@@ -69,8 +69,7 @@ async fn poll(peers: &Peers, peer: u64, shards: Vec<ShardId>) -> u64 {
     let cache = peers.shards.cache();
     cache.set_reachable(peer, view.is_some());
     for info in view.into_iter().flat_map(|view| view.shards) {
-        // Older nodes also report replicas that have not joined.
-        if info.shard < peers.shards.count() && !info.voters.is_empty() {
+        if info.shard < peers.shards.count() {
             cache.record(info);
         }
     }

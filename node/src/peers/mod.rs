@@ -36,9 +36,6 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 /// Interval and timeout of the pings that detect a dead connection while calls are open.
 const KEEPALIVE: Duration = Duration::from_secs(5);
 
-/// Older leaders send errors above hyper's default limit of 16 KiB.
-const MAX_TRAILER_BYTES: u32 = 64 << 10;
-
 /// A connection to another node.
 #[derive(Clone)]
 pub(crate) struct Client(Connection);
@@ -150,7 +147,6 @@ impl Peers {
             .connect_timeout(CONNECT_TIMEOUT)
             .http2_keep_alive_interval(KEEPALIVE)
             .keep_alive_timeout(KEEPALIVE)
-            .http2_max_header_list_size(MAX_TRAILER_BYTES)
             .initial_stream_window_size(STREAM_WINDOW_BYTES)
             .initial_connection_window_size(CONNECTION_WINDOW_BYTES);
         let channel = self.tls.channel(&endpoint, node);

@@ -43,7 +43,7 @@ pub(crate) struct Report {
     /// From the node that runs the rebalancer: by group, the wait for a return to the leader zone.
     #[prost(btree_map = "uint32, uint64", tag = "20")]
     pub(crate) zone_delays_ms: BTreeMap<u32, u64>,
-    /// As in the node's status. 0 from an earlier release.
+    /// As in the node's status.
     #[prost(uint64, tag = "21")]
     pub(crate) process_id: u64,
 }

@@ -43,7 +43,7 @@ pub(super) struct Claims {
     pub(super) roles: Vec<String>,
     #[prost(string, tag = "6")]
     pub(super) tenant: String,
-    /// Set for a client certificate, unless a node of an earlier release forwards the call.
+    /// Set for a client certificate.
     #[prost(uint64, optional, tag = "7")]
     pub(super) issued_at_ms: Option<u64>,
 }

@@ -127,7 +127,7 @@ async fn admit(
     let caller = access.authenticate(&headers, certificate.as_deref()).await;
     let caller = Arc::new(caller.map_err(Problem::into_status)?);
     let Some(rule @ Rule { needs: Some(needs), .. }) = rule else {
-        // Callers take this to mean an older node or another port, as they do without `[auth]`.
+        // Callers take this to mean an unknown method or another port, as they do without `[auth]`.
         return Err(Status::unimplemented(""));
     };
     let method = request.uri().path().rsplit('/').next().unwrap_or_default();

@@ -6,10 +6,8 @@ use actors::clock::Clock;
 use actors::ids::Timestamp;
 use tokio::sync::watch;
 
-use super::MarkedRequests;
 use super::trip_reservations::TripReservations;
 use crate::bundle::pause::BundlePause;
-use crate::config::options::ClientOptions;
 use crate::faults::Faults;
 use crate::peers::Peers;
 use crate::shards::ShardTable;
@@ -25,9 +23,7 @@ pub(crate) struct Backend {
     pub(crate) faults: Arc<Faults>,
     pub(crate) traffic: Arc<Traffic>,
     pub(crate) bundle_pause: Arc<BundlePause>,
-    pub(crate) marked: Arc<MarkedRequests>,
     pub(crate) trip_reservations: Arc<TripReservations>,
-    pub(crate) clients: ClientOptions,
     /// Set when open streams must end.
     pub(crate) closing: watch::Receiver<bool>,
 }

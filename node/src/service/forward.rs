@@ -10,8 +10,7 @@ use actors::limits::OVERLOAD_RETRY_MS;
 use prost::Message;
 use proto::ids::ShardId;
 use proto::metadata::{
-    allows_forwarding, declare_finality, disable_forwarding, is_resent, mark_resent,
-    request_exact_codes, wants_exact_codes,
+    allows_forwarding, declare_release, disable_forwarding, is_resent, mark_resent,
 };
 use proto::pb::{Code, LeaderHint, Problem, ReadMode};
 use proto::problem::PROBLEM_KEY;
@@ -20,7 +19,6 @@ use tonic::{ConnectError, Request, Response, Status};
 
 use super::backend::Backend;
 use super::call_limits::{Deadline, deadline_exceeded};
-use super::older_sdks::downgrade;
 use crate::peers::Client;
 use crate::security::scope;
 use crate::share::{Pool, Taken};
@@ -73,7 +71,6 @@ pub(super) struct Call {
     pub(super) shard: ShardId,
     pub(super) deadline: Instant,
     may_forward: bool,
-    exact_codes: bool,
     pub(super) resent: bool,
 }
 
@@ -125,8 +122,7 @@ impl Forwarder {
         R: Future<Output = Result<Response<T>, Status>>,
     {
         if !call.may_forward {
-            let is_legacy = self.node.clients.legacy_codes && call.is_from_older_sdk();
-            return local(message).await.map_err(|it| if is_legacy { downgrade(it) } else { it });
+            return local(message).await;
         }
         let table = &self.node.shards;
         let retry_until = call.retry_until();
@@ -238,26 +234,13 @@ impl Call {
             shard,
             deadline: deadline.map_or_else(|| Instant::now() + DEFAULT_TIMEOUT, |at| at.0),
             may_forward: allows_forwarding(request.metadata()),
-            exact_codes: wants_exact_codes(request.metadata()),
             resent: is_resent(request.metadata()),
         }
     }
 
     /// A call that the node makes for itself.
     pub(super) fn own(kind: CallKind, shard: ShardId, timeout: Duration, resent: bool) -> Self {
-        Self {
-            kind,
-            shard,
-            deadline: Instant::now() + timeout,
-            may_forward: true,
-            exact_codes: true,
-            resent,
-        }
-    }
-
-    /// Whether the caller is an SDK before 0.3.0. Those turn forwarding off in every call.
-    pub(super) fn is_from_older_sdk(self) -> bool {
-        !self.may_forward && !self.exact_codes
+        Self { kind, shard, deadline: Instant::now() + timeout, may_forward: true, resent }
     }
 
     /// Retries stop well before the deadline: `NOT_LEADER` is a definite outcome and a timeout is not.
@@ -274,8 +257,7 @@ impl Call {
         let mut request = Request::new(message);
         request.set_timeout(self.remaining());
         disable_forwarding(request.metadata_mut());
-        request_exact_codes(request.metadata_mut());
-        declare_finality(request.metadata_mut());
+        declare_release(request.metadata_mut());
         scope::forward(request.metadata_mut());
         proto::trace::inject(request.metadata_mut());
         if self.resent {
@@ -305,10 +287,13 @@ impl Call {
                 Problem { leader: Some(leader), ..Problem::new(Code::NotLeader, message) }
             }
             Code::DeadlineExceeded => deadline_exceeded(),
-            // Older leaders also reply `SHUTTING_DOWN` to commands that they have proposed.
-            code if code != Code::ShuttingDown && status.metadata().contains_key(PROBLEM_KEY) => {
-                problem
+            // The leader has executed nothing, and its successor can take the call.
+            Code::ShuttingDown => {
+                let message = format!("node {node}, which leads the trip's shard, is stopping");
+                Problem { leader: Some(leader), ..Problem::new(Code::NotLeader, message) }
             }
+            _ if status.metadata().contains_key(PROBLEM_KEY) => problem,
+            // During an upgrade, the leader can lack a method that this release has added.
             _ if status.code() == tonic::Code::Unimplemented => Problem::new(
                 Code::Unavailable,
                 format!("the leader, node {node}, runs an older release; upgrade it"),
@@ -346,14 +331,7 @@ mod tests {
 
     fn call(kind: CallKind) -> Call {
         let deadline = Instant::now() + DEFAULT_TIMEOUT;
-        Call {
-            kind,
-            shard: ShardId::new(0),
-            deadline,
-            may_forward: true,
-            exact_codes: true,
-            resent: true,
-        }
+        Call { kind, shard: ShardId::new(0), deadline, may_forward: true, resent: true }
     }
 
     async fn forward_hold(address: SocketAddr) -> Code {
@@ -369,7 +347,7 @@ mod tests {
         let expired = Call { deadline: Instant::now(), ..call(CallKind::Command) };
         let request = expired.request(());
         assert_eq!(request.metadata().get("grpc-timeout").unwrap(), "0n");
-        assert_eq!(request.metadata().get("grpc-previous-rpc-attempts").unwrap(), "1");
+        assert_eq!(request.metadata().get("seatgrid-resent").unwrap(), "1");
         assert!(!allows_forwarding(request.metadata()));
         assert!(!is_resent(Call { resent: false, ..expired }.request(()).metadata()));
     }
@@ -401,7 +379,7 @@ mod tests {
         for (kind, status, expected) in [
             (Command, typed(Code::SeatTaken), Code::SeatTaken),
             (Command, typed(Code::Overloaded), Code::Overloaded),
-            (Command, typed(Code::ShuttingDown), Code::UnknownOutcome),
+            (Command, typed(Code::ShuttingDown), Code::NotLeader),
             (Command, Status::unavailable("proxy"), Code::UnknownOutcome),
             (Command, Status::resource_exhausted("proxy"), Code::UnknownOutcome),
             (Command, Status::cancelled("Timeout expired"), Code::DeadlineExceeded),

@@ -117,12 +117,11 @@ fn split_token(token: &str) -> (&str, &str) {
     (within.split_once('/').map_or(after, |(_, trip)| trip), within)
 }
 
-/// Merges pages that start at the same token. Older nodes list all shards, so trips may repeat.
+/// Merges pages of different shards that start at the same token.
 pub(super) fn merge_trips(pages: Vec<pb::ListTripsResponse>, size: usize) -> pb::ListTripsResponse {
     let is_continued = pages.iter().any(|page| !page.next_page_token.is_empty());
     let mut trips: Vec<_> = pages.into_iter().flat_map(|page| page.trips).collect();
     trips.sort_unstable_by(|a, b| a.trip_id.cmp(&b.trip_id));
-    trips.dedup_by(|a, b| a.trip_id == b.trip_id);
     let has_more = is_continued || trips.len() > size;
     trips.truncate(size);
     let last = trips.last().filter(|_| has_more);

@@ -13,7 +13,6 @@ use super::forward::{Call, CallKind, Forwarder};
 use super::inventory::reply_mismatch;
 use super::listing::merge_holds;
 use super::local::respond;
-use super::older_sdks::list_losses_as_allocations;
 use super::reply_sinks::encode;
 use crate::peers::Client;
 use crate::security::scope;
@@ -53,13 +52,6 @@ impl Backend {
 }
 
 impl ManagementService {
-    /// Unless configured otherwise, the node takes the rules of older clients as they are sent.
-    fn apply_client_options(&self, update: Option<&mut pb::TripUpdate>) {
-        if let Some(update) = update {
-            update.knows_selection_rules |= !self.node.clients.keep_selection_rules;
-        }
-    }
-
     async fn execute(
         &self,
         routed: Result<Routed, Problem>,
@@ -113,24 +105,9 @@ macro_rules! handler {
 impl Management for ManagementService {
     proto::receipt_commands!(handler);
     // Their options have no `receipt`, because the SDK does more than send them.
+    handler! { UpdateTrip: update_trip(UpdateTripRequest) -> UpdateTripResponse }
     handler! { CancelTrip: cancel_trip(CancelTripRequest) -> CancelTripResponse }
     handler! { SetClass: set_class(SetClassRequest) -> SetClassResponse }
-
-    async fn update_trip(
-        &self,
-        mut request: Request<pb::UpdateTripRequest>,
-    ) -> Result<Response<pb::UpdateTripResponse>, Status> {
-        self.apply_client_options(request.get_mut().update.as_mut());
-        let call = self.forwarder.call(CallKind::Command, &request.get_ref().trip_id, &request)?;
-        let local = |body| async move {
-            Ok(pb::UpdateTripResponse {
-                receipt: self.execute(manage::update_trip(body), call).await?,
-            })
-        };
-        let remote =
-            |to: Client, request| async move { to.management().update_trip(request).await };
-        respond(self.forwarder.run(call, request.into_inner(), local, remote).await)
-    }
 
     async fn transfer(
         &self,
@@ -146,16 +123,15 @@ impl Management for ManagementService {
 
     async fn preview_update(
         &self,
-        mut request: Request<pb::PreviewUpdateRequest>,
+        request: Request<pb::PreviewUpdateRequest>,
     ) -> Result<Response<pb::PreviewUpdateResponse>, Status> {
-        self.apply_client_options(request.get_mut().update.as_mut());
         let call = self.forwarder.call(CallKind::Read, &request.get_ref().trip_id, &request)?;
         let local = |body| self.node.run_query(preview::query(body, self.node.now()));
         let remote =
             |to: Client, request| async move { to.management().preview_update(request).await };
         let mut plan = self.forwarder.run(call, request.into_inner(), local, remote).await;
         scope::reach().hide_lead_trips(plan.iter_mut().flat_map(holds_of_plan));
-        respond(if call.is_from_older_sdk() { plan.map(list_losses_as_allocations) } else { plan })
+        respond(plan)
     }
 
     async fn list_blocks(

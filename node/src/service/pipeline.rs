@@ -15,7 +15,6 @@ use futures::stream::BoxStream;
 use proto::codec::unreadable;
 use proto::ids::ShardId;
 use proto::limits::PIPELINE_WINDOW;
-use proto::metadata::wants_exact_codes;
 use proto::pb::{self, Code, Problem, pipeline_reply::Reply};
 use proto::pipeline::{Commands, Envelope, Replies};
 use tokio::sync::mpsc;
@@ -28,7 +27,6 @@ use super::forward::Forwarder;
 use super::pipeline_enquiries::{self, StreamEnquiries};
 use super::pipeline_reads::{self, Read};
 use super::pipeline_writer::Writer;
-use super::refusal_mask::{MarkedRequests, needs_mask};
 use super::reply_sinks::{Attempt, Queue, StreamSink, tagged};
 use super::spans;
 use super::trip_reservations::Opening;
@@ -53,8 +51,6 @@ type Outbound = BoxStream<'static, Result<Replies, Status>>;
 
 /// Starts to read the commands and returns the response stream.
 pub(super) fn serve(node: &Backend, request: Request<Streaming<Commands>>) -> Outbound {
-    let legacy_codes = node.clients.legacy_codes && !wants_exact_codes(request.metadata());
-    let marked = needs_mask(request.metadata()).then(|| Arc::clone(&node.marked));
     let shards = node.shards.clone();
     let queue = Arc::new(Queue::default());
     let in_flight = Arc::new(Window::default());
@@ -68,7 +64,6 @@ pub(super) fn serve(node: &Backend, request: Request<Streaming<Commands>>) -> Ou
         traffic: Arc::clone(&node.traffic),
         clock: Arc::clone(&node.clock),
         faults: Arc::clone(&node.faults),
-        marked,
         enquiries: Some(StreamEnquiries::new(Forwarder::new(node.clone()), scope::caller())),
         guard: scope::caller()
             .map(|caller| Guard { caller, forwarder: Forwarder::new(node.clone()) }),
@@ -76,7 +71,7 @@ pub(super) fn serve(node: &Backend, request: Request<Streaming<Commands>>) -> Ou
     let connection = request.extensions().get::<Spawner>().cloned();
     let requests = request.into_inner().take_until(closed(node.closing.clone())).boxed();
     connection.expect("the client port adds it to every pipeline").spawn(reader.run(requests));
-    let writer = Writer::new(node, queue, in_flight, refused, legacy_codes);
+    let writer = Writer::new(node, queue, in_flight, refused);
     futures::stream::unfold(writer, |mut writer| async move {
         writer.next().await.map(|message| (message, writer))
     })
@@ -117,8 +112,6 @@ struct Reader {
     traffic: Arc<Traffic>,
     clock: Arc<dyn Clock>,
     faults: Arc<Faults>,
-    /// Only for an SDK that needs the [mask](super::refusal_mask).
-    marked: Option<Arc<MarkedRequests>>,
     /// `None` for a reader without a node, which answers no enquiry.
     enquiries: Option<StreamEnquiries>,
     /// Only with `[auth]`.
@@ -363,9 +356,7 @@ impl Reader {
             self.queue.traced.add(tag, hold);
         }
         let sink = if resent {
-            let request = (routed.trip.as_str(), routed.command.id.as_bytes());
-            let is_masked = self.marked.as_ref().is_some_and(|marked| marked.is_recent(request));
-            self.queue.sink(shard, if is_masked { Attempt::Masked } else { Attempt::Marked })
+            self.queue.sink(shard, Attempt::Marked)
         } else {
             Arc::clone(&self.sinks[shard.get() as usize])
         };
@@ -423,7 +414,6 @@ mod tests {
             traffic: Arc::default(),
             clock: Arc::new(SystemClock::start()),
             faults: Arc::default(),
-            marked: None,
             enquiries: None,
             guard: None,
         };

@@ -32,8 +32,6 @@ pub(super) struct Writer {
     broken: Option<Status>,
     /// Encoded messages in send order.
     ready: VecDeque<Replies>,
-    /// The client may know only the refusal codes of 0.1.0.
-    legacy_codes: bool,
     _pipeline: OpenPipeline,
 }
 
@@ -43,7 +41,6 @@ impl Writer {
         queue: Arc<Queue>,
         in_flight: Arc<Window>,
         refused: mpsc::Receiver<Refused>,
-        legacy_codes: bool,
     ) -> Self {
         Self {
             shards: node.shards.clone(),
@@ -53,7 +50,6 @@ impl Writer {
             open: true,
             broken: None,
             ready: VecDeque::new(),
-            legacy_codes,
             _pipeline: node.traffic.pipeline(),
         }
     }
@@ -73,7 +69,7 @@ impl Writer {
                     if is_followed() {
                         self.queue.traced.replied(&answers);
                     }
-                    let put = |into: &mut _, one| put(into, &self.shards, self.legacy_codes, one);
+                    let put = |into: &mut _, one| put(into, &self.shards, one);
                     self.ready = messages(answers, put);
                 }
                 refused = self.refused.recv(), if self.open => match refused {

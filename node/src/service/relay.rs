@@ -67,6 +67,7 @@ impl Relay {
             true => self.routes.oneshot(request).await,
             false => Ok(self.send(node, request).await?),
         };
+        // The Rust SDK of 0.5.0 rejects a response without it.
         response.headers_mut().insert(NODE_KEY, target);
         Ok(response)
     }

@@ -11,8 +11,6 @@ use proto::pb::{self, pipeline_reply::Reply};
 use proto::pipeline::replies::ReplyWriter;
 use tokio::sync::{Notify, oneshot};
 
-use super::older_sdks::downgrade;
-use super::refusal_mask::mask;
 use super::spans::TracedHolds;
 use crate::shards::ShardTable;
 use crate::wire::{self, Origin};
@@ -65,8 +63,6 @@ pub(super) enum Attempt {
     Unmarked,
     /// It is marked as resent.
     Marked,
-    /// Likewise, from an SDK that needs the [mask](super::refusal_mask).
-    Masked,
 }
 
 /// A stream's pending replies from all shards, bounded by the stream's window.
@@ -166,27 +162,9 @@ pub(super) fn encode(
     }
 }
 
-/// Encodes a pipeline reply. With `legacy_codes`, it has the refusal codes of 0.1.0.
-pub(super) fn put(into: &mut ReplyWriter, shards: &ShardTable, legacy_codes: bool, one: Tagged) {
-    let is_masked = one.attempt == Attempt::Masked;
-    if !is_masked && !legacy_codes {
-        return put_unchanged(into, shards, one);
-    }
-    let mut reply = encode(shards, one.shard, one.answer, false);
-    if let Reply::Problem(problem) = &mut reply {
-        if is_masked {
-            **problem = mask(std::mem::take(problem));
-        }
-        if legacy_codes {
-            **problem = downgrade(std::mem::take(problem));
-        }
-    }
-    into.push(&tagged(one.tag, reply));
-}
-
-/// Common kinds of replies are written without building a protobuf message.
+/// Encodes a pipeline reply. Common kinds are written without building a protobuf message.
 #[inline]
-fn put_unchanged(into: &mut ReplyWriter, shards: &ShardTable, one: Tagged) {
+pub(super) fn put(into: &mut ReplyWriter, shards: &ShardTable, one: Tagged) {
     let Tagged { shard, tag, attempt, answer } = one;
     let is_replayed = answer.1.as_ref().is_some_and(|status| status.replayed);
     match &answer.0 {
@@ -277,7 +255,7 @@ mod tests {
             let mut whole = ReplyWriter::default();
             let one =
                 Tagged { shard, tag: 300, attempt: Attempt::Unmarked, answer: answer.clone() };
-            put(&mut in_place, &shards, false, one);
+            put(&mut in_place, &shards, one);
             whole.push(&tagged(300, encode(&shards, shard, answer, false)));
             assert_eq!(in_place.finish(), whole.finish());
         }

@@ -22,8 +22,8 @@ use super::cluster_check::ClusterCheck;
 use super::coordinators::Coordinators;
 use super::faults::FaultsService;
 use super::health::HealthService;
-use super::refusal_mask::RefusalMask;
 use super::relay::Relay;
+use super::release_check::ReleaseCheck;
 use super::{
     bundles, feed, inventory, management, membership, parts, scrubber, seasons, security,
     test_clock, trip_restore, waitlist,
@@ -67,7 +67,6 @@ pub(crate) fn client_services(handles: Handles) -> Result<Services, StartError> 
     let node = backend.shards.node();
     let peers = Arc::clone(&backend.peers);
     let store = SeasonStore::new(node, metadata.clone(), Arc::clone(&peers));
-    let marked = Arc::clone(&backend.marked);
     let coordinators = Arc::new(Coordinators::new(backend.clone()));
     let membership = membership::server(Arc::clone(&monitor), Arc::clone(&peers));
     let routes = Routes::new(inventory::server(backend.clone()).accept_compressed(Gzip))
@@ -94,7 +93,7 @@ pub(crate) fn client_services(handles: Handles) -> Result<Services, StartError> 
     let directory = &control.directory;
     let layers = ServiceBuilder::new()
         .layer_fn(|inner| AddresseeCheck { inner, own })
-        .layer_fn(|inner| RefusalMask { inner, marked: Arc::clone(&marked) })
+        .layer_fn(|inner| ReleaseCheck { inner })
         .layer(CallLimitsLayer)
         .layer(AccessLayer(access))
         .layer_fn(|inner| ClusterCheck { inner, directory: Arc::clone(directory) })

@@ -16,7 +16,7 @@ pub(crate) fn agree(one: LayoutHashes, other: LayoutHashes) -> bool {
     one.names == other.names && labels_agree(one.labels, other.labels)
 }
 
-/// Missing labels agree with any, because older clients open the same layout file without them.
+/// Missing labels agree with any, because a trip can be opened without its geometry.
 pub(crate) fn labels_agree(one: u64, other: u64) -> bool {
     one == other || one == 0 || other == 0
 }

@@ -124,7 +124,6 @@ pub(super) fn update(wire: Option<pb::TripUpdate>) -> Result<Update, Problem> {
     update.stops = (!wire.stops.is_empty()).then(|| layout::stops(wire.stops)).transpose()?;
     update.rename_stops = wire.rename_stops;
     update.keep_seats = wire.keep_seats;
-    update.may_omit_selection_rules = wire.rules.is_some() && !wire.knows_selection_rules;
     update.rules = wire.rules.map(layout::rules).transpose()?;
     update.capacities =
         wire.capacities.into_iter().map(|new| (new.zone.into(), new.capacity)).collect();

@@ -1,33 +1,16 @@
 //! `Problem.is_final`: a final refusal holds for a delayed attempt too. No other one claims to.
 
-use proto::metadata::{declare_finality, mark_resent, request_exact_codes};
-use proto::pb::pipeline_command::Command;
-use proto::pb::pipeline_reply::Reply;
-use proto::pb::{self, Code, Problem};
+use proto::metadata::{declare_release, mark_resent};
+use proto::pb::{self, Code};
 use tonic::Request;
-use tonic::metadata::MetadataMap;
 
 use crate::bundles::{bundle_of, on_bundle};
 use crate::calls::{Bundles, Inventory, Seasons, TRIP, coach, id};
 use crate::support::{Cluster, hold_request};
 
-/// Sets the metadata of a kind of client.
-type Caller = fn(&mut MetadataMap);
-
-fn plain_grpc(_: &mut MetadataMap) {}
-
-fn released_sdk(metadata: &mut MetadataMap) {
-    request_exact_codes(metadata);
-}
-
-fn current_sdk(metadata: &mut MetadataMap) {
-    request_exact_codes(metadata);
-    declare_finality(metadata);
-}
-
-fn marked<T>(caller: Caller, message: T) -> Request<T> {
+fn marked<T>(message: T) -> Request<T> {
     let mut request = Request::new(message);
-    caller(request.metadata_mut());
+    declare_release(request.metadata_mut());
     mark_resent(request.metadata_mut());
     request
 }
@@ -36,8 +19,7 @@ fn marked<T>(caller: Caller, message: T) -> Request<T> {
 macro_rules! refusal {
     ($cluster:ident, $service:ident.$method:ident, $request:expr) => {{
         let request = &$request;
-        let call =
-            |to| async { $service::new(to).$method(marked(current_sdk, request.clone())).await };
+        let call = |to| async { $service::new(to).$method(marked(request.clone())).await };
         let problem = $cluster.call_service(&$cluster.running(), call).await.unwrap_err();
         (problem.code(), problem.is_final || problem.replayed)
     }};
@@ -151,45 +133,5 @@ async fn a_refusal_is_not_final_if_what_keeps_it_can_be_removed() {
     }
     let named = pb::HoldSeasonRequest { bundle_id: id(5), trip_ids: trips, ..ticket };
     assert_eq!(refusal!(cluster, Seasons.hold_season, named), (Code::SeatTaken, true));
-    cluster.stop().await;
-}
-
-/// The errors of one marked attempt as a unary call and in a pipeline.
-async fn errors_of(cluster: &Cluster, caller: Caller, cancel: &pb::CancelRequest) -> [Code; 2] {
-    let mut client = cluster.inventory(1).await;
-    let unary = client.cancel(marked(caller, cancel.clone())).await.unwrap_err();
-    let command = Some(Command::Cancel(cancel.clone()));
-    let commands = vec![pb::PipelineCommand { command, resent: true, ..Default::default() }];
-    let mut stream = Request::new(tokio_stream::once(pb::PipelineRequest { commands }));
-    caller(stream.metadata_mut());
-    let mut replies = client.pipeline(stream).await.unwrap().into_inner();
-    let reply = replies.message().await.unwrap().unwrap().replies.remove(0).reply.unwrap();
-    let Reply::Problem(pipelined) = reply else { panic!("{reply:?}") };
-    [Problem::from_status(&unary).code(), pipelined.code()]
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_released_sdk_gets_no_refusal_that_it_would_wrongly_trust() {
-    let mut cluster = Cluster::prepare(1);
-    cluster.start_all().await;
-    let cluster = cluster.with_coach().await;
-    cluster.hold(TRIP, 1, "1A").await.unwrap();
-    let cancel = request!(CancelRequest { hold_id: id(1) });
-    let cancel_with_id = pb::CancelRequest { command_id: id(11), ..cancel.clone() };
-
-    assert_eq!(errors_of(&cluster, released_sdk, &cancel).await, [Code::Unavailable; 2]);
-    let refused = [Code::HoldNotConfirmed; 2];
-    assert_eq!(errors_of(&cluster, released_sdk, &cancel_with_id).await, refused);
-    assert_eq!(errors_of(&cluster, current_sdk, &cancel).await, refused);
-    assert_eq!(errors_of(&cluster, plain_grpc, &cancel).await, refused);
-
-    let mut client = cluster.inventory(1).await;
-    let mut unmarked = Request::new(cancel);
-    released_sdk(unmarked.metadata_mut());
-    let first = client.cancel(unmarked).await.unwrap_err();
-    assert_eq!(Problem::from_status(&first).code(), Code::HoldNotConfirmed);
-    let read = marked(released_sdk, request!(GetHoldRequest { hold_id: id(2) }));
-    let unknown = client.get_hold(read).await.unwrap_err();
-    assert_eq!(Problem::from_status(&unknown).code(), Code::UnknownHold);
     cluster.stop().await;
 }

@@ -81,25 +81,14 @@ async fn splits_the_ride(cluster: &Cluster) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_update_from_an_older_client_keeps_the_selection_rules_if_configured() {
-    update_rules(true).await;
-    update_rules(false).await;
-}
-
-async fn update_rules(keep: bool) {
-    let mut options = seatgrid_node::StartOptions::default();
-    options.clients.keep_selection_rules = keep;
-    let cluster = Cluster::with_options("", options).await;
+async fn an_update_replaces_the_selection_rules_too() {
+    let cluster = Cluster::start().await;
     rpc!(cluster, Inventory.open_trip, with_table()).unwrap();
-    for (max_seats_per_hold, knows_selection_rules) in [(4, false), (5, true)] {
-        let kept = pb::SaleRules { max_seats_per_hold, ..cluster.trip(TRIP).await.rules.unwrap() };
-        let rules = Some(pb::SaleRules { whole_units: false, no_single_gaps: false, ..kept });
-        let update = Some(pb::TripUpdate { rules, knows_selection_rules, ..Default::default() });
-        let request =
-            request!(UpdateTripRequest { command_id: id(max_seats_per_hold.into()), update });
-        rpc!(cluster, Management.update_trip, request).unwrap();
-        let expected = if knows_selection_rules || !keep { rules } else { Some(kept) };
-        assert_eq!(cluster.trip(TRIP).await.rules, expected);
-    }
+    let present = cluster.trip(TRIP).await.rules.unwrap();
+    let rules = Some(pb::SaleRules { whole_units: false, no_single_gaps: false, ..present });
+    let update = Some(pb::TripUpdate { rules, ..Default::default() });
+    let request = request!(UpdateTripRequest { command_id: id(4), update });
+    rpc!(cluster, Management.update_trip, request).unwrap();
+    assert_eq!(cluster.trip(TRIP).await.rules, rules);
     cluster.stop().await;
 }

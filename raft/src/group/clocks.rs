@@ -17,7 +17,7 @@ use crate::transport::probe::Sample;
 pub enum QuorumTime {
     /// No majority has responded recently.
     Unknown,
-    /// This node is the only voter, or the release of its peers reports no clock.
+    /// This node is the only voter, or its peers were started without a wall clock.
     Unsupported,
     /// The latest time that a majority has reached and the earliest that a majority has not
     /// passed, in Unix milliseconds.
@@ -115,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn older_peers_do_not_make_a_leader_wait() {
+    fn peers_without_a_clock_do_not_make_a_leader_wait() {
         assert_eq!(of(&[50, 0], 3), QuorumTime::Unsupported);
         assert_eq!(of(&[50, 0, 99], 3), QuorumTime::Between(50, 99));
     }

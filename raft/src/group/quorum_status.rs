@@ -51,7 +51,7 @@ impl<M: Machine> Replica<M> {
     pub fn unreachable_quorum(&self) -> Vec<u64> {
         let reaches = |voter: u64| {
             let link = self.link_to(voter);
-            // Older releases answer no probes.
+            // A new connection has no answered probe yet.
             let is_fresh = link.probe_age_ms.is_none_or(|ms| ms <= MAX_PROBE_AGE_MS);
             voter == self.node_id() || link.connected && is_fresh
         };

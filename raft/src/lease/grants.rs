@@ -17,9 +17,6 @@ use super::suspension::Suspensions;
 use crate::config::lease_for;
 use crate::types::{Membership, Vote};
 
-/// Assumed for a follower that reports no timeout: the lowest value that its release accepts.
-const UNREPORTED_TIMEOUT: Duration = Duration::from_millis(30);
-
 /// The latest grant of each follower of one group.
 #[derive(Debug)]
 pub(crate) struct LeaseGrants {
@@ -75,10 +72,7 @@ impl LeaseGrants {
     }
 
     fn grant(&self, term: u64, sent_at: Instant, timeout_ms: u64) -> Grant {
-        let reported = match timeout_ms {
-            0 => UNREPORTED_TIMEOUT,
-            ms => Duration::from_millis(ms),
-        };
+        let reported = Duration::from_millis(timeout_ms);
         hook!(let reported = super::planted::ignore_reported(reported, self.own_timeout));
         Grant { term, sent_at, timeout: reported.min(self.own_timeout) }
     }
@@ -131,7 +125,7 @@ mod tests {
     async fn the_lease_lasts_while_a_quorum_refuses_to_vote() {
         assert_eq!(lease_ms(2, &[100, 300]).await, 270);
         assert_eq!(lease_ms(2, &[100, 200, 300, 400]).await, 270);
-        assert_eq!(lease_ms(2, &[0, 0]).await, 27, "followers of an older release");
+        assert_eq!(lease_ms(2, &[0, 0]).await, 0, "no timeout is reported");
         assert_eq!(lease_ms(2, &[u64::MAX; 2]).await, 900, "capped by the leader's timeout");
         assert_eq!(lease_ms(1, &[300, 300]).await, 0, "granted in an earlier term");
     }

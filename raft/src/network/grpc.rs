@@ -171,13 +171,7 @@ impl Transport for GrpcTransport {
     ) -> BoxFuture<'static, Result<Inbound<pb::InstallSnapshotRequest>, LinkError>> {
         let client = self.client(addr, request.envelope.as_ref());
         Box::pin(async move {
-            let explain = |status: Status| match status.code() {
-                tonic::Code::Unimplemented => {
-                    LinkError("the peer's release cannot serve a repair".to_owned())
-                }
-                _ => failed(&status),
-            };
-            let parts = client?.fetch_snapshot(request).await.map_err(explain)?;
+            let parts = client?.fetch_snapshot(request).await.map_err(|e| failed(&e))?;
             Ok(inbound(parts.into_inner()))
         })
     }

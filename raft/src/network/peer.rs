@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::ops::Range;
 use std::sync::atomic::{AtomicU32, Ordering};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -26,6 +26,7 @@ use crate::error::Stopped;
 use crate::group::Replica;
 use crate::log::codec;
 use crate::machine::Machine;
+use crate::transport::links::Links;
 use crate::transport::probe::WallClock;
 use crate::transport::settings::{PeerSettings, check_nodes};
 use crate::transport::version::{BASE_VERSION, NodeProtocol, PROTOCOL};
@@ -49,6 +50,8 @@ pub struct PeerHandler<M: Machine> {
     /// When an incompatible peer was last logged.
     incompatible_logged_at: Mutex<Option<Instant>>,
     pub(crate) wall_clock: OnceLock<WallClock>,
+    /// Only responses show the release of a peer, so the links know which peers are too old.
+    pub(crate) links: OnceLock<Weak<Links>>,
 }
 
 impl<M: Machine> PeerHandler<M> {
@@ -73,6 +76,7 @@ impl<M: Machine> PeerHandler<M> {
             supported_version: AtomicU32::new(BASE_VERSION),
             incompatible_logged_at: Mutex::default(),
             wall_clock: OnceLock::new(),
+            links: OnceLock::new(),
         })
     }
 
@@ -129,7 +133,15 @@ impl<M: Machine> PeerHandler<M> {
             .check(NodeProtocol::announced(envelope.from, envelope.protocol))
             .and_then(|()| self.settings.check_shards(envelope))
             .inspect_err(|error| self.log_incompatible(envelope.from, error))?;
+        self.check_release(envelope.from)?;
         Ok(envelope)
+    }
+
+    /// Rejects a peer that is known to be too old. Its link has logged that.
+    fn check_release(&self, peer: u64) -> Result<(), LinkError> {
+        let links = self.links.get().and_then(Weak::upgrade);
+        let link = links.and_then(|links| links.existing(peer));
+        link.and_then(|link| link.refusal()).map_or(Ok(()), Err)
     }
 
     /// Answers coalesced heartbeats.
@@ -181,6 +193,7 @@ impl<M: Machine> PeerHandler<M> {
             protocol: Some(PROTOCOL),
             supported_cluster_version: handler.supported_version(),
             election_timeout_ms: handler.settings.election_timeout_ms,
+            // Nodes of 0.5.0 read these two.
             renews_leases: true,
             answers_probes: true,
             ..response
@@ -227,7 +240,8 @@ impl<M: Machine> PeerHandler<M> {
                             frame.vote.filter(|_| frame.heartbeat).map(codec::vote_from_wire);
                         let requests =
                             start_session(replica.clone(), session, heartbeat, answers.clone());
-                        new.insert(InboundSession { replica, requests })
+                        let peer = sender.map_or(0, |it| it.from);
+                        new.insert(InboundSession { peer, replica, requests })
                     }
                     Err(error) => {
                         refuse(&answers, session, error).await;
@@ -235,7 +249,9 @@ impl<M: Machine> PeerHandler<M> {
                     }
                 },
             };
-            if let Err(error) = serving.pass(frame) {
+            // The session may have been opened before the release of its peer was known.
+            if let Err(error) = self.check_release(serving.peer).and_then(|()| serving.pass(frame))
+            {
                 refuse(&answers, session, error).await;
             }
         }
@@ -325,10 +341,8 @@ impl<M: Machine> PeerHandler<M> {
         let state = replica.log_state().map_err(|e| LinkError(e.to_string()))?;
         let ours: Vec<u64> = if state.blank {
             replica.initial_voters().iter().copied().collect()
-        } else if request.reads_membership {
-            Vec::new()
         } else {
-            replica.stored_membership().voter_ids().collect()
+            Vec::new()
         };
         check_nodes(&ours, &request.nodes).inspect_err(|e| self.log_incompatible(peer, e))?;
         Ok(pb::RecallResponse { supported_cluster_version: self.supported_version(), ..state })
@@ -377,6 +391,7 @@ impl<M: Machine> PeerHandler<M> {
 
 /// A session that is open.
 struct InboundSession<M: Machine> {
+    peer: u64,
     replica: Replica<M>,
     requests: mpsc::Sender<AppendRequest>,
 }
@@ -395,7 +410,7 @@ impl<M: Machine> InboundSession<M> {
         let request = read_request(frame).map_err(|error| LinkError(error.to_string()))?;
         self.replica.admit_leader(request.vote)?;
         match self.requests.try_send(request) {
-            // Leaders of earlier releases have no window.
+            // The leader has exceeded its window.
             Err(TrySendError::Full(_)) => Err(LinkError("too many entries await the disk".into())),
             // A session whose replica has gone ends by itself.
             Ok(()) | Err(TrySendError::Closed(_)) => Ok(()),

@@ -34,6 +34,7 @@ use crate::transport::Transport;
 use crate::transport::links::Links;
 use crate::transport::probe::WallClock;
 use crate::transport::settings::PeerSettings;
+use crate::transport::version::OldestRelease;
 use crate::wal::{Drive, GroupId, Options, QUARANTINED, Recovery, Wal};
 
 /// Reads the snapshots of all shards of a store.
@@ -211,6 +212,7 @@ impl<M: Machine> RaftNode<M> {
         let links =
             Links::with_settings(cluster_id.clone(), config.node_id, transport, settings.clone());
         let handler = PeerHandler::with_settings(cluster_id.clone(), config.node_id, settings);
+        handler.links.get_or_init(|| Arc::downgrade(&links));
         links.set_addresses(config.peers.clone());
         let config = Arc::new(config);
         let ticker = HeartbeatTicker::new(Arc::clone(&config), &links);
@@ -223,6 +225,14 @@ impl<M: Machine> RaftNode<M> {
     #[must_use]
     pub fn with_supported_version(self, version: u32) -> Self {
         self.handler.set_supported_version(version);
+        self
+    }
+
+    /// Refuses the peers that report a lower cluster version than `oldest` supports: they get no
+    /// entries, and their requests are rejected. Call it before [`RaftNode::start`].
+    #[must_use]
+    pub fn with_oldest_release(self, oldest: OldestRelease) -> Self {
+        self.links.oldest_release.get_or_init(|| oldest);
         self
     }
 

@@ -122,11 +122,21 @@ pub(crate) async fn start_on(
     disk: &MemDisk,
     version: u32,
 ) -> Member {
+    start_with(network, config, disk, |node| node.with_supported_version(version)).await
+}
+
+/// Starts a node that `configure` has set up.
+pub(crate) async fn start_with(
+    network: &MemTransport,
+    config: RaftConfig,
+    disk: &MemDisk,
+    configure: impl FnOnce(RaftNode<Number>) -> RaftNode<Number>,
+) -> Member {
     let node_id = config.node_id;
     let disk = Arc::new(disk.clone());
     let opened =
         RaftNode::open_simulated(config, disk, Arc::new(network.clone()), MemSnapshots::new());
-    let node = opened.expect("a new node opens").0.with_supported_version(version);
+    let node = configure(opened.expect("a new node opens").0);
     tokio::spawn(drive(node.wal().clone()));
     network.listen(&node_id.to_string(), &node);
     let replica = node.start(0, Arc::default(), node.snapshots(0)).await.expect("it starts");
@@ -180,7 +190,7 @@ pub(crate) async fn stop(network: &MemTransport, (node, replica): Member) {
     node.close();
 }
 
-/// An envelope from node 2 to node 1, as sent by a release without the version exchange.
+/// An envelope from node 2 to node 1, with no version and no settings.
 pub(crate) fn envelope() -> pb::Envelope {
     pb::Envelope { cluster_id: "cluster".into(), from: 2, to: 1, ..Default::default() }
 }

@@ -17,13 +17,13 @@ use proto::pb::replicate_response::Result as Answer;
 use tokio::sync::{Notify, broadcast, mpsc, watch};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
-use tracing::{debug, info, warn};
+use tracing::{debug, error, info, warn};
 
 use super::links::Links;
 use super::probe::{PROBE_INTERVAL, Probes, Sample};
 use super::round_trip::RoundTripMonitor;
 use super::version::{BASE_VERSION, NodeProtocol};
-use super::{Inbound, LINK_QUEUE_FRAMES, SESSION_QUEUE_FRAMES, Transport};
+use super::{Inbound, LINK_QUEUE_FRAMES, LinkError, SESSION_QUEUE_FRAMES, Transport};
 use crate::lease::grants::LeaseGrants;
 use crate::wal::GroupId;
 
@@ -75,8 +75,9 @@ struct Connection {
     /// downgraded while it is disconnected.
     supported_version: u32,
     round_trips: RoundTripMonitor,
-    /// Whether the peer has reported that it accepts renewals.
-    renews_leases: bool,
+    /// Set once the peer has turned out to be too old. It then gets nothing but probes. An upgrade
+    /// restarts it, and so ends the connection.
+    refusal: Option<LinkError>,
     /// Oldest first, which is also the order of the responses.
     pending_renewals: VecDeque<PendingRenewals>,
 }
@@ -162,10 +163,10 @@ impl Link {
         }
     }
 
-    /// Opens a session, or `None` while the peer cannot be reached or its disk hangs.
+    /// Opens a session, or `None` while the peer cannot be reached, is too old or its disk hangs.
     pub fn open(self: &Arc<Self>) -> Option<Session> {
         let mut connection = self.connection.lock();
-        let connection = connection.as_mut().filter(|it| !it.is_hung())?;
+        let connection = connection.as_mut().filter(|it| it.refusal.is_none() && !it.is_hung())?;
         let number = self.next_session.fetch_add(1, Ordering::Relaxed);
         let (tx, answers) = mpsc::channel(SESSION_QUEUE_FRAMES);
         connection.sessions.insert(number, tx);
@@ -191,10 +192,17 @@ impl Link {
         self.connection.lock().as_ref().map_or(BASE_VERSION, |current| current.supported_version)
     }
 
-    /// Sends renewals, unless the peer is unreachable, congested or too old for them.
+    /// Why the peer's requests are rejected, if its release is too old.
+    pub(crate) fn refusal(&self) -> Option<LinkError> {
+        self.connection.lock().as_ref()?.refusal.clone()
+    }
+
+    /// Sends renewals, unless the peer is unreachable, congested or too old.
     pub(super) fn renew_leases(&self, envelope: pb::Envelope, renewals: Vec<Renewal>) {
         let mut connection = self.connection.lock();
-        let Some(connection) = connection.as_mut().filter(|it| it.renews_leases) else { return };
+        let Some(connection) = connection.as_mut().filter(|it| it.refusal.is_none()) else {
+            return;
+        };
         let session = self.next_session.fetch_add(1, Ordering::Relaxed);
         let sent_at = Instant::now();
         hook!(super::planted::trust_sent_renewals(self.peer, &renewals, sent_at));
@@ -222,7 +230,8 @@ impl Link {
         let connection = self.connection.lock();
         let age = connection.as_ref().and_then(|it| it.probes.answered_age());
         let probe_age_ms = age.map(crate::config::millis);
-        pb::PeerLink { node_id: self.peer, connected: connection.is_some(), probe_age_ms }
+        let connected = connection.as_ref().is_some_and(|it| it.refusal.is_none());
+        pb::PeerLink { node_id: self.peer, connected, probe_age_ms }
     }
 
     /// The largest entry that the peer can store, if it has reported that.
@@ -255,7 +264,7 @@ impl Link {
             probes: Probes::default(),
             supported_version: BASE_VERSION,
             round_trips: RoundTripMonitor::default(),
-            renews_leases: false,
+            refusal: None,
             pending_renewals: VecDeque::new(),
         });
         self.came_up.notify_waiters();
@@ -266,8 +275,17 @@ impl Link {
         if let Err(error) = NodeProtocol::local(self.node_id).check(peer) {
             response.result = Some(Answer::Error(error.0));
         }
+        let release = self.check_release(&response);
         let mut connection = self.connection.lock();
         let Some(connection) = connection.as_mut() else { return };
+        if let Err(error) = release {
+            if connection.refusal.is_none() {
+                error!(peer = self.peer, %error, "refusing a peer that is too old");
+            }
+            connection.refusal = Some(error);
+            connection.sessions.clear();
+            return;
+        }
         if let Some(limit) = self.max_round_trip
             && let Some(warning) = connection.round_trips.received(response.session, limit)
         {
@@ -276,7 +294,6 @@ impl Link {
         // A rejection is not a report: it may come from another node at the peer's address.
         if !matches!(response.result, None | Some(Answer::Error(_))) {
             connection.supported_version = response.supported_cluster_version.max(BASE_VERSION);
-            connection.renews_leases = response.renews_leases;
         }
         connection.record_renewals(self.peer, &response);
         connection.probes.received(&response);
@@ -291,6 +308,15 @@ impl Link {
         if connection.sessions.get(&number).is_some_and(|it| it.try_send(response).is_err()) {
             connection.sessions.remove(&number);
         }
+    }
+
+    fn check_release(&self, response: &pb::ReplicateResponse) -> Result<(), LinkError> {
+        // A rejection may come from another node at the peer's address.
+        if matches!(response.result, Some(Answer::Error(_))) {
+            return Ok(());
+        }
+        let Some(links) = self.links.upgrade() else { return Ok(()) };
+        links.check_release(self.peer, response.supported_cluster_version)
     }
 
     fn disconnected(&self, why: &str) {

@@ -1,18 +1,18 @@
 //! A node's address book and its links to peers.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
 use parking_lot::Mutex;
 use proto::pb;
 use tokio::sync::broadcast;
 
-use super::Transport;
 use super::link::{Disconnect, Link, Renewal};
 use super::settings::PeerSettings;
 use super::throttle::Throttle;
-use super::version::{BASE_VERSION, PROTOCOL};
+use super::version::{BASE_VERSION, OldestRelease, PROTOCOL};
+use super::{LinkError, Transport};
 use crate::wal::GroupId;
 
 /// Disconnect events buffered per replica. On overflow it falls back to the election timeout.
@@ -32,6 +32,8 @@ pub struct Links {
     /// Broadcasts disconnects.
     disconnects: broadcast::Sender<Disconnect>,
     pub(crate) snapshot_throttle: Arc<Throttle>,
+    /// Unless it is set, every release is accepted.
+    pub(crate) oldest_release: OnceLock<OldestRelease>,
 }
 
 #[derive(Debug, Default)]
@@ -62,6 +64,7 @@ impl Links {
             peers: Mutex::default(),
             disconnects: broadcast::Sender::new(DISCONNECT_QUEUE_LEN),
             snapshot_throttle: Arc::default(),
+            oldest_release: OnceLock::new(),
         })
     }
 
@@ -117,6 +120,11 @@ impl Links {
     /// The cluster version that `peer` reported on its current connection, or 1.
     pub(crate) fn supported_version(&self, peer: u64) -> u32 {
         self.existing(peer).map_or(BASE_VERSION, |link| link.supported_version())
+    }
+
+    /// Fails if a peer that supports this cluster version is too old.
+    pub(crate) fn check_release(&self, peer: u64, supported: u32) -> Result<(), LinkError> {
+        self.oldest_release.get().map_or(Ok(()), |oldest| oldest.check(peer, supported))
     }
 
     /// Asks `peer` to renew the leases of groups that this node leads.

@@ -29,7 +29,6 @@ impl fmt::Debug for WallClock {
 /// A peer's latest response.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Sample {
-    /// Empty if the peer's release ignores probes.
     pub(crate) status: pb::PeerStatus,
     pub(crate) sent_at: Instant,
     pub(crate) received_at: Instant,
@@ -48,7 +47,6 @@ pub(super) struct Probes {
     /// Session numbers and send times, oldest first.
     pending: VecDeque<(u64, Instant)>,
     latest: Option<Sample>,
-    is_unsupported: bool,
 }
 
 impl Probes {
@@ -61,7 +59,6 @@ impl Probes {
 
     /// Takes any response of the peer.
     pub(super) fn received(&mut self, response: &pb::ReplicateResponse) {
-        self.is_unsupported = !response.answers_probes;
         if let Some((_, sent_at)) = self.pending.pop_front_if(|it| it.0 == response.session) {
             let received_at = Instant::now();
             self.latest = response.status.map(|status| Sample { status, sent_at, received_at });
@@ -75,10 +72,6 @@ impl Probes {
 
     pub(super) fn latest(&self) -> Option<Sample> {
         let now = Instant::now();
-        if self.is_unsupported {
-            let status = pb::PeerStatus::default();
-            return Some(Sample { status, sent_at: now, received_at: now });
-        }
         self.latest.filter(|sample| now < sample.received_at + MAX_AGE)
     }
 }

@@ -1,8 +1,8 @@
 //! Settings that peers compare.
 //!
 //! * A different shard count maps trips to different groups, so every request is rejected.
-//! * The initial voters determine the first membership, and an older release also takes its
-//!   recovery quorum from them. Only `Recall`, which precedes both, is rejected.
+//! * The initial voters determine the first membership. Only `Recall`, which precedes it, is
+//!   rejected.
 //! * Election timeouts may differ; see [`crate::lease::grants`].
 
 use std::time::Duration;

@@ -3,7 +3,8 @@
 //! The *peer protocol version* covers the RPCs, including the entry encoding and snapshot transfer.
 //! Every request envelope and replication response carries it, and the receiver rejects an
 //! incompatible one. The *supported cluster version* is opaque to this crate. Followers report it
-//! in replication responses; see [`crate::Replica::supported_version`].
+//! in replication responses; see [`crate::Replica::supported_version`]. It also shows whether a
+//! peer's release is too old; see [`OldestRelease`].
 
 use proto::pb;
 
@@ -14,6 +15,31 @@ pub(crate) const BASE_VERSION: u32 = 1;
 
 /// This build's peer protocol. Adding a field that older nodes can ignore needs no new version.
 pub(crate) const PROTOCOL: pb::PeerProtocol = pb::PeerProtocol { version: 1, min_version: 1 };
+
+/// The oldest release that a node works with. Releases that share a peer protocol differ only in
+/// the cluster version that they support.
+#[derive(Clone, Copy, Debug)]
+pub struct OldestRelease {
+    /// Such as "0.5.0".
+    pub name: &'static str,
+    /// The highest cluster version of that release.
+    pub cluster_version: u32,
+}
+
+impl OldestRelease {
+    /// Checks the cluster version that `peer` has reported. Both sides log the error.
+    pub(crate) fn check(self, peer: u64, supported: u32) -> Result<(), LinkError> {
+        let Self { name, cluster_version } = self;
+        if supported >= cluster_version {
+            return Ok(());
+        }
+        let supported = supported.max(BASE_VERSION);
+        Err(LinkError(format!(
+            "node {peer} is too old: it supports only cluster version {supported}; run it with \
+             release {name} or later, and allow it cluster version {cluster_version}"
+        )))
+    }
+}
 
 /// The peer protocol of one node.
 #[derive(Clone, Copy, Debug)]
@@ -28,7 +54,7 @@ impl NodeProtocol {
         Self { node, protocol: PROTOCOL }
     }
 
-    /// A node that announced `protocol`. Releases without the version exchange announce none.
+    /// A node that announced `protocol`.
     pub(crate) fn announced(node: u64, protocol: Option<pb::PeerProtocol>) -> Self {
         Self { node, protocol: protocol.unwrap_or_default() }
     }

@@ -64,7 +64,6 @@ impl Launch {
             command.env_remove("SEATGRID_DEV_NO_EDGE");
             command.env("SEATGRID_EDGE__RATE_LIMITS__ENABLED", "false");
         } else {
-            // Not the flag: the program may be an older release that lacks it.
             command.env("SEATGRID_DEV_NO_EDGE", "true");
         }
         command.args(["--reserve-mib", &reserve_mib.to_string()]);
@@ -83,11 +82,7 @@ impl Launch {
                  admin = '{admin}' }}"
             )
         });
-        // The program may be an older release that lacks the key.
-        let polling = match self.setup.poll_for.as_micros() {
-            0 => String::new(),
-            micros => format!("[clients]\npoll_us = {micros}\n"),
-        };
+        let polling = format!("[clients]\npoll_us = {}\n", self.setup.poll_for.as_micros());
         format!(
             "[cluster]\nid = 'bench'\nshards = {shards}\nnodes = [{}]\n\
              [trips]\npassivate_after_s = {passivate_after_s}\n{polling}",

@@ -46,7 +46,7 @@ impl Cluster {
         Ok(Self { client, history })
     }
 
-    /// The cluster's random identity. `None` for an older release, or without a metadata group.
+    /// The cluster's random identity. `None` until its metadata group has started.
     pub(super) async fn uid(&self) -> Result<Option<NonZeroU64>, BackupError> {
         let started = Instant::now();
         loop {

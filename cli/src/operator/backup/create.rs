@@ -11,7 +11,6 @@ use client_sdk::pb::record_backup_request::Event;
 
 use super::KeyArg;
 use super::cluster::Cluster;
-use super::errors::BackupError;
 use super::export::Exporter;
 use super::location::StoreArg;
 use super::summary::Summary;
@@ -63,7 +62,6 @@ pub(super) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     // Asked first, so that an unavailable cluster leaves the destination unclaimed.
     let uid = cluster.uid().await?;
     let addresses = cluster.addresses().await?;
-    let metadata = client.export_metadata().await.map_err(BackupError::from)?.metadata;
     if !document::write_new(store, cipher, STARTED, &cluster_id).await? {
         return Err(taken("an incomplete backup"));
     }
@@ -81,14 +79,7 @@ pub(super) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     let exporter = Exporter { client, objects: &objects, max_rate: args.max_rate, bar };
     let exported = keeping_log(&cluster, cipher.id(), exporter.export_all(context)).await;
     exporter.bar.finish_and_clear();
-    let (shards, metadata_at_cut) = exported.map_err(incomplete)?;
-    let metadata = metadata_at_cut.unwrap_or_else(|| {
-        context.output.warn(
-            "a node runs an older release, so the shards are from different moments; after a \
-             restore, run `seatgrid bundle check`",
-        );
-        metadata.into()
-    });
+    let (shards, metadata) = exported.map_err(incomplete)?;
     objects.put(METADATA, metadata).await.map_err(|error| incomplete(error.into()))?;
     let manifest = Manifest::new(cluster_id, cluster.history, shards);
     if !document::write_new(store, cipher, MANIFEST, &manifest).await? {

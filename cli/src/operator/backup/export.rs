@@ -36,11 +36,11 @@ pub(super) struct Exporter<'a> {
 }
 
 impl Exporter<'_> {
-    /// Also returns the metadata at the cut, unless the cluster is too old to take one.
+    /// Also returns the metadata at the cut.
     pub(super) async fn export_all(
         &self,
         context: &Context,
-    ) -> Result<(Vec<ShardManifest>, Option<Vec<u8>>), Failure> {
+    ) -> Result<(Vec<ShardManifest>, Vec<u8>), Failure> {
         let mut shards = Vec::new();
         let mut pause = Duration::ZERO;
         for shard in 0..self.client.shard_count() {
@@ -55,7 +55,6 @@ impl Exporter<'_> {
         for _ in 0..ATTEMPTS {
             self.bar.set_message("copying the changes since");
             let cut = self.client.take_cut().await.map_err(BackupError::from)?;
-            let Some(cut) = cut else { return Ok((shards, None)) };
             let mut is_complete = cut.shards.len() == shards.len();
             for (copy, end) in shards.iter_mut().zip(&cut.shards) {
                 if !self.extend(copy, end).await? {
@@ -65,7 +64,7 @@ impl Exporter<'_> {
                 }
             }
             if is_complete {
-                return Ok((shards, Some(cut.metadata.into())));
+                return Ok((shards, cut.metadata.into()));
             }
         }
         let hint = "raise --max-rate or retention.archive_mib, or free disk space on the nodes";
@@ -144,7 +143,7 @@ impl Exporter<'_> {
                 Err(BackupError::Cluster(error)) => error,
                 Err(error) => return Err(error.into()),
             };
-            // A follower may be down or of an older release. Only the leader's error is final.
+            // A follower may be down. Only the leader's error is final.
             if follower.is_none() {
                 leader_failures += 1;
                 if !error.is_retryable() || leader_failures == ATTEMPTS {

@@ -161,13 +161,10 @@ pub(crate) async fn cancel_parts(
 
 /// `None` if every part is confirmed or cancelled.
 async fn partial(client: &Client, trip: String, id: HoldId) -> Result<Option<Partial>, Error> {
-    let pb::Bundle { lead_trip_id, parts, .. } =
-        client.get_bundle(&TripId::new(&trip)?, id).await?;
-    // Without its lead part, an older node lists only the part that was asked for.
-    let lost_lead = parts.iter().all(|part| part.trip_id != lead_trip_id);
-    let lost_lead =
-        lost_lead.then(|| pb::GetHoldResponse { trip_id: lead_trip_id, ..Default::default() });
-    let unconfirmed: BTreeMap<_, _> = (parts.iter().chain(&lost_lead))
+    let bundle = client.get_bundle(&TripId::new(&trip)?, id).await?;
+    let unconfirmed: BTreeMap<_, _> = bundle
+        .parts
+        .iter()
         .filter(|part| !matches!(part.state(), HoldState::Confirmed | HoldState::Cancelled))
         .map(|part| (part.trip_id.clone(), part_state(part)))
         .collect();

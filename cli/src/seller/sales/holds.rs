@@ -228,8 +228,7 @@ pub(crate) async fn lookup(context: &Context, args: LookupArgs) -> Result<(), Fa
     let client = context.client().await?;
     let found = client.get_hold(&args.trip, args.hold).await?;
     let changes = named_changes(&client, &args.trip, &found.segments).await;
-    // Older nodes do not send the trip id.
-    context.print(&HoldView { trip: args.trip.to_string(), changes, ..found.into() })
+    context.print(&HoldView { changes, ..found.into() })
 }
 
 #[derive(Debug, Serialize)]

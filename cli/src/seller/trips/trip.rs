@@ -84,9 +84,8 @@ pub(crate) async fn open(context: &Context, args: OpenArgs) -> Result<(), Failur
     })
 }
 
-/// Nodes before 0.4.0 answer `IdReused`, because the command id is derived from the trip id.
 fn not_opened(failure: Failure) -> Failure {
-    if failure.has_code(Code::IdReused) || failure.has_code(Code::TripExists) {
+    if failure.has_code(Code::TripExists) {
         let hint = "the trip already exists with a different title, layout, stops or rules";
         return failure.hint(format!("{hint}; see `seatgrid trip show` and `trip update`"));
     }

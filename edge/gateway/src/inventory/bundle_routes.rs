@@ -82,8 +82,6 @@ async fn read(
     let client = app.cluster.client_of(&key.tenant_id);
     app.cluster.ensure_unblocked(trip.as_str())?;
     let bundle = Box::pin(client.get_bundle(trip, id)).await?;
-    // An older node does not list the lead trip once its part is gone.
-    key.require_trip(&bundle.lead_trip_id)?;
     let trips = reachable_trips(key, "parts", bundle.parts.iter().map(|part| &part.trip_id))?;
     Ok((bundle, trips))
 }

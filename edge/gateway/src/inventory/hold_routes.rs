@@ -40,8 +40,6 @@ async fn get_hold(
     let trip = trip_id.parse()?;
     let id = hold.parse()?;
     let hold = app.cluster.call(&trip, |client| client.get_hold(&trip, id)).await?;
-    // Older nodes do not name the trip.
-    let hold = pb::GetHoldResponse { trip_id, ..hold };
     Ok(labelled(&app, vec![hold]).await.remove(0).into())
 }
 

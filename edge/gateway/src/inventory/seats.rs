@@ -21,7 +21,7 @@ const TTL: Duration = Duration::from_secs(600);
 struct SeatList {
     /// Without their states.
     seats: Vec<pb::SeatInfo>,
-    /// The layout's id in the cluster. Empty if the node is too old to name it.
+    /// The layout's id in the cluster.
     source: String,
     /// The layout's id in the HTTP API.
     id: String,
@@ -94,9 +94,7 @@ impl SeatReader {
         trip.seat_states = Bytes::new();
         let source = trip.layout_id.clone();
         let list = Arc::new(SeatList { id: seat_map::layout_id(&seats), seats, source });
-        if !list.source.is_empty() {
-            self.lists.insert(id.to_string(), list.clone()).await;
-        }
+        self.lists.insert(id.to_string(), list.clone()).await;
         Ok((trip, Seats { list, states }))
     }
 

@@ -293,9 +293,7 @@ impl Token {
 
 async fn read_hold(app: &App, trip_id: &str, hold: &str) -> Result<Option<pb::GetHoldResponse>> {
     let trip: TripId = trip_id.parse()?;
-    let found = app.cluster.find_hold(&trip, hold.parse()?).await?;
-    // Older nodes do not name the trip.
-    Ok(found.map(|hold| pb::GetHoldResponse { trip_id: trip_id.to_owned(), ..hold }))
+    app.cluster.find_hold(&trip, hold.parse()?).await
 }
 
 pub(super) fn in_flight() -> Error {

@@ -8,7 +8,6 @@ use mutants::{Mutant, planted};
 
 use super::{MembershipError, MembershipStatus, MembershipStep, MembershipTarget};
 use crate::quorum::{assume_linked, keeps_quorum, spare_voters};
-use crate::transport::version::BASE_VERSION;
 
 /// Entries by which a node may lag and still be promoted or take over: a few requests.
 const MAX_LAG_ENTRIES: u64 = 256;
@@ -66,7 +65,6 @@ impl Planner<'_> {
         let missing = &wanted - &members;
         let addable = missing.iter().filter(|&&node| self.check_new(node) == Ok(true));
         let addable: Nodes = addable.copied().collect();
-        self.check_releases(voters)?;
         if !addable.is_empty() {
             return keep_voters(&members | &addable);
         }
@@ -121,22 +119,10 @@ impl Planner<'_> {
         let Some(peer) = self.peers.get(&node) else { return Ok(false) };
         let supported = peer.supported_version;
         let required = self.target.cluster_version;
-        if supported < required.max(BASE_VERSION) {
-            return Err(self.unsupported(node, supported));
+        if supported < required {
+            return Err(MembershipError::UnsupportedVersion { node, supported, required });
         }
         if peer.is_superseded { Err(MembershipError::Superseded { node }) } else { Ok(true) }
-    }
-
-    /// A voter of an older release would recover from the wrong peers after a change.
-    fn check_releases(&self, voters: &Nodes) -> Result<(), MembershipError> {
-        let is_old = |node: &&u64| self.peers.get(node).is_some_and(|it| it.supported_version == 0);
-        voters.iter().find(is_old).map_or(Ok(()), |&node| Err(self.unsupported(node, 0)))
-    }
-
-    fn unsupported(&self, node: u64, supported: u32) -> MembershipError {
-        let supported = supported.max(BASE_VERSION);
-        let required = self.target.cluster_version.max(supported + 1);
-        MembershipError::UnsupportedVersion { node, supported, required }
     }
 
     /// The target must tolerate as many further failures as the current voters, or as many as its
@@ -282,7 +268,6 @@ mod tests {
             Err(MembershipError::UnsupportedVersion { node, supported, required: 3 })
         };
         assert_eq!(plan("123", "124", &[(4, version(2))]), unsupported(4, 2));
-        assert_eq!(plan("123", "124", &[(2, version(0))]), unsupported(2, 1));
         let superseded = [(4, Some(Peer { is_superseded: true, ..HEALTHY }))];
         assert_eq!(plan("123", "124", &superseded), Err(MembershipError::Superseded { node: 4 }));
     }

@@ -163,15 +163,15 @@ impl<M: Machine> Replica<M> {
         Some(responses.values().find(|peer| peer.whole).map(range_of).unwrap_or(own))
     }
 
-    /// Whether the replica has applied index `upto`, entry `last` or a newer one, and an entry of
-    /// the current leader's term.
-    pub(crate) fn has_caught_up(&self, upto: u64, last: Option<LogId>) -> bool {
+    /// Whether the replica has applied entry `last` or a newer one, and an entry of the current
+    /// leader's term.
+    pub(crate) fn has_caught_up(&self, last: Option<LogId>) -> bool {
         let metrics = self.inner.raft.metrics();
         let metrics = metrics.borrow_watched();
         let own_term = |id: &LogId| id.leader_id == metrics.vote.leader_id;
         metrics.vote.committed
             && metrics.last_applied >= last
-            && metrics.last_applied.is_some_and(|id| own_term(&id) && id.index >= upto)
+            && metrics.last_applied.is_some_and(|id| own_term(&id))
     }
 
     /// Queries every node in the address book, and the members that it lacks.
@@ -181,7 +181,9 @@ impl<M: Machine> Replica<M> {
         let mut peers: BTreeMap<_, _> = members.map(|(id, it)| (*id, it.addr.clone())).collect();
         peers.extend(links.addresses());
         let initial: Vec<u64> = self.inner.initial_voters.iter().copied().collect();
-        links.recall(self.group(), &peers, &initial).await
+        let mut responses = links.recall(self.group(), &peers, &initial).await;
+        responses.retain(|&id, it| links.check_release(id, it.supported_cluster_version).is_ok());
+        responses
     }
 }
 
@@ -229,7 +231,7 @@ pub(crate) async fn recover<M: Machine>(
                 && let Some(found) = quorum::horizon(replica.node_id(), initial, &responses)
             {
                 if horizon.replace(found).is_none() {
-                    let upto = found.last.map_or(0, |last| last.index).max(found.index);
+                    let upto = found.last.map_or(0, |last| last.index);
                     let term = found.leader.term;
                     info!(
                         shard,
@@ -242,7 +244,7 @@ pub(crate) async fn recover<M: Machine>(
             }
         }
         let leader_timeout_ms = state.leader_timeout_ms.load(Ordering::Acquire);
-        if horizon.is_some_and(|horizon| replica.has_caught_up(horizon.index, horizon.last))
+        if horizon.is_some_and(|horizon| replica.has_caught_up(horizon.last))
             && Duration::from_millis(leader_timeout_ms) <= own_timeout.max(started_at.elapsed())
         {
             break;

@@ -31,8 +31,6 @@ pub(super) struct Horizon {
     pub(super) leader: LeaderId,
     /// The newest log entry.
     pub(super) last: Option<LogId>,
-    /// The highest index among peers of an older release, which report no log id.
-    pub(super) index: u64,
 }
 
 /// Whether the group has never been used. `initial` is empty unless `node` is an initial voter.
@@ -63,7 +61,7 @@ pub(super) fn horizon(
     intact.retain(|_, peer| peer.whole && epoch_of(peer.term) == epoch);
     let voter_sets = match newest_membership(intact.values().copied()) {
         Some(membership) => membership.get_joint_config().clone(),
-        // The peers have empty logs, or run a release in which the membership never changes.
+        // The peers have empty logs.
         None => vec![initial.clone()],
     };
     hook!(let voter_sets = super::planted::ask_other_voters(voter_sets, initial));
@@ -85,11 +83,9 @@ pub(super) fn horizon(
     if is_silent(&leader.node_id) {
         return None;
     }
-    let without_id = intact.values().filter(|peer| peer.last.is_none());
     Some(Horizon {
         leader,
         last: intact.values().filter_map(|peer| peer.last).map(codec::log_id_from_wire).max(),
-        index: without_id.map(|peer| peer.last_index).max().unwrap_or(0),
     })
 }
 
@@ -116,7 +112,7 @@ mod tests {
 
     fn last_index(responses: &Responses) -> Option<u64> {
         let horizon = horizon(1, &set(&[1, 2, 3]), responses)?;
-        Some(horizon.last.map_or(horizon.index, |last| last.index))
+        Some(horizon.last.map_or(0, |last| last.index))
     }
 
     #[test]
@@ -175,11 +171,11 @@ mod tests {
     }
 
     #[test]
-    fn peers_of_an_older_release_count_among_the_initial_voters() {
-        let old = |last_index| RecallResponse { whole: true, last_index, ..Default::default() };
-        assert_eq!(last_index(&Responses::from([(2, old(7))])), None);
-        let responses = Responses::from([(2, old(7)), (3, old(8))]);
-        assert_eq!(last_index(&responses), Some(8));
+    fn peers_with_empty_logs_count_among_the_initial_voters() {
+        let empty = || RecallResponse { whole: true, ..Default::default() };
+        assert_eq!(last_index(&Responses::from([(2, empty())])), None);
+        let responses = Responses::from([(2, empty()), (3, empty())]);
+        assert_eq!(last_index(&responses), Some(0));
         assert_eq!(horizon(1, &set(&[]), &responses), None);
     }
 

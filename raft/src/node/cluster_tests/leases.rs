@@ -72,7 +72,7 @@ async fn a_wiped_replica_does_not_vote_during_a_lease_that_it_may_have_granted()
     stop(&network, nodes.remove(2)).await;
     let (_node, wiped) = start_on(&network, config(3), &MemDisk::new(), 1).await;
     tokio::time::sleep(Duration::from_millis(4_500)).await;
-    assert!(wiped.has_caught_up(1, None) && !wiped.may_vote());
+    assert!(wiped.has_caught_up(None) && !wiped.may_vote());
     wait_for(|| wiped.may_vote().then_some(())).await;
 }
 

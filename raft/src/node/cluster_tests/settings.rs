@@ -13,7 +13,7 @@ async fn a_different_shard_count_or_node_list_is_rejected() {
         node.peers().recall(&pb::RecallRequest { envelope, nodes, ..Default::default() })
     };
     recall(1, &[1, 2, 3]).expect("the settings are equal");
-    recall(0, &[]).expect("an older release reports none");
+    recall(0, &[]).expect("unknown settings match any");
     assert!(recall(8, &[1, 2, 3]).unwrap_err().0.contains("is 8 on node 2 and 1 on node 1"));
     assert!(recall(1, &[1, 2]).unwrap_err().0.starts_with("cluster.nodes"));
 }

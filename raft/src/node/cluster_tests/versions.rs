@@ -11,14 +11,16 @@ use tokio::sync::broadcast;
 use tonic::transport::Server;
 use tonic::transport::server::TcpIncoming;
 
+use crate::disk::MemDisk;
 use crate::network::grpc::{GrpcTransport, PeerService};
 use crate::node::test_cluster::{
-    MemTransport, envelope, start, start_all, stop, wait_for, wait_for_leader,
+    MemTransport, Member, config, envelope, initialize, start, start_all, start_with, stop,
+    wait_for, wait_for_leader,
 };
 use crate::transport::Transport;
 use crate::transport::client_tests::OfflineTransport;
 use crate::transport::link::Link;
-use crate::{Machine, Replica};
+use crate::{Machine, OldestRelease, Replica};
 
 const INCOMPATIBLE: pb::PeerProtocol = pb::PeerProtocol { version: 9, min_version: 8 };
 
@@ -121,6 +123,59 @@ async fn every_rpc_rejects_an_incompatible_peer() {
     ] {
         assert!(error.0.starts_with("incompatible peer protocol"), "{error}");
     }
+}
+
+/// Starts a node that supports cluster version 8, and refuses peers below version 7.
+async fn start_strict(network: &MemTransport, id: u64) -> Member {
+    let oldest = OldestRelease { name: "0.5.0", cluster_version: 7 };
+    let disk = MemDisk::new();
+    start_with(network, config(id), &disk, |node| {
+        node.with_supported_version(8).with_oldest_release(oldest)
+    })
+    .await
+}
+
+/// Why `member` rejects a request of node `from`, if it does.
+fn rejection((node, replica): &Member, from: u64) -> Option<String> {
+    let envelope = Some(pb::Envelope { from, to: replica.node_id(), ..envelope() });
+    node.peers().recall(&pb::RecallRequest { envelope, ..Default::default() }).err().map(|it| it.0)
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_peer_that_is_too_old_is_refused_until_it_is_upgraded() {
+    let network = MemTransport::default();
+    let mut nodes = vec![start_strict(&network, 1).await, start_strict(&network, 2).await];
+    nodes.push(start(&network, 3, 7).await);
+    initialize(&nodes, 3).await;
+    wait_for_leader(&nodes).await;
+    assert_eq!(rejection(&nodes[0], 3), None, "the oldest release works");
+
+    stop(&network, nodes.remove(2)).await;
+    let old = start(&network, 3, 6).await;
+    for member in &nodes {
+        let why = wait_for(|| rejection(member, 3)).await;
+        assert!(why.starts_with("node 3 is too old") && why.contains("0.5.0 or later"), "{why}");
+    }
+    tokio::time::sleep(Duration::from_secs(10)).await;
+    wait_for_leader(&nodes).await;
+    assert!(!old.1.may_vote(), "it has no data, and cannot recover from its peers");
+
+    stop(&network, old).await;
+    let (_node, upgraded) = start(&network, 3, 7).await;
+    wait_for(|| upgraded.may_vote().then_some(())).await;
+    assert_eq!(rejection(&nodes[0], 3), None);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_node_does_not_recover_from_a_cluster_that_is_too_old() {
+    let network = MemTransport::default();
+    let mut nodes = start_all(&network, [6; 3], 3).await;
+    wait_for_leader(&nodes).await;
+    stop(&network, nodes.remove(2)).await;
+    let (_node, newer) = start_strict(&network, 3).await;
+    tokio::time::sleep(Duration::from_secs(10)).await;
+    assert!(!newer.may_vote());
+    wait_for_leader(&nodes).await;
 }
 
 #[tokio::test]

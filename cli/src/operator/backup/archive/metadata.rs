@@ -1,7 +1,7 @@
 //! Archives a copy of the cluster's metadata whenever it has changed.
 
 use backup::archive::Archive;
-use client_sdk::{Client, Error};
+use client_sdk::Client;
 
 use crate::base::output::Output;
 use crate::operator::backup::errors::BackupError;
@@ -20,11 +20,10 @@ impl<'a> MetadataArchiver<'a> {
         Self { client, archive, digest: None, is_failing: false }
     }
 
-    /// A lasting refusal, as from older nodes, is only a warning, so that the log is still archived.
+    /// A lasting refusal is only a warning, so that the log is still archived.
     pub(super) async fn catch_up(&mut self, output: Output) -> Result<(), BackupError> {
         let result = self.copy_if_changed().await;
-        let is_too_old = matches!(result, Err(BackupError::Cluster(Error::Internal { .. })));
-        if !is_too_old && result.as_ref().is_err_and(BackupError::is_transient) {
+        if result.as_ref().is_err_and(BackupError::is_transient) {
             return result;
         }
         let was_failing = std::mem::replace(&mut self.is_failing, result.is_err());
@@ -39,11 +38,9 @@ impl<'a> MetadataArchiver<'a> {
         let digest = Some(self.client.metadata_digest().await?);
         if digest != self.digest {
             let copy = self.client.export_metadata().await?;
-            let time_ms =
-                if copy.time_ms > 0 { copy.time_ms } else { crate::operator::backup::now_ms() };
             // The newest copy must sort last, even if the nodes' log times differ.
             let previous_ms = self.archive.metadata_times().await?.pop().unwrap_or(0);
-            let time_ms = time_ms.max(previous_ms + 1);
+            let time_ms = copy.time_ms.max(previous_ms + 1);
             self.archive.put_metadata(time_ms, copy.metadata.into()).await?;
             self.digest = digest;
         }
