@@ -104,7 +104,7 @@ pub fn entry(at: Timestamp, proposal: u64, commands: &[(TripId, Command)]) -> Ve
 /// An audit mark as a leader writes it.
 #[must_use]
 pub fn audit_entry(at: Timestamp, proposal: u64) -> Vec<u8> {
-    audit_mark(at, proposal, ClusterVersion::V1, Default::default()).into()
+    audit_mark(at, proposal, ClusterVersion::LATEST, Default::default()).into()
 }
 
 /// The trip ids and encoded commands of an entry.

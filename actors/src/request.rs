@@ -134,8 +134,8 @@ pub enum Failure {
 }
 
 impl Failure {
-    /// The codes of all failures that exist at cluster version 1.
-    pub const CODES: [&str; 7] = [
+    /// The codes of all failures, indexed by [`Failure::number`].
+    pub(crate) const ALL_CODES: [&str; 8] = [
         "NOT_LEADER",
         "OVERLOADED",
         "TOO_LARGE",
@@ -143,14 +143,8 @@ impl Failure {
         "TRIP_FENCED",
         "SHUTTING_DOWN",
         "DEADLINE_EXCEEDED",
+        "UNAVAILABLE",
     ];
-
-    /// The codes of all failures, indexed by [`Failure::number`].
-    pub(crate) const ALL_CODES: [&str; 8] = {
-        let mut all = ["UNAVAILABLE"; 8];
-        all.split_at_mut(7).0.copy_from_slice(&Self::CODES);
-        all
-    };
 
     /// The stable, upper-case error code.
     #[must_use]

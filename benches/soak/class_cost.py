@@ -35,7 +35,7 @@ SEATS = ROUNDS * len(KINDS) * MESSAGES * 1000 // TRIPS
 def class_cost(binary: Path) -> None:
     """The kinds take turns on the same trips, which have four nested classes."""
     with cluster(binary, SETTINGS, shards=1) as nodes:
-        wait_for("cluster version 4", lambda: min(nodes.metric("shard_cluster_version")) >= 4)
+        wait_for("a leader", lambda: any(sum(nodes.metric("shard_leads", it)) for it in IDS))
         leader = next(node for node in IDS if sum(nodes.metric("shard_leads", node)))
         open_trips(leader)
         pipeline, places = Pipeline(leader), iter(range(TRIPS * SEATS))

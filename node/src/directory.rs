@@ -41,7 +41,6 @@ pub(crate) struct Directory {
     pub(crate) cluster_id: String,
     pub(crate) history: Arc<Histories>,
     pub(crate) shard_count: u32,
-    pub(crate) supports_groups: bool,
     /// The number of Raft groups until the cluster has a map.
     initial_groups: AtomicU32,
     pub(crate) configured: BTreeMap<u64, NodeSpec>,
@@ -79,7 +78,6 @@ impl Directory {
             cluster_id: config.cluster.id.clone(),
             history: Arc::new(Histories::open(data_dir)?),
             shard_count: *config.cluster.shards.get_ref(),
-            supports_groups: options.allows_groups(),
             initial_groups: AtomicU32::new(initial_groups),
             configured,
             data_dir: data_dir.to_owned(),
@@ -343,7 +341,6 @@ fn member_of(node: &NodeSpec) -> Member {
 /// The number of Raft groups in a new cluster of `nodes`.
 fn initial_groups(config: &Config, options: &StartOptions, nodes: usize) -> u32 {
     let count = match options.membership.groups {
-        _ if !options.allows_groups() => u32::MAX,
         0 => groups::automatic_count(nodes, options.membership.replication_factor),
         count => count,
     };

@@ -2,6 +2,7 @@
 
 use std::net::SocketAddr;
 
+use actors::seat_map::ClusterVersion;
 use raft::OpenError;
 use thiserror::Error;
 
@@ -46,6 +47,13 @@ pub enum StartError {
     /// `[auth]` is enabled without what it depends on.
     #[error("cannot enable [auth]: {0}")]
     Auth(&'static str),
+    /// The maximum cluster version is one that is only replayed.
+    #[error(
+        "--max-cluster-version {0} is too low: this release serves at cluster version {oldest} or \
+         higher",
+        oldest = ClusterVersion::OLDEST_LIVE
+    )]
+    MaxClusterVersion(u32),
     /// A service could not be built.
     #[error("cannot build a gRPC service: {0}")]
     Service(String),
@@ -67,6 +75,10 @@ impl StartError {
                 Some("create one with `head -c 32 /dev/urandom | base64 > FILE`")
             }
             Self::Auth(_) => Some("see docs/cluster/security.md"),
+            Self::MaxClusterVersion(_) => Some(
+                "set it, or SEATGRID_MAX_CLUSTER_VERSION, to 7 to keep a rollback to 0.5.0 \
+                 possible, or remove it; older data is brought forward at the start",
+            ),
             Self::Tls(_) => Some("`seatgrid certs` creates and renews them"),
             Self::Identity(_)
             | Self::Membership(_)

@@ -116,18 +116,3 @@ macro_rules! commands {
 }
 
 include!(concat!(env!("OUT_DIR"), "/commands.rs"));
-
-impl CommandKind {
-    /// The cluster version that introduced it. Some of its fields may need a later one.
-    #[inline]
-    pub const fn cluster_version(self) -> u32 {
-        match self {
-            Self::UpdateTrip | Self::CancelTrip | Self::DeleteTrip | Self::ArchiveIfDue => 3,
-            Self::SetChannel | Self::Transfer | Self::JoinWaitlist | Self::LeaveWaitlist => 3,
-            Self::SetClass | Self::BundleStep => 4,
-            Self::SetClasses => 5,
-            Self::RestoreTrip => 6,
-            _ => 1,
-        }
-    }
-}

@@ -40,7 +40,6 @@ pub struct FeedBatch {
 
 /// Why the feed cannot be read.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum FeedError {
     /// The changes are no longer retained.
     Expired {
@@ -52,8 +51,6 @@ pub enum FeedError {
         /// The first change of the history that replaced it.
         next_offset: u64,
     },
-    /// Cluster version 3 is not active.
-    Inactive,
     /// The shard could not serve the read.
     Read(ReadFailure),
 }

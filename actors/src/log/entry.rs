@@ -10,8 +10,8 @@
 //! | per command | 2 bytes length and the trip id, 4 bytes length and the encoded command |
 //! | format 2 only | [`Trailer`] as protobuf, then 2 bytes with its length |
 //!
-//! Format 1 implies cluster version 1. Every entry states its own version, so replay does not
-//! depend on the snapshot that it starts from.
+//! Format 1 is only read, and implies cluster version 1. Every entry states its own version, so
+//! replay does not depend on the snapshot that it starts from.
 
 use bytes::{Buf as _, BufMut as _, Bytes};
 use prost::Message as _;
@@ -21,7 +21,7 @@ use crate::feed::GroupCommand;
 use crate::ids::{Timestamp, TripId, text_of};
 pub use crate::log::history::History;
 use crate::seat_map::codec;
-use crate::seat_map::{ClusterVersion, EntrySettings, RetentionLag, gate};
+use crate::seat_map::{ClusterVersion, EntrySettings, RetentionLag};
 
 /// The first byte of an entry: its format.
 const FORMAT_V1: u8 = 1;
@@ -158,23 +158,19 @@ impl EntryWriter {
 
     fn finish(mut self, kind: u8, at: Timestamp, proposal: u64, settings: EntrySettings) -> Bytes {
         let EntrySettings { version, outage_ms, idempotency_window_ms, retention_lag } = settings;
-        let has_trailer = version.has(gate::TAGGED_FIELDS) || self.history.id > 0;
-        let format = if has_trailer { FORMAT_V2 } else { FORMAT_V1 };
-        let header = Header { format, kind, at, proposal, commands: self.commands };
+        let header = Header { format: FORMAT_V2, kind, at, proposal, commands: self.commands };
         header.write(&mut self.bytes[..HEADER_BYTES]);
-        if has_trailer {
-            let trailer = Trailer {
-                cluster_version: version.get(),
-                outage_ms,
-                idempotency_window_ms,
-                group_commands: self.group_commands,
-                history: self.history.stored(),
-                retention_lag: retention_lag.stored(),
-            }
-            .encode_to_vec();
-            self.bytes.put_slice(&trailer);
-            self.bytes.put_u16_le(u16::try_from(trailer.len()).expect("a trailer is bounded"));
+        let trailer = Trailer {
+            cluster_version: version.get(),
+            outage_ms,
+            idempotency_window_ms,
+            group_commands: self.group_commands,
+            history: self.history.stored(),
+            retention_lag: retention_lag.stored(),
         }
+        .encode_to_vec();
+        self.bytes.put_slice(&trailer);
+        self.bytes.put_u16_le(u16::try_from(trailer.len()).expect("a trailer is bounded"));
         Bytes::from(self.bytes)
     }
 }
@@ -315,11 +311,19 @@ mod tests {
         EntryWriter::with_capacity(0).seal(Timestamp::from_unix_ms(5), 7, version)
     }
 
+    /// The header of [`sealed`], without its format.
+    const HEADER: [u8; 21] = [1, 5, 0, 0, 0, 0, 0, 0, 0, 7, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0];
+
     #[test]
-    fn the_encoding_of_each_version_is_stable() {
-        let header = [1, 5, 0, 0, 0, 0, 0, 0, 0, 7, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0];
-        assert_eq!(sealed(ClusterVersion::V1), [&[1][..], &header].concat());
-        assert_eq!(sealed(ClusterVersion::V2), [&[2][..], &header, &[8, 2, 2, 0]].concat());
+    fn the_encoding_is_stable() {
+        assert_eq!(sealed(ClusterVersion::V7), [&[2][..], &HEADER, &[8, 7, 2, 0]].concat());
+    }
+
+    #[test]
+    fn format_1_is_read_as_cluster_version_1() {
+        let entry = [&[1][..], &HEADER].concat();
+        let read = EntryReader::new(&entry).unwrap();
+        assert_eq!((read.version, read.at.as_unix_ms(), read.proposal), (ClusterVersion::V1, 5, 7));
     }
 
     #[test]

@@ -76,9 +76,8 @@ impl Outage {
         self.sealed = self.logged;
     }
 
-    /// The totals for an entry with this timestamp. A retention lag lasts for `lag_for_ms`, and
-    /// there is none without it.
-    pub(super) fn totals_at(&mut self, at: Timestamp, lag_for_ms: Option<u64>) -> GapTotals {
+    /// The totals for an entry with this timestamp. A retention lag lasts for `lag_for_ms`.
+    pub(super) fn totals_at(&mut self, at: Timestamp, lag_for_ms: u64) -> GapTotals {
         let Mark { at: previous, mut totals, clock_step_ms } = self.sealed;
         let skipped_ms = at.min(self.skipped.end).ms_since(previous.max(self.skipped.start));
         let gap_ms = at.ms_since(previous) - skipped_ms;
@@ -90,9 +89,10 @@ impl Outage {
         let is_long = gap_ms > MAX_COUNTED_GAP_MS
             && previous > Timestamp::default()
             && !FaultMutant::ForgetsOutcomesInJump.is_planted();
-        totals.retention_lag = match lag_for_ms.filter(|_| is_long) {
-            Some(lag_for_ms) => totals.retention_lag.after_gap(gap_ms, at, lag_for_ms),
-            None => totals.retention_lag.at(at),
+        totals.retention_lag = if is_long {
+            totals.retention_lag.after_gap(gap_ms, at, lag_for_ms)
+        } else {
+            totals.retention_lag.at(at)
         };
         self.sealed = Mark { at, totals, clock_step_ms: None };
         totals
@@ -113,13 +113,13 @@ mod tests {
 
     impl Outage {
         fn total_at(&mut self, at: Timestamp) -> u64 {
-            self.totals_at(at, None).outage_ms
+            self.totals_at(at, 60_000).outage_ms
         }
 
         /// The retention time of the next entry, in seconds, if a lag lasts a minute.
         fn retention_at(&mut self, second: u64) -> u64 {
             let at = at(second * 1_000);
-            second - self.totals_at(at, Some(60_000)).retention_lag.lag_ms / 1_000
+            second - self.totals_at(at, 60_000).retention_lag.lag_ms / 1_000
         }
     }
 

@@ -17,7 +17,7 @@ use crate::log::outage::{GapTotals, Outage};
 use crate::log::rounds::Backlog;
 use crate::request::{Failure, Waiter};
 use crate::seat_map::limits::DEFAULT_PAYMENT_WINDOW_MS;
-use crate::seat_map::{ClusterVersion, EntrySettings, gate};
+use crate::seat_map::{ClusterVersion, EntrySettings};
 
 /// Consumer group commands per entry. At under 200 bytes each they fit its 64 KiB trailer.
 const MAX_GROUP_COMMANDS: usize = 256;
@@ -105,7 +105,7 @@ impl Sequencer {
             marks: VecDeque::new(),
             in_flight: VecDeque::new(),
             next_proposal: first_proposal,
-            version: ClusterVersion::V1,
+            version: ClusterVersion::OLDEST_LIVE,
             outage: Outage::default(),
             history: HistoryWriter::default(),
             idempotency_window_ms: 0,
@@ -121,20 +121,15 @@ impl Sequencer {
     /// Appends an encoded command to the pending entry.
     ///
     /// # Errors
-    /// Returns the waiter and the failure if the command needs a newer cluster version, a limit is
-    /// reached, or the oldest command has waited `max_wait_ms`. That delay limit does not apply to
-    /// internal commands.
+    /// Returns the waiter and the failure if a limit is reached, or the oldest command has waited
+    /// `max_wait_ms`. That delay limit does not apply to internal commands.
     pub(crate) fn push(
         &mut self,
         QueueTiming { now_ms, max_wait_ms }: QueueTiming,
         trip: &TripId,
         command: &[u8],
-        required: ClusterVersion,
         waiter: Option<Waiter>,
     ) -> Result<(), (Option<Waiter>, Failure)> {
-        if required > self.version {
-            return Err((waiter, Failure::VersionInactive { required }));
-        }
         let late = |oldest: &PendingEntry| oldest.arrival.since_ms + max_wait_ms <= now_ms;
         if self.waiting >= queue_limit(MAX_WAITING_COMMANDS, max_wait_ms)
             || self.waiting_bytes >= MAX_WAITING_BYTES
@@ -161,9 +156,6 @@ impl Sequencer {
         now_ms: u64,
         mut command: GroupCommand,
     ) -> Result<u64, Failure> {
-        if !self.version.has(gate::CHANGE_FEED) {
-            return Err(Failure::VersionInactive { required: gate::CHANGE_FEED });
-        }
         let token = self.next_id();
         command.token = token;
         let commands = &mut self.open_entry(now_ms, GROUP_COMMAND_BYTES).entry.group_commands;
@@ -175,15 +167,11 @@ impl Sequencer {
     }
 
     fn settings(&mut self, at: Timestamp) -> EntrySettings {
-        if !self.version.has(gate::ENTRY_SETTINGS) {
-            return self.version.into();
-        }
         let version = self.version;
         let idempotency_window_ms = self.idempotency_window_ms;
         // An expired hold is kept for its trip's payment window.
         let kept_ms = idempotency_window_ms.max(DEFAULT_PAYMENT_WINDOW_MS);
-        let lag_for_ms = version.has(gate::RETENTION_LAG).then_some(kept_ms);
-        let GapTotals { outage_ms, retention_lag } = self.outage.totals_at(at, lag_for_ms);
+        let GapTotals { outage_ms, retention_lag } = self.outage.totals_at(at, kept_ms);
         EntrySettings { version, outage_ms, idempotency_window_ms, retention_lag }
     }
 
@@ -376,7 +364,7 @@ mod tests {
     ) -> Result<(), Failure> {
         let trip = TripId::new("trip").expect("a word is a trip id");
         let waiter = has_waiter.then(|| Waiter { sink: Arc::new(NullSink), tag: 0 });
-        let pushed = sequencer.push(timing, &trip, &[1; 18], ClusterVersion::V1, waiter);
+        let pushed = sequencer.push(timing, &trip, &[1; 18], waiter);
         pushed.map_err(|(_, failure)| failure)
     }
 

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use mutants::{Mutant, hook, planted};
-use tracing::warn;
 
 use super::Shard;
 use super::awaiting_leader::AwaitingLeader;
@@ -14,14 +13,14 @@ use super::finality::{self, Source};
 use super::mailbox::{Mailbox, Overload};
 use super::prefetch::{PREFETCH_WINDOW, find_trips};
 use super::tenants::Tenants;
-use crate::ids::{LogPosition, Timestamp, TripId};
+use crate::ids::{LogPosition, Timestamp};
 use crate::limits::MAX_COUNTED_GAP_MS;
 use crate::log::sequencer::QueueTiming;
 use crate::request::{Answer, Failure, Waiter};
 use crate::seat_map::codec::{self, Layouts};
 use crate::seat_map::{
-    Check, ClusterVersion, Command, CommandBody, CommandRef, Manage, OpRef, Outcome, Refusal,
-    Reply, ReplyStatus, SeatMap, derived_id, gate,
+    Check, Command, CommandRef, Manage, OpRef, Outcome, Refusal, Reply, ReplyStatus, SeatMap,
+    derived_id,
 };
 use crate::telemetry::spans;
 
@@ -153,8 +152,7 @@ impl Shard {
         self.admission.observe(&requests);
         let now = self.now();
         // After a long gap, only the next entry says which idempotency records are left.
-        let follows_gap = self.progress.version.has(gate::RETENTION_LAG)
-            && now.ms_since(self.progress.applied.at) > MAX_COUNTED_GAP_MS;
+        let follows_gap = now.ms_since(self.progress.applied.at) > MAX_COUNTED_GAP_MS;
         let context = AdmitContext {
             bytes: &bytes,
             shedding: self.shedding(),
@@ -165,7 +163,7 @@ impl Shard {
         };
         for request in &mut requests {
             if let Payload::Unencoded(command) = &mut request.payload {
-                adapt(&mut command.body, self.proposer.sequencer.version(), &request.trip);
+                command.body.rank_by_stage();
             }
         }
         let mut waiters = waiters.into_iter();
@@ -187,8 +185,12 @@ impl Shard {
         if let Some(number) = number {
             self.answers.hot_trips.count(number);
         }
+        let required = command.body.min_version();
         let decision = if request.wanted_until_ms <= context.monotonic_ms {
             Decision::Answer(Answer::Failed(Failure::Late).into())
+        } else if required > self.proposer.sequencer.version() {
+            // A replica of the previous release could not apply it.
+            Decision::Answer(Answer::Failed(Failure::VersionInactive { required }).into())
         } else {
             self.precheck(context, incoming)
         };
@@ -209,8 +211,7 @@ impl Shard {
         };
         let max_wait_ms = self.admission.load.hot.max_wait_ms(request);
         let timing = QueueTiming { now_ms: context.monotonic_ms, max_wait_ms };
-        match self.proposer.sequencer.push(timing, trip, bytes, command.body.min_version(), waiter)
-        {
+        match self.proposer.sequencer.push(timing, trip, bytes, waiter) {
             Ok(()) => {
                 let window_ms = self.proposer.sequencer.idempotency_window_ms;
                 self.admission.tenants.count(trip.as_str(), context.monotonic_ms, window_ms);
@@ -362,25 +363,6 @@ impl Shard {
         for mark in self.proposer.sequencer.drain_marks() {
             self.upkeep.audits.answer(mark, Err(Failure::NotLeader { leader }));
         }
-    }
-}
-
-/// Removes the optional parts of a command that the cluster version cannot store.
-fn adapt(body: &mut CommandBody, version: ClusterVersion, trip: &TripId) {
-    // Refusing the geometry would stop layout files that worked before the upgrade began.
-    if body.adapt_layout(version) && !version.has(gate::GEOMETRY) {
-        warn!(%trip, "a layout's geometry is not stored below cluster version 4");
-    }
-    if let CommandBody::Manage(manage) = body.base_mut()
-        && let Manage::Update(update) = &mut **manage
-        && !version.has(gate::KEPT_SELECTION_RULES)
-    {
-        // Older nodes ignore both, so callers need not know the cluster version.
-        update.may_omit_selection_rules = false;
-        update.keep_seats = None;
-    }
-    if !version.has(gate::BUNDLE_LINKS) {
-        body.replace_bundle_links(None);
     }
 }
 

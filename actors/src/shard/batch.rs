@@ -35,7 +35,7 @@ pub(super) struct Queued {
 pub(super) enum Payload {
     /// Its place in the batch's buffer.
     Encoded(Range<usize>),
-    /// The encoding depends on the shard's layouts or cluster version, or exceeds a limit.
+    /// The encoding depends on the shard's layouts, or exceeds a limit.
     Unencoded(Box<Command>),
 }
 
@@ -59,8 +59,7 @@ impl CommandBatch {
     ) {
         let body = &command.body;
         let start = self.bytes.len();
-        let depends_on_shard =
-            matches!(body.op, OpRef::Open(_) | OpRef::Manage(_)) || body.needs_bundle_links();
+        let depends_on_shard = matches!(body.op, OpRef::Open(_) | OpRef::Manage(_));
         let payload = if depends_on_shard || command.check_readable().is_err() {
             Payload::Unencoded(command.to_command().into())
         } else {

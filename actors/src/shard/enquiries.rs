@@ -14,7 +14,7 @@ use super::read_queue::Read;
 use super::{ReadFailure, SessionFailure, Shard, ShardHandle, ShardMessage};
 use crate::ids::{LogPosition, Timestamp, TripId};
 use crate::limits::{MAX_WAIT_READS_MS, MAX_WAITING_READS};
-use crate::seat_map::{Enquiry, EnquiryAnswer, Refusal, gate};
+use crate::seat_map::{Enquiry, EnquiryAnswer, Refusal};
 use crate::trips::directory::Slot;
 use crate::trips::trip::guarded;
 
@@ -184,6 +184,7 @@ impl Shard {
         item: &EnquiryItem,
         turn: Turn,
     ) -> Result<Option<EnquiryAnswer>, EnquiryFailure> {
+        self.check_version().map_err(EnquiryFailure::Read)?;
         self.check_recency(item, turn)?;
         let number = self.directory.find(item.trip.as_str());
         let number = number.ok_or(EnquiryFailure::Read(ReadFailure::NotFound))?;
@@ -206,10 +207,7 @@ impl Shard {
         };
         let answered =
             answered.map_err(|panicked| EnquiryFailure::Read(ReadFailure::Damaged(panicked.0)))?;
-        let mut answer = answered.map_err(|refusal| EnquiryFailure::Refused(refusal.into()))?;
-        if !self.progress.version.has(gate::NAMES_ID) {
-            answer.names_id = 0;
-        }
+        let answer = answered.map_err(|refusal| EnquiryFailure::Refused(refusal.into()))?;
         self.answers.metrics.enquiries += 1;
         Ok(Some(answer))
     }

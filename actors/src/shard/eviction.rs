@@ -2,15 +2,14 @@
 //!
 //! The leader proposes `Forget` per trip, so all replicas spill the same records, oldest first. A
 //! snapshot then moves them to disk, and only their index stays in memory. If the limit is reached
-//! all the same, new holds are shed. Before cluster version 3, `Forget` drops the records instead.
+//! all the same, new holds are shed.
 
 use std::sync::atomic::Ordering;
 
 use super::Shard;
 use crate::ids::Timestamp;
 use crate::limits::{FORGET_PAUSE_MS, FORGET_STEP_BYTES, FORGET_STEP_COMMANDS, FORGET_STEP_TRIPS};
-use crate::seat_map::limits::MIN_REMEMBER_MS;
-use crate::seat_map::{BodyRef, Check, CommandBody, OpRef, gate};
+use crate::seat_map::{BodyRef, Check, CommandBody, OpRef};
 use crate::storage::spill::SpillUsage;
 use crate::trips::directory::Slot;
 
@@ -65,11 +64,6 @@ impl Eviction {
         self.limit = limit;
     }
 
-    /// Records older than this may have been evicted early.
-    pub(super) fn before(&self) -> Timestamp {
-        self.before
-    }
-
     /// Advances the cutoff, possibly to one that another leader proposed.
     pub(super) fn advance_cutoff(&mut self, before: Timestamp) {
         self.before = self.before.max(before);
@@ -81,14 +75,9 @@ impl Eviction {
     }
 
     /// Computes the next cutoff after a full scan.
-    fn end_round(&mut self, now: Timestamp, min_age_ms: u64) {
+    fn end_round(&mut self, now: Timestamp) {
         if let Some(since) = self.since.take() {
-            let all = now.ms_since(since);
-            let may = all.saturating_sub(min_age_ms);
-            // Skip rounds that would cost many commands and free little.
-            if may >= all / 8 {
-                self.advance_cutoff(since.plus_ms(may.min(all / 4)));
-            }
+            self.advance_cutoff(since.plus_ms(now.ms_since(since) / 4));
         }
         self.next = 0;
         self.pause_until = now.plus_ms(FORGET_PAUSE_MS);
@@ -102,21 +91,13 @@ impl Shard {
         self.directory.load().remembered_bytes + usage.index_bytes + usage.unstored_bytes
     }
 
-    /// The size of the records at which new holds are shed, or 0 if they never are.
+    /// The size of the records at which new holds are shed.
     pub(super) fn idempotency_limit(&self) -> usize {
-        if self.progress.version.has(gate::IDEMPOTENCY_WINDOW) {
-            self.upkeep.eviction.limit
-        } else {
-            0
-        }
+        self.upkeep.eviction.limit
     }
 
     pub(super) fn shedding(&self) -> Shedding {
-        match self
-            .idempotency_bytes()
-            .checked_sub(self.upkeep.eviction.limit)
-            .filter(|_| self.progress.version.has(gate::IDEMPOTENCY_WINDOW))
-        {
+        match self.idempotency_bytes().checked_sub(self.upkeep.eviction.limit) {
             None if self.admission.mailbox.sheds_holds.load(Ordering::Relaxed) => Shedding::Holds,
             None => Shedding::Nothing,
             Some(excess) if excess < self.upkeep.eviction.limit / 2 => Shedding::Holds,
@@ -128,10 +109,7 @@ impl Shard {
     pub(super) fn evict(&mut self) {
         let now = self.now();
         let limit = self.upkeep.eviction.limit;
-        let (share, min_age_ms) = match self.progress.version.has(gate::IDEMPOTENCY_WINDOW) {
-            true => (limit.saturating_sub(self.directory.spill.lock().usage().index_bytes) / 2, 0),
-            false => (limit, MIN_REMEMBER_MS),
-        };
+        let share = limit.saturating_sub(self.directory.spill.lock().usage().index_bytes) / 2;
         if self.directory.load().remembered_bytes <= share || now < self.upkeep.eviction.pause_until
         {
             return;
@@ -151,7 +129,7 @@ impl Shard {
             }
         }
         if self.upkeep.eviction.next >= trips {
-            self.upkeep.eviction.end_round(now, min_age_ms);
+            self.upkeep.eviction.end_round(now);
         }
     }
 

@@ -13,7 +13,7 @@ use crate::feed::{
 };
 use crate::ids::{Timestamp, TripId};
 use crate::request::Failure;
-use crate::seat_map::{Change, SeatMap, gate};
+use crate::seat_map::{Change, SeatMap};
 
 /// How long a group command may take to commit.
 const GROUP_TIMEOUT: Duration = Duration::from_secs(3);
@@ -120,10 +120,8 @@ impl ShardHandle {
         let _queued = self.read_limiter.enter().ok_or(ReadFailure::Overloaded)?;
         let _running = self.signals.feed_readers.acquire().await;
         let selected = self.inspect(|shard| {
-            if !shard.progress.version.has(gate::CHANGE_FEED) {
-                return Err(FeedError::Inactive);
-            }
-            Ok((select(shard)?, shard.directory.snapshots().clone()))
+            shard.check_version()?;
+            Ok::<_, FeedError>((select(shard)?, shard.directory.snapshots().clone()))
         });
         let (selected, snapshots) = selected.await??;
         runtime::blocking(move || read(selected, &snapshots))

@@ -259,7 +259,9 @@ impl Shard {
 
     fn leadership(&self) -> Leadership {
         let leadership = self.proposer.log.as_ref().map(|log| log.leadership()).unwrap_or_default();
-        self.unless_behind(leadership)
+        // Older data is served only after a majority has stored an entry of a live version.
+        let may_answer = leadership.may_answer && self.has_live_version();
+        self.unless_behind(Leadership { may_answer, ..leadership })
     }
 
     fn now(&self) -> Timestamp {

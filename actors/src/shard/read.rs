@@ -7,8 +7,6 @@ use super::damage::unreadable;
 use super::read_queue::Query;
 use super::{ReadFailure, Shard};
 use crate::ids::TripId;
-use crate::seat_map::gate;
-use crate::seat_map::limits::REMEMBER_MS;
 use crate::telemetry::metrics::ShardMetrics;
 use crate::trips::directory::Slot;
 use crate::trips::trip::guarded;
@@ -34,7 +32,7 @@ pub struct Counts {
     pub deadlines: usize,
     /// Memory used by the idempotency records, including the index of spilled ones.
     pub remembered_bytes: usize,
-    /// The guaranteed idempotency window. Before cluster version 3, the current one.
+    /// The guaranteed idempotency window.
     pub remember_ms: u64,
     /// Trips that are fenced.
     pub fenced: usize,
@@ -56,6 +54,9 @@ pub struct Counts {
 
 impl Shard {
     pub(super) fn read(&mut self, trip: &TripId, stale: bool, query: Box<dyn Query>) {
+        if let Err(failure) = self.check_version() {
+            return query.run(Err(failure));
+        }
         let leadership = self.leadership();
         if !stale && !leadership.may_answer {
             return query.run(Err(ReadFailure::NotLeader {
@@ -92,6 +93,7 @@ impl Shard {
         has: Option<u64>,
         queue: WatchQueue,
     ) -> Result<(), ReadFailure> {
+        self.check_version()?;
         let number = self.directory.find(trip.as_str()).ok_or(ReadFailure::NotFound)?;
         if self.sheds_read_of(number) {
             return Err(ReadFailure::Overloaded);
@@ -101,7 +103,7 @@ impl Shard {
             Err(bad) => return Err(unreadable(&self.directory, bad)),
         };
         let trip = trip.ok_or(ReadFailure::Fenced)?;
-        // A snapshot has a names id only from cluster version 6 on.
+        // The names id of a snapshot depends on the apply rules, which a loaded trip lacks.
         trip.map_mut().configure(self.progress.version.into());
         if !trip.watchers.add(queue, has) {
             return Err(ReadFailure::TooManyWatchers);
@@ -143,11 +145,7 @@ impl Shard {
             live_holds: self.directory.load().live_holds,
             deadlines: self.upkeep.expiry.deadlines.len(),
             remembered_bytes: self.idempotency_bytes(),
-            remember_ms: if self.progress.version.has(gate::IDEMPOTENCY_WINDOW) {
-                self.proposer.sequencer.idempotency_window_ms
-            } else {
-                REMEMBER_MS.min(self.now().ms_since(self.upkeep.eviction.before()))
-            },
+            remember_ms: self.proposer.sequencer.idempotency_window_ms,
             fenced: self.directory.fenced(),
             waiting: self.proposer.sequencer.waiting(),
             in_flight: self.proposer.sequencer.in_flight(),

@@ -9,7 +9,7 @@ use crate::ids::CommandId;
 use crate::limits::{BUSY_TIME_MARK_MS, MAX_ENTRY_COMMANDS, TIME_MARK_MS};
 use crate::log::sequencer::QueueTiming;
 use crate::seat_map::codec::{self, Layouts};
-use crate::seat_map::{Command, CommandBody, Manage, gate};
+use crate::seat_map::{Command, CommandBody, Manage};
 use crate::trips::directory::Slot;
 
 /// Ticks between two readings of what the other members have reported.
@@ -74,14 +74,12 @@ impl Shard {
         let now_ms = self.clock.monotonic_ms();
         let bytes = codec::encode_command(&command, Layouts::ByDigest);
         let timing = QueueTiming { now_ms, max_wait_ms: 0 };
-        let _ =
-            self.proposer.sequencer.push(timing, trip, &bytes, command.body.min_version(), None);
+        let _ = self.proposer.sequencer.push(timing, trip, &bytes, None);
     }
 
     /// Keeps followers' log time in sync while the shard is idle, and shows that it could answer.
     fn mark_time(&mut self) {
-        let is_busy =
-            self.progress.version.has(gate::OUTAGE_CREDIT) && self.directory.load().live_holds > 0;
+        let is_busy = self.directory.load().live_holds > 0;
         let interval_ms = if is_busy { BUSY_TIME_MARK_MS } else { TIME_MARK_MS };
         if self.now().ms_since(self.clock.newest()) >= interval_ms {
             self.proposer.sequencer.mark_time(self.clock.monotonic_ms());

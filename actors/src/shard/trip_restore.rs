@@ -6,7 +6,7 @@ use crate::seat_map::{Command, gate};
 
 #[doc(hidden)]
 impl ShardHandle {
-    /// Whether the shard's cluster version has the steps of a restore.
+    /// Whether the state, as replayed from a backup, has reached the version of trip restores.
     pub async fn can_restore_trips(&self) -> Result<bool, ReadFailure> {
         self.inspect(|shard| shard.progress.version.has(gate::TRIP_RESTORE)).await
     }

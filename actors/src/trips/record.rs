@@ -217,11 +217,7 @@ impl ShardRecord {
     }
 }
 
-/// Encodes the shard's record in a format that all its replicas can read.
 pub(crate) fn encode_shard(record: &ShardRecord) -> Vec<u8> {
-    if record.cluster_version == ClusterVersion::V1.get() && record.history.is_none() {
-        return [&[VERSION][..], &record.log_time_ms.to_le_bytes()].concat();
-    }
     [vec![TAGGED_SHARD_VERSION], record.encode_to_vec()].concat()
 }
 

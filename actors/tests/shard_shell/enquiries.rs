@@ -91,11 +91,10 @@ async fn after_a_restart_summaries_are_built_in_half_of_the_time_and_no_trip_sta
     assert_eq!(started.elapsed(), Duration::ZERO, "the summaries are kept");
 }
 
-/// Only from cluster version 7 on does a late departure keep the later stops on sale.
+/// A loaded trip has the rules of version 1, under which a late departure closes the later stops.
 #[tokio::test]
-async fn enquiries_follow_the_rules_of_holds_after_an_upgrade_and_a_restart() {
+async fn enquiries_follow_the_rules_of_holds_after_a_restart() {
     let rig = Rig::new(DEADLINE).await;
-    rig.log.version.store(6, Ordering::SeqCst);
     let leaving = |name: &str, unix_ms| Stop {
         name: name.into(),
         departs_at: Some(Timestamp::from_unix_ms(unix_ms)),
@@ -113,11 +112,6 @@ async fn enquiries_follow_the_rules_of_holds_after_an_upgrade_and_a_restart() {
         rig.handle.enquire(Arc::new(vec![item]), vec![0], Recency::Linearizable, sink);
         collect(outcomes).await.remove(0).result.unwrap().sale
     };
-    assert_eq!(sale_from_b().await, SaleStatus::Closed);
-
-    // A command for another trip activates the version.
-    rig.log.version.store(7, Ordering::SeqCst);
-    assert!(is_held(&rig.hold(2, "1A").await));
     assert_eq!(sale_from_b().await, SaleStatus::Open);
     rig.snapshot().await;
     rig.handle.machine().restore(rig.snapshots.current()).await.unwrap();

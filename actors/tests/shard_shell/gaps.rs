@@ -27,9 +27,8 @@ async fn delete(rig: &Rig) -> &'static str {
 }
 
 /// A shard that has released holds and deleted a trip before a gap.
-async fn rig_after_gap(version: u64, spills: bool) -> Rig {
+async fn rig_after_gap(spills: bool) -> Rig {
     let rig = Rig::remembering(DEADLINE, if spills { 32 << 10 } else { usize::MAX }).await;
-    rig.log.version.store(version, Ordering::SeqCst);
     rig.ask_trip("other", NEVER, 1, CommandBody::Open(trip().into())).await;
     assert_eq!(delete(&rig).await, "OK");
     for id in HOLDS {
@@ -49,7 +48,7 @@ async fn rig_after_gap(version: u64, spills: bool) -> Rig {
 }
 
 /// Lets time pass as on a running shard, with an entry every ten seconds.
-async fn pass(rig: &Rig, ms: u64) {
+pub(crate) async fn pass(rig: &Rig, ms: u64) {
     for _ in 0..ms / 10_000 {
         rig.time.0.fetch_add(10_000, Ordering::SeqCst);
         rig.audit().await;
@@ -66,7 +65,7 @@ async fn assert_retries_succeed(rig: &Rig) {
 #[tokio::test]
 async fn a_gap_does_not_use_up_the_idempotency_window() {
     for spills in [false, true] {
-        let rig = rig_after_gap(6, spills).await;
+        let rig = rig_after_gap(spills).await;
         assert_retries_succeed(&rig).await;
 
         // A new leader that has only the snapshot.
@@ -84,18 +83,9 @@ async fn a_gap_does_not_use_up_the_idempotency_window() {
 }
 
 #[tokio::test]
-async fn a_gap_ends_the_idempotency_window_before_cluster_version_6() {
-    let rig = rig_after_gap(5, false).await;
-    assert_eq!(release(&rig, HOLDS.start).await, "UNKNOWN_HOLD");
-    assert_eq!(delete(&rig).await, "TRIP_NOT_FOUND");
-}
-
-#[tokio::test]
 async fn a_gap_does_not_use_up_the_payment_window_of_an_expired_hold() {
     let rig = Rig::new(DEADLINE).await;
-    rig.log.version.store(6, Ordering::SeqCst);
     assert!(is_held(&rig.hold(1, "1A").await));
-    // Longer steps would be outages, which extend the hold.
     rig.wait_for("the hold expires", async |rig| {
         rig.time.0.fetch_add(1_000, Ordering::SeqCst);
         rig.audit().await.tally.held == 0
@@ -113,7 +103,6 @@ async fn a_gap_does_not_use_up_the_payment_window_of_an_expired_hold() {
 #[tokio::test]
 async fn the_feed_does_not_age_before_the_clocks_are_compared() {
     let source = Rig::new(DEADLINE).await;
-    source.log.version.store(6, Ordering::SeqCst);
     assert!(is_held(&source.hold(1, "1A").await));
     source.snapshot().await;
     let before = source.handle.feed_info().await.unwrap();

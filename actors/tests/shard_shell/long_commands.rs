@@ -21,7 +21,6 @@ async fn another_shard_answers_during_a_vehicle_swap() {
     let busy = Rig::new(DEADLINE).await;
     let other = Rig::new(DEADLINE).await;
     let open = arena();
-    busy.log.version.store(5, std::sync::atomic::Ordering::SeqCst);
     let mut spec = open.layout.spec().clone();
     spec.seats.reverse();
     let layouts = [Arc::new(Layout::new(spec).unwrap()), Arc::clone(&open.layout)];

@@ -12,6 +12,7 @@ mod reads;
 mod rig;
 mod session_reads;
 mod trip_budget;
+mod upgrade;
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -232,42 +233,8 @@ async fn idempotency_records_decode_from_current_and_earlier_formats() {
 }
 
 #[tokio::test]
-async fn the_oldest_records_are_evicted_first_above_the_memory_limit() {
-    let limit = 4_000;
-    let rig = Rig::remembering(DEADLINE, limit).await;
-    let hold = |id: u128| CommandId::from_u128(id).unwrap().into();
-    let end = async |id: u128| {
-        rig.hold(id, "1A").await;
-        rig.ask(1_000 + id, CommandBody::Release(Release { hold: hold(id) })).await
-    };
-    // One hold per second, about 200 bytes each.
-    for id in 101..=200 {
-        rig.time.0.fetch_add(1_000, Ordering::SeqCst);
-        let ended = end(id).await;
-        assert!(matches!(ended, Answer::Decided { outcome: Ok(_), .. }), "{id}: {ended:?}");
-    }
-    assert!(rig.handle.count().await.remembered_bytes > 2 * limit, "the last minute is kept");
-    rig.wait_for("nothing but the last minute is remembered", async |rig| {
-        rig.time.0.fetch_add(250, Ordering::SeqCst);
-        rig.handle.count().await.remembered_bytes <= limit
-    })
-    .await;
-    let release =
-        async |id| rig.ask(2_000 + id, CommandBody::Release(Release { hold: hold(id) })).await;
-    let refusal = |answer| match answer {
-        Answer::Decided { outcome: Err(refusal), .. } => refusal,
-        other => panic!("not refused: {other:?}"),
-    };
-    assert_eq!(refusal(release(101).await), Refusal::UnknownHold);
-    assert_eq!(refusal(release(200).await), Refusal::HoldReleased);
-    let counts = rig.handle.count().await;
-    assert!((60_000..150_000).contains(&counts.remember_ms), "{counts:?}");
-}
-
-#[tokio::test]
 async fn at_the_memory_limit_holds_are_shed_and_no_record_is_lost() {
     let rig = Rig::remembering(DEADLINE, 32 << 10).await;
-    rig.log.version.store(3, Ordering::SeqCst);
     let release = async |id: u128| {
         let hold = CommandId::from_u128(id).unwrap().into();
         rig.ask(10_000 + id, CommandBody::Release(Release { hold })).await.code()
@@ -295,7 +262,7 @@ async fn at_the_memory_limit_holds_are_shed_and_no_record_is_lost() {
         assert_eq!(release(id).await, "OK", "the first answer, from disk");
     }
 
-    rig.time.0.fetch_add(600_000, Ordering::SeqCst);
+    gaps::pass(&rig, 600_000).await;
     rig.wait_for("the end of the window", async |rig| {
         rig.handle.measure().await.unwrap().1.spilled_bytes == 0
     })

@@ -15,10 +15,10 @@ use seatgrid_actors::ids::{BuyerId, CommandId, SeatNo, ShardId, Timestamp, TripI
 use seatgrid_actors::machine::ShardMachine;
 use seatgrid_actors::request::{Answer, AnswerSink, CommandRequest, NEVER, Waiter};
 use seatgrid_actors::seat_map::{
-    Command, CommandBody, Hold, Layout, LayoutSpec, Open, Refusal, Reply, Rules, SeatSpec, Seats,
-    Span, Stop, ZoneKind, ZoneSpec,
+    ClusterVersion, Command, CommandBody, Hold, Layout, LayoutSpec, Open, Refusal, Reply, Rules,
+    SeatSpec, Seats, Span, Stop, ZoneKind, ZoneSpec,
 };
-use seatgrid_actors::shard::{ShardHandle, ShardSettings};
+use seatgrid_actors::shard::{Retention, ShardHandle, ShardSettings};
 use tokio::sync::{Notify, oneshot};
 
 /// Timeout for every wait in a test.
@@ -29,6 +29,7 @@ pub(crate) struct InstantLog {
     machine: Arc<ShardMachine>,
     pub(crate) entries: AtomicU64,
     pub(crate) term: AtomicU64,
+    /// The highest cluster version that every replica has reported.
     pub(crate) version: AtomicU64,
     pub(crate) leads: AtomicBool,
     /// Calls to `leadership` until the replica becomes a candidate in the next term; 0 disables
@@ -193,12 +194,15 @@ impl Rig {
             passivate_after,
             remember_bytes,
         };
-        let handle = ShardHandle::spawn(settings, root.get_cell()).await.unwrap();
+        // Tests move the clock in large steps, which must not extend holds as an outage would.
+        let mut retention = Retention::default();
+        retention.max_outage_credit_ms = 0;
+        let handle = ShardHandle::spawn_with(settings, retention, root.get_cell()).await.unwrap();
         let log = Arc::new(InstantLog {
             machine: Arc::new(handle.machine()),
             entries: AtomicU64::new(0),
             term: AtomicU64::new(1),
-            version: AtomicU64::new(1),
+            version: AtomicU64::new(ClusterVersion::LATEST.get().into()),
             leads: AtomicBool::new(leads),
             looks: AtomicU64::new(0),
             may_answer: AtomicBool::new(true),

@@ -39,9 +39,7 @@ async fn snapshot_at(rig: &Rig, index: u64) {
 }
 
 async fn leader() -> Rig {
-    let rig = Rig::new(DEADLINE).await;
-    rig.log.version.store(7, Ordering::SeqCst);
-    rig
+    Rig::new(DEADLINE).await
 }
 
 async fn follower_of(leader: &Rig) -> Rig {

@@ -11,8 +11,6 @@ use super::{Event, Invariant, Observation, Subject};
 pub(super) struct BundleCancels {
     booked_on: BTreeMap<HoldId, BTreeSet<TripId>>,
     cancelled: BTreeSet<HoldId>,
-    /// The bundles with a part from before cluster version 5, whose cancel may need a retry.
-    exempt: BTreeSet<HoldId>,
 }
 
 impl Invariant for BundleCancels {
@@ -46,7 +44,7 @@ impl Invariant for BundleCancels {
                 }
             }
             Observation::Settled => {
-                for id in self.cancelled.difference(&self.exempt) {
+                for id in &self.cancelled {
                     if let Some(trip) = self.booked_on.get(id).and_then(BTreeSet::first) {
                         return Err(format!("trip {trip}: cancelled bundle {id} is still booked"));
                     }
@@ -58,19 +56,11 @@ impl Invariant for BundleCancels {
     }
 
     fn look(&mut self, event: &Event<'_>) -> Result<(), String> {
-        let Event::Decided { command, outcome: Ok(reply), map, .. } = event else { return Ok(()) };
-        match reply {
-            Reply::Held(grant) if self.booked_on.contains_key(&grant.hold) => {
-                let mark = map.view().hold_options(grant.hold).bundle;
-                if mark.is_some_and(|it| it.links.is_none()) {
-                    self.exempt.insert(grant.hold);
-                }
-            }
-            // The workload gives single dates back without a fence.
-            Reply::Cancelled { hold, .. } if command.body.conditions().fence.is_some() => {
-                self.cancelled.insert(*hold);
-            }
-            _ => {}
+        // The workload gives single dates back without a fence.
+        if let Event::Decided { command, outcome: Ok(Reply::Cancelled { hold, .. }), .. } = event
+            && command.body.conditions().fence.is_some()
+        {
+            self.cancelled.insert(*hold);
         }
         Ok(())
     }

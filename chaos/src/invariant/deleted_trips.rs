@@ -4,7 +4,6 @@
 use std::collections::BTreeMap;
 
 use actors::ids::{CommandId, LogPosition, Timestamp};
-use actors::seat_map::ClusterVersion;
 
 use super::idempotency::IdempotencyRules;
 use super::{Event, Invariant, Observation, Subject};
@@ -39,7 +38,7 @@ impl Invariant for DeletedTrips {
             return Ok(());
         };
         let is_exempt = command.body.is_upkeep() || command.body.opens().is_some();
-        if is_exempt || !is_managed(trip) || self.rules.version < ClusterVersion::V4 {
+        if is_exempt || !is_managed(trip) {
             return Ok(());
         }
         let (first_at, opened_at) =

@@ -12,7 +12,7 @@ use super::{Event, Invariant, Observation, Subject};
 
 #[derive(Default)]
 pub(super) struct FeedReplica {
-    /// The trips that were opened at cluster version 4 or later.
+    /// Each trip as a consumer of the feed has it.
     trips: BTreeMap<TripId, TripReplica>,
     /// The shard's outage total. Outages postpone deadlines without a change.
     outage_ms: u64,
@@ -35,7 +35,7 @@ impl Invariant for FeedReplica {
         match *observation {
             Observation::Deciding { settings, .. } => self.outage_ms = settings.outage_ms,
             Observation::Emitted { trip, change } => {
-                if change.change.kind == ChangeKind::Opened && change.definition.is_some() {
+                if change.change.kind == ChangeKind::Opened {
                     self.trips.insert(trip.clone(), TripReplica::default());
                 }
                 if let Some(replica) = self.trips.get_mut(trip) {

@@ -2,16 +2,15 @@
 //!
 //! A life is measured from the first send of the request to the first apply of the entry that
 //! expires the hold. Holds are exempt while a monotonic clock drifts, and when a majority of wrong
-//! clocks makes log time jump by more than a shard compensates. So are holds from before cluster
-//! version 3.
+//! clocks makes log time jump by more than a shard compensates.
 
 use std::collections::BTreeMap;
 
 use actors::ids::{HoldId, TripId};
-use actors::seat_map::{ClusterVersion, Grant, HoldState, Lateness, Reply};
+use actors::seat_map::{Grant, HoldState, Lateness, Reply};
 
 use super::timeline::SharedTimeline;
-use super::{Event, Invariant, Observation, Subject};
+use super::{Event, Invariant, Subject};
 
 /// Allows for rounding and small corrections of the log clock.
 const TOLERANCE_MS: u64 = 100;
@@ -19,8 +18,6 @@ const TOLERANCE_MS: u64 = 100;
 pub(super) struct HoldLife {
     timeline: SharedTimeline,
     live: BTreeMap<TripId, BTreeMap<HoldId, Life>>,
-    /// The version of the command being decided.
-    version: ClusterVersion,
 }
 
 /// A hold's latest grant or extension.
@@ -33,7 +30,7 @@ struct Life {
 
 impl HoldLife {
     pub(super) fn new(timeline: SharedTimeline) -> Self {
-        Self { timeline, live: BTreeMap::new(), version: ClusterVersion::V1 }
+        Self { timeline, live: BTreeMap::new() }
     }
 }
 
@@ -50,13 +47,6 @@ impl Invariant for HoldLife {
         Subject::Decision
     }
 
-    fn observe(&mut self, observation: &Observation<'_>) -> Result<(), String> {
-        if let Observation::Deciding { settings, .. } = observation {
-            self.version = settings.version;
-        }
-        Ok(())
-    }
-
     fn look(&mut self, event: &Event<'_>) -> Result<(), String> {
         let Event::Decided { trip, at, position, command, outcome, map } = event else {
             return Ok(());
@@ -69,7 +59,6 @@ impl Invariant for HoldLife {
             | Reply::Extended { hold, expires_at }
             | Reply::Paying { hold, expires_at },
         ) = outcome
-            && self.version >= ClusterVersion::V3
             && map.decided_at() == *position
             && let Some(sent_ms) = timeline.sent_ms(command.id)
         {

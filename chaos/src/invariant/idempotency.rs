@@ -2,7 +2,7 @@
 
 use actors::ids::TripId;
 use actors::seat_map::limits::MIN_REMEMBER_MS;
-use actors::seat_map::{ClusterVersion, Command, Outcome, Refusal, RejectionCode, derived_id};
+use actors::seat_map::{Command, Outcome, Refusal, RejectionCode, derived_id};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::Observation;
@@ -13,18 +13,12 @@ use crate::trips::is_priced;
 pub(super) struct IdempotencyRules {
     /// The shortest window of any leader.
     window_ms: Option<u64>,
-    /// The version of the command being decided.
-    pub(super) version: ClusterVersion,
 }
 
 impl IdempotencyRules {
     pub(super) fn observe(&mut self, observation: &Observation<'_>) {
         let Observation::Deciding { settings, .. } = observation else { return };
-        self.version = settings.version;
-        let window_ms = match settings.version >= ClusterVersion::V3 {
-            true => settings.idempotency_window_ms,
-            false => MIN_REMEMBER_MS,
-        };
+        let window_ms = settings.idempotency_window_ms;
         self.window_ms = Some(self.window_ms.map_or(window_ms, |ms| ms.min(window_ms)));
     }
 
@@ -35,7 +29,7 @@ impl IdempotencyRules {
 
 /// Whether a retry must be decided again. That holds for the steps of a bundle, and for refusals
 /// that must not outlast their reason: those of a pinned part, and those under a derived id. The
-/// workload derives ids only from cluster version 3 on, and never for a late confirm.
+/// workload never derives the id of a late confirm.
 pub(super) fn is_temporary(command: &Command, outcome: &Outcome) -> bool {
     !command.body.is_deduplicated()
         || outcome.as_ref().is_err_and(|refusal| {

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use actors::ids::{CommandId, HoldId, LogPosition, Timestamp, TripId};
-use actors::seat_map::{ClusterVersion, CommandBody, Grant, HoldState, Refusal, Reply};
+use actors::seat_map::{CommandBody, Grant, HoldState, Refusal, Reply};
 
 use super::idempotency::IdempotencyRules;
 use super::{Event, Invariant, Observation, Subject};
@@ -69,7 +69,7 @@ impl Invariant for RetryWindow {
                 if let Reply::Held(grant) = reply {
                     self.granted.insert(((*trip).clone(), grant.hold), *at);
                 }
-                let hold = hold_of(reply).filter(|_| self.rules.version >= ClusterVersion::V3);
+                let hold = hold_of(reply);
                 executed.insert(id, Execution { position: *position, at: *at, hold });
             }
             (Err(Refusal::UnknownHold), CommandBody::Confirm(confirm)) => {

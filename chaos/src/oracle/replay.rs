@@ -89,7 +89,7 @@ impl Trip {
             let mut command = command.clone();
             // A command without a canonical form is compared unchanged.
             let _ = map.canonical(&mut command);
-            // A shard below cluster version 5 does not log these.
+            // They are not part of the fingerprint.
             command.body.replace_bundle_links(None);
             command
         };
@@ -237,10 +237,7 @@ impl Replay {
                 &Vec::from_iter(before.chain([deciding])),
                 &Event::Decided { trip: name, at, position, command, outcome: &outcome, map },
             );
-            let has_feed = settings.version >= ClusterVersion::V3;
-            for FeedChange { change, owner, definition: new, .. } in
-                emitted.into_iter().filter(|_| has_feed)
-            {
+            for FeedChange { change, owner, definition: new, .. } in emitted {
                 definition.take_if(|_| change.kind == ChangeKind::Updated);
                 let names =
                     names(&definition.as_ref().unwrap_or(map.trip()).layout, &change.places);

@@ -6,9 +6,8 @@ use std::time::Duration;
 
 use actors::ids::{BuyerId, HoldId, TripId};
 use actors::seat_map::{
-    Adjacent, BeginPayment, Cancel, ClusterVersion, CommandBody, Confirm, Extend, Grant, Hold,
-    HoldBest, HoldOptions, HoldQuantity, Part, Release, Reply, SeatList, Seats, Span, Swap,
-    ZoneRef,
+    Adjacent, BeginPayment, Cancel, CommandBody, Confirm, Extend, Grant, Hold, HoldBest,
+    HoldOptions, HoldQuantity, Part, Release, Reply, SeatList, Seats, Span, Swap, ZoneRef,
 };
 use parking_lot::Mutex;
 use proto::ids::{Legs, SeatNo};
@@ -264,8 +263,7 @@ impl Buyer {
             }),
         };
         let mut options = HoldOptions::default();
-        let version = self.client.world().oracle.version(self.client.shard(trip));
-        if quantity.is_multiple_of(2) && version >= ClusterVersion::V2 {
+        if quantity.is_multiple_of(2) {
             options.reference = format!("order-{}", self.name);
         }
         let body = body.with_options(options).expect("a hold with a short reference");

@@ -39,7 +39,7 @@ pub(crate) fn has_shared_log(seed: u64) -> bool {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Variant {
     pub(crate) seed: u64,
-    /// Processes that start before this time support only cluster version 1, 3 or 4.
+    /// Processes that start before this time support only the previous cluster version.
     pub(crate) upgrade_at_ms: Option<u64>,
     /// Whether shards begin on three of the nodes and move between all of them.
     pub(crate) has_moves: bool,
@@ -78,9 +78,7 @@ impl Variant {
     /// The highest cluster version of a process that starts now.
     pub(crate) fn version(self, now_ms: u64) -> ClusterVersion {
         match self.upgrade_at_ms {
-            Some(at_ms) if now_ms < at_ms && self.seed.is_multiple_of(3) => ClusterVersion::V4,
-            Some(at_ms) if now_ms < at_ms && self.seed.is_multiple_of(2) => ClusterVersion::V3,
-            Some(at_ms) if now_ms < at_ms => ClusterVersion::V1,
+            Some(at_ms) if now_ms < at_ms => ClusterVersion::OLDEST_LIVE,
             _ => ClusterVersion::LATEST,
         }
     }

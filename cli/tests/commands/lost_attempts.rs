@@ -2,8 +2,8 @@
 
 use std::net::SocketAddr;
 use std::process::{Output, Stdio};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, OnceLock};
 
 use client_sdk::ids::{HoldId, TripId};
 use client_sdk::pb::{Code, HoldState};
@@ -16,7 +16,6 @@ use tokio::process::{Child, Command};
 use tokio::sync::Notify;
 
 use crate::dev_process::BINARY;
-use crate::gtfs_support::Files;
 
 const HOLD: &str = "0190f3a2-7b1c-7fff-bfff-aaaaaaaaaaaa";
 
@@ -25,8 +24,6 @@ const HOLD: &str = "0190f3a2-7b1c-7fff-bfff-aaaaaaaaaaaa";
 enum Fate {
     /// It waits for [`Proxy::release`].
     Delayed,
-    /// So do the further attempts of its command, whose id follows the marker.
-    AllDelayed,
     /// Its connection breaks before the node has it.
     RequestLost,
     /// Its connection breaks once the node has it.
@@ -39,8 +36,6 @@ struct Proxy {
     /// The requests that had the marker.
     attempts: AtomicUsize,
     release: Notify,
-    /// The marker and the id of the command whose attempts all wait.
-    delayed: OnceLock<Vec<u8>>,
 }
 
 impl Proxy {
@@ -63,11 +58,6 @@ impl Proxy {
             if self.is_first_attempt(bytes) {
                 match self.fate {
                     Fate::Delayed => self.release.notified().await,
-                    Fate::AllDelayed => {
-                        let start = find(bytes, &self.marker).expect("it has the marker");
-                        let command = &bytes[start..][..self.marker.len() + 16];
-                        self.delayed.get_or_init(|| command.to_vec());
-                    }
                     Fate::RequestLost => {
                         replying.abort();
                         return Ok(());
@@ -81,11 +71,6 @@ impl Proxy {
                         return Ok(());
                     }
                 }
-            }
-            if self.delayed.get().is_some_and(|command| find(bytes, command).is_some()) {
-                self.release.notified().await;
-                // Lets the next attempt pass too.
-                self.release.notify_one();
             }
             to_node.write_all(bytes).await?;
         }
@@ -106,10 +91,7 @@ fn find(bytes: &[u8], part: &[u8]) -> Option<usize> {
 
 /// One node, which may advertise another address than its own.
 async fn node_behind(advertised: Option<SocketAddr>) -> Nodes {
-    start_behind(Nodes::new(1, 1), advertised).await
-}
-
-async fn start_behind(mut nodes: Nodes, advertised: Option<SocketAddr>) -> Nodes {
+    let mut nodes = Nodes::new(1, 1);
     nodes.config.cluster.nodes[0].client_via = advertised;
     nodes.start_all().await;
     nodes
@@ -121,22 +103,12 @@ fn address(nodes: &Nodes) -> SocketAddr {
 
 /// A node that advertises a proxy, and the address of that proxy.
 async fn proxied(marker: &[u8], fate: Fate) -> (Nodes, Arc<Proxy>, SocketAddr) {
-    start_proxied(Nodes::new(1, 1), marker, fate).await
-}
-
-async fn start_proxied(nodes: Nodes, marker: &[u8], fate: Fate) -> (Nodes, Arc<Proxy>, SocketAddr) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let entrance = listener.local_addr().unwrap();
-    let nodes = start_behind(nodes, Some(entrance)).await;
+    let nodes = node_behind(Some(entrance)).await;
     let node = address(&nodes);
     let marker = marker.to_vec();
-    let proxy = Arc::new(Proxy {
-        marker,
-        fate,
-        attempts: 0.into(),
-        release: Notify::new(),
-        delayed: OnceLock::new(),
-    });
+    let proxy = Arc::new(Proxy { marker, fate, attempts: 0.into(), release: Notify::new() });
     let shared = proxy.clone();
     tokio::spawn(async move {
         while let Ok((client, _)) = listener.accept().await {
@@ -253,39 +225,4 @@ async fn no_seat_is_held_in_the_cluster_to_which_an_advertised_address_leads() {
     connect(address(&staging)).await.get_hold(&trip, hold).await.unwrap();
     let missing = connect(address(&production)).await.get_hold(&trip, hold).await.unwrap_err();
     assert_eq!(missing.code(), Code::UnknownHold);
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_sync_that_cannot_cancel_a_trip_under_cluster_version_3_thaws_it() {
-    let trip = TripId::new("t@2090-06-02").unwrap();
-    let mut nodes = Nodes::new(1, 1);
-    nodes.options.max_cluster_version = Some(3);
-    // The trip's id and then a command id, as in the freeze.
-    let marker = [trip.as_str().as_bytes(), &[0x12, 16]].concat();
-    let (_nodes, proxy, entrance) = start_proxied(nodes, &marker, Fate::AllDelayed).await;
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().display();
-    let sync = format!(
-        "trip import gtfs --layout minibus.txt --from 2090-06-01 --days 2 --sync --feed-id a {path}"
-    );
-    let feed = || Files::whole().edit("calendar.txt", "20260101,20301231", "20000101,99991231");
-    feed().write(folder.path());
-    proxy.attempts.store(1, Ordering::SeqCst);
-    run(entrance, &sync, 0).await;
-    proxy.attempts.store(0, Ordering::SeqCst);
-
-    let exception = "service_id,date,exception_type\ndaily,20900602,2\n";
-    feed().with("calendar_dates.txt", exception).write(folder.path());
-    let syncing = spawn(entrance, &sync);
-    until("the freeze", async || proxy.delayed.get().is_some()).await;
-    let client = connect(entrance).await;
-    client.delete_trip(client_sdk::DeleteTrip::new(&trip)).await.unwrap();
-    run(entrance, &format!("trip open {trip} --layout minibus.txt"), 0).await;
-    proxy.release.notify_one();
-
-    let output = syncing.wait_with_output().await.unwrap();
-    let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
-    assert!(text.contains("deleted during the import"), "{text}");
-    let present = client.trip(&trip, client_sdk::TripView::default()).await.unwrap();
-    assert!(!present.frozen && !present.cancelled, "{text}");
 }

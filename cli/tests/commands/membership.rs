@@ -203,19 +203,21 @@ fn a_joined_node_survives_a_lost_disk_and_a_change_of_all_addresses() {
 
 #[test]
 fn an_upgraded_cluster_keeps_its_replicas_until_an_operator_changes_them() {
-    let mut cluster = Processes::start_with(4, 2, "", "--max-cluster-version 2");
+    let mut cluster = Processes::start(4, 2, "replication_factor = 4\ngroups = 2");
     let all = [1, 2, 3, 4];
     let hold = book(&cluster);
+    // The first release has every shard on every node, and neither a map nor a metadata group.
+    all.into_iter().for_each(|id| cluster.kill(id));
     for id in all {
-        assert!(!cluster.path(&format!("data-{id}/metadata")).exists());
-        if id == 4 {
-            until("the reason is given", || {
-                cluster.text("member list --timeout 2s", 5).contains("no metadata group yet")
-            });
-        }
-        cluster.kill(id);
-        cluster.start_node(id, &all, "");
+        fs::remove_dir_all(cluster.path(&format!("data-{id}/metadata"))).unwrap();
+        fs::remove_file(cluster.path(&format!("data-{id}/CLUSTER_MAP"))).unwrap();
     }
+    cluster.membership = "";
+    (1..=3).for_each(|id| cluster.start_node(id, &all, ""));
+    until("the reason is given", || {
+        cluster.text("member list --timeout 2s", 5).contains("no metadata group yet")
+    });
+    cluster.start_node(4, &all, "");
     cluster.wait_until_up(4);
     assert_eq!(cluster.json("cluster rebalance")["replication_factor"], 4);
     assert_eq!(cluster.counts("replicas"), [2, 2, 2, 2]);

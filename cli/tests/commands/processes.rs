@@ -22,7 +22,7 @@ pub(crate) struct Processes {
     /// Added to every port.
     pub(crate) port_offset: u16,
     /// The `[membership]` keys.
-    membership: &'static str,
+    pub(crate) membership: &'static str,
     shards: u32,
     dir: tempfile::TempDir,
     ports: Ports,

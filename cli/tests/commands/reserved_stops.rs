@@ -155,14 +155,18 @@ fn a_hung_node_may_restart_although_no_group_has_a_leader() {
 
 #[test]
 fn a_cluster_that_cannot_store_a_reservation_says_yes_with_a_warning() {
-    let cluster = Processes::start_with(3, 1, "", "--max-cluster-version 2");
-    let text = cluster.text("member ok-to-stop 1 --reserve --wait", 0);
+    // The metadata group is created only once all three nodes have run.
+    let mut cluster = Processes::start_with(0, 1, "", "");
+    for id in [1, 2] {
+        cluster.start_node(id, &[1, 2, 3], "");
+    }
+    let text = cluster.text("member ok-to-stop 3 --reserve --wait", 0);
     assert!(text.contains("warning: the stop is not reserved"), "{text}");
 }
 
 #[test]
 fn a_stop_is_reserved_before_the_newest_cluster_version_is_active() {
-    let cluster = Processes::start_with(3, 1, "", "--max-cluster-version 6");
+    let cluster = Processes::start_with(3, 1, "", "--max-cluster-version 7");
     cluster.wait_until_up(3);
     assert!(cluster.json("member ok-to-stop 1 --reserve --wait")["reserved_until_ms"].is_u64());
 }

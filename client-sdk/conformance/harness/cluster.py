@@ -118,7 +118,7 @@ class Cluster(cluster.Cluster):
         except ProblemError:
             return False
         return len(replicas) == SHARDS and all(
-            it.has_live_leader and not it.catching_up and it.cluster_version >= 5 for it in replicas
+            it.has_live_leader and not it.catching_up and it.cluster_version >= 7 for it in replicas
         )
 
     def _port(self, node: int, role: str) -> int:

@@ -10,9 +10,9 @@ NEVER = "0123456789abcdef"
 
 
 def open_trip(client, observer, trip):
-    """Returns the names id, once the trip's shard has activated cluster version 6."""
+    """Returns the names id."""
     client.open_trip(trip=trip, rows=ROWS, standing=9, stops=["x", "y", "z"])
-    names_id = f"{until(lambda: observer.trip(trip).names_id):016x}"
+    names_id = f"{observer.trip(trip).names_id:016x}"
     assert client.get_trip(trip=trip).names_id == names_id
     return names_id
 

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use proto::ids::{NodeId, ShardId};
-use proto::metadata::{NODE_KEY, PROBE_DISK_KEY};
 use proto::methods::Method;
 use proto::pb;
 use proto::pb::cluster_client::ClusterClient;

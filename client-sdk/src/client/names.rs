@@ -47,7 +47,7 @@ impl From<NameMapping> for pb::MapNamesResponse {
 }
 
 impl Client {
-    /// Follows the updates of a trip since it had this `names_id`. Needs cluster version 6.
+    /// Follows the updates of a trip since it had this `names_id`.
     ///
     /// # Errors
     /// `NAMES_CHANGED` if the trip has never had that id, as after it was deleted and opened with

@@ -25,8 +25,7 @@ macro_rules! call {
 }
 
 impl Client {
-    /// Creates or replaces a season of 1 to 64 trips with the same seats and zones. Needs cluster
-    /// version 4.
+    /// Creates or replaces a season of 1 to 64 trips with the same seats and zones.
     ///
     /// A season's changes have no id, so the client sends none of them twice. After
     /// [`Error::Unknown`], read the season before you decide to send the change again.
@@ -46,7 +45,7 @@ impl Client {
 
     /// Adds a date to a season, and books the places of all its confirmed tickets on that date.
     /// Check `unserved` in the result. The trip may be frozen or not on sale yet, and repeating the
-    /// call is safe. Needs cluster version 5.
+    /// call is safe.
     pub async fn add_season_trip(
         &self,
         name: &str,

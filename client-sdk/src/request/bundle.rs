@@ -1,4 +1,4 @@
-//! Requests for bundles: places on several trips, all or nothing. They need cluster version 4.
+//! Requests for bundles: places on several trips, all or nothing.
 
 use std::time::Duration;
 

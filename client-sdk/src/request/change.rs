@@ -207,7 +207,7 @@ impl Cancel {
     }
 
     /// Fails with `HOLD_FENCED` if the booking has another fencing token, as it does after a
-    /// transfer. Needs cluster version 4.
+    /// transfer.
     #[must_use]
     pub fn fence(self, fence: Fence) -> CancelWith {
         CancelWith { cancel: self, fence: Some(fence), if_names: 0 }
@@ -263,7 +263,7 @@ impl Swap {
         self
     }
 
-    /// Skips the selection rules and the limit of the fare class. Needs cluster version 5.
+    /// Skips the selection rules and the limit of the fare class.
     #[must_use]
     pub fn override_rules(self, override_rules: bool) -> SwapWith {
         SwapWith { swap: self, override_rules, if_names: 0 }

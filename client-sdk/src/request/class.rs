@@ -6,7 +6,7 @@ use proto::pb;
 use super::id::new_command_id;
 use super::{command_bytes, wire_legs};
 
-/// Creates, changes or removes a fare class, also during the sale. Needs cluster version 4.
+/// Creates, changes or removes a fare class, also during the sale.
 ///
 /// Settings that are not given keep their value. A new class has no limit and no sale window, is
 /// not nested, and is the most expensive.
@@ -37,7 +37,7 @@ pub struct SetClass {
     pub closes_at: Option<Timestamp>,
     /// Removes the entry. Its holds and bookings stay.
     pub remove: bool,
-    /// Closes or opens the class. Needs cluster version 5.
+    /// Closes or opens the class.
     pub closed: Option<bool>,
     /// The `names_id` that the trip must have, or 0 to skip the check.
     pub if_names: u64,
@@ -107,7 +107,7 @@ impl SetClass {
     }
 
     /// Closes the class to new holds, or opens it again. Unlike a limit of 0, this also stops a
-    /// nested class, and leaves its places to the dearer ones. Needs cluster version 5.
+    /// nested class, and leaves its places to the dearer ones.
     #[must_use]
     pub fn closed(mut self, closed: bool) -> Self {
         self.closed = Some(closed);
@@ -169,7 +169,7 @@ impl SetClass {
     }
 }
 
-/// Changes several fare classes, all or none. Needs cluster version 5.
+/// Changes several fare classes, all or none.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct SetClasses {

@@ -138,23 +138,21 @@ impl CancelTrip {
     }
 
     /// Fails with `VERSION_MISMATCH` unless the trip has this version, so that only the bookings
-    /// listed at that version end. Needs cluster version 4.
+    /// listed at that version end.
     #[must_use]
     pub fn if_version(mut self, if_version: u64) -> Self {
         self.if_version = if_version;
         self
     }
 
-    /// Fails with `VERSION_MISMATCH` if the trip has been deleted and opened again. Needs cluster
-    /// version 4.
+    /// Fails with `VERSION_MISMATCH` if the trip has been deleted and opened again.
     #[must_use]
     pub fn if_incarnation(mut self, if_incarnation: u64) -> Self {
         self.if_incarnation = if_incarnation;
         self
     }
 
-    /// Says that the trip never left its first stop, so that no ride counts as over. Needs cluster
-    /// version 7.
+    /// Says that the trip never left its first stop, so that no ride counts as over.
     #[must_use]
     pub fn not_departed(mut self, not_departed: bool) -> Self {
         self.not_departed = not_departed;

@@ -74,7 +74,7 @@ impl HoldWith {
     }
 
     /// Names the boarding and alighting stop, each by id, else station, else name. An empty text is
-    /// that end of the trip. Needs cluster version 4.
+    /// that end of the trip.
     ///
     /// If the hold also has legs, it fails with `VERSION_MISMATCH` unless they connect these stops.
     #[must_use]
@@ -85,7 +85,7 @@ impl HoldWith {
     }
 
     /// Fails with `NAMES_CHANGED` unless the trip has this `names_id`, so that the seats, zone and
-    /// legs mean what they did when the trip was read. 0 skips the check. Needs cluster version 6.
+    /// legs mean what they did when the trip was read. 0 skips the check.
     ///
     /// A granted hold is replayed whatever this value, and a refused id can be used again.
     #[must_use]
@@ -120,7 +120,7 @@ impl HoldWith {
         self
     }
 
-    /// Exempts the hold from the rule `close_at_departure`. Needs cluster version 4.
+    /// Exempts the hold from the rule `close_at_departure`.
     #[must_use]
     pub fn after_departure(mut self, allowed: bool) -> Self {
         set!(self.after_departure = allowed);
@@ -128,7 +128,7 @@ impl HoldWith {
     }
 
     /// Counts the places against a fare class. Fails with `CLASS_CLOSED` unless the class is open
-    /// and has them on every leg. Needs cluster version 4.
+    /// and has them on every leg.
     #[must_use]
     pub fn fare_class(mut self, name: impl Into<String>) -> Self {
         set!(self.fare_class = name.into());
@@ -136,15 +136,13 @@ impl HoldWith {
     }
 
     /// Takes the cheapest open fare class, which [`Outcome::fare_class`](crate::Outcome) names.
-    /// Needs cluster version 4.
     #[must_use]
     pub fn cheapest_class(mut self, cheapest: bool) -> Self {
         set!(self.cheapest_class = cheapest);
         self
     }
 
-    /// Skips the selection rules, and the limit and sale window of the fare class. Needs cluster
-    /// version 4.
+    /// Skips the selection rules, and the limit and sale window of the fare class.
     #[must_use]
     pub fn override_rules(mut self, skip: bool) -> Self {
         set!(self.override_rules = skip);
@@ -152,7 +150,6 @@ impl HoldWith {
     }
 
     /// Grants the hold although the sale was closed, for a paid booking that a restore has lost.
-    /// Needs cluster version 5.
     #[must_use]
     pub fn after_close(mut self, allowed: bool) -> Self {
         set!(self.after_close = allowed);
@@ -160,7 +157,7 @@ impl HoldWith {
     }
 
     /// Grants the hold although its buyer then exceeds the trip's limit per buyer, for places that
-    /// replace others. Needs cluster version 5.
+    /// replace others.
     #[must_use]
     pub fn override_buyer_limit(mut self, allowed: bool) -> Self {
         set!(self.override_buyer_limit = allowed);
@@ -168,8 +165,7 @@ impl HoldWith {
     }
 
     /// Lets the party change seats if none are free for the whole ride; see
-    /// [`Outcome::segments`](crate::Outcome::segments). Affects only a [`HoldBest`]. Needs cluster
-    /// version 4.
+    /// [`Outcome::segments`](crate::Outcome::segments). Affects only a [`HoldBest`].
     #[must_use]
     pub fn split_seats(mut self, allowed: bool) -> Self {
         if let Command::HoldBest(hold) = &mut self.command {

@@ -110,7 +110,7 @@ impl OpenTripWith {
         self
     }
 
-    /// Identifies the trip within its source, in at most 512 bytes. Needs cluster version 4.
+    /// Identifies the trip within its source, in at most 512 bytes.
     #[must_use]
     pub fn source_key(mut self, key: impl Into<String>) -> Self {
         self.request.source_key = key.into();

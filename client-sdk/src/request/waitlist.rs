@@ -79,14 +79,14 @@ impl JoinWaitlist {
         self
     }
 
-    /// Waits for places in a fare class, also while it is closed. Needs cluster version 4.
+    /// Waits for places in a fare class, also while it is closed.
     #[must_use]
     pub fn fare_class(mut self, name: impl Into<String>) -> Self {
         self.fare_class = name.into();
         self
     }
 
-    /// Takes the cheapest fare class that is open at the time of the offer. Needs cluster version 4.
+    /// Takes the cheapest fare class that is open at the time of the offer.
     #[must_use]
     pub fn cheapest_class(mut self, cheapest: bool) -> Self {
         self.cheapest_class = cheapest;

@@ -44,7 +44,7 @@ impl SeatMapView {
     }
 
     /// The `names_id` of the view's seats, zones and stops, for
-    /// [`if_names`](crate::HoldWith::if_names). 0 before cluster version 6.
+    /// [`if_names`](crate::HoldWith::if_names).
     #[must_use]
     pub fn names_id(&self) -> u64 {
         self.names_id

@@ -10,7 +10,6 @@ use crate::admission::load::Load;
 use crate::admission::queue::ReserveQueue;
 use crate::admission::writer::BookingWriter;
 use crate::catalog::cache::ShowCache;
-use crate::catalog::versions::Version4Shards;
 use crate::guests::GuestCheckout;
 use crate::hooks::Hooks;
 use crate::orders::Order;
@@ -53,7 +52,6 @@ pub struct Services {
     pub(crate) guest_checkout: GuestCheckout,
     pub pricing: Pricing,
     pub(crate) seasons: AvailabilityCache,
-    pub(crate) version_4_shards: Version4Shards,
     pub provider: Option<Provider>,
     /// Weak, because the layer above owns this one.
     hooks: OnceLock<Weak<dyn Hooks>>,
@@ -78,7 +76,6 @@ impl Services {
             guest_checkout: GuestCheckout::default(),
             pricing: Pricing::new(store),
             seasons: AvailabilityCache::default(),
-            version_4_shards: Version4Shards::default(),
             provider: Provider::new(config, store)?,
             hooks: OnceLock::new(),
             below,

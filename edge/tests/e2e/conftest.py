@@ -1,6 +1,5 @@
 """Fixtures. `shop` is shared within a file; `new_shop` starts a private one."""
 
-import shutil
 from contextlib import ExitStack, closing, contextmanager
 from functools import cache
 
@@ -43,15 +42,6 @@ def run_cluster(tmp_path_factory):
             cluster.close()
 
     return run
-
-
-@pytest.fixture
-def cluster_of_version_3(run_cluster):
-    with run_cluster() as cluster:
-        cluster.stop()
-        shutil.rmtree(cluster.directory / "node-1")
-        cluster.restart_with("--max-cluster-version", 3)
-        yield cluster
 
 
 @pytest.fixture(scope="session")

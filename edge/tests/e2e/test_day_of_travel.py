@@ -1,8 +1,6 @@
-"""A trip under way, across crashes, a restore of the cluster, and an older cluster version."""
+"""A trip under way, across crashes and a restore of the cluster."""
 
-import shutil
-
-from harness.client import invalid, ok, refused
+from harness.client import ok
 from harness.crashes import crash_at, recover, run_until
 from harness.order import await_idle, await_saga
 from harness.restore import await_followed, restore_cluster
@@ -86,34 +84,3 @@ def test_reconciliation_repeats_what_a_cluster_restore_has_lost(run_cluster, run
             [0, 0, missed.amount],
             ["shortened_ride"],
         )
-
-
-def test_before_cluster_version_7_the_shop_guards_delays_itself(run_cluster, run_shop):
-    with run_cluster() as cluster:
-        cluster.stop()
-        shutil.rmtree(cluster.directory / "node-1")
-        cluster.restart_with("--max-cluster-version", 6)
-        with run_shop(cluster=cluster, payments=SANDBOX) as shop:
-            staff = shop.shared_org.owner
-            sale, path = sold_and_moved(shop, -1, 1, 2)
-            assert ok(shop.inventory(sale.show).get("seats"))["progress"] is None
-            plan = ok(staff.post(f"{path}/delay/preview", minutes=90))
-            late = ok(staff.post(f"{path}/delay", minutes=90))
-            assert (late["departed_stops"], late["stops"]) == (1, plan["stops"])
-            refused(sale.user.post(f"{sale.path}/cancel"), 403, "FORBIDDEN")
-            for route, field, value in (
-                ("progress", "departed_stops", 0),
-                ("end", "last_stop", 1),
-                ("cancel", "not_departed", True),
-            ):
-                reply = staff.post(f"{path}/{route}", **{field: value})
-                assert invalid(reply)["field"] == field
-                assert "needs cluster version 7" in reply.text
-            assert ok(staff.get(path))["state"] == "on_sale"
-
-            # The trip was published before the upgrade.
-            cluster.restart_with()
-            inventory = shop.inventory(sale.show)
-            until(lambda: "left_at" in inventory.get("seats").text)
-            assert ok(staff.post(f"{path}/progress", departed_stops=0))["departed_stops"] == 0
-            sale.refund()

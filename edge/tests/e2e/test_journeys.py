@@ -95,16 +95,6 @@ def test_a_trip_can_be_in_a_journey_twice(sqlite_shop):
     Journey(shop, [show, show], user, rides=rides).pay().assert_settled("confirmed", "confirmed")
 
 
-def test_journeys_work_before_cluster_version_4(cluster_of_version_3, run_shop):
-    with run_shop(cluster=cluster_of_version_3) as shop:
-        journey = Journey(shop)
-        assert [booking["hold_id"] for booking in journey.bookings()] == journey.booking_ids
-        journey.pay().assert_settled("confirmed", "confirmed")
-        rides = trips(journey.shows[:1], seats=["2A"]) + trips(journey.shows[1:])
-        assert refused(shop.user().post("journeys", trips=rides), 409, "SEAT_TAKEN")["trip"] == 1
-        assert shop.inventory(journey.shows[0]).taken() == {"1A": "sold"}
-
-
 def test_tickets_follow_a_change_of_one_part(shop):
     journey = Journey(shop).pay()
     assert {booking["hold_id"] for booking in journey.bookings()} == {journey.id}

@@ -14,17 +14,16 @@ use crate::{Seed, inventory, managed, travel, trip_restore, trip_state, world};
 pub fn run(bytes: &[u8]) {
     let Ok(command) = decode_command(bytes, &world::find) else { return };
     comes_back(&command);
-    if command.body.min_version() < ClusterVersion::V3 {
+    if command.body.manage().is_none() {
         apply(world::busy(), ClusterVersion::V2, &command);
     }
-    if command.body.min_version() < ClusterVersion::V4 {
-        apply(managed::trip(), ClusterVersion::V3, &command);
-    }
+    apply(managed::trip(), ClusterVersion::V3, &command);
     apply(managed::trip(), ClusterVersion::V4, &command);
     apply(inventory::trip(), ClusterVersion::V4, &command);
     apply(inventory::trip(), ClusterVersion::V5, &command);
     apply(inventory::trip(), ClusterVersion::V6, &command);
     apply(travel::trip(), ClusterVersion::V7, &command);
+    apply(travel::trip(), ClusterVersion::LATEST, &command);
     if let Some(Manage::Restore(_)) = command.body.manage() {
         trip_restore::trips().into_iter().for_each(|map| apply(map, ClusterVersion::V6, &command));
         apply(trip_restore::renamed_trip(), ClusterVersion::V7, &command);

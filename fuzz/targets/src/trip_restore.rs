@@ -65,7 +65,6 @@ static RENAMED: LazyLock<(SeatMap, Command)> = LazyLock::new(|| {
     let ledger = Ledger::new(&backup, &changes, Some(&present)).expect("the changes are complete");
     let plan = RestorePlan::new(&id, &ledger, &Choices::default(), now);
     let step = run.steps(&plan.expect("nothing is in the way")).remove(0);
-    assert_eq!(step.body.min_version(), ClusterVersion::V7, "the step has a mapping");
     (map, step)
 });
 

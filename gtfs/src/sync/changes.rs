@@ -15,8 +15,8 @@
 use std::collections::{HashMap, HashSet};
 
 use client_sdk::ids::TripId;
-use client_sdk::pb::{self, Code, Problem};
-use client_sdk::{CancelTrip, DeleteTrip, Error, OpenTrip, SetSale, UpdateTrip};
+use client_sdk::pb;
+use client_sdk::{CancelTrip, DeleteTrip, Error, OpenTrip, UpdateTrip};
 use futures::TryStreamExt as _;
 
 use super::difference::time;
@@ -28,8 +28,6 @@ use super::vehicles::Template;
 use super::{
     AffectedBooking, Importer, Mode, Outcome, Refusal, Status, classes, has_passed, hash, stops,
 };
-
-const MAY_BE_FROZEN: &str = "the trip may have been left frozen; sync again, or thaw its sale";
 
 /// How much of an update to apply.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -46,23 +44,13 @@ pub(super) struct Change<'a> {
     /// Its title, stops and rules.
     pub(super) wanted: OpenTrip,
     pub(super) matched: StopMatch,
-    /// `None` if the cluster stores no keys.
+    /// `None` for a plain import, which changes no trip.
     pub(super) key: Option<SourceKey>,
     /// Its new vehicle.
     pub(super) swap: Option<&'a Template<'a>>,
 }
 
 impl Importer<'_> {
-    /// Whether the cluster has version 4. A preview tells that without the permission to monitor.
-    pub(super) async fn stores_ids(&self, live_trip: &TripId) -> Result<bool, Error> {
-        if let Some(known) = self.stores_ids.get() {
-            return Ok(*known);
-        }
-        let update = pb::TripUpdate { title: Some(String::new()), ..Default::default() };
-        let preview = self.client.preview_update(live_trip, &update).await?;
-        Ok(*self.stores_ids.get_or_init(|| preview.plan_id != 0))
-    }
-
     /// Whether to apply a change, and otherwise records why not. A change `needs_consent` if it
     /// ends bookings or shrinks allocations.
     fn approve(&self, needs_consent: bool, outcome: &mut Outcome) -> bool {
@@ -107,20 +95,7 @@ impl Importer<'_> {
         if replaces {
             self.client.delete_trip(DeleteTrip::new(&trip)).await?;
         }
-        // Only the preview of a live trip tells the cluster's version, so the first trip may have
-        // to be opened without ids.
-        let is_known_to_store_ids = self.stores_ids.get() == Some(&true);
-        if is_known_to_store_ids {
-            self.client.open_trip_with(wanted.source(source).source_key(key.encode())).await?;
-        } else {
-            let with_ids = wanted.stops.clone();
-            stops::clear_ids(&mut wanted.stops);
-            self.client.open_trip_with(wanted.source(source)).await?;
-            let stores_ids = self.stores_ids(&trip).await?;
-            if stores_ids {
-                self.set_ids(&trip, with_ids, Some(key.encode())).await?;
-            }
-        }
+        self.client.open_trip_with(wanted.source(source).source_key(key.encode())).await?;
         if has_classes {
             self.start_sale(&trip, rules, template.classes).await?;
         }
@@ -192,8 +167,8 @@ impl Importer<'_> {
                 outcome.may_be_renamed = true;
             }
         }
-        // The same goes for `--shorten-rides`, which needs a cluster that knows a trip's progress.
-        if preview.unfit > 0 && !update.shorten_rides && current.progress.is_some() {
+        // The same goes for `--shorten-rides`.
+        if preview.unfit > 0 && !update.shorten_rides {
             let shortening = pb::TripUpdate { shorten_rides: true, ..update.clone() };
             let other = self.client.preview_update(&wanted.trip, &shortening).await?;
             outcome.may_be_shortened = other.shortened > 0;
@@ -208,18 +183,11 @@ impl Importer<'_> {
         // The update can carry the old ids, which make the node pair the stops. The feed's ids
         // follow.
         let lacks_ids = update.stops != wanted.stops;
-        let mut request =
-            UpdateTrip::new(&wanted.trip, update).force(ends).if_plan(preview.plan_id);
-        // Before cluster version 4 there are no plan ids, so the version guards the listed
-        // bookings.
-        let has_plan_id = preview.plan_id != 0;
-        if !has_plan_id && outcome.affects_sales() {
-            request = request.if_version(preview.version);
-        }
+        let request = UpdateTrip::new(&wanted.trip, update).force(ends).if_plan(preview.plan_id);
         self.client.update_trip(request).await?;
         outcome.applied = true;
         if lacks_ids {
-            self.set_ids(&wanted.trip, wanted.stops, None).await?;
+            self.set_ids(&wanted.trip, wanted.stops).await?;
         }
         Ok(())
     }
@@ -230,13 +198,8 @@ impl Importer<'_> {
     }
 
     /// Stores the ids of the stops that a trip already has.
-    async fn set_ids(
-        &self,
-        trip: &TripId,
-        stops: Vec<pb::Stop>,
-        source_key: Option<String>,
-    ) -> Result<(), Error> {
-        let update = pb::TripUpdate { stops, rename_stops: true, source_key, ..Default::default() };
+    async fn set_ids(&self, trip: &TripId, stops: Vec<pb::Stop>) -> Result<(), Error> {
+        let update = pb::TripUpdate { stops, rename_stops: true, ..Default::default() };
         self.client.update_trip(UpdateTrip::new(trip, update)).await.map(drop)
     }
 
@@ -262,26 +225,19 @@ impl Importer<'_> {
         outcome.allocations = [allocations(&current), trip.lost_classes.clone()].concat();
         let ended = |hold| AffectedBooking::new(hold, "ends with the trip".into());
         outcome.bookings = self.holds(&trip.id).await?.into_iter().map(ended).collect();
-        let has_version_4 = self.stores_ids(&trip.id).await?;
-        if has_version_4 {
-            let trip_id = trip.id.to_string();
-            let request = pb::ListWaitlistRequest { trip_id, page_size: 1, ..Default::default() };
-            outcome.drop_waitlist(self.client.list_waitlist_page(request).await?.length);
-        }
+        let trip_id = trip.id.to_string();
+        let request = pb::ListWaitlistRequest { trip_id, page_size: 1, ..Default::default() };
+        outcome.drop_waitlist(self.client.list_waitlist_page(request).await?.length);
         let is_approved = self.approve(outcome.affects_sales(), outcome);
         if !is_approved {
             return Ok(());
         }
-        if has_version_4 {
-            // A sale that the operator has stopped must not start again with a later feed.
-            let is_stopped = current.closed || current.frozen;
-            let may_reopen = !outcome.affects_sales() && !is_stopped;
-            let version = self.mark_withdrawn(&trip.id, &current, may_reopen).await?;
-            let request = CancelTrip::new(&trip.id).if_version(version);
-            self.client.cancel_trip(request.if_incarnation(current.incarnation)).await?;
-        } else {
-            self.cancel_while_frozen(trip, &current, outcome).await?;
-        }
+        // A sale that the operator has stopped must not start again with a later feed.
+        let is_stopped = current.closed || current.frozen;
+        let may_reopen = !outcome.affects_sales() && !is_stopped;
+        let version = self.mark_withdrawn(&trip.id, &current, may_reopen).await?;
+        let request = CancelTrip::new(&trip.id).if_version(version);
+        self.client.cancel_trip(request.if_incarnation(current.incarnation)).await?;
         outcome.applied = true;
         Ok(())
     }
@@ -300,49 +256,6 @@ impl Importer<'_> {
         let source_key = Some(SourceKey { withdrawn, ..key }.encode());
         let request = UpdateTrip::new(trip, pb::TripUpdate { source_key, ..Default::default() });
         Ok(self.client.update_trip(request.if_version(current.version)).await?.version)
-    }
-
-    /// Before cluster version 4, only a freeze keeps a cancellation from ending an unlisted hold.
-    async fn cancel_while_frozen(
-        &self,
-        trip: &OnSale,
-        listed: &pb::GetTripResponse,
-        outcome: &mut Outcome,
-    ) -> Result<(), Error> {
-        let is_stopped = listed.frozen || listed.closed;
-        if is_stopped {
-            self.ensure_version(trip, listed.version).await?;
-            return self.client.cancel_trip(CancelTrip::new(&trip.id)).await.map(drop);
-        }
-        let set_sale = |action| self.client.set_sale(SetSale::new(&trip.id, action));
-        let cancelled = async {
-            set_sale(pb::SaleAction::Freeze).await?;
-            // The freeze itself counts as one version.
-            self.ensure_version(trip, listed.version + 1).await?;
-            Ok(self.client.cancel_trip(CancelTrip::new(&trip.id)).await)
-        };
-        let error = match cancelled.await {
-            Ok(Ok(_)) => return Ok(()),
-            // A cancellation that can still arrive must find the trip frozen.
-            Ok(Err(error @ Error::Unknown { .. })) => {
-                outcome.details.push(MAY_BE_FROZEN.into());
-                return Err(error);
-            }
-            Ok(Err(error)) | Err(error) => error,
-        };
-        let thawed = set_sale(pb::SaleAction::Thaw).await;
-        if thawed.is_err_and(|error| error.code() != Code::TripNotFound) {
-            outcome.details.push(MAY_BE_FROZEN.into());
-        }
-        Err(error)
-    }
-
-    /// Any other version may have a hold that was not listed.
-    async fn ensure_version(&self, trip: &OnSale, version: u64) -> Result<(), Error> {
-        if self.read(trip).await?.version == version {
-            return Ok(());
-        }
-        Err(Problem::new(Code::VersionMismatch, "the trip's bookings keep changing").into())
     }
 }
 

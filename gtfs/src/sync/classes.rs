@@ -4,8 +4,8 @@
 //! for the next import, if this one is interrupted.
 
 use client_sdk::ids::TripId;
-use client_sdk::pb::{self, Code, Problem};
-use client_sdk::{DeleteTrip, Error, SetClass, SetClasses, TripView, UpdateTrip};
+use client_sdk::pb;
+use client_sdk::{DeleteTrip, Error, SetClass, SetClasses, UpdateTrip};
 
 use super::{Importer, hash};
 
@@ -78,14 +78,6 @@ fn window_ms(class: &SetClass) -> [u64; 2] {
     [class.opens_at, class.closes_at].map(|at| at.map_or(0, |at| at.as_unix_ms()))
 }
 
-pub(super) fn check_version(cluster_version: u32) -> Result<(), Error> {
-    if cluster_version < 5 {
-        let message = "giving classes to new trips needs cluster version 5";
-        return Err(Problem::new(Code::InvalidArgument, message).into());
-    }
-    Ok(())
-}
-
 impl Importer<'_> {
     pub(super) async fn set_classes(
         &self,
@@ -104,14 +96,7 @@ impl Importer<'_> {
         rules: pb::SaleRules,
         classes: &[SetClass],
     ) -> Result<(), Error> {
-        let version = match self.survey.cluster_version {
-            Some(version) => version,
-            None => self.client.trip(trip, TripView::default()).await?.cluster_version,
-        };
-        let set = match check_version(version) {
-            Ok(()) => self.set_classes(trip, classes).await,
-            refused => refused,
-        };
+        let set = self.set_classes(trip, classes).await;
         if matches!(set, Err(Error::Invalid(_) | Error::Refused(_))) {
             self.client.delete_trip(DeleteTrip::new(trip)).await?;
         }

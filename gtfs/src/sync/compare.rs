@@ -282,11 +282,11 @@ impl Importer<'_> {
         // A plain import also completes a trip that was never on sale.
         let only_opens = only_opens && !is_pending;
         // Other ids alone are no reason for a plain import to refuse a trip.
-        let compares_ids = if only_opens { false } else { self.stores_ids(&trip.id).await? };
+        let compares_ids = !only_opens;
         let mut recognized = self.stop_index.recognize(&current, Some(&feed_stops));
         let mut wanted = self.request(&trip.id, instance, current.rules);
         difference::keep_equivalent_names(&current, &mut wanted);
-        // A cluster without keys never learns what the feed said, so nothing would end a change.
+        // A plain import gives no key to a trip that lacks one, so nothing would end a change.
         let stores_keys = compares_ids || trip.has_key;
         let kept = if stores_keys {
             self.keep_changes(&current, &recognized, &mut wanted)

@@ -18,7 +18,7 @@ use client_sdk::ids::TripId;
 use client_sdk::{Error, OpenTrip, TripView, pb};
 
 use super::baseline::LayoutHash;
-use super::progress::has_departed;
+use super::progress::has_past_departures;
 use super::source_key::SourceKey;
 use super::vehicles::Template;
 use super::{Importer, Outcome, Refusal, Status, difference};
@@ -47,7 +47,7 @@ impl Importer<'_> {
         outcome: &mut Outcome,
     ) -> Result<LayoutChange<'t>, Error> {
         let none = LayoutChange::none(current);
-        if has_departed(current) {
+        if has_past_departures(current) {
             return Ok(none);
         }
         let is_as_last_time = none.hash == template.layout_hash;

@@ -30,7 +30,6 @@ mod vehicles;
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::hash::{Hash, Hasher as _};
-use std::sync::OnceLock;
 
 use client_sdk::{Client, Error, SetClass, pb};
 use futures::{StreamExt as _, stream};
@@ -94,8 +93,7 @@ pub struct Import<'a> {
     pub matches: BTreeMap<String, String>,
     /// Takes an unknown stop in the place of a missing one as renamed, unless names contradict it.
     pub rename_stops: bool,
-    /// Shortens the rides that go beyond a trip's new last stop, instead of ending them. Needs
-    /// cluster version 7.
+    /// Shortens the rides that go beyond a trip's new last stop, instead of ending them.
     pub shorten_rides: bool,
     /// Also undoes the operator's changes, which otherwise last until the feed changes that field.
     pub discard_changes: bool,
@@ -107,7 +105,7 @@ pub struct Import<'a> {
     /// The layout of new trips.
     pub layout: pb::Layout,
     /// The fare classes of new trips, which are not on sale until they have them. The trip and id
-    /// of each entry are ignored. Needs cluster version 5.
+    /// of each entry are ignored.
     pub classes: Vec<SetClass>,
     /// Returns the wanted rules, given a trip's present rules or the defaults.
     pub rules: &'a (dyn Fn(pb::SaleRules) -> pb::SaleRules + Sync),
@@ -150,10 +148,6 @@ impl<'a> Import<'a> {
         let vehicles = Vehicles::new(self)?;
         let stop_index = StopIndex::new(self.feed, self.previous);
         let survey = Survey::new(client, self, &stop_index, &vehicles).await?;
-        if let Some(version) = survey.cluster_version.filter(|_| vehicles.have_classes()) {
-            classes::check_version(version)?;
-        }
-        let has_keys = survey.trips.iter().any(|trip| trip.has_key);
         let damage =
             Damage::new(self.feed, survey.trips.iter().map(|trip| self.feed_day(trip.day)));
         let fragments = survey
@@ -172,7 +166,6 @@ impl<'a> Import<'a> {
             survey,
             stop_index,
             vehicles,
-            stores_ids: if has_keys { OnceLock::from(true) } else { OnceLock::new() },
         };
         importer.repeats = importer.find_repeats().await;
         importer.run(record).await;
@@ -220,8 +213,6 @@ struct Importer<'a> {
     stop_names: StopNames,
     stop_index: StopIndex<'a>,
     vehicles: Vehicles<'a>,
-    /// Whether the cluster stores stop ids and source keys, once that is known.
-    stores_ids: OnceLock<bool>,
 }
 
 impl Importer<'_> {
@@ -235,17 +226,13 @@ impl Importer<'_> {
             Some(self.import_departure(index, instance, target, Step::Whole))
         };
         let mut waiting = Vec::new();
-        let mut imports = instances.filter_map(|departure| {
+        let imports = instances.filter_map(|departure| {
             if survey.blockers(departure.0).is_empty() {
                 return start(departure);
             }
             waiting.push(departure);
             None
         });
-        // The first trip runs alone, so that the others need not ask for the cluster version.
-        if let Some(first) = imports.next() {
-            record(first.await);
-        }
         run_all(imports, in_flight, &mut record).await;
 
         let checks = survey.unmatched(import).into_iter().map(|index| self.check_unmatched(index));

@@ -9,9 +9,9 @@
 
 use client_sdk::{Error, OpenTrip, pb};
 
+use super::Importer;
 use super::difference::time;
 use super::stops::StopMatch;
-use super::{Importer, has_passed};
 
 impl Importer<'_> {
     /// Puts the times that must stay into `wanted`. Returns a line that names them.
@@ -48,18 +48,7 @@ impl Importer<'_> {
     }
 }
 
-/// Whether the cluster says that the trip has left a stop. Never before cluster version 7.
+/// Whether the cluster says that the trip has left a stop.
 pub(super) fn has_past_departures(trip: &pb::GetTripResponse) -> bool {
     trip.progress.as_ref().is_some_and(|it| it.has_left(0))
-}
-
-pub(super) fn has_departed(trip: &pb::GetTripResponse) -> bool {
-    if let Some(progress) = &trip.progress {
-        return progress.has_left(0);
-    }
-    // Before cluster version 7, only the times tell.
-    let Some(first) = trip.stops.first() else { return false };
-    let expected = first.expected_departure_ms;
-    let departure = if expected == 0 { first.departure_ms } else { expected };
-    departure != 0 && has_passed(departure.cast_signed())
 }

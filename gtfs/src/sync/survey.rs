@@ -82,8 +82,6 @@ pub(super) struct Survey {
     pub(super) failed: BTreeMap<Date, Vec<(String, Error)>>,
     /// The days on either side of the import that `departures` includes.
     pub(super) margin: u32,
-    /// The lowest that a trip has reported.
-    pub(super) cluster_version: Option<u32>,
     /// Empty if no trip is on sale.
     departures: Vec<Departure>,
     matches: Matches,
@@ -106,7 +104,6 @@ impl Survey {
             trips: Vec::new(),
             failed: BTreeMap::new(),
             margin: 0,
-            cluster_version: None,
             departures: Vec::new(),
             matches: Matches::default(),
             taken: HashMap::new(),
@@ -177,8 +174,6 @@ impl Survey {
         index: &StopIndex<'_>,
         builder: &mut Departures,
     ) {
-        self.cluster_version =
-            Some(self.cluster_version.unwrap_or(u32::MAX).min(trip.cluster_version));
         let mut key = SourceKey::or_from_id(import.feed, &trip);
         let definition = hash(&(&trip.title, &trip.stops, &key));
         trip.stops = index.recognize(&trip, None);

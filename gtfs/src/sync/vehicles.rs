@@ -78,10 +78,6 @@ impl<'a> Vehicles<'a> {
         }
     }
 
-    pub(super) fn have_classes(&self) -> bool {
-        self.templates.iter().flatten().any(|it| !it.classes.is_empty())
-    }
-
     /// The size of the largest layout.
     pub(super) fn max_places(&self) -> usize {
         let places = |it: &Template<'_>| it.layout.rows.iter().map(|row| row.places.len()).sum();

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use actors::seat_map::gate;
+use actors::seat_map::ClusterVersion;
 use actors::shard::Retention;
 use config_errors::Mistake;
 use serde::de::Error as _;
@@ -14,6 +14,7 @@ use super::security::{AuthOptions, TlsOptions};
 use super::tracing::TracingOptions;
 use super::{ConfigError, HostPort, NodeTables, read_text};
 use crate::clock::test_clock::TestClock;
+use crate::error::StartError;
 
 /// Further settings of a node.
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -21,6 +22,7 @@ use crate::clock::test_clock::TestClock;
 #[non_exhaustive]
 pub struct StartOptions {
     /// Keeps shards from activating a higher cluster version, so that a rollback stays possible.
+    /// It must be at least that of the previous release.
     #[serde(skip)]
     pub max_cluster_version: Option<u32>,
     /// Peer addresses of a running cluster that this node joins, instead of creating one.
@@ -62,14 +64,16 @@ impl StartOptions {
     pub(crate) const SECTIONS: [&str; 9] =
         ["membership", "retention", "tracing", "tls", "auth", "audit", "scrub", "disk", "clients"];
 
-    /// Whether the maximum cluster version has a metadata group.
-    pub(crate) fn allows_metadata(&self) -> bool {
-        self.max_cluster_version.is_none_or(|max| max >= gate::METADATA_GROUP.get())
-    }
-
-    /// Whether the maximum cluster version lets shards share a log.
-    pub(crate) fn allows_groups(&self) -> bool {
-        self.max_cluster_version.is_none_or(|max| max >= gate::SHARED_LOGS.get())
+    /// The highest cluster version that this node lets its shards activate.
+    pub(crate) fn supported_version(&self) -> Result<u32, StartError> {
+        let latest = ClusterVersion::LATEST.get();
+        match self.max_cluster_version {
+            Some(max) if max < ClusterVersion::OLDEST_LIVE.get() => {
+                Err(StartError::MaxClusterVersion(max))
+            }
+            Some(max) => Ok(max.min(latest)),
+            None => Ok(latest),
+        }
     }
 
     /// Reads the options from a configuration file.

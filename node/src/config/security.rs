@@ -49,19 +49,11 @@ pub struct AuthOptions {
 impl AuthOptions {
     /// Checks what access control depends on.
     pub(crate) fn check(&self, all: &StartOptions) -> Result<(), StartError> {
-        let why = if !self.enabled {
-            return Ok(());
-        } else if all.tls.as_ref().is_none_or(|tls| tls.mode != TlsMode::Require) {
-            "it needs [tls] with mode = \"require\""
-        } else if all
-            .max_cluster_version
-            .is_some_and(|version| version < actors::seat_map::gate::METADATA_GROUP.get())
-        {
-            "it needs cluster version 3; remove --max-cluster-version"
-        } else {
-            return Ok(());
-        };
-        Err(StartError::Auth(why))
+        let requires_tls = all.tls.as_ref().is_some_and(|tls| tls.mode == TlsMode::Require);
+        if self.enabled && !requires_tls {
+            return Err(StartError::Auth("it needs [tls] with mode = \"require\""));
+        }
+        Ok(())
     }
 }
 

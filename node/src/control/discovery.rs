@@ -73,8 +73,7 @@ impl Round {
 
 pub(crate) struct Discovery {
     control: Arc<Control>,
-    /// Absent under a maximum cluster version that has no metadata group.
-    group: Option<MetadataGroup>,
+    group: MetadataGroup,
     /// The addresses of `--join`.
     seeds: Vec<HostPort>,
     /// Whether the node becomes a member without `member add`.
@@ -90,7 +89,7 @@ impl Discovery {
     /// Finds the initial placement if that takes at most one round.
     pub(crate) async fn start(
         control: Arc<Control>,
-        group: Option<MetadataGroup>,
+        group: MetadataGroup,
         options: &StartOptions,
         raft: &RaftNode<ShardMachine>,
     ) -> Self {
@@ -105,9 +104,7 @@ impl Discovery {
         let may_join = options.auto_join || !seeds.is_empty();
         let mut discovery = Self { control, group, seeds, may_join, stored, started, logged };
         let directory = Arc::clone(&discovery.control.directory);
-        if discovery.group.is_none() {
-            directory.place_everywhere();
-        } else if directory.map().placements.is_empty() {
+        if directory.map().placements.is_empty() {
             // A node that has every shard must not wait for its peers.
             let is_complete = stored == directory.shard_count as usize;
             let round = if is_complete { Round::default() } else { discovery.ask(true).await };
@@ -117,7 +114,6 @@ impl Discovery {
     }
 
     pub(crate) async fn run(mut self) {
-        let Some(group) = self.group.clone() else { return };
         let mut history = self.control.directory.history.watch();
         // The directory owns the sender, so the channel cannot close.
         let _ = history.wait_for(|history| history.waits_for == 0).await;
@@ -129,7 +125,7 @@ impl Discovery {
             self.choose_placement(&round);
             self.register(&round).await;
             if let Some(exists) = self.metadata_group_exists(&round)
-                && let Err(error) = group.start(exists).await
+                && let Err(error) = self.group.start(exists).await
             {
                 return error!(%error, "cannot start the metadata replica; restart this node");
             }

@@ -45,8 +45,7 @@ pub(crate) async fn join(
         let (peer, response) = contact(transport, seed, &directory.peer_cluster_id()).await?;
         let Some(found) = response.map else {
             return Err(unavailable(
-                "its cluster has no metadata group yet; all its nodes must run this release \
-                 without --max-cluster-version",
+                "its cluster has no metadata group yet; start all its configured nodes",
             ));
         };
         directory.offer(&found).map_err(|why| Problem::invalid("", why))?;
@@ -167,7 +166,8 @@ pub(super) async fn register(
         cluster_id,
         member,
         join,
-        supports_groups: directory.supports_groups,
+        // Release 0.5.0 refuses a node that does not say so.
+        supports_groups: true,
     });
     let response = tokio::time::timeout(REGISTER_TIMEOUT, call).await;
     let response = response.map_err(|_| unavailable("the request timed out"))?;

@@ -17,12 +17,11 @@ use crate::placement::map;
 /// Serves `seatgrid.v1.Control`.
 pub(crate) struct ControlService {
     control: Arc<Control>,
-    supports_metadata: bool,
 }
 
 impl ControlService {
-    pub(crate) fn server(control: Arc<Control>, supports_metadata: bool) -> ControlServer<Self> {
-        ControlServer::new(Self { control, supports_metadata })
+    pub(crate) fn server(control: Arc<Control>) -> ControlServer<Self> {
+        ControlServer::new(Self { control })
     }
 
     fn check_cluster(&self, cluster_id: &str) -> Result<(), Status> {
@@ -86,7 +85,7 @@ impl control_server::Control for ControlService {
             map: (known.revision > request.revision).then(|| ClusterMap::clone(&known)),
             addresses: [own].into_iter().chain(directory.announced(true)).collect(),
             replicates_everywhere: is_placed && is_everywhere(&known),
-            supports_metadata: self.supports_metadata,
+            supports_metadata: true,
             has_metadata_group: self.control.metadata.state().is_adopted(),
             history: Some(directory.history.own()),
             groups: directory.initial_groups(),
@@ -102,11 +101,6 @@ impl control_server::Control for ControlService {
         self.check_cluster(&request.cluster_id)?;
         let member = request.member.unwrap_or_default();
         caller.check(member.node_id)?;
-        let has_groups = self.control.directory.map().placements.iter().any(|it| it.shares_log);
-        if has_groups && !request.supports_groups {
-            let why = "the shards share Raft logs, so the node must support cluster version 4";
-            return Err(refused(why.to_owned()));
-        }
         let map =
             self.control.register(&member, request.join).await.map_err(Problem::into_status)?;
         Ok(Response::new(pb::RegisterNodeResponse { map: Some(ClusterMap::clone(&map)) }))

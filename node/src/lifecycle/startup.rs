@@ -43,10 +43,6 @@ pub(crate) async fn prepare(
     };
     // A node with data starts without waiting for the cluster.
     let must_join = !options.join.is_empty() && !data_dir.join("wal").exists();
-    if must_join && !options.allows_metadata() {
-        let why = "--join needs cluster version 3; remove --max-cluster-version";
-        return Err(StartError::Membership(why.to_owned()));
-    }
     // A join that is refused must not tie an empty directory to this id.
     if !must_join || Identity::find(data_dir).map_err(StartError::Identity)?.is_some() {
         identity.claim(data_dir).map_err(StartError::Identity)?;

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::seat_map::{ClusterVersion, gate};
+use actors::seat_map::ClusterVersion;
 use proto::pb::peer_server::PeerServer;
 use raft::disk::RealDisk;
 use raft::network::grpc::PeerService;
@@ -23,9 +23,6 @@ use crate::placement::map;
 
 /// The group's directory within the data directory.
 pub(super) const DIRECTORY: &str = "metadata";
-
-/// The cluster version that every node must support before the group is created.
-const VERSION: ClusterVersion = gate::METADATA_GROUP;
 
 /// The group's timing, unless that of the shards is slower. It is mostly idle, and no sale waits
 /// for its elections.
@@ -140,7 +137,8 @@ impl MetadataGroup {
         let current = replica.membership().voter_sets.pop().unwrap_or_default();
         let voters = map::metadata_voters(&cluster, current.into_iter().collect());
         let members: BTreeSet<u64> = map::present(&cluster).map(|it| it.node_id).collect();
-        let target = MembershipTarget::new(voters.into_iter().collect(), VERSION.get());
+        let version = ClusterVersion::OLDEST_LIVE.get();
+        let target = MembershipTarget::new(voters.into_iter().collect(), version);
         if let Err(error) = replica.step_membership(&target.with_learners(members)).await {
             debug!(%error, "the membership of the metadata group cannot change yet");
         }

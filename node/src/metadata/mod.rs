@@ -119,7 +119,7 @@ impl Metadata {
     /// The cluster map, or an error if the group does not exist yet.
     pub(crate) fn adopted_map(&self) -> Result<Arc<ClusterMap>, Problem> {
         let why = "the cluster has no metadata group yet; it is created once all configured nodes \
-                   run this release without --max-cluster-version";
+                   have started";
         let known = self.directory.map();
         if map::is_adopted(&known) { Ok(known) } else { Err(Problem::new(Code::Unavailable, why)) }
     }

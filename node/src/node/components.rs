@@ -39,7 +39,7 @@ use crate::shards::{ShardTable, contact};
 pub(super) struct Opened {
     pub(super) control: Arc<Control>,
     pub(super) raft: RaftNode<ShardMachine>,
-    pub(super) metadata_raft: Option<RaftNode<MetadataMachine>>,
+    pub(super) metadata_raft: RaftNode<MetadataMachine>,
     pub(super) data_files: Arc<DataFiles>,
     pub(super) clock: Arc<dyn Clock>,
     pub(super) faults: Arc<Faults>,

@@ -8,7 +8,6 @@ use std::time::Duration;
 
 use actors::clock::Clock;
 use actors::machine::ShardMachine;
-use actors::seat_map::ClusterVersion;
 use futures::future::BoxFuture;
 use proto::ids::TripId;
 use proto::limits::{CONNECTION_WINDOW_BYTES, FRAME_BYTES, STREAM_WINDOW_BYTES};
@@ -56,8 +55,7 @@ pub struct Node {
     id: u64,
     components: Components,
     raft: RaftNode<ShardMachine>,
-    /// Absent under a maximum cluster version that has no metadata group.
-    metadata: Option<MetadataGroup>,
+    metadata: MetadataGroup,
     supervisor: ActorCell,
     /// Listener tasks. They exit when `closing` is set.
     servers: JoinSet<()>,
@@ -120,6 +118,7 @@ impl Node {
         clock: Arc<dyn Clock>,
     ) -> Result<Self, StartError> {
         config.check_options(&options).map_err(StartError::Membership)?;
+        let supported_version = options.supported_version()?;
         // Fail on a bad token or address before the slow WAL recovery.
         let Prepared { directory, faults, tls, ports } =
             prepare(config, id, data_dir, &options).await?;
@@ -128,8 +127,7 @@ impl Node {
         let disk = Arc::new(RealDisk::new());
         let transport = directory.raft_transport(None);
         let (raft, recovery) = RaftNode::open(raft_config.clone(), disk, transport)?;
-        let version = options.max_cluster_version.unwrap_or(u32::MAX);
-        let raft = raft.with_supported_version(version.clamp(1, ClusterVersion::LATEST.get()));
+        let raft = raft.with_supported_version(supported_version);
         let raft = raft.with_oldest_release(OLDEST_PEER);
         let wall_clock = Arc::clone(&clock);
         let raft = raft.with_wall_clock(move || wall_clock.wall_ms());
@@ -139,25 +137,21 @@ impl Node {
             ReplicationThread::start(raft.wal().clone()).map_err(StartError::Threads)?;
 
         let control = Control::new(Arc::clone(&directory), options.membership.clone());
-        // Like a cluster version, an adopted metadata group cannot be turned off again.
-        let has_metadata = options.allows_metadata() || map::is_adopted(&directory.map());
-        let open =
-            || MetadataGroup::open(control.metadata.clone(), &raft_config, replication.handle());
-        let metadata = has_metadata.then(open).transpose()?;
+        let metadata =
+            MetadataGroup::open(control.metadata.clone(), &raft_config, replication.handle())?;
 
         let (draining, drains) = watch::channel(false);
         let (closing, closed_signal) = watch::channel(false);
         let (failed, failures) = mpsc::channel(FAILURES_QUEUED);
         let (supervisor, _) = Supervisor::spawn(None, Supervisor, failed.clone()).await?;
-        let stores = (raft.clone(), metadata.as_ref().map(|group| group.raft.clone()));
+        let stores = (raft.clone(), metadata.raft.clone());
         let data_files = DataFiles::new(move || {
-            let metadata = stores.1.iter().flat_map(RaftNode::data_files);
-            stores.0.data_files().into_iter().chain(metadata).collect()
+            stores.0.data_files().into_iter().chain(stores.1.data_files()).collect()
         });
         let opened = Opened {
             control,
             raft: raft.clone(),
-            metadata_raft: metadata.as_ref().map(|group| group.raft.clone()),
+            metadata_raft: metadata.raft.clone(),
             data_files: Arc::new(data_files),
             clock,
             faults,
@@ -204,15 +198,13 @@ impl Node {
         let components = &self.components;
         let exchange = Exchange::start(Arc::clone(&components.control), self.raft.clone()).await;
         self.tasks.spawn(exchange.map_err(StartError::Membership)?.run(failed.clone()));
-        if let Some(group) = self.metadata.clone() {
-            stop_when_the_log_fails(group.raft.wal(), failed.clone());
-            group.resume().await?;
-            self.tasks.spawn(group.maintain());
-            let factor = options.membership.replication_factor;
-            let metadata = components.control.metadata.clone();
-            let shards = components.shards.clone();
-            self.tasks.spawn(adoption::run(metadata, shards, factor, data_dir.to_owned()));
-        }
+        stop_when_the_log_fails(self.metadata.raft.wal(), failed.clone());
+        self.metadata.resume().await?;
+        self.tasks.spawn(self.metadata.clone().maintain());
+        let factor = options.membership.replication_factor;
+        let metadata = components.control.metadata.clone();
+        let shards = components.shards.clone();
+        self.tasks.spawn(adoption::run(metadata, shards, factor, data_dir.to_owned()));
         let control = Arc::clone(&components.control);
         let group = self.metadata.clone();
         let discovery = Discovery::start(control, group, options, &self.raft).await;
@@ -241,9 +233,8 @@ impl Node {
             nodes: nodes.len().max(1) as u64,
         };
         self.tasks.spawn(discovery.run());
-        let logs = self.metadata.iter().map(|group| group.raft.wal()).chain([self.raft.wal()]);
-        self.tasks
-            .spawn(data_files::watch(Arc::clone(&components.data_files), logs.cloned().collect()));
+        let logs = vec![self.metadata.raft.wal().clone(), self.raft.wal().clone()];
+        self.tasks.spawn(data_files::watch(Arc::clone(&components.data_files), logs));
         components.spawn_control(handle, &mut self.tasks);
         components.spawn_watchers(options, &mut self.tasks);
         self.tasks.spawn(membership::warn_about_non_members(self.id, components.shards.clone()));
@@ -266,8 +257,8 @@ impl Node {
             .max_frame_size(FRAME_BYTES)
             .http2_keepalive_interval(Some(crate::net::KEEP_ALIVE_INTERVAL))
             .add_service(PeerService::server(self.raft.peers()))
-            .add_service(ControlService::server(control, self.metadata.is_some()))
-            .add_optional_service(self.metadata.as_ref().map(MetadataGroup::service));
+            .add_service(ControlService::server(control))
+            .add_service(self.metadata.service());
         let on = self.replication.handle();
         let closing = self.closing.subscribe();
         serve_peers(&mut self.servers, on, services, at, closing)
@@ -325,7 +316,7 @@ impl Node {
         // The send fails only if the servers have already exited.
         let _ = self.closing.send(true);
         self.raft.peers().close();
-        self.metadata.iter().for_each(|group| group.raft.peers().close());
+        self.metadata.raft.peers().close();
         let closing = async { while self.servers.join_next().await.is_some() {} };
         if tokio::time::timeout(CLOSE_TIMEOUT, closing).await.is_err() {
             self.servers.shutdown().await;
@@ -336,9 +327,7 @@ impl Node {
         }
         self.supervisor.stop_children(None);
         self.supervisor.stop(None);
-        if let Some(group) = self.metadata {
-            group.close().await;
-        }
+        self.metadata.close().await;
         self.raft.close();
         info!(node = self.id, "stopped");
     }

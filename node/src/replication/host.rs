@@ -41,7 +41,7 @@ pub(crate) struct Resources {
     pub(crate) shards: ShardTable,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) raft: RaftNode<ShardMachine>,
-    pub(crate) metadata: Option<MetadataGroup>,
+    pub(crate) metadata: MetadataGroup,
     pub(crate) supervisor: ActorCell,
     pub(crate) replication: Handle,
     /// Takes errors that stop the node.
@@ -151,9 +151,7 @@ impl Host {
             return Err(StartError::Membership(members::was_removed(directory.id).message));
         }
         self.resources.raft.set_addresses(directory.addresses());
-        if let Some(group) = &self.resources.metadata {
-            group.raft.set_addresses(directory.addresses());
-        }
+        self.resources.metadata.raft.set_addresses(directory.addresses());
         table.set_routing(directory.routing());
         if directory.history.waits_for().is_some() {
             return Ok(());
@@ -191,7 +189,7 @@ impl Host {
         let Resources { directory, shards: table, raft, metadata, .. } = &self.resources;
         let cluster_id = directory.peer_cluster_id();
         table.local().iter().for_each(|shard| self.set_history(&shard.handle));
-        metadata.iter().for_each(|it| it.raft.set_cluster_id(group::cluster_id(&cluster_id)));
+        metadata.raft.set_cluster_id(group::cluster_id(&cluster_id));
         raft.set_cluster_id(cluster_id);
     }
 

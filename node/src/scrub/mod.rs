@@ -45,7 +45,7 @@ enum Part {
 /// What the scrubber reads.
 pub(crate) struct Stores {
     pub(crate) shards: RaftNode<ShardMachine>,
-    pub(crate) metadata: Option<RaftNode<MetadataMachine>>,
+    pub(crate) metadata: RaftNode<MetadataMachine>,
     pub(crate) files: Arc<NodeFiles>,
 }
 
@@ -82,7 +82,7 @@ impl Scrubber {
         options: &ScrubOptions,
         (rank, nodes): (usize, usize),
     ) -> Self {
-        let metadata = stores.metadata.iter().flat_map(RaftNode::store_parts).map(Part::Metadata);
+        let metadata = stores.metadata.store_parts().into_iter().map(Part::Metadata);
         let shards = stores.shards.store_parts().into_iter().map(Part::Shards);
         let parts = shards.chain(metadata).chain([Part::Files]).collect();
         let stored = durable_file::read_message(&stores.files.data_dir().join(FILE));
@@ -121,8 +121,7 @@ impl Scrubber {
 
     pub(crate) fn status(&self) -> pb::ScrubStatus {
         let shards = self.stores.shards.damage_counts();
-        let metadata =
-            self.stores.metadata.as_ref().map(RaftNode::damage_counts).unwrap_or_default();
+        let metadata = self.stores.metadata.damage_counts();
         let mut state = self.state.lock();
         pb::ScrubStatus {
             pass: state.pass,
@@ -190,11 +189,10 @@ impl Scrubber {
             self.state.lock().verified_bytes += bytes;
             schedule::pause(is_requested, bytes, took)
         };
-        match (part, &self.stores.metadata) {
-            (Part::Shards(part), _) => self.stores.shards.scrub(part, &pace).await,
-            (Part::Metadata(part), Some(metadata)) => metadata.scrub(part, &pace).await,
-            (Part::Metadata(_), None) => Ok(()),
-            (Part::Files, _) => {
+        match part {
+            Part::Shards(part) => self.stores.shards.scrub(part, &pace).await,
+            Part::Metadata(part) => self.stores.metadata.scrub(part, &pace).await,
+            Part::Files => {
                 let files = Arc::clone(&self.stores.files);
                 let repaired = raft::runtime::blocking(move || files.repair()).await??;
                 self.state.lock().repaired_files += repaired;

@@ -135,10 +135,8 @@ impl Backend {
         let read = |map: &SeatMap, _| Ok(TripState::of(id, map));
         let state =
             self.run_query(Ok(Query { trip, freshness: Freshness::Linearizable, read })).await?;
-        let earlier = match handle.recent_changes(state, 0).await {
-            Err(FeedError::Inactive) => Vec::new(),
-            changes => changes.map_err(|error| self.feed_problem(handle.shard(), error))?,
-        };
+        let earlier = handle.recent_changes(state, 0).await;
+        let earlier = earlier.map_err(|error| self.feed_problem(handle.shard(), error))?;
         self.run_query(query::explain_seat(request, earlier)).await
     }
 
@@ -160,10 +158,6 @@ impl Backend {
                     format!("shard {shard} no longer retains changes before offset {first_offset}"),
                 )
             },
-            _ => Problem::new(
-                Code::Unavailable,
-                "the change feed needs cluster version 3; upgrade and start every node",
-            ),
         }
     }
 }

@@ -67,10 +67,7 @@ async fn compare(leaders: &Leaders, ticket: &mut NewBundle, is_retry: bool) -> R
     };
     dates.swap(0, lead);
     for (part, date) in ticket.parts.iter_mut().zip(dates) {
-        // Below cluster version 6, the trip answers a caller's id with the reason.
-        if date.names_id != 0 {
-            part.conditions.if_names = date.names_id;
-        }
+        part.conditions.if_names = date.names_id;
     }
     Ok(())
 }
@@ -95,7 +92,7 @@ async fn granted(leaders: &Leaders, ticket: &NewBundle) -> Result<Vec<String>, P
 
 /// The date from which the caller took its names. Without `if_names`, that of the lead trip.
 fn shown(dates: &[Date], if_names: u64) -> Result<&Date, Problem> {
-    let found = dates.iter().find(|date| if_names == 0 || [0, if_names].contains(&date.names_id));
+    let found = dates.iter().find(|date| if_names == 0 || date.names_id == if_names);
     let why = "the season's seats, zones or stops have changed since it was read";
     found.ok_or_else(|| Problem::new(Code::NamesChanged, why))
 }

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use proto::ids::{HoldId, TripId};
 use proto::limits::{MAX_REQUEST_BYTES, MAX_RESPONSE_BYTES};
 use proto::pb::trip_restore_server::{TripRestore, TripRestoreServer};
-use proto::pb::{self, Code, Problem, pipeline_reply};
+use proto::pb::{self, Problem, pipeline_reply};
 use tonic::{Request, Response, Status};
 
 use super::backend::Backend;
@@ -37,7 +37,6 @@ pub(crate) fn server(node: Backend) -> TripRestoreServer<TripRestoreService> {
 }
 
 impl TripRestoreService {
-    /// Checks the cluster version, so that a restore fails before it has read its backup.
     async fn export(
         &self,
         request: pb::ExportTripRequest,
@@ -47,12 +46,6 @@ impl TripRestoreService {
         let after = (!token.is_empty()).then(|| HoldId::from_slice(token)).transpose();
         let after =
             after.map_err(|_| Problem::invalid("page_token", "it is not from this call"))?;
-        let shard = self.shard(&trip)?;
-        let can_restore = shard.can_restore_trips().await;
-        if !can_restore.map_err(|why| self.node.shards.read_problem(shard.shard(), why))? {
-            let message = "restoring a trip needs cluster version 6; upgrade and start every node";
-            return Err(Problem::new(Code::NotSupported, message));
-        }
         let read = move |map: &SeatMap, _| {
             let page = export_page(map, after);
             let next = page.next.map(|id| Bytes::copy_from_slice(id.as_bytes()));

@@ -5,7 +5,7 @@ use actors::request::Answer;
 use actors::seat_map::codec::{Layouts, decode_command, encode_command};
 use actors::seat_map::{
     BeginPayment, BundleLinks, Cancel, Command, CommandBody, Extend, HoldFilter, LatePolicy,
-    Manage, Part, Reply, ReplyStatus, SeatMap, gate,
+    Manage, Part, Reply, ReplyStatus, SeatMap,
 };
 use bytes::Bytes;
 use prost::Message as _;
@@ -261,10 +261,6 @@ pub(crate) fn list_tickets(
     filter.season = Some(request.season.clone());
     filter.after = (!request.after.is_empty()).then(|| bundle_id(&request.after)).transpose()?;
     let read = move |map: &SeatMap, _| {
-        if !map.cluster_version().has(gate::BUNDLE_LINKS) {
-            let why = "adding a date needs cluster version 5; upgrade and start every node";
-            return Err(Problem::new(Code::Unavailable, why));
-        }
         let found = map.list_holds(&filter, limit);
         let ids = found.iter().map(|part| Bytes::copy_from_slice(part.hold.id.as_bytes()));
         Ok(pb::ListTicketsResponse { bundle_ids: ids.collect() })

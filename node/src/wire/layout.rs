@@ -112,7 +112,7 @@ fn spec(wire: pb::Layout) -> Result<(LayoutSpec, Vec<u16>), Problem> {
     Ok((spec, ranks))
 }
 
-/// Empty if no stop has details, so that the request does not need cluster version 4.
+/// Empty if no stop has details, which keeps the fingerprint of such a request.
 pub(super) fn stop_details(wire: &[pb::Stop]) -> Result<Vec<StopDetails>, Problem> {
     let mut all = Vec::new();
     for (number, stop) in wire.iter().enumerate() {

@@ -241,7 +241,10 @@ pub fn failure_problem(
         Failure::Stopped => Problem::new(Code::ShuttingDown, "the node is stopping"),
         Failure::VersionInactive { required } => Problem::new(
             Code::Unavailable,
-            format!("the command needs cluster version {required}; upgrade and start every node"),
+            format!(
+                "the command needs cluster version {required}; upgrade and start every node, \
+                 without --max-cluster-version"
+            ),
         ),
         Failure::Late => Problem::new(
             Code::DeadlineExceeded,

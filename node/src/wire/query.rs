@@ -137,15 +137,11 @@ pub(crate) fn map_names(
     let trip = trip_id(&request.trip_id)?;
     let earlier = request.names_id;
     if earlier == 0 {
-        return Err(Problem::invalid(
-            "names_id",
-            "is required; trips have one from cluster version 6",
-        ));
+        return Err(Problem::invalid("names_id", "is required"));
     }
     let read = move |map: &SeatMap, _| {
-        let too_old = || Problem::invalid("names_id", "needs cluster version 6");
         let unknown = || Problem::new(Code::NamesChanged, "the trip has never had this names_id");
-        let names_id = map.names_id().ok_or_else(too_old)?;
+        let names_id = map.names_id().ok_or_else(unknown)?;
         let NameMapping { stops, zones, .. } = map.map_names(earlier).ok_or_else(unknown)?;
         let stops = stops.into_iter().map(|stop| stop.map_or(-1, i32::from)).collect();
         Ok(pb::MapNamesResponse { names_id, stops, zones: zone_mapping(zones) })

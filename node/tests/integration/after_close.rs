@@ -2,9 +2,7 @@
 
 use proto::pb::pipeline_command::Command;
 use proto::pb::pipeline_reply::Reply;
-use proto::pb::{self, Code, Problem};
-use seatgrid_node::StartOptions;
-use testkit::until;
+use proto::pb::{self, Code};
 
 use crate::calls::{TRIP, id};
 use crate::support::{Cluster, hold_request};
@@ -14,23 +12,11 @@ fn late(hold: u128, seat: &str) -> pb::HoldRequest {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_closed_sale_grants_them_from_version_5_until_the_trip_is_cancelled() {
-    let mut pinned = StartOptions::default();
-    pinned.max_cluster_version = Some(4);
-    let mut cluster = Cluster::with_options("", pinned).await.with_coach().await;
+async fn a_closed_sale_grants_them_until_the_trip_is_cancelled() {
+    let cluster = Cluster::start().await.with_coach().await;
     let action = pb::SaleAction::Close.into();
     rpc!(cluster, Inventory.set_sale, request!(SetSaleRequest { command_id: id(100), action }))
         .unwrap();
-    cluster.options = StartOptions::default();
-    for node in 1..=3 {
-        until("the version is named", async || {
-            let status = cluster.inventory(node).await.hold(late(1, "1A")).await.unwrap_err();
-            Problem::from_status(&status).message.contains("needs cluster version 5")
-        })
-        .await;
-        cluster.stop_node(node).await;
-        cluster.start_node(node).await;
-    }
 
     let first = rpc!(cluster, Inventory.hold, late(1, "1A")).unwrap();
     let retried = rpc!(cluster, Inventory.hold, late(1, "1A")).unwrap();

@@ -54,7 +54,7 @@ pub(crate) fn now_ms() -> u64 {
     SystemTime::UNIX_EPOCH.elapsed().unwrap().as_millis() as u64
 }
 
-/// 40 seats and 10 standing places. The source tag makes opening wait for cluster version 3.
+/// 40 seats and 10 standing places.
 pub(crate) fn coach(trip: &str) -> pb::OpenTripRequest {
     let mut request = pb::OpenTripRequest { source: 7, ..trip_of(trip, 40) };
     request

@@ -191,11 +191,6 @@ async fn retries_get_their_first_answers_after_a_jump_of_all_clocks_and_a_restar
     cluster.clock = Some(clock.clone());
     cluster.start_all().await;
     cluster.open(TRIP, 8).await;
-    until("cluster version 6 is active", async || {
-        let replicas = cluster.status(1).await.replicas;
-        replicas.iter().all(|it| it.cluster_version >= 6)
-    })
-    .await;
     let first = hold_and_release(&cluster, 1).await;
 
     clock.days.store(30, Ordering::Relaxed);

@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use proto::pb::{self, Code};
 
-use crate::bundles::spread_trips;
 use crate::calls::{TRIP, id};
 use crate::support::{Cluster, trip_of};
 
@@ -34,17 +33,6 @@ fn hall(geometry: Option<pb::Geometry>) -> pb::OpenTripRequest {
     request
 }
 
-/// An earlier version would drop the geometry. Setting a class is retried until this one is active.
-async fn wait_for_version_4(cluster: &Cluster) {
-    for trip_id in spread_trips("other", 3, 3) {
-        cluster.open(&trip_id, 4).await;
-        let command_id = id(1);
-        let name = "any".to_owned();
-        let class = pb::SetClassRequest { trip_id, command_id, name, ..Default::default() };
-        rpc!(cluster, Management.set_class, class).unwrap();
-    }
-}
-
 async fn read(cluster: &Cluster) -> (u64, Option<pb::Geometry>) {
     let trip = rpc!(cluster, Inventory.get_trip, request!(GetTripRequest { geometry: true }));
     let trip = trip.unwrap();
@@ -59,7 +47,6 @@ async fn update(cluster: &Cluster, number: u128, update: pb::TripUpdate) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn geometry_is_validated_stored_and_replaced_without_moving_bookings() {
     let mut cluster = Cluster::start().await;
-    wait_for_version_4(&cluster).await;
     type Damage = fn(&mut pb::Geometry);
     let faults: [(&str, Damage); 7] = [
         ("x", |one| one.x.truncate(3)),

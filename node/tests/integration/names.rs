@@ -3,8 +3,6 @@
 use proto::pb::pipeline_command::Command;
 use proto::pb::pipeline_reply::Reply;
 use proto::pb::{self, Code};
-use seatgrid_node::StartOptions;
-use testkit::until;
 
 use crate::calls::{TRIP, id};
 use crate::support::{Cluster, hold_request};
@@ -27,20 +25,8 @@ fn ride(hold: u128, seat: &str, from: u32, if_names: u64) -> pb::HoldRequest {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_upgraded_cluster_refuses_a_ride_whose_stops_were_renumbered() {
-    let mut pinned = StartOptions::default();
-    pinned.max_cluster_version = Some(5);
-    let mut cluster = Cluster::with_options("", pinned).await.with_coach().await;
-    assert_eq!(names_id(&cluster).await, 0);
-    let early = rpc!(cluster, Inventory.hold, ride(1, "1A", 0, 7)).unwrap_err();
-    assert_eq!(early.code(), Code::NamesChanged, "the check is never skipped");
-    cluster.options = StartOptions::default();
-    for node in 1..=3 {
-        cluster.stop_node(node).await;
-        cluster.start_node(node).await;
-    }
-    until("the trip has a names id", async || names_id(&cluster).await != 0).await;
-
+async fn a_ride_whose_stops_were_renumbered_is_refused() {
+    let cluster = Cluster::start().await.with_coach().await;
     let seen = names_id(&cluster).await;
     let first = rpc!(cluster, Inventory.hold, ride(1, "1A", 1, seen)).unwrap();
     add_first_stop(&cluster).await;
@@ -64,8 +50,7 @@ async fn an_upgraded_cluster_refuses_a_ride_whose_stops_were_renumbered() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_bundle_is_replayed_after_an_update_and_a_new_one_is_refused() {
-    let cluster = Cluster::with_options("", StartOptions::default()).await.with_coach().await;
-    until("the trip has a names id", async || names_id(&cluster).await != 0).await;
+    let cluster = Cluster::start().await.with_coach().await;
     let seen = names_id(&cluster).await;
     let bundle = |number, seat, if_names| {
         let hold = Some(pb::bundle_part::Hold::Seats(ride(number, seat, 0, if_names)));

@@ -1,4 +1,4 @@
-//! What callers learn about changed trips, and what guards them, from cluster version 4 on.
+//! What callers learn about changed trips, and what guards them.
 
 use std::time::Duration;
 
@@ -6,8 +6,6 @@ use proto::pb::changes_client::ChangesClient;
 use proto::pb::feed_cursor::At;
 use proto::pb::watch_response::Event;
 use proto::pb::{self, ChangeKind, Code, HoldState, SeatState};
-use seatgrid_node::StartOptions;
-use testkit::until;
 
 use crate::calls::{TRIP, coach, id, names};
 use crate::feed::{read, shard};
@@ -85,30 +83,6 @@ async fn retries_neither_revive_a_deleted_trip_nor_cancel_the_reopened_one() {
     cluster.snapshot(&[2]).await;
     cluster.restart(Duration::ZERO).await;
     assert_eq!(rpc!(cluster, Management.cancel_trip, cancel).unwrap_err().code(), Code::IdReused);
-    assert_eq!(cluster.lookup(1).await.state(), HoldState::Confirmed);
-    cluster.audit().await;
-    cluster.stop().await;
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_stored_trip_gets_plans_and_stop_ids_after_the_upgrade() {
-    let mut pinned = StartOptions::default();
-    pinned.max_cluster_version = Some(3);
-    let mut cluster = Cluster::with_options("", pinned).await.with_coach().await;
-    cluster.book(1, &["1A"]).await;
-    let plan_id = async |cluster: &Cluster| {
-        let preview = request!(PreviewUpdateRequest { update: Some(Default::default()) });
-        rpc!(cluster, Management.preview_update, preview).unwrap().plan_id
-    };
-    assert_eq!(plan_id(&cluster).await, 0);
-    cluster.snapshot(&[1, 2]).await;
-    cluster.options = StartOptions::default();
-    cluster.restart(Duration::ZERO).await;
-    until("cluster version 4", async || plan_id(&cluster).await != 0).await;
-    let mut stops = coach(TRIP).stops;
-    stops[0].id = "first".into();
-    update(&cluster, 100, pb::TripUpdate { stops: stops.clone(), ..Default::default() }).await;
-    assert_eq!(cluster.trip(TRIP).await.stops, stops);
     assert_eq!(cluster.lookup(1).await.state(), HoldState::Confirmed);
     cluster.audit().await;
     cluster.stop().await;

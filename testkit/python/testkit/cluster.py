@@ -116,7 +116,7 @@ class Cluster:
             server.await_ready(partial(self.is_ready, node))
 
     def is_ready(self, node: int) -> bool:
-        """Whether all shards have a leader and have left the cluster version they start at."""
+        """Whether all shards have a leader and have applied an entry of a live version."""
         # Raises until there are leaders, and costs the node less than a scrape.
         http(f"{self.url(node, 'admin')}/readyz", tls=self.tls)
         return all(version > 1 for version in self.metric("shard_cluster_version", node))

@@ -1,4 +1,4 @@
-//! The mark that makes a hold a part of a bundle. It needs cluster version 4.
+//! The mark that makes a hold a part of a bundle.
 
 use proto::ids::TripId;
 use proto::limits::MAX_BUNDLE_TRIPS;
@@ -36,7 +36,7 @@ pub struct BundleMark {
     /// Whether `failure` answered a confirm rather than the hold.
     #[prost(bool, tag = "8")]
     pub failed_to_confirm: bool,
-    /// Dropped from a hold below cluster version 5, and therefore not in its fingerprint.
+    /// Holds from before cluster version 5 have none, so it is not in the fingerprint.
     #[prost(message, optional, tag = "9")]
     pub links: Option<BundleLinks>,
     /// The commands that have begun and not yet changed this part, oldest first.

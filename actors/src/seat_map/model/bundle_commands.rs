@@ -3,11 +3,9 @@
 use proto::ids::{BuyerId, CommandId, HoldId};
 
 use super::arguments::{Seats, Span, ZoneRef};
-use super::borrowed::BodyRef;
 use super::bundle_links::{BundleIntent, BundleLinks, IntentKind};
-use super::bundle_step::{BundleAction, JoiningPart};
+use super::bundle_step::JoiningPart;
 use super::command::{Command, CommandBody};
-use super::manage::Manage;
 use super::operations::{BeginPayment, Extend, Hold, HoldQuantity};
 
 impl BundleIntent {
@@ -55,26 +53,5 @@ impl CommandBody {
     pub fn replace_bundle_links(&mut self, links: Option<BundleLinks>) -> Option<BundleLinks> {
         let Self::WithOptions(with) = self else { return None };
         std::mem::replace(&mut with.options.bundle.as_mut()?.links, links)
-    }
-}
-
-impl BodyRef<'_> {
-    /// Whether it adds a part to a bundle under a names id.
-    #[inline]
-    pub(crate) fn joins_with_names_id(&self) -> bool {
-        let Some(Manage::Bundle(step)) = self.manage() else { return false };
-        matches!(&step.action, BundleAction::Join(part) if part.if_names != 0)
-    }
-
-    /// Whether it is a step or a hold that uses the links or intents of a bundle.
-    #[inline]
-    pub(crate) fn needs_bundle_links(&self) -> bool {
-        use BundleAction::{Abort, Commit, Confirm, Pin};
-        match self.manage() {
-            Some(Manage::Bundle(step)) => {
-                !matches!(step.action, Pin(_) | Commit | Confirm | Abort { .. })
-            }
-            _ => self.options.bundle.as_ref().is_some_and(|mark| mark.links.is_some()),
-        }
     }
 }

@@ -1,4 +1,4 @@
-//! The steps by which a bundle's coordinator changes a part. They need cluster version 4.
+//! The steps by which a bundle's coordinator changes a part.
 
 use proto::ids::{BuyerId, HoldId, TripId};
 
@@ -29,8 +29,7 @@ impl BundleStep {
     }
 }
 
-/// What a [`BundleStep`] does. Only `Abort` is refused once the part is confirmed. The actions
-/// after it need cluster version 5.
+/// What a [`BundleStep`] does. Only `Abort` is refused once the part is confirmed.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub enum BundleAction {
@@ -91,7 +90,7 @@ pub struct JoiningPart {
     /// Its options, with a bundle mark.
     #[prost(message, required, tag = "5")]
     pub options: HoldOptions,
-    /// The names id that the trip must have, or 0 to skip the check. Needs cluster version 6.
+    /// The names id that the trip must have, or 0 to skip the check.
     #[prost(fixed64, tag = "6")]
     pub if_names: u64,
 }

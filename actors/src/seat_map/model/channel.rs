@@ -1,4 +1,4 @@
-//! Sales channels. They need cluster version 3.
+//! Sales channels.
 
 /// Seats or a quota reserved for one seller. It uses names, which survive a change of layout.
 #[derive(Clone, PartialEq, Eq, prost::Message)]

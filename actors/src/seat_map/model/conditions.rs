@@ -7,7 +7,7 @@ use super::invalid_option::InvalidOption;
 use super::limits::{MAX_SEATS, MAX_STOP_NAME_BYTES};
 
 /// The stops and excluded seats of a hold, the fence of a cancel, or the names id of any command
-/// that names places. They need cluster version 4, and the names id needs version 6.
+/// that names places.
 #[derive(Clone, PartialEq, Eq, prost::Message)]
 #[non_exhaustive]
 pub struct Conditions {

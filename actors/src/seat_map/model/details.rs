@@ -1,4 +1,4 @@
-//! The parts of a trip's definition that need cluster version 4.
+//! The parts of a trip's definition that came with cluster version 4.
 
 use proto::ids::{Legs, Timestamp};
 
@@ -48,7 +48,7 @@ pub struct TripDetails {
     /// When an update last changed the planned times of each stop, in Unix milliseconds, or 0.
     #[prost(uint64, repeated, tag = "3")]
     pub(crate) retimed_at_ms: Vec<u64>,
-    /// The latest correction of the trip's progress. Needs cluster version 7.
+    /// The latest correction of the trip's progress.
     #[prost(message, optional, tag = "4")]
     pub(crate) correction: Option<Correction>,
 }

@@ -1,4 +1,4 @@
-//! Fare classes: limits on the places that are sold at one fare. They need cluster version 4.
+//! Fare classes: limits on the places that are sold at one fare.
 
 use std::collections::BTreeMap;
 
@@ -115,8 +115,7 @@ pub struct ClassUpdate {
     /// Removes the entry. The other fields are then ignored.
     #[prost(bool, tag = "11")]
     pub remove: bool,
-    /// Closes or opens the class between the two stops, or on all legs if both are 0. Needs cluster
-    /// version 5.
+    /// Closes or opens the class between the two stops, or on all legs if both are 0.
     #[prost(bool, optional, tag = "12")]
     pub closed: Option<bool>,
 }
@@ -153,7 +152,7 @@ impl ClassUpdate {
     }
 }
 
-/// Changes of several fare classes, all or none. Needs cluster version 5.
+/// Changes of several fare classes, all or none.
 #[derive(Clone, PartialEq, Eq, prost::Message)]
 #[non_exhaustive]
 pub struct ClassChanges {

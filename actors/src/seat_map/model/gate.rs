@@ -1,11 +1,10 @@
 //! The cluster version that switches on each rule. Test one with [`ClusterVersion::has`].
 //!
-//! Never change a released value: old log entries must replay to the same outcomes.
+//! Never change a released value: old log entries must replay to the same outcomes. Only `apply`
+//! and the readers of stored data test a gate. A new command or field needs none: it is refused
+//! before the log until its version is active.
 
 use super::version::ClusterVersion;
-
-/// Log entries, commands and snapshots have tagged fields.
-pub const TAGGED_FIELDS: ClusterVersion = ClusterVersion::V2;
 
 /// Outcomes are kept for a guaranteed time, on disk if necessary, and as long as their booking.
 pub const IDEMPOTENCY_WINDOW: ClusterVersion = ClusterVersion::V3;
@@ -17,8 +16,6 @@ pub const DERIVED_ID_VARIANTS: ClusterVersion = ClusterVersion::V3;
 pub const BATCH_POSITION: ClusterVersion = ClusterVersion::V3;
 /// Entries carry the outage time and the idempotency window, and snapshots the applied state.
 pub const ENTRY_SETTINGS: ClusterVersion = ClusterVersion::V3;
-/// An outage postpones the deadlines of holds.
-pub const OUTAGE_CREDIT: ClusterVersion = ClusterVersion::V3;
 /// Shards have a change feed and consumer groups.
 pub const CHANGE_FEED: ClusterVersion = ClusterVersion::V3;
 /// A hold records its version and its history.
@@ -27,10 +24,6 @@ pub const HOLD_HISTORY: ClusterVersion = ClusterVersion::V3;
 pub const NORMALIZED_NAMES: ClusterVersion = ClusterVersion::V3;
 /// Layouts have ranks. A best-available hold compares zones and keeps a split party close.
 pub const RANKED_SEATING: ClusterVersion = ClusterVersion::V3;
-/// A trip can be opened with a policy.
-pub const TRIP_POLICY: ClusterVersion = ClusterVersion::V3;
-/// The cluster has a metadata group.
-pub const METADATA_GROUP: ClusterVersion = ClusterVersion::V3;
 
 /// The search work of a command and the records of a trip are limited.
 pub const BOUNDED_APPLY: ClusterVersion = ClusterVersion::V4;
@@ -44,14 +37,6 @@ pub const UPDATE_PLANS: ClusterVersion = ClusterVersion::V4;
 pub const RESEAT_BY_NEEDS: ClusterVersion = ClusterVersion::V4;
 /// Command ids outlive their deleted trip.
 pub const RETIRED_IDS: ClusterVersion = ClusterVersion::V4;
-/// A command can name stops, a fence or the version of its trip.
-pub const CONDITIONS: ClusterVersion = ClusterVersion::V4;
-/// Layouts keep their geometry.
-pub const GEOMETRY: ClusterVersion = ClusterVersion::V4;
-/// Layouts have units, and trips have rules for units and single gaps.
-pub const SELECTION_RULES: ClusterVersion = ClusterVersion::V4;
-/// Several shards can share a Raft log.
-pub const SHARED_LOGS: ClusterVersion = ClusterVersion::V4;
 
 /// Owners keep seats that a new layout renames or puts in another zone.
 pub const SEAT_IDENTITY: ClusterVersion = ClusterVersion::V5;
@@ -65,16 +50,10 @@ pub const ROUTE_ENDS: ClusterVersion = ClusterVersion::V5;
 pub const CLASS_CONSENT: ClusterVersion = ClusterVersion::V5;
 /// A plan id covers the legs of each move.
 pub const PLAN_LEGS: ClusterVersion = ClusterVersion::V5;
-/// A fare class can be closed.
-pub const CLOSED_CLASSES: ClusterVersion = ClusterVersion::V5;
-/// An update from an older client can keep the selection rules.
-pub const KEPT_SELECTION_RULES: ClusterVersion = ClusterVersion::V5;
 /// The seats of an unranked hall are ranked by its stage.
 pub const STAGE_RANKS: ClusterVersion = ClusterVersion::V5;
 /// The gap rule judges the whole party of a swap, and a swap can override the rules.
 pub const SWAP_RULES: ClusterVersion = ClusterVersion::V5;
-/// The parts of a bundle store links and intents.
-pub const BUNDLE_LINKS: ClusterVersion = ClusterVersion::V5;
 
 /// A command can require a names id, and a trip keeps each definition that had another one.
 pub const NAMES_ID: ClusterVersion = ClusterVersion::V6;
@@ -84,13 +63,9 @@ pub const SEATS_BY_LABEL: ClusterVersion = ClusterVersion::V6;
 pub const KEEP_REMAINING_SEATS: ClusterVersion = ClusterVersion::V6;
 /// One trip can be restored from a backup.
 pub const TRIP_RESTORE: ClusterVersion = ClusterVersion::V6;
-/// A long gap in log time does not count towards the idempotency window.
-pub const RETENTION_LAG: ClusterVersion = ClusterVersion::V6;
 
 /// A shard's snapshot record lists the log positions that restores have lost.
 pub const LOST_POSITIONS: ClusterVersion = ClusterVersion::V7;
-/// The restore of a trip can say which stop and zone of the backup each present one becomes.
-pub const RESTORE_MAPPING: ClusterVersion = ClusterVersion::V7;
 /// A trip knows the last stop that it has left. Sales, updates and cancellations respect it.
 pub const TRIP_PROGRESS: ClusterVersion = ClusterVersion::V7;
 /// Of several rides between two named stops, a hold gets the only one that can be booked.

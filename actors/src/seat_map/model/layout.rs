@@ -144,14 +144,14 @@ impl Layout {
     }
 
     /// Groups seats into units, such as tables or compartments. `units` has a number for each seat:
-    /// equal ones form a unit, and 0 is none. Units need cluster version 4.
+    /// equal ones form a unit, and 0 is none.
     pub fn with_units(mut self, units: Vec<u32>) -> Result<Self, InvalidOption> {
         let had_units = self.has_units();
         self.units = Units::new(self.seats(), units)?;
         Ok(if had_units || self.has_units() { self.with_digest() } else { self })
     }
 
-    /// Replaces the geometry, which needs cluster version 4.
+    /// Replaces the geometry.
     #[must_use]
     pub fn with_geometry(mut self, geometry: Option<Geometry>) -> Self {
         if self.geometry == geometry {
@@ -218,10 +218,6 @@ impl Layout {
     /// How the layout is drawn, if that was given.
     pub fn geometry(&self) -> Option<&Geometry> {
         self.geometry.as_ref()
-    }
-
-    pub(crate) fn has_units_or_geometry(&self) -> bool {
-        self.has_units() || self.geometry.is_some()
     }
 
     /// The seats of the seat's unit, ascending.

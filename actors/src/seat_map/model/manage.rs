@@ -1,4 +1,4 @@
-//! Commands that manage a trip, its bookings or its waitlist. They need cluster version 3.
+//! Commands that manage a trip, its bookings or its waitlist.
 
 use std::sync::Arc;
 
@@ -61,7 +61,7 @@ pub enum Manage {
 }
 
 impl Manage {
-    /// Opens a trip. Only details that are set need cluster version 4.
+    /// Opens a trip.
     pub fn open(open: Arc<Open>, policy: TripPolicy, details: TripDetails) -> Self {
         match details.is_empty() {
             true => Self::Open(open, policy),
@@ -135,12 +135,11 @@ pub struct Update {
     /// Where the zones go in `layout`, if that is not evident.
     pub zone_mapping: ZoneMapping,
     /// Whether owners keep seats that `layout` has in another zone or unit. By default they do in a
-    /// hall that keeps most seats, if there is no `zone_mapping`. Needs cluster version 5.
+    /// hall that keeps most seats, if there is no `zone_mapping`.
     pub keep_seats: Option<bool>,
     /// Refuse unless a preview has this plan id.
     pub if_plan: Option<u64>,
-    /// Corrects how many of the new stops the trip has left. Needs cluster version 7, like the
-    /// following fields.
+    /// Corrects how many of the new stops the trip has left.
     pub departed_stops: Option<u32>,
     /// Whether new planned times are a delay, which leaves past departures alone.
     pub keep_past_departures: bool,

@@ -1,7 +1,7 @@
 //! Optional fields of a hold, stored as protobuf.
 //!
 //! A field added to [`HoldOptions`] is logged, fingerprinted and snapshotted through one codec.
-//! Tags are never reused, and each release that adds fields needs a new [`ClusterVersion`].
+//! Tags are never reused, and each release that adds fields needs a new cluster version.
 
 use std::ops::Deref;
 use std::sync::Arc;
@@ -15,7 +15,6 @@ use super::invalid_option::InvalidOption;
 use super::limits::{MAX_CHANNEL_NAME_BYTES, MAX_CLASS_NAME_BYTES};
 use super::ride_note::RideNote;
 use super::split::Split;
-use super::version::ClusterVersion;
 
 /// Fits the order ids of payment providers, and bounds the memory per hold.
 const MAX_REFERENCE_BYTES: usize = 128;
@@ -211,35 +210,6 @@ impl<T: Deref<Target = str>> Options<T> {
     #[inline]
     pub(crate) fn wants_class(&self) -> bool {
         self.cheapest_class || !self.fare_class.is_empty()
-    }
-
-    /// The lowest cluster version that knows every field that is set.
-    pub(super) fn min_version(&self) -> ClusterVersion {
-        let Self {
-            reference: _,
-            channel,
-            entitlements,
-            after_departure,
-            fare_class: _,
-            cheapest_class: _,
-            override_rules,
-            split_seats,
-            bundle,
-            split: _,
-            ride: _,
-            after_close,
-            override_buyer_limit,
-        } = self;
-        let has_flag = *after_departure || *override_rules || *split_seats;
-        if *after_close || *override_buyer_limit {
-            ClusterVersion::V5
-        } else if has_flag || self.wants_class() || bundle.is_some() {
-            ClusterVersion::V4
-        } else if channel.is_empty() && *entitlements == 0 {
-            ClusterVersion::V2
-        } else {
-            ClusterVersion::V3
-        }
     }
 
     /// Checks the lengths and characters of the texts, and that the fields agree.

@@ -1,4 +1,4 @@
-//! The optional sale rules of a trip. They need cluster version 3.
+//! The optional sale rules of a trip.
 
 use super::attributes::Attributes;
 use super::open::TripFault;

@@ -205,7 +205,7 @@ pub struct Rejection {
     #[prost(uint32, tag = "7")]
     pub available: u32,
     /// Takes the place of `message` in refusals that are newer than cluster version 5.
-    #[prost(oneof = "Cause", tags = "8, 9, 10, 11, 12, 13")]
+    #[prost(oneof = "Cause", tags = "8, 9, 10, 11, 12")]
     pub(super) cause: Option<Cause>,
 }
 
@@ -230,9 +230,6 @@ pub(crate) enum Cause {
     /// The command names places of an unseated record.
     #[prost(message, tag = "12")]
     Unseated(()),
-    /// A dry run sets a field that needs cluster version 7.
-    #[prost(message, tag = "13")]
-    NeedsProgress(()),
 }
 
 impl From<Cause> for Refusal {
@@ -240,9 +237,9 @@ impl From<Cause> for Refusal {
         let code = match cause {
             Cause::NamesChanged(()) => RejectionCode::NamesChanged,
             Cause::RestoreOutdated(()) => RejectionCode::VersionMismatch,
-            Cause::RestoreMalformed(())
-            | Cause::TooManyDepartedStops(_)
-            | Cause::NeedsProgress(()) => RejectionCode::InvalidArgument,
+            Cause::RestoreMalformed(()) | Cause::TooManyDepartedStops(_) => {
+                RejectionCode::InvalidArgument
+            }
             Cause::Unseated(()) => RejectionCode::NotSupported,
         };
         let rejection = Rejection { code: code.into(), cause: Some(cause), ..Rejection::default() };

@@ -131,9 +131,6 @@ impl fmt::Display for Cause {
             Self::Unseated(()) => f.write_str(
                 "the ride is over and its places were in an earlier vehicle; it can end only as a whole",
             ),
-            Self::NeedsProgress(()) => f.write_str(
-                "departed_stops, keep_past_departures and shorten_rides need cluster version 7",
-            ),
         }
     }
 }

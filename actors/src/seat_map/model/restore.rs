@@ -1,4 +1,4 @@
-//! The steps that restore one trip from a backup. They need cluster version 6.
+//! The steps that restore one trip from a backup.
 
 use std::sync::Arc;
 
@@ -97,7 +97,7 @@ pub(crate) struct Rearrangement {
     pub(crate) moves: Vec<(HoldId, Seating)>,
     /// Consent to ending a hold does not cover the booking that it has become.
     pub(crate) ends: Vec<(HoldId, Class)>,
-    /// Leads from the present definition to that of the backup. It needs cluster version 7. Without
+    /// Leads from the present definition to that of the backup. Without
     /// it, the stops and zones are matched as in an update.
     pub(crate) mapping: Option<Renaming>,
 }
@@ -183,18 +183,6 @@ impl RestoreStep {
             RestoreAction::Open { source, .. } => Some(source),
             RestoreAction::Rearrange(rearrangement) => Some(&rearrangement.source),
             _ => None,
-        }
-    }
-
-    pub(super) fn has_mapping(&self) -> bool {
-        matches!(self.action, RestoreAction::Rearrange(Rearrangement { mapping: Some(_), .. }))
-    }
-
-    /// Whether it carries a correction of the progress, or a shortened or unseated record.
-    pub(super) fn needs_progress(&self) -> bool {
-        match &self.action {
-            RestoreAction::Return(claims) => claims.iter().any(|it| it.options.ride.is_some()),
-            _ => self.source().is_some_and(|source| source.details.correction.is_some()),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! What updates on the day of travel have done to a record. Needs cluster version 7.
+//! What updates on the day of travel have done to a record.
 
 use super::limits::MAX_STOP_NAME_BYTES;
 

@@ -1,4 +1,4 @@
-//! Split bookings: a ride on which the party changes seats. They need cluster version 4.
+//! Split bookings: a ride on which the party changes seats.
 //!
 //! Each segment is a record of its own, so indexes, feed readers and reseating see ordinary holds.
 

@@ -358,11 +358,6 @@ pub(crate) fn source_key_too_long() -> Refusal {
 
 // Updates
 
-pub(crate) fn update_needs_version_4() -> Refusal {
-    let text = "the update needs cluster version 4; upgrade and start every node";
-    refuse(RejectionCode::InvalidArgument, text)
-}
-
 pub(crate) fn plan_differs() -> Refusal {
     let text = "the update no longer does what its plan listed; preview it again";
     refuse(RejectionCode::VersionMismatch, text)

@@ -137,10 +137,6 @@ fn invalid_argument_keeps_its_wording() {
                 party_too_large(9),
                 "a party of 9 exceeds the numbered seats of a zone; split it or name another zone",
             ),
-            (
-                update_needs_version_4(),
-                "the update needs cluster version 4; upgrade and start every node",
-            ),
             (zone_mapping_too_large(), "a zone mapping needs a layout, and has at most 1024 zones"),
             (unknown_old_zone("vip"), "invalid zone mapping: the trip has no zone vip"),
             (unknown_new_zone("vip"), "invalid zone mapping: the new layout has no zone vip"),

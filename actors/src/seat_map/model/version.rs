@@ -2,12 +2,11 @@
 
 use std::fmt;
 
-use proto::commands::CommandKind;
 use proto::ids::Timestamp;
 
 use super::{RetentionLag, retention_time};
 
-/// A set of formats and apply rules. A shard activates one once all its replicas support it.
+/// A set of formats and apply rules. Each log entry states the one under which it is applied.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub struct ClusterVersion(u32);
@@ -31,16 +30,13 @@ impl ClusterVersion {
     pub const V8: Self = Self(8);
     /// The highest version that this build supports.
     pub const LATEST: Self = Self::V8;
+    /// The version of the previous release, and the lowest at which a shard logs or serves. Every
+    /// node of a cluster supports it. Lower versions exist only for replay.
+    pub const OLDEST_LIVE: Self = Self::V7;
 
     /// Returns `None` if this build does not support the version.
     pub fn new(number: u32) -> Option<Self> {
         (Self::V1.0..=Self::LATEST.0).contains(&number).then_some(Self(number))
-    }
-
-    /// The version that introduced a command.
-    #[inline]
-    pub(super) const fn of(kind: CommandKind) -> Self {
-        Self(kind.cluster_version())
     }
 
     /// Whether the rule of a [`gate`](super::gate) applies at this version.

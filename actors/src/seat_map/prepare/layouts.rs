@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::stage;
-use crate::seat_map::model::{ClusterVersion, CommandBody, Layout, Manage, Open, Update, gate};
+use crate::seat_map::model::{CommandBody, Layout, Manage, Open, Update};
 
 /// The definition without its layout's geometry.
 pub(crate) fn without_geometry(open: &Arc<Open>) -> Arc<Open> {
@@ -23,45 +23,38 @@ pub(crate) fn without_stage_ranks(open: &Arc<Open>) -> Arc<Open> {
     Arc::new(Open { layout, ..(**open).clone() })
 }
 
-/// The layout as a cluster of this version stores it, if that differs. Below version 4 it has no
-/// geometry. From version 5 on, the seats of an unranked hall are ranked by its stage.
-fn adapted(layout: &Layout, version: ClusterVersion) -> Option<Arc<Layout>> {
-    layout.geometry()?;
-    if !version.has(gate::GEOMETRY) {
-        Some(Arc::new(layout.clone().with_geometry(None)))
-    } else if version.has(gate::STAGE_RANKS) && !layout.is_ranked() {
-        stage::ranks(layout).map(|ranks| Arc::new(layout.clone().with_ranks(ranks)))
-    } else {
-        None
+/// The layout with its seats ranked by its stage, if it has a stage and no ranks of its own.
+fn ranked_by_stage(layout: &Layout) -> Option<Arc<Layout>> {
+    if layout.is_ranked() {
+        return None;
     }
+    stage::ranks(layout).map(|ranks| Arc::new(layout.clone().with_ranks(ranks)))
 }
 
 impl CommandBody {
-    /// Prepares the command's layout for the log. Returns whether that changed it.
+    /// Ranks the seats of the command's layout by its stage, before the command is logged.
     #[inline]
-    pub(crate) fn adapt_layout(&mut self, version: ClusterVersion) -> bool {
+    pub(crate) fn rank_by_stage(&mut self) {
         let open = match self.base_mut() {
             Self::Open(open) => open,
             Self::Manage(manage) => match &mut **manage {
                 Manage::Open(open, _) | Manage::OpenDetailed(open, ..) => open,
-                Manage::Update(update) => return update.adapt_layout(version),
-                _ => return false,
+                Manage::Update(update) => return update.rank_by_stage(),
+                _ => return,
             },
-            _ => return false,
+            _ => return,
         };
-        let Some(layout) = adapted(&open.layout, version) else { return false };
-        Arc::make_mut(open).layout = layout;
-        true
+        if let Some(layout) = ranked_by_stage(&open.layout) {
+            Arc::make_mut(open).layout = layout;
+        }
     }
 }
 
 impl Update {
-    /// See [`CommandBody::adapt_layout`].
-    pub(crate) fn adapt_layout(&mut self, version: ClusterVersion) -> bool {
-        let Some(layout) = self.layout.as_ref().and_then(|it| adapted(it, version)) else {
-            return false;
-        };
-        self.layout = Some(layout);
-        true
+    /// See [`CommandBody::rank_by_stage`].
+    pub(crate) fn rank_by_stage(&mut self) {
+        if let Some(layout) = self.layout.as_deref().and_then(ranked_by_stage) {
+            self.layout = Some(layout);
+        }
     }
 }

@@ -32,13 +32,6 @@ fn a_booking_is_made_once_and_the_sale_stays_closed() {
 }
 
 #[test]
-fn the_option_needs_version_5_in_a_batch_too() {
-    let command = closed().command(late(hold("1A")));
-    assert_eq!(command.body.min_version(), ClusterVersion::V5);
-    assert_eq!(CommandBody::Batch(vec![command]).min_version(), ClusterVersion::V5);
-}
-
-#[test]
 fn every_other_rule_still_applies() {
     let ends = rules(|rules, _| rules.sale_closes_at = Some(Timestamp::from_unix_ms(1)));
     for (before, code) in [

@@ -65,7 +65,6 @@ fn closing_a_nested_class_leaves_the_others_alone() {
     let mut trip = nested(&[("saver", 6), ("flex", 6)]);
     let sold = trip.book(in_class("saver", hold("A B C D E")));
     let close = CommandBody::from(Manage::SetClass(closure("saver", true, 0..0)));
-    assert_eq!(close.min_version(), ClusterVersion::V5);
     trip.ok(close);
     assert_eq!(available(&trip, |_| ()), [0, 7]);
     trip.ok(swap(sold, "A", "F"));
@@ -84,7 +83,6 @@ fn several_classes_change_in_one_step_or_not_at_all() {
 
     // The waiting party does not see the state between the two changes.
     let both = trip.command(several([raise(), closure("saver", true, 1..2)]));
-    assert_eq!(both.body.min_version(), ClusterVersion::V5);
     let first = trip.send(&both);
     assert_eq!((trip.map.version(), trip.map.waitlist().len()), (version + 1, 1));
     trip.ok(several([closure("saver", false, 0..0)]));

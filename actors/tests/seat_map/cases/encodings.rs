@@ -127,7 +127,6 @@ fn encodings_and_derived_ids_are_stable() {
         text += &format!("{name} {hex}\n");
     };
     for (name, command) in commands {
-        assert_eq!(command.body.min_version(), ClusterVersion::V3, "{name}");
         line(name, &codec::encode_command(&command, codec::Layouts::Inline));
     }
     line("state", &codec::encode_state(&trip.map));
@@ -150,7 +149,6 @@ fn encodings_and_derived_ids_are_stable() {
     line("id-join", derived_id::of_join(hold).as_bytes());
     let (trip, commands) = waitlist_fixture();
     for (name, command) in commands {
-        assert_eq!(command.body.min_version(), ClusterVersion::V3, "{name}");
         line(name, &codec::encode_command(&command, codec::Layouts::Inline));
     }
     line("waitlist-state", &codec::encode_state(&trip.map));
@@ -158,7 +156,6 @@ fn encodings_and_derived_ids_are_stable() {
         [("v4-state", v4_fixture()), ("inventory-state", inventory::fixture())]
     {
         for (name, command) in commands {
-            assert_eq!(command.body.min_version(), ClusterVersion::V4, "{name}");
             line(name, &codec::encode_command(&command, codec::Layouts::Inline));
         }
         line(state, &codec::encode_state(&trip.map));
@@ -166,7 +163,6 @@ fn encodings_and_derived_ids_are_stable() {
     line("id-segment", derived_id::of_segment(hold, 1).as_bytes());
     let (trip, commands) = super::travel::fixture();
     for (name, command) in commands {
-        assert_eq!(command.body.min_version(), ClusterVersion::V7, "{name}");
         line(name, &codec::encode_command(&command, codec::Layouts::Inline));
     }
     line("travel-state", &codec::encode_state(&trip.map));

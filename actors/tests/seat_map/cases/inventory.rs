@@ -276,7 +276,7 @@ fn definitions(trip: &Trip) -> [(&'static str, CommandBody); 5] {
 }
 
 /// A trip with classes, units, a split booking and bundle parts, and the commands that made it.
-/// `encodings.rs` checks their bytes and that each needs cluster version 4.
+/// `encodings.rs` checks their bytes.
 pub(crate) fn fixture() -> (Trip, Vec<(&'static str, Command)>) {
     let mut trip = alternating(2);
     let mut commands = Vec::new();

@@ -56,7 +56,6 @@ fn every_command_that_names_places_is_refused_after_a_stop_was_added() {
     for body in bodies {
         let version = trip.map.version();
         let guarded = body.clone().if_names(seen).unwrap();
-        assert_eq!(guarded.min_version(), ClusterVersion::V6);
         let mut command = trip.command(guarded);
         assert_eq!(trip.send(&command).unwrap_err().code(), "NAMES_CHANGED");
         assert_eq!(trip.map.version(), version);

@@ -106,7 +106,6 @@ fn places_beyond_the_buyer_limit_are_granted_on_request_and_count() {
         let old = trip.book(hold("1A 1B"));
         trip.refuses(hold(places), "MAX_PER_BUYER_EXCEEDED");
         let replacement = with(hold(places), |options| options.override_buyer_limit = true);
-        assert_eq!(replacement.min_version(), ClusterVersion::V5);
         trip.book(replacement);
         trip.ok(cancel(old, ""));
         trip.refuses(hold("3A 3B"), "MAX_PER_BUYER_EXCEEDED");

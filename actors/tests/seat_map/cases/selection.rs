@@ -39,7 +39,6 @@ fn the_hint_of_a_swap_keeps_the_party_together() {
     let (message, alternatives) = hint(&mut trip, swap(pair, "D", "B"));
     assert!(message.ends_with("A through B") && alternatives.is_empty(), "{message}");
     let by_staff = with(swap(pair, "D", "B"), |options| options.override_rules = true);
-    assert_eq!(by_staff.min_version(), ClusterVersion::V5);
     trip.ok(by_staff);
     assert_eq!(trip.places(pair), "B C");
 

@@ -87,10 +87,6 @@ fn version_6_still_counts_the_legs_that_are_over() {
     trip.refuses(vehicle(rows(["1A 1B"])), "BOOKINGS_AFFECTED");
     trip.ok(expected_late(90));
     trip.ok(hold("2B"));
-    for body in [corrected(0), ending_early("AB"), never_departed()] {
-        assert_eq!(body.min_version(), ClusterVersion::V7);
-    }
-    assert_eq!(corrected(0).if_names(7).unwrap().min_version(), ClusterVersion::V7);
 }
 
 #[test]

@@ -376,7 +376,6 @@ fn a_large_trip_is_read_in_pages_and_returns_in_bounded_steps() {
     rig.delete();
     let mut live = 0;
     for step in rig.begin(&backup, &Choices::default()).1 {
-        assert_eq!(step.body.min_version(), ClusterVersion::V6);
         rig.send(&step).unwrap();
         let before = std::mem::replace(&mut live, rig.map().view().live().len());
         assert!(live - before <= limits::MAX_RESTORE_BATCH);
@@ -482,26 +481,4 @@ fn a_restore_leaves_no_booking_without_a_place_if_its_ride_is_still_to_come() {
     let plan = rig.restore(&backup, Prefer::Earlier);
     assert_eq!(item(&plan, party), (Ends, false, true));
     assert_eq!(rig.places(party), "");
-}
-
-#[test]
-fn steps_with_a_correction_or_a_shortened_ride_need_version_7() {
-    let versions = |change: CommandBody| {
-        let mut rig = minibus();
-        rig.book(hold("1A"));
-        rig.ok(change);
-        let backup = rig.backup();
-        rig.delete();
-        let (_, steps) = rig.begin(&backup, &Choices::default());
-        Vec::from_iter(steps.iter().map(|step| step.body.min_version()))
-    };
-    let [v6, v7] = [ClusterVersion::V6, ClusterVersion::V7];
-    let early_end = update(|update| {
-        update.stops = Some(stops("AB"));
-        update.shorten_rides = true;
-    });
-    // The steps open the trip, set its definition, return the booking and finish.
-    assert_eq!(versions(vehicle(rows(["1A"]))), [v6; 4]);
-    assert_eq!(versions(swap_after(1, rows(["1A"]))), [v7, v7, v6, v6]);
-    assert_eq!(versions(early_end), [v6, v6, v7, v6]);
 }

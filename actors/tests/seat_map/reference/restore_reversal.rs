@@ -104,7 +104,6 @@ fn zones_that_traded_their_names_get_them_back_with_their_buyers() {
     let back = rig.book(hold("5A 5B"));
     rig.wait_for(1, "Cat1");
     let (plan, steps) = rig.begin(&backup, &Choices::default());
-    assert_eq!(steps[0].body.min_version(), ClusterVersion::V7);
     steps.iter().for_each(|step| drop(rig.send(step).unwrap()));
     assert_eq!((rig.places(back), item(&plan, back)), ("5A 5B".into(), (Stays, false, false)));
     assert_eq!(rig.waits_for(), "Cat3");

@@ -89,6 +89,21 @@ fn a_part_stays_ended_if_the_deletion_interrupted_the_cancellation_of_its_bundle
     assert_eq!(item(&rig.restore(&backup, Prefer::Earlier), part), (StaysCancelled, false, false));
 }
 
+/// The feed of those versions does not say whether the deleted part's bundle was being cancelled.
+#[test]
+fn a_part_from_a_backup_before_version_6_returns_only_as_a_possible_loss() {
+    let mut rig = minibus();
+    let part = sell_part(&mut rig, "1A");
+    let backup = rig.backup();
+    rig.delete();
+    for is_old in [false, true] {
+        let mut choices = Choices::default();
+        choices.is_before_version_6 = is_old;
+        let plan = rig.plan(&backup, &choices).unwrap();
+        assert_eq!(item(&plan, part), (Returns, false, is_old));
+    }
+}
+
 #[test]
 fn a_lost_booking_returns_once_the_operator_has_cancelled_the_later_one() {
     let mut rig = minibus();

@@ -176,7 +176,8 @@ impl World {
     fn apply(&mut self, command: &Command) -> String {
         let (at, pos) = self.next();
         let map = self.map.as_mut().expect("the trip is open");
-        if command.body.min_version() == ClusterVersion::V3 {
+        // Scripts run under the rules of version 1 until they use the waitlist.
+        if command.body.manage().is_some() {
             map.configure(ClusterVersion::V3.into());
         }
         let checked = map.check(at, command);

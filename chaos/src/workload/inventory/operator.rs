@@ -21,8 +21,7 @@ const TABLE_ROW: u32 = 1;
 const MAX_PAUSE_MS: u64 = 1_200;
 
 impl Caller {
-    /// Repeats each command until it is decided, which it is not before the upgrade. False if the
-    /// simulation ends first.
+    /// Repeats each command until it is decided. False if the simulation ends first.
     pub(super) async fn open_trips(&mut self, open: &impl Fn() -> bool) -> bool {
         for number in 0..=SHUTTLE {
             let rows = if number == SHUTTLE { 0..1 } else { 0..ROWS as u32 };

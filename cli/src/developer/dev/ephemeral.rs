@@ -4,6 +4,7 @@ use std::fs;
 use std::os::unix::process::parent_id;
 use std::time::Duration;
 
+use actors::seat_map::ClusterVersion;
 use client_sdk::{Client, pb};
 use node::ports::Ports;
 use tempfile::TempDir;
@@ -57,9 +58,9 @@ impl Ephemeral {
 /// Waits until a test's first call can use every feature.
 pub(super) async fn wait_until_ready(client: &Client, args: &Args) -> Result<(), Failure> {
     let is_ready = |status: pb::GetStatusResponse| {
-        // A new cluster starts at version 1, and activates the latest in one step.
+        let latest = ClusterVersion::LATEST.get();
         let is_active =
-            |replica: &pb::ReplicaStatus| replica.leader != 0 && replica.cluster_version > 1;
+            |replica: &pb::ReplicaStatus| replica.leader != 0 && replica.cluster_version == latest;
         status.metadata.is_some_and(|group| group.leader != 0 && group.members > 0)
             && status.replicas.iter().all(is_active)
     };

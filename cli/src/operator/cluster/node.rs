@@ -33,9 +33,9 @@ pub(crate) struct Args {
     /// Memory to reserve at startup, in MiB. Overrides `memory.reserve_mib`.
     #[arg(long, env = "SEATGRID_RESERVE_MIB", value_parser = clap::value_parser!(u32).range(0..=1_048_576))]
     reserve_mib: Option<u32>,
-    /// Do not activate a higher cluster version, so that the previous release can be restored.
+    /// Do not activate a higher cluster version. 7, the lowest value, keeps a rollback to 0.5.0
+    /// possible.
     #[arg(long, env = "SEATGRID_MAX_CLUSTER_VERSION", value_name = "N")]
-    #[arg(value_parser = clap::value_parser!(u32).range(1..))]
     max_cluster_version: Option<u32>,
     /// Also stop when stdin closes, so that the node does not outlive its parent.
     #[arg(long, hide = true)]

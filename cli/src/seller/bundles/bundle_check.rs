@@ -84,7 +84,7 @@ pub(crate) async fn upgrade(context: &Context, prefix: Option<String>) -> Result
     let mut text =
         format!("{} of {checked} confirmed bundle(s) are up to date", checked - remaining.len());
     if !remaining.is_empty() {
-        text += "; these have lost their lead part, or cluster version 5 is not active: ";
+        text += "; these have lost their lead part: ";
         text += &remaining.join(", ");
     }
     context

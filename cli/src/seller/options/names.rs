@@ -22,7 +22,7 @@ pub(crate) fn parse_id(text: &str) -> Result<u64, &'static str> {
     id.ok_or("expected the 16 hex digits of the names id that `seatgrid trip show` prints")
 }
 
-/// `None` before cluster version 6.
+/// `None` for 0, which is no id.
 pub(crate) fn id_text(id: u64) -> Option<String> {
     non_zero(id).map(|id| format!("{id:016x}"))
 }

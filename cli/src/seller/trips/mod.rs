@@ -1,7 +1,6 @@
 //! Opening, showing, changing and ending trips.
 
 pub(crate) mod definition;
-pub(crate) mod geometry;
 pub(crate) mod import;
 pub(crate) mod layout;
 pub(crate) mod lifecycle;

@@ -82,21 +82,10 @@ impl Show for Sale {
 /// The first stop that can still be boarded.
 fn first_stop_on_sale(trip: &pb::GetTripResponse, offset_ms: i64, now_ms: u64) -> Option<usize> {
     (0..trip.stops.len().saturating_sub(1)).find(|&index| {
-        let left_at = match &trip.progress {
-            Some(progress) => progress.left_at(index as u32),
-            None => next_known_time(&trip.stops[index..]),
-        };
+        let left_at = trip.progress.as_ref().and_then(|it| it.left_at(index as u32));
         !trip.stops[index].no_boarding
             && left_at.is_none_or(|ms| ms.saturating_add_signed(offset_ms) > now_ms)
     })
-}
-
-/// When the first of these stops is left in a cluster below version 7, which reports no progress.
-fn next_known_time(stops: &[pb::Stop]) -> Option<u64> {
-    let mut times = stops.iter().flat_map(|stop| {
-        [stop.expected_departure_ms, stop.departure_ms, stop.expected_arrival_ms, stop.arrival_ms]
-    });
-    times.find(|&ms| ms > 0)
 }
 
 /// The rules that are off by default.
@@ -165,6 +154,10 @@ mod tests {
         };
         let trip = pb::GetTripResponse {
             stops: [("A", 100), ("B", 0), ("C", 300)].map(stop).into(),
+            progress: Some(pb::TripProgress {
+                left_at_ms: vec![100, 300, 300],
+                ..Default::default()
+            }),
             rules: Some(pb::SaleRules {
                 close_at_departure: true,
                 close_offset_ms: -10,

@@ -7,7 +7,6 @@ use client_sdk::ids::TripId;
 use client_sdk::pb::Code;
 use serde::Serialize;
 
-use super::geometry;
 use crate::base::failure::Failure;
 use crate::base::output::{Show, table, table_text};
 use crate::context::Context;
@@ -72,9 +71,6 @@ pub(crate) async fn open(context: &Context, args: OpenArgs) -> Result<(), Failur
         .stops(stops)
         .rules(args.rules.into());
     let (opened, status) = send(&client, None, request).await.map_err(not_opened)?;
-    if layout.geometry.is_some() {
-        geometry::warn_if_dropped(context.output, &client, &args.trip, &args.layout).await;
-    }
     context.print(&OpenedView {
         trip: args.trip.to_string(),
         places: opened.places,

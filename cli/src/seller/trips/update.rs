@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use super::plan::UpdatePreview;
 use super::progress::Correction;
-use super::{geometry, plan, progress};
+use super::{plan, progress};
 use crate::base::failure::Failure;
 use crate::base::output::{Output, Show};
 use crate::base::{cluster_time, value};
@@ -142,7 +142,6 @@ pub(crate) async fn update(context: &Context, args: UpdateArgs) -> Result<(), Fa
 
 pub(crate) async fn swap_vehicle(context: &Context, args: SwapArgs) -> Result<(), Failure> {
     let document = super::layout::load(context, &args.layout)?;
-    let sends_geometry = document.geometry.is_some() && !args.target.dry_run;
     let layout = Some(document.to_wire());
     let trip = args.target.trip.clone();
     let mapping = |(old_zone, new_zone)| pb::ZoneMapping { old_zone, new_zone };
@@ -159,11 +158,7 @@ pub(crate) async fn swap_vehicle(context: &Context, args: SwapArgs) -> Result<()
         departed_stops: args.target.correction.departed_stops(&stops)?,
         ..Default::default()
     };
-    apply(context, &client, args.target, update).await?;
-    if sends_geometry {
-        geometry::warn_if_dropped(context.output, &client, &trip, &args.layout).await;
-    }
-    Ok(())
+    apply(context, &client, args.target, update).await
 }
 
 async fn apply(
@@ -173,7 +168,7 @@ async fn apply(
     update: pb::TripUpdate,
 ) -> Result<(), Failure> {
     if target.dry_run {
-        let plan = preview(client, &target.trip, &update).await?;
+        let plan = client.preview_update(&target.trip, &update).await?;
         let mut notes = progress::warnings(&update, &plan);
         notes.extend(shortening_hint(client, &target.trip, &update, &plan).await);
         let can_stay = more_could_stay(client, &target.trip, update, &plan).await;
@@ -191,7 +186,8 @@ async fn apply(
     let may_guard = !has_id && target.plan.is_none() && target.if_version.is_none();
     let mut attempt = 1;
     loop {
-        let plan = match preview(client, &target.trip, &update).await {
+        let preview = client.preview_update(&target.trip, &update).await;
+        let plan = match preview.map_err(Failure::from) {
             Ok(plan) => Some(plan),
             // An update that has run can be invalid by now, and is still replayed.
             Err(failure) if has_id && failure.is_from_cluster() && !failure.reports_outage() => {
@@ -247,27 +243,6 @@ async fn apply(
             }
         }
     }
-}
-
-/// Fails if an older node would ignore a part of the update.
-async fn preview(
-    client: &Client,
-    trip: &TripId,
-    update: &pb::TripUpdate,
-) -> Result<pb::PreviewUpdateResponse, Failure> {
-    let plan = client.preview_update(trip, update).await?;
-    let has_details = |stop: &pb::Stop| {
-        stop.expected_arrival_ms > 0
-            || stop.expected_departure_ms > 0
-            || [&stop.id, &stop.station, &stop.platform].iter().any(|text| !text.is_empty())
-    };
-    if plan.plan_id == 0
-        && (update.stops.iter().any(has_details) || !update.zone_mapping.is_empty())
-    {
-        let what = "stop ids, stations, platforms, expected times and zone mappings";
-        return Err(Failure::usage(format!("{what} need cluster version 4")));
-    }
-    Ok(plan)
 }
 
 /// Whether fewer bookings would lose their seats with `--keep-seats`.

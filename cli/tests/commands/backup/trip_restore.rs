@@ -267,11 +267,6 @@ fn a_restore_that_cannot_be_safe_is_refused() {
     let later = restored.location("later");
     restored.run(&format!("backup create {later}"));
     twin.refuse(&format!("trip restore load-1 --from {later}"), 4, "but the cluster is in 0");
-
-    let older = Site::new("old", &[1]);
-    let _node = older.scratch.start("node --id 1 --reserve-mib 0 --max-cluster-version 5");
-    older.run(&format!("trip open load-1 --layout {COACH}"));
-    older.refuse(&restore, 4, "cluster version 6");
 }
 
 #[test]

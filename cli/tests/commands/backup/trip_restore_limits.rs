@@ -2,7 +2,6 @@
 
 use std::fs;
 
-use actors::ids::HoldId;
 use serde_json::{Value, json};
 use testkit::blocking::until;
 
@@ -123,34 +122,9 @@ fn a_delay_after_a_swap_that_was_corrected_by_hand_is_not_undone_silently() {
 }
 
 #[test]
-fn a_part_whose_bundle_may_have_been_cancelled_before_version_6_needs_force() {
+fn a_merged_zone_needs_a_mapping() {
     let site = Site::new("old", &[1]);
-    let node =
-        site.scratch.start("node --id 1 --data-dir 1 --reserve-mib 0 --max-cluster-version 5");
-    for trip in ["a", "b"] {
-        site.run(&format!("trip open {trip} --layout {COACH}"));
-    }
-    let id = HoldId::from_u128(1).unwrap();
-    site.run(&format!("bundle hold --trips a,b 1A --id {id}"));
-    site.run(&format!("bundle confirm a {id}"));
-    site.run("backup create copy");
-    site.run("trip delete b --force");
-    site.run(&format!("bundle cancel a {id}"));
-    drop(node);
     let _node = site.start(1);
-
-    let plan = "trip restore b --from copy --dry-run";
-    until("version 6", || site.scratch.command(plan).output().unwrap().status.success());
-    let part = &site.run(plan)["items"][0];
-    assert!(part["loss"] == true && part["reason"].to_string().contains("unknown"), "{part}");
-    site.refuse("trip restore b --from copy", 4, "need --force");
-}
-
-#[test]
-fn a_merged_zone_needs_a_mapping_and_a_reversed_one_cluster_version_7() {
-    let site = Site::new("old", &[1]);
-    let node =
-        site.scratch.start("node --id 1 --data-dir 1 --reserve-mib 0 --max-cluster-version 6");
     write_layout(&site, "two.json", &["VIP", "Stalls"]);
     write_layout(&site, "one.json", &["All", "All"]);
     site.run("trip open a --layout two.json");
@@ -162,12 +136,7 @@ fn a_merged_zone_needs_a_mapping_and_a_reversed_one_cluster_version_7() {
     site.refuse(&format!("{restore} --map-zone All=Box"), 4, "the backup has no zone Box");
     site.refuse(&format!("{restore} --map-zone All=VIP --map-zone All=Stalls"), 2, "All twice");
 
-    let restore = format!("{restore} --map-zone All=VIP");
-    site.refuse(&restore, 4, "needs cluster version 7");
-    assert_eq!(site.run("trip show a")["sale"], "open");
-    drop(node);
-    let _node = site.start(1);
-    until("version 7", || site.scratch.command(&restore).output().unwrap().status.success());
+    site.run(&format!("{restore} --map-zone All=VIP"));
     assert_eq!(site.seats_of("a", &later), json!(["1A"]));
     site.digests();
 }

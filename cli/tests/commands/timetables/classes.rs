@@ -110,17 +110,6 @@ fn a_withdrawn_trip_is_not_reopened_without_its_classes() {
 }
 
 #[test]
-fn a_template_changes_nothing_at_cluster_version_4() {
-    let cluster = Cluster::start().restart("--data-dir old --max-cluster-version 4");
-    let options = format!("--sync --days 1 --feed-id rail {}", cluster.template(SAVER));
-    assert!(cluster.text(&network(THROUGH), &options, 4).contains("cluster version 5"));
-    assert_eq!(cluster.routes(), "");
-    cluster.sync(&network(THROUGH), "", 0);
-    assert!(cluster.text(&network(SPLIT), &options, 2).contains("cluster version 5"));
-    assert_eq!(cluster.routes(), "t=A,B,C,D");
-}
-
-#[test]
 fn a_class_file_may_have_comments_and_trailing_commas() {
     let cluster = Cluster::start();
     let text =

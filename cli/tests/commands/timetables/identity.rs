@@ -121,24 +121,46 @@ fn a_night_departure_can_move_to_the_next_service_day() {
     assert_eq!(cluster.departures(""), "t=0:30");
 }
 
+/// Leaves unsold trips as an import at cluster version 3 has stored them: without ids and keys.
+fn remove_ids(cluster: &Cluster, trips: &[&str]) {
+    for trip in trips {
+        let mut stops = cluster.trip(trip).stops;
+        for stop in &mut stops {
+            stop.id.clear();
+            stop.station.clear();
+            stop.platform.clear();
+        }
+        // A stop keeps the id of its match, so the stops are first replaced with other ones.
+        let mut others = stops.clone();
+        others.iter_mut().for_each(|stop| stop.name.insert_str(0, "Not "));
+        for (stops, rename_stops) in [(others, false), (stops, true)] {
+            let source_key = Some(String::new());
+            let update = client_sdk::pb::TripUpdate {
+                stops,
+                rename_stops,
+                source_key,
+                ..Default::default()
+            };
+            let request = client_sdk::UpdateTrip::new(&trip.parse().unwrap(), update);
+            cluster.with_client(async |client| client.update_trip(request).await.unwrap());
+        }
+        assert_eq!(cluster.trip(trip).stops[1].id, "");
+    }
+}
+
 #[test]
-fn trips_from_cluster_version_3_are_recognised_and_gain_ids_after_the_upgrade() {
-    let cluster = Cluster::start().restart("--data-dir old --max-cluster-version 3");
-    cluster.sync(&timetable("t=8:00 u=16:00 v=20:00"), "", 0);
+fn trips_from_cluster_version_3_are_recognised_and_gain_ids() {
+    let cluster = Cluster::start();
+    let planned = timetable("t=8:00 u=16:00 v=20:00");
+    cluster.sync(&planned, "", 0);
+    remove_ids(&cluster, &[FIRST, "u@2090-06-01", "v@2090-06-01"]);
+    assert_eq!(cluster.import(&planned, "--days 1 --feed-id rail", 0)["unchanged"], 3);
+
+    remove_ids(&cluster, &[FIRST, "u@2090-06-01", "v@2090-06-01"]);
     let hold = cluster.book(FIRST, "1A");
     let exchanged = timetable("u=8:05 t=16:00");
     cluster.sync(&exchanged, "", 0);
     assert_eq!(cluster.sync(&exchanged, "", 0)["trips"], json!([]));
-    assert_eq!(cluster.trip(FIRST).stops[1].id, "");
-
-    let cluster = cluster.restart("--data-dir old");
-    // This command is retried until version 4 is active.
-    cluster.with_client(async |client| {
-        let cancel = client_sdk::CancelTrip::new(&FIRST.parse().unwrap()).if_version(u64::MAX);
-        let code = client.cancel_trip(cancel).await.unwrap_err().code();
-        assert_eq!(code, client_sdk::pb::Code::VersionMismatch);
-    });
-    assert_eq!(cluster.import(&exchanged, "--days 1 --feed-id rail", 0)["unchanged"], 2);
     cluster.sync(&exchanged.edit("stops.txt", "Bern", "Berne"), "", 0);
     assert_eq!(cluster.trip(FIRST).stops[1].id, "b");
     assert_eq!(cluster.departures(""), "t=8:05 u=16:00");
@@ -176,8 +198,9 @@ fn trips_that_the_operator_has_delayed_keep_their_departures() {
 
 #[test]
 fn a_delayed_trip_without_stored_feed_times_is_ambiguous_under_a_new_id() {
-    let cluster = Cluster::start().restart("--data-dir old --max-cluster-version 3");
+    let cluster = Cluster::start();
     cluster.sync(&timetable("t=8:00"), "", 0);
+    remove_ids(&cluster, &[FIRST]);
     cluster.book(FIRST, "1A");
     cluster.cli.json(&format!("trip update {FIRST} --delay 45m"), 0);
     assert_eq!(statuses(&cluster.sync(&timetable("x=8:00"), "", 4)), json!([[FIRST, "ambiguous"]]));

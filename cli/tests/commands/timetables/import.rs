@@ -35,14 +35,6 @@ impl Cluster {
         Self { _node: cli.start_node(1, 1), cli }
     }
 
-    /// Restarts the node with other options, which name its data directory.
-    pub(crate) fn restart(self, options: &str) -> Self {
-        let Self { _node: node, cli } = self;
-        drop(node);
-        let line = format!("node --config nodes.toml --id 1 --reserve-mib 0 {options}");
-        Self { _node: cli.start(&line), cli }
-    }
-
     /// Imports two days, unless `options` differ, and returns standard output and standard error.
     pub(crate) fn text(&self, files: &Files, options: &str, code: i32) -> String {
         let folder = tempfile::tempdir().unwrap();

@@ -20,7 +20,7 @@ pub(crate) struct Change {
     /// The state of these places afterwards: `free`, `held`, `paying`, `sold` or `blocked`.
     #[serde(skip_serializing_if = "Option::is_none")]
     state: Option<String>,
-    /// What the places refer to. Only in a trip's stream, from cluster version 6.
+    /// What the places refer to. Only in a trip's stream.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) names_id: Option<NamesId>,
     #[serde(flatten)]

@@ -17,7 +17,7 @@ pub(crate) struct TripDefinition {
     incarnation: u64,
     source_key: Option<String>,
     stops: Vec<Stop>,
-    /// At the time of the change. Null before cluster version 7.
+    /// At the time of the change.
     progress: Option<TripProgress>,
     rules: Rules,
     /// Null if it is unchanged or omitted.

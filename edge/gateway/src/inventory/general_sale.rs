@@ -74,7 +74,7 @@ pub(super) async fn read_for(
     Ok((trip, seats))
 }
 
-/// `None` if the classes have the same counts as on general sale, or the node cannot tell them apart.
+/// `None` if the classes have the same counts as on general sale.
 fn seller_of_classes(trip: &pb::GetTripResponse, access: &Access) -> Option<pb::Seller> {
     let channel = trip.channels.iter().find(|it| it.name == access.channel);
     let seller = pb::Seller {
@@ -83,7 +83,7 @@ fn seller_of_classes(trip: &pb::GetTripResponse, access: &Access) -> Option<pb::
         ..Default::default()
     };
     let differs = !trip.classes.is_empty() && seller != pb::Seller::default();
-    (differs && trip.cluster_version != 0).then_some(seller)
+    differs.then_some(seller)
 }
 
 fn block_restricted(trip: &mut pb::GetTripResponse, seats: &mut Seats, access: &Access) {

@@ -120,7 +120,7 @@ pub(super) struct TripReceipt {
     /// The part of `moved` whose ride was shortened.
     shortened: u32,
     /// For an update: the part of `moved` whose ride is over, and that got no new places. For a
-    /// cancellation: the bookings of `ended` whose ride was over. 0 before cluster version 7.
+    /// cancellation: the bookings of `ended` whose ride was over.
     rides_over: u32,
     /// Present if the positions and labels of the layout were not stored.
     /// Also names the parts of a seat list that were not used.
@@ -135,7 +135,7 @@ struct TripGuard {
     if_version: Option<u64>,
     if_incarnation: Option<u64>,
     /// The trip never left its first stop, whatever its times say, so no ride is over. It also
-    /// applies to a trip that is cancelled already. Needs cluster version 7.
+    /// applies to a trip that is cancelled already.
     #[serde(default)]
     not_departed: bool,
 }

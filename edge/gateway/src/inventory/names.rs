@@ -32,7 +32,7 @@ pub(super) fn routes() -> Routes {
 pub struct NamesId(NonZeroU64);
 
 impl NamesId {
-    /// `None` before cluster version 6.
+    /// `None` for 0, which is no id.
     pub fn from_wire(id: u64) -> Option<Self> {
         NonZeroU64::new(id).map(Self)
     }

@@ -4,9 +4,8 @@ use axum::extract::State;
 use base::error::{Error, Result};
 use base::http::{Data, IdempotencyKey, Json};
 use base::validate;
-use client_sdk::ids::TripId;
 use client_sdk::layout::{LayoutDocument, Problem};
-use client_sdk::{OpenTrip, TripView, new_command_id};
+use client_sdk::{OpenTrip, new_command_id};
 use identity::orgs::Org;
 use identity::orgs::plans::{self, Resource};
 use serde::{Deserialize, Serialize};
@@ -71,27 +70,9 @@ pub async fn parse_layout(
     })
 }
 
-/// The warning for a trip that has not kept the geometry of its new layout. The layout has been
-/// accepted, so a failed read is ignored.
-#[base::boxed]
-pub async fn geometry_warning(app: &App, trip: &TripId, had_geometry: bool) -> Option<String> {
-    if !had_geometry {
-        return None;
-    }
-    let read =
-        app.cluster.call(trip, |client| client.trip(trip, TripView::default())).await.ok()?;
-    (read.geometry_id == 0).then(|| {
-        format!(
-            "the positions and labels of the layout were not stored for {trip}; apply the layout \
-            again once the cluster has version 4, which moves no booking"
-        )
-    })
-}
-
-/// Adds the warnings of a layout file to the `warning` of a response.
-pub fn with_file_warnings(warning: Option<String>, of_file: &[String]) -> Option<String> {
-    let of_file = (!of_file.is_empty()).then(|| format!("layout file, {}", of_file.join("; ")));
-    warning.into_iter().chain(of_file).reduce(|first, second| format!("{first}; {second}"))
+/// The warnings of a layout file, as the `warning` of a response.
+pub fn file_warning(warnings: &[String]) -> Option<String> {
+    (!warnings.is_empty()).then(|| format!("layout file, {}", warnings.join("; ")))
 }
 
 #[derive(Deserialize, ToSchema)]
@@ -151,8 +132,7 @@ async fn open_trip(
     let places = opened.value.places;
     let legs = opened.value.legs;
     let replayed = opened.replayed;
-    let warning = geometry_warning(&app, &trip, document.geometry.is_some()).await;
-    let warning = with_file_warnings(warning, &document.warnings);
+    let warning = file_warning(&document.warnings);
     let opened = OpenedTrip { trip_id: body.trip_id, places, legs, replayed, warning };
     Ok(Outcome::new(replayed, opened).created())
 }

@@ -113,9 +113,6 @@ async fn get_snapshot(
     else {
         return Err(Error::internal("the watch did not start with a snapshot"));
     };
-    if trip.owners.is_empty() && trip.totals.is_some_and(|all| all.free < all.capacity) {
-        return Err(Error::invalid("trip", "snapshots with owners need cluster version 4"));
-    }
     let owners = trip.owners.iter().map(|owner| {
         let seats = owner.seats.iter().filter_map(|&seat| trip.seats.get(seat as usize));
         let names = seats.map(|seat| seat.name.clone()).collect();

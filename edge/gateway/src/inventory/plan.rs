@@ -17,7 +17,7 @@ use super::views::{Entitlement, Hold, Stop, id_text, labels, non_empty};
 #[derive(Serialize, ToSchema)]
 pub(super) struct UpdatePlan {
     version: u64,
-    /// Pass it as `if_plan` to apply exactly this plan. Null before cluster version 4.
+    /// Pass it as `if_plan` to apply exactly this plan.
     plan_id: Option<String>,
     kept: u32,
     moved: u32,
@@ -42,9 +42,9 @@ pub(super) struct UpdatePlan {
     waitlist: Vec<WaitlistChange>,
     /// New zone names by old name.
     zone_mapping: BTreeMap<String, String>,
-    /// After the update. Null before cluster version 7.
+    /// After the update.
     progress: Option<TripProgress>,
-    /// As they will be stored. Empty before cluster version 7.
+    /// As they will be stored.
     stops: Vec<Stop>,
     /// How many of the first stops keep their times, because the trip has left them.
     kept_departures: u32,

@@ -1,4 +1,4 @@
-//! How far a trip has come. The cluster decides that from cluster version 7 on.
+//! How far a trip has come. The cluster decides that.
 
 use base::time::Time;
 use client_sdk::pb;
@@ -35,15 +35,9 @@ pub fn times(progress: &pb::TripProgress) -> Vec<Time> {
     progress.left_at_ms.iter().map(|&unix_ms| Time(0).plus_ms(unix_ms)).collect()
 }
 
-/// When the trip leaves this stop. Before cluster version 7, the next known time tells.
+/// When the trip leaves this stop.
 pub fn left_at(trip: &pb::GetTripResponse, stop: usize) -> Option<Time> {
-    if let Some(progress) = &trip.progress {
-        return progress.left_at_ms.get(stop).map(|&unix_ms| Time(0).plus_ms(unix_ms));
-    }
-    let mut times = trip.stops.iter().skip(stop).flat_map(|stop| {
-        [stop.expected_departure_ms, stop.departure_ms, stop.expected_arrival_ms, stop.arrival_ms]
-    });
-    times.find_map(Time::from_wire)
+    trip.progress.as_ref()?.left_at_ms.get(stop).map(|&unix_ms| Time(0).plus_ms(unix_ms))
 }
 
 /// How many stops the trip has left by now.

@@ -15,7 +15,7 @@ use utoipa_axum::routes;
 use super::access;
 use super::management_routes::{Management, TripReceipt};
 use super::names::NamesId;
-use super::open::{LayoutFile, geometry_warning, with_file_warnings};
+use super::open::{LayoutFile, file_warning};
 use super::plan::{self, UpdatePlan};
 use super::receipt::Outcome;
 use super::views::{Rules, Stop};
@@ -47,11 +47,10 @@ struct UpdateRequest {
     #[serde(default)]
     zone_mapping: BTreeMap<String, String>,
     /// Whether bookings keep seats that `layout` has in another zone. By default they do only in
-    /// an edited hall. Ignored before cluster version 5.
+    /// an edited hall.
     keep_seats: Option<bool>,
     source_key: Option<String>,
-    /// Corrects how many of the new stops the trip has left; 0 if it has not departed. This and the
-    /// next two fields need cluster version 7.
+    /// Corrects how many of the new stops the trip has left; 0 if it has not departed.
     departed_stops: Option<u32>,
     /// Treats new planned times as a delay, which leaves past departures alone.
     #[serde(default)]
@@ -147,12 +146,10 @@ async fn update_trip(
     let plan = body.if_plan.as_deref().map_or(Ok(0), plan::parse_id)?;
     let names = NamesId::to_wire(body.if_names);
     let (change, warnings) = body.into_wire(&call).await?;
-    let has_geometry = change.layout.as_ref().is_some_and(|layout| layout.geometry.is_some());
     let update = UpdateTrip::new(&call.trip, change).id(call.id);
     let update = update.force(force).if_version(version).if_plan(plan).if_names(names);
     let mut outcome = call.run("trip.update", |client| client.update_trip(update)).await?;
-    let warning = geometry_warning(&call.app, &call.trip, has_geometry).await;
-    outcome.data.warning = with_file_warnings(warning, &warnings);
+    outcome.data.warning = file_warning(&warnings);
     Ok(outcome)
 }
 
@@ -182,6 +179,6 @@ async fn preview_update(
     };
     let page = call.app.cluster.call(&call.trip, |client| client.preview_update_page(request));
     let mut plan = UpdatePlan::from(page.await?);
-    plan.warning = with_file_warnings(None, &warnings);
+    plan.warning = file_warning(&warnings);
     Ok(plan.into())
 }

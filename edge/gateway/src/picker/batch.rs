@@ -288,14 +288,13 @@ fn can_merge(a: &pb::GetHoldResponse, b: &pb::GetHoldResponse) -> bool {
 }
 
 /// Holds places with the class and the deadline that they have. They are the buyer's already, so
-/// the command is exempt from the buyer limit and the end of the sale, where that is possible.
+/// the command is exempt from the buyer limit and the end of the sale.
 fn hold_again(trip: &pb::GetTripResponse, id: HoldId, places: &[Kept<'_>]) -> Command {
     let old = places[0].0.hold.clone();
     let rules = trip.rules.unwrap_or_default();
     let deadline = places.iter().map(|(hold, _)| hold.hold.expires_at_ms).min().unwrap_or(0);
     let left_ms = Time::from_wire(deadline).map_or(0, ms_until);
     let has_selection_rules = !old.seats.is_empty() && (rules.whole_units || rules.no_single_gaps);
-    let has_overrides = trip.cluster_version >= 5;
     macro_rules! request {
         ($message:ident { $($fields:tt)* }) => {
             pb::$message {
@@ -307,8 +306,8 @@ fn hold_again(trip: &pb::GetTripResponse, id: HoldId, places: &[Kept<'_>]) -> Co
                 reference: old.reference,
                 channel: old.channel,
                 after_departure: rules.close_at_departure,
-                after_close: trip.closed && has_overrides,
-                override_buyer_limit: rules.max_seats_per_buyer > 0 && has_overrides,
+                after_close: trip.closed,
+                override_buyer_limit: rules.max_seats_per_buyer > 0,
                 override_rules: !old.fare_class.is_empty() && !has_selection_rules,
                 fare_class: old.fare_class,
                 if_names: trip.names_id,

@@ -13,27 +13,13 @@ use super::items::{Item, Quote, in_trip};
 use super::reserve::Grant;
 use super::surplus;
 use crate::app::App;
-use crate::catalog::{names, versions};
+use crate::catalog::names;
 use crate::ids::HoldIds;
 use crate::orders::bookings::{self, Booking};
 
-/// A bundle has several trips, each once, and needs cluster version 4.
-#[base::boxed]
-pub(super) async fn is_possible(app: &App, trips: &[TripId]) -> Result<bool> {
-    if trips.len() < 2 || BTreeSet::from_iter(trips).len() < trips.len() {
-        return Ok(false);
-    }
-    for (position, trip) in trips.iter().enumerate() {
-        match versions::has_version_4(app, trip).await {
-            Ok(false) => return Ok(false),
-            Err(error) if error.status() >= 500 => {
-                return Err(in_trip(error, position, trips.len()));
-            }
-            // The bundle's own refusal names a trip that has ended.
-            _ => {}
-        }
-    }
-    Ok(true)
+/// A bundle has several trips, each once.
+pub(super) fn is_possible(trips: &[TripId]) -> bool {
+    trips.len() >= 2 && BTreeSet::from_iter(trips).len() == trips.len()
 }
 
 /// Also returns whether an earlier request made the bundle, so that it may have ended.

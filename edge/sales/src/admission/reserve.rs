@@ -204,7 +204,7 @@ async fn hold_several(
     items: &[Item],
     quotes: Vec<Quote>,
 ) -> Result<(Vec<Booking>, bool)> {
-    if bundle::is_possible(app, &bundle::trips(items)).await? {
+    if bundle::is_possible(&bundle::trips(items)) {
         return bundle::hold(app, user, ids, items, quotes).await;
     }
     let mut bookings = Vec::new();
@@ -265,7 +265,7 @@ async fn hold(
     let trip = &item.show.trip_id;
     let mut command = item.command(app, user, hold_id, &quote)?;
     let mut outcome = app.cluster.call(trip, |it| it.execute_outcome(trip, &command)).await;
-    // The option needs cluster version 5, so it is set only at the limit, or for a retry of that.
+    // The option is part of the hold's fingerprint. It is set only at the limit, or for a retry.
     let is_at_limit =
         |it: &Error| [Code::MAX_PER_USER_EXCEEDED, Code::IDEMPOTENCY_MISMATCH].contains(&it.code);
     if item.replaces_in_show && outcome.as_ref().is_err_and(is_at_limit) {

@@ -88,7 +88,7 @@ impl Surplus {
         let mut is_bundle = false;
         // A bundle's lead part is held first, so the bundle can always be found there.
         if let Some(lead) = self.trips.iter().max()
-            && bundle::is_possible(app, &self.trips).await?
+            && bundle::is_possible(&self.trips)
         {
             let release = ReleaseBundle::new(lead, self.ids.bundle());
             let released = app.cluster.call_on_all(&self.trips, |it| it.release_bundle(release));

@@ -39,8 +39,6 @@ pub(crate) struct ClassEdit<'a> {
     pub(crate) name: String,
     /// The entries of all classes before the change.
     before: Vec<pb::FareClass>,
-    /// Whether the cluster can change several entries in one step.
-    is_atomic: bool,
     /// Of the trip in which `before` names its zones.
     pub(crate) names_id: u64,
 }
@@ -50,9 +48,8 @@ impl<'a> ClassEdit<'a> {
     pub(crate) async fn new(app: &'a App, show: &'a Show, name: &str) -> Result<Self> {
         let name = valid_name("class", name)?;
         let trip = edit::live_trip(app, show).await?;
-        let is_atomic = trip.cluster_version >= 5;
         let names_id = trip.names_id;
-        Ok(Self { app, show, name, before: trip.classes, is_atomic, names_id })
+        Ok(Self { app, show, name, before: trip.classes, names_id })
     }
 
     pub(super) fn exists_in(&self, zone: Option<&str>) -> bool {
@@ -133,7 +130,7 @@ impl<'a> ClassEdit<'a> {
     async fn send(&self, changes: Vec<SetClass>) -> Result<()> {
         let cluster = &self.app.cluster;
         let trip = &self.show.trip_id;
-        if self.is_atomic && changes.len() > 1 {
+        if changes.len() > 1 {
             let request = SetClasses::new(trip, changes).if_names(self.names_id);
             return cluster.call(trip, |client| client.set_classes(request)).await.map(drop);
         }

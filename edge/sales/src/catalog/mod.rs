@@ -39,7 +39,6 @@ mod suspension_routes;
 pub mod sync;
 pub mod time_zones;
 pub mod trip_restore;
-pub(crate) mod versions;
 pub mod waiting_room;
 pub mod zone_changes;
 

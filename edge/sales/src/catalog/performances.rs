@@ -7,7 +7,7 @@ use base::store::sql;
 use base::time::Time;
 use client_sdk::ids::{CommandId, HoldId};
 use client_sdk::{OpenTrip, UpdateTrip, pb};
-use gateway::inventory::open::{LayoutFile, geometry_warning, with_file_warnings};
+use gateway::inventory::open::{LayoutFile, file_warning};
 use identity::audit::{self, Actor};
 use identity::orgs::{Member, Org, plans};
 use serde::Deserialize;
@@ -89,9 +89,8 @@ pub(super) async fn create(
         hall.assign(app, &id).await?;
     }
     let mut view = ShowView::load(app, &shows::get(&app.store, &id).await?).await?;
-    view.warning = geometry_warning(app, &trip, document.geometry.is_some()).await;
     if body.layout.is_some() {
-        view.warning = with_file_warnings(view.warning, &document.warnings);
+        view.warning = file_warning(&document.warnings);
     }
     Ok(view)
 }

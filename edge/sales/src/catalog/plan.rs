@@ -22,7 +22,7 @@ const MAX_RELABELLINGS: usize = 100;
 #[derive(Serialize, ToSchema)]
 #[schema(as = SwapPlan)]
 pub struct ChangePlan {
-    /// Pass it with the change to apply exactly this plan. Null before cluster version 4.
+    /// Pass it with the change to apply exactly this plan.
     plan_id: Option<String>,
     kept: u32,
     moved: u32,
@@ -290,13 +290,6 @@ pub async fn preview(
     let update = Some(change);
     let request = pb::PreviewUpdateRequest { trip_id, update, page_token: String::new() };
     app.cluster.call(trip, |client| client.preview_update_page(request)).await
-}
-
-/// Whether the cluster has stop ids and guards. A preview tells that without the permission to
-/// monitor.
-pub async fn has_version_4(app: &App, trip: &TripId) -> Result<bool> {
-    let change = pb::TripUpdate { title: Some(String::new()), ..Default::default() };
-    Ok(preview(app, trip, change).await?.plan_id != 0)
 }
 
 /// The value for `if_plan`.

@@ -1,7 +1,7 @@
 //! Decides for the whole shop whether a trip has left a stop.
 //!
-//! A show keeps a copy of the cluster's times at which each stop counts as left. Before cluster
-//! version 7 there are none, and the stops' own times decide.
+//! A show keeps a copy of the cluster's times at which each stop counts as left. If its stored
+//! terms have none yet, the stops' own times decide.
 //!
 //! For example, a coach is due to leave Ash at 08:00 and Birch at 09:00. At 08:10 staff report that
 //! it is still at Ash. The times stay, but Ash now counts as left at 09:00.

@@ -94,7 +94,7 @@ text_enum!(TripState);
 pub struct Terms {
     /// At least two.
     pub stops: Vec<Stop>,
-    /// Absent before cluster version 7.
+    /// Absent in older rows.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) progress: Option<Progress>,
     pub currency: String,
@@ -105,7 +105,7 @@ pub struct Terms {
     /// The zones without a price.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub unpriced: BTreeSet<String>,
-    /// What the stops' indexes and the zones' names mean. Absent before cluster version 6.
+    /// What the stops' indexes and the zones' names mean. Absent in older rows.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub names_id: Option<NamesId>,
     #[serde(default, skip_serializing_if = "FormerNames::is_empty")]
@@ -389,8 +389,7 @@ pub struct ShowView {
     /// When each stop counts as left, which ends the sale from there. It differs from the stop's
     /// times if staff have corrected the trip's progress.
     left_at: Vec<Option<Time>>,
-    /// Send it as `if_names` with the seats, zone and stops that a buyer has chosen. Null before
-    /// cluster version 6.
+    /// Send it as `if_names` with the seats, zone and stops that a buyer has chosen.
     names_id: Option<NamesId>,
     /// The local time zone of each stop.
     time_zones: Vec<String>,

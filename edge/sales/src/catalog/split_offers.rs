@@ -8,7 +8,6 @@ use client_sdk::ids::Legs;
 use client_sdk::{Enquiry, pb};
 
 use super::shows::Show;
-use super::versions;
 use crate::app::App;
 
 /// Each leg is an enquiry. A longer ride gets no offer, nor does a zone with this many free seats.
@@ -57,7 +56,7 @@ pub async fn free_with_changes(
         let free = free.min().filter(|&free| free > zone.totals.unwrap_or_default().free);
         more.extend(free.map(|free| (zone.zone.clone(), free)));
     }
-    if more.is_empty() || !versions::has_version_4(app, trip).await.unwrap_or(false) {
+    if more.is_empty() {
         return Ok(SplitOffers::default());
     }
     let mut classes = whole.classes.clone();

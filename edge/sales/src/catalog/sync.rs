@@ -218,11 +218,9 @@ async fn zone_mapping(
     basis: &Basis,
     trip: &pb::GetTripResponse,
 ) -> Result<Option<BTreeMap<String, Option<String>>>> {
-    // Before cluster version 6, a trip has no names id and the cluster no mappings.
-    let has_names_id = trip.names_id != 0;
     let mapping = match basis.names_id {
-        Some(since) if has_names_id => names::mapping(app, show, since).await?,
-        _ => None,
+        Some(since) => names::mapping(app, show, since).await?,
+        None => None,
     };
     let was_updated_again = mapping.as_ref().is_some_and(|it| it.names_id() != trip.names_id);
     if was_updated_again {

@@ -4,7 +4,7 @@ use base::error::{Code, Result};
 use base::time::Time;
 use base::{crash, ids};
 use client_sdk::ids::{Fence, HoldId};
-use client_sdk::{Cancel, Swap, TripView, new_command_id};
+use client_sdk::{Cancel, Swap, new_command_id};
 use unicode_normalization::UnicodeNormalization as _;
 
 use super::bookings::{self, Booking};
@@ -97,10 +97,7 @@ pub(crate) async fn swap(
     }
     let trip = &read.show.trip_id;
     let swap = Swap { fence: Some(fence), ..Swap::new(trip, booking.hold(), [give], [take]) };
-    let can_override = by_staff
-        && app.cluster.call(trip, |it| it.trip(trip, TripView::default())).await?.cluster_version
-            >= 5;
-    let swap = swap.override_rules(can_override).if_names(priced_by.terms.if_names());
+    let swap = swap.override_rules(by_staff).if_names(priced_by.terms.if_names());
     app.cluster.call(trip, |client| client.swap_with(swap)).await?;
     crash::point("seat_swapped");
     sync::run(app, booking.id, None).await.map(drop)

@@ -79,8 +79,7 @@ async fn hold_again(app: &App, read: &Read, booking: &Booking) -> Result<Option<
     let override_rules = fare_class.is_none() && read.show.terms.has_selection_rules;
     let if_names = read.show.terms.names_id;
     // The ride has not departed, but its sale can close earlier. The payment was made before that.
-    let can_override_cutoff = read.trip.as_ref().is_some_and(|it| it.cluster_version >= 4);
-    let after_departure = rules.close_at_departure && can_override_cutoff;
+    let after_departure = rules.close_at_departure;
     let hold = HoldRequest {
         entitlements,
         fare_class,
@@ -91,7 +90,7 @@ async fn hold_again(app: &App, read: &Read, booking: &Booking) -> Result<Option<
     };
     let mut hold = hold.into_command(trip, booking.hold(), booking.seats.is_empty())?;
     // As with a late confirm, a closed sale does not bind a buyer that has paid.
-    let is_closed = read.trip.as_ref().is_some_and(|it| it.closed && it.cluster_version >= 5);
+    let is_closed = read.trip.as_ref().is_some_and(|it| it.closed);
     match &mut hold {
         Command::Hold(hold) => hold.after_close = is_closed,
         Command::HoldQuantity(hold) => hold.after_close = is_closed,

@@ -1,8 +1,8 @@
 //! The saga's steps. Each calls the cluster or the provider and then records the result. A step can
 //! crash at any point and run again, also concurrently with itself.
 
+use base::crash;
 use base::error::{Code, Error, Result};
-use base::{crash, ids};
 use client_sdk::ids::{Fence, HoldId, TripId};
 use client_sdk::pb::{self, HoldState};
 use client_sdk::{Cancel, CancelWith, Release, new_command_id};
@@ -274,21 +274,8 @@ pub(super) async fn release_hold(
 }
 
 pub(super) async fn cancel_fenced(app: &App, cancel: CancelWith, fence: u64) -> Result<()> {
-    use pb::Code::{HoldFenced, IdReused, InvalidQuantity, NamesChanged, NotInHold};
     let CancelWith { cancel, if_names, .. } = cancel;
     let trip = cancel.trip.clone();
-    let fenced = cancel.clone().fence(Fence::new(fence)).if_names(if_names);
-    let Err(error) = app.cluster.call(&trip, |client| client.cancel(fenced)).await else {
-        return Ok(());
-    };
-    let has_changed = [HoldFenced, IdReused, InvalidQuantity, NamesChanged, NotInHold];
-    if error.status() >= 500 || has_changed.into_iter().any(|code| error.is(code)) {
-        return Err(error);
-    }
-    // The fence needs cluster version 4.
-    let id = cancel.id.map(|id| ids::derive(&["unfenced", &id.to_string()]));
-    app.cluster
-        .call(&trip, |client| client.cancel(Cancel { id, ..cancel }.if_names(if_names)))
-        .await
-        .map(drop)
+    let fenced = cancel.fence(Fence::new(fence)).if_names(if_names);
+    app.cluster.call(&trip, |client| client.cancel(fenced)).await.map(drop)
 }

@@ -71,7 +71,7 @@ struct SeasonView {
     prorated_returns: bool,
     /// The dates that are still on sale, earliest first.
     shows: Vec<ShowView>,
-    /// Send it as `if_names` with the seats or the zone. Null before cluster version 6.
+    /// Send it as `if_names` with the seats or the zone.
     names_id: Option<NamesId>,
     /// Not null while those dates cannot be sold together.
     pause: Option<Pause>,

@@ -4,15 +4,15 @@ use base::error::Result;
 use base::store::sql;
 use base::time::Time;
 use client_sdk::{TripView, UpdateTrip, layout_seats, pb};
+use sales::catalog::edit;
 use sales::catalog::shows::Show;
-use sales::catalog::{edit, plan};
 
 use super::buses;
 use crate::app::App;
 
 pub(super) const INTERVAL_MS: u64 = 3_600_000;
 
-/// Releases before 0.2.0 sent no geometry, and a cluster before version 4 stores none.
+/// Trips that were opened before release 0.2.0 or cluster version 4 have no geometry.
 pub(super) async fn backfill(app: App) -> Result<()> {
     let select = "SELECT DISTINCT tenant_id, bus_id FROM shows
         WHERE listed_until > $1 AND trip_state = 'open' AND bus_id IS NOT NULL";
@@ -34,10 +34,6 @@ async fn backfill_vehicle(app: &App, org: &str, bus: &str) -> Result<()> {
         "SELECT * FROM shows WHERE bus_id = $1 AND listed_until > $2 AND trip_state = 'open'";
     let mut shows: Vec<Show> = sql!(select, bus, Time::now()).all(&app.store.reader).await?;
     shows.retain(|show| show.terms.geometry_id == 0);
-    let Some(first) = shows.first() else { return Ok(()) };
-    if !plan::has_version_4(app, &first.trip_id).await? {
-        return Ok(());
-    }
     let mut result = Ok(());
     for show in &shows {
         result = result.and(add(app, show, &layout).await);

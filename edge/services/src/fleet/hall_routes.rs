@@ -6,7 +6,6 @@ use axum::extract::State;
 use base::error::{Code, Result};
 use base::http::{Data, Json, Path};
 use client_sdk::{TripView, pb};
-use gateway::inventory::open::geometry_warning;
 use identity::audit;
 use identity::orgs::{Member, Staff, can};
 use sales::catalog::edit;
@@ -91,14 +90,11 @@ async fn change_hall(
     let show = own(&app, &staff, &id).await?;
     let plan_id = plan::parse_id(body.plan_id.as_deref())?;
     let (swap, source) = body.plan(&app, &staff, &show).await?;
-    let has_geometry = swap.has_geometry();
     swap.apply(&app, &show, body.force, plan_id).await?;
     source.assign(&app, &show.id).await?;
     let details = json!({"hall_id": body.hall_id, "prices": body.prices, "force": body.force});
     audit::submit(&app.store, staff.actor(), "show.change_hall", &id, details).await?;
-    let mut trip = present(&app, &staff, &id).await?;
-    trip.show.warning = geometry_warning(&app, &show.trip_id, has_geometry).await;
-    Ok(trip.into())
+    Ok(present(&app, &staff, &id).await?.into())
 }
 
 /// Preview a change of a show's hall (dry run)

@@ -183,13 +183,11 @@ async fn open_missing(template: &Template<'_>) -> Result<()> {
         Origin { schedule: Some((&schedule.id, 0)), route: Some(&line.id), ..Origin::default() };
     let open_all = async {
         let mut opened = Vec::new();
-        let mut stores_ids = false;
         for (day, trip) in &new {
             let mut open = OpenTrip::with_wire_layout(trip, layout.clone()).title(&line.name);
             // The default is derived from the trip's id, which a deleted trip may have used.
             open.id = Some(new_command_id());
-            stores_ids =
-                super::open_trip(app, open.stops(template.stops(*day)?), stores_ids).await?;
+            super::open_trip(app, open.stops(template.stops(*day)?)).await?;
             opened.push(trip.clone());
         }
         Ok(opened)

@@ -33,10 +33,9 @@ use base::error::{Error, Result};
 use base::jobs::Policy;
 use base::service::Upload;
 use base::store::{Table, Transaction, sql};
-use client_sdk::{OpenTrip, UpdateTrip, pb};
+use client_sdk::{OpenTrip, pb};
 use sales::catalog::performances::ARCHIVE_AFTER_MS;
 use sales::catalog::shows::Show;
-use sales::catalog::{edit, plan};
 
 use crate::app::{App, Routes, Service, Tasks};
 
@@ -98,21 +97,11 @@ fn tasks(tasks: &mut Tasks<'_>) {
     tasks.jobs(Policy { in_flight: 2, in_flight_per_tenant: 1, ..Policy::LONG }, importer::run);
 }
 
-/// Opens a trip of a route, and returns whether the cluster `stores_ids`. Until that is known, the
-/// stop ids follow in a second command, because a cluster before version 4 refuses them.
-async fn open_trip(app: &App, open: OpenTrip, stores_ids: bool) -> Result<bool> {
-    let mut open = open.rules(sale_rules(pb::SaleRules::default()));
+/// Opens a trip of a route.
+async fn open_trip(app: &App, open: OpenTrip) -> Result<()> {
+    let open = open.rules(sale_rules(pb::SaleRules::default()));
     let trip = open.trip.clone();
-    let stops = open.stops.clone();
-    if !stores_ids {
-        trip_stops::clear_ids(&mut open.stops);
-    }
-    app.cluster.call(&trip, |client| client.open_trip(open)).await?;
-    if stores_ids || !plan::has_version_4(app, &trip).await? {
-        return Ok(stores_ids);
-    }
-    edit::send(app, UpdateTrip::new(&trip, pb::TripUpdate { stops, ..Default::default() })).await?;
-    Ok(true)
+    app.cluster.call(&trip, |client| client.open_trip(open)).await.map(drop)
 }
 
 /// Deletes the rows of a show that is being purged.

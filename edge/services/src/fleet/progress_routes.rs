@@ -27,18 +27,14 @@ pub(super) fn routes() -> Routes {
         .routes(routes!(preview_early_end))
 }
 
-/// The trip for a request whose `field` names one of its stops.
-async fn trip_with_progress(
+/// The trip for a request that names one of its stops.
+async fn trip_as_seen(
     app: &App,
     show: &Show,
-    field: &str,
     if_names: Option<NamesId>,
 ) -> Result<pb::GetTripResponse> {
     let trip = edit::live_trip(app, show).await?;
     NamesId::check(if_names, NamesId::from_wire(trip.names_id))?;
-    if trip.progress.is_none() {
-        return Err(Error::invalid(field, "needs cluster version 7"));
-    }
     Ok(trip)
 }
 
@@ -63,7 +59,7 @@ async fn correct_progress(
     Json(body): Json<ProgressRequest>,
 ) -> Result<Data<CatalogTrip>> {
     let show = own(&app, &staff, &id).await?;
-    let trip = trip_with_progress(&app, &show, "departed_stops", body.if_names).await?;
+    let trip = trip_as_seen(&app, &show, body.if_names).await?;
     if usize::from(body.departed_stops) > trip.stops.len() {
         let reason = format!("the trip has only {} stops", trip.stops.len());
         return Err(Error::invalid("departed_stops", reason));
@@ -96,7 +92,7 @@ impl EarlyEndRequest {
     /// The later stops are closed rather than removed, because an upload of the trip's timetable
     /// would add them again.
     async fn to_update(&self, app: &App, show: &Show) -> Result<UpdateTrip> {
-        let trip = trip_with_progress(app, show, "last_stop", self.if_names).await?;
+        let trip = trip_as_seen(app, show, self.if_names).await?;
         let last = usize::from(self.last_stop);
         if !(1..trip.stops.len().saturating_sub(1)).contains(&last) {
             let reason = "must be the index of a stop between the first and the last";

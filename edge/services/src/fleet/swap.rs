@@ -90,10 +90,6 @@ impl Swap {
         Ok(Self { change, offer, plan: preview.into(), aspects, if_names: show.terms.if_names() })
     }
 
-    pub(super) fn has_geometry(&self) -> bool {
-        self.change.layout.as_ref().is_some_and(|layout| layout.geometry.is_some())
-    }
-
     pub(super) async fn preview(self, app: &App, show: &Show) -> Result<ChangePlan> {
         let mut plan = self.plan;
         if let Some(layout) = &self.change.layout {

@@ -10,7 +10,7 @@ use sales::catalog::edit::{self, times};
 use sales::catalog::local::Day;
 use sales::catalog::pricing::Price;
 use sales::catalog::shows::{self, Offer, Show};
-use sales::catalog::{names, plan, pricing, schedule_classes, sync, time_zones};
+use sales::catalog::{names, pricing, schedule_classes, sync, time_zones};
 
 use super::buses::{self, Bus};
 use super::endings::Endings;
@@ -113,11 +113,7 @@ impl<'a> Template<'a> {
         let name = &self.line.name;
         let trip = edit::live_trip(app, show).await?;
         let scheduled = self.stops(day)?;
-        let mut merged = trip_stops::merge(&self.line.id, &trip.stops, scheduled, own);
-        if !trip_stops::have_ids(&trip.stops) && !plan::has_version_4(app, id).await? {
-            trip_stops::clear_ids(&mut merged.stops);
-            trip_stops::clear_ids(&mut merged.before_renaming);
-        }
+        let merged = trip_stops::merge(&self.line.id, &trip.stops, scheduled, own);
         let stops = merged.before_renaming;
         times::check("departure", &trip, &stops)?;
         let renamed = if merged.stops == stops { Vec::new() } else { merged.stops };

@@ -116,10 +116,8 @@ async fn preview_delay(
 ) -> Result<Data<DelayPlan>> {
     let show = own(&app, &staff, &id).await?;
     let change = body.to_update(&app, &show).await?.update;
-    let plan = plan::preview(&app, &show.trip_id, change.clone()).await?;
-    // Before cluster version 7, a plan has no stops, and the cluster stores those that it gets.
-    let stops = if plan.stops.is_empty() { &change.stops } else { &plan.stops };
-    let stops = stops.iter().map(|stop| Stop::from(&shows::as_expected(stop))).collect();
+    let plan = plan::preview(&app, &show.trip_id, change).await?;
+    let stops = plan.stops.iter().map(|stop| Stop::from(&shows::as_expected(stop))).collect();
     Ok(DelayPlan { plan: plan.into(), stops }.into())
 }
 

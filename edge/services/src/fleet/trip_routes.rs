@@ -288,7 +288,7 @@ async fn create_catalog_trip(
     }
     let open = OpenTrip::with_wire_layout(&trip, bus.wire_layout().await?).title(title);
     let open = open.stops(line.stops_from(departure));
-    plans::with_trip(&app, org, &trip, super::open_trip(&app, open, false)).await?;
+    plans::with_trip(&app, org, &trip, super::open_trip(&app, open)).await?;
     let origin = Origin { bus: Some(&bus.id), route: Some(&line.id), ..Origin::default() };
     if publish::all(&app, &[trip], &offer, origin).await? > 0 {
         let details = json!({"route_id": line.id, "bus_id": bus.id, "prices": body.prices});

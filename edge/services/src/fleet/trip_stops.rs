@@ -90,11 +90,6 @@ fn copy_details(stop: &mut pb::Stop, old: &pb::Stop) {
     }
 }
 
-pub(super) fn have_ids(stops: &[pb::Stop]) -> bool {
+fn have_ids(stops: &[pb::Stop]) -> bool {
     stops.iter().any(|stop| !stop.id.is_empty())
-}
-
-/// For a cluster before version 4.
-pub(super) fn clear_ids(stops: &mut [pb::Stop]) {
-    stops.iter_mut().for_each(|stop| stop.id.clear());
 }

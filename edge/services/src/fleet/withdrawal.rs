@@ -1,10 +1,10 @@
 //! Takes a trip off sale because its schedule no longer runs on that day.
 
 use base::error::Result;
-use client_sdk::{CancelTrip, DeleteTrip, SetSale, pb};
+use client_sdk::{CancelTrip, DeleteTrip, pb};
 use sales::catalog::edit::{self, overrides};
 use sales::catalog::shows::Show;
-use sales::catalog::{plan, sync};
+use sales::catalog::sync;
 
 use super::endings::Endings;
 use crate::app::App;
@@ -25,20 +25,8 @@ pub(super) async fn run(app: &App, show: &Show, consent: &Endings) -> Result<()>
         Err(error) => return Err(error),
     }
     let version = check(app, show, consent).await?;
-    if plan::has_version_4(app, id).await? {
-        let request = CancelTrip::new(id).if_version(version).if_incarnation(trip.incarnation);
-        return edit::send_cancellation(app, request).await;
-    }
-    // Without the guards, only a freeze keeps new holds out between the check and the command.
-    let set_sale = |action| app.cluster.call(id, move |it| it.set_sale(SetSale::new(id, action)));
-    if !trip.frozen && !trip.closed {
-        set_sale(pb::SaleAction::Freeze).await?;
-        if let Err(error) = check(app, show, consent).await {
-            set_sale(pb::SaleAction::Thaw).await?;
-            return Err(error);
-        }
-    }
-    edit::cancel_trip(app, id).await
+    let request = CancelTrip::new(id).if_version(version).if_incarnation(trip.incarnation);
+    edit::send_cancellation(app, request).await
 }
 
 /// Returns a version of the trip at which all of its bookings may end.

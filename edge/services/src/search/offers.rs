@@ -62,7 +62,7 @@ pub(super) struct Itinerary {
 struct Part {
     show_id: String,
     trip_id: String,
-    /// What the stops' indexes and the zones' names refer to. Null before cluster version 6.
+    /// What the stops' indexes and the zones' names refer to.
     names_id: Option<NamesId>,
     title: String,
     /// The organisation that runs the trip.

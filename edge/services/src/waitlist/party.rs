@@ -17,7 +17,7 @@ pub(super) struct Party {
     pub(super) zone: Option<String>,
     pub(super) adjacent: bool,
     pub(super) passengers: Vec<Passenger>,
-    /// What its stops and its zone refer to. Absent in older rows, and before cluster version 6.
+    /// What its stops and its zone refer to. Absent in older rows.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) names_id: Option<NamesId>,
 }

@@ -11,7 +11,7 @@ export function namesChanged() {
 }
 
 /**
- * False if either id is unknown, as before cluster version 6.
+ * False if either id is unknown.
  * @param {string | null | undefined} one
  * @param {string | null | undefined} other
  */

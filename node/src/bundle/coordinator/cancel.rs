@@ -93,14 +93,10 @@ pub(super) fn run(m: &mut Machine) -> Step {
 /// The fence makes the part refuse if it has been transferred since it was read.
 fn cancel(hold: HoldId, part: &Part) -> Call {
     let body = CommandBody::Cancel(Cancel { hold, part: seat_map::Part::All });
-    let mut id = derived_id::of(&body).expect("a cancel has a derived id");
+    let id = derived_id::of(&body).expect("a cancel has a derived id");
+    let id = derived_id::variant(id, part.hold.fence);
     let mut conditions = Conditions::default();
-    // A node that does not report its version accepts no fence from a coordinator.
-    let accepts_fence = part.reply.cluster_version > 0;
-    if accepts_fence {
-        conditions.fence = Some(part.hold.fence);
-        id = derived_id::variant(id, part.hold.fence);
-    }
+    conditions.fence = Some(part.hold.fence);
     let body = body.with_conditions(conditions).expect("a cancel can have a fence");
     Call::Run { command: Command { id, body }, resent: false }
 }

@@ -1,6 +1,6 @@
 //! What the reply of a trip says about its part of a bundle.
 
-use actors::seat_map::{BundleIntent, BundleMark, BundleStage, gate};
+use actors::seat_map::{BundleIntent, BundleMark, BundleStage};
 use prost::Message as _;
 use proto::pb::{self, Code, HoldState, Problem, RunPartResponse};
 
@@ -67,10 +67,5 @@ impl Part {
 
     pub(super) fn has(&self, intent: &BundleIntent) -> bool {
         self.mark.intents.contains(intent)
-    }
-
-    /// Whether its shard stores links and intents.
-    pub(super) fn stores_links(&self) -> bool {
-        self.reply.cluster_version >= gate::BUNDLE_LINKS.get()
     }
 }

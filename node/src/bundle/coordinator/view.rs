@@ -153,7 +153,7 @@ impl View {
 
     /// Stores the intent on the wanted parts that lack it.
     pub(super) fn begin(&self, intent: &BundleIntent, is_wanted: impl Fn(&Part) -> bool) -> Calls {
-        let lacks = |part: &Part| part.stores_links() && !part.has(intent) && is_wanted(part);
+        let lacks = |part: &Part| !part.has(intent) && is_wanted(part);
         self.step_if(lacks, &BundleAction::Begin(intent.clone()))
     }
 
@@ -167,9 +167,7 @@ impl View {
         let reads = self.unread(&Call::Read);
         let Some(links) = self.links.as_ref().filter(|_| reads.is_empty()) else { return reads };
         let is_behind = |part: &Part| {
-            part.stores_links()
-                && part.has_places()
-                && part.mark.links.clone().is_none_or(|mut own| own.merge(links))
+            part.has_places() && part.mark.links.clone().is_none_or(|mut own| own.merge(links))
         };
         self.step_if(is_behind, &BundleAction::Link(links.clone()))
     }

@@ -1,6 +1,6 @@
 //! The dry run of an update: its plan, as the caller sees it.
 //!
-//! 1. The update is adapted to the cluster version, as admission would do.
+//! 1. Its seats are ranked by the stage, as admission would do.
 //! 2. It is planned like a real one. Losses are listed, and are no reason to refuse.
 //! 3. If parties are waiting, the plan runs on a copy to find those that leave the waitlist.
 //!
@@ -20,8 +20,7 @@ use crate::seat_map::commands::reseat::placement::{Movement, Placed};
 use crate::seat_map::commands::waitlist;
 use crate::seat_map::commands::waitlist::offer;
 use crate::seat_map::model::{
-    Attributes, Cause, Layout, Open, Places, Refusal, TripDetails, Update, ZoneMapping, gate,
-    stored_wording,
+    Attributes, Layout, Open, Places, Refusal, TripDetails, Update, ZoneMapping, gate,
 };
 use crate::seat_map::state::{ApplyContext, HoldDetails, SeatMap};
 
@@ -102,14 +101,7 @@ impl SeatMap {
     pub fn preview_at(&self, at: Timestamp, update: &Update) -> Result<UpdatePreview<'_>, Refusal> {
         let update = &mut update.clone();
         // Admission does the same to the update itself.
-        update.may_omit_selection_rules &= self.has(gate::KEPT_SELECTION_RULES);
-        update.adapt_layout(self.settings.version);
-        if update.needs_plans() && !self.has(gate::UPDATE_PLANS) {
-            return Err(stored_wording::update_needs_version_4());
-        }
-        if update.needs_progress() && !self.has(gate::TRIP_PROGRESS) {
-            return Err(Cause::NeedsProgress(()).into());
-        }
+        update.rank_by_stage();
         let plan = UpdatePlan::new(self, at.max(self.clock), update)?;
         let mut moves = Vec::from_iter(plan.moves().map(|one| self.describe(one, &plan)));
         moves.sort_by_key(|one| one.to.is_ok());

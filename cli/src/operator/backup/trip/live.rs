@@ -1,14 +1,11 @@
 //! The trip in the running cluster: reads it and its changes, plans against them, and sends steps.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::num::NonZeroU64;
 use std::time::Duration;
 
 use actors::seat_map::codec::{Layouts, encode_command};
-use actors::seat_map::restore::{
-    Choices, Ledger, PlanError, RestorePlan, RestoreRun, TripChanges, TripImport,
-};
-use actors::seat_map::{ClusterVersion, Command, SeatMap};
+use actors::seat_map::restore::{Choices, Ledger, PlanError, RestorePlan, TripChanges, TripImport};
+use actors::seat_map::{Command, SeatMap};
 use bytes::Bytes;
 use client_sdk::ids::{Timestamp, TripId};
 use client_sdk::pb::Code;
@@ -108,33 +105,9 @@ impl<'a> LiveTrip<'a> {
             self.check_bundles(&ledger, &mut choices).await?;
             let now = Timestamp::from_unix_ms(now_ms());
             let plan = RestorePlan::new(self.id, &ledger, &choices, now).map_err(refusal)?;
-            self.check_version(&plan).await?;
             return Ok((present, plan));
         }
         Err(refusal(PlanError::Outdated))
-    }
-
-    /// A node lets a step wait for its cluster version, and the trip would be off sale meanwhile.
-    async fn check_version(&self, plan: &RestorePlan) -> Result<(), Failure> {
-        let steps = RestoreRun::new(NonZeroU64::MIN).steps(plan);
-        let needed = steps.iter().map(|step| step.body.min_version()).max().unwrap_or_default();
-        // Reading the trip has checked this version.
-        if needed <= ClusterVersion::V6 {
-            return Ok(());
-        }
-        // A deleted trip has no mapping to reverse, and cannot be asked for the version.
-        if plan.opens_trip() {
-            return Ok(());
-        }
-        let trip = self.client.trip(self.id, TripView::default()).await.map_err(failure)?;
-        let needed = needed.get();
-        if trip.cluster_version >= needed {
-            return Ok(());
-        }
-        let message = format!("reversing this mapping needs cluster version {needed}");
-        let hint = "activate it, or first undo the update by hand, such as with `seatgrid trip \
-                    swap-vehicle --map-zone`";
-        Err(Failure::with_exit(Exit::Refused, message).hint(hint))
     }
 
     pub(super) async fn send(&self, step: &Command) -> Result<(), Failure> {

@@ -106,7 +106,7 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     crate::base::connection::create_private_files();
     let cluster = Cluster::connect(context).await?;
     let mut live = LiveTrip::new(&cluster.client, &args.trip);
-    // This also fails at once without the role or the cluster version.
+    // This also fails at once without the role.
     let present = live.read().await?;
     let Some(location) = &args.from else { return abandon(context, &live, present).await };
     let source = Source::read(&cluster, location, &args, context.output).await?;

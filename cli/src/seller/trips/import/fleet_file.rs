@@ -34,7 +34,6 @@ struct Source {
     line: usize,
     /// As the file names it. `None` if the rule skips.
     layout: Option<String>,
-    layout_path: Option<PathBuf>,
     classes: Option<String>,
 }
 
@@ -56,17 +55,10 @@ impl FleetFile {
         for (line, entry) in entries {
             let place = format!("{}, rule at line {line}", path.display());
             file.fleet.rules.push(reader.rule(&entry).map_err(|it| it.within(&place))?);
-            let layout_path = entry.layout.as_ref().map(|name| reader.path(name));
             let Entry { layout, classes, .. } = entry;
-            file.sources.push(Source { line, layout, layout_path, classes });
+            file.sources.push(Source { line, layout, classes });
         }
         Ok(file)
-    }
-
-    /// The layout file of a rule, if that has positions or labels.
-    pub(super) fn layout_with_geometry(&self, rule: usize) -> Option<&Path> {
-        let has_geometry = self.fleet.rules[rule].vehicle.as_ref()?.layout.geometry.is_some();
-        if has_geometry { self.sources[rule].layout_path.as_deref() } else { None }
     }
 
     /// What each rule matches in `days` days of the feed.

@@ -5,21 +5,18 @@ mod fleet_syntax;
 mod notes;
 mod summary;
 
-use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use clap::Subcommand;
-use client_sdk::ids::TripId;
 use client_sdk::{Client, Options, source_tag};
 use gtfs::Feed;
-use gtfs::sync::{Import, Mode, Plan, Status};
+use gtfs::sync::{Import, Mode, Plan};
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 
 use self::fleet_file::FleetFile;
 use self::summary::{Summary, example_rows};
-use super::geometry;
 use crate::base::failure::{Exit, Failure};
 use crate::base::output::{Show as _, progress};
 use crate::context::Context;
@@ -178,7 +175,7 @@ pub(crate) async fn run(context: &Context, command: ImportCommand) -> Result<(),
     let mut plan = None;
     if let Some(id) = &args.plan {
         import.mode = Mode::Preview;
-        let (mut preview, present, _) = execute(&import, fleet.as_ref(), &client).await?;
+        let (mut preview, present) = execute(&import, fleet.as_ref(), &client).await?;
         if present.id() != *id {
             preview.refuse_plan(id);
             context.print(&preview)?;
@@ -188,17 +185,7 @@ pub(crate) async fn run(context: &Context, command: ImportCommand) -> Result<(),
         plan = Some(present);
     }
     import.plan = plan.as_ref();
-    let (summary, _, opened) = execute(&import, fleet.as_ref(), &client).await?;
-    for (rule, trip) in opened {
-        let file = match fleet.as_ref().zip(rule) {
-            Some((fleet, rule)) => fleet.layout_with_geometry(rule),
-            None if import.layout.geometry.is_some() => args.layout.as_deref(),
-            None => None,
-        };
-        if let Some(file) = file {
-            geometry::warn_if_dropped(context.output, &client, &trip, file).await;
-        }
-    }
+    let (summary, _) = execute(&import, fleet.as_ref(), &client).await?;
     let only_opens = args.mode() == Mode::Open;
     if found == 0 && summary.vanished == 0 && (only_opens || !summary.has_unreadable_trips()) {
         return Err(no_trips(&feed));
@@ -211,25 +198,17 @@ pub(crate) async fn run(context: &Context, command: ImportCommand) -> Result<(),
     }
 }
 
-/// The first trip that was opened under each rule of the fleet, or without a fleet.
-type FirstOpened = BTreeMap<Option<usize>, TripId>;
-
 async fn execute(
     import: &Import<'_>,
     fleet: Option<&FleetFile>,
     client: &Client,
-) -> Result<(Summary, Plan, FirstOpened), Failure> {
+) -> Result<(Summary, Plan), Failure> {
     let mut summary = Summary::new(import, fleet);
     let mut plan = Plan::default();
-    let mut opened = FirstOpened::new();
     let started = Instant::now();
     let found = summary.found;
     let bar = progress(found, "{pos}/{len} trips  {per_sec}  {wide_bar} {eta}");
     let record = |outcome: gtfs::sync::Outcome| {
-        let is_opened = outcome.applied && outcome.status == Status::New;
-        if is_opened && let Ok(trip) = TripId::new(&outcome.trip) {
-            opened.entry(outcome.rule).or_insert(trip);
-        }
         plan.record(&outcome);
         summary.record(outcome);
         bar.set_position(found.min(bar.position() + 1));
@@ -237,7 +216,7 @@ async fn execute(
     import.run(client, record).await?;
     bar.finish_and_clear();
     summary.finish(started.elapsed(), &plan);
-    Ok((summary, plan, opened))
+    Ok((summary, plan))
 }
 
 /// Finds the cluster within `--timeout`, then connects with the longer timeouts of an import.

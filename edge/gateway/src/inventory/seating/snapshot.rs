@@ -49,7 +49,7 @@ struct SeatingSale {
     trip_id: String,
     title: String,
     incarnation: u64,
-    /// Null before cluster version 6.
+    /// Send it as `if_names` with the places that a buyer has chosen.
     names_id: Option<NamesId>,
     /// The path of the plan.
     plan_url: String,

@@ -41,14 +41,14 @@ pub struct Trip {
     cancelled: bool,
     /// Changes when the id is opened again, which restarts the versions.
     incarnation: u64,
-    /// Null before cluster version 6.
+    /// Send it as `if_names` with the places that a buyer has chosen.
     names_id: Option<NamesId>,
     /// Identifies the trip in the timetable that it comes from.
     #[serde(skip_serializing_if = "Option::is_none")]
     source_key: Option<String>,
     channels: Vec<Channel>,
     stops: Vec<Stop>,
-    /// At the time of the read. Null before cluster version 7.
+    /// At the time of the read.
     progress: Option<TripProgress>,
     rules: Rules,
     totals: Totals,

@@ -9,7 +9,6 @@ use base::jobs::Payload as _;
 use base::store::sql;
 use base::time::Time;
 use base::validate;
-use client_sdk::ids::TripId;
 use client_sdk::{CancelTrip, TripView, UpdateTrip, pb};
 use gateway::inventory::views::Stop;
 use identity::audit::{self, Actor};
@@ -48,8 +47,7 @@ pub struct ShowEdit {
     /// Ends and refunds the bookings that do not fit the new stops.
     #[serde(default)]
     force: bool,
-    /// If the new stops end before a booking's destination, shortens its ride instead. Needs
-    /// cluster version 7.
+    /// If the new stops end before a booking's destination, shortens its ride instead.
     #[serde(default)]
     shorten_rides: bool,
     /// The `plan_id` of a preview. The edit is refused if it would have other effects.
@@ -256,7 +254,7 @@ pub struct ShowCancellation {
     #[schema(max_length = 200)]
     reason: Option<String>,
     /// The trip never left, or the show never began, so bookings whose times have passed are
-    /// refunded too. It can follow a cancellation without it. Needs cluster version 7.
+    /// refunded too. It can follow a cancellation without it.
     #[serde(default)]
     not_departed: bool,
 }
@@ -274,14 +272,9 @@ pub async fn cancel(
     if is_cancelled && (never_departs || !body.not_departed) {
         return Ok(());
     }
-    let trip = own_trip(app, show).await?;
+    own_trip(app, show).await?;
     let mut details = json!({"reason": reason});
     if body.not_departed {
-        if trip.progress.is_none() {
-            let hint = "needs cluster version 7; before you cancel, report a delay with \
-                not_departed that moves the departure into the future";
-            return Err(Error::invalid("not_departed", hint));
-        }
         details["not_departed"] = true.into();
     }
     let mut tx = app.store.begin().await?;
@@ -294,10 +287,6 @@ pub async fn cancel(
     audit::record(&mut tx, actor, "show.cancel", &show.id, details).await?;
     tx.commit().await?;
     send_cancellation(app, CancelTrip::new(&show.trip_id).not_departed(body.not_departed)).await
-}
-
-pub async fn cancel_trip(app: &App, trip: &TripId) -> Result<()> {
-    send_cancellation(app, CancelTrip::new(trip)).await
 }
 
 pub async fn send_cancellation(app: &App, request: CancelTrip) -> Result<()> {

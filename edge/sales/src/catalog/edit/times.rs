@@ -26,14 +26,13 @@ impl Delay {
         let mut late = present.clone();
         shift(&mut late, self.kept_times(trip), self.by_ms);
         check("minutes", trip, &late)?;
-        let has_progress = trip.progress.is_some();
-        let departed_stops = self.first_reopened_stop(trip, &late).filter(|_| has_progress);
+        let departed_stops = self.first_reopened_stop(trip, &late);
         // A trip from a timetable gets expected times, because the next sync would undo a change to
         // its planned ones.
         let has_own_times = trip.source_key.is_empty() && present == trip.stops;
         Ok(pb::TripUpdate {
             stops: if has_own_times { late } else { with_expected_times(&trip.stops, late) },
-            keep_past_departures: has_progress && !self.not_departed,
+            keep_past_departures: !self.not_departed,
             departed_stops: departed_stops.map(|stops| stops as u32),
             ..Default::default()
         })
@@ -47,20 +46,8 @@ impl Delay {
         if self.not_departed {
             return before_delay;
         }
-        let left = progress::departed_stops(trip).min(last);
-        let fixed_stops = if self.by_ms < 0 {
-            // Making up time does not change a departure that has taken place.
-            left
-        } else if trip.progress.is_some() {
-            0
-        } else {
-            // Before cluster version 7, the cluster would reopen sales and refunds at such a stop.
-            let would_reopen = |stop: &pb::Stop| {
-                let [_, departure] = known_times(stop);
-                departure != 0 && !has_passed(departure.saturating_add_signed(self.by_ms))
-            };
-            trip.stops[..left].iter().rposition(would_reopen).map_or(0, |stop| stop + 1)
-        };
+        // Making up time does not change a departure that has taken place.
+        let fixed_stops = if self.by_ms < 0 { progress::departed_stops(trip).min(last) } else { 0 };
         before_delay.max(2 * fixed_stops)
     }
 

@@ -316,8 +316,8 @@ pub(super) fn refusal<T>(result: Result<T>) -> Result<Option<Error>> {
     }
 }
 
-/// Fails if a cluster below version 5 has refused to restore a booking after its sale closed. The
-/// repair is then repeated, and succeeds after the upgrade.
+/// Fails if a booking was refused only because its sale has closed. That is no reason for a refund,
+/// so the repair is repeated.
 pub(super) fn unless_closed(refused: Option<Error>) -> Result<Option<Error>> {
     match refused {
         Some(it) if it.is(pb::Code::SaleClosed) || it.is(pb::Code::NotSupported) => Err(it),

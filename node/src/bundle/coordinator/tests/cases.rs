@@ -1,17 +1,13 @@
 //! Single histories of a bundle, and races between two coordinators.
 
 use actors::seat_map::HoldState::{Cancelled, Held, Paying, Released, Sold};
-use actors::seat_map::{
-    Cancel, ClusterVersion, CommandBody, HoldState, Manage, Part, Release, Swap,
-};
+use actors::seat_map::{Cancel, CommandBody, HoldState, Manage, Part, Release, Swap};
 use proto::pb::{self, Code, Problem};
 
 use super::super::machine::Goal;
 use super::super::{Joined, NewDate, hold};
 use super::world::*;
 
-const V4: ClusterVersion = ClusterVersion::V4;
-const V5: ClusterVersion = ClusterVersion::V5;
 const LEAD: &str = DATES[0];
 const ARCHIVE: Manage = Manage::Delete { archive: true, force: true };
 
@@ -21,7 +17,7 @@ fn states(world: &World) -> Vec<HoldState> {
 
 #[test]
 fn a_cancel_leaves_the_parts_of_other_buyers() {
-    let mut world = World::confirmed(DATES, V5);
+    let mut world = World::confirmed(DATES);
     DATES.into_iter().for_each(|date| drop(world.apply(date, transfer("bob")).unwrap()));
     assert_eq!(world.run(LEAD, Goal::Cancel).unwrap_err().code(), Code::HoldFenced);
     assert_eq!(add(&mut world, new_date()), Err(Code::HoldFenced));
@@ -34,7 +30,7 @@ fn a_cancel_leaves_the_parts_of_other_buyers() {
 
 #[test]
 fn a_ticket_outlives_its_lead_trip() {
-    let mut world = World::confirmed(DATES, V5);
+    let mut world = World::confirmed(DATES);
     world.apply(LEAD, ARCHIVE).unwrap();
     let shown = world.run(DATES[1], Goal::Confirm(None)).unwrap();
     assert_eq!(Vec::from_iter(shown.parts.iter().map(|part| part.seats.len())), [0, 1, 1]);
@@ -46,8 +42,8 @@ fn a_ticket_outlives_its_lead_trip() {
 
 #[test]
 fn a_duration_that_one_trip_refuses_changes_no_part() {
-    for (version, strict) in [(V4, LEAD), (V5, LEAD), (V5, DATES[2])] {
-        let mut world = World::held(DATES, version);
+    for strict in [LEAD, DATES[2]] {
+        let mut world = World::held(DATES);
         world.apply(strict, short_windows()).unwrap();
         let before = DATES.map(|date| world.maps[date].position());
         for goal in [pay(), extend()] {
@@ -61,7 +57,7 @@ fn a_duration_that_one_trip_refuses_changes_no_part() {
 #[test]
 fn a_cancel_during_an_outage_completes_after_a_restart() {
     for down in [LEAD, DATES[2]] {
-        let mut world = World::confirmed(DATES, V5);
+        let mut world = World::confirmed(DATES);
         world.failing.insert(down, Code::Unavailable);
         assert_eq!(world.run(DATES[1], Goal::Cancel).unwrap_err().code(), Code::UnknownOutcome);
         assert_eq!(world.recover()[0].trip_id, down);
@@ -75,7 +71,7 @@ fn a_cancel_during_an_outage_completes_after_a_restart() {
 
 #[test]
 fn a_release_frees_the_parts_that_an_unreachable_trip_keeps_pinned() {
-    let mut world = World::held(DATES, V5);
+    let mut world = World::held(DATES);
     world.failing.insert(DATES[2], Code::Unavailable);
     world.run(LEAD, Goal::Confirm(None)).unwrap_err();
     assert_eq!(states(&world), [Paying, Paying, Held]);
@@ -90,7 +86,7 @@ fn a_release_frees_the_parts_that_an_unreachable_trip_keeps_pinned() {
 fn a_bundle_is_not_released_while_a_part_is_held() {
     let release = CommandBody::Release(Release { hold: id() });
     for (lost, end) in [(LEAD, Manage::CancelTrip.into()), (DATES[2], release)] {
-        let mut world = World::held(DATES, V5);
+        let mut world = World::held(DATES);
         world.run(LEAD, extend()).unwrap();
         world.apply(lost, end).unwrap();
         assert_eq!(world.run(LEAD, Goal::Get).unwrap().state(), pb::HoldState::Unspecified);
@@ -108,7 +104,7 @@ fn a_bundle_is_not_released_while_a_part_is_held() {
 
 #[test]
 fn a_retry_with_an_obstacle_holds_no_further_part() {
-    let world = World::new(DATES, V5);
+    let world = World::new(DATES);
     for (world, _) in world.holding().moments(world).into_iter().skip(1) {
         let held = states(&world);
         for (obstacle, answer) in
@@ -125,18 +121,16 @@ fn a_retry_with_an_obstacle_holds_no_further_part() {
 }
 
 #[test]
-fn a_bundle_of_version_4_works_before_and_after_the_upgrade() {
-    let mut world = World::held(DATES, V4);
+fn a_bundle_of_version_4_works_and_gets_its_links() {
+    let mut world = World::held_without_links();
     world.clone().run(DATES[1], Goal::Release).unwrap();
     world.run(DATES[1], pay()).unwrap();
-    assert!(!world.run(DATES[1], Goal::Confirm(None)).unwrap().linked);
-    for version in [V4, V5] {
-        let mut world = world.clone();
-        world.version = version;
-        world.run(DATES[1], Goal::Cancel).unwrap();
-        assert_eq!(states(&world), [Cancelled; 3]);
-    }
-    world.version = V5;
+    assert!(world.run(DATES[1], Goal::Confirm(None)).unwrap().linked);
+
+    let mut world = World::confirmed_without_links();
+    let mut cancelled = world.clone();
+    cancelled.run(DATES[1], Goal::Cancel).unwrap();
+    assert_eq!(states(&cancelled), [Cancelled; 3]);
     assert!(world.run(DATES[1], Goal::Confirm(None)).unwrap().linked);
     world.apply(LEAD, ARCHIVE).unwrap();
     world.run(DATES[1], Goal::Cancel).unwrap();
@@ -145,9 +139,10 @@ fn a_bundle_of_version_4_works_before_and_after_the_upgrade() {
 
 #[test]
 fn a_hold_can_be_retried_across_the_upgrade() {
-    let world = World::new(DATES, V4);
+    let mut world = World::new(DATES);
+    world.drops_links = true;
     for (mut world, _) in world.holding().moments(world) {
-        world.version = V5;
+        world.drops_links = false;
         world.holding().finish(&mut world).unwrap();
         assert_eq!(states(&world), [Held; 3]);
     }
@@ -155,8 +150,8 @@ fn a_hold_can_be_retried_across_the_upgrade() {
 
 #[test]
 fn a_new_date_gets_the_usual_seat_once() {
-    assert_eq!(add(&mut World::held(DATES, V5), new_date()), Err(Code::HoldNotConfirmed));
-    let mut world = World::confirmed(DATES, V5);
+    assert_eq!(add(&mut World::held(DATES), new_date()), Err(Code::HoldNotConfirmed));
+    let mut world = World::confirmed(DATES);
     let swap = Swap { hold: id(), fence: None, give: seats("1"), take: seats("2") };
     world.apply(DATES[2], CommandBody::Swap(swap)).unwrap();
     let of_cup = NewDate { season: season("cup", &DATES).into(), ..new_date() };
@@ -178,7 +173,7 @@ fn a_new_date_gets_the_usual_seat_once() {
 #[test]
 fn a_swap_for_one_date_does_not_carry_over_to_a_new_one() {
     for (archived, swapped, seat) in [(1, 1, 0), (2, 1, 0), (0, 2, 1), (1, 2, 1)] {
-        let mut world = World::confirmed(DATES, V5);
+        let mut world = World::confirmed(DATES);
         for date in &DATES[3 - swapped..] {
             let swap = Swap { hold: id(), fence: None, give: seats("1"), take: seats("2") };
             world.apply(date, CommandBody::Swap(swap)).unwrap();
@@ -193,8 +188,7 @@ fn a_swap_for_one_date_does_not_carry_over_to_a_new_one() {
 
 #[test]
 fn a_ticket_of_version_4_belongs_to_the_smallest_season_with_its_dates() {
-    let mut world = World::confirmed(DATES, V4);
-    world.version = V5;
+    let mut world = World::confirmed_without_links();
     let beside =
         |dates: &[&str]| NewDate { overlapping: [season("cup", dates)].into(), ..new_date() };
     assert_eq!(add(&mut world, beside(&DATES)), Err(Code::NotSupported));
@@ -219,7 +213,7 @@ fn a_cancel_also_ends_a_date_that_is_being_added() {
     let join = || Goal::Join(new_date());
     for goals in [[join(), Goal::Cancel], [Goal::Cancel, join()]] {
         race(
-            World::confirmed(DATES, V5),
+            World::confirmed(DATES),
             goals,
             |_| {},
             |world| {
@@ -235,7 +229,7 @@ fn a_confirm_and_a_release_agree_even_if_the_lead_trip_is_fenced() {
     let fence: fn(&mut World) = |world| _ = world.failing.insert(LEAD, Code::TripFenced);
     for between in [fence, |_| {}] {
         for goals in [[Goal::Confirm(None), Goal::Release], [Goal::Release, Goal::Confirm(None)]] {
-            race(World::held(DATES, V5), goals, between, |world| {
+            race(World::held(DATES), goals, between, |world| {
                 let states = &states(world)[world.failing.len()..];
                 assert!(
                     [Sold, Released].iter().any(|end| states.iter().all(|it| it == end)),

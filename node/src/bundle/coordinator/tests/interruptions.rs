@@ -1,7 +1,6 @@
 //! Stops each command after each of its calls, in each order of the trips. One trip or part then
 //! ends in each possible way, and the coordinator crashes or continues.
 
-use actors::seat_map::ClusterVersion;
 use actors::seat_map::HoldState::{Cancelled, Held, Paying, Released, Sold};
 use actors::seat_map::{self as map, CommandBody, Manage};
 use proto::pb::{self, Code, Problem};
@@ -59,9 +58,9 @@ struct Case {
 
 fn begin(command: Command, order: [&'static str; 3]) -> (World, Coordinator) {
     let mut world = match command {
-        Command::Hold | Command::RefusedHold => World::new(order, ClusterVersion::V5),
-        Command::Cancel | Command::Join => World::confirmed(order, ClusterVersion::V5),
-        _ => World::held(order, ClusterVersion::V5),
+        Command::Hold | Command::RefusedHold => World::new(order),
+        Command::Cancel | Command::Join => World::confirmed(order),
+        _ => World::held(order),
     };
     if command == Command::RefusedHold {
         world.apply(order[2], hold_of("bob", "1")).unwrap();

@@ -40,8 +40,8 @@ fn hall(sections: &[&str]) -> Arc<Layout> {
     Arc::new(Layout::new(spec).unwrap().with_geometry(Some(geometry)))
 }
 
-fn sold_ticket(version: ClusterVersion) -> World {
-    let mut world = World::new(DATES, version);
+fn sold_ticket() -> World {
+    let mut world = World::new(DATES);
     DATES.into_iter().chain([NEW_DATE]).for_each(|date| world.open_with(date, hall(OLD)));
     world.holding_seat(SOLD, None).finish(&mut world).unwrap();
     world.run(DATES[0], Goal::Confirm(None)).unwrap();
@@ -72,7 +72,7 @@ fn give_back(world: &mut World, dates: &[&str]) {
 /// Reads the new date as the service does.
 fn read_date(world: &mut World, states: [DateState; 3]) -> NewDate {
     let map = world.maps.get_mut(NEW_DATE).unwrap();
-    map.configure(world.version.into());
+    map.configure(ClusterVersion::LATEST.into());
     let layout = Some(layout_hashes::of_layout(map.layout()));
     let id = map.names_id().unwrap_or(0);
     let states = DATES.into_iter().map(str::to_owned).zip(states).collect();
@@ -96,17 +96,15 @@ fn seat(name: &str) -> Result<Option<String>, Code> {
 
 #[test]
 fn a_new_date_gets_the_seat_that_the_updates_mapped() {
-    for version in [ClusterVersion::V5, ClusterVersion::V6] {
-        for (sections, own) in [(INSERTED, "S3-A-1"), (REORDERED, "S1-A-1")] {
-            for played in 0..3 {
-                let mut world = sold_ticket(version);
-                let states = [0, 1, 2].map(|date| if date < played { Played } else { Remaining });
-                update(&mut world, &DATES[played..], hall(sections));
-                assert_eq!(added_seat(&world, states), seat(SOLD));
-                update(&mut world, &[NEW_DATE], hall(sections));
-                world.restart();
-                assert_eq!(added_seat(&world, states), seat(own), "{sections:?}, {played} played");
-            }
+    for (sections, own) in [(INSERTED, "S3-A-1"), (REORDERED, "S1-A-1")] {
+        for played in 0..3 {
+            let mut world = sold_ticket();
+            let states = [0, 1, 2].map(|date| if date < played { Played } else { Remaining });
+            update(&mut world, &DATES[played..], hall(sections));
+            assert_eq!(added_seat(&world, states), seat(SOLD));
+            update(&mut world, &[NEW_DATE], hall(sections));
+            world.restart();
+            assert_eq!(added_seat(&world, states), seat(own), "{sections:?}, {played} played");
         }
     }
 }
@@ -115,7 +113,7 @@ fn a_new_date_gets_the_seat_that_the_updates_mapped() {
 fn a_ticket_is_listed_if_no_date_shows_its_seat_in_the_new_layout() {
     for (sections, own, other) in [(INSERTED, "S3-A-1", "S3-A-2"), (REORDERED, "S1-A-1", "S1-A-2")]
     {
-        let mut world = sold_ticket(ClusterVersion::V6);
+        let mut world = sold_ticket();
         update(&mut world, &[NEW_DATE], hall(sections));
         assert_eq!(added_seat(&world, [Remaining; 3]), Err(Code::NamesChanged));
         update(&mut world, &DATES[2..], hall(sections));
@@ -130,14 +128,14 @@ fn a_ticket_is_listed_if_no_date_shows_its_seat_in_the_new_layout() {
 
 #[test]
 fn a_date_without_labels_has_the_seats_of_the_same_name() {
-    let mut world = sold_ticket(ClusterVersion::V6);
+    let mut world = sold_ticket();
     world.open_with(NEW_DATE, Arc::new((*hall(OLD)).clone().with_geometry(None)));
     assert_eq!(added_seat(&world, [Remaining; 3]), seat(SOLD));
 }
 
 #[test]
 fn an_update_of_the_new_date_at_any_moment_gives_no_other_seat() {
-    let mut world = sold_ticket(ClusterVersion::V6);
+    let mut world = sold_ticket();
     let join = Goal::Join(read_date(&mut world, [Remaining; 3]));
     let mut seats = Vec::new();
     for (mut world, coordinator) in Coordinator::new(DATES[0], join).moments(world) {
@@ -152,7 +150,7 @@ fn an_update_of_the_new_date_at_any_moment_gives_no_other_seat() {
 
 #[test]
 fn played_dates_do_not_keep_a_ticket_alive() {
-    let mut world = sold_ticket(ClusterVersion::V5);
+    let mut world = sold_ticket();
     assert_eq!(added_seat(&world, [Played; 3]), seat(SOLD));
     give_back(&mut world, &DATES[1..2]);
     assert_eq!(added_seat(&world, [Played; 3]), seat(SOLD));
@@ -167,7 +165,7 @@ fn played_dates_do_not_keep_a_ticket_alive() {
 
 #[test]
 fn a_cancelled_date_does_not_count_as_given_back() {
-    let mut world = sold_ticket(ClusterVersion::V5);
+    let mut world = sold_ticket();
     world.apply(DATES[1], Manage::CancelTrip).unwrap();
     give_back(&mut world, &DATES[2..]);
     assert_eq!(added_seat(&world, [Played, Cancelled, Remaining]), Err(Code::HoldCancelled));
@@ -177,7 +175,7 @@ fn a_cancelled_date_does_not_count_as_given_back() {
 
 #[test]
 fn swaps_on_played_dates_count_only_if_none_remains() {
-    let mut world = sold_ticket(ClusterVersion::V5);
+    let mut world = sold_ticket();
     swap(&mut world, &DATES[..2], SOLD, "S2-A-2");
     assert_eq!(added_seat(&world, [Played, Played, Remaining]), seat(SOLD));
     assert_eq!(added_seat(&world, [Played; 3]), seat("S2-A-2"));

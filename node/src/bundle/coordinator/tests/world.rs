@@ -85,7 +85,8 @@ pub(super) struct World {
     pub(super) maps: BTreeMap<&'static str, SeatMap>,
     /// The trips that answer every call with this error.
     pub(super) failing: BTreeMap<&'static str, Code>,
-    pub(super) version: ClusterVersion,
+    /// Whether holds are logged without their links, as under cluster version 4.
+    pub(super) drops_links: bool,
     /// The order of the request, and that in which concurrent calls arrive.
     pub(super) order: [&'static str; 3],
     /// The trips on which the bundle has ever been a booking.
@@ -97,11 +98,11 @@ pub(super) struct World {
 }
 
 impl World {
-    pub(super) fn new(order: [&'static str; 3], version: ClusterVersion) -> Self {
+    pub(super) fn new(order: [&'static str; 3]) -> Self {
         let mut world = Self {
             maps: Default::default(),
             failing: Default::default(),
-            version,
+            drops_links: false,
             order,
             booked_on: Default::default(),
             layouts: Default::default(),
@@ -112,15 +113,33 @@ impl World {
         world
     }
 
-    pub(super) fn held(order: [&'static str; 3], version: ClusterVersion) -> Self {
-        let mut world = Self::new(order, version);
+    pub(super) fn held(order: [&'static str; 3]) -> Self {
+        let mut world = Self::new(order);
         world.holding().finish(&mut world).unwrap();
         world
     }
 
-    pub(super) fn confirmed(order: [&'static str; 3], version: ClusterVersion) -> Self {
-        let mut world = Self::held(order, version);
+    pub(super) fn confirmed(order: [&'static str; 3]) -> Self {
+        let mut world = Self::held(order);
         world.run(order[0], Goal::Confirm(None)).unwrap();
+        world
+    }
+
+    /// A held bundle as cluster version 4 has stored it.
+    pub(super) fn held_without_links() -> Self {
+        let mut world = Self { drops_links: true, ..Self::new(DATES) };
+        world.holding().finish(&mut world).unwrap();
+        Self { drops_links: false, ..world }
+    }
+
+    /// Likewise a confirmed one. A coordinator would add the links.
+    pub(super) fn confirmed_without_links() -> Self {
+        let mut world = Self::held_without_links();
+        for date in DATES {
+            let step = BundleStep::new(id(), trip(DATES[0]), BundleAction::Confirm);
+            world.apply(date, Manage::Bundle(step)).unwrap();
+            assert!(world.maps[date].view().hold_options(id()).bundle.unwrap().links.is_none());
+        }
         world
     }
 
@@ -162,7 +181,7 @@ impl World {
     fn log(&mut self, name: &str, command: &Command) -> Outcome {
         let (at, position) = self.next_entry();
         let (name, map) = self.maps.iter_mut().find(|(own, _)| **own == name).unwrap();
-        map.configure(self.version.into());
+        map.configure(ClusterVersion::LATEST.into());
         self.layouts.insert(map.layout().digest(), Arc::clone(&map.trip().layout));
         let outcome = map.apply(at, position, command);
         if map.view().hold(id()).is_some_and(|hold| hold.state == HoldState::Sold) {
@@ -180,15 +199,14 @@ impl World {
         }
         let map =
             self.maps.get_mut(name).ok_or_else(|| Problem::new(Code::TripNotFound, "gone"))?;
-        map.configure(self.version.into());
+        map.configure(ClusterVersion::LATEST.into());
         let call = part_call(id(), &part_request(trip, id(), call), false).unwrap();
         let Call::Run { mut command, .. } = call else {
             return Ok(dry_run_response(map, &call, part_response(map, trip, shard, id(), None)?));
         };
-        if self.version < ClusterVersion::V5 {
+        if self.drops_links {
             command.body.replace_bundle_links(None);
         }
-        assert!(command.body.min_version() <= self.version, "{command:?}");
         let outcome = self.log(name, &command);
         let map = &self.maps[name];
         let status = map.status(&command, &outcome, map.was_replayed().then(|| map.decided_at()));
