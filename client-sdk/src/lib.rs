@@ -44,11 +44,9 @@ mod credentials;
 mod error;
 mod feed;
 mod health;
-pub mod layout;
 mod manifest;
 mod options;
 mod pipeline;
-pub mod plan;
 mod position;
 mod replica;
 mod reply;
@@ -59,6 +57,10 @@ pub mod testing;
 mod topology;
 mod watch;
 
+#[doc(inline)]
+pub use layout;
+#[doc(inline)]
+pub use layout::{attribute_bits, attribute_names, layout_seats, plan, wire_layout};
 pub use proto::limits::MAX_ENQUIRY_ITEMS;
 pub use proto::pipeline::hold_end::{Ending, HoldEnd};
 pub use proto::pipeline::seat_hold::{SeatHold, pack_seats};
@@ -88,7 +90,6 @@ pub use self::client::waitlist::{Joined, WaitlistStatus};
 pub use self::credentials::Credentials;
 pub use self::error::{Error, Invalid, Refusal};
 pub use self::feed::{Consumer, Delivery, FeedBatch, FeedStart, FeedTail, GroupOptions};
-pub use self::layout::wire::{attribute_bits, attribute_names, layout_seats, wire_layout};
 pub use self::manifest::{Manifest, ride_note, seat_changes, text_cell};
 pub use self::options::Options;
 pub use self::position::Position;

@@ -7,7 +7,7 @@ use std::path::Path;
 /// Reads a text file of at most `max_bytes`, without its byte order mark.
 ///
 /// # Errors
-/// If the file is unreadable, too large or not UTF-8.
+/// If the file is unreadable, too large or not text.
 pub fn read(path: &Path, max_bytes: u64) -> io::Result<String> {
     let mut bytes = Vec::new();
     // Read one extra byte to detect an oversized file.
@@ -15,16 +15,10 @@ pub fn read(path: &Path, max_bytes: u64) -> io::Result<String> {
     if bytes.len() as u64 > max_bytes {
         return Err(io::Error::other(format!("the file has more than {max_bytes} bytes")));
     }
-    if matches!(bytes[..], [0xff, 0xfe, ..] | [0xfe, 0xff, ..]) {
-        return Err(io::Error::other("the file is UTF-16; save it as UTF-8"));
-    }
-    let text = str::from_utf8(&bytes).map_err(|error| {
-        let line = bytes[..error.valid_up_to()].split(|byte| *byte == b'\n').count();
-        io::Error::other(format!("line {line} is not UTF-8; save the file as UTF-8"))
-    })?;
-    let text = text.trim_start_matches('\u{feff}');
+    let text = text_encoding::decode(&bytes)
+        .ok_or_else(|| io::Error::other("the file is not text; save it as UTF-8"))?;
     // A file without any line feed may end its lines with carriage returns.
-    Ok(if text.contains('\n') { text.to_owned() } else { text.replace('\r', "\n") })
+    Ok(if text.contains('\n') { text.into_owned() } else { text.replace('\r', "\n") })
 }
 
 #[cfg(test)]
@@ -37,8 +31,9 @@ mod tests {
         for (bytes, expected) in [
             (&b"\xef\xbb\xbfa\r\n"[..], "a\r\n"),
             (b"a\rb\r", "a\nb\n"),
-            (b"\xff\xfea\0", "the file is UTF-16; save it as UTF-8"),
-            (b"a\nK\xf6ln", "line 2 is not UTF-8; save the file as UTF-8"),
+            (b"\xff\xfea\0", "a"),
+            (b"a\nK\xf6ln", "a\nKöln"),
+            (b"a\0b\0", "the file is not text; save it as UTF-8"),
         ] {
             std::fs::write(&file, bytes).unwrap();
             assert_eq!(read(file.path(), 99).unwrap_or_else(|error| error.to_string()), expected);

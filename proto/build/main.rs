@@ -41,6 +41,8 @@ const LARGE: &[&str] = &[
     ".seatgrid.v1.EnquiryResult.result.problem",
     ".seatgrid.v1.FeedChange.definition",
     ".seatgrid.v1.Layout.geometry",
+    ".seatgrid.v1.Layout.file",
+    ".seatgrid.v1.Problem.layout_file",
     ".seatgrid.v1.GetTripResponse.geometry",
     ".seatgrid.v1.HoldResponse.places",
     ".seatgrid.v1.ExtendResponse.places",

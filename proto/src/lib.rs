@@ -28,3 +28,4 @@ pub mod problem;
 pub mod ring;
 pub mod spans;
 pub mod trace;
+pub mod trip_stream;

@@ -19,6 +19,7 @@ pub const PROBLEM_KEY: &str = "seatgrid-problem-bin";
 // gRPC's C core rejects trailers above 8 KiB, and messages can quote any amount of the request.
 const MAX_MESSAGE_BYTES: usize = 1_024;
 const MAX_FIELD_BYTES: usize = 128;
+const MAX_FILE_ERROR_TEXT_BYTES: usize = 256;
 /// The status message is sent three times, once percent-encoded at up to triple its size.
 const MAX_STATUS_MESSAGE_BYTES: usize = 256;
 
@@ -51,6 +52,11 @@ impl Problem {
     pub fn into_status(mut self) -> Status {
         self.message = truncate(self.message, MAX_MESSAGE_BYTES);
         self.field = truncate(self.field, MAX_FIELD_BYTES);
+        if let Some(error) = &mut self.layout_file {
+            for text in [&mut error.file, &mut error.path, &mut error.hint] {
+                *text = truncate(std::mem::take(text), MAX_FILE_ERROR_TEXT_BYTES);
+            }
+        }
         let message = truncate(self.sentence(), MAX_STATUS_MESSAGE_BYTES);
         let row = meaning(self.code());
         let mut details = ErrorDetails::new();

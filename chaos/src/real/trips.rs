@@ -53,6 +53,6 @@ pub(crate) fn layout(seats: u64) -> pb::Layout {
         name: "coach".to_owned(),
         zones: vec![pb::Zone { name: "seats".to_owned(), general_admission_capacity: None }],
         rows: (0..seats).step_by(ABREAST as usize).map(row).collect(),
-        geometry: None,
+        ..Default::default()
     }
 }

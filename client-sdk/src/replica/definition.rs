@@ -7,7 +7,7 @@ use proto::pb;
 use super::ReplicaError::{self, Incomplete};
 use super::TripReplica;
 use super::seats::Seats;
-use crate::layout::wire::layout_seats;
+use crate::layout::layout_seats;
 
 impl TripReplica {
     pub(super) fn of_snapshot(trip: &pb::GetTripResponse) -> Self {

@@ -5,8 +5,7 @@ use proto::ids::{CommandId, TripId};
 use proto::pb;
 
 use super::command_bytes;
-use crate::layout::wire::wire_layout;
-use crate::layout::{Layout, LayoutDocument};
+use crate::layout::{Layout, LayoutDocument, wire_layout};
 
 /// Opens a trip for sale.
 ///

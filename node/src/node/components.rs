@@ -106,6 +106,7 @@ impl Components {
             faults: Arc::clone(&faults),
             traffic: Arc::default(),
             bundle_pause: Arc::new(BundlePause::new(shards.clone())),
+            layout_files: Default::default(),
             trip_reservations: Arc::default(),
             closing,
         };

@@ -6,6 +6,7 @@ use actors::clock::Clock;
 use actors::ids::Timestamp;
 use tokio::sync::watch;
 
+use super::layout_files::LayoutFiles;
 use super::trip_reservations::TripReservations;
 use crate::bundle::pause::BundlePause;
 use crate::faults::Faults;
@@ -23,6 +24,7 @@ pub(crate) struct Backend {
     pub(crate) faults: Arc<Faults>,
     pub(crate) traffic: Arc<Traffic>,
     pub(crate) bundle_pause: Arc<BundlePause>,
+    pub(crate) layout_files: LayoutFiles,
     pub(crate) trip_reservations: Arc<TripReservations>,
     /// Set when open streams must end.
     pub(crate) closing: watch::Receiver<bool>,

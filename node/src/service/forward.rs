@@ -21,7 +21,7 @@ use super::backend::Backend;
 use super::call_limits::{Deadline, deadline_exceeded};
 use crate::peers::Client;
 use crate::security::scope;
-use crate::share::{Pool, Taken};
+use crate::share::{self, Pool, Taken};
 use crate::wire;
 use crate::wire::query::Freshness;
 
@@ -217,7 +217,8 @@ impl Forwarder {
     }
 
     fn reserve(&self, bytes: usize) -> Result<Taken, Problem> {
-        let bytes = bytes.clamp(MIN_CALL_BYTES, MAX_PENDING_BYTES);
+        // Only a layout file is larger than a tenant's share. It would never be forwarded.
+        let bytes = bytes.clamp(MIN_CALL_BYTES, share::of_one_tenant(MAX_PENDING_BYTES));
         let taken = self.pending_bytes.take(MAX_PENDING_BYTES, scope::tenant_name(), bytes);
         taken.ok_or_else(|| Problem {
             retry_after_ms: OVERLOAD_RETRY_MS,

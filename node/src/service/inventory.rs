@@ -11,10 +11,12 @@ use proto::pb::pipeline_command::Command as Wire;
 use proto::pb::pipeline_reply::Reply;
 use proto::pb::{self, Code, Problem};
 use proto::pipeline::{Commands, Replies};
+use proto::trip_stream::parts_of;
 use tonic::{Request, Response, Status, Streaming};
 
 use super::backend::Backend;
 use super::forward::{Call, CallKind, Forwarder};
+use super::layout_files::{LayoutFiles, Reservation};
 use super::listing::merge_trips;
 use super::local::respond;
 use super::pipeline;
@@ -23,7 +25,7 @@ use crate::net::connection::OpenCall;
 use crate::peers::Client;
 use crate::security::scope;
 use crate::wire::query::{self, Freshness};
-use crate::wire::{self, TripParts};
+use crate::wire::{self, Routed, TripParts, layout_file};
 
 /// Serves `seatgrid.v1.Inventory`.
 pub(crate) struct InventoryService {
@@ -36,8 +38,26 @@ impl InventoryService {
         Self { forwarder: Forwarder::new(node.clone()), node }
     }
 
-    async fn execute(&self, wire: Wire, resent: bool) -> Result<Reply, Problem> {
-        let routed = wire::route(wire).map_err(wire::malformed)?;
+    async fn open(
+        &self,
+        request: pb::OpenTripRequest,
+        resent: bool,
+    ) -> Result<pb::OpenTripResponse, Problem> {
+        let file_size = layout_file::size(request.layout.as_ref());
+        let routed =
+            self.node.layout_files.convert(file_size, || wire::route_open(request)).await?;
+        match self.execute(routed, resent).await? {
+            Reply::Opened(opened) => Ok(opened),
+            _ => Err(reply_mismatch()),
+        }
+    }
+
+    async fn execute(
+        &self,
+        routed: Result<Routed, Problem>,
+        resent: bool,
+    ) -> Result<Reply, Problem> {
+        let routed = routed.map_err(wire::malformed)?;
         let (shard, answer) = self.node.execute(routed, resent).await?;
         match encode(&self.node.shards, shard, answer, true) {
             Reply::Problem(problem) => Err(*problem),
@@ -72,7 +92,8 @@ macro_rules! unary {
                 let trip = &request.get_ref().trip_id;
                 let call = self.forwarder.call(CallKind::Command, trip, &request)?;
                 let local = |body: pb::$request| async move {
-                    let reply = self.execute(Wire::$wire(body.into()), call.resent).await?;
+                    let routed = wire::route(Wire::$wire(body.into()));
+                    let reply = self.execute(routed, call.resent).await?;
                     let Reply::$reply(response) = reply else { return Err(reply_mismatch()) };
                     $(let response = pb::$response { $field: Some(response) };)?
                     Ok(response)
@@ -90,7 +111,6 @@ impl Inventory for InventoryService {
     type PipelineStream = BoxStream<'static, Result<Replies, Status>>;
 
     unary! {
-        open_trip OpenTripRequest OpenTrip => Opened OpenTripResponse;
         hold HoldRequest Hold => Held HoldResponse;
         hold_best HoldBestRequest HoldBest => Held HoldBestResponse { held };
         hold_quantity HoldQuantityRequest HoldQuantity => Held HoldQuantityResponse { held };
@@ -106,22 +126,30 @@ impl Inventory for InventoryService {
         batch BatchRequest Batch => Batch BatchResponse;
     }
 
+    async fn open_trip(
+        &self,
+        mut request: Request<pb::OpenTripRequest>,
+    ) -> Result<Response<pb::OpenTripResponse>, Status> {
+        let _open = OpenCall::of(&mut request);
+        let call = self.forwarder.call(CallKind::Command, &request.get_ref().trip_id, &request)?;
+        let local = |trip| self.open(trip, call.resent);
+        let remote = |to: Client, request| async move { to.inventory().open_trip(request).await };
+        respond(self.forwarder.run(call, request.into_inner(), local, remote).await)
+    }
+
     async fn open_trip_stream(
         &self,
         request: Request<Streaming<pb::OpenTripStreamRequest>>,
     ) -> Result<Response<pb::OpenTripStreamResponse>, Status> {
         let (metadata, extensions, stream) = request.into_parts();
-        let (trip, parts) = gather_trip(stream).await?;
+        let trip = gather_trip(stream, &self.node.layout_files).await?;
         let request = Request::from_parts(metadata, extensions, ());
         let call = self.forwarder.call(CallKind::Command, &trip.trip_id, &request)?;
-        let local = |trip: pb::OpenTripRequest| async move {
-            match self.execute(Wire::OpenTrip(trip.into()), call.resent).await? {
-                Reply::Opened(opened) => Ok(pb::OpenTripStreamResponse { opened: Some(opened) }),
-                _ => Err(reply_mismatch()),
-            }
+        let local = |trip| async move {
+            Ok(pb::OpenTripStreamResponse { opened: Some(self.open(trip, call.resent).await?) })
         };
         let remote = |to: Client, request: Request<pb::OpenTripRequest>| {
-            let request = request.map(|_| futures::stream::iter(parts.clone()));
+            let request = request.map(|trip| futures::stream::iter(parts_of(trip)));
             async move { to.inventory().open_trip_stream(request).await }
         };
         respond(self.forwarder.run(call, trip, local, remote).await)
@@ -212,24 +240,21 @@ impl Inventory for InventoryService {
     }
 }
 
-/// Reassembles a streamed trip. Also returns its parts, for forwarding.
+/// Reassembles a streamed trip.
 async fn gather_trip(
     mut stream: Streaming<pb::OpenTripStreamRequest>,
-) -> Result<(pb::OpenTripRequest, Vec<pb::OpenTripStreamRequest>), Status> {
-    use pb::open_trip_stream_request::Part;
+    files: &LayoutFiles,
+) -> Result<pb::OpenTripRequest, Status> {
     let mut parts = TripParts::default();
-    let mut received = Vec::new();
+    let mut reservation = Reservation::default();
     while let Some(part) = stream.next().await.transpose()? {
-        // Empty parts count towards no limit.
-        if !matches!(&part.part, Some(Part::Rows(rows)) if rows.rows.is_empty()) {
-            received.push(part.clone());
-        }
         parts.take(part).map_err(Problem::into_status)?;
+        files.reserve(&mut reservation, parts.file_size()).map_err(Problem::into_status)?;
     }
     // tonic reports a cancelled stream as a normal end. Yielding lets hyper see the reset and drop
-    // this call, which would otherwise open a trip with part of its rows.
+    // this call, which would otherwise open a trip with part of its layout.
     tokio::task::yield_now().await;
-    Ok((parts.whole().map_err(Problem::into_status)?, received))
+    parts.whole().map_err(Problem::into_status)
 }
 
 /// Builds the service with its message size limits.

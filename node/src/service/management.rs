@@ -6,7 +6,7 @@ use futures::future::BoxFuture;
 use proto::limits::{MAX_REQUEST_BYTES, MAX_RESPONSE_BYTES};
 use proto::pb::management_server::{Management, ManagementServer};
 use proto::pb::{self, Problem, pipeline_reply};
-use tonic::{Request, Response, Status};
+use tonic::{Request, Response, Status, Streaming};
 
 use super::backend::Backend;
 use super::forward::{Call, CallKind, Forwarder};
@@ -16,7 +16,7 @@ use super::local::respond;
 use super::reply_sinks::encode;
 use crate::peers::Client;
 use crate::security::scope;
-use crate::wire::{Origin, Routed, holds, malformed, manage, preview, query};
+use crate::wire::{Origin, Routed, holds, layout_file, malformed, manage, preview, query};
 
 /// Serves `seatgrid.v1.Management`.
 pub(crate) struct ManagementService {
@@ -59,6 +59,10 @@ impl ManagementService {
     ) -> Result<Option<pb::Receipt>, Problem> {
         self.node.manage(routed, call.resent, manage::receipt).await.map(Some)
     }
+}
+
+fn file_size(update: Option<&pb::TripUpdate>) -> Option<usize> {
+    layout_file::size(update?.layout.as_ref())
 }
 
 fn holds_of_plan(
@@ -105,9 +109,23 @@ macro_rules! handler {
 impl Management for ManagementService {
     proto::receipt_commands!(handler);
     // Their options have no `receipt`, because the SDK does more than send them.
-    handler! { UpdateTrip: update_trip(UpdateTripRequest) -> UpdateTripResponse }
     handler! { CancelTrip: cancel_trip(CancelTripRequest) -> CancelTripResponse }
     handler! { SetClass: set_class(SetClassRequest) -> SetClassResponse }
+
+    async fn update_trip(
+        &self,
+        request: Request<pb::UpdateTripRequest>,
+    ) -> Result<Response<pb::UpdateTripResponse>, Status> {
+        let call = self.forwarder.call(CallKind::Command, &request.get_ref().trip_id, &request)?;
+        let file_size = file_size(request.get_ref().update.as_ref());
+        let local = |body| async move {
+            let routed = self.node.layout_files.convert(file_size, || manage::update_trip(body));
+            Ok(pb::UpdateTripResponse { receipt: self.execute(routed.await?, call).await? })
+        };
+        let remote =
+            |to: Client, request| async move { to.management().update_trip(request).await };
+        respond(self.forwarder.run(call, request.into_inner(), local, remote).await)
+    }
 
     async fn transfer(
         &self,
@@ -126,12 +144,25 @@ impl Management for ManagementService {
         request: Request<pb::PreviewUpdateRequest>,
     ) -> Result<Response<pb::PreviewUpdateResponse>, Status> {
         let call = self.forwarder.call(CallKind::Read, &request.get_ref().trip_id, &request)?;
-        let local = |body| self.node.run_query(preview::query(body, self.node.now()));
+        let file_size = file_size(request.get_ref().update.as_ref());
+        let local = |body| async move {
+            let now = self.node.now();
+            let query =
+                self.node.layout_files.convert(file_size, move || preview::query(body, now));
+            self.node.run_query(query.await?).await
+        };
         let remote =
             |to: Client, request| async move { to.management().preview_update(request).await };
         let mut plan = self.forwarder.run(call, request.into_inner(), local, remote).await;
         scope::reach().hide_lead_trips(plan.iter_mut().flat_map(holds_of_plan));
         respond(plan)
+    }
+
+    async fn read_layout(
+        &self,
+        request: Request<Streaming<pb::ReadLayoutRequest>>,
+    ) -> Result<Response<pb::ReadLayoutResponse>, Status> {
+        self.node.layout_files.read_layout(request.into_inner()).await.map(Response::new)
     }
 
     async fn list_blocks(

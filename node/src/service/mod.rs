@@ -16,6 +16,7 @@ mod feed;
 mod forward;
 mod health;
 mod inventory;
+mod layout_files;
 mod listing;
 mod local;
 mod management;

@@ -145,5 +145,5 @@ fn layout(layout: &Layout, with_geometry: bool) -> pb::Layout {
         places: row.iter().map(|seat| seat.map(place).unwrap_or_default()).collect(),
     });
     let geometry = with_geometry.then(|| geometry::of(layout)).flatten();
-    pb::Layout { name: String::new(), zones: zones.collect(), rows: rows.collect(), geometry }
+    pb::Layout { zones: zones.collect(), rows: rows.collect(), geometry, ..Default::default() }
 }

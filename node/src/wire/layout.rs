@@ -5,16 +5,16 @@ use std::sync::Arc;
 use actors::ids::{SeatNo, Timestamp, ZoneNo};
 use actors::seat_map::limits::{MAX_LEGS, MAX_PLACES, MAX_ROWS, MAX_ZONES};
 use actors::seat_map::{
-    Attributes, CommandBody, Layout, LayoutFault, LayoutSpec, Open, Refusal, Rules, SeatSpec, Stop,
-    StopDetails, TripDetails, TripPolicy, ZoneKind, ZoneSpec,
+    Attributes, CommandBody, FileHash, Layout, LayoutFault, LayoutSpec, Manage, Open, Refusal,
+    Rules, SeatSpec, Stop, StopDetails, TripDetails, TripPolicy, ZoneKind, ZoneSpec,
 };
 use proto::limits::MAX_DECODED_LIST_BYTES;
 use proto::pb::{self, Code, Problem};
 
-use super::geometry;
 use super::problem::refusal_problem;
 use super::request::late_policy;
 use super::text::{check_name, check_text};
+use super::{geometry, layout_file};
 
 const _: () = {
     let rows = MAX_ROWS * size_of::<pb::Row>() + MAX_PLACES * size_of::<pb::Place>();
@@ -29,19 +29,51 @@ pub(super) fn open(r: pb::OpenTripRequest) -> Result<CommandBody, Problem> {
     let details = TripDetails::new(stop_details(&r.stops)?, r.source_key);
     let title = title(r.title)?;
     let stops = stops(r.stops)?;
-    let layout =
+    let (layout, file) =
         layout(r.layout.ok_or_else(|| Problem::invalid("layout", "a layout is required"))?)?;
     let (rules, mut policy) = rules(r.rules.unwrap_or_default())?;
     policy.source = r.source;
     let open = Arc::new(Open { title, stops, layout, rules });
-    Ok(CommandBody::open(open, policy, details))
+    Ok(match file {
+        Some(file) => Manage::OpenFromFile(open, policy, Arc::new(details), file).into(),
+        None => CommandBody::open(open, policy, details),
+    })
 }
 
 pub(super) fn title(text: String) -> Result<Box<str>, Problem> {
     check_text(&text, || "title".into()).map(|()| text.into())
 }
 
-pub(super) fn layout(mut wire: pb::Layout) -> Result<Arc<Layout>, Problem> {
+/// The layout of a request, and the hash of its file if it was read from one.
+pub(super) fn layout(mut wire: pb::Layout) -> Result<(Arc<Layout>, Option<FileHash>), Problem> {
+    let Some(file) = wire.file.take() else { return Ok((listed(wire)?, None)) };
+    if wire != pb::Layout::default() {
+        return Err(Problem::invalid(
+            "layout.file",
+            "a layout with a file must have no other field",
+        ));
+    }
+    let layout = of_file(&file, layout_file::parse(&file)?.to_wire())?;
+    Ok((layout, Some(FileHash::of(&file.content))))
+}
+
+/// Answers `ReadLayout`. It accepts the same files as a request to open a trip.
+pub(crate) fn read_layout(file: &pb::LayoutFile) -> Result<pb::ReadLayoutResponse, Problem> {
+    let document = layout_file::parse(file)?;
+    let wire = document.to_wire();
+    of_file(file, wire.clone())?;
+    Ok(pb::ReadLayoutResponse { layout: Some(wire), warnings: document.warnings })
+}
+
+/// A file can be valid and exceed a limit of the cluster, such as its number of decks.
+fn of_file(file: &pb::LayoutFile, parsed: pb::Layout) -> Result<Arc<Layout>, Problem> {
+    listed(parsed).map_err(|problem| {
+        layout_file::invalid(file, &format!("{}: {}", problem.field, problem.message))
+    })
+}
+
+/// Converts a layout that lists its zones and rows.
+fn listed(mut wire: pb::Layout) -> Result<Arc<Layout>, Problem> {
     let drawing = wire.geometry.take().unwrap_or_default();
     let places = wire.rows.iter().flat_map(|row| &row.places);
     let units = places.filter(|place| !place.seat.is_empty()).map(|place| place.unit).collect();

@@ -127,7 +127,11 @@ pub(super) fn update(wire: Option<pb::TripUpdate>) -> Result<Update, Problem> {
     update.rules = wire.rules.map(layout::rules).transpose()?;
     update.capacities =
         wire.capacities.into_iter().map(|new| (new.zone.into(), new.capacity)).collect();
-    update.layout = wire.layout.map(layout::layout).transpose()?;
+    if let Some(wire) = wire.layout {
+        let (layout, file) = layout::layout(wire)?;
+        update.layout = Some(layout);
+        update.layout_file = file;
+    }
     update.source = wire.source;
     update.source_key = wire.source_key;
     update.departed_stops = wire.departed_stops;

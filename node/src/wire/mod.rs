@@ -12,6 +12,7 @@ mod hall_edit_tests;
 pub(crate) mod holds;
 mod incoming;
 mod layout;
+pub(crate) mod layout_file;
 pub(crate) mod layout_hashes;
 pub(crate) mod manage;
 pub(crate) mod preview;
@@ -27,6 +28,7 @@ mod trip_parts;
 mod view;
 pub(crate) mod waitlist;
 
+pub(crate) use self::layout::read_layout;
 pub(crate) use incoming::{Incoming, Unrouted};
 pub(crate) use problem::{
     at_trip, decided_problem, malformed, not_leader, put_taken, refusal_problem,
@@ -34,7 +36,7 @@ pub(crate) use problem::{
 pub use problem::{failure_problem, lost_position, read_problem};
 pub(crate) use reply::{Origin, reply};
 pub(crate) use request::{
-    Routed, RoutedRef, buyer_id, hold_id, legs, new_command_id, route, trip_id,
+    Routed, RoutedRef, buyer_id, hold_id, legs, new_command_id, route, route_open, trip_id,
 };
 pub(crate) use trip_parts::TripParts;
 pub use view::owners;

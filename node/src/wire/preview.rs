@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 
 use actors::ids::{HoldId, ShardId, Timestamp, TripId};
+use actors::request::Failure;
 use actors::seat_map::{
-    AllocationChange, Layout, Move, Places, Retiming, SeatMap, UnitChange, UpdatePreview,
+    AllocationChange, Layout, Move, Places, Retiming, SeatMap, UnitChange, UpdatePreview, gate,
 };
 use prost::Message;
 use proto::pb::{self, Problem};
@@ -14,7 +15,7 @@ use super::problem::legs_out;
 use super::query::{Freshness, Query, ReadFn};
 use super::seat_labels::SeatLabels;
 use super::view::id;
-use super::{definition, manage, refusal_problem, trip_id};
+use super::{definition, failure_problem, manage, refusal_problem, trip_id};
 
 /// Queries a dry run. A page token is the number of items to skip, over all lists.
 pub(crate) fn query(
@@ -29,6 +30,11 @@ pub(crate) fn query(
     };
     let id = trip.clone();
     let read = move |map: &SeatMap, shard| {
+        // The update would be refused too.
+        if update.layout_file.is_some() && !map.cluster_version().has(gate::LAYOUT_FILES) {
+            let inactive = Failure::VersionInactive { required: gate::LAYOUT_FILES };
+            return Err(failure_problem(inactive, |_| None));
+        }
         raft::runtime::long_running(|| {
             let plan =
                 map.preview_at(now, &update).map_err(|it| refusal_problem(&it, None, true))?;

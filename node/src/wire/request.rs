@@ -16,9 +16,9 @@ use proto::pipeline::hold_end::{Ending, HoldEnd};
 use proto::pipeline::seat_hold::OptionalFields;
 use unicode_normalization::UnicodeNormalization as _;
 
-use super::layout;
 use super::problem::invalid_id;
 use super::text::check_text;
+use super::{layout, layout_file};
 
 const _: () = {
     let command = size_of::<pb::PipelineCommand>() + MAX_SEATS_PER_COMMAND * size_of::<String>();
@@ -56,6 +56,11 @@ pub(crate) fn route(wire: Wire) -> Result<Routed, Problem> {
     Ok(Routed { trip, command })
 }
 
+/// Like [`route`], for a call that opens a trip. Only this one reads a layout file.
+pub(crate) fn route_open(request: pb::OpenTripRequest) -> Result<Routed, Problem> {
+    Ok(Routed { trip: trip_id(&request.trip_id)?, command: open_trip(request)? })
+}
+
 pub(crate) fn trip_id(text: &str) -> Result<TripId, Problem> {
     TripId::new(text).map_err(|e| invalid_id(&e))
 }
@@ -88,6 +93,10 @@ fn command(wire: Wire) -> Result<Command, Problem> {
         Wire::Block(r) => block(r),
         Wire::Unblock(r) => unblock(r),
         Wire::SetSale(r) => set_sale(&r),
+        // Reading a file would delay the other commands of the pipeline.
+        Wire::OpenTrip(r) if layout_file::size(r.layout.as_ref()).is_some() => {
+            Err(Problem::invalid("layout.file", "send a file with OpenTrip or OpenTripStream"))
+        }
         Wire::OpenTrip(r) => open_trip(*r),
         Wire::Batch(r) => batch(r),
         Wire::GetHold(_) => Err(Problem::invalid("get_hold", "a read cannot be part of a batch")),

@@ -129,7 +129,7 @@ mod tests {
         for (name, text) in [("hall.json", REPEATED), ("hall.csv", list)] {
             let document = LayoutDocument::parse(name, text).unwrap();
             let plan = document.plan();
-            let layout = layout(document.to_wire()).unwrap();
+            let (layout, _) = layout(document.to_wire()).unwrap();
             let seats = Vec::from_iter((0..).map(SeatNo::new).take(plan.seats.len()));
             let expected = Vec::from_iter(seats.iter().map(|seat| plan.seat_text(seat.index())));
             assert_eq!(SeatLabels::new(&layout).of(&seats), expected);

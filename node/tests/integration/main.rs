@@ -36,6 +36,7 @@ mod forwarding;
 mod geometry;
 mod health;
 mod idempotency;
+mod layout_files;
 mod malformed;
 mod management;
 mod names;

@@ -360,7 +360,7 @@ pub(crate) fn trip_of(trip: &str, seats: u32) -> pb::OpenTripRequest {
             name: "coach".into(),
             zones,
             rows: rows.collect(),
-            geometry: None,
+            ..Default::default()
         }),
         stops: vec![stop("A"), stop("B"), stop("C")],
         ..Default::default()

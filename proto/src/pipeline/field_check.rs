@@ -41,7 +41,7 @@ check_fields! {
     ReleaseResponse { position, state } prost_only { replayed };
     Problem { code, blocking, retry_at_ms, alternatives, position } prost_only {
         message, field, retry_after_ms, leader, fence, requested, available, replayed, next_class,
-        trip_id, is_final, other_cluster
+        trip_id, is_final, other_cluster, layout_file
     };
     BlockingSeat { seat, legs, state };
     Position { shard, index };

@@ -5,7 +5,7 @@
 //! 2. If it is found with the same fingerprint, the command is a retry. With another, it gets
 //!    `IdReused`.
 //! 3. The id of a waiting party also gets `IdReused`, and that of the opening matches by
-//!    definition.
+//!    definition, or by the file that its layout was read from.
 //!
 //! Only a command that is applied from the log leaves an outcome. The leader usually refuses a
 //! first attempt without logging it (see `shard/admit.rs`). That refusal is not stored, and the
@@ -153,6 +153,11 @@ impl SeatMap {
     fn opened_again(&self, body: &BodyRef<'_>) -> Outcome {
         let opening = body.opening().ok_or(Refusal::IdReused)?;
         let open = opening.open;
+        if let Some(given) = file_fingerprint(body)
+            && Some(given) == self.first_definition
+        {
+            return Ok(opened(open));
+        }
         let details = opening.details_or_default();
         let matches = |given: &Arc<Open>, current: &Arc<Open>| {
             let given = definition_fingerprint(given, opening.policy, &details);
@@ -277,6 +282,15 @@ pub(super) fn definition_fingerprint(
     let details = TripDetails::new(details.stops.clone(), String::new());
     let policy = TripPolicy { source: 0, ..policy };
     fingerprint::of_manage(Manage::open(without_geometry(open), policy, details))
+}
+
+/// Like [`definition_fingerprint`], with the file in place of the layout. `None` unless the command
+/// opens a trip from a file.
+pub(super) fn file_fingerprint(body: &BodyRef<'_>) -> Option<u64> {
+    let Manage::OpenFromFile(open, policy, details, file) = body.manage()? else { return None };
+    let details = Arc::new(TripDetails::new(details.stops.clone(), String::new()));
+    let policy = TripPolicy { source: 0, ..*policy };
+    Some(fingerprint::of_manage(Manage::OpenFromFile(Arc::clone(open), policy, details, *file)))
 }
 
 /// The reply to opening a trip.

@@ -290,7 +290,9 @@ impl SeatMap {
         manage: &Manage,
     ) -> Result<Receipt, Refusal> {
         match manage {
-            Manage::Open(..) | Manage::OpenDetailed(..) => Err(Refusal::TripExists),
+            Manage::Open(..) | Manage::OpenDetailed(..) | Manage::OpenFromFile(..) => {
+                Err(Refusal::TripExists)
+            }
             Manage::Update(update) => update::apply(self, ctx, update),
             Manage::CancelTrip => lifecycle::cancel(self, ctx),
             Manage::CancelTripIf(guard) => {

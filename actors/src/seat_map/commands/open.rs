@@ -36,6 +36,7 @@ impl SeatMap {
     pub fn open_by(at: Timestamp, pos: LogPosition, command: &Command) -> Result<Self, Refusal> {
         let body = command.body.borrowed();
         let mut map = apply(at, pos, command.id, body.opening().ok_or(Refusal::TripNotFound)?)?;
+        map.first_definition = dedup::file_fingerprint(&body);
         if let Some(Manage::Restore(step)) = body.manage() {
             restore::opened(&mut map, step);
         }

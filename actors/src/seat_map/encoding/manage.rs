@@ -12,8 +12,8 @@ use super::tags::{bundle_step as step, manage as tag};
 use super::wire::{Reader, decode_message, from_bytes, invalid, put_message, to_bytes};
 use super::{command, layout, restore};
 use crate::seat_map::model::{
-    Attributes, BundleAction, BundleStep, Conditions, HoldOptions, Join, LatePolicy, Manage,
-    StopDetails, Transfer, TripPolicy, Update, ZoneMapping,
+    Attributes, BundleAction, BundleStep, Conditions, FileHash, HoldOptions, Join, LatePolicy,
+    Manage, StopDetails, Transfer, TripPolicy, Update, ZoneMapping,
 };
 
 #[derive(prost::Message)]
@@ -56,6 +56,8 @@ struct StoredUpdate {
     keep_past_departures: bool,
     #[prost(bool, tag = "18")]
     shorten_rides: bool,
+    #[prost(fixed64, optional, tag = "19")]
+    layout_file: Option<u64>,
 }
 
 #[derive(prost::Message)]
@@ -238,6 +240,13 @@ pub(crate) fn put(out: &mut Vec<u8>, manage: &Manage, layouts: Layouts) {
             put_message(out, policy);
             put_message(out, &**details);
         }
+        Manage::OpenFromFile(trip, policy, details, file) => {
+            out.push(tag::OPEN_FROM_FILE);
+            open::put(out, trip, layouts);
+            put_message(out, policy);
+            put_message(out, &**details);
+            out.extend_from_slice(&file.0.to_le_bytes());
+        }
         Manage::CancelTripIf(guard) => {
             out.push(tag::CANCEL_TRIP_IF);
             put_message(out, guard);
@@ -265,12 +274,23 @@ pub(crate) fn put(out: &mut Vec<u8>, manage: &Manage, layouts: Layouts) {
     }
 }
 
-/// Leaves out what an upgrade of the cluster or the client can change between two attempts.
+/// Leaves out what an upgrade of the cluster or the client can change between two attempts. That
+/// includes the layout that a node has read from a file.
 pub(crate) fn put_for_fingerprint(out: &mut Vec<u8>, manage: &Manage) {
     match manage {
-        Manage::Update(update) if update.may_omit_selection_rules => {
-            let update = Update { may_omit_selection_rules: false, ..(**update).clone() };
+        Manage::Update(update) => {
+            let mut update = Update { may_omit_selection_rules: false, ..(**update).clone() };
+            if update.layout_file.is_some() {
+                update.layout = None;
+            }
             put(out, &Manage::Update(Box::new(update)), Layouts::ByDigest);
+        }
+        Manage::OpenFromFile(trip, policy, details, file) => {
+            out.push(tag::OPEN_FROM_FILE);
+            open::put_without_layout(out, trip);
+            put_message(out, policy);
+            put_message(out, &**details);
+            out.extend_from_slice(&file.0.to_le_bytes());
         }
         _ => put(out, manage, Layouts::ByDigest),
     }
@@ -303,6 +323,12 @@ pub(crate) fn get(reader: &mut Reader<'_>, resolver: Resolver<'_>) -> Result<Man
             reader.message()?,
             Arc::new(reader.message()?),
         ),
+        tag::OPEN_FROM_FILE => Manage::OpenFromFile(
+            Arc::new(open::get(reader, resolver)?),
+            reader.message()?,
+            Arc::new(reader.message()?),
+            FileHash(u64::from_le_bytes(reader.array()?)),
+        ),
         tag::CANCEL_TRIP_IF => Manage::CancelTripIf(reader.message()?),
         tag::CANCEL_NOT_DEPARTED => Manage::CancelNotDeparted(reader.message()?),
         tag::SET_CLASS => Manage::SetClass(reader.message()?),
@@ -323,6 +349,7 @@ fn store_update(update: &Update) -> StoredUpdate {
         may_omit_selection_rules,
         capacities,
         layout,
+        layout_file,
         force,
         if_version,
         source,
@@ -347,6 +374,7 @@ fn store_update(update: &Update) -> StoredUpdate {
             .map(|(zone, capacity)| StoredCapacity { zone: zone.to_string(), capacity: *capacity })
             .collect(),
         layout: layout.as_ref().map(|layout| to_bytes(|out| layout.write_canonical(out))),
+        layout_file: layout_file.map(|file| file.0),
         force: *force,
         if_version: *if_version,
         source: *source,
@@ -383,6 +411,7 @@ fn load_update(stored: StoredUpdate) -> Result<Update, DecodeError> {
             .map(|bytes| from_bytes(&bytes, layout::get))
             .transpose()?
             .map(Arc::new),
+        layout_file: stored.layout_file.map(FileHash),
         force: stored.force,
         if_version: stored.if_version,
         source: stored.source,

@@ -29,7 +29,7 @@ pub enum Layouts {
 
 /// Writes the layout (its digest first), title, stops and rules.
 pub(crate) fn put(out: &mut Vec<u8>, open: &Open, layouts: Layouts) {
-    let Open { title, stops, layout, rules } = open;
+    let layout = &open.layout;
     out.extend_from_slice(&layout.digest().0);
     match layouts {
         Layouts::ByDigest => out.push(tags::layout::BY_DIGEST),
@@ -38,6 +38,11 @@ pub(crate) fn put(out: &mut Vec<u8>, open: &Open, layouts: Layouts) {
             layout.write_canonical(out);
         }
     }
+    put_without_layout(out, open);
+}
+
+pub(super) fn put_without_layout(out: &mut Vec<u8>, open: &Open) {
+    let Open { title, stops, layout: _, rules } = open;
     put_text(out, title);
     put_stops(out, stops);
     put_rules(out, rules);

@@ -53,6 +53,7 @@ pub(super) mod manage {
     pub(crate) const SET_CLASSES: u8 = 20;
     pub(crate) const RESTORE: u8 = 21;
     pub(crate) const CANCEL_NOT_DEPARTED: u8 = 22;
+    pub(crate) const OPEN_FROM_FILE: u8 = 23;
 }
 
 /// The action of a step of a restore.

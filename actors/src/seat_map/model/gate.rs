@@ -70,3 +70,6 @@ pub const LOST_POSITIONS: ClusterVersion = ClusterVersion::V7;
 pub const TRIP_PROGRESS: ClusterVersion = ClusterVersion::V7;
 /// Of several rides between two named stops, a hold gets the only one that can be booked.
 pub const BOOKABLE_RIDE: ClusterVersion = ClusterVersion::V7;
+
+/// A command can name the file that its layout was read from, by which a retry is recognised.
+pub const LAYOUT_FILES: ClusterVersion = ClusterVersion::V8;

@@ -11,6 +11,7 @@ use super::bundle_step::BundleStep;
 use super::channel::Channel;
 use super::details::{StopDetails, TripDetails};
 use super::fare_class::{ClassChanges, ClassUpdate};
+use super::file_hash::FileHash;
 use super::layout::Layout;
 use super::open::{Open, Rules, Stop};
 use super::policy::TripPolicy;
@@ -58,6 +59,8 @@ pub enum Manage {
     Restore(Box<RestoreStep>),
     /// Like [`Manage::CancelTripIf`], for a trip that never left, whatever its times say.
     CancelNotDeparted(TripGuard),
+    /// Like [`Manage::OpenDetailed`], with a layout that was read from this file.
+    OpenFromFile(Arc<Open>, TripPolicy, Arc<TripDetails>, FileHash),
 }
 
 impl Manage {
@@ -72,7 +75,9 @@ impl Manage {
     /// Its row in the command table.
     pub(super) fn kind(&self) -> CommandKind {
         match self {
-            Self::Open(..) | Self::OpenDetailed(..) => CommandKind::OpenTrip,
+            Self::Open(..) | Self::OpenDetailed(..) | Self::OpenFromFile(..) => {
+                CommandKind::OpenTrip
+            }
             Self::Update(_) => CommandKind::UpdateTrip,
             Self::CancelTrip | Self::CancelTripIf(_) | Self::CancelNotDeparted(_) => {
                 CommandKind::CancelTrip
@@ -122,6 +127,8 @@ pub struct Update {
     pub capacities: Vec<(Box<str>, u32)>,
     /// The new vehicle.
     pub layout: Option<Arc<Layout>>,
+    /// The file that `layout` was read from. Needs cluster version 8.
+    pub layout_file: Option<FileHash>,
     /// End what does not fit and shrink allocations, instead of refusing.
     pub force: bool,
     /// Refuse unless the trip has this version.

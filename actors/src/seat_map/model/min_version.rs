@@ -1,6 +1,7 @@
 //! Which commands must wait for the newest cluster version.
 
 use super::borrowed::BodyRef;
+use super::gate;
 use super::version::ClusterVersion;
 
 impl BodyRef<'_> {
@@ -8,6 +9,6 @@ impl BodyRef<'_> {
     /// previous release cannot apply must return [`ClusterVersion::LATEST`] here.
     #[inline]
     pub(crate) fn min_version(&self) -> ClusterVersion {
-        ClusterVersion::OLDEST_LIVE
+        if self.layout_file().is_some() { gate::LAYOUT_FILES } else { ClusterVersion::OLDEST_LIVE }
     }
 }

@@ -17,6 +17,7 @@ mod command;
 mod conditions;
 mod details;
 mod fare_class;
+mod file_hash;
 #[doc(hidden)]
 pub mod gate;
 mod geometry;
@@ -66,6 +67,7 @@ pub use conditions::Conditions;
 pub(super) use details::{Correction, Route};
 pub use details::{StopDetails, TripDetails};
 pub use fare_class::*;
+pub use file_hash::FileHash;
 pub use geometry::Geometry;
 pub use hold_state::HoldState;
 pub use invalid_option::InvalidOption;

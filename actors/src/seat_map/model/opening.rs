@@ -5,6 +5,7 @@ use std::sync::Arc;
 use super::borrowed::{BodyRef, OpRef};
 use super::command::CommandBody;
 use super::details::TripDetails;
+use super::file_hash::FileHash;
 use super::manage::Manage;
 use super::open::Open;
 use super::policy::TripPolicy;
@@ -57,6 +58,15 @@ impl BodyRef<'_> {
             _ => self.manage()?.opening(),
         }
     }
+
+    /// The file that the command's layout was read from.
+    pub(crate) fn layout_file(&self) -> Option<FileHash> {
+        match self.manage()? {
+            Manage::OpenFromFile(.., file) => Some(*file),
+            Manage::Update(update) => update.layout_file,
+            _ => None,
+        }
+    }
 }
 
 impl Manage {
@@ -64,6 +74,7 @@ impl Manage {
         let (open, &policy, details) = match self {
             Self::Open(open, policy) => (open, policy, None),
             Self::OpenDetailed(open, policy, details) => (open, policy, Some(details)),
+            Self::OpenFromFile(open, policy, details, _) => (open, policy, Some(details)),
             Self::Restore(step) => return step.opening(),
             _ => return None,
         };

@@ -26,7 +26,7 @@ impl ClusterVersion {
     pub const V6: Self = Self(6);
     /// Snapshots record which log positions a restore has lost. Trip restores carry a mapping.
     pub const V7: Self = Self(7);
-    /// The version of release 0.6.0. New formats and apply rules go here.
+    /// A command can name the file of its layout. New formats and apply rules go here.
     pub const V8: Self = Self(8);
     /// The highest version that this build supports.
     pub const LATEST: Self = Self::V8;

@@ -68,7 +68,7 @@ impl Manage {
     /// Checks that it is within the log decoder's limits.
     fn check_readable(&self) -> Result<(), Refusal> {
         match self {
-            Self::Open(..) | Self::OpenDetailed(..) => {
+            Self::Open(..) | Self::OpenDetailed(..) | Self::OpenFromFile(..) => {
                 self.opening().map_or(Ok(()), Opening::check)
             }
             Self::Restore(step) => step.check(),

@@ -38,7 +38,9 @@ impl CommandBody {
         let open = match self.base_mut() {
             Self::Open(open) => open,
             Self::Manage(manage) => match &mut **manage {
-                Manage::Open(open, _) | Manage::OpenDetailed(open, ..) => open,
+                Manage::Open(open, _)
+                | Manage::OpenDetailed(open, ..)
+                | Manage::OpenFromFile(open, ..) => open,
                 Manage::Update(update) => return update.rank_by_stage(),
                 _ => return,
             },

@@ -90,7 +90,8 @@ pub struct SeatMap {
     pub(in crate::seat_map) opened_at: LogPosition,
     /// How many places every buyer has; empty unless the trip limits it.
     pub(in crate::seat_map) buyers: Buyers,
-    /// Fingerprint of the definition that the trip was opened with, once it has been updated.
+    /// Fingerprint of the definition that the trip was opened with, once it has been updated. For a
+    /// trip that was opened from a file, it covers the file and is set from the start.
     pub(in crate::seat_map) first_definition: Option<u64>,
     /// Its latest restore from a backup.
     pub(in crate::seat_map) restore: Option<Box<RestoreStatus>>,

@@ -8,6 +8,7 @@ mod enquiries;
 mod guards;
 mod hall_edits;
 mod inventory;
+mod layout_files;
 mod names;
 mod plans;
 mod retries;

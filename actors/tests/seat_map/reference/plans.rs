@@ -40,6 +40,9 @@ pub(crate) fn run(setting: &Setting, steps: &[(Step, u64)], version: ClusterVers
             if version >= ClusterVersion::V7 {
                 vary_progress(update, bits >> 48);
             }
+            if version >= gate::LAYOUT_FILES && bits >> 47 & 1 == 1 {
+                update.layout_file = update.layout.as_ref().map(|it| FileHash::of(&it.digest().0));
+            }
             plan = before.preview(update).ok().map(|plan| (plan, update.force));
             update.if_plan = plan.as_ref().and_then(|(plan, _)| plan.plan_id);
         }

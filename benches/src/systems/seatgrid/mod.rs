@@ -350,6 +350,6 @@ fn layout(seats: u32) -> pb::Layout {
         name: "bench".to_owned(),
         zones: vec![pb::Zone { name: "seats".to_owned(), general_admission_capacity: None }],
         rows: (0..seats).step_by(ABREAST as usize).map(row).collect(),
-        geometry: None,
+        ..Default::default()
     }
 }

@@ -4,8 +4,8 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use actors::seat_map::{
-    Channel, ClassChanges, ClassUpdate, CommandBody, Layout, Manage, Open, SeatMap, TripPolicy,
-    Update,
+    Channel, ClassChanges, ClassUpdate, CommandBody, FileHash, Layout, Manage, Open, SeatMap,
+    TripPolicy, Update,
 };
 
 use super::{CHANNEL, CLASSES, Caller, ROWS, SHUTTLE, trip};
@@ -116,6 +116,9 @@ impl Caller {
                 let first = self.below(2) as u32;
                 let end = (ROWS - self.below(2)) as u32;
                 let rows = if number == SHUTTLE { 2 * first..2 * first + 1 } else { first..end };
+                if self.below(2) == 0 {
+                    update.layout_file = Some(FileHash::of(format!("{rows:?}").as_bytes()));
+                }
                 update.layout = Some(with_table(rows));
             }
             _ => {

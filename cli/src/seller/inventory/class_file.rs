@@ -59,12 +59,9 @@ pub(crate) fn read(path: &Path) -> Result<ClassFile, Failure> {
         )));
     }
     let invalid = |cause: String| Failure::usage(format!("{}: {cause}", path.display()));
-    let text = str::from_utf8(&bytes).map_err(|error| {
-        invalid(format!("is not UTF-8 text: invalid byte at offset {}", error.valid_up_to()))
-            .hint("save the file as UTF-8")
-    })?;
-    let text = text.strip_prefix('\u{feff}').unwrap_or(text);
-    serde_json::from_str(json_without_comments(text).as_deref().unwrap_or(text))
+    let text = text_encoding::decode(&bytes)
+        .ok_or_else(|| invalid("is not a text file".into()).hint("save the file as UTF-8"))?;
+    serde_json::from_str(json_without_comments(&text).as_deref().unwrap_or(&text))
         .map_err(|error| invalid(error.to_string()).hint("see `seatgrid class apply --help`"))
 }
 

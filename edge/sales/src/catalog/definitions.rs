@@ -78,7 +78,7 @@ fn layout_of(trip: &mut pb::GetTripResponse) -> pb::Layout {
             .then_some(zone.totals.unwrap_or_default().capacity),
     };
     let zones = trip.zones.iter().map(zone).collect();
-    pb::Layout { name: String::new(), zones, rows, geometry: trip.geometry.take() }
+    pb::Layout { zones, rows, geometry: trip.geometry.take(), ..Default::default() }
 }
 
 struct Row {

@@ -52,7 +52,7 @@ impl Show {
     fn open(hall: &Hall, version: ClusterVersion) -> Self {
         let (wire, ids) = read(hall);
         let stops = layout::stops(Vec::new()).unwrap();
-        let layout = layout::layout(wire).unwrap();
+        let (layout, _) = layout::layout(wire).unwrap();
         let open = Arc::new(Open { title: "Gala".into(), stops, layout, rules: Rules::default() });
         let mut map =
             SeatMap::open(Timestamp::default(), position(1), id(1).into(), &open).unwrap();

@@ -36,7 +36,7 @@ const EXPECTED: &str = "
     it     Inventory.OpenTrip Inventory.OpenTripStream Inventory.Block Inventory.Unblock
     it     Inventory.SetSale Management.UpdateTrip Management.PreviewUpdate Management.CancelTrip
     it     Management.DeleteTrip Management.SetChannel Management.SetClass Management.SetClasses
-    it     Seasons.SetSeason Seasons.AddSeasonTrip Seasons.DeleteSeason
+    it     Seasons.SetSeason Seasons.AddSeasonTrip Seasons.DeleteSeason Management.ReadLayout
     ro     Cluster.GetStatus Cluster.GetAudit Monitoring.GetActivity
     ro     Membership.ListMembers Membership.GetRebalance Membership.PreviewMembership
     ro     Membership.GetQuorum Membership.CheckStop
@@ -53,8 +53,8 @@ const EXPECTED: &str = "
 ";
 
 /// The RPCs that name no trip and are still open to tenants. `tenants.rs` tests what they return.
-const FILTERED: [&str; 6] =
-    ["GetTopology", "Enquire", "Pipeline", "ReadFeed", "DescribeFeed", "UpdateGroup"];
+const FILTERED: [&str; 7] =
+    ["GetTopology", "ReadLayout", "Enquire", "Pipeline", "ReadFeed", "DescribeFeed", "UpdateGroup"];
 
 const OWN: &str = "a:trip";
 const FOREIGN: &str = "b:trip";

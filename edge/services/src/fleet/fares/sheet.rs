@@ -3,8 +3,6 @@
 use base::error::{Error, Result};
 
 pub(super) const SEPARATORS: [u8; 4] = *b";\t|,";
-/// The bytes 0x80 to 0x9f of Windows-1252. The others equal their code points.
-const WINDOWS_1252: &str = "€?‚ƒ„…†‡ˆ‰Š‹Œ?Ž??‘’“”•–—˜™š›œ?žŸ";
 
 #[derive(Clone)]
 pub(super) struct Row {
@@ -28,22 +26,11 @@ impl Row {
     }
 }
 
-/// Reads UTF-16 with a byte order mark, UTF-8, or else Windows-1252.
+/// The text of a file, with line feeds and without the marks at its ends.
 pub(super) fn decode(file: &[u8]) -> Result<String> {
-    let utf16 = |bytes: &[u8], unit: fn([u8; 2]) -> u16| {
-        String::from_utf16_lossy(&Vec::from_iter(bytes.as_chunks().0.iter().copied().map(unit)))
-    };
-    let windows = |&byte: &u8| {
-        WINDOWS_1252.chars().nth(byte.wrapping_sub(0x80).into()).unwrap_or(char::from(byte))
-    };
-    let text = match file {
-        [0xff, 0xfe, rest @ ..] => utf16(rest, u16::from_le_bytes),
-        [0xfe, 0xff, rest @ ..] => utf16(rest, u16::from_be_bytes),
-        _ => String::from_utf8(file.into()).unwrap_or_else(|_| file.iter().map(windows).collect()),
-    };
-    if text.contains('\0') {
+    let Some(text) = text_encoding::decode(file) else {
         return Err(Error::invalid("file", "is not a text file; save the sheet as CSV in UTF-8"));
-    }
+    };
     Ok(text.replace("\r\n", "\n").replace('\r', "\n").replace(['\u{feff}', '\u{1a}'], ""))
 }
 
