@@ -17,7 +17,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use proto::ids::SeatNo;
 
 use super::seat_links::{Links, NEW, OLD};
-use super::section_match::{Section, SectionPair, Sections};
+use super::section_match::{Evidence, by_equal_seats, by_label, by_passed_labels, by_seat_names};
+use super::section_similarity::by_similar_seats;
+use super::sections::{Section, SectionPair, Sections};
 use super::shown_seats::{
     Label, Shown, groups, is_most, shown_seats, unambiguous_pairs, without_leading_zeros,
 };
@@ -44,16 +46,16 @@ pub(crate) fn match_by_labels(
     let rows = renumbered_rows(seats);
     matcher.link_namesakes(|old, new| old.stays_as(new) && rows.contains(&[old.section, old.row]));
     let sections = Sections::new(seats);
-    matcher.link_sections(sections.with_passed_labels());
-    matcher.link_sections(sections.with_same_label());
+    matcher.link_sections(by_passed_labels(&sections));
+    matcher.link_sections(by_label(&sections));
     if matcher.names_are_stable() {
-        matcher.link_sections(sections.with_same_names(&matcher.links));
+        matcher.link_sections(by_seat_names(&sections, &matcher.links));
     }
-    matcher.link_sections(sections.with_same_seats(&matcher.links, |it| Some((it.at?, it.zone))));
-    matcher.link_sections(sections.with_same_seats(&matcher.links, |it| it.at));
-    matcher.link_sections(sections.with_same_seats(&matcher.links, |it| Some(it.zone)));
+    for evidence in Evidence::STRONGEST_FIRST {
+        matcher.link_sections(by_equal_seats(&sections, &matcher.links, evidence));
+    }
     for _ in 0..SIMILARITY_ROUNDS {
-        matcher.link_sections(sections.most_similar(&matcher.links, is_same_hall));
+        matcher.link_sections(by_similar_seats(&sections, &matcher.links, is_same_hall));
     }
     if matcher.names_are_stable() {
         matcher.link_namesakes(Shown::has_name_of);

@@ -112,6 +112,21 @@ fn sections_are_divided_merged_and_renamed_in_a_chain() {
 }
 
 #[test]
+fn one_update_can_need_several_rules_for_its_sections() {
+    let old =
+        ["Top/A/a b", "Circle/A/c d e f g", "Stalls/A/h i j", "Balcony/A/0 1 2 3 4 5 6 7 8 9"];
+    let new =
+        ["Circle/A/A B", "Dress/A/C D E F G", "Stalls/A/H I J", "Gallery/A/k l m n o p q r s"];
+    assert_eq!(found(&old, &new), "A B C D E F G H I J k l m n o p q r s -");
+}
+
+#[test]
+fn a_seat_with_two_equally_good_sections_is_not_found() {
+    let old = ["Stalls/A/a b", "Stalls/B/c d"];
+    assert_eq!(found(&old, &["Left/A/p q", "Right/A/r s"]), "- - - -");
+}
+
+#[test]
 fn a_deleted_seat_or_row_is_not_found_elsewhere() {
     let old = ["Stalls/A/a b", "Stalls/B/c d"];
     assert_eq!(found(&old, &["Stalls/A/a b", "Stalls/B/c", "Box/B/p q r"]), "a b c -");

@@ -6,7 +6,7 @@
 //! |---|---|
 //! | `layout_match` | Whether the owner of a place keeps it |
 //! | `label_match` | Which seats are the same, by what a visitor sees |
-//! | `section_match` | Which sections are the same, for `label_match` |
+//! | `section_match`, `section_similarity` | Which sections are the same, for `label_match` |
 //! | `seat_links` | Which of several seats with equal labels are the same, for `label_match` |
 //! | `seat_identity` | Which seats are the same in log entries of cluster version 5 |
 
@@ -19,6 +19,8 @@ mod seat_identity;
 mod seat_identity_tests;
 mod seat_links;
 mod section_match;
+mod section_similarity;
+mod sections;
 mod shown_seats;
 
 pub(super) use label_match::match_by_labels;

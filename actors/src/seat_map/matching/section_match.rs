@@ -1,269 +1,180 @@
-//! Decides which sections of two layouts are the same. A section that was divided or merged is in
-//! several pairs.
+//! Decides which sections of two layouts are the same, so that their owners keep the seats with the
+//! same row and number. A section that was divided or merged is in several pairs.
 //!
-//! `label_match.rs` asks for pairs in this order, each time among the seats that are unmatched:
-//! chains of renames, equal labels, equal seat names, equal seats, and then similar seats.
+//! `label_match.rs` applies the rules in this order, the most certain first. It links the seats of
+//! each pair before the next rule runs, and a linked seat is never linked again.
+//!
+//! 1. [`by_passed_labels`]: unchanged sections have passed their labels along. This must come
+//!    first, because rule 2 would pair two different sections.
+//! 2. [`by_label`]: the sections have the same label.
+//! 3. [`by_seat_names`]: most seats have the same name, row and number.
+//! 4. [`by_equal_seats`]: a renamed section has exactly the same rows and numbers. Its seats also
+//!    have the same positions and zones, or else the same positions, or else the same zones.
+//! 5. The sections share most rows and numbers; see `section_similarity.rs`.
 //!
 //! # Example
-//! The section Balcony has the seats A1 to A10. The new layout has no Balcony, but a new section
-//! Circle with A1 to A9 in the same zone. They share most seats, so Ann keeps her A4 in Circle.
+//! A hall has Top with A1 to A2, Circle with A1 to A5, Stalls, and Balcony with A1 to A10. Its new
+//! plan has other seat names, and calls them Circle, Dress, Stalls and Gallery. Gallery lacks A10.
+//!
+//! - Ann has Top A1 and Ben has Circle A1. By rule 1 she gets Circle A1, and he gets Dress A1.
+//! - Cem has Stalls A3, and keeps it by rule 2.
+//! - Dia has Balcony A4. Rule 4 fails because of A10, and rule 5 gives her Gallery A4.
 
-use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::seat_links::{Candidates, Links, NEW, OLD};
-use super::shown_seats::{Label, SeatKey, Shown, groups, is_most, unambiguous_pairs};
+use proto::ids::ZoneNo;
 
-/// The most pairs of seats that one search for similar sections compares.
-const MAX_COMPARISONS: usize = 1_000_000;
+use super::seat_links::{Links, NEW, OLD};
+use super::sections::{LabelState, Section, SectionPair, Sections, Votes};
+use super::shown_seats::{Label, SeatKey, Shown};
 
-/// All decks with one label.
-pub(super) struct Section<'a> {
-    pub(super) label: Label,
-    /// Its position among the sections of its layout.
-    index: usize,
-    /// Whether both layouts have its label.
-    lasts: bool,
-    /// Its labelled seats. Several can have the same row and number.
-    pub(super) seats: BTreeMap<SeatKey, Vec<&'a Shown>>,
+/// Rule 1: the sections of each chain of renames, in which one takes the label of the next. `Top`
+/// becomes `Circle`, and `Circle` becomes `Dress`.
+pub(super) fn by_passed_labels<'a>(sections: &'a Sections<'a>) -> Vec<SectionPair<'a>> {
+    let [old_sections, new_sections] = &sections.sides;
+    let removes_label = old_sections.iter().any(|it| it.label_state == LabelState::Removed);
+    let adds_label = new_sections.iter().any(|it| it.label_state == LabelState::Added);
+    // A chain needs both, and most updates have neither.
+    if !removes_label || !adds_label {
+        return Vec::new();
+    }
+    let renames = possible_renames(sections);
+    let mut by_old_label = BTreeMap::from_iter(renames.iter().map(|&it| (it[OLD].label, it)));
+    let mut pairs = Vec::new();
+    for &[old, new] in &renames {
+        // A chain begins with a section that gives up its label for that of another section.
+        let gives_up_label = old.label_state == LabelState::Removed;
+        let takes_used_label = new.label_state == LabelState::Kept;
+        if gives_up_label && takes_used_label {
+            pairs.extend(complete_chain([old, new], &mut by_old_label));
+        }
+    }
+    pairs
 }
 
-/// An old and a new section.
-pub(super) type SectionPair<'a> = [&'a Section<'a>; 2];
-
-impl<'a> Section<'a> {
-    /// The unmatched seats that have the same row and number in both sections.
-    pub(super) fn candidates(pair: SectionPair<'a>, links: &Links) -> Vec<Candidates<'a>> {
-        let smaller = pair[usize::from(pair[NEW].seats.len() < pair[OLD].seats.len())];
-        let all = smaller.seats.keys().map(|key| {
-            [OLD, NEW].map(|side| {
-                let seats = pair[side].seats.get(key).into_iter().flatten().copied();
-                Vec::from_iter(seats.filter(|seat| links.is_free(side, seat)))
-            })
-        });
-        all.filter(|[old, new]| !old.is_empty() && !new.is_empty()).collect()
+/// The sections that have the same seats under another label.
+fn possible_renames<'a>(sections: &'a Sections<'a>) -> Vec<SectionPair<'a>> {
+    let mut unchanged = BTreeSet::new();
+    for [old, new] in by_label(sections) {
+        if seats_with_zones(old) == seats_with_zones(new) {
+            unchanged.insert(old.label);
+        }
     }
-
-    fn all_seats(&self) -> impl Iterator<Item = &'a Shown> {
-        self.seats.values().flatten().copied()
-    }
-
-    /// The row, number and zone of each seat.
-    fn form(&self) -> impl Ord + use<> {
-        Vec::from_iter(self.all_seats().map(|seat| (seat.key(), seat.zone)))
-    }
+    sections.pair_by(|_, section| {
+        // A section that has kept its label and seats was not renamed, even if others look alike.
+        if unchanged.contains(&section.label) {
+            return None;
+        }
+        Some(seats_with_zones(section))
+    })
 }
 
-/// The old and the new sections, each in order of first appearance.
-pub(super) struct Sections<'a> {
-    sides: [Vec<Section<'a>>; 2],
+fn seats_with_zones(section: &Section<'_>) -> Vec<(SeatKey, Option<ZoneNo>)> {
+    section.all_seats().map(|seat| (seat.key(), seat.zone)).collect()
 }
 
-impl<'a> Sections<'a> {
-    pub(super) fn new(seats: &'a [Vec<Shown>; 2]) -> Self {
-        let labelled = |side: usize| seats[side].iter().filter(|seat| seat.has_label);
-        let labels =
-            [OLD, NEW].map(|side| BTreeSet::from_iter(labelled(side).map(|it| it.section)));
-        let sides = [OLD, NEW].map(|side| {
-            let mut sections = Vec::new();
-            let mut indexes = BTreeMap::new();
-            for seat in labelled(side) {
-                let label = seat.section;
-                let index = *indexes.entry(label).or_insert(sections.len());
-                if index == sections.len() {
-                    let lasts = labels.iter().all(|labels| labels.contains(&label));
-                    sections.push(Section { label, index, lasts, seats: BTreeMap::new() });
-                }
-                sections[index].seats.entry(seat.key()).or_default().push(seat);
-            }
-            sections
-        });
-        Self { sides }
+/// Follows the renames from `first` to a label that is new, and takes them out of `by_old_label`.
+/// Empty if they do not lead to one.
+fn complete_chain<'a>(
+    first: SectionPair<'a>,
+    by_old_label: &mut BTreeMap<Label, SectionPair<'a>>,
+) -> Vec<SectionPair<'a>> {
+    let mut chain = vec![first];
+    let mut last = first[NEW];
+    while let Some(next) = by_old_label.remove(&last.label) {
+        chain.push(next);
+        last = next[NEW];
     }
-
-    fn pairs_by<K: Ord>(
-        &'a self,
-        key: impl Fn(usize, &'a Section<'a>) -> Option<K>,
-    ) -> Vec<SectionPair<'a>> {
-        let sides = self.sides.each_ref().map(Vec::from_iter);
-        unambiguous_pairs(groups(&sides, key)).map(Into::into).collect()
+    // The section that had the last label is not found under another one. It may have only changed
+    // its seats, so its label stays the better evidence.
+    if last.label_state != LabelState::Added {
+        return Vec::new();
     }
+    chain
+}
 
-    pub(super) fn with_same_label(&'a self) -> Vec<SectionPair<'a>> {
-        self.pairs_by(|_, section| Some(section.label))
-    }
+/// Rule 2: the sections with the same label, whatever their seats.
+pub(super) fn by_label<'a>(sections: &'a Sections<'a>) -> Vec<SectionPair<'a>> {
+    sections.pair_by(|_, section| Some(section.label))
+}
 
-    /// The unchanged sections of a chain of renames, in which each takes the label of the next:
-    /// `Top` becomes `Circle`, and `Circle` becomes `Dress`.
-    pub(super) fn with_passed_labels(&'a self) -> Vec<SectionPair<'a>> {
-        // A chain begins with a label that is gone, and ends with a new one.
-        let has_own_label = |sections: &Vec<Section<'_>>| sections.iter().any(|it| !it.lasts);
-        if !self.sides.iter().all(has_own_label) {
-            return Vec::new();
+/// Rule 3: the sections in which most seats are unmatched, and keep their name, row and number.
+pub(super) fn by_seat_names<'a>(sections: &'a Sections<'a>, links: &Links) -> Vec<SectionPair<'a>> {
+    let mut unmatched_new_seats = BTreeMap::new();
+    for section in &sections.sides[NEW] {
+        for seat in section.all_seats().filter(|seat| links.is_free(NEW, seat)) {
+            unmatched_new_seats.insert(seat.seat, (section, seat));
         }
-        let same = self.with_same_label().into_iter().filter(|[old, new]| old.form() == new.form());
-        let same = BTreeSet::from_iter(same.map(|[old, _]| old.label));
-        let renames =
-            self.pairs_by(|_, it| if same.contains(&it.label) { None } else { Some(it.form()) });
-        let mut by_old_label = BTreeMap::from_iter(renames.iter().map(|&it| (it[OLD].label, it)));
-        let mut pairs = Vec::new();
-        for &first in renames.iter().filter(|[old, new]| !old.lasts && new.lasts) {
-            let next = |pair: &SectionPair<'a>| by_old_label.remove(&pair[NEW].label);
-            let chain = Vec::from_iter(std::iter::successors(Some(first), next));
-            if chain.last().is_some_and(|[_, new]| !new.lasts) {
-                pairs.extend(chain);
+    }
+    let mut votes = Votes::default();
+    for old_section in &sections.sides[OLD] {
+        for old in old_section.all_seats().filter(|seat| links.is_free(OLD, seat)) {
+            let Some(namesake) = old.namesake else { continue };
+            let Some(&(new_section, new)) = unmatched_new_seats.get(&namesake) else { continue };
+            // A name such as `S2-A-1` tells only where its section is in the file.
+            let keeps_name = old.has_name_of(new);
+            // The seats of a pair are linked by row and number, so no other seat supports it.
+            let keeps_row_and_number = old.key() == new.key();
+            if keeps_name && keeps_row_and_number {
+                votes.add(old_section.index, new_section.index);
             }
         }
-        pairs
     }
+    votes.winners(sections)
+}
 
-    /// The sections in which most seats have the same name, row and number.
-    pub(super) fn with_same_names(&'a self, links: &Links) -> Vec<SectionPair<'a>> {
-        let mut by_name = BTreeMap::new();
-        for section in &self.sides[NEW] {
-            let free = section.all_seats().filter(|seat| links.is_free(NEW, seat));
-            by_name.extend(free.map(|seat| (seat.seat, (section.index, seat))));
-        }
-        let mut counts = BTreeMap::new();
-        for section in &self.sides[OLD] {
-            for seat in section.all_seats().filter(|seat| links.is_free(OLD, seat)) {
-                if let Some(&(index, new)) = seat.namesake.and_then(|it| by_name.get(&it))
-                    && seat.has_name_of(new)
-                    && seat.key() == new.key()
-                {
-                    *counts.entry([section.index, index]).or_default() += 1;
-                }
-            }
-        }
-        self.with_most_seats(counts)
-    }
+/// What the seats of a renamed section must keep, besides their rows and numbers. Those alone are
+/// no evidence, because many sections have the same ones.
+#[derive(Clone, Copy)]
+pub(super) enum Evidence {
+    PositionAndZone,
+    Position,
+    Zone,
+}
 
-    /// The renamed sections with the same rows and numbers, and the same `detail` of each seat.
-    /// Unlike [`Sections::most_similar`], this also handles an arena whose sections are all
-    /// renamed.
-    pub(super) fn with_same_seats<K: Ord>(
-        &'a self,
-        links: &Links,
-        detail: impl Fn(&Shown) -> Option<K>,
-    ) -> Vec<SectionPair<'a>> {
-        self.pairs_by(|side, section| {
-            let describe = |seat: &Shown| {
-                // A section that keeps its label, or has a matched seat, was not simply renamed.
-                if section.lasts || !links.is_free(side, seat) {
-                    return None;
-                }
-                Some((seat.key(), detail(seat)?))
-            };
-            section.all_seats().map(describe).collect::<Option<Vec<_>>>()
-        })
-    }
+/// The properties of a seat that rule 4 compares. Those that the [`Evidence`] ignores are `None`.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct ComparedSeat {
+    key: SeatKey,
+    position: Option<[i64; 2]>,
+    zone: Option<ZoneNo>,
+}
 
-    /// The sections that are each other's best match for most seats of the smaller one. Ties are
-    /// paired in their order, if both layouts have equally many.
-    pub(super) fn most_similar(
-        &'a self,
-        links: &Links,
-        is_same_hall: bool,
-    ) -> Vec<SectionPair<'a>> {
-        let unmatched = [OLD, NEW].map(|side| {
-            let seats = self.sides[side].iter().flat_map(|section| {
-                let seats = section.seats.values();
-                let free =
-                    seats.filter_map(move |all| all.iter().find(|it| links.is_free(side, it)));
-                free.map(move |&seat| (section.index, seat))
-            });
-            Vec::from_iter(seats)
-        });
-        let rivals = groups(&unmatched, |_, (_, seat)| Some(seat.key()));
-        if rivals.iter().map(|[old, new]| old.len() * new.len()).sum::<usize>() > MAX_COMPARISONS {
-            return Vec::new();
-        }
-        let scores = self.scores(&rivals, is_same_hall);
-        let mut counts = BTreeMap::new();
-        for [old, new] in &rivals {
-            let targets = old.iter().map(|from| highest(new.iter().map(|to| scores[from.0][to.0])));
-            let sources = new.iter().map(|to| highest(old.iter().map(|from| scores[from.0][to.0])));
-            let sources = Vec::from_iter(sources);
-            for (index, targets) in targets.enumerate() {
-                let Some(sources) = targets.first().map(|&first| &sources[first]) else { continue };
-                if let Ok(tie) = sources.binary_search(&index)
-                    && sources.len() == targets.len()
-                {
-                    *counts.entry([old[index].0, new[targets[tie]].0]).or_default() += 1;
-                }
-            }
-        }
-        let mut pairs = self.with_most_seats(counts);
-        pairs.sort_by_key(|[old, new]| Reverse(scores[old.index][new.index]));
-        pairs
-    }
+impl Evidence {
+    pub(super) const STRONGEST_FIRST: [Self; 3] =
+        [Self::PositionAndZone, Self::Position, Self::Zone];
 
-    /// For each old and new section; `None` if they cannot be the same.
-    fn scores(&self, rivals: &[Rivals<'_>], is_same_hall: bool) -> Vec<Vec<Option<Score>>> {
-        let [old_sections, new_sections] = &self.sides;
-        let mut overlaps = vec![vec![Overlap::default(); new_sections.len()]; old_sections.len()];
-        for [old, new] in rivals {
-            for (from, to) in old.iter().flat_map(|from| new.iter().map(move |to| (from, to))) {
-                let overlap = &mut overlaps[from.0][to.0];
-                overlap.seats += 1;
-                overlap.same_position += usize::from(from.1.has_position_of(to.1));
-                overlap.same_zone += usize::from(from.1.has_zone_of(to.1));
-            }
-        }
-        let score = |old: &Section<'_>, new: &Section<'_>| {
-            // Two sections that both keep their labels are different ones.
-            if old.lasts && new.lasts {
-                return None;
-            }
-            let overlap = overlaps[old.index][new.index];
-            let sizes = [old, new].map(|it| it.seats.len());
-            // One train's first class must not be taken for the second class of another.
-            let is_related = is_same_hall || overlap.same_position + overlap.same_zone > 0;
-            if !is_related || !is_most(overlap.seats, sizes) {
-                return None;
-            }
-            let share = ((overlap.seats as u64) << 32) / (sizes[OLD] + sizes[NEW]) as u64;
-            Some(Score { share, overlap })
+    /// `None` if it needs a position, and the seat has none.
+    fn of(self, seat: &Shown) -> Option<ComparedSeat> {
+        let (position, zone) = match self {
+            Self::PositionAndZone => (Some(seat.at?), seat.zone),
+            Self::Position => (Some(seat.at?), None),
+            Self::Zone => (None, seat.zone),
         };
-        let row = |old| new_sections.iter().map(|new| score(old, new)).collect();
-        old_sections.iter().map(row).collect()
+        Some(ComparedSeat { key: seat.key(), position, zone })
     }
+}
 
-    /// `counts` has a number of seats for the indexes of an old and a new section.
-    fn with_most_seats(&'a self, counts: BTreeMap<[usize; 2], usize>) -> Vec<SectionPair<'a>> {
-        let mut pairs = Vec::new();
-        for (indexes, count) in counts {
-            let pair = [OLD, NEW].map(|side| &self.sides[side][indexes[side]]);
-            if is_most(count, pair.map(|section| section.seats.len())) {
-                pairs.push(pair);
-            }
+/// Rule 4: the renamed sections whose seats are all equal. Unlike rule 5, it does not compare each
+/// section with every other, so it also handles an arena whose sections are all renamed.
+pub(super) fn by_equal_seats<'a>(
+    sections: &'a Sections<'a>,
+    links: &Links,
+    evidence: Evidence,
+) -> Vec<SectionPair<'a>> {
+    sections.pair_by(|side, section| {
+        // A section whose label both layouts have was not simply renamed.
+        if section.label_state == LabelState::Kept {
+            return None;
         }
-        pairs
-    }
-}
-
-/// The old and new seats with one row and number, each with the index of its section.
-type Rivals<'a> = [Vec<(usize, &'a Shown)>; 2];
-
-/// The unmatched seats that two sections share.
-#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
-struct Overlap {
-    seats: usize,
-    same_position: usize,
-    same_zone: usize,
-}
-
-/// Compared field by field; higher is better.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Score {
-    /// Grows with the part of their seats that both sections have.
-    share: u64,
-    overlap: Overlap,
-}
-
-/// The indexes of the highest score, ascending.
-fn highest(scores: impl Iterator<Item = Option<Score>> + Clone) -> Vec<usize> {
-    let best = scores.clone().max().flatten();
-    let indexes = scores.enumerate().filter(|(_, score)| score.is_some() && *score == best);
-    indexes.map(|(index, _)| index).collect()
+        let mut seats = Vec::new();
+        for seat in section.all_seats() {
+            // Nor was one of which an earlier rule has found a part.
+            if !links.is_free(side, seat) {
+                return None;
+            }
+            seats.push(evidence.of(seat)?);
+        }
+        Some(seats)
+    })
 }
