@@ -1,4 +1,8 @@
 //! A copy of the state that has its counts, limits and times, but none of its records.
+//!
+//! Whatever is copied in part is destructured without `..`, so a new field does not compile until
+//! it is kept or left out here. Keep it if it can change the answer to an enquiry. Otherwise a
+//! passive trip would answer differently from an active one.
 
 use std::sync::{Arc, LazyLock};
 
@@ -6,7 +10,7 @@ use proto::ids::{Legs, SeatNo, ZoneNo};
 
 use super::map::SeatMap;
 use super::occupancy::Occupancy;
-use crate::seat_map::model::{Class, HoldState, Open, Stop, TripDetails};
+use crate::seat_map::model::{Class, HoldState, Open, Route, Stop, StopDetails, TripDetails};
 
 /// The details of every copy.
 static NO_DETAILS: LazyLock<Arc<TripDetails>> = LazyLock::new(Arc::default);
@@ -15,35 +19,77 @@ impl SeatMap {
     /// A state that gives the same counts and searches for an anonymous party. Its stops have no
     /// names, and no command may be applied to it.
     pub(in crate::seat_map) fn without_records(&self) -> Self {
-        let stops = self.open.stops.iter().enumerate().map(|(index, stop)| Stop {
-            name: Box::default(),
-            arrives_at: None,
-            departs_at: self.route().leaving_time(index),
-            boarding: stop.boarding,
-            alighting: stop.alighting,
-        });
-        let open = Open {
-            title: Box::default(),
-            stops: stops.collect(),
-            layout: Arc::clone(&self.open.layout),
-            rules: self.open.rules.clone(),
-        };
+        let Self {
+            // Kept: an enquiry is never answered for an earlier time than this.
+            clock,
+            // Kept: they tell which state of which trip the copy was made from.
+            position,
+            version,
+            opened_by,
+            // Kept: they decide whether the trip is on sale.
+            frozen,
+            closed,
+            cancelled,
+            // Kept: they select the rules by which places are counted and chosen.
+            settings,
+            policy,
+            terms,
+            // Kept: they limit the places that a seller can hold.
+            channels,
+            classes,
+            // Kept: it has the taken and blocked places of each zone.
+            counters,
+            // Kept in part: which seats are taken or blocked, but not by whom.
+            occupancy,
+            // Kept in part: when and where passengers can board.
+            open,
+            trip_details,
+            // Left out: an enquiry reads no record, and only records need these.
+            registry: _,
+            revisions: _,
+            has_splits: _,
+            // Left out: a passive trip has no hold that could expire.
+            deadlines: _,
+            outage_ms: _,
+            // Left out: the party of an enquiry is anonymous.
+            buyers: _,
+            // Left out: a waiting party takes no place until it gets a hold.
+            waitlist: _,
+            // Left out: an enquiry reads no changes.
+            journal: _,
+            last_change: _,
+            // Left out: only retries and guards of commands compare them.
+            opened_at: _,
+            first_definition: _,
+            // Left out: a running restore sets `frozen`.
+            restore: _,
+            // Left out: they describe the last command, and no command runs on the copy.
+            decided_at: _,
+            swept: _,
+            removed: _,
+            replayed: _,
+            has_stalled: _,
+            report: _,
+            // Left out: it is zero between commands.
+            search_work: _,
+        } = self;
+        let open = definition_for_enquiries(open, trip_details);
         Self {
-            clock: self.clock,
-            position: self.position,
-            version: self.version,
-            frozen: self.frozen,
-            closed: self.closed,
-            cancelled: self.cancelled,
-            settings: self.settings,
-            policy: self.policy,
-            terms: self.terms.clone(),
-            channels: self.channels.clone(),
-            classes: self.classes.clone(),
-            occupancy: self.occupancy.without_owners(self.blocked_seats().as_ref()),
-            counters: self.counters.clone(),
+            clock: *clock,
+            position: *position,
+            version: *version,
+            frozen: *frozen,
+            closed: *closed,
+            cancelled: *cancelled,
+            settings: *settings,
+            policy: *policy,
+            terms: terms.clone(),
+            channels: channels.clone(),
+            classes: classes.clone(),
+            counters: counters.clone(),
+            occupancy: occupancy.without_owners(self.blocked_seats().as_ref()),
             trip_details: Arc::clone(&NO_DETAILS),
-            ..Self::empty(Arc::new(open), self.opened_by)
+            ..Self::empty(Arc::new(open), *opened_by)
         }
     }
 
@@ -102,4 +148,61 @@ impl SeatMap {
         let seats = self.layout().runs_of(zone).iter().cloned().flatten().map(SeatNo::new);
         seats.filter(has_block).count() as u32
     }
+}
+
+/// The definition without its texts. Each stop departs at the time at which it counts as left, so
+/// the copy needs no details.
+fn definition_for_enquiries(open: &Open, details: &TripDetails) -> Open {
+    let Open {
+        // Kept: the seats and zones that are counted.
+        layout,
+        // Kept: the sale window and the limits of a hold.
+        rules,
+        // Kept in part, by `stop_for_enquiries`.
+        stops,
+        // Left out: an answer has no title.
+        title: _,
+    } = open;
+    let TripDetails {
+        // Kept in part, by `stop_for_enquiries`.
+        stops: _,
+        // Kept through `Route::leaving_time`.
+        correction: _,
+        // Left out: it identifies the trip for a sync.
+        source_key: _,
+        // Left out: it concerns the holds and bookings from before a change of times.
+        retimed_at_ms: _,
+    } = details;
+    let route = Route { stops, details };
+    Open {
+        title: Box::default(),
+        stops: (0..stops.len()).map(|index| stop_for_enquiries(route, index)).collect(),
+        layout: Arc::clone(layout),
+        rules: rules.clone(),
+    }
+}
+
+fn stop_for_enquiries(route: Route<'_>, index: usize) -> Stop {
+    let Stop {
+        // Kept: a ride can begin or end only where they allow it.
+        boarding,
+        alighting,
+        // Kept through `Route::leaving_time`: a sale can close when its stop is left.
+        arrives_at: _,
+        departs_at: _,
+        // Left out: `Summary` packs the names of all stops into one text.
+        name: _,
+    } = route.stops[index];
+    let StopDetails {
+        // Kept through `Route::leaving_time`, in place of the planned times.
+        expected_arrival_ms: _,
+        expected_departure_ms: _,
+        // Left out: `Summary` packs them with the names.
+        id: _,
+        station: _,
+        // Left out: it is only displayed.
+        platform: _,
+    } = route.details.stop(index);
+    let departs_at = route.leaving_time(index);
+    Stop { name: Box::default(), arrives_at: None, departs_at, boarding, alighting }
 }

@@ -6,6 +6,8 @@
 //! The table is allocated once a trip has two claims at the same time. Most scheduled trips are
 //! idle for weeks, and this spares their first buyer an access to cold memory.
 
+mod summary;
+
 use std::collections::BTreeMap;
 use std::ops::Range;
 
@@ -123,22 +125,6 @@ impl Occupancy {
             index,
             packed: None,
         }
-    }
-
-    /// A copy without owners. `blocks` has only the seats and legs that are blocked.
-    pub(super) fn without_owners(&self, blocks: Option<&Self>) -> Self {
-        let mut copy = Self::new(self.seat_count as usize, self.leg_count);
-        if self.seats.is_empty() && self.only.is_none() {
-            return copy;
-        }
-        let packed = Packed { occupied: self.leg_bits(), blocked: blocks.map(Self::leg_bits) };
-        copy.packed = Some(Box::new(packed));
-        copy
-    }
-
-    fn leg_bits(&self) -> LegBits {
-        let words = (0..self.seat_count).flat_map(|seat| self.words_of(SeatNo::new(seat)));
-        LegBits::new(self.leg_count, &Vec::from_iter(words))
     }
 
     /// What a summary has instead of claims.
