@@ -23,6 +23,7 @@ ENTER, EXIT = ("__enter__", "__exit__") if IS_SYNC else ("__aenter__", "__aexit_
 KINDS = {
     seatgrid.RefusedError: "refused",
     seatgrid.InvalidRequestError: "invalid",
+    seatgrid.LayoutError: "invalid",
     seatgrid.OverloadedError: "overloaded",
     seatgrid.UnavailableError: "unavailable",
     seatgrid.UnknownOutcomeError: "unknown",
@@ -83,6 +84,8 @@ def product_json(hold: seatgrid.Held | seatgrid.HoldInfo) -> Json:
 
 
 def layout(request: Json) -> seatgrid.Layout:
+    if "layout_file" in request:
+        return seatgrid.Layout.read(request["layout_file"])
     zones = [seatgrid.Zone("Standard")]
     if "standing" in request:
         zones.append(seatgrid.Zone("Standing", request["standing"]))
@@ -91,11 +94,17 @@ def layout(request: Json) -> seatgrid.Layout:
     return seatgrid.Layout([seatgrid.Row(row) for row in rows], zones)
 
 
+def layout_json(read: seatgrid.Layout) -> Json:
+    rows = [[it.name for it in row.places if isinstance(it, seatgrid.Place)] for row in read.rows]
+    zones = [zone.name for zone in read.zones]
+    return {"name": read.name, "zones": zones, "rows": rows, "warnings": read.warnings}
+
+
 def update(request: Json) -> seatgrid.TripUpdate:
     times = (datetime.fromtimestamp(it / 1000, UTC) for it in request.get("departures_ms", ()))
     stops = zip_longest(request.get("stops", ()), times)
     return seatgrid.TripUpdate(
-        layout=layout(request) if "rows" in request else None,
+        layout=layout(request) if request.keys() & {"rows", "layout_file"} else None,
         stops=[seatgrid.Stop(name, departure=time) for name, time in stops],
         **pick(request, "departed_stops", "keep_past_departures", "shorten_rides"),
     )
@@ -196,12 +205,14 @@ def batch_json(batch: seatgrid.FeedBatch | seatgrid.Delivery) -> Json:
 
 def error_json(error: seatgrid.SeatgridError) -> Json:
     details = ("field", "replayed", "alternatives", "requested", "available", "superseded")
-    details += ("next_class", "trip", "is_final")
+    details += ("next_class", "trip", "is_final", "path")
     return {
         "kind": KINDS[type(error)],
         "code": error.code.name,
         "message": str(error),
         "blocking": [it.seat for it in getattr(error, "blocking", ())],
+        "line": getattr(error, "line", None) or 0,
+        "column": getattr(error, "column", None) or 0,
     } | {name: getattr(error, name) for name in details if hasattr(error, name)}
 
 
@@ -240,6 +251,8 @@ class Driver:
     async def request(self, client: Any, request: Json) -> Json:
         if request["op"].partition("_")[0] in ("get", "list", "map", "shard"):
             return await self.query(client, request)
+        if request["op"] == "read_layout":
+            return layout_json(await call(client.read_layout, layout(request)))
         if request["op"] == "extend_season":
             added = await call(client.add_season_trip, request["season"], request["trip"])
             return {"served": added.served, "unserved": [it.code.name for it in added.unserved]}

@@ -11,10 +11,10 @@ use seatgrid_client_sdk::{
 };
 use serde_json::{Value, json};
 
-use crate::manage;
 use crate::protocol::{
     Request, Result, held_json, names_json, position_json, segments_json, with_id,
 };
+use crate::{layouts, manage};
 
 pub(crate) async fn connect(request: &Request) -> Result<Client> {
     let defaults = Options::default();
@@ -58,7 +58,8 @@ pub(crate) async fn create(client: &Client, request: &Request) -> Result<Value> 
     let quantity = request.quantity;
     let hold: HoldWith = match request.op.as_str() {
         "open_trip" => {
-            let open = with_id!(request, OpenTrip::with_wire_layout(&trip, layout(request)));
+            let layout = layouts::of(request)?;
+            let open = with_id!(request, OpenTrip::with_wire_layout(&trip, layout));
             let Request { whole_units, no_single_gaps, .. } = *request;
             let rules = pb::SaleRules { whole_units, no_single_gaps, ..Default::default() };
             let opened = client.open_trip(open.stop_names(&request.stops).rules(rules)).await?;
@@ -87,25 +88,6 @@ pub(crate) async fn create(client: &Client, request: &Request) -> Result<Value> 
     result["segments"] = segments_json(held.segments());
     result["fare_class"] = held.fare_class.unwrap_or_default().into();
     Ok(result)
-}
-
-pub(crate) fn layout(request: &Request) -> pb::Layout {
-    let zone = |name: &str, general_admission_capacity| pb::Zone {
-        name: name.to_owned(),
-        general_admission_capacity,
-    };
-    let mut zones = vec![zone("Standard", None)];
-    zones.extend(request.standing.map(|capacity| zone("Standing", Some(capacity))));
-    let unit = |seat: &String| {
-        (1..)
-            .zip(&request.units)
-            .find(|(_, seats)| seats.contains(seat))
-            .map_or(0, |(unit, _)| unit)
-    };
-    let place =
-        |seat: &String| pb::Place { seat: seat.clone(), unit: unit(seat), ..Default::default() };
-    let row = |seats: &Vec<String>| pb::Row { deck: 0, places: seats.iter().map(place).collect() };
-    pb::Layout { zones, rows: request.rows.iter().map(row).collect(), ..Default::default() }
 }
 
 /// Changes a hold or booking, or passes the request on.

@@ -2,6 +2,7 @@
 
 mod bundles;
 mod calls;
+mod layouts;
 mod manage;
 mod protocol;
 mod streams;
@@ -93,6 +94,7 @@ impl Driver {
                 self.client(request)?.delete_group(&request.group).await?;
                 Ok(json!({}))
             }
+            ("read", "layout") => layouts::read(request),
             ("guard", action) => self.guard(action, request).await,
             ("watch", action) => self.watch(action, request).await,
             ("tail", action) => self.tail(action, request).await,

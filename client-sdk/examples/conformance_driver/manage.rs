@@ -9,7 +9,7 @@ use seatgrid_client_sdk::{
 use serde_json::{Value, json};
 
 use crate::protocol::{Request, Result, with_id};
-use crate::{calls, streams};
+use crate::{layouts, streams};
 
 pub(crate) async fn run(client: &Client, request: &Request) -> Result<Value> {
     let trip = request.trip()?;
@@ -58,20 +58,21 @@ pub(crate) async fn run(client: &Client, request: &Request) -> Result<Value> {
     })
 }
 
-fn update(request: &Request) -> pb::TripUpdate {
+fn update(request: &Request) -> Result<pb::TripUpdate> {
     let stop = |(index, name): (usize, &String)| pb::Stop {
         name: name.clone(),
         departure_ms: request.departures_ms.get(index).copied().unwrap_or(0),
         ..Default::default()
     };
-    pb::TripUpdate {
-        layout: (!request.rows.is_empty()).then(|| calls::layout(request)),
+    let has_layout = !request.rows.is_empty() || request.layout_file.is_some();
+    Ok(pb::TripUpdate {
+        layout: has_layout.then(|| layouts::of(request)).transpose()?,
         stops: request.stops.iter().enumerate().map(stop).collect(),
         departed_stops: request.departed_stops,
         keep_past_departures: request.keep_past_departures,
         shorten_rides: request.shorten_rides,
         ..Default::default()
-    }
+    })
 }
 
 async fn receipt(client: &Client, request: &Request) -> Result<pb::Receipt> {
@@ -79,7 +80,7 @@ async fn receipt(client: &Client, request: &Request) -> Result<pb::Receipt> {
     let names = request.if_names;
     Ok(match request.op.as_str() {
         "update_trip" => {
-            let update = update(request);
+            let update = update(request)?;
             client
                 .update_trip(with_id!(request, UpdateTrip::new(&trip, update).if_names(names)))
                 .await?

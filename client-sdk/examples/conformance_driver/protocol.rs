@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use seatgrid_client_sdk::ids::{CommandId, HoldId, InvalidId, TripId};
+use seatgrid_client_sdk::layout::LayoutError;
 use seatgrid_client_sdk::{Error, Held, Position, code, new_hold_id, pb};
 use serde::{Deserialize, Deserializer};
 use serde_json::{Value, json};
@@ -32,6 +33,7 @@ pub(crate) struct Request {
 
     trip: String,
     pub(crate) rows: Vec<Vec<String>>,
+    pub(crate) layout_file: Option<String>,
     pub(crate) standing: Option<u32>,
     pub(crate) stops: Vec<String>,
     pub(crate) prefix: String,
@@ -151,6 +153,7 @@ pub(crate) use with_id;
 
 pub(crate) enum OperationError {
     Sdk(Error),
+    Layout(LayoutError),
     Driver(String),
 }
 
@@ -166,10 +169,17 @@ impl From<InvalidId> for OperationError {
     }
 }
 
+impl From<LayoutError> for OperationError {
+    fn from(error: LayoutError) -> Self {
+        Self::Layout(error)
+    }
+}
+
 impl OperationError {
     pub(crate) fn to_json(&self) -> Value {
         let error = match self {
             Self::Sdk(error) => error,
+            Self::Layout(error) => return layout_error_json(error),
             Self::Driver(text) => return json!({ "kind": "driver", "code": "", "message": text }),
         };
         let mut fields = match error {
@@ -198,6 +208,18 @@ impl OperationError {
         fields["replayed"] = error.is_replayed().into();
         fields
     }
+}
+
+fn layout_error_json(error: &LayoutError) -> Value {
+    json!({
+        "kind": "invalid",
+        "code": "INVALID_LAYOUT",
+        "field": "layout",
+        "message": error.to_string(),
+        "line": error.at.line.unwrap_or(0),
+        "column": error.at.column.unwrap_or(0),
+        "path": error.at.path.as_deref().unwrap_or_default(),
+    })
 }
 
 pub(crate) fn held_json(held: &Held) -> Value {

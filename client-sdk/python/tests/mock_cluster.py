@@ -18,6 +18,7 @@ from seatgrid.v1 import (
     cluster_pb2,
     feed_pb2,
     inventory_pb2,
+    management_pb2,
     seasons_pb2,
     types_pb2,
     waitlist_pb2,
@@ -29,6 +30,7 @@ MODULES = (
     cluster_pb2,
     feed_pb2,
     inventory_pb2,
+    management_pb2,
     seasons_pb2,
     waitlist_pb2,
 )

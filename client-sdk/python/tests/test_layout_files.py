@@ -1,142 +1,179 @@
-"""Layout files. The `seatgrid` command is the reference."""
+"""Layout files, which the SDK passes on to a node."""
 
+import asyncio
+import copy
 import json
-import math
 import os
-import random
-import re
+import pickle
 from dataclasses import replace
 from pathlib import Path
 
 import pytest
+from mock_cluster import failure, story
 
-from seatgrid import Geometry, InvalidRequestError, Layout, LayoutError, Shape, TripUpdate, new_id
-from seatgrid._layout import limits
+import seatgrid as sg
+from seatgrid import Geometry, InvalidRequestError, Layout, LayoutError, Shape, TripUpdate, commands
 
-ROOT = Path(__file__).resolve().parents[3]
-SAMPLES = sorted((ROOT / "samples" / "layouts").iterdir())
-SAMPLES += sorted((ROOT / "client-sdk" / "conformance" / "layouts").iterdir())
-STADIUM = ROOT.parent / "shared" / "data" / "stadium-plan" / "plan.json"
-FUZZ_CASES = int(os.getenv("SEATGRID_FUZZ_CASES", 100))
-
-RARE_JSON = """/* What the samples do not use. */ {
-  "format": "1", "name": "a // b", "first_number": 7.0, "zone": "Z", # A comment.
-  "zones": [{"name": "Z"}, {"name": "Y", "seats": ["E\u0301"]}, {"name": "S", "capacity": 3},],
-  "columns": {"3": ["Power"]}, "ranks": {"2": ["É"]}, "focal_point": ["x", 5],
-  "units": [["x", "É"], [5]],
-  "sections": [
-    {"names": [1, "b"], "seat_name": "{section}{row:02}-{number:3}", "derive": ["aisle"], "rows":
-      {"from": "A", "to": "G", "step": 2, "except": ["C"], "pattern": "3..1 __ L1"}},
-    {"name": "c", "rank": 9, "rows": [["É", null, 5], {"row": 4, "places":
-      [{"name": "x", "zone": "Y", "rank": 1, "attributes": ["limited_view"]}]}]}]}"""
-RARE_DRAWING = (
-    "\ufeffName: Ferry\rstanding: Sun deck 40\rzone: A\rbow | 1 2 __ 3,4\rcoach: upper\r"
-    "derive: window\rzone: B\r5 _ 6 7\rrank 1: 7\rfocal_point: 2\rextra_legroom: 5 # Stairs."
+SAMPLES = sorted((Path(__file__).resolve().parents[3] / "samples" / "layouts").iterdir())
+MISSPELLED = """{"name": "X", /* two
+        zones */ "zones": [{"name": "First"}, {"name": "Second"},],
+        "rows": [[], {"pattern": "AB", "zone": "Frist"}]}"""
+SEAT_LIST = "section,row,seat,buyer\nThéâtre €,A,1,Ada\nThéâtre €,A,2,Bob\n"
+#: More than one request can carry.
+PADDING = f"# {'x' * 97}\n" * 50_000
+each_size = pytest.mark.parametrize("padding", ["", PADDING], ids=["small", "large"])
+each_call = pytest.mark.parametrize(
+    "call",
+    [
+        lambda client, trip, it: client.open_trip(f"{trip}-new", it),
+        lambda client, trip, it: client.update_trip(trip, TripUpdate(layout=it)),
+        lambda client, trip, it: client.preview_update(trip, TripUpdate(layout=it)),
+        lambda client, _, it: client.read_layout(it),
+    ],
+    ids=["open", "update", "preview", "read"],
 )
-TABLE = [
-    {"seat_guid": guid, "seat_number": 1, "position": {"x": math.cos(at), "y": str(math.sin(at))}}
-    for guid, at in [("a", 0), ("a", 2), (None, 1), ("x" * 33, 3.1), ("b", 4.1)]
-] + [{"seat_guid": "0190f3a2-7b1c-7fff-bfff-ffffffffffff", "position": {"x": 0.3, "y": -1}}]
-RARE_PLAN = json.dumps({"zones": [{"name": "ö" * 40, "rows": [{"seats": TABLE}, {"seats": []}]}]})
-TEXTS = {f"{path.parent.parent.name}-{path.name}": path.read_bytes().decode() for path in SAMPLES}
-TEXTS |= {"json": RARE_JSON, "drawing": RARE_DRAWING, "plan": RARE_PLAN}
-TEXTS["far-plan"] = RARE_PLAN.replace("0.3", "1e7")
-# The arena is mutated with four seats per section, because opening all its seats takes seconds.
-SMALL_ARENA = re.sub(r'("to": |1\.\.)\d+', r"\g<1>2", TEXTS["samples-arena-50000.json"])
-SMALL_TEXTS = [SMALL_ARENA if "arena" in name else text for name, text in TEXTS.items()]
-ODD_VALUES = ["null", "true", "[]", "{}", "-1", "0", "2.5", "1e308", "1e999", "9" * 30, '""']
-ODD_VALUES += ['" 2"', '"\\ud800"', '"\\u001b"', '"{place"', '"1..99999"', '"_"', '"ß"', ""]
 
 
-class Lengths(tuple):
-    """Sines differ in their last bit between libraries, which can change the rounding."""
-
-    def __eq__(self, other):
-        pairs = zip(self, other, strict=False)
-        return len(self) == len(other) and all(abs(a - b) <= 1 for a, b in pairs)
-
-    __hash__ = None
+def drawing(seats, padding=""):
+    """The seats come last, so that a lost chunk shows."""
+    return Layout.parse(f"name: Van\n{padding}zone: Standard\n{seats}\n")
 
 
-def approximate(geometry):
-    return geometry and replace(
-        geometry,
-        x=Lengths(geometry.x),
-        y=Lengths(geometry.y),
-        sections=[replace(it, outline=Lengths(it.outline)) for it in geometry.sections],
-        shapes=[replace(it, points=Lengths(it.points)) for it in geometry.shapes],
-    )
+def seats_of(client, trip):
+    return [seat.name for seat in client.get_trip(trip, seats=True).seats]
 
 
-@pytest.fixture
-def read_both(client, cli):
-    """Opens a file with both parsers. A result is `None` if the file is rejected."""
+@pytest.mark.parametrize("sample", SAMPLES, ids=lambda it: it.name)
+def test_a_file_and_its_parsed_layout_give_the_trip_that_the_command_opens(
+    client, cli, name, sample
+):
+    def take():
+        opened = client.get_trip(name, seats=True, geometry=True)
+        client.delete_trip(name)
+        return opened.seats, list(opened.zones.items()), opened.geometry
 
-    def take(trip):
-        opened = client.get_trip(trip, seats=True, geometry=True)
-        client.delete_trip(trip)
-        return opened.seats, list(opened.zones.items()), approximate(opened.geometry)
-
-    def read(path):
-        ours, theirs = str(new_id()), str(new_id())
-        is_rejected = cli("trip", "open", theirs, "--layout", path).returncode
-        expected = None if is_rejected else take(theirs)
-        try:
-            client.open_trip(ours, Layout.read(path))
-        except LayoutError:
-            return None, expected
-        return take(ours), expected
-
-    return read
+    assert cli("trip", "open", name, "--layout", sample).returncode == 0
+    expected = take()
+    for layout in (Layout.read(sample), client.read_layout(Layout.read(sample))):
+        client.open_trip(name, layout)
+        assert take() == expected
 
 
-def mutated(seed):
-    """A sample in which a few values or words are replaced."""
-    rng = random.Random(seed)
-    parts = re.split(r'("[^"]*"|[\w.]+)', rng.choice(SMALL_TEXTS))
-    for _ in range(rng.choice((1, 1, 2))):
-        at = rng.randrange(1, len(parts), 2)
-        similar = [it for it in parts[1::2] if it.isdigit() == parts[at].isdigit()]
-        parts[at] = rng.choice(rng.choice((ODD_VALUES, similar, similar)))
-    return "".join(parts)
+@each_size
+def test_a_file_is_opened_previewed_and_updated_and_each_retry_is_replayed(client, name, padding):
+    for is_retry in (False, True):
+        assert client.open_trip(name, drawing("1 2", padding)).replayed is is_retry
+    client.confirm(client.hold(name, "1"))
+    update, key = TripUpdate(layout=drawing("7 8 9", padding)), sg.new_id()
+    plan = client.preview_update(name, update)
+    assert len(plan.moves) == 1
+    for is_retry in (False, True):
+        receipt = client.update_trip(name, update, if_plan=plan, command_id=key)
+        assert (receipt.moved, receipt.replayed) == (1, is_retry)
+    assert seats_of(client, name) == ["7", "8", "9"]
 
 
-@pytest.mark.parametrize("sample", TEXTS)
-def test_a_sample_gives_the_same_trip_as_in_rust(read_both, tmp_path, sample):
-    (path := tmp_path / sample).write_bytes(TEXTS[sample].encode())
-    found, expected = read_both(path)
-    assert found == expected is not None
+def test_the_asyncio_client_passes_files_on(endpoint, patient, name):
+    async def main():
+        async with sg.AsyncClient(endpoint, options=patient) as client:
+            await client.open_trip(name, drawing("1 2"))
+            await client.send(commands.update_trip(name, TripUpdate(layout=drawing("1", PADDING))))
+            return await client.get_trip(name), await client.read_layout(drawing("1 _ 2"))
+
+    trip, layout = asyncio.run(main())
+    assert (trip.totals.capacity, layout.name) == (1, "Van")
+    assert [it and it.name for it in layout.rows[0].places] == ["1", None, "2"]
 
 
-@pytest.mark.skipif(not STADIUM.exists(), reason="the stadium plan is absent")
-def test_a_real_stadium_plan_gives_the_same_trip_as_in_rust(read_both):
-    found, expected = read_both(STADIUM)
-    assert found == expected is not None
+@pytest.mark.parametrize("encoding", ["cp1252", "utf-16", "utf-8-sig"])
+def test_a_seat_list_keeps_its_bytes_and_returns_its_warnings(client, tmp_path, encoding):
+    (path := tmp_path / "list.csv").write_bytes(SEAT_LIST.encode(encoding))
+    layout = client.read_layout(Layout.read(path))
+    assert layout == client.read_layout(Layout.parse(SEAT_LIST))
+    assert "Théâtre €" in repr(layout)
+    assert ["buyer" in it for it in layout.warnings] == [True]
 
 
-@pytest.mark.parametrize("encoding", ["cp1252", "utf-16-le", "utf-16-be", "utf-8"])
-def test_a_seat_list_is_read_in_the_encodings_of_spreadsheets(read_both, tmp_path, encoding):
-    text = TEXTS["conformance-seat-list.csv"]
-    (path := tmp_path / "list").write_bytes(f"\ufeff{text}".encode(encoding, errors="ignore"))
-    found, expected = read_both(path)
-    assert found == expected is not None
-    assert Layout.read(path) == Layout.parse(text)
-    assert Layout.read(path).name == 'Théâtre "Nord" \N{EN DASH} €'
+def test_a_layout_that_is_no_file_is_read_as_it_is(client):
+    assert client.read_layout(grid := Layout.grid(2)) is grid
+    with pytest.raises(InvalidRequestError, match=r"layout: 'coach\.json' is not a valid Layout"):
+        client.read_layout("coach.json")
+
+
+@each_call
+@each_size
+def test_an_error_has_a_location_and_a_hint(client, trip, call, padding):
+    layout, line = Layout.parse(padding + MISSPELLED, "coach.json"), padding.count("\n") + 3
+    with pytest.raises(LayoutError, match="did you mean `First`") as raised:
+        call(client, trip, layout)
+    error = raised.value
+    assert (error.code, error.field, error.file) == (sg.Code.INVALID_LAYOUT, "layout", "coach.json")
+    assert (error.line, error.column, error.path) == (line, 48, "rows[1].zone")
+    assert str(error).startswith(f"coach.json:{line}:48: rows[1].zone: ")
+
+
+@each_call
+def test_an_empty_file_is_an_error_without_a_location(client, trip, tmp_path, call):
+    (path := tmp_path / os.fsdecode(b"\xff.txt")).touch()
+    with pytest.raises(LayoutError, match="the file is empty") as raised:
+        call(client, trip, Layout.read(path))
+    assert (raised.value.line, raised.value.column, raised.value.path) == (None, None, "")
+
+
+def test_a_missing_or_oversized_file_fails_before_any_call(tmp_path):
+    with pytest.raises(LayoutError, match="cannot be read: No such file") as raised:
+        Layout.read(path := tmp_path / "x")
+    assert raised.value.file == str(path)
+    path.touch()
+    os.truncate(path, (64 << 20) + 1)
+    with pytest.raises(LayoutError, match="exceeds the limit of 67108864 bytes"):
+        Layout.read(path)
+
+
+@pytest.mark.parametrize("attribute", ["rows", "zones", "name", "geometry", "warnings"])
+def test_an_attribute_of_a_file_names_its_replacement(attribute):
+    with pytest.raises(AttributeError, match=rf"client\.read_layout\(layout\)\.{attribute}"):
+        getattr(drawing("1"), attribute)
+
+
+def test_a_file_is_a_value_like_any_layout():
+    layout = drawing("1")
+    assert {layout} == {pickle.loads(pickle.dumps(layout)), copy.deepcopy(layout), drawing("1")}
+    assert layout not in (drawing("2"), Layout.grid(1))
+    assert "27 bytes" in repr(TripUpdate(layout=layout))
+    with pytest.raises(InvalidRequestError, match=r"^title: "):
+        commands.open_trip("trip", layout, title=5)
+
+
+@each_call
+@pytest.mark.parametrize(
+    ("code", "field"), [("INVALID_LAYOUT", "layout"), ("INVALID_ARGUMENT", "part")]
+)
+@story
+async def test_a_node_that_cannot_read_files_is_named_as_the_cause(world, call, code, field):
+    cluster, client = world.cluster(), await world.connect()
+    cluster.answer = lambda it: it.refuse(code, field=field, message="has no zones")
+    error = await failure(call(client, "trip", drawing("1")), InvalidRequestError)
+    assert (error.field, "cannot read layout files; upgrade" in str(error)) == ("layout", True)
+    error = await failure(client.open_trip("trip", Layout(zones=())), InvalidRequestError)
+    assert str(error) == "has no zones"
 
 
 def test_geometry_is_stored_replaced_and_read_on_request(client, name):
-    layout = Layout.parse(TEXTS["conformance-geometry.json"])
-    client.open_trip(name, layout)
-    held, before = client.hold(name, "F1"), client.get_trip(name)
+    rows = [{"pattern": "AB", "curve": 300}]
+    file = Layout.parse(json.dumps({"name": "Hall", "zones": [{"name": "Z"}], "rows": rows}))
+    layout = client.read_layout(file)
+    client.open_trip(name, file)
+    held, before = client.hold(name, "1A"), client.get_trip(name)
     assert before.geometry is None
-    assert client.get_trip(name, geometry=True).geometry == layout.geometry
+    assert client.get_trip(name, geometry=True).geometry == layout.geometry is not None
 
-    drawn = Geometry(shapes=(Shape(points=(0, 0, -5, 0, 0, 5), label="Bar", section=0),))
+    drawn = Geometry(shapes=(Shape(points=(0, 0, -5, 0, 0, 5), label="Bar"),))
     client.update_trip(name, TripUpdate(layout=replace(layout, geometry=drawn)))
     after = client.get_trip(name, geometry=True)
     assert after.geometry == drawn
     assert after.geometry_id not in (0, before.geometry_id)
-    assert client.get_hold(name, held.id).seats == ("F1",)
+    assert client.get_hold(name, held.id).seats == ("1A",)
 
 
 @pytest.mark.parametrize(
@@ -151,76 +188,3 @@ def test_geometry_is_stored_replaced_and_read_on_request(client, name):
 def test_a_bad_geometry_names_its_cause(client, name, geometry, cause):
     with pytest.raises(InvalidRequestError, match=cause):
         client.open_trip(name, replace(Layout.grid(1), geometry=geometry))
-
-
-def test_mutated_samples_give_the_same_result_as_in_rust(read_both, tmp_path):
-    for seed in range(FUZZ_CASES):
-        (path := tmp_path / "layout").write_bytes(mutated(seed).encode())
-        found, expected = read_both(path)
-        assert found == expected, f"seed {seed}"
-
-
-def test_damaged_text_raises_only_printable_layout_errors():
-    messages = []
-    for seed in range(20 * FUZZ_CASES):
-        rng, text = random.Random(-seed), mutated(seed)
-        at, inserted = rng.randrange(len(text)), rng.choice(["/*", *'"\\{}[],:#|\n\0 '])
-        try:
-            Layout.parse(text[:at] + inserted + text[at + rng.choice((0, 1, 20)) :], "x")
-        except LayoutError as error:
-            messages.append(str(error))
-    assert len(messages) > 10 * FUZZ_CASES
-    assert [it for it in messages if not (it.startswith("x:") and it.isprintable())] == []
-
-
-def test_an_error_has_a_location_and_a_hint():
-    text = """{"name": "X", /* two
-        zones */ "zones": [{"name": "First"}, {"name": "Second"},],
-        "rows": [[], {"pattern": "AB", "zone": "Frist"}]}"""
-    with pytest.raises(LayoutError, match="did you mean `First`") as raised:
-        Layout.parse(text, "coach.json")
-    assert (raised.value.line, raised.value.column, raised.value.path) == (3, 48, "rows[1].zone")
-    assert str(raised.value).startswith("coach.json:3:48: rows[1].zone: unknown zone `Frist`")
-
-
-BAD_FILES = {
-    "cannot be read: No such file": None,
-    "the file is empty": b" \n",
-    "is not UTF-8": "name: X".encode("utf-16"),
-    "nested too deeply": b"[" * 100_000,
-    "is not valid JSON": b"/* " * 100_000,
-    "`name` appears twice": b'{"name": "a", "name": "b"}',
-    ":3: found '1A,', expected seat names": b"name: X\nzone: Z\n1A, 1B",
-    "used more than once": "name: X\nzone: Z\nÉ E\u0301".encode(),
-    "both forward and backward": b"name: X\nzone: Z\n1\nforward: 1\nbackward: 1",
-    "unpaired surrogate": b'{"comment": "\\ud800"}',
-    ":4: seat 'A-1' is already listed on line 2": b"row,seat\nA,1\n\nA,1",
-    ":2: found an opening quote": b'row,seat,note\nA,1,"x\nA,2,\n',
-    ":3: found seats with and without a section": b"section,row,seat\nS,A,1\n,A,2",
-    ":2: seats in the range: found 999999999": b"row,seat\nA,1-999999999",
-    ":2: seat '1, 2' looks like a list": b"row;seat\nA;1, 2",
-    ":2: seat '12-Jan' looks like a list or a date": b"row,seat\nA,12-Jan",
-    ":2: row 'A-F' looks like several rows": b"row,seat\nA-F,1",
-    ":3: cell 'Total' marks a total": b"row,seat\nA,1\nTotal,1",
-    "found a spreadsheet": b"PK\x03\x04\xff\nrow,seat\nA,1",
-    "save the sheet as CSV": b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1",
-    "rows: found 2 places on a circle of radius 1": b"""{"name": "X", "zones": [{"name": "Z"}],
-        "rows": {"pattern": "AB", "curve": 1}}""",
-    "seats and gaps: found 404000": b"name: X\nzone: Z\n" + (b"_" * 4000 + b"\n") * 200,
-}
-
-
-@pytest.mark.parametrize("cause", BAD_FILES)
-def test_a_bad_file_names_its_cause(tmp_path, cause):
-    if BAD_FILES[cause] is not None:
-        (tmp_path / "x").write_bytes(BAD_FILES[cause])
-    with pytest.raises(LayoutError, match=cause):
-        Layout.read(tmp_path / "x")
-
-
-def test_the_limits_are_those_of_the_rust_sdk():
-    source = (ROOT / "client-sdk" / "src" / "layout" / "limits.rs").read_text()
-    found = re.findall(r"const MAX_(\w+): \w+ = ([\d_ *]+)(?:\.0)?;", source)
-    assert len(found) >= 10
-    for name, product in found:
-        assert getattr(limits, name) == math.prod(map(int, product.split("*"))), name

@@ -80,9 +80,9 @@ def test_selection_rules_and_units_survive_an_update_of_another_rule(client, nam
         ([[]], "seats in the unit: found `0`"),
     ],
 )
-def test_a_bad_unit_names_its_cause(units, cause):
+def test_a_bad_unit_names_its_cause(client, name, units, cause):
     with pytest.raises(LayoutError, match=cause):
-        tables(*units)
+        client.open_trip(name, tables(*units))
 
 
 def test_a_split_hold_is_guarded_and_listed_as_one(client, cli, name):

@@ -24,14 +24,10 @@ from seatgrid._deadline import call_deadline
 from seatgrid._definition import (
     Channel,
     FareClass,
-    Layout,
-    Place,
-    Row,
     SaleRules,
     Stop,
     TripDefinition,
     TripUpdate,
-    Zone,
 )
 from seatgrid._enquiries import ClassPlaces, Enquiry, EnquiryAnswer, ZonePlaces
 from seatgrid._enums import (
@@ -60,6 +56,7 @@ from seatgrid._feed import AsyncTail, FeedBatch, FeedChange, FeedStart, GroupSta
 from seatgrid._geometry import Geometry, Section, Shape
 from seatgrid._guard import AsyncHoldGuard
 from seatgrid._ids import new_id
+from seatgrid._layout import Layout, Place, Row, Zone
 from seatgrid._lease import AsyncDelivery
 from seatgrid._manifest import Manifest
 from seatgrid._names import NameMapping

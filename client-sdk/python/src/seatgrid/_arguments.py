@@ -87,7 +87,9 @@ def _parts(
             yield f"{field}[{index}]", item, parameters[0]
     elif is_dataclass(value) and not parameters:
         for member in fields(value):
-            yield f"{field}.{member.name}", getattr(value, member.name), member.type
+            # A layout from a file has none of its fields.
+            if hasattr(value, member.name):
+                yield f"{field}.{member.name}", getattr(value, member.name), member.type
 
 
 def _mismatch(field: str, value: object, options: tuple[Any, ...]) -> InvalidRequestError:

@@ -16,7 +16,6 @@ from seatgrid._bundles import (
     Bundle,
     Season,
     SeasonAvailability,
-    from_added,
     from_availability,
     from_bundle,
 )
@@ -24,13 +23,15 @@ from seatgrid._command import Command
 from seatgrid._consumer import AsyncConsumer
 from seatgrid._definition import TripUpdate
 from seatgrid._enquiries import Enquiry, EnquiryAnswer, enquire
-from seatgrid._enums import Attribute, Code, HoldState
-from seatgrid._errors import RefusedError, SeatgridError, invalid
+from seatgrid._enums import Attribute, HoldState
+from seatgrid._errors import SeatgridError, invalid
 from seatgrid._feed import AsyncTail, FeedBatch, FeedStart, GroupState, ShardFeed
 from seatgrid._guard import AsyncHoldGuard
 from seatgrid._ids import Id, parse_id
+from seatgrid._layout import Layout
+from seatgrid._layout_calls import read_layout
 from seatgrid._lease import GroupSettings
-from seatgrid._manifest import Manifest
+from seatgrid._manifest import Manifest, read_manifest
 from seatgrid._methods import describe_as
 from seatgrid._names import NameMapping, map_names
 from seatgrid._options import Credentials, Options
@@ -38,6 +39,7 @@ from seatgrid._pages import AsyncPages, pages
 from seatgrid._plan import UpdatePlan, preview
 from seatgrid._reads import read
 from seatgrid._results import Held
+from seatgrid._seasons import add_season_trip, list_seasons
 from seatgrid._session import Session
 from seatgrid._topology import shard_of
 from seatgrid._transport import Method
@@ -61,9 +63,7 @@ _LIST_BLOCKS = Method("Management/ListBlocks", management.ListBlocksResponse)
 _GET_ENTRY = Method("Waitlist/GetWaitlistEntry", waitlist_pb2.GetWaitlistEntryResponse)
 _LIST_WAITLIST = Method("Waitlist/ListWaitlist", waitlist_pb2.ListWaitlistResponse)
 _GET_BUNDLE = Method("Bundles/GetBundle", bundles_pb2.GetBundleResponse)
-_ADD_SEASON_TRIP = Method("Seasons/AddSeasonTrip", seasons_pb2.AddSeasonTripResponse)
 _GET_SEASON = Method("Seasons/GetSeason", seasons_pb2.GetSeasonResponse)
-_LIST_SEASONS = Method("Seasons/ListSeasons", seasons_pb2.ListSeasonsResponse)
 
 
 def _call(method: F) -> F:
@@ -300,25 +300,12 @@ class AsyncClient:
         Check `unserved` in the result. The trip may be frozen or not on sale yet. After any error,
         call it again.
         """
-        responses: list[seasons_pb2.AddSeasonTripResponse] = []
-        token = ""
-        while token or not responses:
-            request = seasons_pb2.AddSeasonTripRequest(name=name, trip_id=trip, page_token=token)
-            command = Command(name, None, (request,), lambda _, page: page, _ADD_SEASON_TRIP)
-            responses.append(await self._session.send(command))
-            token = responses[-1].next_page_token
-        return from_added(responses)
+        return await add_season_trip(self._session, name, trip)
 
     @checked
     def list_seasons(self, prefix: str = "") -> AsyncPages[Season]:
         """Iterates over the seasons in name order."""
-        return pages(
-            self._session,
-            0,
-            _LIST_SEASONS,
-            seasons_pb2.ListSeasonsRequest(prefix=prefix),
-            lambda page: [Season(it.name, tuple(it.trip_ids)) for it in page.seasons],
-        )
+        return list_seasons(self._session, prefix)
 
     @_call
     async def explain_seat(
@@ -394,20 +381,7 @@ class AsyncClient:
 
         Raises VERSION_MISMATCH if the trip's stops change while the bookings are read.
         """
-        before = await self.get_trip(trip)
-        listed = self.list_holds(trip, states=[HoldState.CONFIRMED], legs=legs)
-        holds = [hold async for hold in listed]
-        bookings = [hold for hold in holds if not hold.split_of]
-        # The first segment of a split booking may lie outside `legs`.
-        for key in {it.split_of for it in holds if it.split_of} - {it.id for it in bookings}:
-            if (booking := await self.get_hold(trip, key)).state is HoldState.CONFIRMED:
-                bookings.append(booking)
-        after = await self.get_trip(trip)
-        if (before.stops, before.incarnation) != (after.stops, after.incarnation):
-            message = "the trip changed while its manifest was read"
-            raise RefusedError(Code.VERSION_MISMATCH, message)
-        bookings.sort(key=lambda it: (it.legs.start, it.granted_at))
-        return Manifest(after, tuple(bookings))
+        return await read_manifest(self, trip, legs)
 
     @_call
     async def waitlist_status(self, trip: str, hold_id: Id) -> WaitlistEntry | HoldInfo:
@@ -435,6 +409,14 @@ class AsyncClient:
     async def preview_update(self, trip: str, update: TripUpdate) -> UpdatePlan:
         """A dry run of `update_trip`. Raises VERSION_MISMATCH if the trip changes meanwhile."""
         return await preview(self._session, trip, update, self._session.scan_timeout)
+
+    @_call
+    async def read_layout(self, layout: Layout) -> Layout:
+        """Returns the rows, zones, geometry and warnings of a `Layout.read` or `Layout.parse`.
+
+        Raises `LayoutError` if the file is invalid. Any other layout is returned as it is.
+        """
+        return await read_layout(self._session, layout)
 
     @checked
     def watch(

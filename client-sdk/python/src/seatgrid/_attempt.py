@@ -31,6 +31,8 @@ class Request:
     is_for_any_replica: bool = False
     #: Whether the node waits for changes before it answers.
     is_poll: bool = False
+    #: Whether it carries a layout file, which a node of release 0.5.0 refuses without the cause.
+    has_layout_file: bool = False
     #: Whether the first attempt is marked as resent too, so that the node stores a refusal.
     final_refusal: bool = False
     #: Whether an earlier call with this command ended with an unknown outcome.

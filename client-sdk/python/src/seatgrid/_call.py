@@ -7,6 +7,7 @@ from seatgrid._dispatch import dispatch
 from seatgrid._errors import SeatgridError
 from seatgrid._failure import AttemptError, lost, to_error, unknown_outcome
 from seatgrid._node import Node
+from seatgrid._release import explain_file_refusal
 from seatgrid._retry import MIN_HEDGE_DELAY, RetryState
 from seatgrid._routing import Router
 from seatgrid._tasks import backoff
@@ -168,6 +169,8 @@ class _Call:
     def _handle_refusal(self, attempt: Attempt, refusal: AttemptError) -> None:
         """Raises the refusal if no other attempt can have another result."""
         request = self._request
+        if request.has_layout_file:
+            refusal = explain_file_refusal(refusal)
         # The rejection of a stream says nothing about the commands that waited for it.
         is_final = refusal.is_final and attempt.is_sent
         is_alone = not request.is_in_doubt and not self._has_attempt_in_flight

@@ -150,6 +150,7 @@ class Client:
     map_names = _blocks(AsyncClient.map_names)
     waitlist_status = _blocks(AsyncClient.waitlist_status)
     preview_update = _blocks(AsyncClient.preview_update)
+    read_layout = _blocks(AsyncClient.read_layout)
     manifest = _blocks(AsyncClient.manifest)
     read_feed = _blocks(AsyncClient.read_feed)
     describe_feed = _blocks(AsyncClient.describe_feed)

@@ -1,13 +1,16 @@
 """A command that is ready to send."""
 
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
-from typing import Any, Generic, TypeVar
+from typing import TYPE_CHECKING, Any, Generic, TypeVar
 from uuid import UUID
 
 from google.protobuf.message import Message
 
 from seatgrid._transport import Method
+
+if TYPE_CHECKING:
+    from seatgrid._session import Session
 
 T_co = TypeVar("T_co", covariant=True)
 
@@ -34,6 +37,10 @@ class Command(Generic[T_co]):
     has_generated_id: bool = field(default=False, repr=False)
     #: Whether every attempt is marked as resent, so that the node stores a refusal.
     final_refusal: bool = field(default=False, repr=False)
+    #: See `Request`.
+    has_layout_file: bool = field(default=False, repr=False)
+    #: Completes `messages` before they are sent, with calls of its own.
+    prepare: Callable[["Session"], Awaitable[None]] | None = field(default=None, repr=False)
 
     @property
     def id(self) -> UUID | None:

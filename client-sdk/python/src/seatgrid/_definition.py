@@ -1,82 +1,16 @@
-"""What defines a trip: its layout, stops, sale rules and channels."""
+"""What defines a trip: its stops, sale rules and channels."""
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import KW_ONLY, dataclass, field
 from datetime import datetime, timedelta
-from functools import lru_cache
-from os import PathLike
-from typing import Self
 
 from seatgrid import _wire as wire
 from seatgrid._enums import Attribute, LatePolicy
 from seatgrid._errors import invalid
-from seatgrid._geometry import Geometry, from_geometry, to_geometry
+from seatgrid._layout import Layout, from_shared_layout, to_layout
 from seatgrid._progress import TripProgress, from_progress
 from seatgrid._wire import Duration
 from seatgrid.v1 import feed_pb2, management_pb2, types_pb2
-
-
-@dataclass(frozen=True, slots=True)
-class Zone:
-    """A class of numbered seats, or general admission if it has a capacity."""
-
-    name: str
-    capacity: int | None = None
-
-
-@dataclass(frozen=True, slots=True)
-class Place:
-    """A seat of a layout."""
-
-    name: str
-    #: Defaults to the layout's first zone.
-    zone: str | None = None
-    attributes: Attribute = Attribute.NONE
-    #: `hold_best` prefers lower ranks. 0 is unranked and comes last.
-    rank: int = 0
-    #: Seats with the same number form a table or compartment; 0 for none.
-    unit: int = 0
-
-
-@dataclass(frozen=True, slots=True)
-class Row:
-    #: From left to right. A string is a seat's name, and `None` is an aisle.
-    places: Sequence[Place | str | None]
-    deck: int = 0
-
-
-@dataclass(frozen=True, slots=True)
-class Layout:
-    """The seating plan of a coach, train or hall."""
-
-    rows: Sequence[Row] = ()
-    zones: Sequence[Zone] = (Zone("Standard"),)
-    name: str = ""
-    geometry: Geometry | None = None
-    #: The columns and cells of a seat list that `read` did not use or may have misread, each with
-    #: its lines. Show them to the user.
-    warnings: Sequence[str] = field(default=(), compare=False, kw_only=True)
-
-    @classmethod
-    def grid(cls, rows: int, pattern: str = "AB_CD") -> Self:
-        """Equal rows with the seats 1A, 1B and so on. `_` is an aisle."""
-        numbers = range(1, rows + 1)
-        return cls([Row([None if c == "_" else f"{n}{c}" for c in pattern]) for n in numbers])
-
-    @staticmethod
-    def read(path: str | PathLike[str]) -> "Layout":
-        """Reads a JSON layout, drawing, pretix seating plan or seat list. Raises `LayoutError`."""
-        # The parser imports this module.
-        from seatgrid._layout import read
-
-        return read(path)
-
-    @staticmethod
-    def parse(text: str, file: str = "layout") -> "Layout":
-        """Like `read`, for a file's content. `file` is used only in errors."""
-        from seatgrid._layout import parse
-
-        return parse(text, file)
 
 
 @dataclass(frozen=True, slots=True)
@@ -218,56 +152,6 @@ class TripDefinition:
     classes: tuple[FareClass, ...] = ()
     #: At the time of the change. `None` if the stored change does not have it.
     progress: TripProgress | None = None
-
-
-def to_layout(layout: Layout) -> types_pb2.Layout:
-    indexes: dict[str | None, int] = {zone.name: at for at, zone in enumerate(layout.zones)}
-    indexes[None] = 0
-
-    def to_place(place: Place | str | None) -> types_pb2.Place:
-        if not isinstance(place, Place):
-            return types_pb2.Place(seat=place)
-        if place.zone not in indexes:
-            raise invalid("layout", f"seat {place.name!r} has the unknown zone {place.zone!r}")
-        return types_pb2.Place(
-            seat=place.name,
-            zone=indexes[place.zone],
-            attributes=place.attributes,
-            rank=wire.to_uint("rank", place.rank),
-            unit=wire.to_uint("unit", place.unit),
-        )
-
-    def to_zone(zone: Zone) -> types_pb2.Zone:
-        capacity = None if zone.capacity is None else wire.to_uint("capacity", zone.capacity)
-        return types_pb2.Zone(name=zone.name, general_admission_capacity=capacity)
-
-    rows = [
-        types_pb2.Row(deck=wire.to_uint("deck", row.deck), places=map(to_place, row.places))
-        for row in layout.rows
-    ]
-    zones = map(to_zone, layout.zones)
-    geometry = None if layout.geometry is None else to_geometry(layout.geometry)
-    return types_pb2.Layout(name=layout.name, zones=zones, rows=rows, geometry=geometry)
-
-
-# The trips of a timetable share a few layouts, and converting one is slow.
-@lru_cache(maxsize=8)
-def _from_layout(encoded: bytes) -> Layout:
-    layout = types_pb2.Layout.FromString(encoded)
-
-    def from_zone(it: types_pb2.Zone) -> Zone:
-        has_capacity = it.HasField("general_admission_capacity")
-        return Zone(it.name, it.general_admission_capacity if has_capacity else None)
-
-    def from_place(it: types_pb2.Place) -> Place | None:
-        if not it.seat:
-            return None
-        return Place(it.seat, zones[it.zone].name, Attribute(it.attributes), it.rank, it.unit)
-
-    zones = tuple(map(from_zone, layout.zones))
-    rows = tuple(Row(tuple(map(from_place, row.places)), row.deck) for row in layout.rows)
-    geometry = from_geometry(layout.geometry) if layout.HasField("geometry") else None
-    return Layout(rows, zones, layout.name, geometry)
 
 
 def to_stops(stops: Iterable[Stop | str]) -> list[types_pb2.Stop]:
@@ -423,7 +307,7 @@ def from_definition(it: feed_pb2.TripDefinition) -> TripDefinition:
         title=it.title,
         stops=tuple(map(from_stop, it.stops)),
         rules=from_rules(it.rules),
-        layout=_from_layout(it.layout.SerializeToString()) if it.HasField("layout") else None,
+        layout=from_shared_layout(it.layout) if it.HasField("layout") else None,
         layout_omitted=it.layout_omitted,
         stop_mapping=tuple(it.stop_mapping),
         zone_mapping=from_zone_mapping(it.zone_mapping),

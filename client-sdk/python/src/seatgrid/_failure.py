@@ -5,6 +5,7 @@ from seatgrid._enums import Code, SeatState
 from seatgrid._errors import (
     InternalError,
     InvalidRequestError,
+    LayoutError,
     OverloadedError,
     RefusedError,
     SeatgridError,
@@ -111,7 +112,8 @@ def to_error(failure: AttemptError) -> SeatgridError:
     if failure.is_internal:
         return InternalError(code, f"internal error: {message}")
     if code in _INVALID:
-        rejected = InvalidRequestError(code, message)
+        is_in_file = problem.HasField("layout_file")
+        rejected = _layout_error(problem) if is_in_file else InvalidRequestError(code, message)
         rejected.field, rejected.replayed = problem.field, problem.replayed
         rejected.is_final = failure.is_final
         return rejected
@@ -128,3 +130,12 @@ def to_error(failure: AttemptError) -> SeatgridError:
     refused.fence = problem.fence
     refused.requested, refused.available = problem.requested, problem.available
     return refused
+
+
+def _layout_error(problem: Problem) -> LayoutError:
+    location = problem.layout_file
+    message = f"{problem.message}; {location.hint}" if location.hint else problem.message
+    error = LayoutError(Code.INVALID_LAYOUT, message)
+    error.file, error.path = location.file, location.path
+    error.line, error.column = location.line or None, location.column or None
+    return error

@@ -5,9 +5,15 @@ import io
 import re
 from dataclasses import dataclass
 from itertools import pairwise
+from typing import TYPE_CHECKING
 
 from seatgrid._definition import Stop
+from seatgrid._enums import Code, HoldState
+from seatgrid._errors import RefusedError
 from seatgrid._views import HoldInfo, Trip
+
+if TYPE_CHECKING:
+    from seatgrid._async_client import AsyncClient
 
 # Excel needs the byte order mark to read UTF-8.
 _HEADER = "\ufeffseats,zone,quantity,origin,destination,buyer_id,reference,channel,hold_id,class\n"
@@ -62,3 +68,20 @@ def _text_cell(text: str) -> str:
     words = re.findall(r"[^\W\d_]+", lower)
     is_value = lower and all(word in separators or _VALUE_WORD.fullmatch(word) for word in words)
     return f"'{text}" if is_value or lower.startswith(_FORMULA_STARTS) else text
+
+
+async def read_manifest(client: "AsyncClient", trip: str, legs: tuple[int, int] | None) -> Manifest:
+    before = await client.get_trip(trip)
+    listed = client.list_holds(trip, states=[HoldState.CONFIRMED], legs=legs)
+    holds = [hold async for hold in listed]
+    bookings = [hold for hold in holds if not hold.split_of]
+    # The first segment of a split booking may lie outside `legs`.
+    for key in {it.split_of for it in holds if it.split_of} - {it.id for it in bookings}:
+        if (booking := await client.get_hold(trip, key)).state is HoldState.CONFIRMED:
+            bookings.append(booking)
+    after = await client.get_trip(trip)
+    if (before.stops, before.incarnation) != (after.stops, after.incarnation):
+        message = "the trip changed while its manifest was read"
+        raise RefusedError(Code.VERSION_MISMATCH, message)
+    bookings.sort(key=lambda it: (it.legs.start, it.granted_at))
+    return Manifest(after, tuple(bookings))

@@ -9,7 +9,6 @@ from typing import Any, TypeAlias
 
 from google.protobuf.message import Message
 from grpclib.client import Stream
-from grpclib.const import Cardinality
 
 from seatgrid._attempt import Attempt
 from seatgrid._connection import Connection
@@ -21,7 +20,7 @@ from seatgrid.v1 import inventory_pb2 as pb
 
 _Stream: TypeAlias = Stream[Message, pb.PipelineResponse]
 
-_PIPELINE = Method("Inventory/Pipeline", pb.PipelineResponse, Cardinality.STREAM_STREAM)
+_PIPELINE = Method("Inventory/Pipeline", pb.PipelineResponse)
 _MAX_MESSAGE_BYTES = 256 << 10
 _MAX_UINT32 = (1 << 32) - 1
 # A message costs the client and the node far more than a command. With this many commands in

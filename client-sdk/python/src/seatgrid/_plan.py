@@ -17,6 +17,7 @@ from seatgrid._definition import (
 )
 from seatgrid._enums import Attribute, Code
 from seatgrid._errors import RefusedError
+from seatgrid._layout_calls import fit_update
 from seatgrid._progress import TripProgress, from_progress
 from seatgrid._results import Legs
 from seatgrid._session import Session
@@ -157,9 +158,13 @@ class UpdatePlan:
 
 async def preview(session: Session, trip: str, update: TripUpdate, timeout: float) -> UpdatePlan:
     request = pb.PreviewUpdateRequest(trip_id=trip, update=to_update(update))
+    await fit_update(session, request.update)
+    has_file = request.update.layout.HasField("file")
     pages: list[pb.PreviewUpdateResponse] = []
     while not pages or request.page_token:
-        page = await session.call(trip, _PREVIEW_UPDATE, request, timeout=timeout)
+        page = await session.call(
+            trip, _PREVIEW_UPDATE, request, timeout=timeout, has_layout_file=has_file
+        )
         pages.append(page)
         request.page_token = page.next_page_token
     if len({page.plan_id for page in pages}) > 1:

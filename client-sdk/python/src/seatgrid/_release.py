@@ -1,4 +1,4 @@
-"""Refuses nodes of a release that would ignore fields of this client's requests."""
+"""Tells the user when a node's release is the cause of a failure."""
 
 from seatgrid._connection import Connection
 from seatgrid._enums import Code
@@ -12,7 +12,7 @@ _ENQUIRE = Method("Inventory/Enquire", EnquireResponse)
 
 
 async def is_too_old(connection: Connection, view: GetTopologyResponse, timeout: float) -> bool:
-    """Whether the node that has sent `view` is too old. Raises if it no longer answers."""
+    """Whether the node that has sent `view` would ignore fields of this client's requests."""
     if view.cluster_uid:
         return False
     # A supported node lacks the uid only while it starts. It then still knows `Enquire`, which came
@@ -32,3 +32,19 @@ def too_old(connection: Connection) -> AttemptError:
     failure = failed(Code.INVALID_ARGUMENT, message, sent=False)
     failure.problem.field = "endpoints"
     return failure
+
+
+def explain_file_refusal(refusal: AttemptError) -> AttemptError:
+    """Names the cause if a node has refused a request because it cannot read layout files."""
+    problem = refusal.problem
+    # Such a node sees a layout without zones, or a chunk without content. A node that reads files
+    # always says which file is invalid.
+    saw_empty_layout = refusal.code is Code.INVALID_LAYOUT and not problem.HasField("layout_file")
+    saw_empty_chunk = refusal.code is Code.INVALID_ARGUMENT and problem.field == "part"
+    if not (saw_empty_layout or saw_empty_chunk or refusal.is_unimplemented):
+        return refusal
+    message = "layout: the node cannot read layout files; upgrade all nodes to 0.6.0 or later"
+    explained = failed(Code.INVALID_ARGUMENT, message)
+    explained.problem.field = "layout"
+    explained.problem.is_final = refusal.is_final
+    return explained

@@ -7,10 +7,11 @@ from types import MappingProxyType
 from uuid import UUID
 
 from seatgrid._arguments import checked
-from seatgrid._definition import Layout, Place, Stop, TripDefinition
+from seatgrid._definition import Stop, TripDefinition
 from seatgrid._enums import ChangeKind, SeatState
 from seatgrid._errors import invalid
 from seatgrid._feed import FeedChange
+from seatgrid._layout import Layout, Place
 from seatgrid._progress import TripProgress
 from seatgrid._results import Legs
 from seatgrid._views import Change, Owner, Seat, Totals, Trip

@@ -166,6 +166,7 @@ class Session:
         request = Request(command.trip, command.messages, method)
         request.avoids_overlap = avoid_overlap
         request.final_refusal = command.final_refusal
+        request.has_layout_file = command.has_layout_file
         request.follows_lost_call = command in self._unanswered
         if method is not None and method.slow_share is not None:
             request.slow_timeout = self.deadline * method.slow_share
@@ -174,6 +175,8 @@ class Session:
             caller = self._admit(topology, self.is_closing and self._is_for_open_guard(command))
             if self.settling:
                 self._stop_settling(command)
+            if command.prepare is not None:
+                await command.prepare(self)
             if not self._prepare(topology, request):
                 await self.connect()
             reply, was_resent = await perform(topology, self._retries, request)
@@ -211,25 +214,26 @@ class Session:
         self,
         target: str | int,
         method: Method[R],
-        message: Message,
-        *,
+        *messages: Message,
         timeout: float | None = None,
         is_read: bool = True,
         is_poll: bool = False,
         any_replica: bool = False,
+        has_layout_file: bool = False,
     ) -> R:
-        """A unary call for a trip or a shard.
+        """A call with one response, for a trip or a shard.
 
         `timeout` marks a call that is slow by nature, and can raise its attempt timeout.
         """
         request = Request(
             target,
-            [message],
+            messages,
             method,
             is_read=is_read,
             slow_timeout=timeout,
             is_for_any_replica=any_replica,
             is_poll=is_poll,
+            has_layout_file=has_layout_file,
         )
         if not self._prepare(topology := self._own_topology(), request):
             await self.connect()

@@ -65,7 +65,6 @@ class Method(Generic[R]):
     #: The service and method, such as "Inventory/GetTrip".
     name: str
     response: type[R]
-    cardinality: Cardinality = Cardinality.UNARY_UNARY
     #: For a slow command: its attempt timeout is at least this share of the deadline. `None` for a
     #: command that is overdue after the hedge delay, like those of a pipeline.
     slow_share: float | None = 0.5
@@ -73,6 +72,7 @@ class Method(Generic[R]):
     has_precondition: bool = False
     #: Whether a late copy would execute again, because the call has neither an id nor a condition.
     is_once: bool = field(init=False)
+    cardinality: Cardinality = field(init=False)
 
     def __post_init__(self) -> None:
         pool = self.response.DESCRIPTOR.file.pool
@@ -82,6 +82,8 @@ class Method(Generic[R]):
         spec: MethodSpec = options.Extensions[types_pb2.method]
         is_once = spec.retry == MethodSpec.ONCE and not self.has_precondition
         object.__setattr__(self, "is_once", is_once)
+        streams = declared.client_streaming, declared.server_streaming
+        object.__setattr__(self, "cardinality", Cardinality(streams))
 
 
 class Address(NamedTuple):

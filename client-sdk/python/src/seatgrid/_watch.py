@@ -6,7 +6,6 @@ from typing import NoReturn
 
 from google.protobuf.message import Message
 from grpclib.client import Stream
-from grpclib.const import Cardinality
 
 from seatgrid import _wire as wire
 from seatgrid._connection import Connection
@@ -23,7 +22,7 @@ from seatgrid._views import Change, Trip, from_change, from_trip
 from seatgrid._wire import Duration
 from seatgrid.v1 import changes_pb2 as pb
 
-_WATCH = Method("Changes/Watch", pb.WatchResponse, Cardinality.UNARY_STREAM)
+_WATCH = Method("Changes/Watch", pb.WatchResponse)
 _BUFFERED_EVENTS = 64
 
 

@@ -2,20 +2,21 @@
 
 from collections.abc import Iterable, Iterator
 from datetime import datetime
+from functools import partial
 from typing import Any, Literal
 from uuid import UUID
-
-from grpclib.const import Cardinality
 
 from seatgrid import _definition as definition
 from seatgrid import _replies as replies
 from seatgrid import _wire as wire
 from seatgrid._arguments import checked
 from seatgrid._command import Command
-from seatgrid._definition import Channel, Layout, SaleRules, Stop, TripUpdate
+from seatgrid._definition import Channel, SaleRules, Stop, TripUpdate
 from seatgrid._enums import SaleAction
 from seatgrid._errors import invalid
 from seatgrid._ids import Id, id_or_new, parse_id, part_id
+from seatgrid._layout import FileLayout, Layout, to_layout
+from seatgrid._layout_calls import fit_update, split
 from seatgrid._plan import UpdatePlan
 from seatgrid._results import Batched, Blocked, Done, Opened, Receipt, Reduced
 from seatgrid._transport import Method
@@ -23,9 +24,7 @@ from seatgrid._wire import Seats
 from seatgrid.v1 import inventory_pb2 as pb
 from seatgrid.v1 import management_pb2 as management
 
-_OPEN_STREAM = Method(
-    "Inventory/OpenTripStream", pb.OpenTripStreamResponse, Cardinality.STREAM_UNARY
-)
+_OPEN_STREAM = Method("Inventory/OpenTripStream", pb.OpenTripStreamResponse)
 _UPDATE = Method("Management/UpdateTrip", management.UpdateTripResponse)
 _CANCEL = Method("Management/CancelTrip", management.CancelTripResponse)
 _DELETE = Method("Management/DeleteTrip", management.DeleteTripResponse)
@@ -58,12 +57,20 @@ def open_trip(
         trip_id=trip,
         command_id=key.bytes if key else None,
         title=title,
-        layout=definition.to_layout(layout),
+        layout=to_layout(layout),
         stops=definition.to_stops(stops),
         rules=definition.to_rules(rules),
         source=wire.to_uint("source", source, 64),
         source_key=source_key,
     )
+    if isinstance(layout, FileLayout):
+        # A pipeline takes no file, because even a small one can describe a stadium.
+        request.layout.file.content, *rest = split(layout.content)
+        messages = (
+            pb.OpenTripStreamRequest(header=request),
+            *(pb.OpenTripStreamRequest(file_content=it) for it in rest),
+        )
+        return Command(trip, key, messages, replies.opened, _OPEN_STREAM, has_layout_file=True)
     if request.ByteSize() <= _CHUNK_BYTES:
         return Command(trip, key, (pb.PipelineCommand(open_trip=request),), replies.opened)
     chunks = list(_chunks(request))
@@ -230,7 +237,15 @@ def update_trip(
         if_plan=wire.to_uint("if_plan", if_plan, 64),
         if_names=wire.to_uint("if_names", if_names, 64),
     )
-    return Command(trip, key, (request,), replies.receipt, _UPDATE)
+    return Command(
+        trip,
+        key,
+        (request,),
+        replies.receipt,
+        _UPDATE,
+        has_layout_file=isinstance(update.layout, FileLayout),
+        prepare=partial(fit_update, update=request.update),
+    )
 
 
 @checked
