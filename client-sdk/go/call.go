@@ -36,13 +36,16 @@ type call struct {
 	hasResult chan struct{}
 }
 
-func (c *call) isRead() bool { return c.class == classRead }
+func (c *call) isRead() bool { return c.class == pb.MethodSpec_READ }
 
 // invoke makes any unary call: it assigns ids, routes, retries, and checks a replayed result. If
 // interruption is not nil, the call fails with it and sends nothing.
 func (s *session) invoke(
 	ctx context.Context, method string, request, response proto.Message, options []grpc.CallOption, interruption error,
 ) error {
+	if hasLargeUpdateFile(request) {
+		return s.invokeWithParsedLayout(ctx, method, request, response, options, interruption)
+	}
 	call, f := s.newCall(ctx, method, request, response, options)
 	if f != nil {
 		return f.toError(false)
@@ -138,10 +141,10 @@ func (c *call) isQuick() bool {
 	return c.command != nil
 }
 
-// isLong is true for updates, bundles, seasons and the upload of a large layout.
+// isLong is true for updates, bundles, seasons and the upload of a layout file or a large layout.
 func (c *call) isLong() bool {
 	switch c.request.(type) {
-	case *pb.PreviewUpdateRequest, *pb.GetSeasonRequest:
+	case *pb.PreviewUpdateRequest, *pb.GetSeasonRequest, *pb.ReadLayoutRequest:
 		return true
 	case *pb.UpdateGroupRequest, *pb.JoinWaitlistRequest, *pb.LeaveWaitlistRequest:
 		return false

@@ -12,8 +12,8 @@ import (
 //
 // Its methods include the unary calls of the embedded services, such as Hold, Confirm, HoldBundle
 // and ListHolds. They ignore all call options but [FinalRefusal] and [CallTimeout], and all outgoing
-// metadata but "traceparent". The client itself uses Pipeline and OpenTripStream where they apply,
-// and they cannot be called.
+// metadata but "traceparent". The client itself uses the streams Pipeline, OpenTripStream and
+// ReadLayout where they apply, and they cannot be called.
 type Client struct {
 	pb.InventoryClient
 	pb.ManagementClient

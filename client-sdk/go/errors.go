@@ -48,7 +48,8 @@ type RefusedError struct {
 
 func (e *RefusedError) Error() string { return "seatgrid: " + describe(e.Problem) }
 
-// An InvalidError rejects a request, an option or a credential. Nothing was executed.
+// An InvalidError rejects a request, an option or a credential. Nothing was executed. For an invalid
+// layout file, LayoutFile has the location and a hint.
 type InvalidError struct {
 	*pb.Problem
 }
@@ -58,6 +59,9 @@ func (e *InvalidError) Error() string {
 	// A node's message may leave out the field.
 	if field := e.GetField(); !strings.HasPrefix(text, field) {
 		text = field + ": " + text
+	}
+	if hint := e.GetLayoutFile().GetHint(); hint != "" {
+		text += "; hint: " + hint
 	}
 	return "seatgrid: " + text
 }

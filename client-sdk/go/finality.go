@@ -80,7 +80,7 @@ func (r *retrier) rememberRefusal(a *attempt, now time.Time) {
 
 // maySend reports whether the call may send its command now.
 func (r *retrier) maySend() bool {
-	if r.call.class == classOnce {
+	if r.call.class == pb.MethodSpec_ONCE {
 		// A second copy would execute too. The attempts of an earlier call do not count here,
 		// because the application has decided to repeat that.
 		return !r.hasLostAttempt && r.refusal == nil && !r.hasOpenCommand()

@@ -1,65 +1,47 @@
 package seatgrid
 
 import (
-	"path"
+	"fmt"
 
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/reflect/protoregistry"
 
 	pb "seatgrid/seatgridpb"
 )
 
 // A class says what a late copy of a request can do, and so when the client may send another one.
-type class int
+type class = pb.MethodSpec_RetryClass
 
-const (
-	// classOnce would execute again, so it is never sent while an attempt can still arrive. It is
-	// the zero value, because it is safe for any method.
-	classOnce class = iota
-	// classRead changes nothing, so a lost reply leaves no doubt.
-	classRead
-	// classID is recognised as a retry by its id, given or derived.
-	classID
-	// classPrecondition is refused or has no effect when it arrives late.
-	classPrecondition
-)
-
-// methodsByClass has the methods that a Client calls. A test compares it with the nodes' table.
-var methodsByClass = map[class][]string{
-	classRead: {
-		"GetTrip", "GetHold", "ListTrips", "ExplainSeat", "MapNames", "Enquire",
-		"PreviewUpdate", "ListHolds", "ListBlocks",
-		"GetWaitlistEntry", "ListWaitlist",
-		"GetBundle", "ListSeasons", "GetSeason",
-		"ReadFeed", "DescribeFeed",
-	},
-	classID: {
-		"OpenTrip", "Hold", "HoldBest", "HoldQuantity", "Extend", "BeginPayment", "Confirm", "Release",
-		"Cancel", "Swap", "Block", "Unblock", "SetSale", "Batch",
-		"UpdateTrip", "CancelTrip", "DeleteTrip", "SetChannel", "SetClass", "SetClasses", "Transfer",
-		"JoinWaitlist", "LeaveWaitlist",
-		"HoldBundle", "ExtendBundle", "BeginBundlePayment", "ConfirmBundle", "ReleaseBundle",
-		"CancelBundle", "HoldSeason",
-	},
-	classOnce: {"SetSeason", "AddSeasonTrip", "DeleteSeason", "UpdateGroup"},
-}
-
+// classesByMethod has the class that each method declares in its .proto file, by its gRPC name.
 var classesByMethod = func() map[string]class {
 	classes := map[string]class{}
-	for class, methods := range methodsByClass {
-		for _, method := range methods {
-			classes[method] = class
+	protoPackage := pb.File_seatgrid_v1_types_proto.Package()
+	protoregistry.GlobalFiles.RangeFilesByPackage(protoPackage, func(file protoreflect.FileDescriptor) bool {
+		for i := range file.Services().Len() {
+			addClasses(classes, file.Services().Get(i))
 		}
-	}
+		return true
+	})
 	return classes
 }()
 
+func addClasses(classes map[string]class, service protoreflect.ServiceDescriptor) {
+	for i := range service.Methods().Len() {
+		method := service.Methods().Get(i)
+		spec := proto.GetExtension(method.Options(), pb.E_Method).(*pb.MethodSpec)
+		classes[fmt.Sprintf("/%s/%s", service.FullName(), method.Name())] = spec.GetRetry()
+	}
+}
+
+// classOf returns ONCE for an unknown method, which is safe for any.
 func classOf(method string, request proto.Message) class {
 	if update, ok := request.(*pb.UpdateGroupRequest); ok {
 		switch update.Action {
 		case pb.GroupAction_GROUP_ACTION_CLAIM, pb.GroupAction_GROUP_ACTION_COMMIT:
 			// The lease and the epoch are their preconditions.
-			return classPrecondition
+			return pb.MethodSpec_PRECONDITION
 		}
 	}
-	return classesByMethod[path.Base(method)]
+	return classesByMethod[method]
 }

@@ -64,7 +64,7 @@ func TestNoCommandCountsAsARead(t *testing.T) {
 			for j := range methods.Len() {
 				method := methods.Get(j)
 				hasID := method.Input().Fields().ByName(protoreflect.Name("command_id")) != nil
-				if hasID && classesByMethod[string(method.Name())] == classRead {
+				if hasID && classesByMethod[string(method.Name())] == pb.MethodSpec_READ {
 					t.Errorf("%s counts as a read", method.FullName())
 				}
 			}
@@ -142,7 +142,7 @@ func FuzzParseID(f *testing.F) {
 
 func TestTheReadmeShowsCompiledCode(t *testing.T) {
 	var sources string
-	for _, file := range []string{"README.md", "examples/book/main.go", "seatgridtest/cluster_test.go"} {
+	for _, file := range []string{"README.md", "examples/book/main.go", "layout_test.go", "seatgridtest/cluster_test.go"} {
 		text, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)

@@ -15,8 +15,9 @@ import (
 const maxRequestBytes = 4<<20 - 128
 
 type (
-	onTrip  interface{ GetTripId() string }
-	onShard interface{ GetShard() uint32 }
+	onTrip     interface{ GetTripId() string }
+	onShard    interface{ GetShard() uint32 }
+	withUpdate interface{ GetUpdate() *pb.TripUpdate }
 )
 
 var (
@@ -94,7 +95,7 @@ func complete(request proto.Message, newID func() []byte) {
 				complete(part, func() []byte { return DeriveID(fmt.Sprintf("%s/%d", FormatID(r.CommandId), i)) })
 			}
 		}
-	case interface{ GetUpdate() *pb.TripUpdate }:
+	case withUpdate:
 		if update := r.GetUpdate(); update.GetRules() != nil && !update.KnowsSelectionRules {
 			update.KnowsSelectionRules = true
 		}
@@ -140,8 +141,16 @@ type encoded struct {
 }
 
 func encodeCall(method string, request proto.Message) (*encoded, *failure) {
-	if open, ok := request.(*pb.OpenTripRequest); ok && proto.Size(open.Layout) > maxMessageBytes {
-		return encodeInChunks(open)
+	switch r := request.(type) {
+	case *pb.OpenTripRequest:
+		if r.Layout.GetFile() != nil {
+			return encodeOpenWithFile(r)
+		}
+		if proto.Size(r.Layout) > maxMessageBytes {
+			return encodeInChunks(r)
+		}
+	case *pb.ReadLayoutRequest:
+		return encodeReadLayout(r.File)
 	}
 	body, f := encode(request)
 	if f != nil {
@@ -162,7 +171,7 @@ func encodeCall(method string, request proto.Message) (*encoded, *failure) {
 func encodeInChunks(request *pb.OpenTripRequest) (*encoded, *failure) {
 	header := proto.Clone(request).(*pb.OpenTripRequest)
 	header.Layout.Rows = nil
-	parts := []*pb.OpenTripStreamRequest{{Part: &pb.OpenTripStreamRequest_Header{Header: header}}}
+	parts := []proto.Message{&pb.OpenTripStreamRequest{Part: &pb.OpenTripStreamRequest_Header{Header: header}}}
 	var chunk *pb.OpenTripRows
 	size := maxMessageBytes
 	for _, row := range request.Layout.Rows {
@@ -172,7 +181,11 @@ func encodeInChunks(request *pb.OpenTripRequest) (*encoded, *failure) {
 		}
 		chunk.Rows, size = append(chunk.Rows, row), size+proto.Size(row)
 	}
-	result := &encoded{method: pb.Inventory_OpenTripStream_FullMethodName}
+	return encodeStream(pb.Inventory_OpenTripStream_FullMethodName, parts)
+}
+
+func encodeStream(method string, parts []proto.Message) (*encoded, *failure) {
+	result := &encoded{method: method}
 	for _, part := range parts {
 		body, f := encode(part)
 		if f != nil {

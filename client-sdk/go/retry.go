@@ -5,6 +5,8 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	pb "seatgrid/seatgridpb"
 )
 
 const (
@@ -139,6 +141,9 @@ func (r *retrier) examine(ctx context.Context, a *attempt) bool {
 		if r.call.isHedged && (f == nil || !f.retryable()) {
 			r.session.latency.record(r.session.now().Sub(a.startedAt))
 		}
+	}
+	if a.failure != nil && fileOf(r.call.request) != nil {
+		a.failure = explainFileRefusal(a.failure)
 	}
 	switch f := a.failure; {
 	case f == nil:
@@ -286,7 +291,7 @@ func (r *retrier) giveUp(ctx context.Context) error {
 	if r.refusal != nil && !r.inDoubt() {
 		return r.refusal.toError(false)
 	}
-	if r.call.class == classOnce && r.hasLostAttempt && r.newest.isSilent() {
+	if r.call.class == pb.MethodSpec_ONCE && r.hasLostAttempt && r.newest.isSilent() {
 		// This call could not try another connection, so the application's next one must.
 		r.session.topology.suspectConnections()
 	}

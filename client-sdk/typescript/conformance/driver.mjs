@@ -4,7 +4,7 @@ import { createInterface } from "node:readline";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 
-import { Client, isSeatgridError } from "seatgrid";
+import { Client, isSeatgridError, readLayout } from "seatgrid";
 
 setFlagsFromString("--expose-gc");
 const collectGarbage = runInNewContext("gc");
@@ -53,7 +53,7 @@ function command(request) {
     overrideRules: request.override_rules,
     splitSeats: request.split_seats,
     ifNames: parseNames(request.if_names),
-    layout: request.rows && layout(request),
+    layout: request.fileLayout ?? (request.rows && layout(request)),
   };
 }
 
@@ -199,6 +199,11 @@ const operations = {
   open_trip: call("openTrip", (request) => ({
     rules: { wholeUnits: request.whole_units, noSingleGaps: request.no_single_gaps },
   })),
+  async read_layout(request, client) {
+    const { name, zones, rows, warnings } = await client.readLayout(request.fileLayout);
+    const seats = ({ places }) => places.flatMap((place) => place?.seat ?? []);
+    return { name, zones: zones.map((zone) => zone.name), rows: rows.map(seats), warnings };
+  },
   set_classes: call("setClasses", ({ names }) => ({
     changes: names.map((name) => ({ name, limit: 1 })),
   })),
@@ -329,6 +334,7 @@ function describe(error) {
   const seats = blocking?.map(({ seat }) => seat);
   return {
     ...error,
+    ...(error.location && { line: 0, column: 0, path: "", ...error.location }),
     message,
     blocking: seats,
     is_final: isFinal,
@@ -340,6 +346,7 @@ function describe(error) {
 async function answer(request) {
   const response = { id: request.id };
   try {
+    if (request.layout_file) request.fileLayout = await readLayout(request.layout_file);
     const result = await operations[request.op](request, clients.get(request.client));
     response.ok = snakeCaseKeys(result);
   } catch (error) {

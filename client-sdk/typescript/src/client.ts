@@ -6,7 +6,7 @@ import * as bundles from "./bundles.js";
 import { buildBatch, builders } from "./commands/build.js";
 import { openTrip } from "./commands/open-trip.js";
 import type * as api from "./commands/types.js";
-import { Dispatcher } from "./dispatcher.js";
+import { Dispatcher, type Operation } from "./dispatcher.js";
 import { enquire, type EnquiryQuery, type EnquiryResult } from "./enquiries.js";
 import { Consumer, type GroupOptions } from "./feed/consumer.js";
 import * as groups from "./feed/groups.js";
@@ -14,9 +14,11 @@ import { readFeed, type FeedBatch, type FeedQuery, type FeedStart } from "./feed
 import { FeedTail, tailFeed, type TailOptions } from "./feed/tail.js";
 import { HoldGuard, holdGuarded, type GuardOptions } from "./guard.js";
 import { newId } from "./ids.js";
+import { parsedLayout } from "./layout/upload.js";
 import * as manage from "./management.js";
 import { manifest, type Manifest, type ManifestQuery } from "./manifest.js";
 import { wireNames } from "./model/basics.js";
+import type { Layout } from "./model/definition.js";
 import type { Block, Hold, SeatExplanation, Trip, TripSummary } from "./model/state.js";
 import { mapNames, type NameMapping, type NamesQuery } from "./names.js";
 import type { CallOptions, ClientOptions } from "./options.js";
@@ -26,12 +28,6 @@ import * as seasons from "./seasons.js";
 import type { SubscriptionOptions } from "./subscription.js";
 import * as waitlist from "./waitlist.js";
 import { Watch, type WatchOptions, type WatchQuery } from "./watch.js";
-
-type Operation<Request, Result> = (
-  dispatcher: Dispatcher,
-  request: Request,
-  options: CallOptions | undefined,
-) => Result;
 
 /**
  * A client for one cluster. Create one per process: it finds leaders, pipelines concurrent calls
@@ -191,6 +187,11 @@ export class Client implements AsyncDisposable {
   /** Returns everything that an update would do to the bookings, without changing the trip. */
   previewUpdate(update: manage.TripUpdate, options?: CallOptions): Promise<UpdatePreview> {
     return this.#call("previewUpdate", previewUpdate, update, options);
+  }
+
+  /** Has a node read a layout file, and returns its fields and `warnings`. Changes nothing. */
+  readLayout(layout: Layout, options?: CallOptions): Promise<Layout> {
+    return this.#call("layout", parsedLayout, layout, options);
   }
 
   /** Cancels a trip and all its bookings. The trip stays readable. */

@@ -5,6 +5,7 @@ import type { Command, WireReply } from "./commands/build.js";
 import { supersededError } from "./commands/superseded.js";
 import type { AnyError } from "./errors.js";
 import { PipelineCommand } from "./generated/seatgrid/v1/inventory.js";
+import { MethodSpec_RetryClass as RetryClass } from "./generated/seatgrid/v1/types.js";
 import { Lifecycle } from "./lifecycle.js";
 import { resolveSettings, type CallOptions, type ClientOptions, type Settings } from "./options.js";
 import { BACKOFF_CAP_MS } from "./retry/backoff.js";
@@ -15,13 +16,23 @@ import { Router } from "./routing/router.js";
 import { Topology } from "./routing/topology.js";
 import { Settlements } from "./settlements.js";
 import { Dialer } from "./transport/dialer.js";
-import { encodeRequest, type Method } from "./transport/methods.js";
+import { Failure } from "./transport/failure.js";
+import { encodeRequest, type Endpoint, type Method } from "./transport/methods.js";
 import { unaryCommands, unaryRequest } from "./transport/unary-commands.js";
 
 export interface Rpc extends Policy {
   /** The idempotency key of a command that has one. */
   id?: string;
+  /** Replaces the failure of an attempt with one that names its cause. */
+  explain?: (failure: Failure) => Failure;
 }
+
+/** The function behind a method of the client. */
+export type Operation<Request, Result> = (
+  dispatcher: Dispatcher,
+  request: Request,
+  options: CallOptions | undefined,
+) => Result;
 
 /** What the two dispatchers of a client share. */
 interface Parts {
@@ -125,15 +136,22 @@ export class Dispatcher {
   ): Promise<Response> {
     const messages = Array.isArray(request) ? request : [request];
     const bodies = messages.map((message) => encodeRequest(method.request, message));
+    const { id, explain } = rpc;
     const send: Send<Response> = ({ node }, attempt, done) =>
-      void node.connection.send(method, bodies, attempt).then(done);
-    const { id } = rpc;
+      void node.connection
+        .send(method, bodies, attempt)
+        .then((result) => done(explain && result instanceof Failure ? explain(result) : result));
     const commandKey = (): string => this.#key(method.path, id, Buffer.concat(bodies));
-    const key = method.class === "Read" ? undefined : commandKey;
-    const isOnce = method.class === "Once";
+    const key = method.retry === RetryClass.READ ? undefined : commandKey;
+    const isOnce = method.retry === RetryClass.ONCE;
     const response = this.#run({ policy: rpc, id, key, isOnce, send }, options);
     // The callback keeps the dispatcher reachable, and thus connected, until the call has ended.
     return response.finally(() => this);
+  }
+
+  /** Whether an earlier call of a command has left an attempt behind that can still execute. */
+  isUnanswered({ path }: Endpoint<unknown>, id: string): boolean {
+    return this.#retrier.isUnanswered(this.#key(path, id, new Uint8Array()));
   }
 
   #run<T>(request: Request<T>, options?: CallOptions): Promise<T> {

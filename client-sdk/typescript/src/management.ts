@@ -3,10 +3,11 @@
 import { done } from "./commands/build.js";
 import { supersededHold } from "./commands/superseded.js";
 import type { Done, HoldCommand, NamesPlaces, TripCommand } from "./commands/types.js";
-import type { Dispatcher } from "./dispatcher.js";
-import { invalid } from "./errors.js";
+import type { Dispatcher, Rpc } from "./dispatcher.js";
+import { invalid, isRetryable, messageOf } from "./errors.js";
 import * as pb from "./generated/seatgrid/v1/management.js";
 import { newId, parseId } from "./ids.js";
+import { explainFileRefusal, fitUpdate } from "./layout/upload.js";
 import {
   attributeBits,
   required,
@@ -18,6 +19,7 @@ import {
 import * as definition from "./model/definition.js";
 import { presentPlaces, type HoldPlaces } from "./model/places.js";
 import type { CallOptions } from "./options.js";
+import { unsettled } from "./retry/outcome.js";
 import { methods, type Method } from "./transport/methods.js";
 
 /** Omitted fields keep their value. */
@@ -151,14 +153,20 @@ export async function updateTrip(
   const { force, ifVersion, ifPlan, ifNames } = request;
   // On the wire, 0 would skip the check that the caller has asked for.
   if (ifPlan === 0n) throw invalid("ifPlan", "must be the planId of a preview");
-  const wire = pb.UpdateTripRequest.create({
-    update: wireUpdate(request),
-    force,
-    ifVersion,
-    ifPlan,
-    ifNames,
-  });
-  return receipt(await sendCommand(dispatcher, methods.updateTrip, request, wire, options));
+  const command = { tripId: request.tripId, commandId: request.commandId ?? newId() };
+  let update = wireUpdate(request);
+  try {
+    update = await fitUpdate(dispatcher, update, options);
+  } catch (error) {
+    // This call has sent no command, but that does not settle an earlier one with its id.
+    const { commandId: id } = command;
+    if (!isRetryable(error) || !dispatcher.isUnanswered(methods.updateTrip, id)) throw error;
+    throw Object.assign(unsettled(messageOf(error)), { id });
+  }
+  const wire = { ...pb.UpdateTripRequest.create({ force, ifVersion, ifPlan, ifNames }), update };
+  const explain = update.layout?.file && explainFileRefusal;
+  const reply = await sendCommand(dispatcher, methods.updateTrip, command, wire, options, explain);
+  return receipt(reply);
 }
 
 export async function cancelTrip(
@@ -254,10 +262,11 @@ export function sendCommand<Request extends { tripId: string; commandId: Uint8Ar
   { tripId, commandId: id = newId() }: TripCommand,
   fields: Request,
   options: CallOptions | undefined,
+  explain?: Rpc["explain"],
 ): Promise<Response> {
   const request = { ...fields, tripId, commandId: parseId("commandId", id) };
   const shard = dispatcher.shardOf(tripId);
-  const rpc = { shard, id, timeoutMs: dispatcher.longTimeoutMs };
+  const rpc = { shard, id, timeoutMs: dispatcher.longTimeoutMs, explain };
   return dispatcher.call(method, request, rpc, options);
 }
 

@@ -4,6 +4,7 @@ import type { Dispatcher } from "./dispatcher.js";
 import { hasCode, RefusedError } from "./errors.js";
 import * as pb from "./generated/seatgrid/v1/management.js";
 import { formatId } from "./ids.js";
+import { explainFileRefusal, fitUpdate } from "./layout/upload.js";
 import { wireUpdate, type TripUpdate } from "./management.js";
 import {
   attributeNames,
@@ -151,8 +152,10 @@ export async function previewUpdate(
   update: TripUpdate,
   options?: CallOptions,
 ): Promise<UpdatePreview> {
+  const { tripId } = update;
+  const wire = await fitUpdate(dispatcher, wireUpdate(update), options);
   for (let attempt = 0; attempt < READ_ATTEMPTS; attempt++) {
-    const pages = await readPages(dispatcher, update, options);
+    const pages = await readPages(dispatcher, tripId, wire, options);
     if (pages !== undefined) return preview(pages);
   }
   const message = "the trip changed during the preview; freeze its sale first";
@@ -162,13 +165,14 @@ export async function previewUpdate(
 /** Returns undefined if the plan changed between two pages. */
 async function readPages(
   dispatcher: Dispatcher,
-  update: TripUpdate,
+  tripId: string,
+  update: pb.TripUpdate,
   options?: CallOptions,
 ): Promise<pb.PreviewUpdateResponse[] | undefined> {
-  const { tripId } = update;
-  const request = pb.PreviewUpdateRequest.create({ tripId, update: wireUpdate(update) });
+  const request = pb.PreviewUpdateRequest.create({ tripId, update });
   const shard = dispatcher.shardOf(tripId);
-  const rpc = { shard, timeoutMs: dispatcher.longTimeoutMs };
+  const explain = update.layout?.file && explainFileRefusal;
+  const rpc = { shard, timeoutMs: dispatcher.longTimeoutMs, explain };
   const pages: pb.PreviewUpdateResponse[] = [];
   try {
     do {

@@ -3,9 +3,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { newId } from "seatgrid";
+import { newId, parseLayout } from "seatgrid";
 
 import { HoldState, PipelineCommand } from "../dist/generated/seatgrid/v1/inventory.js";
+import { Layout } from "../dist/generated/seatgrid/v1/types.js";
 import { Failure } from "../dist/transport/failure.js";
 import { FOLLOWER, LEADER, observe, problem, scripted, settle, view } from "./scripted.mjs";
 
@@ -130,6 +131,20 @@ test("a lost attempt also counts for later calls, but not for ever", async (t) =
   assert.deepEqual(kinds, ["unknown", "unknown", "unknown", "unknown", "unknown"]);
   assert.equal(answers.Pipeline.mock.callCount(), 10);
   await assert.rejects(client.cancel(HOLD), { kind: "refused" });
+});
+
+test("an update stays in doubt if its resend cannot have its large file read", async (t) => {
+  const { client, answers, advance } = await scripted(t);
+  const request = { tripId: "coach", commandId: newId(), layout: parseLayout("x".repeat(4 << 20)) };
+  const kindWith = async (read) => {
+    answers.ReadLayout = () => read;
+    const call = observe(client.updateTrip(request));
+    await advance(5_000);
+    return call.error.kind;
+  };
+  assert.equal(await kindWith(problem("UNAVAILABLE")), "unavailable");
+  assert.equal(await kindWith({ layout: Layout.create() }), "unknown");
+  assert.equal(await kindWith(problem("UNAVAILABLE")), "unknown");
 });
 
 test("any refusal completes a read", async (t) => {

@@ -69,11 +69,12 @@ test("selection rules and units survive an update of another rule", async () => 
   assert.deepEqual(view.seats(), seats);
 });
 
-test("a bad unit names its cause", () => {
-  assert.throws(() => tables(["A"], ["B", "A"]), /units\[1\]: seat "A" is already in a unit/);
-  assert.throws(() => tables(["D", "E"]), /"E" is not in the zone/);
-  assert.throws(() => tables(["F"]), /unknown seat F/);
-  assert.throws(() => tables([]), /seats in the unit: found 0/);
+test("a bad unit names its cause", async () => {
+  const read = (...units) => client.readLayout(tables(...units));
+  await assert.rejects(read(["A"], ["B", "A"]), /units\[1\]: seat "A" is already in a unit/);
+  await assert.rejects(read(["D", "E"]), /"E" is not in the zone/);
+  await assert.rejects(read(["F"]), /unknown seat F/);
+  await assert.rejects(read([]), /seats in the unit: found 0/);
 });
 
 test("a split hold is guarded, listed and cancelled as one", async () => {

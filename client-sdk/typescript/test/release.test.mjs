@@ -4,14 +4,15 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { promisify } from "node:util";
 
-import { Server, ServerCredentials } from "@grpc/grpc-js";
-import { Client } from "seatgrid";
+import { Metadata, Server, ServerCredentials, status } from "@grpc/grpc-js";
+import { Client, parseLayout } from "seatgrid";
 
 import { GetTopologyResponse } from "../dist/generated/seatgrid/v1/cluster.js";
+import { Code, Problem } from "../dist/generated/seatgrid/v1/types.js";
 import { methods } from "../dist/transport/methods.js";
 import { PATIENT } from "./node.mjs";
 
-/** The node has no uid, and only the methods that `answer` adds. It reports `leader` or itself. */
+/** The node has no uid, and only the methods that a test adds. It reports `leader` or itself. */
 async function fakeNode(t, leader) {
   const server = new Server();
   const bind = promisify(server.bindAsync).bind(server);
@@ -26,7 +27,15 @@ async function fakeNode(t, leader) {
     shards: [{ leader: 1n, term: 1n, voters: [1n] }],
   });
   answer(methods.getTopology, GetTopologyResponse.encode(topology).finish());
-  return { endpoint, answer };
+  const refuse = ({ path }, fields) => {
+    const metadata = new Metadata();
+    const problem = Problem.encode(Problem.create(fields)).finish();
+    metadata.set("seatgrid-problem-bin", Buffer.from(problem));
+    const handle = (_, reply) => reply({ code: status.INVALID_ARGUMENT, metadata });
+    server.unregister(path);
+    server.register(path, handle, Buffer.from, Buffer.from, "clientStream");
+  };
+  return { endpoint, answer, refuse };
 }
 
 test("a node that is too old is refused with the oldest release that works", async (t) => {
@@ -48,4 +57,20 @@ test("a starting node is accepted, and a leader that is too old gets no call", a
   await client.history();
   // The leader would fail this call, because it lacks the method.
   assert.equal((await client.listTrips().next()).done, true);
+});
+
+test("a node that does not read layout files is named as the cause", async (t) => {
+  const { endpoint, answer, refuse } = await fakeNode(t);
+  answer(methods.enquire);
+  const client = await Client.connect(endpoint, PATIENT);
+  t.after(() => client.close());
+  const request = { tripId: "coach", layout: parseLayout("name: Van\nzone: Z\n1A") };
+  const tooOld = { kind: "invalid", message: /too old to read layout files; .* 0.6.0/ };
+  await assert.rejects(client.readLayout(request.layout), tooOld);
+  for (const call of ["openTripStream", "updateTrip", "previewUpdate"]) {
+    refuse(methods[call], { code: Code.INVALID_LAYOUT, field: "layout" });
+    await assert.rejects(client[call.replace("Stream", "")](request), tooOld);
+  }
+  refuse(methods.openTripStream, { code: Code.INVALID_ARGUMENT, field: "part" });
+  await assert.rejects(client.openTrip(request), tooOld);
 });

@@ -5,7 +5,11 @@ import { readFile } from "node:fs/promises";
 import { test } from "node:test";
 
 import { Change, GetTripResponse } from "../dist/generated/seatgrid/v1/inventory.js";
-import { Code, Problem } from "../dist/generated/seatgrid/v1/types.js";
+import {
+  Code,
+  MethodSpec_RetryClass as RetryClass,
+  Problem,
+} from "../dist/generated/seatgrid/v1/types.js";
 import { formatId, idFromKey, newId, parseId } from "../dist/ids.js";
 import { RetryBudget } from "../dist/retry/budget.js";
 import { Unanswered } from "../dist/retry/unanswered.js";
@@ -30,20 +34,13 @@ test("every error code is retried and classified as in the Rust table", async ()
   assert.equal(Failure.fromProblem(Problem.create({ code: 999 })).toError().kind, "internal");
 });
 
-test("every method has its class of the Rust table", async () => {
-  const source = await readFile(new URL("../../../proto/src/methods.rs", import.meta.url), "utf8");
-  const rows = [...source.matchAll(/^ +(\w+) +(\w+) +(\w+);/gm)];
-  const classes = new Map(
-    rows.map(([, service, rpc, it]) => [`/seatgrid.v1.${service}/${rpc}`, it]),
-  );
-  // The class of UpdateGroup depends on its action, which attempts.test.mjs checks.
-  const { updateGroup, overwriteGroup, ...others } = methods;
-  assert.ok([updateGroup.class, overwriteGroup.class].includes(classes.get(updateGroup.path)));
-  for (const method of Object.values(others)) {
-    assert.equal(method.class, classes.get(method.path), method.path);
-  }
-  for (const [name, { path }] of Object.entries(unaryCommands)) {
-    assert.equal(classes.get(path), ["getHold", "enquire"].includes(name) ? "Read" : "Id", path);
+test("a method has the retry class that its declaration gives", () => {
+  const { getTrip, updateTrip, setSeason, updateGroup } = methods;
+  const classes = [getTrip, updateTrip, setSeason, updateGroup].map(({ retry }) => retry);
+  assert.deepEqual(classes, [RetryClass.READ, RetryClass.ID, RetryClass.ONCE, RetryClass.ONCE]);
+  // The dispatcher resends any command of a pipeline.
+  for (const name of Object.keys(unaryCommands)) {
+    assert.ok([RetryClass.READ, RetryClass.ID].includes(methods[name].retry), name);
   }
 });
 

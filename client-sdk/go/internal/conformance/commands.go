@@ -1,6 +1,8 @@
 package main
 
 import (
+	"slices"
+
 	"google.golang.org/protobuf/proto"
 
 	"seatgrid"
@@ -101,6 +103,9 @@ func trips(c *seatgrid.Client, r *request) (object, error) {
 			Rules: &pb.SaleRules{WholeUnits: r.WholeUnits, NoSingleGaps: r.NoSingleGaps},
 		})
 		return object{"places": it.GetPlaces(), "legs": it.GetLegs()}, err
+	case "read_layout":
+		it, err := c.InspectLayout(ctx, layout(r))
+		return layoutJSON(it), err
 	case "block":
 		block := &pb.BlockRequest{TripId: trip, CommandId: key, Seats: r.Seats, IfNames: names}
 		_, err := c.Block(ctx, block)
@@ -138,7 +143,7 @@ func update(r *request) *pb.TripUpdate {
 	update := &pb.TripUpdate{
 		DepartedStops: r.DepartedStops, KeepPastDepartures: r.KeepPastDepartures, ShortenRides: r.ShortenRides,
 	}
-	if r.Rows != nil {
+	if r.Rows != nil || r.FileLayout.layout != nil {
 		update.Layout = layout(r)
 	}
 	for i, name := range r.Stops {
@@ -210,7 +215,22 @@ func seasons(c *seatgrid.Client, r *request) (object, error) {
 	return nil, errUnknownOp
 }
 
+func layoutJSON(read *pb.ReadLayoutResponse) object {
+	seats := func(row *pb.Row) []string {
+		isGap := func(seat string) bool { return seat == "" }
+		return slices.DeleteFunc(each(row.Places, (*pb.Place).GetSeat), isGap)
+	}
+	parsed := read.GetLayout()
+	return object{
+		"name": parsed.GetName(), "zones": each(parsed.GetZones(), (*pb.Zone).GetName),
+		"rows": each(parsed.GetRows(), seats), "warnings": list(read.GetWarnings()),
+	}
+}
+
 func layout(r *request) *pb.Layout {
+	if r.FileLayout.layout != nil {
+		return r.FileLayout.layout
+	}
 	zones := []*pb.Zone{{Name: "Standard"}}
 	if r.Standing != nil {
 		zones = append(zones, &pb.Zone{Name: "Standing", GeneralAdmissionCapacity: r.Standing})

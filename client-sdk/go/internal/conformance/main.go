@@ -42,6 +42,14 @@ func (n *namesID) UnmarshalText(text []byte) error {
 
 func (n namesID) MarshalText() ([]byte, error) { return fmt.Appendf(nil, "%016x", uint64(n)), nil }
 
+// fileLayout is the path of a layout file in JSON.
+type fileLayout struct{ layout *pb.Layout }
+
+func (f *fileLayout) UnmarshalText(path []byte) (err error) {
+	f.layout, err = seatgrid.ReadLayout(string(path))
+	return err
+}
+
 // A request has the fields of all operations.
 type request struct {
 	ID                                            int
@@ -93,6 +101,8 @@ type request struct {
 
 	IfNames namesID `json:"if_names"`
 	NamesID namesID `json:"names_id"`
+
+	FileLayout fileLayout `json:"layout_file"`
 }
 
 func (r *request) callOptions() []grpc.CallOption {
@@ -209,6 +219,7 @@ func errorJSON(err error) object {
 		"blocking":   each(problem.Blocking, (*pb.BlockingSeat).GetSeat), "alternatives": list(problem.Alternatives),
 		"requested": problem.Requested, "available": problem.Available,
 		"next_class": problem.NextClass, "trip": problem.TripId,
+		"line": problem.LayoutFile.GetLine(), "column": problem.LayoutFile.GetColumn(), "path": problem.LayoutFile.GetPath(),
 	}
 }
 

@@ -9,6 +9,7 @@ import type { ResetGroupRequest } from "../feed/groups.js";
 import type { FeedQuery } from "../feed/read.js";
 import type { TailOptions } from "../feed/tail.js";
 import type { GuardOptions } from "../guard.js";
+import { fileOf } from "../layout/file.js";
 import type * as manage from "../management.js";
 import type { ManifestQuery } from "../manifest.js";
 import { wireEnum, type Legs, type Position } from "../model/basics.js";
@@ -72,13 +73,16 @@ const geometry = object<Geometry>({
   shapes: list(shape),
   zoneColors: names,
 });
-const layout = object<definition.Layout>({
+const builtLayout = object<definition.Layout>({
   name: text,
   zones: list(object<definition.Zone>({ name: text, capacity: count }, zoneTotals)),
   rows: list(object<definition.Row>({ deck: count, places: list(place) })),
   geometry,
   warnings: names,
 });
+const layout: Check = (name, value, lenient) => {
+  if (fileOf(value) === undefined) builtLayout(name, value, lenient);
+};
 const stop = object<definition.Stop>({
   ...named("arrivalMs", "departureMs", "expectedArrivalMs", "expectedDepartureMs"),
   name: text,
@@ -254,6 +258,7 @@ const schemas = {
     { ...tripCommand, commands: list(batchCommand) },
     { ...inherits(SALE, { ifNames: [] }), required: ["commands"] },
   ),
+  layout,
   openTrip: object<api.OpenTripRequest>({ ...tripFields, ...tripCommand }, inherits(TRIP)),
   updateTrip: object<manage.UpdateTripRequest>(
     { ...update, ...tripCommand, force: flag, ifVersion: uint64, ifPlan: uint64, ifNames },

@@ -1,9 +1,10 @@
-// Opens trips, streaming large layouts in chunks.
+// Opens trips, streaming layout files and large layouts in chunks.
 
-import type { Dispatcher } from "../dispatcher.js";
+import type { Dispatcher, Rpc } from "../dispatcher.js";
 import * as pb from "../generated/seatgrid/v1/inventory.js";
-import { Row } from "../generated/seatgrid/v1/types.js";
+import { Layout, Row, type LayoutFile } from "../generated/seatgrid/v1/types.js";
 import { parseOptionalId } from "../ids.js";
+import { fileChunks, uploadPolicy } from "../layout/upload.js";
 import { required, wireText } from "../model/basics.js";
 import { wireLayout, wireRules, wireStop } from "../model/definition.js";
 import type { CallOptions } from "../options.js";
@@ -13,6 +14,8 @@ import type { Opened, OpenTripRequest } from "./types.js";
 
 /** A larger request would delay the other commands of a pipeline, and may exceed the size limit. */
 const CHUNK_BYTES = 256 << 10;
+
+type Part = pb.OpenTripStreamRequest["part"];
 
 export async function openTrip(
   dispatcher: Dispatcher,
@@ -31,18 +34,33 @@ export async function openTrip(
   });
   const layout = wireLayout(request.layout);
   value.layout = layout;
-  if (encode(pb.OpenTripRequest, value).length <= CHUNK_BYTES) {
-    const open = command(id, { $case: "openTrip", value }, "opened", opened);
-    return dispatcher.execute(open, options);
+  const stream = async (parts: Part[], policy: Partial<Rpc>): Promise<Opened> => {
+    const rpc = { shard: dispatcher.shardOf(tripId), id, ...policy };
+    const requests = parts.map((part) => ({ part }));
+    const response = await dispatcher.call(methods.openTripStream, requests, rpc, options);
+    return opened(required("result", response.opened));
+  };
+  // A pipeline takes no file of any size, because reading it would delay the other commands.
+  if (layout.file !== undefined) {
+    return stream(fileParts(value, layout.file), uploadPolicy(dispatcher, layout.file));
   }
-  const header = { ...value, layout: { ...layout, rows: [] } };
-  const parts: pb.OpenTripStreamRequest[] = [
-    { part: { $case: "header", value: header } },
-    ...chunks(layout.rows).map((rows) => ({ part: { $case: "rows" as const, value: { rows } } })),
-  ];
-  const rpc = { shard: dispatcher.shardOf(tripId), id, timeoutMs: Infinity };
-  const response = await dispatcher.call(methods.openTripStream, parts, rpc, options);
-  return opened(required("result", response.opened));
+  if (encode(pb.OpenTripRequest, value).length > CHUNK_BYTES) {
+    return stream(rowParts(value, layout), { timeoutMs: Infinity });
+  }
+  return dispatcher.execute(command(id, { $case: "openTrip", value }, "opened", opened), options);
+}
+
+function fileParts(request: pb.OpenTripRequest, file: LayoutFile): Part[] {
+  const [content, ...rest] = fileChunks(file);
+  const header = { ...request, layout: Layout.create({ file: { ...file, content } }) };
+  const parts = rest.map((value): Part => ({ $case: "fileContent", value }));
+  return [{ $case: "header", value: header }, ...parts];
+}
+
+function rowParts(request: pb.OpenTripRequest, layout: Layout): Part[] {
+  const header = { ...request, layout: { ...layout, rows: [] } };
+  const parts = chunks(layout.rows).map((rows): Part => ({ $case: "rows", value: { rows } }));
+  return [{ $case: "header", value: header }, ...parts];
 }
 
 function opened(reply: pb.OpenTripResponse): Opened {

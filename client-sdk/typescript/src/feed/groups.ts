@@ -7,7 +7,7 @@ import { required, wireText } from "../model/basics.js";
 import { inRange, MAX_TIMEOUT_MS, type CallOptions } from "../options.js";
 import type { Topology } from "../routing/topology.js";
 import { Failure } from "../transport/failure.js";
-import { methods } from "../transport/methods.js";
+import { methods, updateLease } from "../transport/methods.js";
 import { wireCursor, withFeedErrors, type FeedStart } from "./read.js";
 
 /** How long `describeFeed` waits for the leaders once another node has answered. */
@@ -124,7 +124,7 @@ export async function updateGroup(
   // A late claim or commit is checked against the lease and the epoch. The other actions are not.
   const isChecked =
     request.action === pb.GroupAction.CLAIM || request.action === pb.GroupAction.COMMIT;
-  const method = isChecked ? methods.updateGroup : methods.overwriteGroup;
+  const method = isChecked ? updateLease : methods.updateGroup;
   const response = dispatcher.call(method, request, rpc, options);
   const { group } = await withFeedErrors(request.shard, response);
   return group && state(group);

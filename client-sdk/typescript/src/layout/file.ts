@@ -1,95 +1,65 @@
-// Reads layout files, and detects their format from the content.
+// Layouts that stand for a file. The client passes the bytes on, and a node reads them.
 
-import { isUtf8 } from "node:buffer";
 import { createReadStream } from "node:fs";
 import { buffer } from "node:stream/consumers";
 
 import { messageOf } from "../errors.js";
+import type { LayoutFile } from "../generated/seatgrid/v1/types.js";
 import { wireText } from "../model/basics.js";
 import type { Layout } from "../model/definition.js";
-import { Builder } from "./builder.js";
-import { Cursor } from "./cursor.js";
-import { readDrawing } from "./drawing.js";
-import { LayoutError, source } from "./error.js";
-import { isJson, parseJson } from "./json.js";
-import { MAX_FILE_BYTES } from "./limits.js";
-import { readNative } from "./native.js";
-import { isPlan, readPlan } from "./pretix.js";
-import { readSeatList } from "./seat-list/index.js";
-import { trim } from "./strings.js";
+import { LayoutError } from "./error.js";
 
-/** The first bytes of a ZIP archive or of an OLE compound file, in hexadecimal. */
-const SPREADSHEET_SIGNATURE = /^(?:504b0304|d0cf11e0a1b11ae1)/;
-const UTF16_BY_MARK: Record<string, string> = { fffe: "utf-16le", feff: "utf-16be" };
-/** The bytes 0x80 to 0x9f, which the `TextDecoder` of some Node.js versions reads as Latin-1. */
-const WINDOWS_1252 = "€?‚ƒ„…†‡ˆ‰Š‹Œ?Ž??‘’“”•–—˜™š›œ?žŸ";
+/** The nodes' limit. Checking it here keeps a larger file from being loaded and sent. */
+const MAX_FILE_BYTES = 64 << 20;
 
-/** Reads Seatgrid JSON, a drawing, a pretix seating plan or a seat list. Throws `LayoutError`. */
+const FIELDS: (keyof Layout)[] = ["name", "zones", "rows", "geometry", "warnings"];
+
+const files = new WeakMap<object, LayoutFile>();
+
+/**
+ * Loads Seatgrid JSON, a drawing, a pretix seating plan or a seat list. Throws `LayoutError` if the
+ * file cannot be read or is too large. The call that takes the layout checks its content.
+ *
+ * The result has no readable fields: `Client.readLayout` returns them.
+ */
 export async function readLayout(path: string | URL): Promise<Layout> {
-  const file = String(path);
-  let bytes: Buffer;
+  const name = String(path);
+  let content: Buffer;
   try {
     // `end` is inclusive, so an oversized file gives one byte too many.
-    bytes = await buffer(createReadStream(path, { end: MAX_FILE_BYTES }));
+    content = await buffer(createReadStream(path, { end: MAX_FILE_BYTES }));
   } catch (error) {
-    throw source(file).error(`cannot be read: ${messageOf(error)}`);
+    throw new LayoutError(`${name}: cannot be read: ${messageOf(error)}`, { file: name });
   }
-  return parseLayout(bytes, file);
+  return fileLayout({ name, content });
 }
 
 /** Like `readLayout`, for the content of a file. `file` is used only in error messages. */
 export function parseLayout(content: string | Uint8Array, file = "layout"): Layout {
-  const at = source(file);
-  const given = ArrayBuffer.isView(content) ? content : wireText("content", content);
-  if (Buffer.byteLength(given) > MAX_FILE_BYTES)
-    throw at.error(`the file exceeds the limit of ${MAX_FILE_BYTES} bytes`);
-  const bytes = typeof given === "string" ? Buffer.from(given) : given;
-  if (SPREADSHEET_SIGNATURE.test(Buffer.from(bytes.subarray(0, 8)).toString("hex"))) {
-    const found = "a spreadsheet (.xlsx, .ods, .xls) or another archive";
-    throw at.error(`found ${found}, expected text; save the sheet as CSV`);
-  }
-  if (!isUtf8(bytes)) {
-    const list = readSeatList(file, withLineFeeds(decodeLegacy(bytes)));
-    if (list === undefined) throw at.error("is not UTF-8 text", "save the file as UTF-8");
-    return list;
-  }
-  // The decoder drops a byte order mark.
-  const text = withLineFeeds(new TextDecoder().decode(bytes));
-  if (trim(text) === "") throw at.error("the file is empty");
-  try {
-    return readJsonOrDrawing(file, text);
-  } catch (error) {
-    // A title can make a seat list begin like any other format, so it is tried last.
-    const list = error instanceof LayoutError ? readSeatList(file, text) : undefined;
-    if (list === undefined) throw error;
-    return list;
-  }
+  // This copies the bytes, so that the caller can reuse its buffer.
+  const bytes = Buffer.from(ArrayBuffer.isView(content) ? content : wireText("content", content));
+  return fileLayout({ name: file, content: bytes });
 }
 
-function readJsonOrDrawing(file: string, text: string): Layout {
-  const builder = new Builder(source(file));
-  if (!isJson(text)) return readDrawing(file, text, builder);
-  const document = { file, text };
-  const root = new Cursor(document, parseJson(document));
-  return isPlan(root) ? readPlan(root, builder) : readNative(root, builder);
+/** Returns undefined unless the layout is a result of `readLayout` or `parseLayout`. */
+export function fileOf(layout: unknown): LayoutFile | undefined {
+  return files.get(layout as object);
 }
 
-function withLineFeeds(text: string): string {
-  return text.includes("\n") ? text : text.replaceAll("\r", "\n");
-}
-
-/** Reads UTF-16 with a byte order mark, or else Windows-1252. Empty if the text is invalid. */
-function decodeLegacy(content: Uint8Array): string {
-  const bytes = Buffer.from(content.buffer, content.byteOffset, content.byteLength);
-  if (bytes.toString("hex", 0, 3) === "efbbbf") return "";
-  const utf16 = UTF16_BY_MARK[bytes.toString("hex", 0, 2)];
-  if (utf16 === undefined) {
-    const special = (char: string): string => WINDOWS_1252.charAt(char.charCodeAt(0) - 0x80);
-    return bytes.toString("latin1").replace(/[\x80-\x9f]/g, special);
+function fileLayout(file: LayoutFile): Layout {
+  if (file.content.length > MAX_FILE_BYTES) {
+    const problem = `the file exceeds the limit of ${MAX_FILE_BYTES} bytes`;
+    throw new LayoutError(`${file.name}: ${problem}`, { file: file.name });
   }
-  try {
-    return new TextDecoder(utf16, { fatal: true }).decode(bytes);
-  } catch {
-    return "";
+  const layout = {};
+  for (const field of FIELDS) {
+    const refuse = (): never => {
+      const replacement = `use (await client.readLayout(layout)).${field}`;
+      throw new TypeError(`a layout file has no ${field} until a node has read it; ${replacement}`);
+    };
+    // Enumerable, so that a spread or `JSON.stringify` fails too, instead of losing the file.
+    Object.defineProperty(layout, field, { enumerable: true, get: refuse, set: refuse });
   }
+  files.set(layout, file);
+  return layout as Layout;
 }

@@ -3,6 +3,7 @@
 import { invalid } from "../errors.js";
 import type { TripDefinition as WireDefinition } from "../generated/seatgrid/v1/feed.js";
 import * as pb from "../generated/seatgrid/v1/types.js";
+import { fileOf } from "../layout/file.js";
 import {
   attributeBits,
   attributeNames,
@@ -18,7 +19,10 @@ import {
 import { geometry, wireGeometry, type Geometry } from "./geometry.js";
 import { presentProgress, type TripProgress } from "./progress.js";
 
-/** The seating plan of a coach, train or hall. */
+/**
+ * The seating plan of a coach, train or hall. The fields of a layout from `readLayout` or
+ * `parseLayout` throw; `Client.readLayout` returns a layout that has them.
+ */
 export interface Layout {
   name: string;
   /** Fare or seat classes, at least one. */
@@ -27,8 +31,8 @@ export interface Layout {
   rows?: readonly Row[];
   geometry?: Geometry;
   /**
-   * The columns and cells of a seat list that `readLayout` did not use or may have misread, each
-   * with its lines. Show them to the user.
+   * The columns and cells of a seat list that the node did not use or may have misread, each with
+   * its lines. `Client.readLayout` sets them. Show them to the user.
    */
   warnings?: readonly string[];
 }
@@ -171,6 +175,8 @@ export interface FareClass {
 }
 
 export function wireLayout(layout: Layout): pb.Layout {
+  const file = fileOf(layout);
+  if (file !== undefined) return pb.Layout.create({ file });
   if (!Array.isArray((layout as Partial<Layout> | undefined)?.zones)) {
     throw invalid("layout", "must have a list of zones");
   }

@@ -70,6 +70,10 @@ export class Retrier {
     });
   }
 
+  isUnanswered(key: string): boolean {
+    return this.#unanswered.has(key, performance.now());
+  }
+
   /** Rejects all new calls, and waits for the others to finish. */
   drain(): Promise<void> {
     this.#isDraining = true;

@@ -12,6 +12,7 @@ import {
   type AnyError,
 } from "../errors.js";
 import { Code, Problem } from "../generated/seatgrid/v1/types.js";
+import { LayoutError } from "../layout/error.js";
 import { errorCode, legs, optionalMs, seatState, type ErrorCode } from "../model/basics.js";
 
 /** Codes that are neither refusals nor retried. They mirror the table in `proto/src/code.rs`. */
@@ -130,7 +131,8 @@ export class Failure {
     if (INTERNAL.has(code) && !isInRefusalRange(problem.code)) {
       return new InternalError(code === "TRIP_FENCED" ? code : "INTERNAL", message);
     }
-    const { field, replayed } = problem;
+    const { field, replayed, layoutFile } = problem;
+    if (layoutFile !== undefined) return new LayoutError(message, layoutFile, isFinal);
     if (INVALID.has(code)) return new InvalidRequestError(code, message, field, replayed, isFinal);
     return new RefusedError(code, message, {
       field,

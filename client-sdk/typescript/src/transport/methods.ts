@@ -1,6 +1,6 @@
 // The RPCs that the client calls, and the encoding of their requests.
 
-import { BinaryWriter } from "@bufbuild/protobuf/wire";
+import { BinaryReader, BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
 
 import { InvalidRequestError, messageOf } from "../errors.js";
 import { BundlesDefinition as bundles } from "../generated/seatgrid/v1/bundles.js";
@@ -10,10 +10,14 @@ import { FeedDefinition as feed } from "../generated/seatgrid/v1/feed.js";
 import { InventoryDefinition as inventory } from "../generated/seatgrid/v1/inventory.js";
 import { ManagementDefinition as management } from "../generated/seatgrid/v1/management.js";
 import { SeasonsDefinition as seasons } from "../generated/seatgrid/v1/seasons.js";
+import { MethodSpec, MethodSpec_RetryClass as RetryClass } from "../generated/seatgrid/v1/types.js";
 import { WaitlistDefinition as waitlist } from "../generated/seatgrid/v1/waitlist.js";
 
 /** A node's limit of 4 MiB per message, less space for a pipelined command's envelope. */
 const MAX_REQUEST_BYTES = (4 << 20) - 1_024;
+
+/** The generated stubs keep the option `(method)` encoded, under its field number and wire type. */
+const METHOD_OPTION_TAG = (73_519 << 3) | WireType.LengthDelimited;
 
 interface Codec<Message> {
   encode(message: Message, writer?: BinaryWriter): BinaryWriter;
@@ -26,73 +30,60 @@ export interface Endpoint<Response> {
   decode: (bytes: Uint8Array) => Response;
 }
 
-/**
- * What makes a retry safe, as in the table in `proto/src/methods.rs`. A `Read` changes nothing. A
- * node recognises a second copy by its `Id`, or rejects it by its `Precondition`. Nothing protects
- * a call of the class `Once`, so it is never sent again while an attempt can still arrive.
- */
-export type MethodClass = "Read" | "Id" | "Precondition" | "Once";
-
 export interface Method<Request, Response> extends Endpoint<Response> {
   request: Codec<Request>;
-  class: MethodClass;
+  /** What makes a retry safe. `ONCE` is never sent again while an attempt can still arrive. */
+  retry: RetryClass;
 }
 
-function method<Request, Response>(
-  service: { fullName: string },
-  rpc: { name: string; requestType: Codec<Request>; responseType: Codec<Response> },
-  methodClass: MethodClass,
-): Method<Request, Response> {
-  const decode = (bytes: Uint8Array): Response => rpc.responseType.decode(bytes);
-  const path = `/${service.fullName}/${rpc.name}`;
-  return { path, request: rpc.requestType, decode, class: methodClass };
+interface Declaration {
+  name: string;
+  requestType: Codec<unknown>;
+  responseType: Codec<unknown>;
+  options: { _unknownFields: Record<number, readonly Uint8Array[]> };
+}
+
+type MessageOf<Type> = Type extends { decode(bytes: Uint8Array): infer Message } ? Message : never;
+
+type Methods<Declarations extends Record<string, Declaration>> = {
+  [Name in keyof Declarations]: Method<
+    MessageOf<Declarations[Name]["requestType"]>,
+    MessageOf<Declarations[Name]["responseType"]>
+  >;
+};
+
+/** Makes the methods of a service from their declarations in its `.proto` file. */
+function methodsOf<Declarations extends Record<string, Declaration>>(service: {
+  fullName: string;
+  methods: Declarations;
+}): Methods<Declarations> {
+  const method = (rpc: Declaration): Method<unknown, unknown> => {
+    const [option] = rpc.options._unknownFields[METHOD_OPTION_TAG]!;
+    const spec = MethodSpec.decode(new BinaryReader(option!).bytes());
+    return {
+      path: `/${service.fullName}/${rpc.name}`,
+      request: rpc.requestType,
+      decode: (bytes) => rpc.responseType.decode(bytes),
+      retry: spec.retry ?? RetryClass.ONCE,
+    };
+  };
+  const entries = Object.entries(service.methods).map(([name, rpc]) => [name, method(rpc)]);
+  return Object.fromEntries(entries) as Methods<Declarations>;
 }
 
 export const methods = {
-  getTopology: method(cluster, cluster.methods.getTopology, "Read"),
-  pipeline: method(inventory, inventory.methods.pipeline, "Id"),
-  openTripStream: method(inventory, inventory.methods.openTripStream, "Id"),
-  getTrip: method(inventory, inventory.methods.getTrip, "Read"),
-  getHold: method(inventory, inventory.methods.getHold, "Read"),
-  enquire: method(inventory, inventory.methods.enquire, "Read"),
-  listTrips: method(inventory, inventory.methods.listTrips, "Read"),
-  explainSeat: method(inventory, inventory.methods.explainSeat, "Read"),
-  mapNames: method(inventory, inventory.methods.mapNames, "Read"),
-  updateTrip: method(management, management.methods.updateTrip, "Id"),
-  previewUpdate: method(management, management.methods.previewUpdate, "Read"),
-  cancelTrip: method(management, management.methods.cancelTrip, "Id"),
-  deleteTrip: method(management, management.methods.deleteTrip, "Id"),
-  setChannel: method(management, management.methods.setChannel, "Id"),
-  setClass: method(management, management.methods.setClass, "Id"),
-  setClasses: method(management, management.methods.setClasses, "Id"),
-  transfer: method(management, management.methods.transfer, "Id"),
-  listHolds: method(management, management.methods.listHolds, "Read"),
-  listBlocks: method(management, management.methods.listBlocks, "Read"),
-  joinWaitlist: method(waitlist, waitlist.methods.joinWaitlist, "Id"),
-  leaveWaitlist: method(waitlist, waitlist.methods.leaveWaitlist, "Id"),
-  getWaitlistEntry: method(waitlist, waitlist.methods.getWaitlistEntry, "Read"),
-  listWaitlist: method(waitlist, waitlist.methods.listWaitlist, "Read"),
-  holdBundle: method(bundles, bundles.methods.holdBundle, "Id"),
-  extendBundle: method(bundles, bundles.methods.extendBundle, "Id"),
-  beginBundlePayment: method(bundles, bundles.methods.beginBundlePayment, "Id"),
-  confirmBundle: method(bundles, bundles.methods.confirmBundle, "Id"),
-  releaseBundle: method(bundles, bundles.methods.releaseBundle, "Id"),
-  cancelBundle: method(bundles, bundles.methods.cancelBundle, "Id"),
-  getBundle: method(bundles, bundles.methods.getBundle, "Read"),
-  setSeason: method(seasons, seasons.methods.setSeason, "Once"),
-  addSeasonTrip: method(seasons, seasons.methods.addSeasonTrip, "Once"),
-  deleteSeason: method(seasons, seasons.methods.deleteSeason, "Once"),
-  listSeasons: method(seasons, seasons.methods.listSeasons, "Read"),
-  getSeason: method(seasons, seasons.methods.getSeason, "Read"),
-  holdSeason: method(seasons, seasons.methods.holdSeason, "Id"),
-  watch: method(changes, changes.methods.watch, "Read"),
-  readFeed: method(feed, feed.methods.readFeed, "Read"),
-  /** The actions CLAIM and COMMIT. */
-  updateGroup: method(feed, feed.methods.updateGroup, "Precondition"),
-  /** The actions RESET and DELETE. */
-  overwriteGroup: method(feed, feed.methods.updateGroup, "Once"),
-  describeFeed: method(feed, feed.methods.describeFeed, "Read"),
+  ...methodsOf(bundles),
+  ...methodsOf(changes),
+  ...methodsOf(cluster),
+  ...methodsOf(feed),
+  ...methodsOf(inventory),
+  ...methodsOf(management),
+  ...methodsOf(seasons),
+  ...methodsOf(waitlist),
 };
+
+/** `UpdateGroup` for a claim or a commit, whose preconditions are the lease and the epoch. */
+export const updateLease = { ...methods.updateGroup, retry: RetryClass.PRECONDITION };
 
 /** Reusing a writer saves an allocation per command. It is replaced once it has grown large. */
 let writer = new BinaryWriter();
