@@ -1,4 +1,4 @@
-# From the repository's root: docker build -f deploy/Dockerfile -t seatgrid:0.5.0 .
+# From the repository's root: docker build -f deploy/Dockerfile -t seatgrid:0.6.0 .
 FROM rust:1.95-bookworm AS build
 WORKDIR /src
 COPY . .

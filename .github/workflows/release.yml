@@ -1,4 +1,4 @@
-# A tag such as v0.5.0 creates a draft release with every package and their checksums.
+# A tag such as v0.6.0 creates a draft release with every package and their checksums.
 # Nothing is published to a registry.
 name: Release
 

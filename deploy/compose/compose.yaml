@@ -3,7 +3,7 @@
 name: seatgrid
 
 x-seatgrid: &seatgrid
-  image: seatgrid:0.5.0
+  image: seatgrid:0.6.0
   pull_policy: never
   restart: unless-stopped
   read_only: true

@@ -28,6 +28,6 @@ def test_a_broken_readme_is_reported(text: str) -> None:
 
 def test_files_other_packages_and_inner_links_pass() -> None:
     text = """[a](docs/a.md#top) [b](#top) [c](https://example.com/c) `docs/booking/feed.md`
-    `pip install pytest ./seatgrid-*.whl` `npm install path/to/seatgrid-0.5.0.tgz`
+    `pip install pytest ./seatgrid-*.whl` `npm install path/to/seatgrid-0.6.0.tgz`
     `cargo install --git "file://$PWD" seatgrid-cli` `npm ci && seatgrid dev`"""
     assert list(problems("package/README.md", text, FILES)) == []
