@@ -31,9 +31,9 @@ type ChangesClient interface {
 	// Streams the changes after `from_version`, in order and without gaps. The server sends a
 	// snapshot first if `from_version` is 0, and whenever the changes that the client needs are no
 	// longer retained. A snapshot also replaces CHANGE_KIND_UPDATED. The stream ends when the trip is
-	// deleted or archived. Versions belong to the history in the `seatgrid-history` response header,
-	// which older nodes omit: if it grows, start again from version 0. A node that loses contact with
-	// the shard's leader ends the stream with NOT_LEADER.
+	// deleted or archived. Versions belong to the history in the `seatgrid-history` response header:
+	// if it grows, start again from version 0. A node that loses contact with the shard's leader ends
+	// the stream with NOT_LEADER.
 	Watch(ctx context.Context, in *WatchRequest, opts ...grpc.CallOption) (Changes_WatchClient, error)
 }
 
@@ -85,9 +85,9 @@ type ChangesServer interface {
 	// Streams the changes after `from_version`, in order and without gaps. The server sends a
 	// snapshot first if `from_version` is 0, and whenever the changes that the client needs are no
 	// longer retained. A snapshot also replaces CHANGE_KIND_UPDATED. The stream ends when the trip is
-	// deleted or archived. Versions belong to the history in the `seatgrid-history` response header,
-	// which older nodes omit: if it grows, start again from version 0. A node that loses contact with
-	// the shard's leader ends the stream with NOT_LEADER.
+	// deleted or archived. Versions belong to the history in the `seatgrid-history` response header:
+	// if it grows, start again from version 0. A node that loses contact with the shard's leader ends
+	// the stream with NOT_LEADER.
 	Watch(*WatchRequest, Changes_WatchServer) error
 	mustEmbedUnimplementedChangesServer()
 }

@@ -1,4 +1,4 @@
-// The durable change feed. Needs cluster version 3.
+// The durable change feed.
 //
 // Each shard numbers its changes from 0, and all its replicas agree on these offsets. Only a restore
 // or unsafe recovery skips offsets, so that those of lost changes are never used again.

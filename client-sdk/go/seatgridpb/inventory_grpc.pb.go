@@ -70,7 +70,8 @@ const (
 type InventoryClient interface {
 	// Opens a trip for sale.
 	OpenTrip(ctx context.Context, in *OpenTripRequest, opts ...grpc.CallOption) (*OpenTripResponse, error)
-	// Opens a trip whose layout is too large for one message. Send a header, then rows in chunks.
+	// Opens a trip whose layout is too large for one message. Send a header, then the rows or the
+	// layout file in chunks.
 	OpenTripStream(ctx context.Context, opts ...grpc.CallOption) (Inventory_OpenTripStreamClient, error)
 	// Holds specific seats atomically.
 	Hold(ctx context.Context, in *HoldRequest, opts ...grpc.CallOption) (*HoldResponse, error)
@@ -103,7 +104,7 @@ type InventoryClient interface {
 	// Returns a trip, its totals and optionally its seats.
 	GetTrip(ctx context.Context, in *GetTripRequest, opts ...grpc.CallOption) (*GetTripResponse, error)
 	// Counts the free places of up to 256 rides, on trips of any shards. It loads no bookings, and
-	// costs a small fraction of a `GetTrip` for each. Nodes before 0.5.0 answer with UNIMPLEMENTED.
+	// costs a small fraction of a `GetTrip` for each.
 	Enquire(ctx context.Context, in *EnquireRequest, opts ...grpc.CallOption) (*EnquireResponse, error)
 	// Returns a hold or booking.
 	GetHold(ctx context.Context, in *GetHoldRequest, opts ...grpc.CallOption) (*GetHoldResponse, error)
@@ -113,7 +114,7 @@ type InventoryClient interface {
 	// Returns a seat's current owners and recent history.
 	ExplainSeat(ctx context.Context, in *ExplainSeatRequest, opts ...grpc.CallOption) (*ExplainSeatResponse, error)
 	// Translates the stops and zones of an earlier definition of a trip, as its updates mapped them.
-	// Fails with NAMES_CHANGED if the trip has never had that `names_id`. Needs cluster version 6.
+	// Fails with NAMES_CHANGED if the trip has never had that `names_id`.
 	MapNames(ctx context.Context, in *MapNamesRequest, opts ...grpc.CallOption) (*MapNamesResponse, error)
 }
 
@@ -398,7 +399,8 @@ func (c *inventoryClient) MapNames(ctx context.Context, in *MapNamesRequest, opt
 type InventoryServer interface {
 	// Opens a trip for sale.
 	OpenTrip(context.Context, *OpenTripRequest) (*OpenTripResponse, error)
-	// Opens a trip whose layout is too large for one message. Send a header, then rows in chunks.
+	// Opens a trip whose layout is too large for one message. Send a header, then the rows or the
+	// layout file in chunks.
 	OpenTripStream(Inventory_OpenTripStreamServer) error
 	// Holds specific seats atomically.
 	Hold(context.Context, *HoldRequest) (*HoldResponse, error)
@@ -431,7 +433,7 @@ type InventoryServer interface {
 	// Returns a trip, its totals and optionally its seats.
 	GetTrip(context.Context, *GetTripRequest) (*GetTripResponse, error)
 	// Counts the free places of up to 256 rides, on trips of any shards. It loads no bookings, and
-	// costs a small fraction of a `GetTrip` for each. Nodes before 0.5.0 answer with UNIMPLEMENTED.
+	// costs a small fraction of a `GetTrip` for each.
 	Enquire(context.Context, *EnquireRequest) (*EnquireResponse, error)
 	// Returns a hold or booking.
 	GetHold(context.Context, *GetHoldRequest) (*GetHoldResponse, error)
@@ -441,7 +443,7 @@ type InventoryServer interface {
 	// Returns a seat's current owners and recent history.
 	ExplainSeat(context.Context, *ExplainSeatRequest) (*ExplainSeatResponse, error)
 	// Translates the stops and zones of an earlier definition of a trip, as its updates mapped them.
-	// Fails with NAMES_CHANGED if the trip has never had that `names_id`. Needs cluster version 6.
+	// Fails with NAMES_CHANGED if the trip has never had that `names_id`.
 	MapNames(context.Context, *MapNamesRequest) (*MapNamesResponse, error)
 	mustEmbedUnimplementedInventoryServer()
 }

@@ -1,4 +1,4 @@
-// Seasons: named sets of trips with one layout. Needs cluster version 4.
+// Seasons: named sets of trips with one layout.
 //
 // A season ticket is a bundle with the same places on every trip. Pay for it and confirm it through
 // `Bundles`. Give one date back by cancelling its part through `Inventory`. Any node answers these
@@ -41,7 +41,7 @@ type SeasonsClient interface {
 	SetSeason(ctx context.Context, in *SetSeasonRequest, opts ...grpc.CallOption) (*SetSeasonResponse, error)
 	// Adds a date to a season, and books the places of its confirmed tickets on that date. The trip
 	// may be frozen or not on sale yet. Call it until `next_page_token` is empty. Repeating it is
-	// safe, and serves the tickets that have become possible since. Needs cluster version 5.
+	// safe, and serves the tickets that have become possible since.
 	AddSeasonTrip(ctx context.Context, in *AddSeasonTripRequest, opts ...grpc.CallOption) (*AddSeasonTripResponse, error)
 	// Removes a season, but not its trips or tickets. Succeeds if there is none.
 	DeleteSeason(ctx context.Context, in *DeleteSeasonRequest, opts ...grpc.CallOption) (*DeleteSeasonResponse, error)
@@ -129,7 +129,7 @@ type SeasonsServer interface {
 	SetSeason(context.Context, *SetSeasonRequest) (*SetSeasonResponse, error)
 	// Adds a date to a season, and books the places of its confirmed tickets on that date. The trip
 	// may be frozen or not on sale yet. Call it until `next_page_token` is empty. Repeating it is
-	// safe, and serves the tickets that have become possible since. Needs cluster version 5.
+	// safe, and serves the tickets that have become possible since.
 	AddSeasonTrip(context.Context, *AddSeasonTripRequest) (*AddSeasonTripResponse, error)
 	// Removes a season, but not its trips or tickets. Succeeds if there is none.
 	DeleteSeason(context.Context, *DeleteSeasonRequest) (*DeleteSeasonResponse, error)

@@ -1,4 +1,4 @@
-// Waitlists of sold-out trips. Needs cluster version 3.
+// Waitlists of sold-out trips.
 //
 // An entry is a request for a hold that cannot be granted yet. The command or expiry that frees
 // places also offers them, to the earliest entries that they fit. An offer is an ordinary hold with
