@@ -63,7 +63,6 @@ def run(nodes: Nodes) -> str:
     words = [*CALLGRIND.split(), *nodes.command, "node", "--id", "1", "--workers", "1"]
     node = nodes.spawn_program(words, "node")
     try:
-        # Not through the metrics, whose scrape crashes 0.1.0 under valgrind.
         wait_for("the node", lambda: "adopted" in (nodes.root / "node.log").read_text())
         wait_for("the client port", is_listening)
         pipeline = Pipeline()

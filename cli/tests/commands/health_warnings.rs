@@ -207,7 +207,7 @@ fn consumers_and_archivers_that_fall_behind_are_reported() {
     until("no archiver", || messages(&scratch, &admin, "archive_keep_log").is_empty());
 }
 
-/// These alerts read other metrics than `seatgrid_health_warning`, to cover edges and older nodes.
+/// These alerts read other metrics than `seatgrid_health_warning`, to cover edges.
 #[test]
 fn alerts_with_a_threshold_of_their_own_have_that_of_the_command() {
     let alerts = include_str!("../../../deploy/monitoring/alerts.yml");

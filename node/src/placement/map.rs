@@ -148,7 +148,7 @@ pub(crate) fn first_leaders(map: &ClusterMap) -> Vec<u64> {
     };
     let shards: Vec<Led> = groups::heads(map).map(led).collect();
     let mut leaders = groups::per_shard(map, shards.iter().map(|led| led.leader).collect());
-    // With every shard on every node, older releases may take part, and they do not spread.
+    // Every node must choose the same, also in the previous release. It spreads only in this case.
     if shards.iter().any(|led| led.candidates.len() < map.members.len()) {
         for transfer in leaders::spread(&shards) {
             leaders[transfer.shard as usize] = transfer.to;

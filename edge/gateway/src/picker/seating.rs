@@ -59,7 +59,7 @@ async fn present_legs(
     legs: Legs,
     names_id: Option<NamesId>,
 ) -> Result<Legs> {
-    // A script of an earlier release sends no id, and repeats the token's ride as it first read it.
+    // A request without an id repeats the token's ride as it was first read.
     let written = token.written.trip(id.as_str()).filter(|trip| trip.ride() == Some(legs));
     let Some(since) = names_id.or(written.and_then(|trip| trip.names_id)) else { return Ok(legs) };
     let trip = token.trip(id.as_str())?;

@@ -29,7 +29,6 @@ const MAX_TICKET_TYPES: usize = 16;
 /// The most names that an error lists.
 const MAX_LISTED: usize = 20;
 
-// Later fields are left out when empty, so that processes of earlier releases can read the terms.
 #[derive(Clone, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = PickerTerms)]

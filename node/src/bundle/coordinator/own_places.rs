@@ -70,7 +70,7 @@ fn sold<'a>(
     as_granted.or_else(|| Some(&most_usual(&untouched)?.hold.seats))
 }
 
-/// Older nodes do not report layouts.
+/// A layout that is not reported counts as alike.
 fn is_alike(own: Option<LayoutHashes>, wanted: Option<LayoutHashes>) -> bool {
     own.zip(wanted).is_none_or(|(own, wanted)| layout_hashes::agree(own, wanted))
 }

@@ -24,10 +24,6 @@ public final class Caller implements AutoCloseable {
           "seatgrid-problem-bin", ProtoUtils.metadataMarshaller(Problem.getDefaultInstance()));
   private static final Metadata.Key<String> RESENT =
       Metadata.Key.of("seatgrid-resent", Metadata.ASCII_STRING_MARSHALLER);
-  private static final Metadata.Key<String> FINALITY =
-      Metadata.Key.of("seatgrid-finality", Metadata.ASCII_STRING_MARSHALLER);
-  /** Nodes before 0.5.0 call no refusal final, but replay a stored one to the next attempt. */
-  private static final int MAX_DOUBTFUL_REFUSALS = 2;
 
   private static final long ATTEMPT_TIMEOUT_MS = 2_000;
   private static final long MAX_BACKOFF_MS = 1_000;
@@ -67,7 +63,6 @@ public final class Caller implements AutoCloseable {
       throws Failure.Refused, Failure.Invalid, Failure.Unknown, InterruptedException {
     long end = System.nanoTime() + deadline.toNanos();
     boolean hasLostAttempt = false;
-    int doubtfulRefusals = 0;
     for (long backoffMs = 25; ; backoffMs = Math.min(2 * backoffMs, MAX_BACKOFF_MS)) {
       int node = preferred;
       try {
@@ -79,11 +74,7 @@ public final class Caller implements AutoCloseable {
           // A lost attempt can still arrive. Only a final refusal says that it will not execute.
           boolean isFinal = problem.getIsFinal() || problem.getReplayed();
           if (hasLostAttempt && !isFinal) {
-            doubtfulRefusals++;
-            if (doubtfulRefusals == MAX_DOUBTFUL_REFUSALS) {
-              throw new Failure.Unknown(error);
-            }
-            continue;
+            throw new Failure.Unknown(error);
           }
           if (isRefused) {
             throw new Failure.Refused(problem);
@@ -111,8 +102,6 @@ public final class Caller implements AutoCloseable {
     // granted after it. Even a first attempt may repeat one from before a crash, so all have it.
     Metadata headers = new Metadata();
     headers.put(RESENT, "1");
-    // Without this, a node answers UNAVAILABLE instead of a refusal that is not final.
-    headers.put(FINALITY, "1");
     return InventoryGrpc.newBlockingStub(channels.get(node))
         .withInterceptors(MetadataUtils.newAttachHeadersInterceptor(headers))
         .withDeadlineAfter(ATTEMPT_TIMEOUT_MS, TimeUnit.MILLISECONDS);
