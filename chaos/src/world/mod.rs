@@ -24,7 +24,7 @@ use self::replica_status::StartingReplicas;
 use self::timing::Timing;
 use self::transport::{Network, address};
 use self::variant::Variant;
-pub use self::witness::Witness;
+pub(crate) use self::witness::Witness;
 use crate::devices::clock::NodeClock;
 use crate::devices::network::{Arrival, CLIENTS, Incarnation, KEEP_ALIVE};
 use crate::devices::trace::Trace;
