@@ -80,7 +80,12 @@ async fn every_metric_is_documented_and_counts_what_happened() {
     assert_eq!(sum(&cluster, "seatgrid_entry_commands_count").await, through_log);
     assert!(sum(&cluster, "seatgrid_commit_seconds_count").await >= through_log);
     assert!(sum(&cluster, "seatgrid_answer_seconds_count").await >= 5.0);
-    assert!(sum(&cluster, "seatgrid_pipelines_open").await >= 1.0);
+    // On a slow machine, the client can have replaced its connection. A command opens a new stream.
+    let poller = Poller::new(DEADLINE);
+    while sum(&cluster, "seatgrid_pipelines_open").await < 1.0 {
+        assert!(client.hold(Hold::seats(&trip, ["1A"])).await.is_err());
+        poller.pause("no pipeline is open").await;
+    }
     followers_count(&cluster).await;
 
     // A node that has answered no command has no series for it.
