@@ -91,7 +91,7 @@ async fn the_readme_examples_work_and_leave_seats_for_sale() {
     let readme = include_str!("../../../README.md");
     let mut blocks = readme.split("```sh\n").skip(1).map(|rest| rest.split_once("```").unwrap().0);
     // The test's own binary takes the place of the first block's build.
-    assert!(blocks.next().unwrap().starts_with("cargo run -- dev  "));
+    assert!(blocks.next().unwrap().contains("\ncargo run -- dev  "));
     let dir = tempfile::tempdir().unwrap();
     let ports = DevPorts::claim();
     fs::create_dir_all(dir.path().join("target/debug")).unwrap();
