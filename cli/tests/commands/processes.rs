@@ -53,6 +53,25 @@ impl Processes {
         cluster
     }
 
+    /// Starts some of the three nodes that the first release has recorded, without a metadata group.
+    pub(crate) fn start_first_release(ids: &[u16]) -> Self {
+        let mut cluster = Self::start_with(0, 3, "", "");
+        let archive = concat!(env!("CARGO_MANIFEST_DIR"), "/../compat/data/1e68afa/cluster.tar.xz");
+        let mut unpack = Command::new("tar");
+        assert!(
+            unpack.args(["-xf", archive, "-C"]).arg(cluster.path("")).status().unwrap().success()
+        );
+        let members = (1..=3).map(|id| (id, cluster.ports(id)));
+        let text = cluster.settings() + &testkit::cluster_section("compat", 3, members);
+        fs::write(cluster.path("recorded.toml"), text).unwrap();
+        for &id in ids {
+            let [from, to] = ["node", "data"].map(|name| cluster.path(&format!("{name}-{id}")));
+            fs::rename(from, to).unwrap();
+            cluster.spawn_node(id, "--config recorded.toml");
+        }
+        cluster
+    }
+
     pub(crate) fn path(&self, name: &str) -> PathBuf {
         self.dir.path().join(name)
     }

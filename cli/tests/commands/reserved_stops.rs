@@ -156,10 +156,7 @@ fn a_hung_node_may_restart_although_no_group_has_a_leader() {
 #[test]
 fn a_cluster_that_cannot_store_a_reservation_says_yes_with_a_warning() {
     // The metadata group is created only once all three nodes have run.
-    let mut cluster = Processes::start_with(0, 1, "", "");
-    for id in [1, 2] {
-        cluster.start_node(id, &[1, 2, 3], "");
-    }
+    let cluster = Processes::start_first_release(&[1, 2]);
     let text = cluster.text("member ok-to-stop 3 --reserve --wait", 0);
     assert!(text.contains("warning: the stop is not reserved"), "{text}");
 }
