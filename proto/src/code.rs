@@ -120,6 +120,7 @@ table! {
     SelectionRule        "SELECTION_RULE"         FailedPrecondition 409 Never  Buyer;
     NotSupported         "NOT_SUPPORTED"          FailedPrecondition 409 Never  Caller;
     NamesChanged         "NAMES_CHANGED"          FailedPrecondition 409 Never  Buyer;
+    ClusterClosed        "CLUSTER_CLOSED"         FailedPrecondition 503 Later  Caller;
     InvalidArgument      "INVALID_ARGUMENT"       InvalidArgument    400 Never  Caller;
     InvalidLegs          "INVALID_LEGS"           InvalidArgument    400 Never  Caller;
     InvalidTtl           "INVALID_TTL"            InvalidArgument    400 Never  Caller;

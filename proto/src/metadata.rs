@@ -20,6 +20,9 @@ pub const SHARDS_KEY: &str = "seatgrid-shards-bin";
 /// The history id, in decimal, to which a request is limited or to which a watch belongs.
 pub const HISTORY_KEY: &str = "seatgrid-history";
 
+/// Lets a call of the role `inventory-admin` hold, confirm and cancel while the cluster is closed.
+pub const WHILE_CLOSED_KEY: &str = "seatgrid-while-closed";
+
 /// The id of the node that is to answer a call about one node. Any other node relays the call.
 #[doc(hidden)]
 pub const NODE_KEY: &str = "seatgrid-for-node";
