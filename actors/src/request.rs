@@ -131,11 +131,13 @@ pub enum Failure {
         /// The version that it needs.
         required: ClusterVersion,
     },
+    /// The cluster is closed after a restore or unsafe recovery. The command was not executed.
+    Closed,
 }
 
 impl Failure {
     /// The codes of all failures, indexed by [`Failure::number`].
-    pub(crate) const ALL_CODES: [&str; 8] = [
+    pub(crate) const ALL_CODES: [&str; 9] = [
         "NOT_LEADER",
         "OVERLOADED",
         "TOO_LARGE",
@@ -144,6 +146,7 @@ impl Failure {
         "SHUTTING_DOWN",
         "DEADLINE_EXCEEDED",
         "UNAVAILABLE",
+        "CLUSTER_CLOSED",
     ];
 
     /// The stable, upper-case error code.
@@ -163,6 +166,7 @@ impl Failure {
             Self::Stopped => 5,
             Self::Late => 6,
             Self::VersionInactive { .. } => 7,
+            Self::Closed => 8,
         }
     }
 }

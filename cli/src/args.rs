@@ -59,6 +59,9 @@ pub(crate) enum Command {
     Holds(holds::ListArgs),
     /// Give a booking to another buyer, also after the sale has closed.
     Transfer(booking::TransferArgs),
+    /// Load bookings from a file.
+    #[command(subcommand)]
+    Booking(crate::seller::sales::load::BookingCommand),
     /// Wait for places of a sold-out trip.
     #[command(subcommand)]
     Waitlist(crate::seller::sales::waitlist::WaitlistCommand),

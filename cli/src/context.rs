@@ -41,6 +41,10 @@ pub(crate) struct Global {
     #[arg(long, global = true, value_parser = value::positive_duration, default_value = "5s")]
     #[arg(help_heading = GLOBAL_HEADING)]
     pub(crate) timeout: Duration,
+    /// Hold, confirm or cancel although a restore has closed the cluster. Needs the role
+    /// inventory-admin.
+    #[arg(long, global = true, help_heading = GLOBAL_HEADING)]
+    while_closed: bool,
     #[command(flatten)]
     pub(crate) connection: ConnectionArgs,
 }
@@ -53,18 +57,21 @@ pub(crate) struct Context {
     pub(crate) endpoints_given: bool,
     pub(crate) output: Output,
     pub(crate) timeout: Duration,
+    pub(crate) while_closed: bool,
     pub(crate) connection: ConnectionArgs,
     /// The first client that connected, kept for [`Self::diagnose`].
     pub(crate) connected: Arc<OnceLock<Client>>,
 }
 
 impl From<Global> for Context {
-    fn from(Global { mut endpoints, output, timeout, connection }: Global) -> Self {
+    fn from(global: Global) -> Self {
+        let Global { mut endpoints, output, timeout, while_closed, connection } = global;
         let endpoints_given = !endpoints.is_empty();
         if !endpoints_given {
             endpoints.extend((7001..=7003).map(|port| format!("http://127.0.0.1:{port}")));
         }
-        Self { endpoints, endpoints_given, output, timeout, connection, connected: Arc::default() }
+        let connected = Arc::default();
+        Self { endpoints, endpoints_given, output, timeout, while_closed, connection, connected }
     }
 }
 
@@ -79,6 +86,7 @@ impl Context {
         let options = options.deadline(self.timeout);
         let credentials = self.connection.credentials()?;
         let client = Client::connect_with(&self.endpoints, options, &credentials).await;
+        let client = client.map(|it| if self.while_closed { it.while_closed() } else { it });
         if let Ok(client) = &client {
             self.connected.get_or_init(|| client.clone());
         }

@@ -49,6 +49,7 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<(), Failu
         Command::Lookup(args) => holds::lookup(context, args).await,
         Command::Holds(args) => holds::list(context, args).await,
         Command::Transfer(args) => booking::transfer(context, args).await,
+        Command::Booking(command) => crate::seller::sales::load::run(context, command).await,
         Command::Waitlist(args) => waitlist::run(context, args).await,
         Command::Channel(args) => channel::run(context, args).await,
         Command::Class(args) => class::run(context, args).await,

@@ -71,6 +71,7 @@ pub(crate) type Channel = InterceptedService<tonic::transport::Channel, Headers>
 pub(crate) struct Headers {
     bearer: Option<MetadataValue<Ascii>>,
     history: Option<MetadataValue<Ascii>>,
+    while_closed: bool,
     node: Option<Addressee>,
     /// Shared by all connections of a client, which learns it after it has opened them.
     cluster: Arc<RwLock<Option<BinaryMetadataValue>>>,
@@ -95,6 +96,9 @@ impl Interceptor for Headers {
         }
         if let Some(history) = &self.history {
             request.metadata_mut().insert(proto::metadata::HISTORY_KEY, history.clone());
+        }
+        if self.while_closed {
+            request.metadata_mut().insert(proto::metadata::WHILE_CLOSED_KEY, 1.into());
         }
         match self.node {
             Some(Addressee::Direct(name)) => name.expect_in(request.metadata_mut()),
@@ -149,6 +153,13 @@ impl Dialer {
     /// The settings of a new client, whose calls are limited to one history.
     pub(crate) fn in_history(mut self, history: u64) -> Self {
         self.headers.history = Some(history.into());
+        self.headers.cluster = Arc::default();
+        self
+    }
+
+    /// The settings of a new client, whose commands run although the cluster is closed.
+    pub(crate) fn while_closed(mut self) -> Self {
+        self.headers.while_closed = true;
         self.headers.cluster = Arc::default();
         self
     }

@@ -211,6 +211,13 @@ impl Error {
             || matches!(self, Self::CursorExpired { lost_history: true, .. })
     }
 
+    /// Whether the cluster sells nothing until it is [reopened](crate::Client::reopen). The same
+    /// command can succeed afterwards.
+    #[must_use]
+    pub fn is_cluster_closed(&self) -> bool {
+        self.code() == Code::ClusterClosed
+    }
+
     /// Whether the error comes from the stored result of an earlier command with the same id.
     #[must_use]
     pub fn is_replayed(&self) -> bool {

@@ -38,6 +38,8 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod backoff;
+#[doc(hidden)]
+pub mod booking_file;
 mod client;
 mod clock;
 mod credentials;

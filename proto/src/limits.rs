@@ -54,3 +54,6 @@ pub const CONNECTION_WINDOW_BYTES: u32 = 16 << 20;
 /// Maximum HTTP/2 frame size. Each frame is a separate write, and the 16 KiB default would split a
 /// message of 1,000 commands into four.
 pub const FRAME_BYTES: u32 = 1 << 20;
+
+/// The bookings in one `LoadBookings` request.
+pub const MAX_LOADED_BOOKINGS: usize = 1_000;

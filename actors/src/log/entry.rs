@@ -85,6 +85,8 @@ struct Trailer {
     history: Option<History>,
     #[prost(message, optional, tag = "6")]
     retention_lag: Option<RetentionLag>,
+    #[prost(bool, tag = "7")]
+    is_closed: bool,
 }
 
 /// An entry being filled. The header is completed when the entry is sealed.
@@ -157,7 +159,8 @@ impl EntryWriter {
     }
 
     fn finish(mut self, kind: u8, at: Timestamp, proposal: u64, settings: EntrySettings) -> Bytes {
-        let EntrySettings { version, outage_ms, idempotency_window_ms, retention_lag } = settings;
+        let EntrySettings { version, outage_ms, idempotency_window_ms, retention_lag, is_closed } =
+            settings;
         let header = Header { format: FORMAT_V2, kind, at, proposal, commands: self.commands };
         header.write(&mut self.bytes[..HEADER_BYTES]);
         let trailer = Trailer {
@@ -167,6 +170,7 @@ impl EntryWriter {
             group_commands: self.group_commands,
             history: self.history.stored(),
             retention_lag: retention_lag.stored(),
+            is_closed,
         }
         .encode_to_vec();
         self.bytes.put_slice(&trailer);
@@ -261,6 +265,7 @@ impl<'a> EntryReader<'a> {
                 outage_ms: trailer.outage_ms,
                 idempotency_window_ms: trailer.idempotency_window_ms,
                 retention_lag: trailer.retention_lag.unwrap_or_default(),
+                is_closed: trailer.is_closed,
             },
             group_commands: trailer.group_commands,
             history: trailer.history.unwrap_or_default(),

@@ -17,7 +17,7 @@ use crate::log::outage::{GapTotals, Outage};
 use crate::log::rounds::Backlog;
 use crate::request::{Failure, Waiter};
 use crate::seat_map::limits::DEFAULT_PAYMENT_WINDOW_MS;
-use crate::seat_map::{ClusterVersion, EntrySettings};
+use crate::seat_map::{ClusterVersion, EntrySettings, gate};
 
 /// Consumer group commands per entry. At under 200 bytes each they fit its 64 KiB trailer.
 const MAX_GROUP_COMMANDS: usize = 256;
@@ -36,6 +36,8 @@ pub(crate) struct Sequencer {
     version: ClusterVersion,
     pub(crate) outage: Outage,
     pub(crate) history: HistoryWriter,
+    /// Whether the cluster is closed.
+    pub(crate) is_closed: bool,
     pub(crate) idempotency_window_ms: u64,
     /// The largest sealed entry that the log takes.
     pub(crate) max_payload_bytes: usize,
@@ -108,6 +110,7 @@ impl Sequencer {
             version: ClusterVersion::OLDEST_LIVE,
             outage: Outage::default(),
             history: HistoryWriter::default(),
+            is_closed: false,
             idempotency_window_ms: 0,
             max_payload_bytes: usize::MAX,
             entries_created: 0,
@@ -172,7 +175,9 @@ impl Sequencer {
         // An expired hold is kept for its trip's payment window.
         let kept_ms = idempotency_window_ms.max(DEFAULT_PAYMENT_WINDOW_MS);
         let GapTotals { outage_ms, retention_lag } = self.outage.totals_at(at, kept_ms);
-        EntrySettings { version, outage_ms, idempotency_window_ms, retention_lag }
+        // The previous release cannot read an entry that says so.
+        let is_closed = self.is_closed && version.has(gate::CLOSED_CLUSTER);
+        EntrySettings { version, outage_ms, idempotency_window_ms, retention_lag, is_closed }
     }
 
     /// The cluster version of new entries.

@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use mutants::{Mutant, hook, planted};
 
-use super::Shard;
 use super::awaiting_leader::AwaitingLeader;
 use super::batch::{CommandBatch, Payload, Queued};
 use super::eviction::Shedding;
@@ -13,6 +12,7 @@ use super::finality::{self, Source};
 use super::mailbox::{Mailbox, Overload};
 use super::prefetch::{PREFETCH_WINDOW, find_trips};
 use super::tenants::Tenants;
+use super::{Shard, closed};
 use crate::ids::{LogPosition, Timestamp};
 use crate::limits::MAX_COUNTED_GAP_MS;
 use crate::log::sequencer::QueueTiming;
@@ -102,6 +102,8 @@ struct AdmitContext<'a> {
     /// Whether hold tracing is enabled.
     traced: bool,
     shedding: Shedding,
+    /// Whether the cluster is closed for the sender.
+    is_closed: bool,
 }
 
 /// One command of a batch.
@@ -121,6 +123,17 @@ pub(super) struct Origin {
 }
 
 impl Decision {
+    /// A closed cluster still tells a retry what its command did. Any other answer could be wrong,
+    /// because it rests on a state that lacks sales.
+    fn only_replay(self) -> Self {
+        let is_replay =
+            |response: &Response| response.status.as_ref().is_some_and(|it| it.replayed);
+        match self {
+            Self::Answer(response) if is_replay(&response) => Self::Answer(response),
+            _ => Self::Answer(Answer::Failed(Failure::Closed).into()),
+        }
+    }
+
     fn code(&self) -> &'static str {
         match self {
             Self::Answer(response) => response.answer.code(),
@@ -131,7 +144,7 @@ impl Decision {
 
 impl Shard {
     pub(super) fn admit(&mut self, batch: CommandBatch, since_ms: u64) {
-        let CommandBatch { mut requests, waiters, bytes } = batch;
+        let CommandBatch { mut requests, waiters, bytes, while_closed } = batch;
         let monotonic_ms = self.clock.monotonic_ms();
         self.admission.mailbox.dequeued(requests.len(), monotonic_ms.saturating_sub(since_ms));
         let leadership = self.leadership();
@@ -160,6 +173,7 @@ impl Shard {
             monotonic_ms,
             may_answer: leadership.may_answer && has_time && !follows_gap,
             traced: spans::is_followed(),
+            is_closed: !while_closed && self.is_closed(),
         };
         for request in &mut requests {
             if let Payload::Unencoded(command) = &mut request.payload {
@@ -191,6 +205,8 @@ impl Shard {
         } else if required > self.proposer.sequencer.version() {
             // A replica of the previous release could not apply it.
             Decision::Answer(Answer::Failed(Failure::VersionInactive { required }).into())
+        } else if context.is_closed && closed::is_sale(&command.body) {
+            self.precheck(context, incoming).only_replay()
         } else {
             self.precheck(context, incoming)
         };

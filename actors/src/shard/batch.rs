@@ -21,6 +21,8 @@ pub struct CommandBatch {
     /// One for each request.
     pub(super) waiters: Vec<Waiter>,
     pub(super) bytes: Vec<u8>,
+    /// Whether its sales run although the cluster is closed.
+    pub while_closed: bool,
 }
 
 /// A [`CommandRequest`] in a batch.
@@ -45,6 +47,7 @@ impl CommandBatch {
             requests: Vec::with_capacity(commands),
             waiters: Vec::with_capacity(commands),
             bytes: Vec::with_capacity(commands * USUAL_COMMAND_BYTES),
+            while_closed: false,
         }
     }
 

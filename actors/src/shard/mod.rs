@@ -12,6 +12,7 @@ mod audit;
 mod awaiting_leader;
 mod batch;
 mod changes;
+mod closed;
 mod cpu_budget;
 mod damage;
 mod deletion;

@@ -44,6 +44,8 @@ impl Default for Retention {
 /// State that the actor shares with its handles.
 pub(crate) struct Signals {
     pub(super) wants_snapshot: AtomicBool,
+    /// See `closed.rs`.
+    pub(super) is_closed: AtomicBool,
     /// Log time less monotonic time; 0 while it is not known.
     pub(super) log_time_origin_ms: AtomicU64,
     pub(super) feed_end: watch::Sender<u64>,
@@ -57,6 +59,7 @@ impl Default for Signals {
     fn default() -> Self {
         Self {
             wants_snapshot: AtomicBool::new(false),
+            is_closed: AtomicBool::new(false),
             log_time_origin_ms: AtomicU64::new(0),
             feed_end: watch::Sender::new(0),
             position: watch::Sender::default(),

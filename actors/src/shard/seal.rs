@@ -35,6 +35,7 @@ impl Shard {
             }
             return None;
         }
+        self.proposer.sequencer.is_closed = self.is_closed();
         self.proposer.sequencer.outage.stepped(self.clock.take_steps_ms());
         self.proposer.sequencer.outage.skipped = self.clock.follow_advance();
         let stamp = || Stamp { at: self.clock.stamp(), micros: self.clock.micros() };

@@ -209,7 +209,7 @@ impl Trip {
 #[inline]
 fn visits_all(command: &CommandRef<'_>) -> bool {
     match command.body.manage() {
-        Some(Manage::Bundle(_) | Manage::Transfer(_)) => false,
+        Some(Manage::Bundle(_) | Manage::Transfer(_) | Manage::Load(_)) => false,
         Some(Manage::JoinWaitlist(_) | Manage::LeaveWaitlist(_)) => false,
         Some(_) => true,
         None => matches!(command.body.op, OpRef::Expire | OpRef::ExpireNow(_)),

@@ -133,6 +133,15 @@ pub(super) const EXAMPLES: &[(&str, &[&str])] = &[
         &["# Give the booking to the buyer bob", "seatgrid transfer coach-101 HOLD --to bob"],
     ),
     (
+        "booking load",
+        &[
+            "# Book what a restore has lost, or what another system has sold",
+            "seatgrid booking load bookings.jsonl",
+            "# Load a passenger list",
+            "seatgrid booking load passengers.csv --trip coach-101",
+        ],
+    ),
+    (
         "enquire",
         &["# Find room for two on either trip", "seatgrid enquire coach-101 express-20 --party 2"],
     ),

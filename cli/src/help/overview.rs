@@ -11,7 +11,7 @@ pub(super) const GROUPS: &[(&str, &[&str])] = &[
         "Holds and bookings",
         &[
             "lookup", "holds", "extend", "pay", "release", "cancel", "swap", "transfer", "enquire",
-            "waitlist", "bundle", "season",
+            "waitlist", "bundle", "season", "booking",
         ],
     ),
     (

@@ -3,6 +3,7 @@
 use proto::pb::GetTopologyResponse;
 
 use crate::client::Client;
+use crate::credentials::Dialer;
 use crate::error::Error;
 use crate::topology::refresh;
 
@@ -34,7 +35,11 @@ impl Client {
     /// Needs a tokio runtime.
     #[must_use]
     pub fn in_history(&self, history: u64) -> Self {
-        let dialer = self.shared.topology.setting.clone().in_history(history);
+        self.with_dialer(self.shared.topology.setting.clone().in_history(history))
+    }
+
+    /// A client of the same cluster, with its own connections.
+    pub(super) fn with_dialer(&self, dialer: Dialer) -> Self {
         let shared = self.sibling(dialer).expect("this client has the same nodes and shards");
         shared.topology.refresh.request();
         Self::start(shared)

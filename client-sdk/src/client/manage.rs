@@ -114,6 +114,16 @@ impl Client {
         Err(Problem::new(Code::VersionMismatch, message).into())
     }
 
+    /// Books given places at once, for bookings that a restore has lost or another system has sold.
+    /// Each of up to 1,000 bookings is loaded or refused by itself. It is safe to repeat.
+    pub async fn load_bookings(
+        &self,
+        request: pb::LoadBookingsRequest,
+    ) -> Result<pb::LoadBookingsResponse, Error> {
+        let shard = self.shard_of(&TripId::new(&request.trip_id)?);
+        call!(self, LoadBookings, load_bookings, shard, None, request)
+    }
+
     /// Returns one page of [`Client::preview_update`].
     pub async fn preview_update_page(
         &self,

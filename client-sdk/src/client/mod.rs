@@ -3,7 +3,8 @@
 pub(crate) mod backup;
 mod bundles;
 pub(crate) mod call;
-pub(crate) mod cluster;
+pub(crate) mod closed;
+mod cluster;
 mod commands;
 mod enquiries;
 pub(crate) mod faults;

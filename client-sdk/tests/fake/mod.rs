@@ -418,4 +418,6 @@ cluster! {
     snapshot_now SnapshotNowRequest SnapshotNowResponse;
     start_audit StartAuditRequest StartAuditResponse;
     get_audit GetAuditRequest GetAuditResponse;
+    reopen ReopenRequest ReopenResponse;
+    report_edge ReportEdgeRequest ReportEdgeResponse;
 }

@@ -5,6 +5,7 @@
 
 #![warn(missing_docs)]
 
+pub mod booking_file;
 pub mod cluster_toml;
 pub mod command;
 #[cfg(feature = "edge")]
@@ -75,6 +76,7 @@ macro_rules! targets {
 
 /// All targets.
 pub const TARGETS: &[Target] = targets![
+    booking_file,
     cluster_toml,
     command,
     #[cfg(feature = "edge")]

@@ -10,6 +10,7 @@ pub(crate) mod join;
 pub(crate) mod links;
 mod message;
 pub(crate) mod rebalancer;
+pub(crate) mod reopening;
 pub(crate) mod reporter;
 pub(crate) mod service;
 pub(crate) mod shedding;
@@ -26,6 +27,7 @@ use parking_lot::Mutex;
 use proto::pb::{ClusterMap, Member, Problem};
 
 use self::links::Links;
+use self::reopening::Reopening;
 use crate::config::membership::MembershipOptions;
 use crate::directory::Directory;
 use crate::metadata::Metadata;
@@ -79,6 +81,10 @@ impl Control {
             zone_delays_ms: Mutex::default(),
             planned: Mutex::default(),
         })
+    }
+
+    pub(crate) fn reopening(&self) -> Reopening {
+        Reopening { metadata: self.metadata.clone(), directory: Arc::clone(&self.directory) }
     }
 
     /// The reports of the nodes that are up, including this one.

@@ -18,6 +18,9 @@ pub(super) fn decodes(key: &str, value: &[u8]) -> bool {
     if key.starts_with(season_limits::KEY_PREFIX) {
         return proto::pb::Season::decode(value).is_ok();
     }
+    if key.starts_with(super::reopening::EDGE_PREFIX) {
+        return u64::decode(value).is_ok();
+    }
     security::is_decodable(key, value)
 }
 

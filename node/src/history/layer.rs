@@ -86,14 +86,9 @@ fn check(history: &Histories, headers: &HeaderMap) -> Result<Option<u64>, Proble
     if header(headers, PEER_KEY)?.is_some_and(|peer| peer != history.peer_id()) {
         return Err(Problem::new(Code::Unavailable, "the forwarding node has another history"));
     }
-    match header(headers, HISTORY_KEY)? {
-        None => Ok(None),
-        Some(_) if history.waits_for().is_some() => {
-            Err(Problem::new(Code::Unavailable, "this node was restored and has no history yet"))
-        }
-        Some(expected) if expected != history.id() => Err(mismatch(expected, history.id())),
-        expected => Ok(expected),
-    }
+    let expected = header(headers, HISTORY_KEY)?;
+    expected.map(|id| history.check(id)).transpose()?;
+    Ok(expected)
 }
 
 pub(crate) fn header(headers: &HeaderMap, key: &'static str) -> Result<Option<u64>, Problem> {
@@ -102,7 +97,7 @@ pub(crate) fn header(headers: &HeaderMap, key: &'static str) -> Result<Option<u6
     id.map(Some).ok_or_else(|| Problem::invalid(key, "must be a history id in decimal"))
 }
 
-fn mismatch(expected: u64, own: u64) -> Problem {
+pub(super) fn mismatch(expected: u64, own: u64) -> Problem {
     if own < expected {
         let why = format!("this node has history {own}, which is older than {expected}");
         return Problem::new(Code::Unavailable, why);

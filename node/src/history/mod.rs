@@ -3,6 +3,7 @@
 //! Nodes append it to the cluster id in their requests, so peers of another history refuse them,
 //! even those of releases that know no history.
 
+pub(crate) mod closed;
 pub(crate) mod layer;
 pub(crate) mod record;
 
@@ -13,7 +14,7 @@ use std::time::{Duration, Instant};
 
 use mutants::ProcessMutant;
 use parking_lot::Mutex;
-use proto::pb::History;
+use proto::pb::{Code, History, Problem};
 use tokio::sync::watch;
 use tracing::info;
 
@@ -27,13 +28,20 @@ const MAX_REPORTS: usize = 256;
 pub(crate) struct Histories {
     data_dir: PathBuf,
     own: watch::Sender<History>,
+    /// Held while the file and `own` are changed.
+    writing: Mutex<()>,
     reports: Mutex<BTreeMap<u64, (Instant, History)>>,
 }
 
 impl Histories {
     pub(crate) fn open(data_dir: &Path) -> io::Result<Self> {
         let own = watch::Sender::new(record::load(data_dir)?);
-        Ok(Self { data_dir: data_dir.to_owned(), own, reports: Mutex::default() })
+        Ok(Self {
+            data_dir: data_dir.to_owned(),
+            own,
+            writing: Mutex::default(),
+            reports: Mutex::default(),
+        })
     }
 
     pub(crate) fn own(&self) -> History {
@@ -46,6 +54,36 @@ impl Histories {
 
     pub(crate) fn id(&self) -> u64 {
         self.own.borrow().id
+    }
+
+    /// Whether the history may have lost sales, and has not been reopened.
+    pub(crate) fn is_closed(&self) -> bool {
+        self.own.borrow().closed
+    }
+
+    /// Durably records that history `id` has been reopened, unless the node has left it.
+    pub(crate) fn open_sales(&self, id: u64) -> io::Result<()> {
+        let _writing = self.writing.lock();
+        let opened = History { closed: false, ..self.own() };
+        if opened.id == id {
+            record::save(&self.data_dir, &opened)?;
+            info!(history = id, "the cluster has been reopened");
+            self.own.send_replace(opened);
+        }
+        Ok(())
+    }
+
+    /// Refuses a call that is meant for another history.
+    pub(crate) fn check(&self, expected: u64) -> Result<(), Problem> {
+        if self.waits_for().is_some() {
+            let why = "this node was restored and has no history yet";
+            return Err(Problem::new(Code::Unavailable, why));
+        }
+        if expected == self.id() { Ok(()) } else { Err(layer::mismatch(expected, self.id())) }
+    }
+
+    pub(crate) fn data_dir(&self) -> &Path {
+        &self.data_dir
     }
 
     /// The node from which this one, newly restored, still has to learn its history.
@@ -64,6 +102,7 @@ impl Histories {
 
     /// Durably moves this node to `history`.
     pub(crate) fn adopt(&self, history: &History) -> io::Result<()> {
+        let _writing = self.writing.lock();
         let next = record::merged(&self.own(), history);
         record::save(&self.data_dir, &next)?;
         info!(history = next.id, "joined the history of a restore or unsafe recovery");

@@ -42,11 +42,12 @@ pub(crate) fn restored(previous: u64, node: u64, first: u64) -> History {
             id: previous,
             restore_id: u64::MAX,
             waits_for: first,
+            closed: true,
             ..History::default()
         };
     }
     let id = next_id(previous);
-    History { id, restore_id: id, ..History::default() }
+    History { id, restore_id: id, closed: true, ..History::default() }
 }
 
 /// The history after an unsafe recovery. Each survivor chooses an id, and the greatest wins.
@@ -54,10 +55,8 @@ pub(crate) fn recovered(own: &History, lost: &BTreeSet<u64>, cluster_uid: u64) -
     let lost = lost.iter().map(|&node_id| LostNode { node_id, history: own.id }).collect();
     let id = next_id(own.id);
     let restore_id = own.restore_id;
-    merged(
-        own,
-        &History { id, restore_id, lost, cluster_uid, drill: own.drill, ..History::default() },
-    )
+    let next = History { id, restore_id, lost, cluster_uid, ..History::default() };
+    merged(own, &History { drill: own.drill, closed: true, ..next })
 }
 
 /// `next`, with the losses and the fence limit that only `own` has.

@@ -22,6 +22,7 @@ use tokio::sync::{oneshot, watch};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use self::machine::MetadataMachine;
+pub(crate) use self::seed::has_seed;
 pub(crate) use self::state::{Command, State, Transaction};
 use self::state::{Entry, MapChange};
 use crate::clock::SystemClock;

@@ -22,6 +22,11 @@ fn path(data_dir: &Path) -> PathBuf {
     data_dir.join(group::DIRECTORY).join("SEED")
 }
 
+/// Whether the metadata of a restored backup has yet to be written to the group.
+pub(crate) fn has_seed(data_dir: &Path) -> bool {
+    path(data_dir).exists()
+}
+
 /// The log index at which metadata was exported; 0 if its release does not say. Within one history,
 /// it orders exports whatever the clocks showed.
 #[must_use]

@@ -201,6 +201,7 @@ impl Node {
         stop_when_the_log_fails(self.metadata.raft.wal(), failed.clone());
         self.metadata.resume().await?;
         self.tasks.spawn(self.metadata.clone().maintain());
+        self.tasks.spawn(components.control.reopening().follow());
         let factor = options.membership.replication_factor;
         let metadata = components.control.metadata.clone();
         let shards = components.shards.clone();

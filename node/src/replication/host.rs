@@ -195,6 +195,7 @@ impl Host {
 
     fn set_history(&self, shard: &ShardHandle) {
         let history = self.resources.directory.history.own();
+        shard.set_closed(history.closed);
         shard.set_history(history.id, Fence::new(history.after_fence));
     }
 

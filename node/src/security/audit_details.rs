@@ -53,6 +53,15 @@ fn delete_trip(request: pb::DeleteTripRequest) -> String {
     format!("{}, archive {}, force {}", request.trip_id, request.archive, request.force)
 }
 
+fn load_bookings(request: pb::LoadBookingsRequest) -> String {
+    format!("{}, bookings {}", request.trip_id, request.bookings.len())
+}
+
+fn reopen(request: pb::ReopenRequest) -> String {
+    let pb::ReopenRequest { history, force, dry_run } = request;
+    format!("history {history}, force {force}, dry run {dry_run}")
+}
+
 fn restore_trip(request: pb::RestoreTripRequest) -> String {
     request.trip_id
 }

@@ -143,6 +143,11 @@ impl Caller {
         Ok(grant)
     }
 
+    pub(super) fn check_while_closed(&self) -> Result<(), Problem> {
+        let needs = Needs::of_command(proto::commands::CommandKind::LoadBookings);
+        self.require("selling while the cluster is closed", needs)
+    }
+
     #[inline]
     fn require(&self, what: &str, needs: Needs) -> Result<(), Problem> {
         if self.permissions.meet(needs) {

@@ -69,6 +69,11 @@ pub(crate) fn forward(metadata: &mut MetadataMap) {
     }
 }
 
+/// Only an administrator may sell while the cluster is closed.
+pub(crate) fn check_while_closed() -> Result<(), Problem> {
+    CALLER.try_with(|caller| caller.check_while_closed()).unwrap_or(Ok(()))
+}
+
 pub(crate) fn check_trip(trip: &str) -> Result<(), Problem> {
     CALLER.try_with(|caller| caller.grant()?.check_trip(trip)).unwrap_or(Ok(()))
 }

@@ -1,4 +1,4 @@
-//! `Cluster`: topology, status, leadership transfer, snapshots and audits.
+//! `Cluster`: topology, status, leadership transfer, snapshots, audits and reopening.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,6 +14,7 @@ use super::forward::{CallKind, Forwarder};
 use super::local::respond;
 use crate::audit::results;
 use crate::backup::ArchiveRetention;
+use crate::control::reopening::Reopening;
 use crate::monitoring::Monitor;
 use crate::peers::Client;
 use crate::wire;
@@ -27,6 +28,7 @@ pub(crate) struct ClusterService {
     forwarder: Forwarder,
     monitor: Arc<Monitor>,
     retention: Arc<ArchiveRetention>,
+    reopening: Reopening,
 }
 
 impl ClusterService {
@@ -34,8 +36,9 @@ impl ClusterService {
         node: Backend,
         monitor: Arc<Monitor>,
         retention: Arc<ArchiveRetention>,
+        reopening: Reopening,
     ) -> Self {
-        Self { forwarder: Forwarder::new(node.clone()), node, monitor, retention }
+        Self { forwarder: Forwarder::new(node.clone()), node, monitor, retention, reopening }
     }
 
     async fn transfer(
@@ -105,6 +108,21 @@ impl Cluster for ClusterService {
         let remote =
             |to: Client, request| async move { to.cluster().transfer_leader(request).await };
         respond(self.forwarder.run(call, request.into_inner(), local, remote).await)
+    }
+
+    async fn reopen(
+        &self,
+        request: Request<pb::ReopenRequest>,
+    ) -> Result<Response<pb::ReopenResponse>, Status> {
+        respond(self.reopening.reopen(request.into_inner()).await)
+    }
+
+    async fn report_edge(
+        &self,
+        request: Request<pb::ReportEdgeRequest>,
+    ) -> Result<Response<pb::ReportEdgeResponse>, Status> {
+        let reported = self.reopening.report_edge(request.into_inner()).await;
+        respond(reported.map(|()| pb::ReportEdgeResponse {}))
     }
 
     async fn snapshot_now(

@@ -260,6 +260,7 @@ impl Call {
         disable_forwarding(request.metadata_mut());
         declare_release(request.metadata_mut());
         scope::forward(request.metadata_mut());
+        crate::history::closed::forward(request.metadata_mut());
         proto::trace::inject(request.metadata_mut());
         if self.resent {
             mark_resent(request.metadata_mut());

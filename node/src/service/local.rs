@@ -17,6 +17,7 @@ use super::forward::Forwarder;
 use super::reply_sinks::{Answered, UnarySink};
 use super::spans;
 use crate::faults::{self, Injection, LOST_REPLY_TIMEOUT};
+use crate::history::closed;
 use crate::security::scope;
 use crate::shards::ShardTable;
 use crate::telemetry::traces;
@@ -61,6 +62,7 @@ impl Backend {
             waiter.sink = opening.until_answered(waiter.sink);
         }
         let mut batch = CommandBatch::with_capacity(1);
+        batch.while_closed = closed::is_exempt();
         // The gRPC deadline is enforced by dropping this future.
         batch.push(routed.trip, &routed.command, waiter, resent, NEVER);
         self.shards.admit(shard, batch);

@@ -158,6 +158,17 @@ impl Management for ManagementService {
         respond(plan)
     }
 
+    async fn load_bookings(
+        &self,
+        request: Request<pb::LoadBookingsRequest>,
+    ) -> Result<Response<pb::LoadBookingsResponse>, Status> {
+        let call = self.forwarder.call(CallKind::Command, &request.get_ref().trip_id, &request)?;
+        let local = |body| self.node.load_bookings(body);
+        let remote =
+            |to: Client, request| async move { to.management().load_bookings(request).await };
+        respond(self.forwarder.run(call, request.into_inner(), local, remote).await)
+    }
+
     async fn read_layout(
         &self,
         request: Request<Streaming<pb::ReadLayoutRequest>>,

@@ -18,6 +18,7 @@ mod health;
 mod inventory;
 mod layout_files;
 mod listing;
+mod load;
 mod local;
 mod management;
 mod membership;

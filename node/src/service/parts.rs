@@ -138,8 +138,9 @@ impl Backend {
             PartCall::Run { command, .. } => command,
             read => return self.read_part(trip, id, read, None).await,
         };
-        let (shard, (answer, status)) =
-            self.execute(Routed { trip: trip.clone(), command }, resent).await?;
+        // The call for the whole bundle has been checked, and recovery only completes such calls.
+        let step = self.execute(Routed { trip: trip.clone(), command }, resent);
+        let (shard, (answer, status)) = crate::history::closed::exempt(step).await?;
         if let Answer::Failed(failure) = answer {
             return Err(self.shards.failure_problem(shard, failure));
         }

@@ -64,6 +64,7 @@ pub(super) fn serve(node: &Backend, request: Request<Streaming<Commands>>) -> Ou
         traffic: Arc::clone(&node.traffic),
         clock: Arc::clone(&node.clock),
         faults: Arc::clone(&node.faults),
+        while_closed: crate::history::closed::is_exempt(),
         enquiries: Some(StreamEnquiries::new(Forwarder::new(node.clone()), scope::caller())),
         guard: scope::caller()
             .map(|caller| Guard { caller, forwarder: Forwarder::new(node.clone()) }),
@@ -112,6 +113,8 @@ struct Reader {
     traffic: Arc<Traffic>,
     clock: Arc<dyn Clock>,
     faults: Arc<Faults>,
+    /// Whether its commands run although the cluster is closed.
+    while_closed: bool,
     /// `None` for a reader without a node, which answers no enquiry.
     enquiries: Option<StreamEnquiries>,
     /// Only with `[auth]`.
@@ -245,7 +248,8 @@ impl Reader {
 
     fn dispatch(&self, admission: Admission) -> Vec<pb::PipelineReply> {
         self.in_flight.enter(admission.count);
-        for (shard, batch) in admission.by_shard {
+        for (shard, mut batch) in admission.by_shard {
+            batch.while_closed = self.while_closed;
             self.shards.admit(shard, batch);
         }
         if !admission.reads.is_empty() {
@@ -414,6 +418,7 @@ mod tests {
             traffic: Arc::default(),
             clock: Arc::new(SystemClock::start()),
             faults: Arc::default(),
+            while_closed: false,
             enquiries: None,
             guard: None,
         };

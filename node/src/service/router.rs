@@ -33,10 +33,11 @@ use crate::bundle::season_store::SeasonStore;
 use crate::clock::test_clock::TestClock;
 use crate::control::Control;
 use crate::error::StartError;
+use crate::history::closed::ClosedCheck;
 use crate::history::layer::HistoryLayer;
 use crate::monitoring::{Monitor, activity};
 use crate::net::client_port::Services;
-use crate::security::{Access, AccessLayer};
+use crate::security::{Access, AccessLayer, scope};
 
 /// What the services need. Each is given only its own part.
 pub(crate) struct Handles {
@@ -60,7 +61,8 @@ pub(crate) fn client_services(handles: Handles) -> Result<Services, StartError> 
     };
     let failed = |e: tonic_reflection::server::Error| StartError::Service(e.to_string());
     let changes = ChangesServer::new(ChangesService::new(backend.clone(), Arc::clone(history)));
-    let cluster = ClusterService::new(backend.clone(), Arc::clone(&monitor), retention);
+    let cluster =
+        ClusterService::new(backend.clone(), Arc::clone(&monitor), retention, control.reopening());
     let faults = FaultsServer::new(FaultsService::new(backend.clone()));
     let health = HealthService::new(monitor.readiness.clone(), backend.closing.clone());
     let security = security::server(backend.clone(), Arc::clone(&access), metadata.clone());
@@ -97,6 +99,11 @@ pub(crate) fn client_services(handles: Handles) -> Result<Services, StartError> 
         .layer(CallLimitsLayer)
         .layer(AccessLayer(access))
         .layer_fn(|inner| ClusterCheck { inner, directory: Arc::clone(directory) })
-        .layer(HistoryLayer(Arc::clone(history)));
+        .layer(HistoryLayer(Arc::clone(history)))
+        .layer_fn(|inner| ClosedCheck {
+            inner,
+            history: Arc::clone(history),
+            authorize: scope::check_while_closed,
+        });
     Ok(Services::new(layers.service(Relay { routes: routes.prepare(), own, peers })))
 }

@@ -14,6 +14,7 @@ mod incoming;
 mod layout;
 pub(crate) mod layout_file;
 pub(crate) mod layout_hashes;
+pub(crate) mod load;
 pub(crate) mod manage;
 pub(crate) mod preview;
 mod problem;

@@ -246,6 +246,7 @@ pub fn failure_problem(
                  without --max-cluster-version"
             ),
         ),
+        Failure::Closed => crate::history::closed::refusal(),
         Failure::Late => Problem::new(
             Code::DeadlineExceeded,
             "the deadline passed while the command was queued; it was not executed",

@@ -26,7 +26,7 @@ use super::sale::{
     sales, segments, swap, transfer,
 };
 use super::waitlist::offer;
-use super::{batch, bundles, lifecycle, restore, update, waitlist};
+use super::{batch, bundles, lifecycle, load, restore, update, waitlist};
 use crate::seat_map::encoding::fingerprint;
 use crate::seat_map::model::{
     BodyRef, Check, Command, CommandRef, Manage, OpRef, Outcome, Receipt, Refusal, Reply,
@@ -309,6 +309,7 @@ impl SeatMap {
             Manage::SetClass(update) => fare_class::set(self, ctx, update),
             Manage::Bundle(step) => bundles::apply(self, ctx, step),
             Manage::Restore(step) => restore::apply(self, ctx, step),
+            Manage::Load(booking) => load::apply(self, ctx, id.into(), booking),
             Manage::Transfer(transfer) => transfer::apply(self, ctx, transfer),
             Manage::JoinWaitlist(join) => waitlist::join(self, ctx, id, join),
             Manage::LeaveWaitlist(hold) => waitlist::leave(self, ctx, *hold),

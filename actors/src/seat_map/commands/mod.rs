@@ -8,6 +8,7 @@ mod dedup;
 mod dispatch;
 mod fares;
 mod lifecycle;
+mod load;
 mod open;
 mod parts;
 #[cfg(feature = "mutants")]

@@ -54,6 +54,7 @@ pub(super) mod manage {
     pub(crate) const RESTORE: u8 = 21;
     pub(crate) const CANCEL_NOT_DEPARTED: u8 = 22;
     pub(crate) const OPEN_FROM_FILE: u8 = 23;
+    pub(crate) const LOAD: u8 = 24;
 }
 
 /// The action of a step of a restore.

@@ -73,3 +73,7 @@ pub const BOOKABLE_RIDE: ClusterVersion = ClusterVersion::V7;
 
 /// A command can name the file that its layout was read from, by which a retry is recognised.
 pub const LAYOUT_FILES: ClusterVersion = ClusterVersion::V8;
+/// A booking can be loaded with its places, without a hold.
+pub const LOADED_BOOKINGS: ClusterVersion = ClusterVersion::V8;
+/// An entry says whether the cluster is closed, and no waitlist gets an offer while it is.
+pub const CLOSED_CLUSTER: ClusterVersion = ClusterVersion::V8;

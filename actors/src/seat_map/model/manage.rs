@@ -13,6 +13,7 @@ use super::details::{StopDetails, TripDetails};
 use super::fare_class::{ClassChanges, ClassUpdate};
 use super::file_hash::FileHash;
 use super::layout::Layout;
+use super::load::Load;
 use super::open::{Open, Rules, Stop};
 use super::policy::TripPolicy;
 use super::restore::RestoreStep;
@@ -61,6 +62,8 @@ pub enum Manage {
     CancelNotDeparted(TripGuard),
     /// Like [`Manage::OpenDetailed`], with a layout that was read from this file.
     OpenFromFile(Arc<Open>, TripPolicy, Arc<TripDetails>, FileHash),
+    /// Book given places under the id of the command. Not deduplicated.
+    Load(Box<Load>),
 }
 
 impl Manage {
@@ -92,6 +95,7 @@ impl Manage {
             Self::SetClasses(_) => CommandKind::SetClasses,
             Self::Bundle(_) => CommandKind::BundleStep,
             Self::Restore(_) => CommandKind::RestoreTrip,
+            Self::Load(_) => CommandKind::LoadBookings,
         }
     }
 }

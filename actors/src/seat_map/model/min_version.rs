@@ -2,6 +2,7 @@
 
 use super::borrowed::BodyRef;
 use super::gate;
+use super::manage::Manage;
 use super::version::ClusterVersion;
 
 impl BodyRef<'_> {
@@ -9,6 +10,9 @@ impl BodyRef<'_> {
     /// previous release cannot apply must return [`ClusterVersion::LATEST`] here.
     #[inline]
     pub(crate) fn min_version(&self) -> ClusterVersion {
+        if let Some(Manage::Load(_)) = self.manage() {
+            return gate::LOADED_BOOKINGS;
+        }
         if self.layout_file().is_some() { gate::LAYOUT_FILES } else { ClusterVersion::OLDEST_LIVE }
     }
 }

@@ -254,4 +254,7 @@ pub struct Receipt {
     /// was cancelled. 0 before cluster version 7.
     #[prost(uint32, tag = "6")]
     pub rides_over: u32,
+    /// The fence of a loaded booking.
+    #[prost(uint64, tag = "7")]
+    pub fence: u64,
 }

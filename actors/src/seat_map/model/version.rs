@@ -75,6 +75,8 @@ pub struct EntrySettings {
     /// Minimum retention of idempotency records.
     pub idempotency_window_ms: u64,
     pub(crate) retention_lag: RetentionLag,
+    /// The cluster may have lost sales, and has not been reopened.
+    pub is_closed: bool,
 }
 
 impl EntrySettings {

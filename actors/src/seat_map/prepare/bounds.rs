@@ -84,6 +84,7 @@ impl Manage {
             }
             Self::SetClasses(changes) => changes.validate().map_err(stored_wording::invalid_option),
             Self::SetClass(update) => update.validate().map_err(stored_wording::invalid_option),
+            Self::Load(load) => load.validate().map_err(stored_wording::invalid_option),
             Self::Bundle(step) if step.action.is_valid() => Ok(()),
             Self::Bundle(_) => Err(stored_wording::malformed_bundle_step()),
             Self::CancelTrip

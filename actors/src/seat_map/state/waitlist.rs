@@ -27,6 +27,8 @@ pub(crate) struct Waitlist {
     pub(crate) wake_at: Option<Timestamp>,
     /// Whether places were freed or rules changed since the last scan. False between commands.
     needs_scan: bool,
+    /// Whether a scan was left out because the cluster was closed. It is due until it has run.
+    pub(crate) is_paused: bool,
 }
 
 /// The waitlist entries that ask for one zone.
@@ -128,7 +130,7 @@ impl Waitlist {
     /// Whether an entry may have become servable or invalid since the last scan.
     #[inline]
     pub(crate) fn is_due(&self, at: Timestamp) -> bool {
-        self.needs_scan || self.wakes_by(at)
+        self.needs_scan || self.is_paused || self.wakes_by(at)
     }
 
     #[inline]
@@ -143,7 +145,17 @@ impl Waitlist {
         self.wake_at = Some(to.plus_ms(1));
     }
 
+    /// Leaves out a scan. The first command after the pause checks every entry, at `wake_at` if no
+    /// other comes earlier.
+    pub(crate) fn pause(&mut self, wake_at: Timestamp) {
+        self.needs_scan = false;
+        self.is_paused = true;
+        self.demand = None;
+        self.wake_at = Some(wake_at);
+    }
+
     pub(crate) fn mark_scanned(&mut self) {
+        self.is_paused = false;
         self.needs_scan = false;
         if let Some(demand) = &mut self.demand {
             demand.freed.clear();

@@ -3,4 +3,5 @@
 pub(crate) mod booking;
 pub(crate) mod hold;
 pub(crate) mod holds;
+pub(crate) mod load;
 pub(crate) mod waitlist;

@@ -48,6 +48,8 @@ pub(super) struct StateExt {
     has_splits: bool,
     #[prost(message, optional, boxed, tag = "15")]
     restore: Option<Box<RestoreStatus>>,
+    #[prost(bool, tag = "20")]
+    is_waitlist_paused: bool,
 }
 
 #[derive(PartialEq, prost::Message)]
@@ -127,6 +129,7 @@ impl StateExt {
             details: (!map.trip_details.is_empty()).then(|| TripDetails::clone(&map.trip_details)),
             spill_scope: map.registry.spill.inherited_scope,
             classes: map.class_specs(),
+            is_waitlist_paused: map.waitlist.as_ref().is_some_and(|list| list.is_paused),
             has_splits: map.has_splits,
             restore: map.restore.clone(),
         };
@@ -176,6 +179,9 @@ impl StateExt {
         }
         if let Some(ms) = self.waitlist_wake_at_ms {
             map.waitlist.get_or_insert_default().wake_at = Some(Timestamp::from_unix_ms(ms));
+        }
+        if self.is_waitlist_paused {
+            map.waitlist.get_or_insert_default().is_paused = true;
         }
         Ok(())
     }

@@ -19,7 +19,7 @@ pub(super) fn live(map: &SeatMap, at: Timestamp, hold: HoldId) -> Result<u32, Re
 }
 
 /// A hold or booking that was neither released nor cancelled, and its state.
-pub(super) fn find(
+pub(crate) fn find(
     map: &SeatMap,
     at: Timestamp,
     hold: HoldId,

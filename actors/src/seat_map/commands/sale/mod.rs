@@ -12,7 +12,7 @@ pub(super) mod grant;
 pub(super) mod hold;
 pub(super) mod hold_best;
 pub(super) mod hold_quantity;
-mod lookup;
+pub(super) mod lookup;
 pub(super) mod payment;
 pub(super) mod release;
 pub(super) mod sales;

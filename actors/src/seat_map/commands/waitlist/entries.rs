@@ -56,6 +56,8 @@ pub(crate) fn check_join(
     ride::resolve(map.route(), map.served_stops(), &mut join.conditions, &mut join.request.legs)?;
     map.canonical_best(&mut join.request)?;
     match offer::find_places(map, at, &join) {
+        // A closed cluster makes no offer.
+        Ok(_) if map.settings.is_closed => {}
         Ok(places) => return Ok(Admission::Offer(join, places)),
         Err(Refusal::InsufficientStock { .. } | Refusal::NotAdjacent { .. }) => {}
         Err(refusal)
@@ -100,6 +102,10 @@ pub(crate) fn join(
             }
             waitlist.wake_at = offer::next_wake(map, ctx.at);
             map.waitlist = Some(waitlist);
+            // Its places may be free, so it needs a scan once the cluster has been reopened.
+            if map.settings.is_closed {
+                map.schedule_waitlist_scan();
+            }
         }
     }
     let queue_position = map.waitlist_entry(join.hold).map_or(0, |(index, _)| index as u32 + 1);

@@ -29,6 +29,9 @@ use crate::seat_map::state::{ApplyContext, SeatMap};
 /// The entries to visit, earliest first, each with its group. Those without one are to be dropped.
 type Queue = BinaryHeap<Reverse<(LogPosition, Option<usize>)>>;
 
+/// How often a waitlist with a pending scan looks whether the cluster has been reopened.
+const REOPEN_CHECK_MS: u64 = 5_000;
+
 /// Scans the waitlist if anything may have changed for it.
 #[inline]
 pub(crate) fn scan_if_due(map: &mut SeatMap, ctx: ApplyContext) {
@@ -40,6 +43,12 @@ pub(crate) fn scan_if_due(map: &mut SeatMap, ctx: ApplyContext) {
 #[inline(never)]
 fn scan(map: &mut SeatMap, ctx: ApplyContext) {
     let Some(mut waitlist) = map.waitlist.take() else { return };
+    // A place that looks free may belong to a booking that has not been loaded yet.
+    if map.settings.is_closed {
+        waitlist.pause(ctx.at.plus_ms(REOPEN_CHECK_MS));
+        map.waitlist = Some(waitlist);
+        return;
+    }
     let mut queue = Queue::new();
     let mut scan = Scan::default();
     let mut demand = match waitlist.demand.take() {
