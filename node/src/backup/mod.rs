@@ -15,6 +15,7 @@ pub use crate::metadata::seed::metadata_index;
 pub(crate) use cut::CutTaker;
 pub(crate) use directory::ensure_not_restoring;
 pub(crate) use records::Records;
+pub use records::had_archive;
 pub use replay::{RecordLoader, Replay};
 pub use restore::{Restore, RestoreError};
 pub(crate) use retention::ArchiveRetention;

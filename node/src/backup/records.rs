@@ -11,6 +11,7 @@ use prost::Message as _;
 use proto::pb::record_backup_request::Event;
 use proto::pb::{self, Problem};
 
+use crate::metadata::seed::exported_value;
 use crate::metadata::{Metadata, ProposeError, State, Transaction};
 use crate::shards::ShardTable;
 
@@ -57,6 +58,12 @@ impl Records {
     pub(crate) fn read(state: &State) -> Self {
         let Some(value) = state.get(KEY) else { return Self::default() };
         Self::decode(&value[..]).expect("the metadata group holds only values that decode")
+    }
+
+    /// The archive of an earlier history accepts no more entries, so it needs no log.
+    pub(super) fn without_archives_before(mut self, history: u64) -> Self {
+        self.archives.retain(|archive| archive.progress.history >= history);
+        self
     }
 
     /// The time of the last complete backup, or 0.
@@ -183,6 +190,14 @@ impl Records {
     }
 }
 
+/// Whether the cluster knew an archive of `history` when it exported this metadata.
+#[must_use]
+pub fn had_archive(exported: &[u8], history: u64) -> bool {
+    let value = exported_value(exported, KEY);
+    let records = value.and_then(|it| Records::decode(it).ok()).unwrap_or_default();
+    records.archives.iter().any(|it| it.progress.history == history)
+}
+
 fn is_current(until_ms: u64, now_ms: u64) -> bool {
     (1..=2 * MAX_RUNNING_MS).contains(&until_ms.saturating_sub(now_ms))
 }
@@ -259,6 +274,14 @@ mod tests {
             records.apply(archive(id, 1, [50, 60], 0), 20);
         }
         assert_eq!(records.archives.len(), MAX_ARCHIVES);
+    }
+
+    #[test]
+    fn no_log_is_kept_for_the_archive_of_an_earlier_history() {
+        let mut records = Records::default();
+        records.apply(archive("a", 3, [1, 5], 100), 0);
+        let needed = |history| records.clone().without_archives_before(history).first_needed(0, 1);
+        assert_eq!([3, 4].map(needed), [Some(5), None]);
     }
 
     #[test]

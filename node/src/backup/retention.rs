@@ -14,6 +14,7 @@ use tracing::warn;
 use super::Records;
 use crate::config::{Config, StartOptions};
 use crate::data_dir::disk::DiskSpace;
+use crate::history::Histories;
 use crate::metadata::Metadata;
 use crate::shards::{Shard, ShardTable};
 
@@ -21,6 +22,7 @@ use crate::shards::{Shard, ShardTable};
 pub(crate) struct ArchiveRetention {
     pub(crate) shards: ShardTable,
     pub(crate) metadata: Metadata,
+    pub(crate) history: Arc<Histories>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) wal: Wal,
     pub(crate) disk: Arc<DiskSpace>,
@@ -39,6 +41,10 @@ impl ArchiveRetention {
         }
     }
 
+    fn records(&self) -> Records {
+        Records::read(&self.metadata.state()).without_archives_before(self.history.id())
+    }
+
     fn now_ms(&self) -> u64 {
         self.shards.now(&*self.clock).as_unix_ms()
     }
@@ -52,14 +58,13 @@ impl ArchiveRetention {
 
     /// Whether a live archiver has yet to reach the split that created a shard's group.
     pub(crate) fn archive_predates_split(&self, Shard { replica, .. }: &Shard) -> bool {
-        let needed =
-            || Records::read(&self.metadata.state()).first_needed(replica.shard(), self.now_ms());
+        let needed = || self.records().first_needed(replica.shard(), self.now_ms());
         replica.split_index() > 0 && needed().is_some_and(|index| index <= replica.split_index())
     }
 
     /// The shards whose local log continues where a live archiver has stopped, ascending.
     pub(crate) fn unarchived_shards(&self) -> Vec<u32> {
-        let records = Records::read(&self.metadata.state());
+        let records = self.records();
         let now_ms = self.now_ms();
         let continues = |Shard { replica, .. }: &Shard| {
             records.first_needed(replica.shard(), now_ms).is_some_and(|needed| {
@@ -72,7 +77,7 @@ impl ArchiveRetention {
 
     /// How close the node is to the two limits at which it stops keeping the log for an archiver.
     pub(crate) fn resources(&self) -> impl Iterator<Item = pb::ResourceUse> + use<> {
-        let records = Records::read(&self.metadata.state());
+        let records = self.records();
         let now_ms = self.now_ms();
         let log = records.first_needed(0, now_ms).map(|_| pb::ResourceUse {
             resource: pb::Resource::ArchiveRetention.into(),
@@ -85,7 +90,7 @@ impl ArchiveRetention {
 
     /// The log also has the earlier entries of shards that were split off.
     fn first_kept(&self, Shard { replica, .. }: &Shard) -> Option<u64> {
-        let records = Records::read(&self.metadata.state());
+        let records = self.records();
         let now_ms = self.now_ms();
         let needed_for = |shard| {
             let last_index = replica.last_index_for(shard)?;

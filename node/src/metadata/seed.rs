@@ -31,9 +31,13 @@ pub(crate) fn has_seed(data_dir: &Path) -> bool {
 /// it orders exports whatever the clocks showed.
 #[must_use]
 pub fn metadata_index(exported: &[u8]) -> u64 {
+    exported_value(exported, INDEX_KEY).and_then(|it| u64::decode(it).ok()).unwrap_or(0)
+}
+
+/// The value of one key in exported metadata.
+pub(crate) fn exported_value(exported: &[u8], key: &str) -> Option<Bytes> {
     let writes = Transaction::decode(exported).unwrap_or_default().writes;
-    let value = writes.into_iter().find(|it| it.key == INDEX_KEY).and_then(|it| it.value);
-    value.and_then(|it| u64::decode(it).ok()).unwrap_or(0)
+    writes.into_iter().find(|it| it.key == key).and_then(|it| it.value)
 }
 
 /// Stores exported metadata in the data directory of a cluster that has not started yet.

@@ -94,6 +94,7 @@ impl Components {
         let retention = Arc::new(ArchiveRetention {
             shards: shards.clone(),
             metadata: metadata.clone(),
+            history: Arc::clone(&directory.history),
             clock: Arc::clone(&clock),
             wal: wal.clone(),
             disk: Arc::clone(&disk),
