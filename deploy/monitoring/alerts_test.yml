@@ -291,6 +291,7 @@ tests:
       - {series: 'seatgrid_health_warning{job="down", kind="broken_link"}', values: 1x10}
       - {series: 'seatgrid_health_warning{job="bad", kind="clock_jump"}', values: 0x9 1}
       - {series: 'seatgrid_health_warning{job="good", kind="clock_jump"}', values: 0x10}
+      - {series: 'seatgrid_health_warning{job="bad", kind="cluster_closed"}', values: 1x10}
       - {series: 'seatgrid_health_warning{job="bad", kind="trip_restore"}', values: 1x10}
       - {series: 'seatgrid_health_warning{job="burst", kind="trip_restore"}', values: 0x7 1x2}
       - {series: 'seatgrid_health_warning{job="bad", kind="open_files"}', values: 1x10}
@@ -313,6 +314,7 @@ tests:
         eval_time: 10m
         exp_samples:
           - {labels: '{alertname="SeatgridPeerLinkBroken", job="bad", kind="broken_link"}', value: 1}
+          - {labels: '{alertname="SeatgridClusterClosed", job="bad"}', value: 1}
           - {labels: '{alertname="SeatgridTripRestoreUnfinished", job="bad"}', value: 1}
           - {labels: '{alertname="SeatgridClockJump", job="bad"}', value: 1}
           - {labels: '{alertname="SeatgridClocksWrong", job="bad"}', value: 1}

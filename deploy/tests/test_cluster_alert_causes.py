@@ -68,6 +68,13 @@ def test_unsafe_placement_settings(site: Deployment) -> None:
         site.cli("cluster", "rebalance", "pause")
 
 
+def test_a_restored_cluster_is_not_reopened(site: Deployment) -> None:
+    site.start_cluster()
+    site.cli("backup", "create", "backup")
+    with site.monitor().fires("ClusterClosed"):
+        site.restore_node(1, "backup")
+
+
 def test_one_node_of_three_is_restored(site: Deployment) -> None:
     site.start_cluster(3)
     site.cli("backup", "create", "backup")

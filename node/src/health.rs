@@ -174,6 +174,7 @@ pub(crate) fn checks(status: &pb::GetStatusResponse) -> Vec<Check> {
             status.scrub.as_ref().is_some_and(|it| it.overdue || !it.error.is_empty()),
         ),
         ("trip_restore", !status.restoring_trip_ids.is_empty()),
+        ("cluster_closed", status.replicas.iter().any(|replica| replica.closed)),
     ];
     let of_node = of_node.map(|(kind, warns)| Check { kind: kind.into(), name: "".into(), warns });
     let resources = status.resources.iter().map(|usage| Check {

@@ -306,6 +306,10 @@ fn code_hint(code: Code) -> Option<&'static str> {
         Code::NamesChanged => Some("`seatgrid trip show TRIP --seats` shows the present names"),
         Code::WaitlistFull => Some("see `seatgrid waitlist list TRIP`, and try again later"),
         Code::CursorExpired => Some("choose a later time; see [retention] in cluster.toml"),
+        Code::ClusterClosed => Some(
+            "bring lost bookings back with `seatgrid booking load`, then run `seatgrid cluster \
+             reopen`",
+        ),
         Code::GroupFenced => Some("`seatgrid feed groups` shows the consumer of each shard"),
         _ => None,
     }

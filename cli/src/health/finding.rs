@@ -77,6 +77,7 @@ pub(crate) enum Kind {
     ScrubOverdue,
     ZoneDependency,
     ArchiveLag,
+    ClusterClosed,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]

@@ -24,6 +24,7 @@ impl Health {
         findings.extend(self.of_shards(Kind::NoLeader, Self::missing_leader));
         findings.extend(self.unreachable_nodes());
         findings.extend(self.other_histories());
+        findings.extend(self.closure());
         findings.extend(self.of_shards(Kind::DiskFull, Self::shedding));
         findings.extend(self.of_shards(Kind::UnderReplicated, Self::under_replication));
         findings.extend(self.of_shards(Kind::UnderReplicated, Self::idle_voters));

@@ -1,6 +1,7 @@
 //! Combines the status of all nodes to find shards that lack a leader or replicas.
 
 mod clocks;
+mod closed;
 pub(crate) mod control_plane;
 mod damage;
 pub(crate) mod finding;

@@ -19,13 +19,13 @@ const RETRY_DELAY: Duration = Duration::from_millis(100);
 const RECORD_RETRY_TIME: Duration = Duration::from_secs(3);
 
 /// A cluster in one history. After a restore or unsafe recovery, all calls fail.
-pub(super) struct Cluster {
+pub(crate) struct Cluster {
     pub(super) client: Client,
-    pub(super) history: u64,
+    pub(crate) history: u64,
 }
 
 impl Cluster {
-    pub(super) async fn connect(context: &Context) -> Result<Self, Failure> {
+    pub(crate) async fn connect(context: &Context) -> Result<Self, Failure> {
         let client = context.client().await?;
         let started = Instant::now();
         loop {

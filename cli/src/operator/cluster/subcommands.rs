@@ -54,6 +54,11 @@ pub(crate) enum ClusterCommand {
     /// the only voters of every shard without a quorum. Writes that only the lost nodes had are
     /// gone, even if they were acknowledged. If a lost node can still be started, do that instead.
     UnsafeRecover(super::unsafe_recover::Args),
+    /// Let the cluster sell again after a restore or unsafe recovery.
+    ///
+    /// First bring lost bookings back, with `seatgrid booking load`. Exits with 4 while a known
+    /// edge is still doing that. Asks only on a terminal, and waits until every shard is open.
+    Reopen(super::reopen::Args),
 }
 
 pub(crate) async fn run(context: &Context, command: ClusterCommand) -> Result<(), Failure> {
@@ -90,6 +95,7 @@ pub(crate) async fn run(context: &Context, command: ClusterCommand) -> Result<()
         ClusterCommand::Split(args) => {
             super::rebalance::split(context, &client.near_metadata_leader().await, args).await
         }
+        ClusterCommand::Reopen(args) => super::reopen::run(context, &client, args).await,
         ClusterCommand::Scrub(args) => super::scrub::run(context, &client, args).await,
         ClusterCommand::Snapshot => super::snapshot::run(context, &client).await,
     }
@@ -99,6 +105,8 @@ pub(crate) async fn run(context: &Context, command: ClusterCommand) -> Result<()
 struct Status {
     cluster: String,
     history: u64,
+    /// It sells nothing until `seatgrid cluster reopen`.
+    closed: bool,
     shards: u32,
     replication_factor: usize,
     nodes: Vec<NodeStatus>,
@@ -140,15 +148,18 @@ impl Status {
             let member = !health.non_members.contains(&node_id);
             NodeStatus { member, replicas: if member { status.replicas } else { 0 }, ..status }
         };
+        let closure = health.closure();
         let leaderless = shards.iter().filter(|shard| shard.leader == 0);
         Self {
             cluster: cluster_id.clone(),
             history: health.history,
+            closed: closure.is_some(),
             shards: *shard_count,
             replication_factor: health.replication_factor,
             nodes: nodes.iter().cloned().map(node).collect(),
             leaderless_shards: leaderless.map(|shard| shard.shard).collect(),
             warnings: [
+                Vec::from_iter(closure.map(|it| format!("{}; {}", it.message, it.hint))),
                 health.warnings(Health::missing_leader),
                 health.warnings(Health::under_replication),
                 Vec::from_iter(health.spare_nodes().map(|spare| spare.to_string())),

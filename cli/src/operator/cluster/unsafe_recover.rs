@@ -8,6 +8,7 @@ use node::unsafe_recovery::{
 };
 use serde::Serialize;
 
+use super::reopen::{numbered, remaining_steps};
 use crate::base::failure::Failure;
 use crate::base::output::{Show, optional, table, table_text};
 use crate::base::value::unix_ms_text;
@@ -62,7 +63,7 @@ pub(crate) fn run(context: &Context, args: &Args) -> Result<(), Failure> {
     if lost.is_empty() && !recovery.is_salvaged() {
         return Err(Failure::usage("--lost is required, unless the directory holds salvaged data"));
     }
-    let report = Report {
+    let mut report = Report {
         cluster: recovery.cluster_id().to_owned(),
         node: recovery.node_id(),
         lost: recovery.lost().clone(),
@@ -73,7 +74,9 @@ pub(crate) fn run(context: &Context, args: &Args) -> Result<(), Failure> {
             .map(|(plan, at)| Group::new(plan, Some(plan.group), at))
             .collect(),
         metadata: recovery.metadata().map(|plan| Group::new(plan, None, None)),
+        sales_until_ms: None,
     };
+    report.sales_until_ms = sales_until_ms(&report.shards);
     if let Some(confirmed) = &args.confirm {
         if *confirmed != report.cluster {
             let cluster = &report.cluster;
@@ -83,6 +86,13 @@ pub(crate) fn run(context: &Context, args: &Args) -> Result<(), Failure> {
         recovery.after_fence(args.fence.after_fence).apply().map_err(failure)?;
     }
     context.print(&report)
+}
+
+/// The earliest last entry of the shards that continue from this node's replicas, if all are known.
+fn sales_until_ms(shards: &[Group]) -> Option<u64> {
+    let at_risk = shards.iter().filter(|it| matches!(it.action, Action::Force | Action::Recreate));
+    // `None` sorts first.
+    at_risk.map(|it| it.last_entry_unix_ms).min().flatten()
 }
 
 pub(crate) fn failure(error: RecoveryError) -> Failure {
@@ -107,6 +117,8 @@ struct Report {
     applied: bool,
     shards: Vec<Group>,
     metadata: Option<Group>,
+    /// The recovered shards of this node have all sales up to this log time.
+    sales_until_ms: Option<u64>,
 }
 
 #[derive(Debug, Serialize)]
@@ -211,33 +223,29 @@ impl Show for Report {
         if groups().all(|group| matches!(group.action, Action::NotStored | Action::HasQuorum)) {
             return text + &format!("\nNo replica on node {node} needs recovery without {lost}.");
         }
-        text + &if self.applied && self.salvaged {
-            format!(
-                "\nRecovered node {node}. Next:\n\
-                 1. Start it with this data directory.\n\
-                 2. Start the other nodes with empty data directories, and never with their old \
-                 data.\n\
-                 3. Revoke credentials again: lost revocations no longer apply.\n\
-                 4. Follow docs/cluster/recovery.md: seats sold in lost writes are on sale again."
-            )
-        } else if self.applied {
-            format!(
-                "\nRecovered node {node}. Next:\n\
-                 1. Run this command on every other survivor, then start them all.\n\
-                 2. Start new nodes with `seatgrid node --join`, then run `seatgrid member remove \
-                 --no-wait` for each of {lost}.\n\
-                 3. Never start a lost node with its old data. Seats sold in lost writes are on \
-                 sale again.\n\
-                 4. Repeat recent changes to tokens, certificate revocations and tenants: a \
-                 revoked credential may work again.\n\
-                 5. Create a new backup, and start a new log archive."
-            )
+        let until = self.sales_until_ms.map(unix_ms_text);
+        if let Some(until) = &until {
+            text += &format!("\nNode {node} has the sales up to {until}.");
+        }
+        if !self.applied {
+            let cluster = crate::base::escape::inline(&self.cluster);
+            return text
+                + &format!(
+                    "\nNothing was changed. If a log archive reaches further, restore from it \
+                     instead. Otherwise check that all survivors show the same new voters, then \
+                     repeat with --confirm {cluster}."
+                );
+        }
+        let start = if self.salvaged {
+            "Start it with this data directory, and the other nodes with empty ones.".to_owned()
         } else {
             format!(
-                "\nNothing was changed. Check that all survivors show the same new voters, then \
-                 repeat with --confirm {}.",
-                crate::base::escape::inline(&self.cluster)
+                "Run this command on every other survivor, then start them all. Start the lost \
+                 nodes ({lost}) with empty data directories, or replace them."
             )
-        }
+        };
+        let mut steps = vec![start];
+        steps.extend(remaining_steps(until.as_deref().unwrap_or("the last entries above")));
+        text + &format!("\nRecovered node {node}. Next:\n{}", numbered(&steps))
     }
 }

@@ -342,6 +342,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot reach a node that is running"
           runbook_url: docs/OPERATIONS.md#broken-link
+      - alert: SeatgridClusterClosed
+        # Tested cause: A restored cluster that was not reopened.
+        expr: max by (job) (seatgrid_health_warning{kind="cluster_closed"}) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} sells nothing until it is reopened after a restore or recovery"
+          runbook_url: docs/OPERATIONS.md#closed-cluster
       - alert: SeatgridTripRestoreUnfinished
         # Not tried: The command-line tests check the metric during a restore.
         expr: max by (job) (seatgrid_health_warning{kind="trip_restore"}) > 0
