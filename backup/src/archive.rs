@@ -67,7 +67,7 @@ pub(crate) struct End {
 pub struct Archive {
     pub objects: Objects,
     /// The last index of each shard when the archive was opened. Empty without `end.json`.
-    ends: Vec<u64>,
+    pub(crate) ends: Vec<u64>,
 }
 
 impl Archive {
@@ -108,7 +108,7 @@ impl Archive {
         }
     }
 
-    /// Opens the archive at `location`, which must exist, or else any that is next to the backup.
+    /// Opens the archive at `location`, which must exist, or else any in the backup's folder.
     pub async fn of_backup(
         backup: &Backup,
         location: Option<Store>,

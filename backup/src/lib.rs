@@ -14,6 +14,7 @@ pub mod listing;
 pub mod manifest;
 pub mod objects;
 pub mod prune;
+pub mod search;
 pub mod segments;
 pub mod store;
 

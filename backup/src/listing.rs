@@ -137,6 +137,11 @@ impl Directory {
 }
 
 impl Entry {
+    /// Its place, unless it is unreadable.
+    pub fn store(&self) -> Option<&Store> {
+        self.store.as_deref()
+    }
+
     fn new<T>(store: &Store, document: &document::Peeked<T>, problem: Option<String>) -> Self {
         Self {
             location: store.location.clone(),

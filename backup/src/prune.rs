@@ -1,4 +1,6 @@
-//! Removes old backups, and the archived log that only they need. It needs no key.
+//! Removes old backups, and the archived log that only they need.
+//!
+//! A plan reads no data objects, so verify the backups that it keeps before applying it.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};

@@ -2,10 +2,12 @@
 
 mod archiver;
 mod bundles;
+mod closed;
 mod completeness;
 mod cut;
 mod different_ends;
 mod drill;
+mod found_archives;
 mod log_time;
 mod metadata;
 mod moves;
@@ -103,6 +105,11 @@ impl Site {
         self.run(&format!("backup restore {arguments} --id {id} --data-dir {id}"))
     }
 
+    /// Lets a restored or recovered cluster sell.
+    fn reopen(&self) -> Value {
+        self.run("cluster reopen")
+    }
+
     /// Books a seat and returns the hold.
     fn book(&self, trip: &str, seat: &str) -> Value {
         let hold = self.run(&format!("hold {trip} {seat}"));
@@ -186,6 +193,7 @@ fn a_backup_under_load_restores_into_another_cluster() {
     }
     let mut nodes = new.start_all();
     assert!(new.is_taken("a", "1A") && new.is_taken("a", "2A"));
+    new.reopen();
     new.run(&format!("confirm a {} --fence {}", held["hold"].as_str().unwrap(), held["fence"]));
     assert!(new.book("a", "4A")["fence"].as_u64() > lost["fence"].as_u64());
 
@@ -207,7 +215,7 @@ fn an_archive_restores_to_a_point_in_time() {
     old.run("backup create copy");
     old.book("a", "1A");
     let expected = old.digests();
-    let point = time(&old.run("backup archive entries")["until_ms"]);
+    let point = time(&old.run("backup archive entries --keep-log 0s")["until_ms"]);
     // The archiver resumes after a crash, and outlives a restart of the leader.
     let follower =
         old.scratch.spawn("backup archive entries --follow --interval 50ms --keep-log 0s");
@@ -227,7 +235,7 @@ fn an_archive_restores_to_a_point_in_time() {
     let restore = |arguments: String| format!("backup restore {arguments} --id 1 --data-dir 1");
     new.refuse(&restore(to(&too_early)), 4, "the backup is from");
     new.refuse(&restore(to(&"2999-01-01T00:00:00Z")), 4, "the archive ends before it");
-    new.refuse(&restore(format!("{copy} --to latest")), 3, "no log archive");
+    new.refuse(&restore(format!("{copy} --archive samples")), 3, "no log archive");
     assert!(!new.scratch.path("1").exists());
 
     // Nodes with different states, or with none, do not form a cluster.
@@ -277,6 +285,7 @@ fn bad_backups_and_destinations_are_refused() {
     site.refuse("backup create copy", 4, "already has a backup");
     site.refuse("backup restore copy --id 1 --data-dir 1", 4, "is not empty");
     site.refuse("backup restore copy --id 2 --data-dir new", 2, "no node 2");
+    site.refuse("backup restore copy --to latest --id 1 --data-dir new", 3, "no log archive");
     site.refuse("backup verify samples", 3, "there is no backup");
     let config = fs::read_to_string(site.scratch.path("cluster.toml")).unwrap();
     fs::write(site.scratch.path("3.toml"), config.replace("shards = 2", "shards = 3")).unwrap();

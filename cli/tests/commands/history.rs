@@ -27,7 +27,7 @@ fn hold(cluster: &Processes, seat: &str) -> u64 {
     cluster.json(&format!("hold t {seat} --ttl 10m"))["fence"].as_u64().unwrap()
 }
 
-/// Stops all nodes, and restores `ids` from the backup `copy`.
+/// Stops all nodes, restores `ids` from the backup `copy`, and reopens the cluster.
 fn restore(cluster: &mut Processes, ids: &[u16], flags: &str) {
     cluster.nodes.clear();
     for &id in ids.iter().rev() {
@@ -36,6 +36,7 @@ fn restore(cluster: &mut Processes, ids: &[u16], flags: &str) {
         cluster.json(&format!("backup restore copy {node} {flags}"));
         cluster.start_node(id, ids, "");
     }
+    cluster.reopen();
 }
 
 async fn connect(cluster: &Processes) -> Client {
@@ -159,6 +160,7 @@ fn a_lagging_survivor_issues_no_fence_again_and_stops_the_lost_nodes() {
     assert!(cluster.text(&format!("{recover} 22,33"), 2).contains("22 is listed as lost, but"));
     assert!(cluster.text(&format!("{recover} 2,3"), 0).contains("revoked credential"));
     cluster.start_node(1, &[1, 2, 3], "");
+    cluster.reopen();
     assert!(hold(&cluster, "8A") > lost[6]);
 
     [2, 3].into_iter().for_each(|id| cluster.start_node(id, &[1, 2, 3], ""));
@@ -182,6 +184,7 @@ fn two_survivors_agree_on_one_history() {
         cluster.text(&format!("cluster unsafe-recover {options}"), 0);
         cluster.start_node(id, &all, "");
     }
+    cluster.reopen();
     assert!(hold(&cluster, "2A") > earlier);
     cluster.text("hold t 1A", 4);
     until("the map follows", || cluster.counts("replicas") == [1, 1, 0, 0]);

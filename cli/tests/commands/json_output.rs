@@ -88,6 +88,7 @@ cluster health
 cluster shards
 cluster snapshot
 cluster scrub
+cluster reopen
 backup keygen key
 backup create copy
 backup archive copy

@@ -235,6 +235,7 @@ fn placement_follows_a_recovery_from_a_lost_quorum() {
     (1..=3).for_each(|id| cluster.kill(id));
     cluster.text("cluster unsafe-recover --data-dir data-1 --lost 2,3 --confirm test", 0);
     cluster.start_node(1, &[1, 2, 3], "");
+    cluster.reopen();
     until("the map has one replica of each shard", || cluster.counts("replicas") == [2, 0, 0]);
 
     // One lost node returns with an empty disk, and the other one is replaced.

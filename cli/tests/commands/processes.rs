@@ -159,6 +159,11 @@ impl Processes {
         serde_json::from_str(&text).unwrap_or_else(|error| panic!("{line}: {error}: {text}"))
     }
 
+    /// Lets a restored or recovered cluster sell.
+    pub(crate) fn reopen(&self) {
+        self.text("cluster reopen", 0);
+    }
+
     /// One field of every member that has not been removed.
     pub(crate) fn column(&self, field: &str) -> Vec<Value> {
         let listed = self.json("member list");

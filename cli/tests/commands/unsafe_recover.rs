@@ -44,6 +44,7 @@ fn a_survivor_keeps_its_bookings_and_sells_again() {
     let shard = &planned["shards"][0];
     assert_eq!((&shard["action"], &shard["new_voters"]), (&json!("force"), &json!([1])));
     assert!(shard["last_entry_unix_ms"].is_u64(), "{shard}");
+    assert_eq!(planned["sales_until_ms"], shard["last_entry_unix_ms"]);
     let applied = scratch.json(&format!("{RECOVER} --confirm test"), 0);
     assert_eq!(applied["shards"], planned["shards"], "the dry run changed nothing");
     let again = scratch.json(&format!("{RECOVER} --confirm test"), 0);
@@ -51,6 +52,8 @@ fn a_survivor_keeps_its_bookings_and_sells_again() {
 
     let _survivor = scratch.start_node(1, 3);
     assert_eq!(scratch.json(&format!("lookup t {hold}"), 0)["state"], booking["state"]);
+    assert_refused(&scratch, "hold t 2A --timeout 30s", 4, "cluster reopen");
+    scratch.json("cluster reopen", 0);
     assert_refused(&scratch, "hold t 1A --timeout 30s", 4, "1A");
     scratch.json("hold t 2A", 0);
 

@@ -12,7 +12,7 @@ use client_sdk::pb::record_backup_request::Event;
 use super::KeyArg;
 use super::cluster::Cluster;
 use super::export::Exporter;
-use super::location::StoreArg;
+use super::location::{StoreArg, TIMESTAMPED_NAME};
 use super::summary::Summary;
 use crate::base::escape;
 use crate::base::failure::{Exit, Failure};
@@ -45,7 +45,7 @@ pub(super) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     let cluster = Cluster::connect(context).await?;
     let mut store = args.store.create(&args.dest).await?;
     if args.timestamped {
-        store = store.child(&jiff::Timestamp::now().strftime("%Y%m%dT%H%M%S%.3fZ").to_string());
+        store = store.child(&jiff::Timestamp::now().strftime(TIMESTAMPED_NAME).to_string());
     }
     let objects = Objects::with_new_id(store, key.as_ref())?;
     let client = &cluster.client;

@@ -70,7 +70,8 @@ async fn refusal(backup: &Backup, archive: &Archive) -> Result<Failure, Failure>
     let failure = Failure::with_exit(Exit::Refused, message);
     let otherwise = "or stop the archiver first";
     if reach_ms < backup.time_ms() {
-        let hint = "the archive does not reach past the backup yet; omit --to on every node";
+        let hint =
+            "the archive does not reach past the backup yet; use `--to backup` on every node";
         return Ok(failure.hint(format!("{hint}, {otherwise}")));
     }
     let to = time_text(reach_ms);

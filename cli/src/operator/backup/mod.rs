@@ -1,7 +1,7 @@
 //! `seatgrid backup`: online backups, log archives and restores. See `docs/cluster/backup.md`.
 
 mod archive;
-mod cluster;
+pub(crate) mod cluster;
 mod create;
 mod errors;
 mod export;
@@ -41,12 +41,14 @@ pub(crate) enum BackupCommand {
     /// Fill the empty data directory of one node of a new cluster.
     ///
     /// Run it for every node, with the same backup, time and configuration, and then start them.
+    /// The cluster sells again after `seatgrid cluster reopen`.
     Restore(restore::Args),
     /// Copy committed log entries to an archive, for point-in-time restores.
     Archive(archive::Args),
     /// Remove old backups, and the archived log that only they need.
     ///
-    /// The newest complete backup of each cluster always stays.
+    /// The newest complete backup of each cluster always stays. Nothing is removed unless every
+    /// checksum of the complete backups that stay is right.
     Prune(prune::Args),
     /// Tell the cluster that archiving has ended for good.
     ///

@@ -4,12 +4,15 @@ use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use backup::listing::Listing;
+use backup::key::Key;
+use backup::listing::{Listing, State};
+use backup::manifest::Backup;
 use backup::prune::{Plan, Policy};
 use serde::Serialize;
 
 use super::location::StoreArg;
-use super::{now_ms, size_text, time_text};
+use super::verify::{BYTES_BAR, read_backup};
+use super::{KeyArg, now_ms, size_text, time_text};
 use crate::base::failure::Failure;
 use crate::base::output::{Show, progress, table, table_text};
 use crate::base::{escape, value};
@@ -38,10 +41,13 @@ pub(crate) struct Args {
     #[arg(long)]
     dry_run: bool,
     #[command(flatten)]
+    key: KeyArg,
+    #[command(flatten)]
     store: StoreArg,
 }
 
 pub(super) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
+    let key = args.key.read()?;
     let mut listing = Listing::read(args.store.open(&args.prefix).await?).await?;
     if let Some(location) = &args.archive {
         let store = args.store.open(location).await?;
@@ -62,6 +68,9 @@ pub(super) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     let mut policy = Policy::new(args.keep.unwrap_or(NonZeroUsize::MIN), age_ms, now_ms());
     policy.trusts_cluster_ids = args.trust_cluster_ids;
     let plan = Plan::new(listing, policy).await?;
+    if !plan.removed.is_empty() {
+        verify_kept(&plan, key.as_ref()).await?;
+    }
     if !args.dry_run {
         let objects = plan.removed.iter().map(|it| it.objects).sum();
         let bar = progress(objects, "{bar:30} {pos}/{len} objects");
@@ -70,6 +79,29 @@ pub(super) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
         applied?;
     }
     context.print(&Report { dry_run: args.dry_run, plan })
+}
+
+/// Reads the complete backups that stay. One that is damaged must not displace an intact one.
+async fn verify_kept(plan: &Plan, key: Option<&Key>) -> Result<(), Failure> {
+    let complete = || plan.kept.iter().filter(|it| it.state == State::Complete);
+    let bar = progress(complete().filter_map(|it| it.bytes).sum(), BYTES_BAR);
+    let verified = async {
+        for entry in complete() {
+            let Some(store) = entry.store() else { continue };
+            bar.set_message(format!("verifying {}", escape::inline(&entry.location)));
+            // A prefix can also have backups from before the key was introduced.
+            let key = key.filter(|_| entry.encrypted == Some(true));
+            let backup = Backup::open(store.clone(), key).await?;
+            read_backup(&backup, &bar).await.map_err(|failure| {
+                failure.hint("delete that backup if it is damaged, and create a new one")
+            })?;
+        }
+        Ok::<_, Failure>(())
+    };
+    let verified = verified.await;
+    bar.finish_and_clear();
+    let why = "nothing was removed, because a backup that would stay cannot be verified";
+    verified.map_err(|failure| failure.prepend_hint(why.to_owned()))
 }
 
 #[derive(Serialize)]

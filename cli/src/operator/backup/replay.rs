@@ -1,15 +1,11 @@
 //! Selects and replays the part of an archive that a restore asks for.
 
-use std::path::Path;
-
 use backup::archive::Archive;
-use backup::key::Key;
 use backup::manifest::Backup;
 use backup::segments::{Continuation, reach_ms};
 use futures::TryStreamExt as _;
 use node::backup::{Replay, metadata_at, metadata_index};
 
-use super::location::StoreArg;
 use super::{is_in_future, now_ms, time_text};
 use crate::base::failure::{Exit, Failure};
 use crate::base::output::Output;
@@ -18,6 +14,8 @@ use crate::base::value;
 /// Where the replay of an archive ends.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Target {
+    /// Before it begins, at the end of the backup.
+    Backup,
     /// After the last entry with at most this log time.
     Time(u64),
     /// At the end of each shard's archive.
@@ -25,10 +23,13 @@ pub(super) enum Target {
 }
 
 pub(super) fn target(text: &str) -> Result<Target, String> {
+    if text == "backup" {
+        return Ok(Target::Backup);
+    }
     if text == "latest" {
         return Ok(Target::Latest);
     }
-    let expected = "expected `latest` or a time such as 2030-01-07T09:30:00Z";
+    let expected = "expected `latest`, `backup` or a time such as 2030-01-07T09:30:00Z";
     let time: jiff::Timestamp = text.parse().map_err(|_| expected)?;
     Ok(Target::Time(value::unix_ms(time)))
 }
@@ -46,9 +47,7 @@ impl ReplayPlan {
     pub(super) async fn new(
         backup: &Backup,
         target: Target,
-        store: &StoreArg,
-        location: Option<&Path>,
-        key: Option<&Key>,
+        archive: Option<Archive>,
     ) -> Result<Self, Failure> {
         let refused = |message: String| Failure::with_exit(Exit::Refused, message);
         if let Target::Time(time_ms) = target
@@ -59,11 +58,11 @@ impl ReplayPlan {
             let message = format!("cannot restore to {time}: the backup is from {earliest}");
             return Err(refused(message).hint("use an earlier backup"));
         }
-        let archive = store.archive_of(backup, location, key).await?;
         let archive = archive
             .ok_or_else(|| backup::Error::NoArchive(backup.objects.store.location.clone()))?;
         let continuations = archive.continuations(backup).await?;
         let until_ms = match target {
+            Target::Backup => backup.time_ms(),
             Target::Time(time_ms) => time_ms,
             Target::Latest => u64::MAX,
         };
@@ -79,7 +78,7 @@ impl ReplayPlan {
         let hint = if reach_ms >= backup.time_ms() {
             format!("{other}, or a time up to {}", time_text(reach_ms))
         } else {
-            format!("{other}, or omit --to")
+            format!("{other}, or `--to backup`")
         };
         Err(refused(format!("cannot restore to that time: {why}")).hint(hint))
     }
@@ -98,6 +97,16 @@ impl ReplayPlan {
             }
         }
         Ok(())
+    }
+
+    /// Where the archive is.
+    pub(super) fn location(&self) -> &str {
+        &self.archive.objects.store.location
+    }
+
+    /// The log time up to which every shard has all of its entries.
+    pub(super) fn complete_until_ms(&self) -> u64 {
+        self.continuations.iter().map(|it| it.time_ms.min(self.until_ms)).min().unwrap_or(0)
     }
 
     /// The latest log time that any shard reaches.

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use backup::manifest::{Backup, METADATA, ShardManifest};
 use futures::TryStreamExt as _;
 use indicatif::ProgressBar;
-use node::backup::{Replay, Restore, RestoreError};
+use node::backup::{Replay, Restore, RestoreError, had_archive};
 use prost::Message as _;
 use serde::Serialize;
 
@@ -17,6 +17,7 @@ use crate::base::failure::{Exit, Failure};
 use crate::base::output::{Show, progress, table, table_text};
 use crate::base::{escape, value};
 use crate::context::Context;
+use crate::operator::cluster::reopen::{numbered, remaining_steps};
 use crate::operator::cluster::unsafe_recover::FenceArg;
 use crate::process::node_config::{read_config, read_options};
 
@@ -36,12 +37,13 @@ pub(crate) struct Args {
     /// This node's data directory, which must be empty or missing.
     #[arg(long, env = "SEATGRID_DATA_DIR", default_value = "seatgrid-data")]
     data_dir: PathBuf,
-    /// Replay the log archive up to this time, such as 2030-01-07T09:30:00Z, or `latest`.
-    /// With several nodes, `latest` is refused while an archiver adds to the archive.
+    /// Replay the log archive up to this time, such as 2030-01-07T09:30:00Z. `backup` drops all
+    /// archived sales. The default is `latest` if there is an archive; with several nodes, that is
+    /// refused while an archiver adds to it.
     #[arg(long, value_name = "TIME", value_parser = target)]
     to: Option<Target>,
-    /// The log archive, if it is not in the same place as the backup.
-    #[arg(long, value_name = "SOURCE", requires = "to")]
+    /// The log archive, if it is not in the backup's folder or beside it.
+    #[arg(long, value_name = "SOURCE")]
     archive: Option<PathBuf>,
     /// Set log time that is in the future back to this time, which should be the present. Bookings
     /// stay; the change feed and the idempotency records of ended commands are dropped.
@@ -76,18 +78,27 @@ pub(super) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
                     restore the listed nodes and then start this one empty with --join";
         return Err(Failure::usage(format!("the configuration has no node {}", args.id)).hint(hint));
     }
+    let mut metadata: Vec<u8> = backup.objects.get(METADATA).await?.into();
+    let archive = match args.to {
+        Some(Target::Backup) => None,
+        _ => args.store.archive_of(&backup, args.archive.as_deref(), key.as_ref()).await?,
+    };
+    let to = match args.to {
+        Some(to) => to,
+        None if archive.is_some() => Target::Latest,
+        None if had_archive(&metadata, backup.manifest.history) => return Err(archive_not_found()),
+        None => Target::Backup,
+    };
     // A single node has no other to differ from.
-    if matches!(args.to, Some(Target::Latest))
+    if matches!(to, Target::Latest)
         && options.nodes(&config).is_ok_and(|nodes| nodes.len() > 1)
-        && let Some(archive) =
-            args.store.archive_of(&backup, args.archive.as_deref(), key.as_ref()).await?
+        && let Some(archive) = &archive
     {
-        super::growth::await_end(&backup, &archive, context.output).await?;
+        super::growth::await_end(&backup, archive, context.output).await?;
     }
-    let archive = args.archive.as_deref();
-    let plan = match args.to {
-        Some(to) => Some(ReplayPlan::new(&backup, to, &args.store, archive, key.as_ref()).await?),
-        None => None,
+    let plan = match to {
+        Target::Backup => None,
+        _ => Some(ReplayPlan::new(&backup, to, archive).await?),
     };
     let back_to_ms = args.set_time_back.map(value::unix_ms);
     let now = time_text(now_ms());
@@ -101,7 +112,6 @@ pub(super) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
         let failure = Failure::with_exit(Exit::Refused, "log time is not ahead on any shard");
         return Err(failure.hint("restore every node without --set-time-back"));
     }
-    let mut metadata = backup.objects.get(METADATA).await?.into();
     if let Some(plan) = &plan {
         metadata = plan.metadata(&backup, metadata, context.output).await?;
     }
@@ -128,7 +138,37 @@ pub(super) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
              empty directory with `--set-time-back {now}`"
         ));
     }
-    context.print(&Report { backup: backup.objects.cipher.id().to_owned(), node: args.id, shards })
+    let copied_until_ms = backup.manifest.shards.iter().map(|copy| copy.last_time_ms).min();
+    let archived_until_ms = plan.as_ref().map(ReplayPlan::complete_until_ms);
+    let sales_until_ms = archived_until_ms.or(copied_until_ms).unwrap_or(0);
+    context.print(&Report {
+        backup: backup.objects.cipher.id().to_owned(),
+        archive: plan.as_ref().map(|plan| plan.location().to_owned()),
+        node: args.id,
+        shards,
+        sales_until_ms,
+        next_steps: next_steps(sales_until_ms, plan.is_some()),
+    })
+}
+
+fn archive_not_found() -> Failure {
+    let message =
+        "the cluster was archiving its log, but no archive beside the backup continues it";
+    let hint = "pass the archive as --archive, or drop all later sales with `--to backup`";
+    Failure::with_exit(Exit::Refused, message).hint(hint)
+}
+
+fn next_steps(sales_until_ms: u64, has_archive: bool) -> Vec<String> {
+    let start = "Restore the other nodes in the same way. Stop all nodes of the old cluster, and \
+                 start the restored ones.";
+    let mut steps = vec![start.to_owned()];
+    // Only a backup by itself is one moment on all shards.
+    if has_archive {
+        let check = "If you sell bundles, find partial ones with `seatgrid bundle check`.";
+        steps.push(check.to_owned());
+    }
+    steps.extend(remaining_steps(&time_text(sales_until_ms)));
+    steps
 }
 
 async fn restore_shard(
@@ -216,8 +256,13 @@ impl From<RestoreError> for Failure {
 #[derive(Serialize)]
 struct Report {
     backup: String,
+    /// The location of the archive that was replayed.
+    archive: Option<String>,
     node: u64,
     shards: Vec<RestoredShard>,
+    /// Every shard of the cluster has all sales up to this log time.
+    sales_until_ms: u64,
+    next_steps: Vec<String>,
 }
 
 #[derive(Serialize)]
@@ -245,7 +290,16 @@ impl Show for Report {
                 digest.to_owned(),
             ]);
         }
-        let next = "restore the other nodes in the same way, then start all of them";
-        format!("{}\n\nrestored node {}; {next}", table_text(&rows), self.node)
+        let source = match &self.archive {
+            Some(archive) => format!("the backup and the archive in {}", escape::inline(archive)),
+            None => "the backup alone".to_owned(),
+        };
+        format!(
+            "{}\n\nRestored node {} from {source}. It has the sales up to {}. Next:\n{}",
+            table_text(&rows),
+            self.node,
+            time_text(self.sales_until_ms),
+            numbered(&self.next_steps)
+        )
     }
 }

@@ -24,7 +24,7 @@ pub(super) const BYTES_BAR: &str = "{bar:30} {bytes}/{total_bytes}  {msg}";
 pub(crate) struct Args {
     /// The backup: a directory or s3://BUCKET/PREFIX.
     source: PathBuf,
-    /// The log archive, if it is not in the same place as the backup.
+    /// The log archive, if it is not in the backup's folder or beside it.
     #[arg(long, value_name = "SOURCE")]
     archive: Option<PathBuf>,
     #[command(flatten)]
@@ -36,7 +36,8 @@ pub(crate) struct Args {
 pub(super) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     let key = args.key.read()?;
     let backup = Backup::open(args.store.open(&args.source).await?, key.as_ref()).await?;
-    let archive = args.store.archive_of(&backup, args.archive.as_deref(), key.as_ref()).await?;
+    let archives = args.store.archives_of(&backup, args.archive.as_deref(), key.as_ref()).await?;
+    let archive = archives.into_iter().next();
     let continuations = match &archive {
         Some(archive) => archive.continuations(&backup).await?,
         None => Vec::new(),
@@ -67,6 +68,7 @@ pub(super) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     let report = Report {
         backup: summary,
         has_archive: archive.is_some(),
+        archive: archive.as_ref().map(|it| it.objects.store.location.clone()),
         has_recorded_end: archive.is_some_and(|archive| archive.recorded_end(0).is_some()),
         until_ms: Some(until_ms).filter(|&until_ms| until_ms >= backup.time_ms()),
         gaps: continuations.iter().filter_map(|shard| shard.gap).collect(),
@@ -75,10 +77,19 @@ pub(super) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     let Some(gap) = report.gaps.first() else { return Ok(()) };
     let usable = match report.until_ms {
         Some(until_ms) => format!("up to {}", time_text(until_ms)),
-        None => "without --to".to_owned(),
+        None => "with `--to backup`".to_owned(),
     };
     let hint = format!("create a new backup; this one can only be restored {usable}");
     Err(Failure::new(gap.text()).hint(hint))
+}
+
+/// Checks every object of a backup, without its archive.
+pub(super) async fn read_backup(backup: &Backup, bar: &ProgressBar) -> Result<(), Failure> {
+    backup.objects.get(METADATA).await?;
+    for copy in &backup.manifest.shards {
+        read_copy(backup, copy, bar).await?;
+    }
+    Ok(())
 }
 
 /// Returns the last entry.
@@ -127,6 +138,8 @@ struct Report {
     #[serde(flatten)]
     backup: Summary,
     has_archive: bool,
+    /// The location of the archive that was read.
+    archive: Option<String>,
     /// Whether lost last segments would have been detected.
     has_recorded_end: bool,
     /// The latest time that `restore --to` accepts.
@@ -142,6 +155,7 @@ impl Show for Report {
         });
         let mut lines = self.backup.lines();
         lines.push(("archive", optional(reach)));
+        lines.push(("archive in", optional(self.archive.as_ref())));
         lines.extend(self.gaps.iter().map(|gap| ("incomplete", gap.text())));
         if self.has_archive && !self.has_recorded_end {
             let text = "the archive has no end.json, so lost last segments cannot be detected";

@@ -88,8 +88,9 @@ fn backups_and_archives_that_run_over_a_restore_do_not_mix_histories() {
     let backup = frozen_backup(&site);
     drop(nodes);
     fs::remove_dir_all(site.scratch.path("1")).unwrap();
-    site.restore(1, "copy");
+    site.restore(1, "copy --to backup");
     let _nodes = site.start_all();
+    site.reopen();
     site.book("a", "1A");
 
     plain.expect_exit(4, "archive to a new destination");

@@ -100,6 +100,7 @@ fn classes_seasons_and_bundles_survive_and_partial_bundles_are_settled_or_report
     new.restore(7, &copy);
     let _node = new.start(7);
     assert_eq!(new.classes_and_seasons(), expected);
+    new.reopen();
     assert_eq!(new.run("hold a 3A --cheapest")["fare_class"], "flex");
     new.refuse("season hold s 1A", 4, "1A");
     // A bundle with a pinned part settles by itself.

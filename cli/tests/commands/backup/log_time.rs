@@ -100,7 +100,11 @@ fn log_time_that_is_ahead_is_reported_and_set_back_with_all_bookings() {
     for wrong in [now + HOUR, now - 25 * HOUR] {
         old.refuse(&restore(&format!("after --set-time-back {wrong}")), 2, "last 24 hours");
     }
-    old.refuse(&restore(&format!("before --set-time-back {}", now - HOUR)), 4, "not ahead");
+    old.refuse(
+        &restore(&format!("before --to backup --set-time-back {}", now - HOUR)),
+        4,
+        "not ahead",
+    );
     assert!(old.warnings(&restore("after")).contains("log time is ahead"));
 
     for (backup, ids) in [("before", &[7][..]), ("after", &[7, 8, 9])] {
@@ -110,6 +114,7 @@ fn log_time_that_is_ahead_is_reported_and_set_back_with_all_bookings() {
             new.restore(id, &format!("{copy} --archive {log} --to latest --set-time-back {now}"));
         }
         let _nodes = new.start_all();
+        new.reopen();
         assert!(new.is_taken("t", "1A") && new.is_taken("a", "1A") && new.is_taken("a", "2A"));
         assert_eq!(new.seasons(), json!(["first", "second"]));
         new.refuse("hold late 1A", 4, "sale");

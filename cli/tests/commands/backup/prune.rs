@@ -57,12 +57,13 @@ fn the_newest_complete_backup_and_the_log_that_it_needs_stay() {
 }
 
 #[test]
-fn a_separate_archive_is_pruned_without_a_key_unless_another_backup_may_need_it() {
+fn a_separate_archive_is_pruned_unless_another_backup_may_need_it() {
     let (site, _nodes) = Site::source(&[1]);
     site.run("backup keygen key");
     back_up_three_times(&site, "entries", "--key-file key");
-    let prune = "backup prune all --keep 1 --archive entries";
+    let prune = "backup prune all --keep 1 --archive entries --key-file key";
     let before = stored(&site, "entries");
+    site.refuse("backup prune all --keep 1 --archive entries", 4, "pass its key with --key-file");
     site.refuse("backup prune all --keep 1 --archive samples", 3, "no log archive");
 
     let [inside, outside] = ["all/1", "elsewhere"].map(|name| site.scratch.path(name));
@@ -83,6 +84,25 @@ fn a_separate_archive_is_pruned_without_a_key_unless_another_backup_may_need_it(
     assert_eq!(stored(&site, "entries/log/shard-0").len(), 1);
     assert_eq!(site.run("backup archive entries --key-file key")["gaps"], json!([]));
     site.run("backup verify all/4 --archive entries --key-file key");
+}
+
+#[test]
+fn nothing_is_removed_while_a_backup_that_would_stay_is_damaged() {
+    let (site, _nodes) = Site::source(&[1]);
+    back_up_three_times(&site, "all/entries", "");
+    let object = stored(&site, "all/3/data/shard-0").pop_last().unwrap();
+    let mut content = fs::read(&object).unwrap();
+    content[0] ^= 1;
+    fs::write(&object, content).unwrap();
+    let before = stored(&site, "all");
+    for flags in ["--dry-run", ""] {
+        site.refuse(&format!("backup prune all --keep 1 {flags}"), 1, "in all/3 is damaged");
+    }
+    assert_eq!(stored(&site, "all"), before);
+
+    fs::remove_dir_all(site.scratch.path("all/3")).unwrap();
+    let report = site.run("backup prune all --keep 1");
+    assert_eq!(column(&report["kept"], "location"), json!(["all/2"]));
 }
 
 #[test]

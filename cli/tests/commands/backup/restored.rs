@@ -46,6 +46,7 @@ fn a_drill_stays_marked_until_it_is_restored_without_the_flag() {
     fs::remove_dir_all(drill.scratch.path("2")).unwrap();
     drill.restore(2, &format!("{copy} --drill"));
     let _nodes = drill.start_all();
+    drill.reopen();
     drill.book("a", "2A");
     assert!(drill.is_taken("a", "1A") && is_drill(&drill));
 

@@ -36,7 +36,7 @@ fn flip_booking(dir: &Path, (_, hold): &Booking, nth: usize) {
     flip(dir, hold.as_bytes(), nth);
 }
 
-/// Salvages `dirs`, recovers node 1 from the result, and starts the others empty.
+/// Salvages `dirs`, recovers node 1 from the result, starts the others empty, and reopens.
 pub(super) fn salvage(hosts: &mut Hosts, dirs: &str) -> Value {
     hosts.nodes.clear();
     let all = || (1..=hosts.count).map(|id| contents(&hosts.data_dir(id))).collect::<Vec<_>>();
@@ -49,6 +49,7 @@ pub(super) fn salvage(hosts: &mut Hosts, dirs: &str) -> Value {
     (1..=hosts.count).for_each(|id| fs::remove_dir_all(hosts.data_dir(id)).unwrap());
     copy_dir(&hosts.path("saved"), &hosts.data_dir(1));
     hosts.start_all();
+    hosts.reopen();
     report
 }
 

@@ -203,6 +203,9 @@ async fn work(hosts: &Hosts, action: Option<Phase>, acked: &mut Vec<Booking>) ->
     while !is_ready(&status().await?) {
         pause().await;
     }
+    if hosts.path("backup").exists() {
+        reopen(&client).await?;
+    }
     match action {
         Some(Phase::Snapshot) => drop(client.snapshot_now(&hosts.endpoint(1)).await?),
         Some(Phase::Split) => {
@@ -221,6 +224,20 @@ async fn work(hosts: &Hosts, action: Option<Phase>, acked: &mut Vec<Booking>) ->
         open_trips(&client).await?;
     }
     book(&client, acked).await
+}
+
+/// Lets a restored cluster sell. Unlike the command, this can be cancelled when the node exits.
+async fn reopen(client: &Client) -> Result<(), Error> {
+    loop {
+        let history = client.history().await?;
+        match client.reopen(pb::ReopenRequest { history, ..Default::default() }).await {
+            Ok(_) if !client.node_topology().await?.closed => return Ok(()),
+            Err(error) if !error.is_retryable() && !error.is_history_changed() => {
+                return Err(error);
+            }
+            _ => tokio::time::sleep(POLL_INTERVAL).await,
+        }
+    }
 }
 
 async fn open_trips(client: &Client) -> Result<(), Error> {

@@ -159,6 +159,11 @@ impl Hosts {
         String::from_utf8(output.stdout).unwrap()
     }
 
+    /// Lets a restored or recovered cluster sell.
+    fn reopen(&self) {
+        self.text("cluster reopen", 0);
+    }
+
     fn wait_until_healthy(&self, flags: &str) {
         let line = format!("cluster health {flags}");
         until("the cluster is healthy", || self.command(&line).output().unwrap().status.success());

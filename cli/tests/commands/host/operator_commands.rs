@@ -81,7 +81,8 @@ const STEPS: &[&[Case]] = &[
         Case("check --wait TIMEOUT", ALL, Cluster::has_caught_up),
         Case("audit verify", ALL, |it| it.has_tenant(1, "new", 0)),
         Case("cluster status", &[Paused], |it| it.status(1).is_some()),
-        Case("backup archive copy", NONE, |it| it.restores("copy --to latest")),
+        // The later steps would wait for its next run.
+        Case("backup archive copy --keep-log 0s", NONE, |it| it.restores("copy --to latest")),
     ],
     &[
         Case("trip update a --title Wrong", NONE, |it| it.trip("a").title == "Wrong"),

@@ -35,9 +35,6 @@ use crate::base::output::Show;
 use crate::base::{output, value};
 use crate::context::Context;
 
-/// The default of `--keep-log` with `--follow`. It covers a restart of the archiver's machine.
-const KEEP_LOG: Duration = Duration::from_mins(15);
-
 /// Shards that are archived concurrently. Each has one chunk in memory.
 const CONCURRENT_SHARDS: usize = 4;
 
@@ -54,10 +51,10 @@ pub(crate) struct Args {
     /// Write to DEST/history-ID, and start a new archive after a restore or unsafe recovery.
     #[arg(long)]
     per_history: bool,
-    /// How long the nodes keep unarchived entries after this command has ended. The default is 15m
-    /// with --follow, and otherwise 0s.
-    #[arg(long, value_name = "DURATION", value_parser = value::duration)]
-    keep_log: Option<Duration>,
+    /// How long the nodes keep unarchived entries after this command has ended, within
+    /// `retention.archive_mib`. The default covers a daily timer that misses a run.
+    #[arg(long, value_name = "DURATION", value_parser = value::duration, default_value = "50h")]
+    keep_log: Duration,
     /// With --follow, exit if no shard could be archived for this long; 0s retries without limit.
     #[arg(long, value_name = "DURATION", value_parser = value::duration, default_value = "15m")]
     give_up_after: Duration,
@@ -121,7 +118,7 @@ async fn archive_history(
     let resume = |shard| ShardArchiver::resume(client, &archive, shard);
     let resumed = stream::iter(0..source.shards).map(resume).buffered(CONCURRENT_SHARDS);
     let shards = resumed.try_collect().await.map_err(explain)?;
-    let keep_log = args.keep_log.or(args.follow.then_some(KEEP_LOG)).unwrap_or_default();
+    let keep_log = args.keep_log;
     let (progress, reports) = watch::channel(pb::ArchiveProgress {
         id: archive.objects.cipher.id().to_owned(),
         history: *history,

@@ -41,8 +41,8 @@ pub(crate) struct Args {
     /// Replay the log archive up to this time before the mistake, such as 2030-01-07T09:30:00Z.
     #[arg(long, value_name = "TIME", value_parser = target)]
     to: Option<Target>,
-    /// The log archive, if it is not in the same place as the backup. It also supplies the changes
-    /// that the feed no longer has.
+    /// The log archive, if it is not in the backup's folder or beside it. It also supplies the
+    /// changes that the feed no longer has.
     #[arg(long, value_name = "SOURCE", requires = "from")]
     archive: Option<PathBuf>,
     /// Print the plan, and change nothing.

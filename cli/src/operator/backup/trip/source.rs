@@ -18,7 +18,7 @@ use crate::base::escape;
 use crate::base::failure::{Exit, Failure};
 use crate::base::output::{Output, progress};
 use crate::operator::backup::cluster::Cluster;
-use crate::operator::backup::replay::ReplayPlan;
+use crate::operator::backup::replay::{ReplayPlan, Target};
 use crate::operator::backup::restore::replay_shard;
 use crate::operator::backup::time_text;
 use crate::operator::backup::verify::BYTES_BAR;
@@ -51,10 +51,11 @@ impl Source {
         check_origin(cluster, &backup).await?;
         let archive = args.archive.as_deref();
         let plan = match args.to {
+            None | Some(Target::Backup) => None,
             Some(to) => {
-                Some(ReplayPlan::new(&backup, to, &args.store, archive, key.as_ref()).await?)
+                let found = args.store.archive_of(&backup, archive, key.as_ref()).await?;
+                Some(ReplayPlan::new(&backup, to, found).await?)
             }
-            None => None,
         };
         let parent = args.work_dir.clone().unwrap_or_else(std::env::temp_dir);
         let directory = tempfile::Builder::new().prefix("seatgrid-trip-").tempdir_in(&parent);
