@@ -32,6 +32,7 @@ def test_a_backup_restores(cluster: Cluster) -> None:
         shutil.rmtree(cluster.directory / f"node-{node}")
         run("backup", "restore", cluster.directory / "backup", *cluster.node_args(node))
     cluster.start_nodes()
+    cluster.cli("cluster", "reopen")
     assert_intact(cluster)
 
 

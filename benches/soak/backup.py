@@ -140,7 +140,8 @@ def round_trip(binary: Path, size: Size) -> None:
             nodes.kill(node)
             shutil.rmtree(nodes.root / f"node-{node}")
         for node in IDS:
-            line = f"backup restore {source} --to latest --id {node} --data-dir node-{node}"
+            # The restore finds the archive beside the backup.
+            line = f"backup restore {BACKUP} --key-file key --id {node} --data-dir node-{node}"
             restored = measure(nodes, line, f"restore-{node}")
             assert digests(restored.report) == digests(made.report)
             print(
@@ -151,6 +152,7 @@ def round_trip(binary: Path, size: Size) -> None:
             nodes.start(node)
         nodes.wait_until_ready()
         assert sum(shard["trips"] for shard in nodes.run("check")["shards"]) == trips + 1
+        nodes.run("cluster reopen")
         nodes.run("hold later 1A")
 
 

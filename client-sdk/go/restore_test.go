@@ -99,6 +99,7 @@ func (n *node) openTripAndBackUp(ctx context.Context, client *seatgrid.Client) {
 func (n *node) restore() {
 	n.run("backup", "restore", "copy", "--config=cluster.toml", "--id=1", "--data-dir=restored")
 	n.start("restored")
+	n.run("--endpoints="+n.address, "--timeout=60s", "cluster", "reopen")
 }
 
 func TestAConsumerWhoseLeaseRanOutIsToldOfALostChange(t *testing.T) {

@@ -148,6 +148,7 @@ def test_a_restore_loses_a_booking_and_the_old_cluster_returns(site: Deployment)
         site.start_edge("--gateway-only")
     with alerts.fires("BookingsLostInRestore"):
         site.kill("edge")
+        site.cli("cluster", "reopen", "--force")
         # Another client buys every seat that the booking could get.
         for _ in range(6):
             held = json.loads(site.cli("hold", "coach-101", "--best=8"))

@@ -88,6 +88,10 @@ class Cluster(cluster.Cluster):
         for node in self.nodes:
             run("backup", "restore", backup, *self.node_args(node))
 
+    def reopen(self) -> None:
+        """Lets the restored nodes sell, once they run."""
+        run("cluster", "reopen", f"--endpoints={self.url(1)}", f"--timeout={DEADLINE_S}s")
+
     @contextmanager
     def paused(self, node: int) -> Iterator[None]:
         """Stops the node's process. Its connections stay open."""

@@ -73,6 +73,7 @@ def test_positions_of_a_lost_history_are_errors(clients, cluster, observer, trip
     time.sleep(LEASE_MS / 1000)
     cluster.restore(tmp_path / "backup")
     cluster.start()
+    cluster.reopen()
     observer.hold(trip, "3A")
 
     def check(name):

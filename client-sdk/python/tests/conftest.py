@@ -27,6 +27,7 @@ class Node(Cluster):
         shutil.rmtree(self.directory / "node-1")
         run("backup", "restore", backup, *self.node_args(1))
         self.spawn_node(1)
+        self.cli("cluster", "reopen")
 
 
 @pytest.fixture(scope="session")

@@ -100,6 +100,8 @@ export async function startNode({ secure = false, id = "typescript" } = {}) {
     if (backup !== undefined) await cli("backup", "restore", backup, ...args);
     await whileDown?.();
     node = spawn();
+    if (backup === undefined) return;
+    await cli(`--endpoints=${endpoint}`, "--timeout=60s", "cluster", "reopen");
   };
   const stop = async () => {
     await node.stop("SIGKILL");
