@@ -27,7 +27,8 @@ impl Client {
                 Err(foreign) => error = foreign,
             }
         }
-        own.into_iter().max_by_key(|view| view.history).ok_or(error)
+        // A node that is cut off from its peers does not learn that the cluster was reopened.
+        own.into_iter().max_by_key(|view| (view.history, !view.closed)).ok_or(error)
     }
 
     /// A client with its own connections, whose calls execute only in the given
