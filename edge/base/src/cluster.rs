@@ -12,6 +12,7 @@ use parking_lot::RwLock;
 use tokio::sync::watch;
 
 use crate::breaker::Breaker;
+use crate::closure::Closure;
 use crate::error::{Code, Error, Result};
 use crate::tenant;
 use crate::time::Time;
@@ -24,12 +25,22 @@ const ENQUIRY_TIMEOUT: Duration = Duration::from_secs(5);
 
 tokio::task_local! {
     static RECONCILED_HISTORY: u64;
+    static WHILE_CLOSED: ();
 }
 
-/// Lets the calls of `work` reach blocked trips, in this history only. They use the edge's own
-/// credential, because a restore can lose a tenant's.
+/// Lets the calls of `work` run in a closed cluster. Only the reconciliation may use this. Its
+/// calls use the edge's own credential, because a restore can lose a tenant's.
+pub async fn while_closed<T>(work: impl Future<Output = T>) -> T {
+    WHILE_CLOSED.scope((), work).await
+}
+
+/// Like [`while_closed`], and lets the calls reach blocked trips, in this history only.
 pub async fn reconciling<T>(history: u64, work: impl Future<Output = T>) -> T {
-    RECONCILED_HISTORY.scope(history, work).await
+    RECONCILED_HISTORY.scope(history, WHILE_CLOSED.scope((), work)).await
+}
+
+fn runs_while_closed() -> bool {
+    WHILE_CLOSED.try_with(|_| ()).is_ok()
 }
 
 /// What this process may ask of the cluster.
@@ -56,6 +67,20 @@ pub const REFUSED_DRILL: &str = "the cluster was restored with --drill; connect 
 #[derive(Default)]
 struct Bound(OnceLock<(u64, Client, Box<Self>)>);
 
+impl Bound {
+    fn get_or_add(&self, history: u64, connect: impl Fn() -> Client) -> &Client {
+        let mut list = self;
+        loop {
+            // Prices, limits and seat maps read the trip before a hold, through shared caches.
+            let new = || (history, connect().with_reads_for_sales(true), Box::default());
+            match list.0.get_or_init(new) {
+                (own, client, _) if *own == history => return client,
+                (_, _, rest) => list = rest,
+            }
+        }
+    }
+}
+
 fn blocked() -> Error {
     RECONCILING.error("the trip is being reconciled after a restore; retry shortly")
 }
@@ -64,7 +89,9 @@ fn blocked() -> Error {
 pub struct Cluster {
     /// Has the edge's own credential, which reaches all trips in any history.
     pub client: Client,
+    pub closure: Arc<Closure>,
     bound: Arc<Bound>,
+    bound_while_closed: Arc<Bound>,
     gate: watch::Sender<Arc<Gate>>,
     breakers: Arc<[Breaker]>,
     /// By organisation. Each has its own breakers, so that a revoked token affects no other.
@@ -77,7 +104,9 @@ impl Cluster {
         Self {
             breakers: breakers.collect(),
             client,
+            closure: Default::default(),
             bound: Default::default(),
+            bound_while_closed: Default::default(),
             gate: Default::default(),
             tenants: Default::default(),
         }
@@ -93,7 +122,12 @@ impl Cluster {
 
     /// Completes when a reconciliation other than `run` has begun.
     pub async fn next_run(&self, run: &str) {
-        drop(self.gate.subscribe().wait_for(|gate| gate.run != run).await);
+        self.wait_for_gate(|gate| gate.run != run).await;
+    }
+
+    /// Completes when the gate meets `condition`.
+    pub async fn wait_for_gate(&self, condition: impl Fn(&Gate) -> bool) {
+        drop(self.gate.subscribe().wait_for(|gate| condition(gate)).await);
     }
 
     /// The history that the database describes.
@@ -103,16 +137,12 @@ impl Cluster {
 
     /// The edge's own client, bound to `history`.
     pub fn in_history(&self, history: u64) -> &Client {
-        let mut list = &*self.bound;
-        loop {
-            // Prices, limits and seat maps read the trip before a hold, through shared caches.
-            let client = || self.client.in_history(history).with_reads_for_sales(true);
-            let new = || (history, client(), Box::default());
-            match list.0.get_or_init(new) {
-                (own, client, _) if *own == history => return client,
-                (_, _, rest) => list = rest,
-            }
-        }
+        self.bound.get_or_add(history, || self.client.in_history(history))
+    }
+
+    /// Like [`Self::in_history`], for the calls inside [`while_closed`].
+    fn in_closed_history(&self, history: u64) -> &Client {
+        self.bound_while_closed.get_or_add(history, || self.in_history(history).while_closed())
     }
 
     /// The edge's own client, bound to the history that the database describes.
@@ -148,6 +178,9 @@ impl Cluster {
 
     /// The history in which the trip may be used.
     async fn admit(&self, trip: &TripId) -> Result<u64> {
+        if let Ok(history) = RECONCILED_HISTORY.try_with(|history| *history) {
+            return Ok(history);
+        }
         let admit = |gate: &Gate| (!gate.blocked.contains(trip)).then_some(gate.history);
         let admitted = admit(&self.gate.borrow());
         if let Some(history) = admitted {
@@ -244,26 +277,29 @@ impl Cluster {
     }
 
     async fn client_for_all(&self, trips: &[TripId]) -> Result<&Client> {
-        if let Ok(history) = RECONCILED_HISTORY.try_with(|history| *history) {
-            return Ok(self.in_history(history));
-        }
         let mut first_history = None;
         for trip in trips {
             // If the history changes meanwhile, the call fails.
             first_history.get_or_insert(self.admit(trip).await?);
         }
+        let history = first_history.unwrap_or_else(|| self.history());
+        if runs_while_closed() {
+            return Ok(self.in_closed_history(history));
+        }
         let mut orgs = trips.iter().map(tenant::of_trip);
         let shared = orgs.next().filter(|&first| orgs.all(|org| org == first));
         let owner = shared.and_then(|org| self.tenant(org)).unwrap_or(self);
-        Ok(owner.in_history(first_history.unwrap_or_else(|| self.history())))
+        Ok(owner.in_history(history))
     }
 
     async fn route(&self, trip: &TripId) -> Result<(&Client, &Breaker)> {
-        let (owner, history) = match RECONCILED_HISTORY.try_with(|history| *history) {
-            Ok(history) => (self, history),
-            Err(_) => (self.tenant(tenant::of_trip(trip)).unwrap_or(self), self.admit(trip).await?),
+        let history = self.admit(trip).await?;
+        let (owner, client) = if runs_while_closed() {
+            (self, self.in_closed_history(history))
+        } else {
+            let owner = self.tenant(tenant::of_trip(trip)).unwrap_or(self);
+            (owner, owner.in_history(history))
         };
-        let client = owner.in_history(history);
         let breaker = &owner.breakers[client.shard_of(trip).get() as usize];
         Ok((client, breaker))
     }

@@ -154,10 +154,11 @@ impl Error {
         self.code == code.into()
     }
 
-    /// Whether a dependency failed to answer. Backpressure is an answer.
+    /// Whether a dependency failed to answer. Backpressure is an answer, and so is the refusal of a
+    /// closed cluster, which still serves reads and the reconciliation.
     #[doc(hidden)]
     pub fn is_outage(&self) -> bool {
-        self.status() >= 503 && !self.is(pb::Code::Overloaded)
+        self.status() >= 503 && !self.is(pb::Code::Overloaded) && !self.is(pb::Code::ClusterClosed)
     }
 
     /// Names the field at fault, and the trip of a bundle or season.

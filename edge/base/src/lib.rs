@@ -5,6 +5,7 @@
 pub mod app;
 pub mod breaker;
 pub mod cache;
+pub mod closure;
 pub mod cluster;
 pub mod config;
 pub mod crash;

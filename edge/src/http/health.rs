@@ -11,7 +11,9 @@ use gateway::waiting_room;
 use identity::auth;
 use metrics::gauge;
 use secrecy::ExposeSecret as _;
+use serde::Serialize;
 use tokio::time::timeout;
+use utoipa::ToSchema;
 use utoipa_axum::routes;
 
 use super::readiness::{self, CHECK_TIMEOUT};
@@ -29,11 +31,20 @@ async fn healthz() -> Data<Empty> {
     Empty {}.into()
 }
 
+#[derive(Serialize, ToSchema)]
+struct Ready {
+    /// A restore has closed the cluster, so sales get 503 `CLUSTER_CLOSED` until an operator
+    /// reopens it. The edge stays ready, because reads and check-in work.
+    cluster_closed: bool,
+}
+
 /// Check the database and the cluster
-#[utoipa::path(get, path = "/readyz", responses((status = 200, body = Data<Empty>)))]
-async fn readyz(State(app): State<App>) -> Result<Data<Empty>> {
-    readiness::check(&app).await?;
-    Ok(Empty {}.into())
+#[utoipa::path(get, path = "/readyz", responses((status = 200, body = Data<Ready>)))]
+async fn readyz(State(app): State<App>) -> Result<Data<Ready>> {
+    let checked = readiness::check(&app).await;
+    let cluster_closed = app.cluster.closure.is_closed();
+    checked.map_err(|error| error.detail("cluster_closed", cluster_closed))?;
+    Ok(Ready { cluster_closed }.into())
 }
 
 /// Read Prometheus metrics

@@ -95,6 +95,7 @@ export const DEFAULT_TEXTS = {
   error_CART_FROZEN: "Your reservation is in checkout and cannot be changed.",
   error_SALE_NOT_OPEN: "The sale has not started.",
   error_TRIP_FROZEN: "The sale is paused. Please try again later.",
+  error_CLUSTER_CLOSED: "The sale is paused. Please try again later.",
   error_SALE_CLOSED: "The sale has ended.",
   error_UNAUTHORIZED: "Your session has ended. Please reload the page.",
   error_TRIP_NOT_FOUND: "These tickets are no longer available.",

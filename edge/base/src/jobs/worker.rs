@@ -6,6 +6,7 @@ use std::num::NonZeroU32;
 use std::sync::Arc;
 use std::time::Duration;
 
+use client_sdk::pb;
 use futures::future::BoxFuture;
 use governor::{Quota, RateLimiter};
 use sqlx::AssertSqlSafe;
@@ -158,6 +159,12 @@ async fn attempt(app: &App, worker: &Worker, lease: &Lease) -> Result<()> {
     match result {
         Ok(Progress::Done) => lease.complete(store).await,
         Ok(Progress::RunAt(at)) => lease.reschedule(store, JobState::Pending, at, None).await,
+        // A cluster can stay closed for hours. The job must outlast that, and then run soon, so
+        // this uses up no retry and does not lengthen the delay.
+        Err(error) if error.is(pb::Code::ClusterClosed) => {
+            let delay_ms = retry_delay_ms(settings.retry_delay_ms.get(), 1);
+            lease.reschedule(store, JobState::Pending, now.plus_ms(delay_ms), None).await
+        }
         Err(error) if job.attempts > worker.policy.max_retries => {
             tracing::error!(job = job.id, kind = %job.kind, %error, "job is out of retries");
             lease.reschedule(store, JobState::Dead, now, Some(&error)).await

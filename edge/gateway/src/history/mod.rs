@@ -100,9 +100,10 @@ pub async fn refresh(app: &App) -> Result<()> {
     load(app, (reported < known || reported > known && !is_usable).then_some(reported)).await
 }
 
-/// The cluster's history id, and whether this edge may store it.
+/// The cluster's history id, and whether this edge may store it. Records whether it is closed.
 async fn read(app: &App) -> Result<(u64, bool)> {
     let view = Box::pin(app.cluster.client.newest_topology()).await?;
+    app.cluster.closure.record(view.closed);
     Ok((view.history, !view.drill || app.config.drill))
 }
 

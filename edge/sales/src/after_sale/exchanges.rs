@@ -294,6 +294,8 @@ async fn settle(
         return Ok(());
     }
     order.check_completion(present, Time::now())?;
+    // Staff must not take money for places that cannot be confirmed.
+    app.cluster.closure.ensure_open()?;
     match (settlement, agent) {
         _ if due == 0 => {}
         (Some(Settlement::Waive), _) => {

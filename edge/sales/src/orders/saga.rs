@@ -51,7 +51,11 @@ pub(super) async fn start_payment(driver: &mut Driver<'_>, purchase: Purchase) -
     }
     let current = driver.order.lead(purchase).payment_id.and_then(|id| driver.order.payment(id));
     let id = match current.filter(|it| has(it, PaymentStatus::Pending)) {
-        Some(pending) => pending.id,
+        Some(pending) => {
+            // A closed cluster refuses a new attempt by itself, but is not asked about this one.
+            app.cluster.closure.ensure_open()?;
+            pending.id
+        }
         None => new_attempt(driver, purchase).await?,
     };
     let stored = |driver: &Driver<'_>| {

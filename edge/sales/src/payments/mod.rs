@@ -45,9 +45,13 @@ fn job_for_event(payment: &Payment) -> NewJob {
 fn deployment_id(key: &str, configured: Option<&str>, store: &Store) -> Result<String> {
     match configured {
         Some(id) => validate::line(key, id, 1..=100),
-        // The index key never changes, and is also in backups made by an earlier release.
-        None => Ok(format!("sg_{:.16}", store.vault.index("deployment id"))),
+        None => Ok(default_deployment_id(store)),
     }
+}
+
+/// Derived from the index key, which never changes and is also in backups of an earlier release.
+pub(crate) fn default_deployment_id(store: &Store) -> String {
+    format!("sg_{:.16}", store.vault.index("deployment id"))
 }
 
 pub enum Provider {

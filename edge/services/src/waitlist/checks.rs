@@ -78,7 +78,7 @@ pub(super) async fn run(app: App, CheckWaitlist(show): CheckWaitlist) -> Result<
         // One failing entry must not delay the offers of the others.
         if let Err(error) = sync::run(&app, id).await {
             // Parties that a restore has lost must join again in their order.
-            if error.code == RECONCILING {
+            if error.code == RECONCILING || error.is(client_sdk::pb::Code::ClusterClosed) {
                 return Ok(Progress::RunAt(Time::now().plus_s(1)));
             }
             tracing::warn!(entry = id, %error, "cannot check a waitlist entry; will retry");

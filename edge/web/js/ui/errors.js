@@ -6,6 +6,7 @@ import { count } from "./format.js";
 
 /** @type {Record<string, string>} */
 const MESSAGES = {
+  CLUSTER_CLOSED: "Bookings are paused for maintenance. Please try again later.",
   EMAIL_TAKEN: "An account with this e-mail address already exists. Sign in instead.",
   INSUFFICIENT_STOCK: "There are not enough tickets left. Choose fewer, or another category.",
   MAX_PER_USER_EXCEEDED: "Together with your other bookings, this exceeds the ticket limit.",

@@ -75,6 +75,8 @@ impl BatchWrite for Intake {
 
 /// Answers 202 once the request is durable. A repeated key gets the request's present state.
 pub async fn accept(app: &App, admitted: &Admitted<'_>, id: HoldId) -> Result<Response> {
+    // A closed cluster would leave the request waiting for an unknown time.
+    app.cluster.closure.ensure_open()?;
     let trips = admitted.items;
     let items = to_json(&Vec::from_iter(trips.iter().map(|item| &item.request)));
     if items.len() > MAX_REQUEST_BYTES {

@@ -53,7 +53,9 @@ async fn attempt(app: &App, request: &Request) -> Option<Result<()>> {
         Err(error) => return Some(Err(Error::internal(error))),
     };
     let step_timeout = Duration::from_millis(app.config.saga.step_timeout_ms.get().into());
-    let deadline = request.created_at.plus_s(app.config.reserve_queue.max_wait_s.get());
+    // An accepted request outlasts a closed cluster: its wait starts again when that is reopened.
+    let waits_since = request.created_at.max(app.cluster.closure.last_seen());
+    let deadline = waits_since.plus_s(app.config.reserve_queue.max_wait_s.get());
     let error = if deadline.has_passed() {
         Error::overloaded()
     } else {

@@ -5,8 +5,8 @@
 use std::collections::{BTreeMap, HashMap};
 
 use base::error::{Code, Error, Result};
-use base::ids;
 use base::time::Time;
+use base::{cluster, ids};
 use client_sdk::TripView;
 use client_sdk::ids::{HoldId, TripId};
 use client_sdk::pb::{self, HoldState};
@@ -240,7 +240,8 @@ pub(in crate::orders) async fn release(app: &App, name: &str) -> Result<()> {
     if !users::is_own_id(&app.store, &hold.buyer_id).await? || !is_unknown(app, &hold).await? {
         return Err(Code::CONFLICT.error("the booking has an order or another buyer by now"));
     }
-    saga::release_hold(app, &trip, &hold).await
+    // Staff finish the reconciliation with this, which can be before the cluster is reopened.
+    cluster::while_closed(saga::release_hold(app, &trip, &hold)).await
 }
 
 fn id(hold: &Hold) -> Result<HoldId> {

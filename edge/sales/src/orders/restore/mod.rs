@@ -4,6 +4,8 @@
 //! definition, `trip.rs` applies it, and `rebook.rs` and `split.rs` give the paid bookings their
 //! places. Every step is repeatable, so another process can continue after a crash.
 //! `inventory.rs` then accounts for the bookings and payments that the database lacks.
+//!
+//! A restored cluster is closed meanwhile. `progress.rs` tells it when it may be reopened.
 
 mod classes;
 mod difference;
@@ -11,6 +13,7 @@ mod exchanges;
 mod findings;
 pub(super) mod inventory;
 mod obstacles;
+mod progress;
 mod rebook;
 mod repair;
 mod split;
@@ -39,6 +42,8 @@ use crate::payments::records::Payment;
 const POLL_INTERVAL_MS: u64 = 100;
 const RETRY_DELAY: Duration = Duration::from_secs(2);
 const SHARDS_IN_FLIGHT: usize = 4;
+const CLOSED: &str =
+    "the cluster is closed; once no trip is still blocked, run `seatgrid cluster reopen`";
 
 tokio::task_local! {
     static DATABASE_IN_DOUBT: bool;
@@ -53,6 +58,7 @@ pub(super) fn is_database_in_doubt() -> bool {
 pub(super) fn tasks(tasks: &mut Tasks<'_>) {
     findings::register_metrics();
     tasks.every("reconciliation after a restore", POLL_INTERVAL_MS, run_if_blocked);
+    tasks.every("the report to the cluster", POLL_INTERVAL_MS, progress::report_until_changed);
 }
 
 async fn run_if_blocked(app: App) -> Result<()> {
@@ -65,7 +71,7 @@ async fn run_if_blocked(app: App) -> Result<()> {
         sleep(RETRY_DELAY).await;
     } else if matches!(result, Ok(Some(()))) {
         // Sales do not wait for this, and goodwill leaves no trace in the cluster.
-        reconcile::recover_refunds(&app, &mut report).await?;
+        cluster::while_closed(reconcile::recover_refunds(&app, &mut report)).await?;
     }
     result.map(drop)
 }
@@ -74,6 +80,20 @@ async fn run_if_blocked(app: App) -> Result<()> {
 /// that the database was restored, and refunds the lost orders that cannot have been used.
 #[base::boxed]
 pub async fn run(app: &App, refund_unknown: bool) -> Result<Reconciliation> {
+    let mut report = cluster::while_closed(reconcile_all(app, refund_unknown)).await?;
+    // The edges may be stopped, and `reopen` must not have to wait for them.
+    let reported = progress::report(app).await;
+    if app.cluster.closure.is_closed() {
+        report.notes.push(match reported {
+            Ok(()) => CLOSED.into(),
+            Err(error) => format!("the cluster is closed, and did not get this result: {error}"),
+        });
+    }
+    Ok(report)
+}
+
+#[base::boxed]
+async fn reconcile_all(app: &App, refund_unknown: bool) -> Result<Reconciliation> {
     let mut report = Reconciliation::default();
     reconcile::recover_refunds(app, &mut report).await?;
     loop {
