@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{Context as _, Result, anyhow};
+use anyhow::{Context as _, Result, anyhow, ensure};
 use parking_lot::Mutex;
 use reqwest::Method;
 use serde::de::DeserializeOwned;
@@ -61,9 +61,12 @@ pub(super) struct Api {
 }
 
 impl Api {
+    /// Whether the edge claims that it can sell.
     pub(super) async fn check_ready(&self) -> Result<()> {
         let request = self.http.get(format!("{}/readyz", self.url)).timeout(READY_TIMEOUT);
-        self.exchange(request).await.map(drop).context("/readyz")
+        let ready = self.exchange(request).await.context("/readyz")?;
+        ensure!(ready["cluster_closed"] != true, "/readyz reports a closed cluster");
+        Ok(())
     }
 
     /// Returns whether the edge acknowledged the event.

@@ -132,10 +132,20 @@ impl Cluster {
         let options = format!("--data-dir data-{survivor} --lost {lost} --confirm chaos");
         self.seatgrid.run(&format!("cluster unsafe-recover {options}")).await?;
         self.start([survivor])?;
-        until(async || self.seatgrid.run("trip list").await).await?;
+        until(async || self.check_reads().await).await?;
         self.wipe(others(survivor))?;
         self.start(others(survivor))?;
         until(async || self.seatgrid.run("cluster rebalance").await).await.map(drop)
+    }
+
+    /// Fails unless every shard serves reads, as those of a closed cluster do.
+    pub(super) async fn check_reads(&self) -> Result<()> {
+        self.seatgrid.run("trip list").await.map(drop)
+    }
+
+    /// Fails while the shop has not finished its reconciliation.
+    pub(super) async fn reopen(&self) -> Result<()> {
+        self.seatgrid.run("cluster reopen").await.map(drop)
     }
 
     /// Whether `cluster health` exits with 0.

@@ -231,7 +231,7 @@ impl<'a> Nemesis<'a> {
     async fn restore_beside_old_nodes(&self) -> Result<()> {
         let cluster = &self.shop.system.cluster;
         cluster.restore(&self.cluster_backup).await?;
-        until(async || cluster.check_health().await).await?;
+        until(async || cluster.check_reads().await).await?;
         cluster.start(JOINERS)?;
         JOINERS.for_each(|id| cluster.nodes[&id].allow_exit(true));
         tokio::time::sleep(OLD_NODES_STAY).await;

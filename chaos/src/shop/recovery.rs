@@ -58,7 +58,12 @@ pub(super) async fn check_during(shop: &Shop<'_>, step: &Step, target_edge: usiz
 /// Does what the runbooks ask of the operator, and waits until every edge sells.
 pub(super) async fn resume(shop: &Shop<'_>, step: &Step) -> Result<()> {
     let system = shop.system;
-    until(async || system.cluster.check_health().await).await?;
+    let is_closed = step.any(Fault::changes_history);
+    if is_closed {
+        until(async || system.cluster.check_reads().await).await?;
+    } else {
+        until(async || system.cluster.check_health().await).await?;
+    }
     if step.faults.contains(&Fault::RestoreDatabase) {
         let reconcile = format!("saga reconcile --after-restore --refund-unknown {CONFIG}");
         until(async || {
@@ -67,11 +72,17 @@ pub(super) async fn resume(shop: &Shop<'_>, step: &Step) -> Result<()> {
         })
         .await?;
     }
-    let purchases = system.edges.iter().map(async |edge| {
+    for edge in &system.edges {
         if !edge.process.is_running() {
             edge.process.check_exit()?;
             edge.start()?;
         }
+    }
+    if is_closed {
+        until(async || system.cluster.reopen().await).await?;
+        until(async || system.cluster.check_health().await).await?;
+    }
+    let purchases = system.edges.iter().map(async |edge| {
         let bought = until(async || {
             edge.api.check_ready().await?;
             buyers::buy(shop.prober().only(edge), probe_request()).await

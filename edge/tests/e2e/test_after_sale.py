@@ -10,7 +10,7 @@ from harness.crashes import crash_at, recover, stopped_at
 from harness.fleet import Fleet, day
 from harness.order import await_saga
 from harness.payments import announce, await_issue, issues, last_mail
-from harness.restore import await_followed, await_reconciled, restore_cluster
+from harness.restore import await_followed, reopen_when_reconciled, restore_cluster
 from harness.sale import FARE, Sale, show_at
 from harness.shop import Shop, address
 from harness.waiting import until
@@ -182,6 +182,6 @@ def test_a_restored_cluster_gets_the_changes_again(shop: Shop, tmp_path: Path) -
     sale.assert_left(["6A"], FARE + 400)
     await_followed(shop)
     restore_cluster(shop.cluster, tmp_path / "backup")
-    await_reconciled(shop)
+    reopen_when_reconciled(shop)
     sale.assert_left(["6A"], FARE + 400)
     assert shop.inventory(later).taken() == {"5A": "sold"}

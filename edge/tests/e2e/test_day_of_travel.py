@@ -3,7 +3,7 @@
 from harness.client import ok
 from harness.crashes import crash_at, recover, run_until
 from harness.order import await_idle, await_saga
-from harness.restore import await_followed, restore_cluster
+from harness.restore import await_followed, reopen, restore_cluster
 from harness.shop import stops
 from harness.tickets import Purchase, org_show
 from harness.waiting import from_now, until
@@ -73,6 +73,7 @@ def test_reconciliation_repeats_what_a_cluster_restore_has_lost(run_cluster, run
         report = shop.cli("saga", "reconcile", "--after-restore", status=None)
         (open_issue,) = report["unresolved"]
         assert "ends at Riverside instead of Coast" in open_issue
+        reopen(cluster)
         shop.edge.start()
         await_saga(shop)
         sales = short, late, missed

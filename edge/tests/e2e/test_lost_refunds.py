@@ -7,7 +7,7 @@ from harness.journey import Journey
 from harness.order import await_saga
 from harness.payments import announce, await_issue, issues, last_mail, resolve
 from harness.receivers import body_of
-from harness.restore import await_followed, lost, restore_cluster
+from harness.restore import await_followed, lost, reopen, restore_cluster
 from harness.sale import FARE, Sale, show_at
 from harness.tickets import org_show
 from harness.waiting import until_equal
@@ -78,6 +78,8 @@ def test_returns_and_goodwill_are_recovered(run_cluster, run_shop, tmp_path, dat
             restore_cluster(cluster, tmp_path / "backup")
         if "unnoticed" not in restored:
             reconcile(shop)
+        if restored == "both":
+            reopen(cluster)
         resume(shop)
 
         assert outcome(returned) == ([2, 3], FARE - FEE)
@@ -112,6 +114,8 @@ def test_a_return_is_recovered_with_a_lost_capture_or_trip_cancellation(
         if both:
             restore_cluster(cluster, tmp_path / "backup")
         reconcile(shop)
+        if both:
+            reopen(cluster)
         resume(shop)
 
         assert outcome(paying) == ([2, 3], FARE - FEE + 100)

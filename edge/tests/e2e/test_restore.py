@@ -14,7 +14,14 @@ from harness.journey import Journey, trips
 from harness.order import Order, await_idle
 from harness.payments import announce, await_issue, balance, issues, platform, resolve
 from harness.processes import free_port
-from harness.restore import await_followed, await_reconciled, copy_sqlite, restore_cluster
+from harness.restore import (
+    await_followed,
+    await_reconciled,
+    copy_sqlite,
+    reopen,
+    reopen_when_reconciled,
+    restore_cluster,
+)
 from harness.shop import stops
 from harness.tickets import org_show
 from harness.waiting import until, until_equal
@@ -40,6 +47,7 @@ def test_every_payment_ends_in_a_booking_or_a_refund_after_a_cluster_restore(sho
     await_idle(shop)
     shop.edge.kill()
     restore_cluster(shop.cluster, tmp_path / "backup")
+    reopen(shop.cluster, "--force")
     shop.cluster.cli("hold", show["trip_id"], "5A")
 
     report = shop.cli("saga", "reconcile", "--after-restore")
@@ -67,6 +75,7 @@ def test_a_restore_leaves_no_hold_from_before_or_after_a_change(shop, tmp_path):
     shop.edge.kill()
     restore_cluster(shop.cluster, tmp_path / "backup")
     shop.cli("saga", "reconcile", "--after-restore")
+    reopen(shop.cluster)
     shop.edge.start()
     expected = dict.fromkeys(["1A", "1B", "2B", "4B", "4C", "5A"], "held") | {"3B": "sold"}
     shop.await_taken(show, expected)
@@ -96,11 +105,12 @@ def test_journeys_survive_a_restore_whatever_is_left_of_their_bundles(shop, tmp_
     shop.edge.kill()
     restore_cluster(shop.cluster, tmp_path / "backup")
     # Neither bundle can be confirmed now.
-    shop.cluster.cli("release", paid_later.shows[0]["trip_id"], paid_later.id)
-    shop.cluster.cli("release", unpaid.shows[1]["trip_id"], unpaid.id)
+    shop.cluster.cli("--while-closed", "release", paid_later.shows[0]["trip_id"], paid_later.id)
+    shop.cluster.cli("--while-closed", "release", unpaid.shows[1]["trip_id"], unpaid.id)
 
     report = shop.cli("saga", "reconcile", "--after-restore")
     assert (report["unresolved"], report.get("refunded")) == ([], None), report
+    reopen(shop.cluster)
     shop.edge.start()
     for journey in (kept, paid_later, lost, unpaid.pay()):
         journey.assert_settled("confirmed", "confirmed")
@@ -122,7 +132,7 @@ def test_a_journey_is_booked_again_after_a_crash_while_leaving_its_bundle(shop, 
     run_until(shop, "booking_unbundled")
     shop.db.query("UPDATE cluster_history SET lease_until = 0")
     shop.edge.start()
-    await_reconciled(shop)
+    reopen_when_reconciled(shop)
     journey.assert_settled("confirmed", "confirmed")
     assert [shop.inventory(show).taken() for show in journey.shows] == [{"1A": "sold"}] * 2
 
@@ -154,6 +164,7 @@ def test_split_rides_are_kept_booked_again_or_refunded_after_a_restore(shop, tmp
     await_idle(shop)
     shop.edge.kill()
     restore_cluster(shop.cluster, tmp_path / "backup")
+    reopen(shop.cluster, "--force")
     shop.cluster.cli("hold", shows[2]["trip_id"], "--best", 1, "--split")
     sold = uuid4()
     shop.cluster.cli("hold", shows[3]["trip_id"], "--best", 1, "--split", "--id", sold)
@@ -187,6 +198,7 @@ def test_cash_sales_and_their_changes_survive_a_restore(run_cluster, run_shop, t
         restore_cluster(cluster, tmp_path / "backup")
 
         assert shop.cli("saga", "reconcile", "--after-restore")["unresolved"] == []
+        reopen(cluster)
         shop.edge.start()
         shop.await_taken(show, {"1A": "sold", "4A": "sold"})
         shop.await_taken(departed, {"5A": "sold"})
@@ -227,7 +239,7 @@ def test_nothing_is_sold_before_reconciliation_or_in_an_older_history(
         assert refused.json()["error"]["code"] == "RECONCILING"
         assert "await reconciliation" in shop.public.get("/readyz").text
         shop.db.query("UPDATE cluster_history SET lease_until = 0")
-        await_reconciled(shop)
+        reopen_when_reconciled(shop)
         second = Order(shop, show, seat="2A").buy()
 
         cluster.stop()
@@ -286,13 +298,13 @@ def test_a_second_restore_may_bring_back_a_trip_that_was_reopened(run_cluster, r
         first = Order(shop).buy()
         cluster.cli("backup", "create", tmp_path / "newer")
         restore_cluster(cluster, tmp_path / "older")
-        await_reconciled(shop)
+        reopen_when_reconciled(shop)
         second, history = (
             Order(shop, first.show, seat="2A").buy(),
             shop.edge.metric("cluster_history"),
         )
         restore_cluster(cluster, tmp_path / "newer")
-        await_reconciled(shop, history)
+        reopen_when_reconciled(shop, history)
         first.assert_booked()
         second.assert_booked()
 
@@ -365,6 +377,7 @@ def test_a_lost_ops_token_is_reported_and_replaced_without_a_restart(
             until(lambda: "rejects edge.cluster.ops_token_file" in shop.logs())
             until(lambda: shop.public.get("/readyz").is_success)
             assert shop.edge.metric("edge_check_ok", check="tenants") == 0
+            reopen(cluster)
             replace_token()
             until(lambda: buyer.reserve(show, "2A").is_success)
             ok(shop.public.get("/readyz"))
@@ -435,6 +448,7 @@ def test_dev_sells_again_from_a_restored_directory(run_cluster, tmp_path):
 
         restore_cluster(dev, tmp_path / "backup", flags=flags)
         until(lambda: dev.log.read_text().count(f"{public.url}/swagger") == 2)
+        reopen(dev)
         ok(until(lambda: hold(seats=["1B"]), lambda it: it.status_code != 503), 201)
         refused(hold(seats=["1A"]), 409, "SEAT_TAKEN")
         assert ok(public.get("shows")) == shows

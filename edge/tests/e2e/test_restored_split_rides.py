@@ -6,7 +6,7 @@ from harness.client import ok
 from harness.crashes import run_until
 from harness.journey import Journey, trips
 from harness.order import await_idle
-from harness.restore import await_followed, await_reconciled, restore_cluster
+from harness.restore import await_followed, reopen_when_reconciled, restore_cluster
 from harness.waiting import from_now
 
 LAYOUT = {"name": "Taxi", "zones": [{"name": "Standard"}], "rows": [["1A", "1B", "1C"]]}
@@ -70,7 +70,7 @@ def test_split_rides_come_back_off_sale_and_through_crashes(run_cluster, run_sho
             run_until(shop, point)
             shop.db.query("UPDATE cluster_history SET lease_until = 0")
         shop.edge.start()
-        await_reconciled(shop)
+        reopen_when_reconciled(shop)
         for ride in rides:
             ride.assert_booked()
         assert [ride.definition() for ride in rides] == before

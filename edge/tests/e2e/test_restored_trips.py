@@ -11,7 +11,13 @@ from harness.client import ok
 from harness.crashes import run_until
 from harness.fleet import Fleet
 from harness.order import await_saga
-from harness.restore import await_followed, await_reconciled, restore_cluster, shard_of
+from harness.restore import (
+    await_followed,
+    reopen,
+    reopen_when_reconciled,
+    restore_cluster,
+    shard_of,
+)
 from harness.shop import PRICES, REPLACEMENT, SHORT_HOLDS, Shop, stops
 from harness.tickets import Purchase, org_show, standing_show
 from harness.waiting import from_now, until, until_equal
@@ -363,7 +369,7 @@ def test_a_running_edge_gives_paid_bookings_their_places_back(run_cluster, run_s
             tickets_and_reports_follow_the_new_history,
         )
         restore_cluster(cluster, shop.directory / "backup")
-        await_reconciled(shop)
+        reopen_when_reconciled(shop)
         advance(situations)
         advance(situations)
         assert shop.edge.metric("restore_findings_total", outcome="refunded") == 0
@@ -383,6 +389,7 @@ def test_reconciliation_continues_after_crashes_and_other_clients_changes(run_cl
         for edge in shop.edges:
             edge.kill()
         restore_cluster(cluster, shop.directory / "backup")
+        reopen(cluster, "--force")
         advance(situations)
         for point in ("sale_suspended", "trip_reopened", "booking_restored", "sale_resumed"):
             run_until(shop, point)
@@ -390,7 +397,7 @@ def test_reconciliation_continues_after_crashes_and_other_clients_changes(run_cl
                 shop.db.query("UPDATE cluster_history SET lease_until = 0")
         for edge in shop.edges:
             edge.start()
-        await_reconciled(shop)
+        reopen_when_reconciled(shop)
         advance(situations)
 
 
@@ -404,12 +411,13 @@ def test_a_crash_after_reseating_does_not_displace_the_other_client(run_cluster,
         await_saga(shop)
         shop.edge.kill()
         restore_cluster(cluster, shop.directory / "backup")
+        reopen(cluster, "--force")
         sell_without_the_edge(shop, sale.trip.id, "1A")
         run_until(shop, "sale_resumed")
         assert len(cluster.cli("holds", sale.trip.id)["holds"]) == 2
         shop.db.query("UPDATE cluster_history SET lease_until = 0")
         shop.edge.start()
-        await_reconciled(shop)
+        reopen_when_reconciled(shop)
         assert sale.read()["seats"] == sale.trip.lookup(sale.hold)["seats"] != ["1A"]
 
 

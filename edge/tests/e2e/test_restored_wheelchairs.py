@@ -3,7 +3,7 @@
 from harness.client import ok
 from harness.counter import sold
 from harness.journey import org_show
-from harness.restore import await_reconciled, restore_cluster
+from harness.restore import reopen_when_reconciled, restore_cluster
 from harness.shop import LAYOUT, stops
 
 
@@ -22,7 +22,7 @@ def test_a_recreated_booking_keeps_its_wheelchair_mark(run_cluster, run_shop, tm
         shop.db.query("UPDATE bookings SET wheelchair = 0 WHERE id = ?", booking["id"])
 
         restore_cluster(cluster, tmp_path / "backup")
-        await_reconciled(shop)
+        reopen_when_reconciled(shop)
         for show, marks in [(general, {"1A": True, "2A": False}), (kept, {"1A": True})]:
             listed = ok(org.owner.get(f"operator/boarding/{show['id']}"))["passengers"]
             assert {row["seat"]: row["wheelchair"] for row in listed} == marks

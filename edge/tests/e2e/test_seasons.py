@@ -7,7 +7,7 @@ from harness.fleet import Fleet
 from harness.journey import Journey, org_show
 from harness.order import Order
 from harness.receivers import body_of
-from harness.restore import await_reconciled, restore_cluster
+from harness.restore import reopen_when_reconciled, restore_cluster
 from harness.season import PRICES, new_season, season_request, weekly_shows
 from harness.shop import ACCESSIBLE, LAYOUT, REPLACEMENT, stops
 from harness.tickets import pdf_of, text_of
@@ -156,7 +156,7 @@ def test_a_date_stays_in_its_season_when_a_restore_reopens_its_trip(
         cluster.cli("backup", "create", tmp_path / "backup")
         season = new_season(org, weekly_shows(org, 2))
         restore_cluster(cluster, tmp_path / "backup")
-        await_reconciled(shop)
+        reopen_when_reconciled(shop)
         assert shares(Ticket(shop, season, seats=["1A"])) == [5000, 5000]
 
 

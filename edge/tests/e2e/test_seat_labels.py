@@ -14,7 +14,7 @@ from harness.counter import sold
 from harness.fleet import Fleet
 from harness.order import await_saga
 from harness.processes import seatgrid
-from harness.restore import await_reconciled, restore_cluster
+from harness.restore import reopen_when_reconciled, restore_cluster
 from harness.shop import Shop
 from harness.tickets import Purchase, org_show, scan, text_of
 from harness.waiting import until, until_equal
@@ -193,7 +193,7 @@ def test_a_trip_that_a_restore_has_lost_keeps_its_labels(shop: Shop, tmp_path: P
     purchase = Purchase(shop, show, guid("Stalls C 1"))
     await_saga(shop)
     restore_cluster(shop.cluster, tmp_path / "backup")
-    await_reconciled(shop)
+    reopen_when_reconciled(shop)
     refused(shop.user().reserve(show, guid("Stalls C 1")), 409, "SEAT_TAKEN")
     assert labels(Purchase(shop, show, guid("Stalls C 2"))) == stalls(2)
     assert labels(purchase) == stalls(1)

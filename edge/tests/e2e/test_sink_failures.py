@@ -13,9 +13,9 @@ from harness.client import not_found, ok, unique
 from harness.faulty_peers import Canned, Link, calls
 from harness.processes import Cluster
 from harness.receivers import WebhookReceiver, webhook_secret
+from harness.restore import reopen, restore_cluster
 from harness.shop import Shop, standing
 from harness.waiting import until, until_equal
-from test_restore import restore_cluster
 from test_sinks import Sink
 
 NewShop = Callable[..., Shop]
@@ -138,6 +138,7 @@ def test_a_running_sink_continues_with_new_ids_after_a_restore(
         trip.hold("1A")
         sink.drain()
         restore_cluster(cluster, tmp_path / "backup")
+        reopen(cluster)
         for seat in ("2A", "3A"):
             cluster.cli("hold", trip.id, seat)
         until(lambda: '["3A"]' in receiver.accepted[-1])

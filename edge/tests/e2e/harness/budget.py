@@ -26,6 +26,7 @@ GUARANTEE_FILES = {
     "test_restore.py",
     "test_restored_trips.py",
     # Further restores.
+    "test_closed_cluster.py",
     "test_restored_split_rides.py",
     "test_restored_wheelchairs.py",
     # The authorisation matrix.

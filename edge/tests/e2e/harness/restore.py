@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from functools import partial
 from pathlib import Path
+from subprocess import CompletedProcess
 
 from harness.client import ok
 from harness.databases import Sqlite
@@ -18,7 +19,7 @@ from testkit.processes import run
 
 
 def restore_cluster(cluster: Cluster, backup: Path, *arguments: str, **options: object) -> None:
-    """Keeps the replaced data in `lost`, beside the backup."""
+    """Keeps the replaced data in `lost`, beside the backup. The cluster is then closed."""
     cluster.stop()
     data, lost = cluster.directory / "node-1", backup.with_name("lost")
     shutil.rmtree(lost, ignore_errors=True)
@@ -26,6 +27,15 @@ def restore_cluster(cluster: Cluster, backup: Path, *arguments: str, **options: 
     node = "--config", cluster.directory / "cluster.toml", "--id", 1, "--data-dir", data
     seatgrid("backup", "restore", backup, *node, *arguments)
     cluster.start(secure=bool(cluster.credentials), **options)
+
+
+def try_reopen(cluster: Cluster, *flags: str) -> CompletedProcess[str]:
+    return seatgrid(*cluster.client_flags(), "cluster", "reopen", *flags, status=None)
+
+
+def reopen(cluster: Cluster, *flags: str) -> None:
+    """Waits until the cluster has the edge's report. `--force` does not need one."""
+    until(lambda: try_reopen(cluster, *flags), lambda done: done.returncode == 0)
 
 
 def copy_sqlite(source: Path, target: Path) -> None:
@@ -58,6 +68,13 @@ def await_reconciled(shop: Shop, after_history: float = 0) -> None:
     for edge in shop.edges:
         until(lambda edge=edge: edge.metric("cluster_history") > after_history)
         until_equal(lambda edge=edge: edge.metric("restore_blocked_trips"), 0)
+
+
+def reopen_when_reconciled(shop: Shop, after_history: float = 0) -> None:
+    await_reconciled(shop, after_history)
+    reopen(shop.cluster)
+    for edge in shop.edges:
+        until_equal(lambda edge=edge: edge.metric("cluster_closed"), 0)
 
 
 def shard_of(trip: Trip) -> int:
