@@ -47,6 +47,13 @@ pub enum StartError {
     /// `[auth]` is enabled without what it depends on.
     #[error("cannot enable [auth]: {0}")]
     Auth(&'static str),
+    /// A port is not on loopback, and neither `[auth]` nor the operator's consent covers it.
+    #[error(
+        "{0} is not a loopback address, and without [auth] anybody who reaches it can use it; \
+         create a secure configuration with `seatgrid cluster init`, or pass \
+         --allow-unauthenticated"
+    )]
+    Unauthenticated(SocketAddr),
     /// The maximum cluster version is one that is only replayed.
     #[error(
         "--max-cluster-version {0} is too low: this release serves at cluster version {oldest} or \
@@ -75,6 +82,10 @@ impl StartError {
                 Some("create one with `head -c 32 /dev/urandom | base64 > FILE`")
             }
             Self::Auth(_) => Some("see docs/cluster/security.md"),
+            Self::Unauthenticated(_) => Some(
+                "an existing cluster needs that flag, or SEATGRID_ALLOW_UNAUTHENTICATED=true, \
+                 until you have secured it; see docs/cluster/security.md",
+            ),
             Self::MaxClusterVersion(_) => Some(
                 "set it, or SEATGRID_MAX_CLUSTER_VERSION, to 7 to keep a rollback to 0.5.0 \
                  possible, or remove it; older data is brought forward at the start",

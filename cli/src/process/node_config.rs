@@ -17,7 +17,10 @@ pub(crate) fn read_options(path: &Path) -> Result<node::StartOptions, Failure> {
 }
 
 pub(crate) fn start_failure(error: StartError) -> Failure {
-    let failure = Failure::with_exit(Exit::Failed, error.to_string());
+    // A supervisor does not restart a node after a usage error, and here a restart cannot help.
+    let needs_new_settings = matches!(error, StartError::Unauthenticated(_));
+    let exit = if needs_new_settings { Exit::Usage } else { Exit::Failed };
+    let failure = Failure::with_exit(exit, error.to_string());
     match error.hint() {
         Some(hint) => failure.hint(hint),
         None => failure,

@@ -64,24 +64,48 @@ pub(crate) struct Args {
     /// Serve the inventory API without the shop.
     #[arg(long)]
     gateway_only: bool,
+    /// Listen on an address other than loopback without edge.http.metrics_token. Anybody who
+    /// reaches the edge can then read its metrics.
+    #[arg(long, env = "SEATGRID_ALLOW_UNAUTHENTICATED")]
+    allow_unauthenticated: bool,
 }
 
 pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     let mut config = read_config(args.config.path())?;
     config.gateway_only |= args.gateway_only;
+    let address = args.listen.unwrap_or(config.listen);
+    if !args.allow_unauthenticated {
+        ensure_closed_to_strangers(address, &config)?;
+    }
     // A file that also configures nodes sets the log format for the edge.
     let nodes = args.config.path().and_then(|path| node::Config::read(path).ok());
     let logs = nodes.map(|nodes| nodes.telemetry).unwrap_or_default();
     let tracing = args.config.path().map(read_tracing).transpose()?.unwrap_or_default();
     let _flush = telemetry::start(Service::Edge, &logs, None, &tracing);
-    let listener = bind(args.listen.unwrap_or(config.listen))
-        .map_err(|failure| failure.hint("choose another address with --listen"))?;
+    let listener =
+        bind(address).map_err(|failure| failure.hint("choose another address with --listen"))?;
     let client = connect(context, &config).await?;
     let server = Server::new(config, client, listener).await?;
     let message = format!("edge is listening on {}; press Ctrl-C to stop it", server.url());
     context.output.done(&message, &json!({ "url": server.url() }))?;
     server.run(node::shutdown_signal(false)).await;
     Ok(())
+}
+
+/// Only `/metrics` depends on a setting. Every other route is meant for the public, or always
+/// needs a credential.
+fn ensure_closed_to_strangers(address: SocketAddr, config: &Config) -> Result<(), Failure> {
+    if address.ip().to_canonical().is_loopback() || config.http.metrics_token.is_some() {
+        return Ok(());
+    }
+    let failure = Failure::usage(format!(
+        "{address} is not a loopback address, and anybody who reaches it can read /metrics; set \
+         edge.http.metrics_token, or pass --allow-unauthenticated"
+    ));
+    Err(failure.hint(
+        "set SEATGRID_EDGE__HTTP__METRICS_TOKEN to the output of `openssl rand -hex 16`; \
+         `seatgrid cluster init` secures only the nodes",
+    ))
 }
 
 /// Reads the `[tracing]` section, which the edge shares with the nodes.

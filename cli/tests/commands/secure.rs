@@ -163,3 +163,55 @@ fn an_error_in_the_configuration_file_shows_no_secret() {
         assert!(!error.contains(secret), "{error}");
     }
 }
+
+/// A configuration of one node, whose port `public` is on the wildcard address.
+fn node_with_public_port(scratch: &Scratch, public: &str) -> String {
+    let mut text = "[storage]\nsegment_mib = 1\n[cluster]\nid = 'test'\nshards = 1\n\
+                    [[cluster.nodes]]\nid = 1\n"
+        .to_owned();
+    for (key, offset) in [("client", 0), ("peer", 100), ("admin", 200)] {
+        let host = if key == public { "0.0.0.0" } else { "127.0.0.1" };
+        text += &format!("{key} = '{host}:{}'\n", scratch.ports.first + offset);
+    }
+    text
+}
+
+#[test]
+fn a_node_on_a_public_address_needs_authentication_or_consent() {
+    let scratch = Scratch::new();
+    scratch.json("certs init", 0);
+    let tls = "[tls]\nca_file = 'certs/ca.crt'\ncert_file = 'certs/node-1.crt'\n\
+               key_file = 'certs/node-1.key'\n";
+    let configure = |public: &str, sections: &str| {
+        let text = node_with_public_port(&scratch, public) + sections;
+        std::fs::write(scratch.path("cluster.toml"), text).unwrap();
+    };
+    let node = "node --id 1 --reserve-mib 0 --data-dir data";
+    for (public, sections) in [("client", ""), ("peer", ""), ("admin", ""), ("client", tls)] {
+        configure(public, sections);
+        let error = stderr(&scratch, node, 2);
+        assert!(error.contains("cluster init"), "{public}: {error}");
+        assert!(error.contains("--allow-unauthenticated"), "{public}: {error}");
+        assert!(!scratch.path("data").exists(), "a refused start has claimed the directory");
+    }
+
+    configure("admin", "");
+    drop(scratch.start(&format!("{node} --allow-unauthenticated")));
+    configure("admin", &format!("{tls}[auth]\nenabled = true\n"));
+    drop(scratch.start(node));
+}
+
+#[cfg(feature = "gateway")]
+#[test]
+fn an_edge_on_a_public_address_needs_a_metrics_token_or_consent() {
+    let scratch = Scratch::new();
+    let edge = "edge --gateway-only --listen 0.0.0.0:0";
+    let error = stderr(&scratch, edge, 2);
+    assert!(error.contains("edge.http.metrics_token"), "{error}");
+    assert!(error.contains("--allow-unauthenticated"), "{error}");
+
+    let _node = scratch.start_node(1, 1);
+    drop(scratch.start(&format!("{edge} --allow-unauthenticated")));
+    std::fs::write(scratch.path("edge.toml"), "[edge.http]\nmetrics_token = 'scraper'\n").unwrap();
+    drop(scratch.start(&format!("{edge} --config edge.toml")));
+}

@@ -31,8 +31,8 @@ Timestamps are Unix seconds. `seatgrid_tls_*` exists only with `[tls]`, and `sea
 `seatgrid_tenant_*` only with `[auth]`.
 """
 EDGE = """
-Each edge process serves `/metrics` on its HTTP port. If `edge.http.metrics_token` is set, send it
-as bearer token.
+Each edge process serves `/metrics` on its HTTP port. Send `edge.http.metrics_token` as bearer
+token. An edge on a loopback address needs none.
 """
 
 

@@ -31,6 +31,9 @@ pub struct StartOptions {
     /// Become a member if the other configured nodes already form a cluster without this one.
     #[serde(skip)]
     pub auto_join: bool,
+    /// Listen on addresses other than loopback without `[auth]`.
+    #[serde(skip)]
+    pub allow_unauthenticated: bool,
     /// The clock of a test cluster, which clients may advance.
     #[serde(skip)]
     #[doc(hidden)]

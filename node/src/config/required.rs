@@ -12,7 +12,7 @@ const MARKER: usize = usize::MAX / 2;
 
 /// The settings that a node reads from `options`, and whether each differs from its default.
 fn settings(options: &StartOptions) -> [(&'static str, bool); 10] {
-    // The program installs the `[tracing]` exporter, and the last four are not in the file.
+    // The program installs the `[tracing]` exporter, and the last five are not in the file.
     let StartOptions {
         tls,
         auth,
@@ -28,6 +28,7 @@ fn settings(options: &StartOptions) -> [(&'static str, bool); 10] {
         max_cluster_version: _,
         join: _,
         auto_join: _,
+        allow_unauthenticated: _,
         test_clock: _,
     } = options;
     [

@@ -1,5 +1,6 @@
 //! The checks and the join that precede opening the data directory.
 
+use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -13,7 +14,7 @@ use crate::data_dir::{map_file, permissions};
 use crate::directory::Directory;
 use crate::error::StartError;
 use crate::faults::{Faults, Token};
-use crate::net::listener::{Address, Addresses};
+use crate::net::listener::{Address, Addresses, resolve};
 use crate::net::node_tls::NodeTls;
 
 /// A node that owns its data directory and its ports.
@@ -33,6 +34,9 @@ pub(crate) async fn prepare(
     options.auth.check(options)?;
     let nodes = options.nodes(config).map_err(StartError::Address)?;
     let own = nodes.get(&id).ok_or(StartError::UnknownNode(id))?;
+    // This comes before the data directory is claimed, which `cluster init` may give another name.
+    let listen = listen_addresses(own).await?;
+    ensure_closed_to_strangers(&listen, options)?;
     crate::backup::ensure_not_restoring(data_dir).map_err(StartError::Identity)?;
     super::salvage::ensure_recovered(data_dir).map_err(StartError::Identity)?;
     let identity = Identity {
@@ -50,7 +54,7 @@ pub(crate) async fn prepare(
     map_file::ensure_decodable(data_dir).map_err(StartError::Identity)?;
     alarm_file::ensure_decodable(data_dir).map_err(StartError::Identity)?;
     let faults = Arc::new(faults(config)?);
-    let ports = bind(own).await?;
+    let ports = bind(listen)?;
     let tls = NodeTls::open(options.tls.as_ref(), id)?;
     let directory = Directory::open(config, options, id, nodes, data_dir, tls.transport())
         .map_err(|error| StartError::Identity(error.to_string()))?;
@@ -62,8 +66,8 @@ pub(crate) async fn prepare(
     Ok(Prepared { directory, faults, ports: tls.protect(ports), tls })
 }
 
-/// Reserves the peer, client and admin ports.
-async fn bind(node: &NodeSpec) -> Result<Addresses, StartError> {
+/// The addresses of the peer, client and admin ports.
+async fn listen_addresses(node: &NodeSpec) -> Result<[SocketAddr; 3], StartError> {
     if node.advertises_only_loopback() {
         warn!(
             endpoint = node.endpoint(),
@@ -71,9 +75,35 @@ async fn bind(node: &NodeSpec) -> Result<Addresses, StartError> {
              address and `client_listen` to the wildcard"
         );
     }
-    let peer = Address::bind(&node.peer_listen).await?;
-    let client = Address::bind(&node.client_listen).await?.for_clients();
-    Ok(Addresses { peer, client, admin: Address::bind(&node.admin_listen).await? })
+    let peer = resolve(&node.peer_listen).await?;
+    let client = resolve(&node.client_listen).await?;
+    let admin = resolve(&node.admin_listen).await?;
+    Ok([peer, client, admin])
+}
+
+/// A port that other machines can reach needs `[auth]`, or the operator's consent.
+fn ensure_closed_to_strangers(
+    listen: &[SocketAddr],
+    options: &StartOptions,
+) -> Result<(), StartError> {
+    // `[auth]` implies that every port requires TLS. `[tls]` alone admits any client.
+    if options.auth.enabled {
+        return Ok(());
+    }
+    let is_public = |address: &SocketAddr| !address.ip().to_canonical().is_loopback();
+    let Some(address) = listen.iter().copied().find(is_public) else { return Ok(()) };
+    if !options.allow_unauthenticated {
+        return Err(StartError::Unauthenticated(address));
+    }
+    warn!(%address, "this node accepts unauthenticated connections from the network");
+    Ok(())
+}
+
+/// Reserves the ports.
+fn bind([peer, client, admin]: [SocketAddr; 3]) -> Result<Addresses, StartError> {
+    let peer = Address::reserve(peer)?;
+    let client = Address::reserve(client)?.for_clients();
+    Ok(Addresses { peer, client, admin: Address::reserve(admin)? })
 }
 
 /// Sets up fault injection if the configuration enables it.

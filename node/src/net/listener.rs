@@ -36,17 +36,16 @@ pub(crate) struct Address {
     admits: fn(&TcpStream) -> bool,
 }
 
-impl Address {
-    /// Resolves and binds an address. Of a name's addresses it prefers IPv4; clients try them all.
-    pub(crate) async fn bind(address: &HostPort) -> Result<Self, StartError> {
-        let found = tokio::net::lookup_host(address.to_string()).await.and_then(|found| {
-            found.min_by_key(SocketAddr::is_ipv6).ok_or(std::io::ErrorKind::NotFound.into())
-        });
-        let unresolved = |error| StartError::Address(format!("cannot resolve {address}: {error}"));
-        Self::reserve(found.map_err(unresolved)?)
-    }
+/// The address to bind. Of a name's addresses it prefers IPv4; clients try them all.
+pub(crate) async fn resolve(address: &HostPort) -> Result<SocketAddr, StartError> {
+    let found = tokio::net::lookup_host(address.to_string()).await.and_then(|found| {
+        found.min_by_key(SocketAddr::is_ipv6).ok_or(std::io::ErrorKind::NotFound.into())
+    });
+    found.map_err(|error| StartError::Address(format!("cannot resolve {address}: {error}")))
+}
 
-    fn reserve(address: SocketAddr) -> Result<Self, StartError> {
+impl Address {
+    pub(crate) fn reserve(address: SocketAddr) -> Result<Self, StartError> {
         let reserve = || {
             let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
             // Otherwise the previous process's TIME_WAIT sockets block the port for a minute.
@@ -65,10 +64,6 @@ impl Address {
     /// Makes this the first port to refuse connections when file descriptors run short.
     pub(crate) fn for_clients(self) -> Self {
         Self { admits: descriptors::admits_client, ..self }
-    }
-
-    pub(crate) fn is_loopback(&self) -> bool {
-        self.address.ip().is_loopback()
     }
 
     /// Starts listening on the current runtime.

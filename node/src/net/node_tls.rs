@@ -6,7 +6,6 @@ use metrics::{counter, describe_counter, describe_gauge, gauge};
 use raft::network::grpc::{Dialer, GrpcTransport};
 use tls::{Acceptor, CertStore, Clients, Connector, Protocol};
 use tonic::transport::{Channel, Endpoint};
-use tracing::warn;
 
 use super::listener::Addresses;
 use crate::config::security::{TlsMode, TlsOptions};
@@ -31,17 +30,10 @@ impl NodeTls {
         Ok(Self(Some((store, options.mode))))
     }
 
-    /// Sets up TLS on the peer, client and admin ports, and warns if they accept plaintext from
-    /// other machines.
+    /// Sets up TLS on the peer, client and admin ports.
     pub(crate) fn protect(&self, addresses: Addresses) -> Addresses {
         let Addresses { peer, client, admin } = addresses;
         let is_required = matches!(self.0, Some((_, TlsMode::Require)));
-        if !is_required && ![&peer, &client, &admin].iter().all(|port| port.is_loopback()) {
-            warn!(
-                "this node accepts unencrypted, unauthenticated connections from the network; \
-                 see [tls] in docs/cluster/security.md"
-            );
-        }
         let acceptor = |protocol, clients| {
             let (store, _) = self.0.as_ref()?;
             Some(Acceptor::new(Arc::clone(store), protocol, clients).allow_plaintext(!is_required))

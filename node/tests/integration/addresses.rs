@@ -26,8 +26,10 @@ async fn a_cluster_forms_by_name_and_advertises_no_wildcard() {
     let mut nodes = Vec::new();
     for id in 1..=2 {
         let data = dir.path().join(id.to_string());
-        let options = StartOptions::parse(path, &text);
-        nodes.push(Node::start_with(&config, id, &data, options.unwrap()).await.unwrap());
+        let mut options = StartOptions::parse(path, &text).unwrap();
+        // Only node 2 listens on a wildcard.
+        options.allow_unauthenticated = id == 2;
+        nodes.push(Node::start_with(&config, id, &data, options).await.unwrap());
     }
 
     let options = Options::default().deadline(DEADLINE);

@@ -37,6 +37,10 @@ pub(crate) struct Args {
     /// possible.
     #[arg(long, env = "SEATGRID_MAX_CLUSTER_VERSION", value_name = "N")]
     max_cluster_version: Option<u32>,
+    /// Listen on an address other than loopback without `[auth]`. Anybody who reaches the node can
+    /// then read and change everything.
+    #[arg(long, env = "SEATGRID_ALLOW_UNAUTHENTICATED")]
+    allow_unauthenticated: bool,
     /// Also stop when stdin closes, so that the node does not outlive its parent.
     #[arg(long, hide = true)]
     until_stdin_ends: bool,
@@ -78,6 +82,7 @@ pub(crate) async fn run(
     let awake = *config.processor.awake.get_ref();
     let _awake = awake.then(|| disable_idle_states("processor.awake")).transpose()?;
     options.max_cluster_version = args.max_cluster_version;
+    options.allow_unauthenticated = args.allow_unauthenticated;
     options.test_clock = args.test_clock.map(|file| node::TestClock::new(file).into());
     let started = Node::start_with(&config, args.id, &args.data_dir, options).await;
     let mut running = started.map_err(start_failure)?;

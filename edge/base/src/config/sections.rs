@@ -48,7 +48,7 @@ section!(Http {
     // Origins that may call the API from a browser. The seat picker's scripts and routes are always
     // open to every origin.
     cors_origins: Vec<String> = Vec::new(),
-    // If set, `/metrics` needs it as bearer token.
+    // If set, `/metrics` needs it as bearer token. Required unless `listen` is a loopback address.
     metrics_token: Option<SecretString> = None,
 });
 
