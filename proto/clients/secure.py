@@ -30,11 +30,14 @@ def main() -> None:
     bearer = grpc.access_token_call_credentials(token)
     signed = grpc.composite_channel_credentials(grpc.ssl_channel_credentials(ca), bearer)
     book(Inventory(endpoint, credentials=signed), "6B")
-    reader = with_certificate("monitor")
-    assert reader.call("GetTrip", trip_id="coach-101").totals.sold >= 2
-    denied = failure(reader, "Hold", trip_id="coach-101", hold_id=uuid.uuid4().bytes, seats=["6C"])
-    assert denied == ("PERMISSION_DENIED", "PERMISSION_DENIED"), denied
-    print("python: booked over mutual TLS and with a token; a read-only certificate cannot book")
+    assert with_certificate("edge").call("GetTrip", trip_id="coach-101").totals.sold >= 2
+    monitor = with_certificate("monitor")
+    for denied in [
+        failure(monitor, "GetTrip", trip_id="coach-101"),
+        failure(monitor, "Hold", trip_id="coach-101", hold_id=uuid.uuid4().bytes, seats=["6C"]),
+    ]:
+        assert denied == ("PERMISSION_DENIED", "PERMISSION_DENIED"), denied
+    print("python: booked over mutual TLS and with a token; the monitor cannot read or book")
 
 
 if __name__ == "__main__":

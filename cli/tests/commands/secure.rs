@@ -215,3 +215,27 @@ fn an_edge_on_a_public_address_needs_a_metrics_token_or_consent() {
     std::fs::write(scratch.path("edge.toml"), "[edge.http]\nmetrics_token = 'scraper'\n").unwrap();
     drop(scratch.start(&format!("{edge} --config edge.toml")));
 }
+
+#[test]
+fn the_monitor_and_backup_certificates_do_only_their_jobs() {
+    let scratch = Scratch::new();
+    scratch.json(&format!("cluster init 127.0.0.1 --shards 1 --port {}", scratch.ports.first), 0);
+    scratch.json("certs client backup --role backup", 0);
+    // A renewal keeps the narrow roles.
+    scratch.json("certs rotate", 0);
+    let _node = scratch.start("node --id 1 --reserve-mib 0");
+    let signed = |line: &str, name: &str| {
+        format!("{line} --tls-ca certs/ca.crt --tls-cert certs/{name}.crt")
+    };
+    scratch.json(&signed("trip open coach --layout samples/layouts/minibus.txt", "admin"), 0);
+
+    scratch.json(&signed("member list", "monitor"), 0);
+    scratch.json(&signed("backup create copy", "backup"), 0);
+    scratch.json(&signed("backup archive copy", "backup"), 0);
+    for name in ["monitor", "backup"] {
+        for line in ["trip list", "holds --reference order-17", "token create more --role ops"] {
+            let error = scratch.error(&signed(line, name), 2);
+            assert!(error.contains("needs the role"), "{line} as {name}: {error}");
+        }
+    }
+}

@@ -31,13 +31,17 @@ impl Groups {
 
     /// The groups to which a role belongs.
     fn of_role(role: Role) -> Self {
-        use Group::{AnyRole, Booking, Chaos, Consumer, InventoryAdmin, Monitor, Ops, Reader};
+        use Group::{
+            AnyRole, Backup, Booking, Chaos, Consumer, InventoryAdmin, Monitor, Ops, Reader,
+        };
         Self::of(match role {
             Role::Booking => &[AnyRole, Reader, Consumer, Booking],
             Role::ReadOnly => &[AnyRole, Reader, Monitor],
             Role::InventoryAdmin => &[AnyRole, Reader, Consumer, InventoryAdmin],
-            Role::Ops => &[AnyRole, Reader, Consumer, Monitor, Ops],
+            Role::Ops => &[AnyRole, Reader, Consumer, Monitor, Backup, Ops],
             Role::Chaos => &[AnyRole, Chaos],
+            Role::Monitor => &[AnyRole, Monitor],
+            Role::Backup => &[AnyRole, Monitor, Backup],
             _ => &[],
         })
     }

@@ -11,8 +11,14 @@ use crate::store::{FileError, PemFile};
 
 /// Identities are URI subject alternative names, which other tools can issue too.
 pub(crate) const NODE_URN: &str = "urn:seatgrid:node:";
-pub(crate) const ROLE_URN: &str = "urn:seatgrid:role:";
+const ROLE_URN: &str = "urn:seatgrid:role:";
 pub(crate) const TENANT_URN: &str = "urn:seatgrid:tenant:";
+
+/// Narrows a role: `urn:seatgrid:role:read-only` with `urn:seatgrid-only:monitor` is `monitor`.
+///
+/// A node of release 0.5.0 rejects a certificate with an unknown role, but ignores this name. So
+/// scrapes and backups keep working during an upgrade and after a rollback.
+const ONLY_URN: &str = "urn:seatgrid-only:";
 
 /// Starts the name of each CA that Seatgrid creates.
 pub(crate) const CA_NAME: &str = "Seatgrid CA ";
@@ -110,10 +116,36 @@ fn ip(bytes: &[u8]) -> Option<IpAddr> {
     v4.or_else(|_| <[u8; 16]>::try_from(bytes).map(IpAddr::from)).ok()
 }
 
+/// The names that give a certificate these roles.
+pub(crate) fn role_uris(roles: &[Role]) -> Vec<String> {
+    let mut uris = Vec::new();
+    for role in roles {
+        match role.wider() {
+            None => uris.push(format!("{ROLE_URN}{role}")),
+            // The holder also has the wider role, which must stay whole.
+            Some(wider) if roles.contains(&wider) => {}
+            Some(wider) => uris.extend([format!("{ROLE_URN}{wider}"), format!("{ONLY_URN}{role}")]),
+        }
+    }
+    uris
+}
+
+/// Replaces the wider role of the one that `uri` names.
+fn narrow(roles: &mut [Role], uri: &str) -> Result<(), String> {
+    let unknown = || format!("the certificate has the unknown name {uri:?}");
+    let name = uri.strip_prefix(ONLY_URN).ok_or_else(unknown)?;
+    let narrow = name.parse::<Role>().map_err(|_| unknown())?;
+    let wider = narrow.wider().ok_or_else(unknown)?;
+    for role in roles.iter_mut().filter(|role| **role == wider) {
+        *role = narrow;
+    }
+    Ok(())
+}
+
 /// Rejects anything unclear: ignoring a misspelt tenant would grant access to all trips.
 fn identity(uris: &[&str]) -> Result<Identity, String> {
     let mut nodes = Vec::new();
-    let mut roles = Vec::new();
+    let mut roles = Vec::<Role>::new();
     let mut tenants = Vec::new();
     for uri in uris.iter().filter(|uri| uri.to_ascii_lowercase().starts_with("urn:seatgrid:")) {
         if let Some(id) = uri.strip_prefix(NODE_URN).and_then(|id| id.parse::<u64>().ok()) {
@@ -125,6 +157,9 @@ fn identity(uris: &[&str]) -> Result<Identity, String> {
         } else {
             return Err(format!("the certificate has the unknown name {uri:?}"));
         }
+    }
+    for uri in uris.iter().filter(|uri| uri.to_ascii_lowercase().starts_with(ONLY_URN)) {
+        narrow(&mut roles, uri)?;
     }
     match nodes[..] {
         [id] if roles.is_empty() && tenants.is_empty() => Ok(Identity::Node(id)),
@@ -152,8 +187,27 @@ mod tests {
             &["URN:seatgrid:tenant:a"],
             &["urn:seatgrid:role:root"],
             &["urn:seatgrid:tenant:"],
+            &["urn:seatgrid:role:read-only", "urn:seatgrid-only:monitr"],
+            &["urn:seatgrid:role:ops", "urn:seatgrid-only:booking"],
         ] {
             assert!(identity(uris).is_err(), "{uris:?}");
+        }
+    }
+
+    #[test]
+    fn a_narrow_role_is_written_as_one_that_the_previous_release_knows() {
+        assert_eq!(
+            role_uris(&[Role::Monitor]),
+            ["urn:seatgrid:role:read-only", "urn:seatgrid-only:monitor"]
+        );
+        for (written, read) in [
+            (vec![Role::Monitor], vec![Role::Monitor]),
+            (vec![Role::Booking, Role::Backup], vec![Role::Booking, Role::Backup]),
+            (vec![Role::Monitor, Role::ReadOnly], vec![Role::ReadOnly]),
+        ] {
+            let uris = role_uris(&written);
+            let uris = Vec::from_iter(uris.iter().map(String::as_str));
+            assert_eq!(identity(&uris), Ok(Identity::Client { roles: read, tenant: None }));
         }
     }
 }

@@ -19,7 +19,7 @@ use rcgen::{
 use rustls::pki_types::{CertificateDer, ServerName};
 
 use crate::certificate::{
-    BACKDATING, CA_NAME, Certificate, Identity, NODE_URN, ROLE_URN, TENANT_URN,
+    BACKDATING, CA_NAME, Certificate, Identity, NODE_URN, TENANT_URN, role_uris,
 };
 use crate::holder::HolderId;
 use crate::store::{FileError, PemFile};
@@ -280,7 +280,7 @@ fn leaf(
     let uris: Vec<String> = match identity {
         Identity::Node(id) => vec![format!("{NODE_URN}{id}")],
         Identity::Client { roles, tenant } => {
-            let roles = roles.iter().map(|role| format!("{ROLE_URN}{role}"));
+            let roles = role_uris(roles).into_iter();
             roles.chain(tenant.iter().map(|tenant| format!("{TENANT_URN}{tenant}"))).collect()
         }
     };

@@ -17,18 +17,29 @@ pub enum Role {
     Ops,
     /// Injects faults.
     Chaos,
+    /// Reads metrics and the cluster's status, but no trip or hold.
+    Monitor,
+    /// Creates backups and archives the log.
+    Backup,
 }
 
 /// A name that is not a [`Role`].
 #[derive(Debug, thiserror::Error)]
-#[error("unknown role; use booking, read-only, inventory-admin, ops or chaos")]
+#[error("unknown role; use booking, read-only, inventory-admin, ops, chaos, monitor or backup")]
 #[non_exhaustive]
 pub struct UnknownRole;
 
 impl Role {
     /// Every role.
-    pub const ALL: &[Self] =
-        &[Self::Booking, Self::ReadOnly, Self::InventoryAdmin, Self::Ops, Self::Chaos];
+    pub const ALL: &[Self] = &[
+        Self::Booking,
+        Self::ReadOnly,
+        Self::InventoryAdmin,
+        Self::Ops,
+        Self::Chaos,
+        Self::Monitor,
+        Self::Backup,
+    ];
 
     /// The name in certificates, messages and on the command line.
     #[must_use]
@@ -39,13 +50,24 @@ impl Role {
             Self::InventoryAdmin => "inventory-admin",
             Self::Ops => "ops",
             Self::Chaos => "chaos",
+            Self::Monitor => "monitor",
+            Self::Backup => "backup",
         }
     }
 
     /// Whether the role acts on the whole cluster, so that a tenant cannot have it.
     #[must_use]
     pub fn is_cluster_wide(self) -> bool {
-        matches!(self, Self::Ops | Self::Chaos)
+        matches!(self, Self::Ops | Self::Chaos | Self::Monitor | Self::Backup)
+    }
+
+    /// For a role that release 0.5.0 does not know, the role that includes it.
+    pub(crate) fn wider(self) -> Option<Self> {
+        match self {
+            Self::Monitor => Some(Self::ReadOnly),
+            Self::Backup => Some(Self::Ops),
+            _ => None,
+        }
     }
 }
 

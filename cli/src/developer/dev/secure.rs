@@ -3,8 +3,8 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use tls::Identity;
 use tls::issue::{Authority, CA_FILE};
+use tls::{Identity, Role};
 
 use crate::base::failure::Failure;
 use crate::operator::security::certs;
@@ -27,6 +27,11 @@ pub(super) fn prepare(dir: &Path, nodes: u16, endpoints: &[String]) -> Result<()
         let authority = certs::init(&certs, &nodes, DEFAULT_DAYS)?;
         let no_access = Identity::Client { roles: Vec::new(), tenant: None };
         authority.issue("shop", &no_access, &localhost(), expiry(DEFAULT_DAYS))?;
+    }
+    // The edge manages its tenants with this one. A directory of an earlier release lacks it.
+    if !certs.join("edge-ops.crt").exists() {
+        let ops = Identity::Client { roles: vec![Role::Ops], tenant: None };
+        Authority::at(&certs).issue("edge-ops", &ops, &[], expiry(DEFAULT_DAYS))?;
     }
     let certs = certs.to_string_lossy().replace('\'', r"'\''");
     let text = format!(

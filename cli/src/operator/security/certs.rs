@@ -20,7 +20,7 @@ pub(crate) const DEFAULT_DAYS: u32 = 365;
 const FIRST_CLIENTS: [(&str, &[Role]); 3] = [
     ("admin", &[Role::Booking, Role::ReadOnly, Role::InventoryAdmin, Role::Ops]),
     ("edge", &[Role::Booking, Role::InventoryAdmin]),
-    ("monitor", &[Role::ReadOnly]),
+    ("monitor", &[Role::Monitor]),
 ];
 
 #[derive(Debug, clap::Args)]
@@ -58,7 +58,7 @@ enum CertsCommand {
     Client {
         /// Name of the client and of its files.
         name: String,
-        /// booking, read-only, inventory-admin, ops or chaos. Can be repeated.
+        /// booking, read-only, inventory-admin, ops, chaos, monitor or backup. Can be repeated.
         #[arg(long, required = true, value_delimiter = ',')]
         role: Vec<Role>,
         /// Confine the client to this tenant's trips.
@@ -174,8 +174,10 @@ pub(crate) async fn run(
             if name == "ca" || name.starts_with("node-") {
                 return Err(Failure::usage("`ca` and names that start with `node-` are reserved"));
             }
-            if tenant.is_some() && role.iter().any(|role| role.is_cluster_wide()) {
-                return Err(Failure::usage("a tenant cannot have the role ops or chaos"));
+            if tenant.is_some()
+                && let Some(wide) = role.iter().find(|role| role.is_cluster_wide())
+            {
+                return Err(Failure::usage(format!("a tenant cannot have the role {wide}")));
             }
             let identity = Identity::Client { roles: role, tenant };
             return issue(context, &authority, &name, &identity, &[], days);

@@ -21,7 +21,7 @@ pub(crate) enum TokenCommand {
     Create {
         /// What the token is for. It appears in the audit log.
         name: String,
-        /// booking, read-only, inventory-admin, ops or chaos. Can be repeated.
+        /// booking, read-only, inventory-admin, ops, chaos, monitor or backup. Can be repeated.
         #[arg(long, required = true, value_delimiter = ',')]
         role: Vec<Role>,
         /// Confine the token to this tenant's trips.

@@ -16,10 +16,10 @@ use tonic::{Request, Status};
 use super::rig::{Port, Rig, client_identity, in_days, secure_settings, signed};
 use crate::support::{hold_request, trip_of};
 
-/// The roles that may call each RPC, by their first letter, and `t` if a tenant may. An RPC that is
+/// The roles that may call each RPC, by their [`letter`], and `t` if a tenant may. An RPC that is
 /// missing here fails the test.
 const EXPECTED: &str = "
-    brioct Cluster.GetTopology
+    briocmkt Cluster.GetTopology
     briot  Inventory.GetTrip Inventory.GetHold Inventory.ListTrips Inventory.ExplainSeat
     briot  Inventory.MapNames Inventory.Enquire
     briot  Changes.Watch Management.ListHolds Feed.ReadFeed Feed.DescribeFeed Security.GetUsage
@@ -37,14 +37,16 @@ const EXPECTED: &str = "
     it     Inventory.SetSale Management.UpdateTrip Management.PreviewUpdate Management.CancelTrip
     it     Management.DeleteTrip Management.SetChannel Management.SetClass Management.SetClasses
     it     Seasons.SetSeason Seasons.AddSeasonTrip Seasons.DeleteSeason Management.ReadLayout
-    ro     Cluster.GetStatus Cluster.GetAudit Monitoring.GetActivity
-    ro     Membership.ListMembers Membership.GetRebalance Membership.PreviewMembership
-    ro     Membership.GetQuorum Membership.CheckStop
-    o      Cluster.TransferLeader Cluster.SnapshotNow Cluster.StartAudit Scrubber.StartScrub
+    it     Management.LoadBookings
+    i      Cluster.ReportEdge
+    romk   Cluster.GetStatus Cluster.GetAudit Monitoring.GetActivity
+    romk   Membership.ListMembers Membership.GetRebalance Membership.PreviewMembership
+    romk   Membership.GetQuorum Membership.CheckStop
+    o      Cluster.TransferLeader Cluster.SnapshotNow Cluster.Reopen Scrubber.StartScrub
     o      Membership.AddMember Membership.UpdateMember Membership.RemoveMember Membership.Rebalance
     o      Membership.SplitGroups Membership.ReserveStop
-    o      Backup.ExportShard Backup.ReadLog Backup.ExportMetadata Backup.RecordBackup
-    o      Backup.GetMetadataDigest Backup.TakeCut
+    ok     Backup.ExportShard Backup.ReadLog Backup.ExportMetadata Backup.RecordBackup
+    ok     Backup.GetMetadataDigest Backup.TakeCut Cluster.StartAudit
     o      TripRestore.ExportTrip TripRestore.ExportTripChanges TripRestore.RestoreTrip
     o      Security.CreateToken Security.ListTokens Security.RevokeToken Security.ListAuditLog
     o      Security.RevokeCertificate Security.ListRevokedCertificates Security.ListTenants
@@ -59,6 +61,11 @@ const FILTERED: [&str; 7] =
 const OWN: &str = "a:trip";
 const FOREIGN: &str = "b:trip";
 
+/// The first letter of a role's name, but `k` for `backup`.
+fn letter(role: Role) -> &'static str {
+    if role == Role::Backup { "k" } else { &role.name()[..1] }
+}
+
 struct Caller {
     label: String,
     role: Option<Role>,
@@ -71,7 +78,7 @@ impl Caller {
     fn may(&self, letters: &str, trip: Option<&str>) -> bool {
         let is_in_scope = letters.contains('t') && trip != Some(FOREIGN);
         self.role.is_some_and(|role| {
-            letters.contains(&role.name()[..1])
+            letters.contains(letter(role))
                 && (!self.is_tenant || is_in_scope && !role.is_cluster_wide())
         })
     }
@@ -342,7 +349,7 @@ async fn no_role_or_tenant_gets_an_unexpected_allow_or_deny() {
     let reflection = "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo";
     for caller in &callers {
         assert!(is_allowed(caller, "/grpc.health.v1.Health/Check", Vec::new()).await);
-        assert_eq!(is_allowed(caller, reflection, Vec::new()).await, caller.may("brioct", None));
+        assert_eq!(is_allowed(caller, reflection, Vec::new()).await, caller.may("briocmkt", None));
     }
     rig.stop().await;
 }

@@ -110,7 +110,7 @@ fn config_text(dir: &Path, args: &Args) -> String {
     edge.extend(site::settings(&dir));
     if args.secure {
         let [ca, cert, key, ops_cert, shop_cert, shop_key] =
-            ["ca.crt", "edge.crt", "edge.key", "admin.crt", "shop.crt", "shop.key"]
+            ["ca.crt", "edge.crt", "edge.key", "edge-ops.crt", "shop.crt", "shop.key"]
                 .map(|file| format!("{dir}/certs/{file}"));
         edge.extend(toml::toml! {
             cluster.ca_file = ca
