@@ -18,6 +18,7 @@ pub(super) const TOKENS: &str = "auth/token/";
 pub(super) const REVOKED: &str = "auth/revoked/";
 pub(super) const TENANTS: &str = "auth/tenant/";
 pub(super) const DELETED_TENANTS: &str = "auth/deleted-tenant/";
+pub(super) const FORMER_PREFIXES: &str = "auth/former-prefix/";
 
 /// Precedes a tenant's name to form a key that changes with each of its writes to seasons.
 const SEASONS_REVISIONS: &str = "share/seasons/";
@@ -88,6 +89,8 @@ pub(super) struct Directory {
     pub(super) tenants: BTreeMap<String, Arc<Tenant>>,
     /// By name, which a new tenant may have taken since.
     pub(super) deleted_tenants: BTreeMap<String, DeletedTenant>,
+    /// The names of deleted tenants, by their prefixes.
+    pub(super) former_prefixes: BTreeMap<String, String>,
 }
 
 impl Directory {
@@ -117,6 +120,7 @@ impl Directory {
             revoked,
             tenants: decode(state, TENANTS).into_iter().map(tenant).collect(),
             deleted_tenants: decode(state, DELETED_TENANTS),
+            former_prefixes: state.scan(FORMER_PREFIXES).map(former_prefix).collect(),
         }
     }
 }
@@ -132,6 +136,10 @@ pub(crate) fn is_decodable(key: &str, value: &[u8]) -> bool {
         _ if key.starts_with(HEADS) => pb::AuditLogEntry::decode(value).is_ok(),
         _ => true,
     }
+}
+
+fn former_prefix((key, name): (&str, &Bytes)) -> (String, String) {
+    (key[FORMER_PREFIXES.len()..].to_owned(), String::from_utf8_lossy(name).into_owned())
 }
 
 fn decode<T: Message + Default>(state: &State, prefix: &str) -> BTreeMap<String, T> {

@@ -13,6 +13,7 @@ mod caller;
 mod deleted_tenants;
 mod directory;
 mod expiry;
+mod former_prefixes;
 mod layer;
 mod rate;
 mod reach;

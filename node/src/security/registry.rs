@@ -10,8 +10,8 @@ use tls::Role;
 use tls::clock::unix_ms;
 
 use super::access::Access;
-use super::deleted_tenants;
 use super::directory::{Directory, REVISION, REVOKED, StoredToken, TENANTS, TOKENS};
+use super::{deleted_tenants, former_prefixes};
 use crate::metadata::{ProposeError, Transaction};
 
 /// Limits that keep the metadata small. At a limit, a record that no longer matters is dropped.
@@ -208,11 +208,12 @@ impl Access {
                     return Ok((transaction, ()));
                 } else if other.name == *name {
                     return Err(Problem::invalid("name", "the tenant exists with other settings"));
-                } else if other.prefix.starts_with(prefix) || prefix.starts_with(&other.prefix) {
+                } else if former_prefixes::overlap(&other.prefix, prefix) {
                     let why = format!("overlaps {}, of tenant {}", other.prefix, other.name);
                     return Err(Problem::invalid("prefix", why));
                 }
             }
+            former_prefixes::check(directory, tenant)?;
             if directory.tenants.len() >= MAX_TENANTS {
                 return Err(full("tenants", MAX_TENANTS));
             }
@@ -244,6 +245,7 @@ impl Access {
             let tenant = directory.tenants.get(name).ok_or_else(|| unknown_tenant("name"))?;
             transaction = transaction.delete(tenant.seasons_revision_key());
             transaction = deleted_tenants::record(directory, transaction, name, unix_ms());
+            transaction = former_prefixes::record(transaction, &tenant.settings);
             let mut revoked = 0;
             for (id, stored) in &directory.tokens {
                 if stored.token.tenant == name && is_live(&stored.token) {

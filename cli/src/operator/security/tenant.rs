@@ -18,7 +18,8 @@ pub(crate) enum TenantCommand {
     Create {
         /// Up to 24 lower-case letters, digits or `-`.
         name: String,
-        /// It cannot change or overlap another tenant's. Default: the name and a colon.
+        /// It cannot change or overlap another tenant's, present or deleted. Default: the name and
+        /// a colon.
         #[arg(long)]
         prefix: Option<String>,
         #[command(flatten)]

@@ -255,3 +255,29 @@ async fn a_new_tenant_inherits_no_certificate_token_or_group_with_a_name() {
     assert!(renewed.delete_group("own").await.unwrap(), "a repeated creation deletes no group");
     rig.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_prefix_of_a_deleted_tenant_is_refused_to_other_names() {
+    let rig = Rig::start(1, &secure_settings()).await;
+    let admin = rig.client(&rig.credentials("admin")).await;
+    let tenant = |name: &str, prefix: &str| pb::Tenant {
+        name: name.into(),
+        prefix: prefix.into(),
+        ..Default::default()
+    };
+    // A second use of the name must not free the first prefix.
+    for prefix in ["coach:", "rail:"] {
+        admin.create_tenant(tenant("acme", prefix)).await.unwrap();
+        open_trip(rig.channel(1, Port::Client, Some("admin")), &format!("{prefix}1")).await;
+        admin.delete_tenant("acme").await.unwrap();
+    }
+
+    for prefix in ["co", "coach:", "coach:1", "rail:"] {
+        let error = admin.create_tenant(tenant("other", prefix)).await.unwrap_err();
+        assert_eq!(error.code(), Code::InvalidArgument, "{prefix}");
+        assert!(error.message().contains("deleted tenant acme"), "{prefix}: {error}");
+    }
+    admin.create_tenant(tenant("other", "other:")).await.unwrap();
+    admin.create_tenant(tenant("acme", "coach:")).await.unwrap();
+    rig.stop().await;
+}
