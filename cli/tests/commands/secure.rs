@@ -233,7 +233,7 @@ fn the_monitor_and_backup_certificates_do_only_their_jobs() {
     scratch.json(&signed("backup create copy", "backup"), 0);
     scratch.json(&signed("backup archive copy", "backup"), 0);
     for name in ["monitor", "backup"] {
-        for line in ["trip list", "holds --reference order-17", "token create more --role ops"] {
+        for line in ["trip list", "holds coach", "token create more --role ops"] {
             let error = scratch.error(&signed(line, name), 2);
             assert!(error.contains("needs the role"), "{line} as {name}: {error}");
         }
