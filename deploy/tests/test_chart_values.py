@@ -132,3 +132,25 @@ def test_edges_scale_by_the_backlog_of_their_own_scrape_job() -> None:
     steps = (ROOT / "docs/cluster/install.md").read_text().split("### Scaling edges")[1]
     assert f"as: {metric['name']}" in steps
     assert "`outbox_lag`" in (ROOT / "docs/reference/metrics.md").read_text()
+
+
+def node_variables(settings: str) -> set[str]:
+    [container] = render(settings)[NODES]["spec"]["template"]["spec"]["containers"]
+    return {variable["name"] for variable in container["env"]}
+
+
+@pytest.mark.parametrize("settings", ["tls.enabled=false", "tls.auth=false"])
+def test_nodes_without_authentication_need_a_value_that_says_so(settings: str) -> None:
+    with pytest.raises(AssertionError, match=r"tls\.allowUnauthenticated"):
+        run("helm", "template", CHART, "--set", settings)
+    variable = "SEATGRID_ALLOW_UNAUTHENTICATED"
+    assert variable in node_variables(f"{settings},tls.allowUnauthenticated=true")
+    assert variable not in node_variables("tls.auth=true")
+
+
+def test_cert_manager_narrows_the_monitor_and_backup_certificates() -> None:
+    settings = "tls.certManager.issuerRef.name=ca,monitoring.podMonitors=true"
+    objects = render(f"{settings},backup.destination=s3://bucket/prefix")
+    for holder in ["monitor", "backup"]:
+        uris = objects["Certificate", f"sg-{holder}"]["spec"]["uris"]
+        assert f"urn:seatgrid-only:{holder}" in uris

@@ -1,7 +1,9 @@
 """The systemd units, the Compose file and the Helm chart. No container is run."""
 
 import json
+import os
 import shutil
+import ssl
 import subprocess
 import tomllib
 from contextlib import ExitStack
@@ -11,7 +13,7 @@ import pytest
 
 from chart import CHART, Release, render
 from collector import Collector
-from harness import DEPLOY, LAYOUT, SEATGRID, Buyer, run, until
+from harness import DEPLOY, LAYOUT, SEATGRID, Buyer, Json, run, until
 from hosts import BRIDGE, Hosts, put_on_sale
 from testkit.web import http
 
@@ -37,14 +39,45 @@ def test_units_are_valid_and_sandboxed(unit: str, tmp_path: Path) -> None:
     run("systemd-sysusers", "--dry-run", f"--root={tmp_path}", DEPLOY / "systemd/sysusers.conf")
 
 
+def issue_certificates(project: Json, directory: Path) -> dict[str, Path]:
+    """Runs the script of the service `certs`, and returns the directory of each of its volumes."""
+    service = project["services"]["certs"]
+    volumes = {
+        volume["source"]: directory / Path(volume["target"]).relative_to(service["working_dir"])
+        for volume in service["volumes"]
+    }
+    for path in [*volumes.values(), directory / "bin"]:
+        path.mkdir(parents=True)
+    (directory / "bin/seatgrid").symlink_to(SEATGRID)
+    env = service["environment"] | {"PATH": f"{directory}/bin:{os.environ['PATH']}"}
+    # The second run renews them.
+    for _ in range(2):
+        run("sh", project["configs"]["issue-certs"]["file"], env=env, cwd=directory)
+    return volumes
+
+
+def certificate_files(service: Json, volumes: dict[str, Path]) -> dict[str, str]:
+    [mount] = [volume for volume in service["volumes"] if volume["source"] in volumes]
+    files = volumes[mount["source"]].iterdir()
+    return {f"{mount['target']}/{file.name}": file.read_text() for file in files}
+
+
 def test_the_compose_services_sell_a_ticket(tmp_path: Path) -> None:
     compose = ["docker-compose", "-f", DEPLOY / "compose/compose.yaml", "config", "--format=json"]
-    project = json.loads(run(*compose, env={"POSTGRES_PASSWORD": "a", "GRAFANA_PASSWORD": "b"}))
+    secrets = {"POSTGRES_PASSWORD": "a", "GRAFANA_PASSWORD": "b", "METRICS_TOKEN": "c"}
+    project = json.loads(run(*compose, env=secrets))
     services = project["services"]
     volumes = [volume for service in services.values() for volume in service.get("volumes", [])]
     assert all(Path(volume["source"]).is_file() for volume in volumes if volume["type"] == "bind")
     for file in [DEPLOY / "compose/prometheus.yml", DEPLOY / "monitoring/alerts.yml"]:
         shutil.copy(file, tmp_path)
+    certs = issue_certificates(project, tmp_path / "volumes")
+    holders = {name: name for name in ["node-1", "node-2", "node-3", "edge"]}
+    for name, holder in (holders | {"prometheus": "monitor"}).items():
+        paths = map(Path, certificate_files(services[name], certs))
+        assert [path.stem for path in paths if path.suffix == ".key"] == [holder]
+    monitor = shutil.copytree(certs["certs-monitor"], tmp_path / "certs")
+    tls = ssl.create_default_context(cafile=monitor / "ca.crt")
     run("promtool", "check", "config", tmp_path / "prometheus.yml")
 
     with ExitStack() as stack:
@@ -57,12 +90,20 @@ def test_the_compose_services_sell_a_ticket(tmp_path: Path) -> None:
             for name in names:
                 service = services[name]
                 files = {service["configs"][0]["target"]: config}
+                files |= certificate_files(service, certs)
                 seatgrid = hosts.start(name, service["command"], service["environment"], files)
             for name in names:
-                hosts.await_ready(name, services[name]["healthcheck"]["test"][-1])
+                hosts.await_ready(name, services[name]["healthcheck"]["test"][-1], tls)
         put_on_sale(seatgrid, LAYOUT)
         Buyer("http://edge:8080").buy("1A")
-        assert "waiting_room_depth 0" in http("http://edge:8080/metrics")
+        for url in ["http://edge:8080/metrics", "https://node-1:7201/metrics"]:
+            with pytest.raises(OSError, match="401"):
+                http(url, tls=tls)
+        token = {"Authorization": f"Bearer {(monitor / 'metrics.token').read_text()}"}
+        assert "waiting_room_depth 0" in http("http://edge:8080/metrics", headers=token)
+        scraper = ssl.create_default_context(cafile=monitor / "ca.crt")
+        scraper.load_cert_chain(monitor / "monitor.crt", monitor / "monitor.key")
+        assert "seatgrid_ready 1" in http("https://node-1:7201/metrics", tls=scraper)
 
         def traced() -> None:
             assert {"job.sync_payment", "shard.confirm"} <= {span.name for span in collector.spans}
@@ -74,7 +115,8 @@ def test_the_chart_renders_with_and_without_its_options() -> None:
     objects = render(EVERYTHING)
     assert len(objects["PrometheusRule", "sg"]["spec"]["groups"]) == 2
     assert json.loads(objects["ConfigMap", "sg-dashboard"]["data"]["seatgrid.json"])["panels"]
-    objects = render("tls.enabled=false,edge.enabled=false,node.replicas=4,node.firstId=2")
+    plaintext = "tls.enabled=false,tls.allowUnauthenticated=true"
+    objects = render(f"{plaintext},edge.enabled=false,node.replicas=4,node.firstId=2")
     config = tomllib.loads(objects["ConfigMap", "sg-node"]["data"]["cluster.toml"])
     assert [node["id"] for node in config["cluster"]["nodes"]] == [2, 3, 4, 5]
     assert "tls" not in config

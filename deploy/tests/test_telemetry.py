@@ -98,6 +98,8 @@ def prometheus(dev: DevCluster, tmp_path: Path) -> Iterator[str]:
     config = yaml.safe_load((DEPLOY / "compose/prometheus.yml").read_text())
     config |= {"global": {"scrape_interval": "500ms"}, "rule_files": [str(ALERTS)]}
     nodes, edge = config["scrape_configs"]
+    # The edge of `dev` is on loopback, and has no metrics token.
+    del edge["authorization"]
     for job, urls in [(nodes, [node["metrics"] for node in dev.nodes]), (edge, [dev.shop])]:
         job["static_configs"] = [{"targets": [urlsplit(url).netloc for url in urls]}]
         files = {"ca_file": "ca.crt", "cert_file": "monitor.crt", "key_file": "monitor.key"}

@@ -17,6 +17,9 @@ tls:
   enabled: true
   # Require a certificate or a token for each call. Needs TLS.
   auth: true
+  # Required if `enabled` or `auth` is false. Any pod that reaches a node can then read and change
+  # everything.
+  allowUnauthenticated: false
   # Existing secrets. Each has ca.crt, and NAME.crt and NAME.key for the names below.
   # node-1, node-2 and so on. Default: RELEASE-node-tls.
   nodeSecret: ""
@@ -24,7 +27,7 @@ tls:
   edgeSecret: ""
   # monitor, for the PodMonitor. Default: RELEASE-monitor-tls.
   monitorSecret: ""
-  # backup, with the role ops. Default: RELEASE-backup-tls.
+  # backup, with the role backup. Default: RELEASE-backup-tls.
   backupSecret: ""
   certManager:
     # With an issuer, such as {name: seatgrid-ca}, cert-manager creates and renews all certificates,

@@ -8,10 +8,10 @@
 {{- $_ := set $uris "edge" (list "urn:seatgrid:role:booking" "urn:seatgrid:role:inventory-admin") }}
 {{- end }}
 {{- if .Values.monitoring.podMonitors }}
-{{- $_ := set $uris "monitor" (list "urn:seatgrid:role:read-only") }}
+{{- $_ := set $uris "monitor" (list "urn:seatgrid:role:read-only" "urn:seatgrid-only:monitor") }}
 {{- end }}
 {{- if (.Values.backup).destination }}
-{{- $_ := set $uris "backup" (list "urn:seatgrid:role:ops") }}
+{{- $_ := set $uris "backup" (list "urn:seatgrid:role:ops" "urn:seatgrid-only:backup") }}
 {{- end }}
 {{- range $holder, $names := $uris }}
 ---

@@ -6,6 +6,10 @@
 {{- if lt (int .Values.node.replicas) (int .Values.cluster.replicationFactor) }}
 {{- fail "node.replicas must be at least cluster.replicationFactor" }}
 {{- end }}
+{{- $isOpen := not (and .Values.tls.enabled .Values.tls.auth) }}
+{{- if and $isOpen (not .Values.tls.allowUnauthenticated) }}
+{{- fail "without tls.enabled and tls.auth, any pod can read and change everything; turn both on, or set tls.allowUnauthenticated=true" }}
+{{- end }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -99,6 +103,9 @@ spec:
             - {name: SEATGRID_CONFIG, value: /etc/seatgrid/config/cluster.toml}
             # A pod that is added by raising node.replicas becomes a member, and so ready.
             - {name: SEATGRID_AUTO_JOIN, value: "true"}
+            {{- if $isOpen }}
+            - {name: SEATGRID_ALLOW_UNAUTHENTICATED, value: "true"}
+            {{- end }}
             {{- range .Values.node.env }}
             - {{ toJson . }}
             {{- end }}
