@@ -125,6 +125,7 @@ fn unsafe_removals_are_refused_and_a_dead_node_is_replaced() {
     let hold = book(&cluster);
     assert!(cluster.text("member remove 3", 4).contains("2 of 3 replicas"));
     assert!(cluster.text("member remove 9", 2).contains("node 9 is not a member"));
+    cluster.text("member ok-to-stop 1 --wait", 0);
     let drained = cluster.json("member drain 1");
     assert_eq!((&drained["replicas"], &drained["leaders"]), (&json!(2), &json!(0)));
     assert_eq!(cluster.json("member undrain 1")["state"], "active");

@@ -54,7 +54,10 @@ fn a_cut_between_the_followers_makes_the_leader_unsafe_to_stop() {
     }
     assert!(site.cluster.text("member ok-to-stop 1 2", 4).contains("1 of 3 voters would be left"));
     assert!(site.cluster.text("member ok-to-stop 9", 2).contains("node 9 is not a member"));
-    until("a yes", || site.cluster.json("member drain 3")["ok_to_stop"] == true);
+    until("a yes", || {
+        site.cluster.spawn("member drain 3", "drain").exit_code("the drain") == Some(0)
+    });
+    assert!(site.cluster.log("drain").contains("node 3 is ok to stop"));
     site.cluster.json("member undrain 3");
 
     let leader = site.cluster.json("cluster shards")["shards"][0]["leader"].as_u64().unwrap();
@@ -85,13 +88,27 @@ fn a_cut_between_the_followers_makes_the_leader_unsafe_to_stop() {
 }
 
 #[test]
-fn a_drain_only_warns_about_a_node_that_is_needed() {
+fn a_drain_fails_if_the_node_is_needed() {
     let cluster = Processes::start(2, 1, "replication_factor = 2");
-    let warning =
-        "warning: node 2 is not ok to stop: shard 0 and the metadata group: 1 of 2 voters";
-    let text = cluster.text("member drain 2", 0);
-    assert!(text.contains(warning), "{text}");
-    assert!(cluster.text("member drain 2 --strict", 4).contains(warning));
+    let cause = "node 2 is not ok to stop: shard 0 and the metadata group: 1 of 2 voters";
+    let text = cluster.text("member drain 2", 4);
+    assert!(text.contains(cause), "{text}");
+}
+
+#[test]
+fn a_drain_fails_while_another_node_is_down() {
+    let mut cluster = Processes::start(3, 1, "");
+    cluster.kill(3);
+    let mut attempt = 0;
+    retry("the verdict", || {
+        attempt += 1;
+        let name = format!("drain-{attempt}");
+        let code = cluster.spawn("member drain 1", &name).exit_code("the drain");
+        let text = cluster.log(&name);
+        assert_ne!(code, Some(0), "{text}");
+        // An election after the kill can end the command before its check.
+        if text.contains("node 1 is not ok to stop") { Ok(()) } else { Err(text) }
+    });
 }
 
 /// `SEED` and `ROUNDS` select other and longer runs, of at most 12 rounds.

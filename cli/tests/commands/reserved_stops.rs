@@ -67,7 +67,7 @@ fn five_nodes_ask_to_stop_at_once_and_every_shard_keeps_selling() {
 }
 
 #[test]
-fn a_reservation_holds_back_only_other_reservations_until_its_lease_ends() {
+fn a_reservation_holds_back_other_stops_until_its_lease_ends() {
     let cluster = Processes::start(3, 1, "");
     assert!(cluster.text("member ok-to-stop 1 --reserve=11m", 2).contains("at most 10m"));
     cluster.text("member ok-to-stop 2 --reserve=2s --wait", 0);
@@ -78,8 +78,14 @@ fn a_reservation_holds_back_only_other_reservations_until_its_lease_ends() {
         let no = cluster.text("member ok-to-stop 2 --reserve --or-hung", 4);
         no.contains("node 1 has reserved its stop until").then_some(()).ok_or(no)
     });
-    let plain = cluster.json("member ok-to-stop 2 --wait");
-    assert_eq!(plain, serde_json::json!({"nodes": [2], "ok_to_stop": true, "blockers": []}));
+    for line in ["member ok-to-stop 2", "member drain 2"] {
+        retry("the cause", || {
+            let no = cluster.text(line, 4);
+            no.contains("node 1 has reserved its stop until").then_some(()).ok_or(no)
+        });
+    }
+    let plain = cluster.json("member ok-to-stop 1 --wait");
+    assert_eq!(plain, serde_json::json!({"nodes": [1], "ok_to_stop": true, "blockers": []}));
     // As after a lost reply, or in a hook that follows the operator's own question.
     cluster.text("member ok-to-stop 1 --reserve --wait", 0);
 
@@ -242,8 +248,7 @@ fn a_relay_that_does_not_know_the_check_is_never_taken_for_a_yes() {
     for (line, code) in [
         ("member ok-to-stop 1", 1),
         ("member ok-to-stop 1 --reserve --wait --or-hung", 1),
-        ("member drain 1", 0),
-        ("member drain 1 --strict", 1),
+        ("member drain 1", 1),
     ] {
         let text = ask(line, code);
         assert!(text.contains("`member ok-to-stop` of release 0.5.0"), "{line}: {text}");

@@ -27,13 +27,6 @@ const POLL_INTERVAL: Duration = Duration::from_millis(600);
 const EVIDENCE_WAIT: Duration =
     MAX_STOP_CHECK_TIME.saturating_sub(POLL_INTERVAL).saturating_sub(STATUS_TIMEOUT);
 
-/// Whether the nodes that have reserved their stop count as down.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Reservations {
-    Ignored,
-    Respected,
-}
-
 /// Whether a status call starts a write on a disk that is idle.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Disks {
@@ -65,11 +58,8 @@ impl QuorumCheck {
 
     /// Says yes only on evidence from after its start: probes of links and disks that began since,
     /// and replicas that have applied what any had applied then. So it sees every earlier fault.
-    pub(crate) async fn stop(
-        &self,
-        nodes: &BTreeSet<u64>,
-        reservations: Reservations,
-    ) -> Result<Verdict, Problem> {
+    /// The nodes that have reserved their stop count as down.
+    pub(crate) async fn stop(&self, nodes: &BTreeSet<u64>) -> Result<Verdict, Problem> {
         let started = Instant::now();
         let (mut statuses, mut probed_at) = self.read_all(STATUS_TIMEOUT, Disks::Probed).await;
         let mut baseline = Baseline::after(&statuses);
@@ -80,10 +70,7 @@ impl QuorumCheck {
             (statuses, probed_at) = self.read_all(STATUS_TIMEOUT, Disks::Probed).await;
 
             let stops = self.monitor.stop_reservations();
-            if reservations == Reservations::Respected {
-                baseline.reserved =
-                    stop_reservations::awaited(&stops, |id| statuses.process_id(id));
-            }
+            baseline.reserved = stop_reservations::awaited(&stops, |id| statuses.process_id(id));
             let judge = {
                 let statuses = Arc::clone(&statuses);
                 let nodes = nodes.clone();

@@ -12,7 +12,7 @@ use tonic::{Request, Response, Status};
 use super::local::respond;
 use crate::control::{Control, stop_reservations};
 use crate::monitoring::Monitor;
-use crate::monitoring::quorum_check::{QuorumCheck, Reservations};
+use crate::monitoring::quorum_check::QuorumCheck;
 use crate::peers::Peers;
 use crate::placement::members::MAX_MEMBERS;
 use crate::placement::redundancy::Voters;
@@ -79,9 +79,7 @@ impl MembershipService {
         if let Some(id) = nodes.iter().find(|&&id| !is_known(id)) {
             return Err(Problem::invalid("node_ids", format!("node {id} is not a member")));
         }
-        let reservations =
-            if request.count_reserved { Reservations::Respected } else { Reservations::Ignored };
-        let verdict = self.quorum.stop(&nodes, reservations).await?;
+        let verdict = self.quorum.stop(&nodes).await?;
         let revision = map::is_adopted(&self.control.directory.map()).then_some(verdict.revision);
         Ok(pb::CheckStopResponse { blockers: verdict.blockers, revision })
     }
@@ -94,7 +92,7 @@ impl MembershipService {
         // Without a metadata group, the call fails before the time for a check is spent.
         self.control.metadata.adopted_map()?;
         let nodes = BTreeSet::from_iter(request.nodes.iter().map(|node| node.node_id));
-        let verdict = self.quorum.stop(&nodes, Reservations::Respected).await?;
+        let verdict = self.quorum.stop(&nodes).await?;
         let is_late = request.revision != verdict.revision;
         if is_late || !verdict.blockers.is_empty() {
             return Ok(pb::ReserveStopResponse { until_ms: None, blockers: verdict.blockers });

@@ -52,18 +52,16 @@ pub(crate) enum MemberCommand {
     /// Check that every shard keeps selling if these nodes stop.
     ///
     /// Exits with 0 if every Raft group, including the metadata group, can elect a leader and
-    /// commit without them, and otherwise with 4. A node that does not report counts as down.
+    /// commit without them, and otherwise with 4. A node counts as down if it does not report, or
+    /// if its stop is reserved.
     OkToStop(ok_to_stop::Args),
     /// Move leaderships and replicas off a member, which stays in the cluster.
     ///
-    /// It keeps the replicas that no other member can take. Afterwards, the command says whether
-    /// the node is ok to stop.
+    /// It keeps the replicas that no other member can take. The command exits with 0 if the drained
+    /// node is ok to stop, and otherwise with 4. The node stays drained in both cases.
     Drain {
         /// Node id.
         id: u64,
-        /// Exit with 4 if the drained node is not ok to stop.
-        #[arg(long, conflicts_with = "no_wait")]
-        strict: bool,
         #[command(flatten)]
         wait: Wait,
     },
@@ -135,12 +133,12 @@ pub(crate) async fn run(context: &Context, command: MemberCommand) -> Result<(),
             (id, member_change::update(context, &client, request).await?, Some(wait))
         }
         MemberCommand::OkToStop(args) => return ok_to_stop::run(context, &client, args).await,
-        MemberCommand::Drain { id, strict, wait } if !wait.no_wait => {
+        MemberCommand::Drain { id, wait } if !wait.no_wait => {
             let revision = member_change::update(context, &client, drain(id, true)).await?;
             rebalance::follow(context, &client, revision, &wait).await?;
-            return report_drain(context, &client, id, strict).await;
+            return report_drain(context, &client, id).await;
         }
-        MemberCommand::Drain { id, wait, .. } => {
+        MemberCommand::Drain { id, wait } => {
             (id, member_change::update(context, &client, drain(id, true)).await?, Some(wait))
         }
         MemberCommand::Undrain { id, wait } => {
@@ -182,26 +180,15 @@ async fn changed_member(context: &Context, client: &Client, id: u64) -> Result<M
     members.into_iter().map(Member::new).find(|member| member.node == id).ok_or_else(missing)
 }
 
-/// A drain also serves to relieve a node that keeps running, so only `strict` makes a no an error.
-async fn report_drain(
-    context: &Context,
-    client: &Client,
-    id: u64,
-    strict: bool,
-) -> Result<(), Failure> {
+/// Scripts stop a node after its drain, so the command succeeds only if that is safe.
+async fn report_drain(context: &Context, client: &Client, id: u64) -> Result<(), Failure> {
     let member = changed_member(context, client, id).await?;
-    let verdict = match ok_to_stop::check(context, client, id).await {
-        Ok(None) if !strict => {
-            let advice = "run `member ok-to-stop` of release 0.5.0 until one node is upgraded";
-            context.output.warn(&format!("no node can say whether {id} is ok to stop; {advice}"));
-            return context.output.done(&member.summary(), &json!(member));
-        }
-        Err(failure) if !strict && failure.reports_outage() => {
-            context.output.status(&format!("warning: no node says whether {id} is ok to stop"));
-            return context.output.done(&member.summary(), &json!(member));
-        }
-        verdict => verdict?.ok_or_else(ok_to_stop::nodes_too_old)?,
-    };
+    let verdict = ok_to_stop::check(context, client, id)
+        .await
+        .and_then(|verdict| verdict.ok_or_else(ok_to_stop::nodes_too_old))
+        .map_err(|failure| {
+            failure.prepend_hint(format!("node {id} is drained, but may not be ok to stop"))
+        })?;
     let Verdict { ok_to_stop, blockers, .. } = &verdict;
     let mut result = json!(member);
     result["ok_to_stop"] = json!(ok_to_stop);
@@ -209,9 +196,9 @@ async fn report_drain(
     context.output.done(&member.summary(), &result)?;
     context.output.status(&match ok_to_stop {
         true => format!("node {id} is ok to stop"),
-        false => format!("warning: node {id} is not ok to stop: {}", verdict.reasons()),
+        false => format!("node {id} is not ok to stop: {}", verdict.reasons()),
     });
-    if strict && !ok_to_stop { Err(Failure::silent(Exit::Refused)) } else { Ok(()) }
+    if *ok_to_stop { Ok(()) } else { Err(Failure::silent(Exit::Refused)) }
 }
 
 #[derive(Debug, Serialize)]

@@ -34,8 +34,8 @@ pub(crate) struct Args {
     #[arg(long, value_name = "DURATION", num_args = 0..=1, require_equals = true)]
     #[arg(default_missing_value = "10m", value_parser = value::duration)]
     wait: Option<Duration>,
-    /// Reserve the stop with a yes, and count the nodes that others have reserved as down. A
-    /// reservation ends when its node has restarted, or after this time. Default: 1m.
+    /// Reserve the stop with a yes, so that other checks count these nodes as down. A reservation
+    /// ends when its node has restarted, or after this time. Default: 1m.
     #[arg(long, value_name = "DURATION", num_args = 0..=1, require_equals = true)]
     #[arg(default_missing_value = "1m", value_parser = lease)]
     reserve: Option<Duration>,
@@ -84,7 +84,7 @@ pub(crate) async fn run(context: &Context, client: &Client, args: Args) -> Resul
     if verdict.ok_to_stop { Ok(()) } else { Err(Failure::silent(Exit::Refused)) }
 }
 
-/// The plain question, which neither makes nor reads reservations. `None` if the nodes are too old.
+/// The plain question, which reserves nothing. `None` if the nodes are too old.
 pub(super) async fn check(
     context: &Context,
     client: &Client,
@@ -138,7 +138,7 @@ impl Question<'_> {
         let mut why = String::new();
         for _ in 0..RESERVE_ATTEMPTS {
             // A no comes from this read, so that waiting fills no audit log with reservations.
-            let Some((endpoint, checked)) = self.ask(health, lease.is_some()).await? else {
+            let Some((endpoint, checked)) = self.ask(health).await? else {
                 return Ok(None);
             };
             let verdict = Verdict::new(&self.nodes, checked.blockers);
@@ -171,18 +171,14 @@ impl Question<'_> {
     }
 
     /// The first answer, and the endpoint that gave it. `None` if the nodes are too old.
-    async fn ask(
-        &self,
-        health: &Health,
-        count_reserved: bool,
-    ) -> Result<Option<(String, pb::CheckStopResponse)>, Error> {
+    async fn ask(&self, health: &Health) -> Result<Option<(String, pb::CheckStopResponse)>, Error> {
         let mut endpoints = health.endpoints_to_ask();
         // A relay that is too old hides the upgraded nodes, but the user may have listed one.
         if endpoints.iter().any(|endpoint| Client::split_relayed(endpoint).is_some()) {
             endpoints.extend(self.context.endpoints.iter().map(String::as_str));
         }
         let node_ids = self.nodes.iter().copied().collect();
-        let request = pb::CheckStopRequest { node_ids, count_reserved };
+        let request = pb::CheckStopRequest { node_ids };
         let mut first_error = None;
         for endpoint in endpoints {
             match self.client.check_stop(endpoint, request.clone(), self.call_timeout()).await {
