@@ -19,7 +19,7 @@ MIB = 1 << 20
 BOOKINGS = 6_000_000
 BUDGET_MIB = 512
 ALL_TRIPS = "--max-trips 100000"
-BUYERS = f"load {ALL_TRIPS} --workload life --confirm 100 --release 0 --legs random --pick random"
+BUYERS = f"load {ALL_TRIPS} --confirm 100 --leave-seats-taken --legs random --pick random"
 FLOOD = "--enquirers 4096 --trips-per-call 256"
 
 

@@ -128,6 +128,8 @@ pub(crate) enum Command {
     #[command(subcommand)]
     Clock(crate::developer::clock::ClockCommand),
     /// Generate load and report throughput and latency.
+    ///
+    /// Buyers release every hold, also after Ctrl-C, unless --leave-seats-taken allows another mix.
     Load(load::args::Args),
     /// Benchmark Seatgrid against Redis, PostgreSQL and etcd.
     ///

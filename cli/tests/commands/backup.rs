@@ -172,8 +172,9 @@ fn files(dir: impl AsRef<Path>) -> Vec<PathBuf> {
 #[test]
 fn a_backup_under_load_restores_into_another_cluster() {
     let (old, old_nodes) = Site::source(&[1, 2, 3]);
-    let load =
-        old.scratch.spawn("load --trips load- --duration 1h --buyers 4 --confirm 0 --release 99");
+    let load = old
+        .scratch
+        .spawn("load --trips load- --duration 1h --buyers 4 --release 99 --leave-seats-taken");
     until("the load", || old.run("holds load-1")["holds"] != serde_json::json!([]));
     old.book("a", "1A");
     old.run("cluster snapshot");

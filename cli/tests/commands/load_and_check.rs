@@ -50,6 +50,11 @@ async fn every_acknowledged_command_is_in_the_ledger() {
             "64",
             "--pick",
             "random",
+            "--confirm",
+            "20",
+            "--release",
+            "75",
+            "--leave-seats-taken",
             "--ledger",
             ledger.to_str().unwrap(),
         ],
@@ -75,7 +80,8 @@ async fn every_call_is_in_the_history() {
     let history = folder.path().join("history.jsonl");
     let load = ["load", "--trips", "null-", "--duration", "300ms", "--warmup", "0s"];
     let more = ["--buyers", "64", "--pick", "random", "--history", history.to_str().unwrap()];
-    let output = seatgrid(&node.endpoint, &[&load[..], &more].concat()).await;
+    let mix = ["--confirm", "20", "--release", "75", "--leave-seats-taken"];
+    let output = seatgrid(&node.endpoint, &[&load[..], &more, &mix].concat()).await;
     assert_eq!(output.status.code(), Some(0));
     let report = counts(&json(&output));
     let text = std::fs::read_to_string(&history).unwrap();
@@ -110,7 +116,8 @@ async fn arrivals_are_paced_in_the_open_mode() {
     let node = fake::single(Arc::new(fake::yes)).await;
     let load =
         ["load", "--trips", "null-", "--duration", "500ms", "--warmup", "0s", "--pick", "random"];
-    let open = ["--mode", "open", "--rate", "200", "--workload", "hold-only"];
+    let open =
+        ["--mode", "open", "--rate", "200", "--workload", "hold-only", "--leave-seats-taken"];
     let report = json(&seatgrid(&node.endpoint, &[&load[..], &open].concat()).await);
     let holds = counts(&report)["hold"];
     assert!((40..200).contains(&holds), "{holds} holds in half a second at 200 a second");

@@ -28,7 +28,7 @@ async fn the_default_load_is_repeatable_and_leaves_every_seat_for_sale() {
         assert!(counts(&report)["release"] > 0, "{report}");
         assert_eq!(report["sold_out"], false);
     }
-    let book_all = "load --confirm 100 --release 0 --warmup 0s --duration 60s";
+    let book_all = "load --confirm 100 --leave-seats-taken --warmup 0s --duration 60s";
     let report = json(&run(&cluster, book_all, 0).await);
     assert_eq!(counts(&report)["confirm"], u64::from(SEATS));
     assert_eq!(report["sold_out"], true);
@@ -37,11 +37,28 @@ async fn the_default_load_is_repeatable_and_leaves_every_seat_for_sale() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_load_leaves_no_seat_taken_without_consent() {
+    let cluster = small_cluster().await;
+    for flags in ["--trips trip", "--workload life", "--workload hot"] {
+        let line = format!("load {flags} --duration 500ms --warmup 0s");
+        let report = json(&run(&cluster, &line, 0).await);
+        assert!(counts(&report)["release"] > 0, "{report}");
+    }
+    for flags in ["--confirm 1", "--release 99", "--workload hold-only", "--workload refusal"] {
+        let output = run(&cluster, &format!("load --trips trip {flags}"), 2).await;
+        let error = String::from_utf8_lossy(&output.stderr);
+        assert!(error.contains("--leave-seats-taken"), "{flags}: {error}");
+    }
+    assert_eq!(json(&run(&cluster, "holds trip", 0).await)["holds"], serde_json::json!([]));
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn selling_out_before_the_measurement_is_reported() {
     let cluster = small_cluster().await;
     for message in ["sold out during the warm-up, after 16 commands", "sold out before the run"] {
         let output =
-            run(&cluster, "load --confirm 100 --release 0 --warmup 60s", UNAVAILABLE).await;
+            run(&cluster, "load --confirm 100 --leave-seats-taken --warmup 60s", UNAVAILABLE).await;
         assert!(String::from_utf8_lossy(&output.stderr).contains(message), "{output:?}");
         assert_eq!(json(&output)["sold_out"], true);
     }

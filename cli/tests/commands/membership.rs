@@ -62,7 +62,8 @@ fn a_cluster_grows_and_shrinks_under_load_through_a_crash() {
     open_trips(&cluster, 8, 2);
     let mut load = cluster.spawn(
         "load --mode open --rate 20 --outstanding 8 --duration 1h --warmup 0s --confirm 10 \
-         --release 90 --workers 1 --ledger ledger.jsonl --history history.jsonl -o json",
+         --release 90 --workers 1 --ledger ledger.jsonl --history history.jsonl -o json \
+         --leave-seats-taken",
         "load",
     );
     // Two snapshots purge the log, so that new replicas need a snapshot.

@@ -28,9 +28,6 @@ pub(crate) struct Args {
     #[arg(long, value_parser = value::count)]
     pub(crate) rate: Option<u64>,
     /// Workload to run. Default: life.
-    ///
-    /// Without --workload, --trips, --confirm and --release, every hold is released and all seats
-    /// stay for sale. With any of them, the run can book seats permanently.
     #[arg(long, value_enum)]
     workload: Option<Workload>,
     /// Trip id or id prefix. Default: all trips.
@@ -48,14 +45,16 @@ pub(crate) struct Args {
     /// Legs covered by each hold.
     #[arg(long, value_enum, default_value_t = LegChoice::All)]
     pub(crate) legs: LegChoice,
-    /// Percentage of holds to confirm in the life and hot workloads. Default: 20 with --workload,
-    /// --trips or --release, otherwise 0.
+    /// Percentage of holds to confirm in the life and hot workloads. Default: 0.
     #[arg(long, value_name = "PERCENT", value_parser = clap::value_parser!(u8).range(0..=100))]
     confirm: Option<u8>,
-    /// Percentage of holds to release; the rest expire. Default: 75 with --workload, --trips or
-    /// --confirm, otherwise 100.
+    /// Percentage of holds to release; the rest expire. Default: all that are not confirmed.
     #[arg(long, value_name = "PERCENT", value_parser = clap::value_parser!(u8).range(0..=100))]
     release: Option<u8>,
+    /// Allow a run that books seats permanently, or leaves holds to expire. Use it only on trips
+    /// that were opened for the test.
+    #[arg(long)]
+    leave_seats_taken: bool,
     /// Time to live of each hold.
     #[arg(long, default_value = "60s", value_parser = value::duration)]
     pub(crate) ttl: Duration,
@@ -106,7 +105,7 @@ pub(crate) enum Workload {
     Life,
     /// Like life, with all buyers competing for one trip.
     Hot,
-    /// Request seats that are already sold.
+    /// Book the first seat of each trip, and keep requesting it.
     Refusal,
     /// No buyers, only enquiries; see --enquirers and --enquiry-rate.
     Enquiry,
@@ -152,12 +151,19 @@ impl Args {
         self.workload.unwrap_or(Workload::Life)
     }
 
-    /// Bookings are permanent and sell out small trips in milliseconds, so a run makes none unless
-    /// a flag selects its trips or its workload.
+    /// By default, every hold is released.
     pub(crate) fn mix(&self) -> Mix {
-        match (&self.trips, self.workload, self.confirm, self.release) {
-            (None, None, None, None) => Mix { confirm: 0, release: 100 },
-            _ => Mix { confirm: self.confirm.unwrap_or(20), release: self.release.unwrap_or(75) },
+        let confirm = self.confirm.unwrap_or(0);
+        Mix { confirm, release: self.release.unwrap_or(100 - confirm) }
+    }
+
+    /// Such a run needs consent, because its trips may be on sale. Cancelling its bookings at the
+    /// end would not do: a run can be killed.
+    fn takes_seats_beyond_the_run(&self) -> bool {
+        match self.workload() {
+            Workload::Life | Workload::Hot => self.mix().release < 100,
+            Workload::HoldOnly | Workload::Refusal => true,
+            Workload::Enquiry => false,
         }
     }
 
@@ -174,6 +180,12 @@ impl Args {
         let Mix { confirm, release } = self.mix();
         if confirm + release > 100 {
             return Some("--confirm and --release must add up to at most 100");
+        }
+        if self.takes_seats_beyond_the_run() && !self.leave_seats_taken {
+            return Some(
+                "this run would leave seats booked or held; add --leave-seats-taken if its trips \
+                 were opened for the test",
+            );
         }
         if self.buyers == 0 || self.outstanding == Some(0) || self.rate == Some(0) {
             return Some("--buyers, --outstanding and --rate must be at least 1");

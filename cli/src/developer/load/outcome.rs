@@ -29,7 +29,7 @@ pub(super) fn nothing_measured(stats: &Stats, sold_out: bool) -> Failure {
         return failure;
     }
     failure.hint(
-        "open more trips, then reuse seats with `--confirm 0 --release 100` \
+        "open more trips, then reuse seats by omitting `--confirm` and `--release`, \
          or measure the sell-out with `--warmup 0s`",
     )
 }

@@ -25,7 +25,8 @@ const COPY_ATTEMPTS: usize = 3;
 const HALL: &str = include_str!("../../../../samples/layouts/hall-1000.json");
 
 const LOAD: &str = "load --trips hall --mode open --rate 40 --buyers 16 --confirm 10 --release 85 \
-                    --duration 10h --warmup 0s --workers 1 --timeout 60s --ledger ledger";
+                    --duration 10h --warmup 0s --workers 1 --timeout 60s --ledger ledger \
+                    --leave-seats-taken";
 
 /// Changes a byte while the node is paused, and returns the place within its data directory.
 fn change_random_byte(hosts: &Hosts, id: u16, rng: &mut SmallRng) -> (PathBuf, u64) {

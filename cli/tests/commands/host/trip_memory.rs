@@ -114,7 +114,8 @@ fn memory_returns_after_a_rush_although_some_trips_stay_in_use() {
     let mut seed = 0;
     until("the trips are large", || {
         seed += 1;
-        let rush = "load --trips ride- --confirm 100 --release 0 --legs random --pick random";
+        let rush =
+            "load --trips ride- --confirm 100 --leave-seats-taken --legs random --pick random";
         hosts.json(&format!("{rush} --duration 2s --warmup 0s --seed {seed}"), 0);
         hosts.metric(1, USED) > 40.0 * MIB
     });
