@@ -32,9 +32,26 @@ pub(crate) fn positive_duration(text: &str) -> Result<Duration, String> {
     Ok(time)
 }
 
-/// Parses a [`duration`] with an optional sign into milliseconds.
+/// Parses a [`duration`] that decides when a hold, a sale or a trip ends. It needs a unit unless it
+/// is zero, because a user who types 15 may well mean minutes or days.
+pub(crate) fn duration_with_unit(text: &str) -> Result<Duration, String> {
+    let time = duration(text)?;
+    let has_unit = text.ends_with(char::is_alphabetic);
+    if !has_unit && !time.is_zero() {
+        return Err(format!("the unit is missing; write {text}s, {text}m, {text}h or {text}d"));
+    }
+    Ok(time)
+}
+
+/// Parses a [`positive_duration`] that needs a unit, as [`duration_with_unit`] does.
+pub(crate) fn lifetime(text: &str) -> Result<Duration, String> {
+    duration_with_unit(text)?;
+    positive_duration(text)
+}
+
+/// Parses a [`duration_with_unit`] with an optional sign into milliseconds.
 pub(crate) fn signed_ms(text: &str) -> Result<i64, String> {
-    let length = duration(text.strip_prefix(['-', '+']).unwrap_or(text))?;
+    let length = duration_with_unit(text.strip_prefix(['-', '+']).unwrap_or(text))?;
     let ms = i64::try_from(length.as_millis()).map_err(|_| "duration is too long")?;
     Ok(if text.starts_with('-') { -ms } else { ms })
 }
@@ -155,6 +172,15 @@ mod tests {
         for bad in ["", "m", "-5s", "5 s", "5 parsecs", "1e400s"] {
             assert!(duration(bad).is_err(), "{bad}");
         }
+    }
+
+    #[test]
+    fn a_time_that_ends_something_needs_a_unit_unless_it_is_zero() {
+        assert!(duration_with_unit("30").unwrap_err().contains("30d"));
+        assert!(lifetime("15").is_err() && signed_ms("-5").is_err());
+        assert_eq!(duration_with_unit("0"), Ok(Duration::ZERO));
+        assert_eq!(lifetime("15m"), Ok(Duration::from_secs(900)));
+        assert_eq!(signed_ms("-5m"), Ok(-300_000));
     }
 
     #[test]

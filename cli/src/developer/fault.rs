@@ -51,8 +51,12 @@ pub(crate) enum FaultCommand {
     Expire {
         /// Trip id.
         trip: TripId,
-        /// Hold id. Default: all live holds.
+        /// Hold id.
+        #[arg(required_unless_present = "all")]
         hold: Option<HoldId>,
+        /// Expire every live hold of the trip.
+        #[arg(long, conflicts_with = "hold")]
+        all: bool,
     },
 }
 
@@ -166,7 +170,8 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
             complete(&format!("{message}, but others may still be active"), &problems)?;
             context.output.done(&message, &json!({ "ended": ended }))
         }
-        FaultCommand::Expire { trip, hold } => {
+        FaultCommand::Expire { trip, hold, all } => {
+            let hold = if all { None } else { hold };
             let expired = faults.expire_now(&trip, hold).await?;
             let message = format!("holds expired: {expired}");
             context.output.done(&message, &json!({ "expired": expired }))

@@ -52,6 +52,8 @@ fn invalid_usage_exits_2() {
     for arguments in [&["hold", "t1"][..], &["fly"], &["trip", "show", "t1", "--legs", "3..1"]] {
         assert_eq!(code(&seatgrid(arguments)), 2, "{arguments:?}");
     }
+    let output = seatgrid(&["fault", "expire", "t1"]);
+    assert!(code(&output) == 2 && stderr(&output).contains("HOLD"), "{}", stderr(&output));
     let output = seatgrid(&["load", "--confirm", "60", "--release", "60"]);
     assert_eq!(code(&output), 2, "{}", stderr(&output));
 }

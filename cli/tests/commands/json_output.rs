@@ -71,7 +71,7 @@ sale close t
 fault order --overloaded --trip other
 fault list
 fault end
-fault expire t
+fault expire t --all
 user create ann@example.com --config seatgrid-data/edge.toml
 api-key create gateway --config seatgrid-data/edge.toml
 saga list --config seatgrid-data/edge.toml

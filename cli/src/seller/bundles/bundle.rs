@@ -33,7 +33,7 @@ pub(crate) enum BundleCommand {
         #[command(flatten)]
         target: Target,
         /// New time to live, counted from now. Default: each trip's default.
-        #[arg(long, value_parser = value::positive_duration)]
+        #[arg(long, value_parser = value::lifetime)]
         ttl: Option<Duration>,
         #[command(flatten)]
         key: Key,
@@ -43,7 +43,7 @@ pub(crate) enum BundleCommand {
         #[command(flatten)]
         target: Target,
         /// Length of the payment window. Default: each trip's maximum.
-        #[arg(long, value_parser = value::positive_duration)]
+        #[arg(long, value_parser = value::lifetime)]
         window: Option<Duration>,
         #[command(flatten)]
         key: Key,

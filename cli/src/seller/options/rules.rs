@@ -24,19 +24,19 @@ pub(crate) struct Rules {
     #[arg(long, value_name = "N")]
     max_per_hold: Option<u32>,
     /// Minimum time to live of a hold.
-    #[arg(long, value_name = "DURATION", value_parser = value::positive_duration)]
+    #[arg(long, value_name = "DURATION", value_parser = value::lifetime)]
     min_ttl: Option<Duration>,
     /// Default time to live of a hold.
-    #[arg(long, value_name = "DURATION", value_parser = value::positive_duration)]
+    #[arg(long, value_name = "DURATION", value_parser = value::lifetime)]
     default_ttl: Option<Duration>,
     /// Maximum time to live of a hold.
-    #[arg(long, value_name = "DURATION", value_parser = value::positive_duration)]
+    #[arg(long, value_name = "DURATION", value_parser = value::lifetime)]
     max_ttl: Option<Duration>,
     /// Maximum payment window.
-    #[arg(long, value_name = "DURATION", value_parser = value::positive_duration)]
+    #[arg(long, value_name = "DURATION", value_parser = value::lifetime)]
     payment_window: Option<Duration>,
     /// Maximum total lifetime of a hold, including extensions and payment windows.
-    #[arg(long, value_name = "DURATION", value_parser = value::positive_duration)]
+    #[arg(long, value_name = "DURATION", value_parser = value::lifetime)]
     hold_cap: Option<Duration>,
     /// Policy for confirming an expired hold.
     #[arg(long, value_enum)]
@@ -66,7 +66,7 @@ pub(crate) struct Rules {
     #[arg(default_missing_value = "true")]
     no_single_gaps: Option<bool>,
     /// Archive the trip this long after the last time in its stops; 0 for never.
-    #[arg(long, value_name = "DURATION", value_parser = value::duration)]
+    #[arg(long, value_name = "DURATION", value_parser = value::duration_with_unit)]
     archive_after: Option<Duration>,
 }
 

@@ -27,7 +27,7 @@ pub(crate) struct ExtendArgs {
     #[command(flatten)]
     target: Target,
     /// New time to live, counted from now. Default: the trip's default.
-    #[arg(long, value_parser = value::positive_duration)]
+    #[arg(long, value_parser = value::lifetime)]
     ttl: Option<Duration>,
     #[command(flatten)]
     key: Key,
@@ -38,7 +38,7 @@ pub(crate) struct PayArgs {
     #[command(flatten)]
     target: Target,
     /// Length of the payment window. Default: the trip's maximum.
-    #[arg(long, value_parser = value::positive_duration)]
+    #[arg(long, value_parser = value::lifetime)]
     window: Option<Duration>,
     #[command(flatten)]
     key: Key,
@@ -49,7 +49,7 @@ pub(crate) struct ConfirmArgs {
     #[command(flatten)]
     target: Target,
     /// Require this fencing token, as printed by `hold`.
-    #[arg(long)]
+    #[arg(long, value_parser = clap::value_parser!(u64).range(1..))]
     fence: Option<u64>,
     /// Policy if the hold has expired. Default: the trip's policy.
     #[arg(long, value_enum)]
@@ -96,7 +96,7 @@ pub(crate) struct SwapArgs {
     #[arg(long)]
     override_rules: bool,
     /// Require this fencing token, as printed by `hold`.
-    #[arg(long)]
+    #[arg(long, value_parser = clap::value_parser!(u64).range(1..))]
     fence: Option<u64>,
     #[command(flatten)]
     key: Key,
@@ -115,7 +115,7 @@ pub(crate) struct TransferArgs {
     #[arg(long, value_enum, value_delimiter = ',', value_name = "KIND,…")]
     entitled: Vec<Entitlement>,
     /// Require this fencing token, as printed by `lookup`.
-    #[arg(long)]
+    #[arg(long, value_parser = clap::value_parser!(u64).range(1..))]
     fence: Option<u64>,
     #[command(flatten)]
     key: Key,

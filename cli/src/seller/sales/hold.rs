@@ -83,7 +83,7 @@ pub(crate) struct Wanted {
     #[arg(long)]
     after_departure: bool,
     /// Time to live. Default: the trip's default.
-    #[arg(long, value_parser = value::positive_duration)]
+    #[arg(long, value_parser = value::lifetime)]
     ttl: Option<Duration>,
     #[command(flatten)]
     names: Names,

@@ -74,7 +74,7 @@ pub(crate) struct JoinArgs {
     #[arg(long, value_enum, value_delimiter = ',', value_name = "KIND,…")]
     entitled: Vec<Entitlement>,
     /// Time to live of the offer. Default: the trip's default for holds.
-    #[arg(long, value_parser = value::positive_duration)]
+    #[arg(long, value_parser = value::lifetime)]
     ttl: Option<Duration>,
     /// Leg range, such as 0..2. Default: the whole trip.
     #[arg(long, value_parser = value::legs)]
