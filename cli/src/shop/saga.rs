@@ -24,7 +24,7 @@ enum SagaCommand {
         /// Only jobs that are out of retries.
         #[arg(long)]
         dead: bool,
-        /// Maximum number of jobs to list.
+        /// Maximum number of jobs, and of issues, to list.
         #[arg(long, default_value_t = 1000)]
         limit: u32,
     },
@@ -72,8 +72,19 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     match args.command {
         SagaCommand::List { dead, limit } => {
             let database = args.config.database().await?;
-            let jobs = database.jobs(dead.then_some(JobState::Dead), limit).await?;
-            context.print(&Jobs { jobs, issues: database.payment_issues(limit).await? })
+            let wanted = limit.saturating_add(1);
+            let mut jobs = database.jobs(dead.then_some(JobState::Dead), wanted).await?;
+            let mut issues = database.payment_issues(wanted).await?;
+            let limit = limit as usize;
+            let truncated = jobs.len() > limit || issues.len() > limit;
+            jobs.truncate(limit);
+            issues.truncate(limit);
+            context.print(&Jobs { jobs, issues, truncated })?;
+            if truncated {
+                let note = format!("showing at most {limit} jobs and issues; see --limit");
+                context.output.status(&note);
+            }
+            Ok(())
         }
         SagaCommand::Resolve { id, resolution, note } => {
             let operator = args.config.operator(context).await?.0;
@@ -106,6 +117,7 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
 struct Jobs {
     jobs: Vec<Job>,
     issues: Vec<PaymentIssue>,
+    truncated: bool,
 }
 
 impl Show for Jobs {

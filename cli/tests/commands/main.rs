@@ -32,6 +32,7 @@ mod history;
 mod host;
 mod json_output;
 mod leader_zone;
+mod listings;
 mod load_and_check;
 mod load_inventory;
 mod lost_attempts;

@@ -254,3 +254,13 @@ def test_min_version_skips_another_edges_cache(postgres_shop):
         assert seat not in remote.taken()
         trip.hold(seat)
         assert seat in remote.taken(min_version=version + 1)
+
+
+def test_a_list_of_trips_says_where_it_continues(trip):
+    prefix = unique("paged")
+    for suffix in "ab":
+        ok(trip.gateway.post("trips", trip_id=f"{prefix}-{suffix}", layout=LAYOUT), 201)
+    first = trip.gateway.get("trips", prefix=prefix, limit=1).json()
+    assert first["next_after"] == f"{prefix}-a"
+    last = trip.gateway.get("trips", prefix=prefix, limit=1, after=first["next_after"]).json()
+    assert ([it["trip_id"] for it in last["data"]], last["next_after"]) == ([f"{prefix}-b"], None)

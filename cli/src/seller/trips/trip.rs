@@ -91,6 +91,7 @@ fn not_opened(failure: Failure) -> Failure {
 #[derive(Debug, Serialize)]
 struct Listing {
     trips: Vec<Listed>,
+    truncated: bool,
 }
 
 #[derive(Debug, Serialize)]
@@ -112,15 +113,17 @@ impl Show for Listing {
 }
 
 pub(crate) async fn list(context: &Context, args: ListArgs) -> Result<(), Failure> {
-    let found = context.client().await?.list_trips(&args.prefix, args.limit).await?;
-    let cut = found.len() == args.limit;
+    let wanted = args.limit.saturating_add(1);
+    let mut found = context.client().await?.list_trips(&args.prefix, wanted).await?;
+    let truncated = found.len() > args.limit;
+    found.truncate(args.limit);
     let trips = found.into_iter().map(|trip| Listed {
         trip: trip.trip_id,
         shard: trip.shard,
         active: trip.active,
     });
-    context.print(&Listing { trips: trips.collect() })?;
-    if cut {
+    context.print(&Listing { trips: trips.collect(), truncated })?;
+    if truncated {
         context
             .output
             .status(&format!("showing the first {} trips; see --limit and --prefix", args.limit));

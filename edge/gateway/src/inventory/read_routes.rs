@@ -34,7 +34,7 @@ pub(super) fn routes() -> Routes {
 struct TripFilter {
     /// Only trips whose id starts with this.
     prefix: Option<String>,
-    /// The last `trip_id` of the previous page.
+    /// `next_after` of the previous page.
     after: Option<String>,
     #[param(minimum = 1, maximum = 1000, default = 100)]
     limit: Option<u32>,
@@ -46,22 +46,43 @@ struct TripSummary {
     shard: u32,
 }
 
+/// A page of trips.
+#[derive(Serialize, ToSchema)]
+struct InventoryTripPage {
+    success: bool,
+    data: Vec<TripSummary>,
+    /// Pass it as `after` to get the next page. Null on the last page.
+    next_after: Option<String>,
+}
+
+impl InventoryTripPage {
+    fn new(mut trips: Vec<pb::TripSummary>, limit: usize) -> Self {
+        let has_more = trips.len() > limit;
+        trips.truncate(limit);
+        let next_after = trips.last().filter(|_| has_more).map(|trip| trip.trip_id.clone());
+        let summary =
+            |trip: pb::TripSummary| TripSummary { trip_id: trip.trip_id, shard: trip.shard };
+        Self { success: true, data: trips.into_iter().map(summary).collect(), next_after }
+    }
+}
+
 /// List trips by id
 #[utoipa::path(get, path = "/api/v1/trips", security(("api_key" = ["read"])),
-    params(TripFilter), responses((status = 200, body = Data<Vec<TripSummary>>)))]
+    params(TripFilter), responses((status = 200, body = InventoryTripPage)))]
 async fn list_trips(
     State(app): State<App>,
     Reader(key): Reader,
     Query(filter): Query<TripFilter>,
-) -> Result<Data<Vec<TripSummary>>> {
-    let limit = validate::number("limit", filter.limit.unwrap_or(100), 1..=1000)?;
+) -> Result<axum::Json<InventoryTripPage>> {
+    let limit = validate::number("limit", filter.limit.unwrap_or(100), 1..=1000)? as usize;
     let prefix = filter.prefix.unwrap_or_default();
     let after = filter.after.unwrap_or_default();
-    let Some(prefix) = key.narrow(prefix) else { return Ok(Vec::new().into()) };
+    let Some(prefix) = key.narrow(prefix) else {
+        return Ok(axum::Json(InventoryTripPage::new(Vec::new(), limit)));
+    };
     let client = app.cluster.client_of(&key.tenant_id);
-    let trips = client.list_trips_after(&prefix, &after, limit as usize).await?;
-    let summary = |trip: pb::TripSummary| TripSummary { trip_id: trip.trip_id, shard: trip.shard };
-    Ok(Vec::from_iter(trips.into_iter().map(summary)).into())
+    let trips = client.list_trips_after(&prefix, &after, limit + 1).await?;
+    Ok(axum::Json(InventoryTripPage::new(trips, limit)))
 }
 
 #[derive(Deserialize, IntoParams)]
