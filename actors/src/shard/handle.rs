@@ -236,6 +236,15 @@ impl ShardHandle {
         self.inspect(move |shard| shard.list(&after, &prefix, limit)).await
     }
 
+    /// Whether this replica leads and may answer linearizable reads. If so, any later read of it
+    /// includes every command that was acknowledged before this call.
+    ///
+    /// # Errors
+    /// [`ReadFailure::Overloaded`] and [`ReadFailure::Stopped`].
+    pub async fn is_confirmed_leader(&self) -> Result<bool, ReadFailure> {
+        self.inspect(|shard| shard.leadership().may_answer).await
+    }
+
     /// Whether a trip has held or booked places, or is in memory. This does not load it.
     pub async fn may_have_holds(&self, trip: TripId) -> Result<bool, ReadFailure> {
         self.inspect(move |shard| shard.may_have_holds(&trip)).await

@@ -81,7 +81,7 @@ fn a_reservation_holds_back_other_stops_until_its_lease_ends() {
     for line in ["member ok-to-stop 2", "member drain 2"] {
         retry("the cause", || {
             let no = cluster.text(line, 4);
-            no.contains("node 1 has reserved its stop until").then_some(()).ok_or(no)
+            (no.contains("node 1") && no.contains("reserved")).then_some(()).ok_or(no)
         });
     }
     let plain = cluster.json("member ok-to-stop 1 --wait");

@@ -1,19 +1,14 @@
 //! Queries for trips, holds and seat history.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
-
 use bytes::Bytes;
-use futures::future::{BoxFuture, join_all, select_ok};
+use futures::future::BoxFuture;
 use proto::ids::{HoldId, Legs, ShardId, Timestamp, TripId};
 use proto::limits::{MAX_PAGE_SIZE, MAX_RESPONSE_BYTES};
-use proto::metadata::select_shards;
 use proto::methods::Method;
 use proto::pb;
 use proto::pb::inventory_client::InventoryClient;
 use proto::pb::pipeline_command::Command;
 use proto::pb::pipeline_reply::Reply;
-use tokio::time::Instant;
 use tracing::Instrument as _;
 
 use crate::client::Client;
@@ -232,11 +227,11 @@ impl Client {
         self.shared.unary(Method::ExplainSeat, self.shard_of(trip), send).await
     }
 
-    /// Lists up to `limit` trips whose id starts with `prefix`, sorted by id. Merges results from
-    /// all reachable replicas.
+    /// Lists up to `limit` trips whose id starts with `prefix`, sorted by id. The list includes
+    /// every change that was acknowledged before the call.
     ///
     /// # Errors
-    /// Fails if a shard has no reachable replica.
+    /// Fails if a shard has no reachable leader.
     pub async fn list_trips(
         &self,
         prefix: &str,
@@ -252,41 +247,6 @@ impl Client {
         after: &str,
         limit: usize,
     ) -> Result<Vec<pb::TripSummary>, Error> {
-        let topology = &self.shared.topology;
-        let nodes = self.shared.topology.nodes();
-        // An address that leads to several nodes says nothing about the shards of the one it
-        // reaches.
-        let hosts = nodes.iter().filter(|node| !node.health.is_shared() && !node.health.is_open());
-        let hosts = hosts.map(|node| (node, topology.shards_on(node)));
-        let lists =
-            hosts.filter(|(_, shards)| !shards.is_empty()).map(|(node, shards)| async move {
-                let trips = self.list_node(node, Some(&shards), prefix, after, limit).await;
-                trips.map(|trips| (shards, trips))
-            });
-        let (shards, mut lists): (Vec<_>, Vec<_>) =
-            join_all(lists).await.into_iter().flatten().unzip();
-        if BTreeSet::from_iter(shards.concat()).len() < self.shard_count() as usize {
-            // Replicas have moved or are down. A node finds them, or says which shard it cannot.
-            let of_all_shards = |node| Box::pin(self.list_node(node, None, prefix, after, limit));
-            lists.push(select_ok(nodes.iter().map(of_all_shards)).await?.0);
-        }
-        let mut found = BTreeMap::<String, pb::TripSummary>::new();
-        for trip in lists.into_iter().flatten() {
-            let active = trip.active;
-            found.entry(trip.trip_id.clone()).or_insert(trip).active |= active;
-        }
-        Ok(found.into_values().take(limit).collect())
-    }
-
-    /// Lists the trips of the node's own replicas of `shards`, or else those of all shards.
-    async fn list_node(
-        &self,
-        node: &Arc<Node>,
-        shards: Option<&[ShardId]>,
-        prefix: &str,
-        after: &str,
-        limit: usize,
-    ) -> Result<Vec<pb::TripSummary>, Error> {
         let mut trips = Vec::new();
         let mut page_token = after.to_owned();
         while trips.len() < limit {
@@ -296,39 +256,27 @@ impl Client {
                 page_token,
                 prefix: prefix.to_owned(),
             };
-            let page = self.list_page(node, shards, request).await?;
+            let page = self.list_trips_page(request).await?;
             trips.extend(page.trips);
             page_token = page.next_page_token;
             if page_token.is_empty() {
                 break;
             }
         }
+        trips.truncate(limit);
         Ok(trips)
     }
 
-    /// Fetches one page, retrying while the node is overloaded.
-    async fn list_page(
+    async fn list_trips_page(
         &self,
-        node: &Arc<Node>,
-        shards: Option<&[ShardId]>,
         request: pb::ListTripsRequest,
     ) -> Result<pb::ListTripsResponse, Error> {
-        let deadline = Instant::now() + self.options().deadline;
-        loop {
-            let left = deadline.saturating_duration_since(Instant::now());
-            let target = Target::only(node, left);
-            let mut call = target.request(request.clone());
-            if let Some(shards) = shards {
-                select_shards(call.metadata_mut(), shards);
-            }
-            let mut inventory = inventory(target.channel);
-            let page = self.call_node_within(left, node, inventory.list_trips(call)).await;
-            match page {
-                Err(Error::Overloaded { retry_after, .. })
-                    if self.shared.wait_for_retry(retry_after, deadline).await => {}
-                page => return page,
-            }
-        }
+        let send = |target: Target| {
+            let request = target.request(request.clone());
+            async move { Ok(inventory(target.channel).list_trips(request).await?.into_inner()) }
+        };
+        // Any node can list all trips. A leader is known to be in touch with the cluster.
+        self.shared.unary(Method::ListTrips, ShardId::new(0), send).await
     }
 }
 

@@ -14,7 +14,6 @@ pub(crate) mod unanswered;
 
 use std::future::Future;
 use std::sync::Arc;
-use std::time::Duration;
 
 use futures::future::{BoxFuture, Either, FutureExt as _, ready};
 use futures::stream::{FuturesUnordered, StreamExt as _};
@@ -22,7 +21,6 @@ use proto::ids::ShardId;
 use proto::pb::{Code, Problem};
 use tokio::time::{Instant, sleep_until};
 
-use crate::backoff::Backoff;
 use crate::error::Error;
 use crate::options::Options;
 use crate::retry::budget::RetryBudget;
@@ -126,18 +124,6 @@ impl<N: Member> Shared<N> {
             Step::Waiting(open) => Box::pin(overlap(&mut schedule, open, send)).await,
         };
         Ended { result, has_unanswered: schedule.has_unanswered() }
-    }
-
-    /// Sleeps for an overloaded node's retry delay plus jitter. Returns `false` immediately if that
-    /// would pass the deadline or the retry budget is empty.
-    pub(crate) async fn wait_for_retry(&self, asked: Duration, deadline: Instant) -> bool {
-        let mut backoff = Backoff::new(self.options.backoff_base, self.options.backoff_cap);
-        let until = Instant::now() + asked + backoff.next((self.random)());
-        let may = until < deadline && self.take_retry_token();
-        if may {
-            sleep_until(until).await;
-        }
-        may
     }
 }
 

@@ -1,6 +1,7 @@
 //! The retry policy on a paused clock, against scripted attempts.
 
 use std::future::pending;
+use std::time::Duration;
 
 use proto::methods::Method;
 use proto::pb::{GetTopologyResponse, GroupAction, LeaderHint, NodeInfo, ShardInfo};

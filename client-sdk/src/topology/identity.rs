@@ -28,8 +28,7 @@ impl<N: Member> Topology<N> {
             return Err(Error::protocol(format!("invalid shard count {count}")));
         }
         if state.shards.is_empty() {
-            let unknown =
-                || Shard { leader: None, leader_id: 0, voters: Vec::new(), term: 0, moves: 0 };
+            let unknown = || Shard { leader: None, leader_id: 0, term: 0, moves: 0 };
             state.shards.resize_with(count as usize, unknown);
             state.cluster.id.clone_from(&view.cluster_id);
             N::name_cluster(&self.setting, &state.cluster);

@@ -59,7 +59,6 @@ struct Shard<N> {
     leader: Option<Arc<N>>,
     /// Behind a load balancer, only this changes with the leader.
     leader_id: u64,
-    voters: Vec<Arc<N>>,
     term: u64,
     /// Counts changes of the leader.
     moves: u64,
@@ -143,13 +142,6 @@ impl<N: Member> Topology<N> {
         state.nodes.iter().chain(former).cloned().collect()
     }
 
-    /// The shards of which `node` is a voter.
-    pub(crate) fn shards_on(&self, node: &Arc<N>) -> Vec<ShardId> {
-        let state = self.state.read();
-        let hosted = (0..).zip(&state.shards).filter(|(_, shard)| contains(&shard.voters, node));
-        hosted.map(|(number, _)| ShardId::new(number)).collect()
-    }
-
     /// The known node at `endpoint`.
     pub(crate) fn node_at(&self, endpoint: &str) -> Option<Arc<N>> {
         self.state.read().by_endpoint.get(address(endpoint)).cloned()
@@ -221,10 +213,6 @@ impl<N: Member> Topology<N> {
             if seen.term < shard.term {
                 continue;
             }
-            if !seen.voters.is_empty() {
-                shard.voters =
-                    seen.voters.iter().filter_map(|id| places.get(id).cloned()).collect();
-            }
             if let Some(leader) = places.get(&seen.leader) {
                 moved |= shard.set_leader(Some(leader), seen.leader);
                 shard.term = seen.term;
@@ -259,7 +247,6 @@ impl<N: Member> Topology<N> {
         foreign.retain(|address, _| by_endpoint.contains_key(address));
         let mut moved = false;
         for shard in shards {
-            shard.voters.retain(|node| !contains(&left, node));
             if shard.leader.as_ref().is_some_and(|leader| contains(&left, leader)) {
                 moved |= shard.set_leader(None, 0);
                 shard.term = 0;

@@ -372,7 +372,7 @@ export class Client implements AsyncDisposable {
     return this.#call("mapNames", mapNames, query, options);
   }
 
-  /** Lists trips by id, with stale reads. Each page is read when it is needed. */
+  /** Lists trips by id. Each page is read when it is needed. */
   listTrips(
     filter: { prefix?: string } = {},
     options?: CallOptions,

@@ -53,7 +53,7 @@ export interface SeatQuery {
 
 /** Omitted filters match everything. */
 export interface HoldFilter {
-  /** Without it, the trips that start with `tripPrefix` are searched, with stale reads. */
+  /** Without it, the trips that start with `tripPrefix` are searched. */
   tripId?: string;
   tripPrefix?: string;
   buyerId?: string;

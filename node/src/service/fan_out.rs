@@ -1,7 +1,7 @@
-//! Runs a read that spans all shards: on the local replicas, and on other nodes for the rest.
+//! Runs a read that spans all shards: on their leaders, or for a stale read on any replica.
 //!
 //! The other nodes are told which shards to read and do not fan out again. The read fails if any
-//! shard has no reachable replica, because a partial listing looks like a complete one.
+//! shard cannot be read, because a partial listing looks like a complete one.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -15,12 +15,14 @@ use tonic::{Request, Response, Status};
 
 use super::forward::{Call, CallKind, Forwarder, RETRY_INTERVAL};
 use crate::peers::Client;
-use crate::shards::LocalShard;
+use crate::shards::{LocalShard, ShardTable};
+use crate::wire;
 
 impl Forwarder {
     /// Returns responses that together cover every shard, or the shards that `request` selects.
     pub(super) async fn fan_out<M, T, L, R>(
         &self,
+        kind: CallKind,
         request: Request<M>,
         local: impl Fn(M, Vec<Arc<LocalShard>>) -> L,
         remote: impl Fn(Client, Request<M>) -> R,
@@ -31,16 +33,16 @@ impl Forwarder {
         R: Future<Output = Result<Response<T>, Status>>,
     {
         let table = &self.node.shards;
-        let read_local = |message: M, shards: &[ShardId]| {
-            let replicas: Result<_, _> = shards.iter().map(|&id| table.readable(id)).collect();
-            let read = replicas.map(|replicas| local(message, replicas));
-            async move { read?.await }
+        let local = &local;
+        let read_local = |message: M, shards: Vec<ShardId>| async move {
+            let replicas = fresh_replicas(table, kind, shards).await?;
+            local(message, replicas).await
         };
         if let Some(shards) = selected_shards(request.metadata(), table.count()) {
-            return Ok(vec![read_local(request.into_inner(), &shards).await?]);
+            return Ok(vec![read_local(request.into_inner(), shards).await?]);
         }
         // No single shard routes this call.
-        let call = Call::new(CallKind::StaleRead, ShardId::new(0), &request);
+        let call = Call::new(kind, ShardId::new(0), &request);
         let message = request.into_inner();
         let retry_until = call.retry_until();
         let message = &message;
@@ -48,7 +50,7 @@ impl Forwarder {
         let remote = &remote;
         let read = |(node, shards): (u64, Vec<ShardId>)| async move {
             let result = if node == self.node.shards.node() {
-                read_local(message.clone(), &shards).await
+                read_local(message.clone(), shards.clone()).await
             } else {
                 let selecting = |client, mut request: Request<M>| {
                     select_shards(request.metadata_mut(), &shards);
@@ -62,9 +64,11 @@ impl Forwarder {
         let mut responses = Vec::new();
         let mut tried = BTreeSet::new();
         while !missing.is_empty() {
-            let plan = match self.plan(&missing, &tried) {
+            let plan = match self.plan(kind, &missing, &tried) {
                 Ok(plan) => plan,
-                Err(shard) if self.is_out_of_time(retry_until) => return Err(unreachable(shard)),
+                Err(shard) if self.is_out_of_time(retry_until) => {
+                    return Err(unreachable(kind, shard));
+                }
                 Err(_) => {
                     table.cache().request_refresh();
                     tried.clear();
@@ -90,6 +94,7 @@ impl Forwarder {
     /// Assigns each shard to a node that has not failed to read it, or returns a shard without one.
     fn plan(
         &self,
+        kind: CallKind,
         shards: &[ShardId],
         tried: &BTreeSet<(ShardId, u64)>,
     ) -> Result<BTreeMap<u64, Vec<ShardId>>, ShardId> {
@@ -97,7 +102,8 @@ impl Forwarder {
         let mut plan = BTreeMap::<_, Vec<_>>::new();
         for &shard in shards {
             let nodes = match table.serving(shard) {
-                Some(_) => vec![self.node.shards.node()],
+                Some(_) if kind == CallKind::StaleRead => vec![table.node()],
+                Some(_) => Vec::from_iter(table.live_leader(shard)),
                 None => table.candidates(shard),
             };
             let node = nodes.into_iter().find(|&node| !tried.contains(&(shard, node)));
@@ -107,8 +113,31 @@ impl Forwarder {
     }
 }
 
-fn unreachable(shard: ShardId) -> Problem {
+/// The local replicas of `shards`, if all are fresh enough for a read of this kind.
+async fn fresh_replicas(
+    table: &ShardTable,
+    kind: CallKind,
+    shards: Vec<ShardId>,
+) -> Result<Vec<Arc<LocalShard>>, Problem> {
+    let mut replicas = Vec::new();
+    for shard in shards {
+        let replica = table.readable(shard)?;
+        // A replica that has missed a booking would report that there is none.
+        if kind != CallKind::StaleRead {
+            let confirmed = replica.handle.is_confirmed_leader().await;
+            let is_leader = confirmed.map_err(|failure| table.read_problem(shard, failure))?;
+            if !is_leader {
+                return Err(wire::not_leader(table.hint(shard, None)));
+            }
+        }
+        replicas.push(replica);
+    }
+    Ok(replicas)
+}
+
+fn unreachable(kind: CallKind, shard: ShardId) -> Problem {
+    let needed = if kind == CallKind::StaleRead { "replica" } else { "leader" };
     let message =
-        format!("no replica of shard {shard} is reachable; run `seatgrid cluster health`");
+        format!("no {needed} of shard {shard} is reachable; run `seatgrid cluster health`");
     Problem::new(Code::Unavailable, message)
 }

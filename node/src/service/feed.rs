@@ -189,7 +189,10 @@ impl Feed for FeedService {
         request: Request<pb::DescribeFeedRequest>,
     ) -> Result<Response<pb::DescribeFeedResponse>, Status> {
         let remote = |to: Client, request| async move { to.feed().describe_feed(request).await };
-        let parts = self.forwarder.fan_out(request, |_, local| self.describe(local), remote).await;
+        // A consumer must be able to start on the other shards while one has no leader.
+        let kind = CallKind::StaleRead;
+        let parts =
+            self.forwarder.fan_out(kind, request, |_, local| self.describe(local), remote).await;
         respond(parts.map(|parts| {
             let mut shards: Vec<_> = parts.into_iter().flat_map(|part| part.shards).collect();
             shards.sort_unstable_by_key(|feed| feed.shard);

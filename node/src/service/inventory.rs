@@ -213,7 +213,7 @@ impl Inventory for InventoryService {
         let size = query::page_size(request.get_ref().page_size);
         let local = |body, shards: Vec<_>| async move { self.node.list_trips(body, &shards).await };
         let remote = |to: Client, request| async move { to.inventory().list_trips(request).await };
-        let pages = self.forwarder.fan_out(request, local, remote).await;
+        let pages = self.forwarder.fan_out(CallKind::Read, request, local, remote).await;
         respond(pages.map(|pages| merge_trips(pages, size)))
     }
 

@@ -64,6 +64,7 @@ impl Backend {
                 trip_id: trip_id.to_owned(),
                 page_size: (size - page.holds.len()) as u32,
                 page_token: within.into(),
+                // The fan-out has already checked that the replicas are fresh enough.
                 mode: pb::ReadMode::Stale.into(),
                 ..request.clone()
             };

@@ -199,7 +199,8 @@ impl Management for ManagementService {
             let size = query::page_size(body.page_size);
             let local =
                 |body, shards: Vec<_>| async move { self.node.search_holds(body, &shards).await };
-            let pages = self.forwarder.fan_out(request, local, remote).await;
+            let kind = CallKind::from(body.mode());
+            let pages = self.forwarder.fan_out(kind, request, local, remote).await;
             return respond(pages.and_then(|pages| merge_holds(pages, size)).map(within_reach));
         }
         let call = self.forwarder.call(body.mode().into(), &body.trip_id, &request)?;

@@ -3,6 +3,7 @@
 use futures::TryStreamExt as _;
 use proto::ids::TripId;
 use proto::pb::changes_client::ChangesClient;
+use proto::pb::management_client::ManagementClient;
 use proto::pb::open_trip_stream_request::Part;
 use proto::pb::pipeline_command::Command;
 use proto::pb::pipeline_reply::Reply;
@@ -165,15 +166,6 @@ async fn listings_are_complete_or_fail_and_a_leaderless_shard_spares_the_node() 
         .await;
     }
 
-    // Two shards lose their majority, but each keeps a replica.
-    cluster.stop_node(first).await;
-    let status = async |path| cluster.admin_get(outsider, path).await[9..12].to_owned();
-    until("/readyz fails", async || status("/readyz").await == "503").await;
-    until("/readyz/node succeeds", async || status("/readyz/node").await == "200").await;
-    let mut health = HealthClient::new(cluster.channel(outsider).await);
-    let checked = health.check(HealthCheckRequest { service: "seatgrid.node".into() }).await;
-    assert_eq!(checked.unwrap().get_ref().status(), ServingStatus::Serving);
-    assert_eq!(rpc!(cluster, Inventory.get_trip, stale_read(), [outsider]).unwrap().trip_id, TRIP);
     let mut trips = 0;
     let mut list = pb::ListTripsRequest { page_size: 4, ..Default::default() };
     while trips == 0 || !list.page_token.is_empty() {
@@ -183,8 +175,24 @@ async fn listings_are_complete_or_fail_and_a_leaderless_shard_spares_the_node() 
     }
     assert_eq!(trips, 10);
 
-    cluster.stop_node(second).await;
+    // Two shards lose their majority, but each keeps a replica.
+    cluster.stop_node(first).await;
+    let status = async |path| cluster.admin_get(outsider, path).await[9..12].to_owned();
+    until("/readyz fails", async || status("/readyz").await == "503").await;
+    until("/readyz/node succeeds", async || status("/readyz/node").await == "200").await;
+    let mut health = HealthClient::new(cluster.channel(outsider).await);
+    let checked = health.check(HealthCheckRequest { service: "seatgrid.node".into() }).await;
+    assert_eq!(checked.unwrap().get_ref().status(), ServingStatus::Serving);
+    assert_eq!(rpc!(cluster, Inventory.get_trip, stale_read(), [outsider]).unwrap().trip_id, TRIP);
+    let stale = pb::ListHoldsRequest { mode: pb::ReadMode::Stale.into(), ..Default::default() };
+    let found = rpc!(cluster, Management.list_holds, stale, [outsider]).unwrap();
+    assert_eq!(found.holds.len(), expected.len());
     let refused = cluster.inventory(outsider).await.list_trips(list).await.unwrap_err();
+    assert!(refused.message().contains("no leader of shard"), "{refused:?}");
+
+    cluster.stop_node(second).await;
+    let mut management = ManagementClient::new(cluster.channel(outsider).await);
+    let refused = management.list_holds(stale).await.unwrap_err();
     assert!(refused.message().contains(&format!("no replica of shard {}", shard())), "{refused:?}");
     let is_unready = async || cluster.admin_get(outsider, "/readyz/node").await.contains(" 503 ");
     until("the isolated node is not ready", is_unready).await;

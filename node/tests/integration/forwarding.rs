@@ -105,8 +105,8 @@ async fn a_replica_that_is_catching_up_hides_no_trip() {
     std::fs::remove_dir_all(cluster.data_dir(3)).unwrap();
     cluster.start_node(3).await;
     assert_eq!(call!(cluster, 3, get_trip, get_trip(pb::ReadMode::Stale)).unwrap().trip_id, "trip");
-    let listed = call!(cluster, 3, list_trips, pb::ListTripsRequest::default()).unwrap();
-    assert_eq!(listed.trips.len(), 1);
+    let listed = cluster.inventory(3).await.list_trips(pb::ListTripsRequest::default()).await;
+    assert_eq!(Problem::from_status(&listed.unwrap_err()).code(), Code::Unavailable);
     let status = cluster.cluster_client(3).await.get_status(pb::GetStatusRequest {}).await.unwrap();
     assert!(status.get_ref().replicas.iter().all(|replica| replica.catching_up));
     cluster.stop().await;

@@ -25,7 +25,7 @@ pub(crate) struct LookupArgs {
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct ListArgs {
-    /// Trip id. Default: search all trips, with stale reads.
+    /// Trip id. Default: search all trips.
     trip: Option<TripId>,
     /// Only trips whose id starts with this prefix.
     #[arg(long, conflicts_with = "trip")]

@@ -322,7 +322,7 @@ class AsyncClient:
 
     @checked
     def list_trips(self, prefix: str = "") -> AsyncPages[TripSummary]:
-        """Iterates over the trips in id order. The newest may be missing for a moment."""
+        """Iterates over the trips in id order."""
         request = pb.ListTripsRequest(prefix=prefix)
         return pages(
             self._session,
@@ -345,7 +345,7 @@ class AsyncClient:
     ) -> AsyncPages[HoldInfo]:
         """Iterates over live holds and bookings, or over those in `states`.
 
-        Without `trip`, it searches all trips with stale reads.
+        Without `trip`, it searches all trips.
         """
         request = management.ListHoldsRequest(
             trip_id=trip,
