@@ -264,3 +264,17 @@ def test_a_list_of_trips_says_where_it_continues(trip):
     assert first["next_after"] == f"{prefix}-a"
     last = trip.gateway.get("trips", prefix=prefix, limit=1, after=first["next_after"]).json()
     assert ([it["trip_id"] for it in last["data"]], last["next_after"]) == ([f"{prefix}-b"], None)
+
+
+def test_a_misplaced_argument_ends_nothing(trip):
+    booking = trip.book("1A", "1B")
+    invalid(trip.post(f"holds/{booking['hold_id']}/cancel?seats=1A"))
+    invalid(trip.post("cancel?dry_run=true"))
+    invalid(trip.gateway.delete(trip.path, params={"force": "true"}, json={"if_version": 1}))
+    assert trip.taken() == {"1A": "sold", "1B": "sold"}
+
+
+def test_an_empty_filter_does_not_match_every_hold(trip):
+    trip.book("1A")
+    invalid(trip.get("holds", reference=""))
+    invalid(trip.gateway.get("holds", buyer_id=""))

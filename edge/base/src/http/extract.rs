@@ -8,6 +8,7 @@ use axum::http::request::Parts;
 use bytes::Bytes;
 use serde::de::DeserializeOwned;
 
+use super::Empty;
 use crate::error::{Code, Error, Result};
 
 /// A header's value, if it is present and printable.
@@ -79,5 +80,28 @@ impl<T: DeserializeOwned, S: Sync> FromRequestParts<S> for Query<T> {
     async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self> {
         let query = axum::extract::Query::try_from_uri(&parts.uri);
         query.map(|query| Self(query.0)).map_err(|error| Error::invalid("query", error.body_text()))
+    }
+}
+
+/// Refuses query parameters on a route that has none. If `?seats=1A` or `?dry_run=true` were
+/// ignored, the request would end more than its sender meant.
+pub struct NoQuery;
+
+impl<S: Sync> FromRequestParts<S> for NoQuery {
+    type Rejection = Error;
+
+    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self> {
+        Query::<Empty>::from_request_parts(parts, state).await.map(|_| Self)
+    }
+}
+
+/// Refuses body fields on a route that has none, for the same reason as [`NoQuery`].
+pub struct NoBody;
+
+impl<S: Sync> FromRequest<S> for NoBody {
+    type Rejection = Error;
+
+    async fn from_request(request: Request, state: &S) -> Result<Self> {
+        Json::<Empty>::from_request(request, state).await.map(|_| Self)
     }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use axum::extract::{FromRequestParts, State};
 use axum::http::request::Parts;
 use base::error::{Error, Result};
-use base::http::{Data, Empty, IdempotencyKey, Json, Path};
+use base::http::{Data, Empty, IdempotencyKey, Json, NoQuery, Path};
 use client_sdk::ids::{CommandId, HoldId, TripId};
 use client_sdk::{
     BeginBundlePayment, CancelBundle, ConfirmBundle, ExtendBundle, HoldBundle, Operation,
@@ -114,6 +114,7 @@ impl FromRequestParts<App> for BundleCall {
 
     async fn from_request_parts(parts: &mut Parts, app: &App) -> Result<Self> {
         let Booker(api_key) = Booker::from_request_parts(parts, app).await?;
+        NoQuery::from_request_parts(parts, app).await?;
         let Path((trip, bundle)) = Path::<(String, String)>::from_request_parts(parts, app).await?;
         let trip = trip.parse()?;
         let bundle = bundle.parse()?;

@@ -2,7 +2,7 @@
 
 use axum::extract::State;
 use base::error::{Error, Result};
-use base::http::{Data, Json, Path, Query};
+use base::http::{Data, Json, NoBody, Path, Query};
 use base::time::Time;
 use client_sdk::ids::{Timestamp, TripId};
 use client_sdk::{SetClass, SetClasses};
@@ -173,6 +173,7 @@ async fn delete_trip_class(
     call: Management,
     Path((_trip, name)): Path<(String, String)>,
     Query(query): Query<ClassZone>,
+    _: NoBody,
 ) -> Result<Outcome<TripReceipt>> {
     let zone = query.zone;
     let details = json!({"class": name, "zone": zone});

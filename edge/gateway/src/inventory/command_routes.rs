@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use base::error::{Error, Result};
-use base::http::{Data, Empty, IdempotencyKey, Json, Path};
+use base::http::{Data, Empty, IdempotencyKey, Json, NoQuery, Path};
 use base::ids;
 use client_sdk::ids::{CommandId, TripId};
 use client_sdk::pb::pipeline_command::Command;
@@ -63,6 +63,7 @@ impl FromRequestParts<App> for Call {
 
     async fn from_request_parts(parts: &mut Parts, app: &App) -> Result<Self> {
         let Booker(api_key) = Booker::from_request_parts(parts, app).await?;
+        NoQuery::from_request_parts(parts, app).await?;
         let Path(CallPath { trip, hold }) = Path::from_request_parts(parts, app).await?;
         let command_id =
             IdempotencyKey::from_request_parts(parts, app).await?.command_id(&api_key.id);

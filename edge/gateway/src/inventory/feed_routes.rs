@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use axum::extract::State;
 use base::error::{Code, Error, Result};
-use base::http::{Data, Json, Path, Query};
+use base::http::{Data, Json, NoBody, NoQuery, Path, Query};
 use base::time::Time;
 use base::validate;
 use client_sdk::FeedStart;
@@ -293,6 +293,7 @@ async fn reset_group(
     State(app): State<App>,
     Manager(key): Manager,
     Path(path): Path<GroupPath>,
+    _: NoQuery,
     Json(body): Json<ResetGroupRequest>,
 ) -> Result<Data<Group>> {
     update(&app, &key, path.request(GroupAction::Reset, cursor("to", Some(body.to))?)).await
@@ -305,6 +306,8 @@ async fn delete_group(
     State(app): State<App>,
     Manager(key): Manager,
     Path(path): Path<GroupPath>,
+    _: NoQuery,
+    _: NoBody,
 ) -> Result<Data<Group>> {
     update(&app, &key, path.request(GroupAction::Delete, FeedStart::Oldest)).await
 }

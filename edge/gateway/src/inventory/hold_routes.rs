@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use axum::extract::State;
-use base::error::Result;
+use base::error::{Error, Result};
 use base::http::{Data, Path, Query};
 use base::validate;
 use client_sdk::ids::TripId;
@@ -81,8 +81,8 @@ impl HoldFilter {
             |word| validate::variant("state", word, pb::HoldState::as_str_name).map(i32::from);
         let states = self.state.iter().flat_map(|list| list.split(',')).map(state);
         Ok(pb::ListHoldsRequest {
-            buyer_id: self.buyer_id.unwrap_or_default(),
-            reference: self.reference.unwrap_or_default(),
+            buyer_id: filter_text("buyer_id", self.buyer_id)?,
+            reference: filter_text("reference", self.reference)?,
             states: states.collect::<Result<_>>()?,
             legs: wire_legs(self.from_stop, self.to_stop)?,
             page_size: validate::number("limit", self.limit.unwrap_or(100), 1..=1000)?,
@@ -90,6 +90,15 @@ impl HoldFilter {
             ..Default::default()
         })
     }
+}
+
+/// On the wire an empty filter matches every hold. A caller that looks up an order to cancel it
+/// must not get other buyers' bookings because its variable was empty.
+fn filter_text(field: &str, value: Option<String>) -> Result<String> {
+    if value.as_deref() == Some("") {
+        return Err(Error::invalid(field, "is empty; omit the parameter to list all holds"));
+    }
+    Ok(value.unwrap_or_default())
 }
 
 #[derive(Serialize, ToSchema)]

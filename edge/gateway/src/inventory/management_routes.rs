@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::extract::{FromRequestParts, State};
 use axum::http::request::Parts;
 use base::error::{Error, Result};
-use base::http::{Data, IdempotencyKey, Json, Path, Query};
+use base::http::{Data, IdempotencyKey, Json, NoBody, NoQuery, Path, Query};
 use base::tenant;
 use base::time::Time;
 use client_sdk::ids::{CommandId, Fence, TripId};
@@ -145,6 +145,7 @@ struct TripGuard {
     security(("api_key" = ["manage"])), responses((status = 200, body = Data<TripReceipt>)))]
 async fn cancel_trip(
     call: Management,
+    _: NoQuery,
     Json(body): Json<TripGuard>,
 ) -> Result<Outcome<TripReceipt>> {
     let cancel = CancelTrip::new(&call.trip)
@@ -170,6 +171,7 @@ struct Removal {
 async fn delete_trip(
     call: Management,
     Query(query): Query<Removal>,
+    _: NoBody,
 ) -> Result<Outcome<TripReceipt>> {
     let delete = DeleteTrip::new(&call.trip).id(call.id).force(query.force);
     call.run("trip.delete", |client| client.delete_trip(delete)).await
@@ -178,7 +180,11 @@ async fn delete_trip(
 /// Remove a trip and report its bookings as archived
 #[utoipa::path(post, path = "/api/v1/trips/{trip}/archive",
     security(("api_key" = ["manage"])), responses((status = 200, body = Data<TripReceipt>)))]
-async fn archive_trip(call: Management, Json(body): Json<Removal>) -> Result<Outcome<TripReceipt>> {
+async fn archive_trip(
+    call: Management,
+    _: NoQuery,
+    Json(body): Json<Removal>,
+) -> Result<Outcome<TripReceipt>> {
     let archive = DeleteTrip::new(&call.trip).id(call.id).force(body.force).archive(true);
     call.run("trip.archive", |client| client.delete_trip(archive)).await
 }
@@ -215,6 +221,7 @@ impl ChannelRequest {
 async fn set_channel(
     call: Management,
     Path((_trip, name)): Path<(String, String)>,
+    _: NoQuery,
     Json(body): Json<ChannelRequest>,
 ) -> Result<Outcome<TripReceipt>> {
     let set = body.into_command(&call.trip, name)?.id(call.id);
@@ -227,6 +234,8 @@ async fn set_channel(
 async fn remove_channel(
     call: Management,
     Path((_trip, name)): Path<(String, String)>,
+    _: NoQuery,
+    _: NoBody,
 ) -> Result<Outcome<TripReceipt>> {
     let remove = SetChannel::remove(&call.trip, name).id(call.id);
     call.run("channel.remove", |client| client.set_channel(remove)).await
@@ -251,6 +260,7 @@ async fn transfer_booking(
     Booker(api_key): Booker,
     Path((trip, hold)): Path<(String, String)>,
     key: IdempotencyKey,
+    _: NoQuery,
     Json(body): Json<TransferRequest>,
 ) -> Result<Outcome<Receipt>> {
     let trip = trip.parse()?;

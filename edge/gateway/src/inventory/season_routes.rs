@@ -2,7 +2,7 @@
 
 use axum::extract::State;
 use base::error::{Code, Error, Result};
-use base::http::{Data, Empty, IdempotencyKey, Json, Path, Query};
+use base::http::{Data, Empty, IdempotencyKey, Json, NoBody, NoQuery, Path, Query};
 use base::store::sql;
 use base::validate;
 use client_sdk::ids::TripId;
@@ -329,6 +329,8 @@ async fn delete_season(
     State(app): State<App>,
     Manager(key): Manager,
     Path(name): Path<String>,
+    _: NoQuery,
+    _: NoBody,
 ) -> Result<Data<Empty>> {
     let old = Target::find(&app, &key, name.clone()).await?;
     app.cluster.call_on_all(&old.scope(&[]), |client| client.delete_season(&name)).await?;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use base::error::{Error, Result};
-use base::http::{Data, Json, Query};
+use base::http::{Data, Json, NoQuery, Query};
 use base::validate;
 use client_sdk::{TripView, UpdateTrip, pb};
 use identity::orgs::Org;
@@ -139,6 +139,7 @@ async fn check_capacities(
     security(("api_key" = ["manage"])), responses((status = 200, body = Data<TripReceipt>)))]
 async fn update_trip(
     call: Management,
+    _: NoQuery,
     Json(body): Json<UpdateRequest>,
 ) -> Result<Outcome<TripReceipt>> {
     let force = body.force;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use axum::extract::State;
 use base::error::{Error, Result};
-use base::http::{Data, Empty, IdempotencyKey, Json, Path, Query};
+use base::http::{Data, Empty, IdempotencyKey, Json, NoQuery, Path, Query};
 use base::time::Time;
 use base::validate;
 use client_sdk::ids::{BuyerId, HoldId, TripId};
@@ -128,6 +128,7 @@ async fn leave_trip_waitlist(
     Booker(api_key): Booker,
     Path((trip, hold)): Path<(String, String)>,
     key: IdempotencyKey,
+    _: NoQuery,
     Json(_body): Json<Empty>,
 ) -> Result<Outcome<TripWaitlistExit>> {
     let trip: TripId = trip.parse()?;
