@@ -274,7 +274,8 @@ def test_a_misplaced_argument_ends_nothing(trip):
     assert trip.taken() == {"1A": "sold", "1B": "sold"}
 
 
-def test_an_empty_filter_does_not_match_every_hold(trip):
+def test_an_empty_or_mistyped_filter_does_not_match_every_hold(trip):
     trip.book("1A")
     invalid(trip.get("holds", reference=""))
     invalid(trip.gateway.get("holds", buyer_id=""))
+    invalid(trip.gateway.get("holds", buyer="ann"))

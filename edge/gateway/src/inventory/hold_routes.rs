@@ -61,7 +61,10 @@ async fn read_labels(app: &App, trip: String) -> (String, Option<Arc<Directory>>
 }
 
 #[derive(Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
 struct HoldFilter {
+    /// Only trips whose id starts with this. Applies only to the search of all trips.
+    trip_prefix: Option<String>,
     buyer_id: Option<String>,
     reference: Option<String>,
     /// Comma-separated. Ended holds are retained for at most a day.
@@ -132,23 +135,15 @@ async fn list_holds(
     Ok(HoldPage::new(&app, page).await.into())
 }
 
-#[derive(Deserialize, IntoParams)]
-struct TripPrefix {
-    /// Only trips whose id starts with this.
-    #[serde(default)]
-    trip_prefix: String,
-}
-
 /// Search the holds and bookings of all trips that the key reaches
 #[utoipa::path(get, path = "/api/v1/holds", security(("api_key" = ["read"])),
-    params(TripPrefix, HoldFilter), responses((status = 200, body = Data<HoldPage>)))]
+    params(HoldFilter), responses((status = 200, body = Data<HoldPage>)))]
 async fn search_holds(
     State(app): State<App>,
     Reader(key): Reader,
-    Query(trips): Query<TripPrefix>,
     Query(filter): Query<HoldFilter>,
 ) -> Result<Data<HoldPage>> {
-    let Some(trip_prefix) = key.narrow(trips.trip_prefix) else {
+    let Some(trip_prefix) = key.narrow(filter.trip_prefix.clone().unwrap_or_default()) else {
         return Ok(HoldPage { holds: Vec::new(), next_page_token: None }.into());
     };
     let request = pb::ListHoldsRequest { trip_prefix, ..filter.into_wire()? };
