@@ -43,7 +43,7 @@ pub async fn run(endpoint: &str) -> Result<[Checkout; 2], Error> {
 
 /// Holds two adjacent seats, calls `pay`, and confirms.
 ///
-/// If this function fails or is cancelled before payment completes, the guard releases the seats.
+/// If this function fails or is cancelled before the payment begins, the guard releases the seats.
 async fn checkout(
     client: &Client,
     trip: &TripId,
@@ -73,6 +73,10 @@ async fn checkout(
             // Only this checkout pays for the hold, so an earlier attempt must have confirmed it.
             Err(Error::Refused(no)) if no.code == Code::HoldConfirmed => {
                 return Ok(Checkout::Booked(client.get_hold(trip, held.hold).await?.seats));
+            }
+            // A restored cluster decides about the hold only once it is reopened.
+            Err(Error::Refused(no)) if no.code == Code::ClusterClosed => {
+                tokio::time::sleep(Duration::from_secs(1)).await;
             }
             Err(Error::Refused(_)) => return Ok(Checkout::Refunded),
             Err(error) => return Err(error),

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use proto::code::{Retry, meaning};
+use proto::pb::HoldState;
 use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
 use tracing::Instrument as _;
@@ -17,6 +18,9 @@ use crate::request::id::is_default;
 use crate::request::{BeginPayment, Extend, HoldWith, Release, Swap};
 
 /// Releases its hold on drop, unless the hold was confirmed or released.
+///
+/// Once a payment has begun, through the guard or not, dropping releases nothing: the buyer may have
+/// been charged. Only [`HoldGuard::release`] or the payment window then ends the hold.
 ///
 /// The release runs in the background with the usual retries. If it fails, the hold expires
 /// normally. If a client has several guards of one hold, only the last one releases it.
@@ -113,7 +117,7 @@ impl HoldGuard {
         Ok(self.book().await?.confirmed)
     }
 
-    /// Releases the hold and waits for the result.
+    /// Releases the hold, also during payment, and waits for the result.
     pub async fn release(mut self) -> Result<Done, Error> {
         self.open.enter();
         self.stop_extending();
@@ -210,8 +214,18 @@ fn release_later(runtime: &Handle, client: &Client, release: Release) {
     let working = client.guarded.work();
     runtime.spawn(async move {
         let _working = working;
-        if let Err(error) = client.release(release).await {
+        if let Err(error) = release_unless_paid(&client, release).await {
             tracing::warn!(%hold, %error, "failed to release dropped hold");
         }
     });
+}
+
+/// Another process may have begun the payment. A release has no condition, so one that begins after
+/// the read is not noticed.
+async fn release_unless_paid(client: &Client, release: Release) -> Result<(), Error> {
+    let state = client.get_hold(&release.trip, release.hold).await?.state();
+    if !matches!(state, HoldState::Paying | HoldState::Confirmed) {
+        client.release(release).await?;
+    }
+    Ok(())
 }

@@ -49,8 +49,13 @@ impl Client {
         if !self.hedges {
             call = call.slow(self.options().attempt_timeout);
         }
+        let paid = self.guarded.add_payments(trip, command);
         let reply = std::pin::pin!(self.shared.execute(call, command));
-        let (reply, resent) = super::polling::polling(self.poll_for, reply).await?;
+        let result = super::polling::polling(self.poll_for, reply).await;
+        if result.as_ref().is_err_and(|error| !error.may_have_executed()) {
+            self.guarded.remove_payments(&paid);
+        }
+        let (reply, resent) = result?;
         let mut status = status(command, &reply);
         status.resent = resent;
         status.try_map(|()| Ok(reply))
@@ -195,6 +200,7 @@ impl Operation for CancelWith {
     type Output = Reduced;
 
     async fn run(self, client: &Client) -> Result<Outcome<Reduced>, Error> {
+        self.cancel.check_selection()?;
         pipelined!(client, self, Cancelled)?
             .try_map(|reply| Ok(Reduced { left: reply.left, position: reply.position.into() }))
     }

@@ -9,8 +9,13 @@ use proto::pb::LatePolicy;
 use proto::pb::pipeline_command::Command;
 
 use super::{Request, command_bytes, hold_bytes, strings, wire_ms};
+use crate::error::Error;
 use crate::reply::Held;
 use crate::request::id::new_command_id;
+
+/// Stands for an empty selection, which on the wire would cancel the whole booking. No seat has this
+/// name, so a node refuses it also in a batch.
+const NO_SEAT: &str = "";
 
 /// Extends a hold's TTL.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -190,20 +195,36 @@ impl Cancel {
         Self { trip: trip.clone(), hold, id: None, seats: Vec::new(), quantity: 0 }
     }
 
-    /// Cancels the given seats. An empty list selects the whole booking.
+    /// Cancels the given seats. The call fails if there are none.
     #[must_use]
     pub fn seats(
         trip: &TripId,
         hold: HoldId,
         seats: impl IntoIterator<Item = impl Into<String>>,
     ) -> Self {
-        Self { seats: strings(seats), id: Some(new_command_id()), ..Self::all(trip, hold) }
+        Self::part(trip, hold, strings(seats), 0)
     }
 
-    /// Cancels `quantity` places of a general-admission booking. 0 selects the whole booking.
+    /// Cancels `quantity` places of a general-admission booking. The call fails for 0.
     #[must_use]
     pub fn quantity(trip: &TripId, hold: HoldId, quantity: u32) -> Self {
-        Self { quantity, id: Some(new_command_id()), ..Self::all(trip, hold) }
+        Self::part(trip, hold, Vec::new(), quantity)
+    }
+
+    fn part(trip: &TripId, hold: HoldId, mut seats: Vec<String>, quantity: u32) -> Self {
+        if seats.is_empty() && quantity == 0 {
+            seats.push(NO_SEAT.to_owned());
+        }
+        Self { seats, quantity, id: Some(new_command_id()), ..Self::all(trip, hold) }
+    }
+
+    /// Refuses an empty selection with a clearer message than a node has for it.
+    pub(crate) fn check_selection(&self) -> Result<(), Error> {
+        if self.seats == [NO_SEAT] {
+            let message = "no place is selected; use `Cancel::all` to cancel the whole booking";
+            return Err(Error::invalid("seats", message));
+        }
+        Ok(())
     }
 
     /// Fails with `HOLD_FENCED` if the booking has another fencing token, as it does after a
@@ -235,10 +256,10 @@ impl From<Cancel> for CancelWith {
     }
 }
 
-/// Cancels the whole booking, whichever places it has by now. Does not check the fence.
+/// Cancels the whole booking, whichever places it has by now, and checks its fencing token.
 impl From<&Held> for CancelWith {
     fn from(held: &Held) -> Self {
-        Cancel::all(&held.trip, held.hold).into()
+        Cancel::all(&held.trip, held.hold).fence(held.fence)
     }
 }
 
@@ -416,6 +437,16 @@ mod tests {
 
     fn trip() -> TripId {
         TripId::new("trip").unwrap()
+    }
+
+    #[test]
+    fn an_empty_selection_does_not_cancel_the_whole_booking() {
+        let hold = new_hold_id();
+        for cancel in [Cancel::seats(&trip(), hold, [""; 0]), Cancel::quantity(&trip(), hold, 0)] {
+            assert!(cancel.check_selection().is_err());
+            assert_eq!(cancel.seats.len(), 1, "a batch does not send an empty list either");
+        }
+        assert!(Cancel::all(&trip(), hold).check_selection().is_ok());
     }
 
     /// A repeated value is a retry, a new one a second payment.

@@ -202,6 +202,7 @@ pub fn yes(command: &PipelineCommand) -> Vec<PipelineReply> {
             Reply::Extended(pb::ExtendResponse { expires_at_ms: 2_000, ..Default::default() })
         }
         Command::BeginPayment(_) => Reply::PaymentBegun(pb::BeginPaymentResponse::default()),
+        Command::GetHold(_) => Reply::Hold(pb::GetHoldResponse::default().into()),
         Command::OpenTrip(_) => Reply::Opened(pb::OpenTripResponse::default()),
         _ => Reply::Problem(pb::Problem::new(pb::Code::Internal, "not scripted").into()),
     };

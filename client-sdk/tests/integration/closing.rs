@@ -44,7 +44,7 @@ async fn close_waits_for_the_release_of_a_guard_that_is_dropped_meanwhile() {
     assert!(!closing.is_finished());
     drop(guard);
     closing.await.unwrap();
-    assert_eq!(node.commands(), 2, "the hold and the release");
+    assert_eq!(node.commands(), 3, "the hold, the read of its state and the release");
 }
 
 #[tokio::test(start_paused = true)]

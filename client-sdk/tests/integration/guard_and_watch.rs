@@ -9,7 +9,7 @@ use seatgrid_client_sdk::pb::pipeline_command::Command;
 use seatgrid_client_sdk::pb::pipeline_reply::Reply;
 use seatgrid_client_sdk::pb::watch_response::Event as Wire;
 use seatgrid_client_sdk::pb::{self, PipelineCommand};
-use seatgrid_client_sdk::{Client, Error, Event, Hold, OpenTrip, Options};
+use seatgrid_client_sdk::{CancelWith, Client, Error, Event, Hold, OpenTrip, Options};
 use testkit::until;
 use tokio::sync::watch;
 
@@ -31,6 +31,8 @@ async fn recording() -> (Node, Arc<Mutex<Vec<&'static str>>>) {
             Command::Confirm(_) => "confirm",
             Command::Release(_) => "release",
             Command::Extend(_) => "extend",
+            Command::BeginPayment(_) => "begin_payment",
+            Command::GetHold(_) => "get_hold",
             Command::OpenTrip(_) => "open_trip",
             _ => "other",
         });
@@ -46,7 +48,7 @@ async fn a_guard_that_is_dropped_releases_its_hold() {
     let (node, seen) = recording().await;
     let client = Client::connect([&node.endpoint], Options::default()).await.unwrap();
     drop(client.hold_guarded(Hold::seats(&trip(), ["1A"])).await.unwrap());
-    until("the release", async || *seen.lock().unwrap() == ["hold", "release"]).await;
+    until("the release", async || *seen.lock().unwrap() == ["hold", "get_hold", "release"]).await;
 }
 
 #[tokio::test(start_paused = true)]
@@ -64,7 +66,43 @@ async fn a_guarded_call_that_is_dropped_releases_what_it_may_have_held() {
     node.set_silent(false);
     call.abort();
     // The release must follow the hold, or it would have no effect.
-    until("the release", async || *seen.lock().unwrap() == ["hold", "release"]).await;
+    until("the release", async || *seen.lock().unwrap() == ["hold", "get_hold", "release"]).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_guard_releases_nothing_once_its_client_has_begun_the_payment() {
+    clock::start();
+    let (node, seen) = recording().await;
+    let client = Client::connect([&node.endpoint], Options::default()).await.unwrap();
+    let guard = client.hold_guarded(Hold::seats(&trip(), ["1A"])).await.unwrap();
+    client.begin_payment(guard.held()).await.unwrap();
+    drop(guard);
+    // This waits for the guard's background work.
+    client.close().await;
+    assert_eq!(*seen.lock().unwrap(), ["hold", "begin_payment"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_guard_releases_nothing_after_a_payment_with_an_unknown_outcome() {
+    clock::start();
+    let (node, seen) = recording().await;
+    let client = Client::connect([&node.endpoint], Options::default()).await.unwrap();
+    let mut guard = client.hold_guarded(Hold::seats(&trip(), ["1A"])).await.unwrap();
+    node.set_silent(true);
+    assert!(matches!(guard.begin_payment().await, Err(Error::Unknown { .. })));
+    node.set_silent(false);
+    drop(guard);
+    client.close().await;
+    assert!(!seen.lock().unwrap().contains(&"release"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_cancel_of_a_hold_carries_its_fence() {
+    clock::start();
+    let (node, _) = recording().await;
+    let client = Client::connect([&node.endpoint], Options::default()).await.unwrap();
+    let held = client.hold(Hold::seats(&trip(), ["1A"])).await.unwrap();
+    assert_eq!(CancelWith::from(&held).fence, Some(held.fence));
 }
 
 /// A node that is unavailable for releases until the hold is sent again. By then, the hold is in
@@ -159,8 +197,8 @@ async fn only_the_last_guard_of_a_hold_releases_it() {
         second.extend(Duration::from_secs(60)).await.unwrap();
     }
     drop(second);
-    until("the release", async || *seen.lock().unwrap() == ["hold", "extend", "extend", "release"])
-        .await;
+    let expected = ["hold", "extend", "extend", "get_hold", "release"];
+    until("the release", async || *seen.lock().unwrap() == expected).await;
 }
 
 #[tokio::test(start_paused = true)]
