@@ -20,6 +20,7 @@ from seatgrid import (
     Place,
     Row,
     SaleAction,
+    SaleRules,
     Stop,
     TripUpdate,
     call_deadline,
@@ -150,3 +151,14 @@ def test_every_parameter_of_a_command_is_named_if_its_type_is_wrong(command):
     for name in parameters:
         with pytest.raises(InvalidRequestError, match=f"^{name}: "):
             build(**required | {name: object()})
+
+
+def test_a_cancel_carries_the_fence_of_its_booking():
+    booking = HoldRef("trip", BOOKING.id, 7)
+    assert commands.cancel(booking).messages[0].cancel.fence == 7
+    assert commands.cancel(booking, fence=0).messages[0].cancel.fence == 0
+
+
+def test_the_delay_before_archiving_needs_a_unit():
+    with pytest.raises(InvalidRequestError, match="archive_after"):
+        commands.open_trip("trip", Layout.grid(1), rules=SaleRules(archive_after=30))

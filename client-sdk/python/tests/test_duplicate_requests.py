@@ -21,7 +21,8 @@ def test_a_duplicate_guard_leaves_the_hold_to_the_first(client, other, trip, is_
             if is_paying:
                 first.begin_payment()
         assert client.get_trip(trip).live_holds == 1
-    assert client.get_hold(trip, key).state is HoldState.RELEASED
+    state = HoldState.PAYING if is_paying else HoldState.RELEASED
+    assert client.get_hold(trip, key).state is state
 
 
 def test_the_first_guard_leaves_a_hold_that_the_duplicate_pays_for(client, other, trip):
@@ -35,9 +36,11 @@ def test_the_first_guard_leaves_a_hold_that_the_duplicate_pays_for(client, other
     assert client.get_hold(trip, key).state is HoldState.CONFIRMED
 
 
-def test_a_guard_releases_after_a_payment_that_its_client_began(client, trip):
+def test_only_an_explicit_release_ends_a_payment_that_the_client_began(client, trip):
     with client.guard(commands.hold(trip, "1A")) as guard:
         client.begin_payment(guard.held)
+    assert client.get_hold(trip, guard.held.id).state is HoldState.PAYING
+    guard.release()
     assert client.get_hold(trip, guard.held.id).state is HoldState.RELEASED
 
 

@@ -177,3 +177,19 @@ async def test_final_refusal_does_not_make_a_replayed_hold_the_callers_own(world
     async with client.guard(commands.hold("trip", "1A", hold_id=sg.new_id(), final_refusal=True)):
         pass
     assert [it.method for it in cluster.seen] == ["Hold"]
+
+
+@story
+async def test_a_closed_client_does_not_deny_a_command_that_may_have_run(world):
+    world.cluster()
+    client = await world.connect()
+    command = (await failure(client.hold("trip", "1A"), sg.UnknownOutcomeError)).command
+    await failure(client.add_season_trip("season", "trip"), sg.UnknownOutcomeError)
+    await client.close()
+    for call in (
+        client.send(command),
+        client.guard(command).__aenter__(),
+        client.add_season_trip("season", "trip"),
+    ):
+        assert not (await failure(call, sg.UnknownOutcomeError)).retryable
+    await failure(client.hold("trip", "2A"), sg.InvalidRequestError)

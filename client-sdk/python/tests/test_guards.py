@@ -1,6 +1,7 @@
 """The background work of guards, and closing while one is open. These tests run on virtual time."""
 
 import asyncio
+import contextlib
 
 import pytest
 from mock_cluster import failure, story
@@ -145,3 +146,28 @@ async def test_the_release_does_not_inherit_the_deadline_of_the_block(world):
         async with client.guard(commands.hold("trip", "1A")):
             cluster.answer = lambda it: asyncio.get_running_loop().call_later(0.05, serve(), it)
     assert (now(), methods(cluster)) == (0.1, ["Hold", "GetHold", "Release"])
+
+
+@pytest.mark.parametrize("sender", ["guard", "client", "batch"])
+@pytest.mark.parametrize("reply", ["lost", "refused"])
+@story
+async def test_a_guard_keeps_a_hold_whose_payment_may_have_begun(world, sender, reply):
+    cluster, client = await serving(world)
+    async with client.guard(commands.hold("trip", "1A")) as guard:
+        cluster.answer = lambda it: reply == "refused" and it.refuse("HOLD_CAP_REACHED")
+        payment = commands.begin_payment(guard.held)
+        sent = commands.batch([payment]) if sender == "batch" else payment
+        with pytest.raises(sg.SeatgridError):
+            await (guard.begin_payment() if sender == "guard" else client.send(sent))
+        cluster.answer = serve()
+    assert ("Release" in methods(cluster)) == (reply == "refused")
+
+
+@story
+async def test_a_charge_that_fails_does_not_release_the_hold(world):
+    cluster, client = await serving(world)
+    with contextlib.suppress(TimeoutError):
+        async with client.guard(commands.hold("trip", "1A")) as guard:
+            await guard.begin_payment()
+            raise TimeoutError
+    assert methods(cluster) == ["Hold", "BeginPayment"]

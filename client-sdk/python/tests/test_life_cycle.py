@@ -120,3 +120,15 @@ def test_a_forgotten_asyncio_client_is_closed(endpoint, patient, trip):
 
     with pytest.warns(ResourceWarning, match=r"unclosed seatgrid\.AsyncClient"):
         asyncio.run(main())
+
+
+def test_a_closed_blocking_client_does_not_deny_a_command_that_may_have_run(endpoint, trip):
+    command = commands.hold(trip, "1A")
+    with sg.Client(endpoint) as other:
+        # As after a call whose reply was lost.
+        other._current()[1]._session._unanswered.add(command)
+    for send in (other.send, other.submit, lambda it: other.hold(trip, "1A", hold_id=it.id)):
+        with pytest.raises(sg.UnknownOutcomeError):
+            send(command)
+    with pytest.raises(sg.InvalidRequestError, match="closed"):
+        other.hold(trip, "2A")

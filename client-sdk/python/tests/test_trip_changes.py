@@ -54,9 +54,12 @@ def test_replies_have_the_present_places_after_a_vehicle_swap(client, trip):
     with refused(Code.HOLD_FENCED) as replay:
         client.send(command)
     results = [call(held) for call in (client.extend, client.begin_payment, client.confirm)]
-    for result in (replay.value, *results, client.transfer(held, "bob")):
+    transferred = client.transfer(held, "bob")
+    for result in (replay.value, *results, transferred):
         assert (result.places.seats, result.places.moved) == (("X", "Y"), True)
-    assert client.cancel(held, seats="X").places.seats == ("Y",)
+    with refused(Code.HOLD_FENCED):
+        client.cancel(held, seats="X")
+    assert client.cancel(transferred, seats="X").places.seats == ("Y",)
 
 
 def test_cancelling_a_result_cancels_the_whole_booking(client, trip):

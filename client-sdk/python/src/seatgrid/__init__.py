@@ -58,6 +58,7 @@ from seatgrid._guard import AsyncHoldGuard
 from seatgrid._ids import new_id
 from seatgrid._layout import Layout, Place, Row, Zone
 from seatgrid._lease import AsyncDelivery
+from seatgrid._loading import BookingToLoad, Loaded, SegmentToLoad
 from seatgrid._manifest import Manifest
 from seatgrid._names import NameMapping
 from seatgrid._options import Credentials, Options
@@ -125,6 +126,7 @@ __all__ = [
     "BlockInfo",
     "Blocked",
     "BlockingSeat",
+    "BookingToLoad",
     "Bundle",
     "BundleRef",
     "Change",
@@ -164,6 +166,7 @@ __all__ = [
     "Layout",
     "LayoutError",
     "Legs",
+    "Loaded",
     "Manifest",
     "Move",
     "NameMapping",
@@ -193,6 +196,7 @@ __all__ = [
     "SeatgridError",
     "Section",
     "Segment",
+    "SegmentToLoad",
     "Shape",
     "ShapeKind",
     "ShardFeed",

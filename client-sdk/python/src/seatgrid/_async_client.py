@@ -31,6 +31,7 @@ from seatgrid._ids import Id, parse_id
 from seatgrid._layout import Layout
 from seatgrid._layout_calls import read_layout
 from seatgrid._lease import GroupSettings
+from seatgrid._loading import BookingToLoad, Loaded, load_bookings
 from seatgrid._manifest import Manifest, read_manifest
 from seatgrid._methods import describe_as
 from seatgrid._names import NameMapping, map_names
@@ -293,7 +294,19 @@ class AsyncClient:
         response = await self._session.call(name, _GET_SEASON, request, timeout=timeout)
         return from_availability(response)
 
-    @_call
+    @checked
+    async def load_bookings(
+        self, trip: str, bookings: Iterable[BookingToLoad], *, if_names: int = 0
+    ) -> list[Loaded | SeatgridError]:
+        """Books given places at once, after a restore or a move from another system.
+
+        There is one result for each booking: a refused one has its error. Sale windows, limits and
+        selection rules do not apply. It needs the role `inventory-admin`, and also runs while the
+        cluster is closed. Each 1,000 bookings get one deadline. After any error, call it again.
+        """
+        return await load_bookings(self._session, trip, bookings, if_names)
+
+    @checked
     async def add_season_trip(self, name: str, trip: str) -> AddedSeasonTrip:
         """Adds a date to a season, and books the places of its confirmed tickets on that date.
 

@@ -12,7 +12,7 @@ from seatgrid._feed import AsyncTail, FeedBatch
 from seatgrid._guard import AsyncHoldGuard
 from seatgrid._lease import AsyncDelivery
 from seatgrid._loop_thread import LoopThread
-from seatgrid._results import Changed, Confirmed, Extended, Held, PaymentBegun
+from seatgrid._results import Changed, Confirmed, Done, Extended, Held, PaymentBegun
 from seatgrid._subscription import AsyncSubscription
 from seatgrid._views import Change, Trip
 from seatgrid._watch import AsyncWatch
@@ -24,8 +24,9 @@ T = TypeVar("T")
 class HoldGuard:
     """Releases its hold at the end of the `with` block, unless `confirm` or `detach` was called.
 
-    A hold that another request created, still guards or is paying for is not released. If the
-    release fails, it is logged and the hold expires normally.
+    Once a payment has begun, only `release` or the payment window ends the hold, because the buyer
+    may have been charged. A hold that another request created or still guards is not released
+    either. If the release fails, it is logged and the hold expires normally.
     """
 
     def __init__(self, client: object, thread: LoopThread, guard: AsyncHoldGuard) -> None:
@@ -56,6 +57,10 @@ class HoldGuard:
     def begin_payment(self, window: Duration | None = None) -> PaymentBegun:
         """Keeps the hold from expiring during payment."""
         return self._thread.run(self._guard.begin_payment(window))
+
+    def release(self) -> Done:
+        """Releases the hold now, also during payment. Call it when the charge was declined."""
+        return self._thread.run(self._guard.release())
 
     def swap(self, give: Seats, take: Seats) -> Changed:
         """Exchanges seats of the hold."""

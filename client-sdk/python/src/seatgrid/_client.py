@@ -96,6 +96,7 @@ class Client:
         thread, client = self._current()
         if thread.is_running:
             thread.run(client.close())
+            client._session.has_left_loop = True
             thread.stop()
 
     def submit(self, command: Command[T]) -> Future[T]:
@@ -114,6 +115,7 @@ class Client:
     cancel = _blocks(AsyncClient.cancel)
     swap = _blocks(AsyncClient.swap)
     transfer = _blocks(AsyncClient.transfer)
+    load_bookings = _blocks(AsyncClient.load_bookings)
     join_waitlist = _blocks(AsyncClient.join_waitlist)
     leave_waitlist = _blocks(AsyncClient.leave_waitlist)
     batch = _blocks(AsyncClient.batch)

@@ -52,7 +52,7 @@ class SaleRules:
     entitlements: Attribute = Attribute.NONE
     companion_needs_accessible: bool = False
     #: Archives the trip this long after the last time in its stops.
-    archive_after: Duration | None = None
+    archive_after: timedelta | None = None
     #: Sells the seats of a `Place.unit` only all together.
     whole_units: bool = False
     #: Refuses a choice that leaves a free seat without a free neighbour, if another would not.
@@ -192,6 +192,13 @@ def from_stop(stop: types_pb2.Stop) -> Stop:
     )
 
 
+def _to_archive_ms(delay: timedelta | None) -> int:
+    # Taking days for seconds would remove the trip and its bookings right after its last stop.
+    if delay and not isinstance(delay, timedelta):
+        raise invalid("archive_after", f"{delay!r} has no unit; pass a timedelta")
+    return wire.to_ms("archive_after", delay or None)
+
+
 def to_rules(rules: SaleRules | None) -> types_pb2.SaleRules | None:
     if rules is None:
         return None
@@ -210,7 +217,7 @@ def to_rules(rules: SaleRules | None) -> types_pb2.SaleRules | None:
         close_offset_ms=rules.close_offset // timedelta(milliseconds=1),
         entitlements=rules.entitlements,
         companion_needs_accessible=rules.companion_needs_accessible,
-        archive_after_ms=wire.to_ms("archive_after", rules.archive_after or None),
+        archive_after_ms=_to_archive_ms(rules.archive_after),
         whole_units=rules.whole_units,
         no_single_gaps=rules.no_single_gaps,
     )

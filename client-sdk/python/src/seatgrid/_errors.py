@@ -29,7 +29,7 @@ class SeatgridError(Exception):
     @property
     def retryable(self) -> bool:
         """Whether a retry with the same id may succeed."""
-        return isinstance(self, OverloadedError | UnavailableError | UnknownOutcomeError)
+        return isinstance(self, OverloadedError | UnavailableError)
 
 
 class RefusedError(SeatgridError):
@@ -100,6 +100,13 @@ class UnavailableError(SeatgridError):
 
 class UnknownOutcomeError(SeatgridError):
     """The command may have executed, or may still execute. Pass `command` to `send`."""
+
+    #: Whether the client is closed, so that only another client can send the command again.
+    is_client_closed: bool = False
+
+    @property
+    def retryable(self) -> bool:
+        return not self.is_client_closed
 
 
 class InternalError(SeatgridError):

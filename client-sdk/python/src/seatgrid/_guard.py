@@ -13,7 +13,7 @@ from seatgrid._enums import Code, HoldState, LatePolicy
 from seatgrid._errors import SeatgridError, UnknownOutcomeError, invalid
 from seatgrid._guarded_hold import GuardedHold
 from seatgrid._open_guards import GuardScope
-from seatgrid._results import Changed, Confirmed, Extended, Held, PaymentBegun
+from seatgrid._results import Changed, Confirmed, Done, Extended, Held, PaymentBegun
 from seatgrid._session import Session
 from seatgrid._settlement import settle
 from seatgrid._transport import log
@@ -22,12 +22,16 @@ from seatgrid._wire import Duration, Seats
 
 T = TypeVar("T")
 
+#: Refusals after which a later extension can succeed.
+_PAUSES = (Code.TRIP_FROZEN, Code.CLUSTER_CLOSED)
+
 
 class AsyncHoldGuard:
     """Releases its hold at the end of the `with` block, unless `confirm` or `detach` was called.
 
-    A hold that another request created, still guards or is paying for is not released. If the
-    release fails, it is logged and the hold expires normally.
+    Once a payment has begun, only `release` or the payment window ends the hold, because the buyer
+    may have been charged. A hold that another request created or still guards is not released
+    either. If the release fails, it is logged and the hold expires normally.
     """
 
     def __init__(
@@ -58,7 +62,8 @@ class AsyncHoldGuard:
         return self._state
 
     async def __aenter__(self) -> Self:
-        with self._session.admitted():
+        command = self._source if isinstance(self._source, Command) else None
+        with self._session.admitted(command):
             # From here on, so that `close` also waits for a block that is about to start.
             self._session.open_guards.add(self._scope)
             try:
@@ -89,10 +94,14 @@ class AsyncHoldGuard:
 
     async def begin_payment(self, window: Duration | None = None) -> PaymentBegun:
         """Keeps the hold from expiring during payment."""
-        command = commands.begin_payment(self.held, window)
-        # The payment may begin even if the call fails or is cancelled.
-        self._shared.has_own_payment = True
-        return await self._send(command)
+        return await self._send(commands.begin_payment(self.held, window))
+
+    async def release(self) -> Done:
+        """Releases the hold now, also during payment. Call it when the charge was declined."""
+        self._stop_extending()
+        released = await self._send(commands.release(self.held))
+        self.detach()
+        return released
 
     async def swap(self, give: Seats, take: Seats) -> Changed:
         """Exchanges seats of the hold."""
@@ -148,7 +157,7 @@ class AsyncHoldGuard:
                 await self.extend(self._extend_by)
             except SeatgridError as error:
                 log.warning("failed to extend hold %s: %s", self.held.id, error)
-                if not error.retryable and error.code is not Code.TRIP_FROZEN:
+                if not error.retryable and error.code not in _PAUSES:
                     return
             await asyncio.sleep(self._extend_by / 3)
 
@@ -178,6 +187,4 @@ class AsyncHoldGuard:
                 del self._session.guarded[key]
 
     async def _is_paid_elsewhere(self) -> bool:
-        if self._shared.has_own_payment:
-            return False
         return (await self._get_hold(self.held.trip, self.held.id)).state is HoldState.PAYING

@@ -11,7 +11,7 @@ from concurrent.futures import Future
 from contextvars import Context, copy_context
 from dataclasses import dataclass, field
 from functools import partial
-from typing import Any, Generic, TypeVar
+from typing import Any, Generic, NoReturn, TypeVar
 
 from seatgrid._failure import closed
 from seatgrid._native import in_this_thread, native_lock, original, start_thread
@@ -71,6 +71,17 @@ class _Call(Generic[T]):
         on_done = self.on_done
         del self.on_done
         on_done()
+
+
+def _fail_closed(coroutine: Coroutine[Any, Any, Any]) -> NoReturn:
+    """Raises the error that the closed `AsyncClient` has for a call.
+
+    Only it knows whether an earlier call of the same command may have run. It fails before its
+    first `await`, so that needs no event loop.
+    """
+    with contextlib.closing(coroutine), contextlib.suppress(StopIteration, RuntimeError):
+        coroutine.send(None)
+    raise closed()
 
 
 class LoopThread:
@@ -154,14 +165,14 @@ class LoopThread:
             call.coroutine.close()
             raise RuntimeError("a guard, watch or consumer cannot be used after a fork")
         with self._lock:
-            if self._is_stopped:
-                call.coroutine.close()
-                raise closed()
-            call.on_done = in_this_thread(on_done)
-            self._calls.append(call)
-            if len(self._calls) == 1:
-                # One wake-up serves all calls that arrive until the loop runs.
-                self._loop.call_soon_threadsafe(self._start_calls)
+            if not self._is_stopped:
+                call.on_done = in_this_thread(on_done)
+                self._calls.append(call)
+                if len(self._calls) == 1:
+                    # One wake-up serves all calls that arrive until the loop runs.
+                    self._loop.call_soon_threadsafe(self._start_calls)
+                return
+        _fail_closed(call.coroutine)
 
     def _start_calls(self) -> None:
         with self._lock:

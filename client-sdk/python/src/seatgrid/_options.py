@@ -28,6 +28,8 @@ class Options:
     history: int | None = None
     #: How long `close` waits for open guards.
     close_timeout: float = 30.0
+    #: Lets an `inventory-admin` hold, confirm and cancel while a restored cluster is closed.
+    while_closed: bool = False
 
     def __post_init__(self) -> None:
         for name in ("deadline", "attempt_timeout", "connect_timeout", "max_waiting"):
@@ -37,6 +39,7 @@ class Options:
         check("close_timeout", self.close_timeout, float)
         if not 0 <= self.close_timeout < math.inf:
             raise invalid("close_timeout", "must be finite and not negative")
+        check("while_closed", self.while_closed, bool)
         check("window", self.window, float)
         if not 1 <= self.window <= _MAX_WINDOW:
             raise invalid("window", f"must be 1 to {_MAX_WINDOW}")

@@ -64,7 +64,7 @@ class HoldRef:
 
     trip: str
     id: UUID
-    #: The fencing token that `confirm`, `swap` and `transfer` expect, or 0 to skip the check.
+    #: The fencing token that `confirm`, `swap`, `transfer` and `cancel` expect, or 0 for no check.
     fence: int = 0
 
     def __init__(self, trip: str, id: Id, fence: int = 0) -> None:  # noqa: A002

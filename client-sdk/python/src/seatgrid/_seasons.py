@@ -12,13 +12,15 @@ _LIST = Method("Seasons/ListSeasons", pb.ListSeasonsResponse)
 
 
 async def add_season_trip(session: Session, name: str, trip: str) -> AddedSeasonTrip:
-    responses: list[pb.AddSeasonTripResponse] = []
-    token = ""
-    while token or not responses:
+    def step(token: str) -> Command[pb.AddSeasonTripResponse]:
         request = pb.AddSeasonTripRequest(name=name, trip_id=trip, page_token=token)
-        command = Command(name, None, (request,), lambda _, page: page, _ADD_TRIP)
-        responses.append(await session.send(command))
-        token = responses[-1].next_page_token
+        return Command(name, None, (request,), lambda _, page: page, _ADD_TRIP)
+
+    first = step("")
+    with session.admitted(first):
+        responses = [await session.send(first)]
+        while token := responses[-1].next_page_token:
+            responses.append(await session.send(step(token)))
     return from_added(responses)
 
 

@@ -25,8 +25,8 @@ from seatgrid._errors import (
     SeatgridError,
     invalid,
 )
-from seatgrid._failure import closed, to_error
-from seatgrid._guarded_hold import GuardedHold
+from seatgrid._failure import closed, to_error, unknown_outcome
+from seatgrid._guarded_hold import GuardedHold, add_payments, remove_payments
 from seatgrid._open_guards import OpenGuards
 from seatgrid._options import Credentials, Options
 from seatgrid._results import Batched, Held
@@ -53,6 +53,8 @@ class Session:
         self.options = options
         #: Whether `close` has been called.
         self.is_closing = False
+        #: Set once a `Client` has closed it. Later calls then fail in their own threads.
+        self.has_left_loop = False
         #: Open watches, tails and consumers.
         self.subscriptions: set[_Subscription] = set()
         self.open_guards = OpenGuards()
@@ -60,7 +62,7 @@ class Session:
         self.guarded: dict[tuple[str, UUID | None], GuardedHold] = {}
         #: The tasks that release guarded holds with an unknown outcome, by trip and id.
         self.settling: dict[tuple[str, UUID | None], asyncio.Task[None]] = {}
-        self._dialer = Dialer(credentials, options.history)
+        self._dialer = Dialer(credentials, options.history, while_closed=options.while_closed)
         listed = endpoints.split(",") if isinstance(endpoints, str) else endpoints
         self._seeds = [self._dialer.address(it) for it in listed if it.strip()]
         if not self._seeds:
@@ -140,9 +142,14 @@ class Session:
             topology.close()
 
     @contextlib.contextmanager
-    def admitted(self, *, even_if_closing: bool = False) -> Iterator[None]:
-        """Brackets a call of the application. `close` waits for it, and refuses later ones."""
-        caller = self._admit(self._own_topology(), even_if_closing)
+    def admitted(
+        self, first: Command[Any] | None = None, *, even_if_closing: bool = False
+    ) -> Iterator[None]:
+        """Brackets a call of the application. `close` waits for it, and refuses later ones.
+
+        `first` is the command with which the call would begin.
+        """
+        caller = self._admit(self._own_topology(), first, even_if_closing)
         try:
             yield
         finally:
@@ -170,15 +177,15 @@ class Session:
         request.follows_lost_call = command in self._unanswered
         if method is not None and method.slow_share is not None:
             request.slow_timeout = self.deadline * method.slow_share
+        paid = add_payments(self.guarded, command) if self.guarded else ()
         try:
             topology = self._own_topology()
-            caller = self._admit(topology, self.is_closing and self._is_for_open_guard(command))
+            is_guarded = self.is_closing and self._is_for_open_guard(command)
+            caller = self._admit(topology, command, is_guarded)
             if self.settling:
                 self._stop_settling(command)
-            if command.prepare is not None:
-                await command.prepare(self)
-            if not self._prepare(topology, request):
-                await self.connect()
+            if command.prepare is not None or not self._prepare(topology, request):
+                await self._get_ready(topology, command, request)
             reply, was_resent = await perform(topology, self._retries, request)
             if request.follows_lost_call:
                 self._unanswered.remove(command)
@@ -191,12 +198,31 @@ class Session:
         except SeatgridError as error:
             error.command = command
             self._note_error(command, request, error)
+            remove_payments(paid, error)
             raise
         except asyncio.CancelledError:
             self._unanswered.add(command)
             raise
         finally:
             self._dismiss(caller)
+
+    async def _get_ready(self, topology: Topology, command: Command[Any], request: Request) -> None:
+        """The steps before a command's first attempt that can take time."""
+        try:
+            if command.prepare is not None:
+                await command.prepare(self)
+            if not self._prepare(topology, request):
+                await self.connect()
+        except SeatgridError as error:
+            self._raise_if_in_doubt(command, error)
+            raise
+
+    def _raise_if_in_doubt(self, command: Command[Any] | None, error: SeatgridError) -> None:
+        """A call that fails before it sends anything does not settle an earlier call."""
+        if command is not None and command in self._unanswered:
+            unknown = unknown_outcome(f"{error}; an earlier attempt got no reply and may have run")
+            unknown.command, unknown.is_client_closed = command, self.is_closing
+            raise unknown from error
 
     def _note_error(self, command: Command[Any], request: Request, error: SeatgridError) -> None:
         """Records whether an attempt of a failed command can still arrive.
@@ -246,13 +272,18 @@ class Session:
         request.traceparent = current_traceparent()
         return bool(topology.shards) and not topology.is_closed
 
-    def _admit(self, topology: Topology, even_if_closing: bool = False) -> asyncio.Task[Any] | None:
+    def _admit(
+        self, topology: Topology, command: Command[Any] | None, even_if_closing: bool
+    ) -> asyncio.Task[Any] | None:
         """Returns `None` for a step of a call or of background work that has already begun."""
         caller = asyncio.current_task(topology.loop)
-        if caller is None or caller in self._callers or caller in self._background:
-            return None
-        if self.is_closing and not even_if_closing:
+        has_begun = caller is None or caller in self._callers or caller in self._background
+        is_too_late = self.is_closing and not (has_begun or even_if_closing)
+        if is_too_late or topology.is_closed:
+            self._raise_if_in_doubt(command, closed())
             raise closed()
+        if caller is None or has_begun:
+            return None
         self._callers.add(caller)
         return caller
 
@@ -283,7 +314,7 @@ class Session:
     def _own_topology(self) -> Topology:
         if self._topology is None:
             self._topology = Topology(self._seeds, self._dialer, self.options)
-        elif self._topology.loop is not asyncio.get_running_loop():
+        elif not self.has_left_loop and self._topology.loop is not asyncio.get_running_loop():
             raise RuntimeError("this client belongs to another event loop")
         return self._topology
 

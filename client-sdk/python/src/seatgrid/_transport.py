@@ -35,6 +35,7 @@ Metadata: TypeAlias = Mapping[str, str | bytes]
 log = logging.getLogger("seatgrid")
 
 HISTORY_KEY = "seatgrid-history"
+_WHILE_CLOSED_KEY = "seatgrid-while-closed"
 _PROBLEM_KEY = "seatgrid-problem-bin"
 
 _CONFIGURATION = Configuration(
@@ -97,7 +98,13 @@ class Address(NamedTuple):
 class Dialer:
     """Everything that is needed to connect to a node."""
 
-    def __init__(self, credentials: Credentials | None, history: int | None = None) -> None:
+    def __init__(
+        self,
+        credentials: Credentials | None,
+        history: int | None = None,
+        *,
+        while_closed: bool = False,
+    ) -> None:
         self._credentials = credentials
         self._modified = self._modification_times()
         self._context = _tls_context(credentials) if credentials else None
@@ -108,6 +115,8 @@ class Dialer:
         }
         if history is not None:
             self._metadata[HISTORY_KEY] = str(history)
+        if while_closed:
+            self._metadata[_WHILE_CLOSED_KEY] = "1"
         if credentials and credentials.token is not None:
             token = credentials.token.strip()
             if not (token and token.isascii() and token.isprintable()):

@@ -297,13 +297,14 @@ def cancel(
     *,
     seats: Seats | None = None,
     quantity: int | None = None,
-    fence: int = 0,
+    fence: int | None = None,
     if_names: int = 0,
     command_id: Id | None = None,
 ) -> Command[Reduced]:
     """Cancels some seats or general-admission places of a booking, or else all of it.
 
-    With `fence`, it fails with HOLD_FENCED if the booking has since been transferred or swapped.
+    It fails with HOLD_FENCED if the booking has been transferred or swapped since `booking` got its
+    fence. `fence` replaces that token, and 0 skips the check.
     """
     names, count = wire.to_part(seats, quantity)
     # A whole booking is cancelled only once, so an equal request is a retry.
@@ -314,7 +315,7 @@ def cancel(
         command_id=key.bytes if key else None,
         seats=names,
         quantity=count,
-        fence=wire.to_uint("fence", fence, 64),
+        fence=wire.to_uint("fence", booking.fence if fence is None else fence, 64),
         if_names=wire.to_uint("if_names", if_names, 64),
     )
     message = pb.PipelineCommand(cancel=request)
