@@ -153,9 +153,14 @@ const operations = {
     return { ...result, places: { seats, legs: [legs.from, legs.to], moved } };
   },
   release: call("release"),
-  cancel: call("cancel", ({ fence }) => ({ fence: undefined, ifFence: big(fence) })),
+  cancel: call("cancel"),
   swap: call("swap"),
   transfer: call("transfer"),
+  async load_bookings({ trip: tripId, hold_id: holdId, seats, buyer: buyerId }, client) {
+    const [result] = await client.loadBookings({ tripId, bookings: [{ holdId, seats, buyerId }] });
+    const { error, fence = 0n, existed = false } = result;
+    return { loaded: error === undefined, fence, existed };
+  },
   join_waitlist: call("joinWaitlist"),
   leave_waitlist: call("leaveWaitlist"),
   async batch(request, client) {

@@ -15,6 +15,7 @@ import { FeedTail, tailFeed, type TailOptions } from "./feed/tail.js";
 import { HoldGuard, holdGuarded, type GuardOptions } from "./guard.js";
 import { newId } from "./ids.js";
 import { parsedLayout } from "./layout/upload.js";
+import { loadBookings, type LoadBookingsRequest, type LoadResult } from "./loading.js";
 import * as manage from "./management.js";
 import { manifest, type Manifest, type ManifestQuery } from "./manifest.js";
 import { wireNames } from "./model/basics.js";
@@ -158,7 +159,7 @@ export class Client implements AsyncDisposable {
     return holdGuarded(this.#dispatcher, request, options);
   }
 
-  /** Holds specific seats while `body` runs, and then releases them unless it has confirmed. */
+  /** Holds specific seats while `body` runs, and then releases them unless payment began. */
   async withHold<T>(
     request: api.HoldRequest,
     body: (guard: HoldGuard) => T | Promise<T>,
@@ -217,6 +218,16 @@ export class Client implements AsyncDisposable {
   /** Changes several fare classes, all or none. */
   setClasses(request: manage.SetClassesRequest, options?: CallOptions): Promise<manage.Receipt> {
     return this.#call("setClasses", manage.setClasses, request, options);
+  }
+
+  /**
+   * Books given places at once, after a restore or a move from another system. Each booking has a
+   * result, with an `error` if it was refused. Sale windows, limits and selection rules do not
+   * apply. It needs the role `inventory-admin`, and also runs while the cluster is closed. Each
+   * 1,000 bookings get one deadline. After any error, call it again.
+   */
+  loadBookings(request: LoadBookingsRequest, options?: CallOptions): Promise<LoadResult[]> {
+    return this.#call("loadBookings", loadBookings, request, options);
   }
 
   /** Gives a booking to another buyer. */

@@ -3,11 +3,12 @@
 import { sleep } from "./abort.js";
 import type { Command, WireReply } from "./commands/build.js";
 import { supersededError } from "./commands/superseded.js";
-import type { AnyError } from "./errors.js";
+import { InternalError, UnknownOutcomeError, type AnyError } from "./errors.js";
 import { PipelineCommand } from "./generated/seatgrid/v1/inventory.js";
 import { MethodSpec_RetryClass as RetryClass } from "./generated/seatgrid/v1/types.js";
 import { Lifecycle } from "./lifecycle.js";
 import { resolveSettings, type CallOptions, type ClientOptions, type Settings } from "./options.js";
+import { GuardedHolds } from "./payments.js";
 import { BACKOFF_CAP_MS } from "./retry/backoff.js";
 import type { Policy, Request, Send } from "./retry/call.js";
 import { Retrier } from "./retry/retrier.js";
@@ -43,6 +44,7 @@ interface Parts {
   ring: Ring;
   retrier: Retrier;
   settlements: Settlements;
+  guarded: GuardedHolds;
   lifecycle: Lifecycle;
 }
 
@@ -59,6 +61,7 @@ export class Dispatcher {
   readonly router: Router;
   readonly hash: Hash;
   readonly settlements: Settlements;
+  readonly guarded: GuardedHolds;
   readonly lifecycle: Lifecycle;
   /** The dispatcher for work that has begun. It still accepts calls while the client closes. */
   readonly admitted: Dispatcher;
@@ -71,6 +74,7 @@ export class Dispatcher {
     this.router = parts.router;
     this.hash = parts.hash;
     this.settlements = parts.settlements;
+    this.guarded = parts.guarded;
     this.lifecycle = parts.lifecycle;
     this.#ring = parts.ring;
     this.#retrier = parts.retrier;
@@ -120,7 +124,17 @@ export class Dispatcher {
     this.settlements.notice(wire, options?.signal);
     const key = (): string => this.#key(wire.$case, id, body);
     const request = { policy: { shard, timeoutMs }, id, key, isOnce: false, send };
-    const reply = await this.#run(request, options);
+    // A payment may begin even if its call is aborted or gets no reply.
+    const paid = this.guarded.paidBy(wire);
+    for (const hold of paid) hold.payments++;
+    let reply: WireReply;
+    try {
+      reply = await this.#run(request, options);
+    } catch (error) {
+      const mayHaveRun = error instanceof UnknownOutcomeError || error instanceof InternalError;
+      if (!mayHaveRun) for (const hold of paid) hold.payments--;
+      throw error;
+    }
     const refusal = supersededError(wire, reply);
     if (refusal === undefined) return command.result(reply);
     refusal.id = id;
@@ -190,5 +204,6 @@ function assemble(settings: Settings, topology: Topology, hash: Hash): Parts {
     () => retrier.drain().then(() => topology.close()),
   );
   const ring = new Ring(hash, topology.shardCount);
-  return { settings, topology, router, hash, ring, retrier, settlements, lifecycle };
+  const guarded = new GuardedHolds();
+  return { settings, topology, router, hash, ring, retrier, settlements, guarded, lifecycle };
 }

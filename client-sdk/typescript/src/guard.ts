@@ -10,6 +10,7 @@ import { newId } from "./ids.js";
 import { AllPlaces, type HoldPlaces } from "./model/places.js";
 import { trackAsyncContexts, type GuardScope } from "./open-guards.js";
 import { inRange, MAX_TIMEOUT_MS, type CallOptions } from "./options.js";
+import type { GuardedHold } from "./payments.js";
 import { getHold } from "./queries.js";
 
 export interface GuardOptions {
@@ -23,8 +24,11 @@ type Fields<Request> = Omit<Request, keyof api.HoldRef>;
  * Releases its hold when it is disposed, unless `confirm` or `detach` was called. If that release
  * fails, the hold expires normally.
  *
+ * Once a payment has begun, only `release` or the payment window ends the hold, because the buyer
+ * may have been charged.
+ *
  * A `holdId` that you chose can be in use by a duplicate request. Such a hold is left to expire if
- * it was a replay, or if it is in a payment that this guard did not begin.
+ * it was a replay.
  *
  * A guard is open until it is confirmed, released, detached or disposed. A client that closes
  * waits for it, up to `closeTimeoutMs`, and still accepts its calls.
@@ -39,8 +43,8 @@ export class HoldGuard implements AsyncDisposable {
   readonly #wasAwaited: boolean;
   /** The log position of the latest result, since replies arrive in any order. */
   #position = 0n;
-  #beganPayment = false;
-  #armed: boolean;
+  /** Undefined once the guard will not release the hold. */
+  #armed: GuardedHold | undefined;
   #extending = true;
   #timer: NodeJS.Timeout | undefined;
 
@@ -49,9 +53,9 @@ export class HoldGuard implements AsyncDisposable {
     this.#dispatcher = dispatcher;
     this.#held = { ...held };
     this.#isShared = !AllPlaces.hasPrivateId(held);
-    this.#armed = !(this.#isShared && held.replayed);
     this.#setPlaces(held.places);
     const ttlMs = autoExtendMs(options);
+    if (!(this.#isShared && held.replayed)) this.#armed = dispatcher.guarded.add(held);
     this.#scope = scope ?? dispatcher.lifecycle.openGuard();
     this.#wasAwaited = scope !== undefined;
     if (ttlMs !== undefined) void this.#keepExtended(ttlMs);
@@ -82,9 +86,7 @@ export class HoldGuard implements AsyncDisposable {
     request: Fields<api.BeginPaymentRequest> = {},
     options?: CallOptions,
   ): Promise<api.PaymentBegun> {
-    const payment = this.#build("beginPayment", request, options);
-    this.#beganPayment = true;
-    return this.#execute(payment, options);
+    return this.#execute(this.#build("beginPayment", request, options), options);
   }
 
   /** Exchanges seats. The guard continues with the new seats and their fencing token. */
@@ -99,7 +101,7 @@ export class HoldGuard implements AsyncDisposable {
     return extended;
   }
 
-  /** Releases the hold now. Unlike disposal, this reports a failure. */
+  /** Releases the hold now, also during payment. Unlike disposal, this reports a failure. */
   async release(options?: CallOptions): Promise<api.HoldResult> {
     const release = this.#build("release", {}, options);
     this.#stopExtending();
@@ -126,21 +128,29 @@ export class HoldGuard implements AsyncDisposable {
 
   async #dispose(): Promise<void> {
     const { lifecycle, settings } = this.#dispatcher;
-    const releasing = this.#armed ? lifecycle.track(this.#releaseUnlessInUse()) : undefined;
+    const armed = this.#armed;
+    // The release takes over the record of payments, which it needs until it is sent.
+    this.#armed = undefined;
+    const releasing = armed && lifecycle.track(this.#releaseUnlessPaid(armed));
     this.detach();
     await releasing?.catch(settings.onBackgroundError);
   }
 
   #disarm(): void {
     this.#stopExtending();
-    this.#armed = false;
+    if (this.#armed !== undefined) this.#dispatcher.guarded.remove(this.#armed);
+    this.#armed = undefined;
   }
 
-  async #releaseUnlessInUse(): Promise<void> {
-    const { admitted } = this.#dispatcher;
-    if (this.#isShared && !this.#beganPayment) {
+  async #releaseUnlessPaid(hold: GuardedHold): Promise<void> {
+    const { admitted, guarded } = this.#dispatcher;
+    try {
+      if (hold.payments > 0) return;
+      // Another process may have begun the payment, and this client may begin one meanwhile.
       const { state } = await getHold(admitted, this.#held);
-      if (state === "PAYING" || state === "CONFIRMED") return;
+      if (state === "PAYING" || state === "CONFIRMED" || hold.payments > 0) return;
+    } finally {
+      guarded.remove(hold);
     }
     await this.#execute(this.#build("release", {}, undefined), undefined, admitted);
   }
@@ -196,7 +206,8 @@ export class HoldGuard implements AsyncDisposable {
     } catch (error) {
       // An extension that is overtaken by the guard's own confirm or release fails harmlessly.
       if (this.#extending) this.#dispatcher.settings.onBackgroundError(error);
-      if (!isRetryable(error) && !hasCode(error, "TRIP_FROZEN")) return;
+      const isPaused = hasCode(error, "TRIP_FROZEN") || hasCode(error, "CLUSTER_CLOSED");
+      if (!isRetryable(error) && !isPaused) return;
     }
     if (!this.#extending) return;
     this.#timer = setTimeout(() => void this.#keepExtended(ttlMs), ttlMs / 3).unref();

@@ -59,6 +59,13 @@ export type {
   TripUpdate,
   UpdateTripRequest,
 } from "./management.js";
+export type {
+  BookingToLoad,
+  LoadBookingsRequest,
+  Loaded,
+  LoadResult,
+  SegmentToLoad,
+} from "./loading.js";
 export { manifestCsv, type Manifest, type ManifestQuery } from "./manifest.js";
 export type {
   ChangeKind,

@@ -1,5 +1,6 @@
 // Changes trips that are on sale.
 
+import { ifIncarnationOf, ifNamesOf, ifPlanOf, ifVersionOf } from "./arguments/carried.js";
 import { done } from "./commands/build.js";
 import { supersededHold } from "./commands/superseded.js";
 import type { Done, HoldCommand, NamesPlaces, TripCommand } from "./commands/types.js";
@@ -55,14 +56,14 @@ export interface TripUpdate {
 export interface UpdateTripRequest extends TripUpdate, TripCommand, NamesPlaces {
   /** Accepts the losses that a preview counts as `unfit` and `shrunk`. */
   force?: boolean;
-  /** Fails with `VERSION_MISMATCH` unless the trip has this version. */
+  /** Fails with `VERSION_MISMATCH` unless the trip has this version. Default: a spread `Trip`'s. */
   ifVersion?: bigint;
   /** The `planId` of a preview. Any other plan fails with `VERSION_MISMATCH`. */
   ifPlan?: bigint;
 }
 
 export interface CancelTripRequest extends TripCommand {
-  /** Fails with `VERSION_MISMATCH` unless the trip has these. */
+  /** Fails with `VERSION_MISMATCH` unless the trip has these. Default: those of a passed `Trip`. */
   ifVersion?: bigint;
   ifIncarnation?: bigint;
   /**
@@ -150,7 +151,10 @@ export async function updateTrip(
   request: UpdateTripRequest,
   options?: CallOptions,
 ): Promise<Receipt> {
-  const { force, ifVersion, ifPlan, ifNames } = request;
+  const { force } = request;
+  const ifVersion = ifVersionOf(request);
+  const ifPlan = ifPlanOf(request);
+  const ifNames = ifNamesOf(request);
   // On the wire, 0 would skip the check that the caller has asked for.
   if (ifPlan === 0n) throw invalid("ifPlan", "must be the planId of a preview");
   const command = { tripId: request.tripId, commandId: request.commandId ?? newId() };
@@ -174,8 +178,11 @@ export async function cancelTrip(
   request: CancelTripRequest,
   options?: CallOptions,
 ): Promise<Receipt> {
-  const { ifVersion, ifIncarnation, notDeparted } = request;
-  const wire = pb.CancelTripRequest.create({ ifVersion, ifIncarnation, notDeparted });
+  const wire = pb.CancelTripRequest.create({
+    ifVersion: ifVersionOf(request),
+    ifIncarnation: ifIncarnationOf(request),
+    notDeparted: request.notDeparted,
+  });
   return receipt(await sendCommand(dispatcher, methods.cancelTrip, request, wire, options));
 }
 
@@ -194,7 +201,7 @@ export async function setChannel(
   options?: CallOptions,
 ): Promise<Receipt> {
   const channel = definition.wireChannel(request.channel);
-  const wire = pb.SetChannelRequest.create({ channel, ifNames: request.ifNames });
+  const wire = pb.SetChannelRequest.create({ channel, ifNames: ifNamesOf(request) });
   return receipt(await sendCommand(dispatcher, methods.setChannel, request, wire, options));
 }
 
@@ -203,7 +210,7 @@ export async function setClass(
   request: SetClassRequest,
   options?: CallOptions,
 ): Promise<Receipt> {
-  const wire = { ...wireClass(request), ifNames: request.ifNames ?? 0n };
+  const wire = { ...wireClass(request), ifNames: ifNamesOf(request) ?? 0n };
   return receipt(await sendCommand(dispatcher, methods.setClass, request, wire, options));
 }
 
@@ -212,7 +219,8 @@ export async function setClasses(
   request: SetClassesRequest,
   options?: CallOptions,
 ): Promise<Receipt> {
-  const { changes, replace, ifNames }: Partial<SetClassesRequest> = request;
+  const { changes, replace }: Partial<SetClassesRequest> = request;
+  const ifNames = ifNamesOf(request);
   if (!changes) throw invalid("changes", "is required");
   const wire = pb.SetClassesRequest.create({ changes: changes.map(wireClass), replace, ifNames });
   return receipt(await sendCommand(dispatcher, methods.setClasses, request, wire, options));

@@ -10,6 +10,8 @@ export interface ClientOptions {
   token?: string;
   /** Limits calls to this `Client.history`. After a restore they fail with `HISTORY_CHANGED`. */
   history?: bigint;
+  /** Lets an `inventory-admin` hold, confirm and cancel while a restored cluster is closed. */
+  whileClosed?: boolean;
   /** Total time allowed for a call, including retries. Default: 5,000. */
   deadlineMs?: number;
   /** The longest wait for a reply before the call is sent again. Default: 1,000. */
@@ -58,7 +60,7 @@ export interface CallOptions {
   finalRefusal?: boolean;
 }
 
-export type Settings = Required<Omit<ClientOptions, "tls" | "token" | "history">>;
+export type Settings = Required<Omit<ClientOptions, "tls" | "token" | "history" | "whileClosed">>;
 
 /** The longest delay that a Node.js timer supports, less a margin for sums of timeouts. */
 export const MAX_TIMEOUT_MS = 2 ** 30;

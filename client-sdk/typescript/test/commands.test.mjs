@@ -26,7 +26,8 @@ test("a hold is extended, paid, confirmed, swapped, transferred and cancelled", 
   const { fence } = await client.swap({ ...held, give: ["1B"], take: ["2B"] });
   await assert.rejects(client.confirm(held), { code: "HOLD_CONFIRMED", superseded: true });
   const transferred = await client.transfer({ ...held, fence, buyerId: "grace" });
-  assert.equal((await client.cancel({ ...held, seats: ["1A"] })).left, 1);
+  const booking = { ...held, fence: transferred.fence };
+  assert.equal((await client.cancel({ ...booking, seats: ["1A"] })).left, 1);
   const hold = await client.getHold(held);
   assert.deepEqual(
     [hold.holdId, hold.state, hold.seats, hold.legs, hold.buyerId, hold.reference, hold.fence],

@@ -21,6 +21,8 @@ test("a duplicate request leaves the hold to the first one", async () => {
   await client.withHold(request, () => {});
   assert.equal(await stateOf(request), "PAYING");
   await leave(first);
+  assert.equal(await stateOf(request), "PAYING");
+  await first.release();
   assert.equal(await stateOf(request), "RELEASED");
 });
 

@@ -59,16 +59,18 @@ test("calls past the limit are rejected, and closing waits for the others", asyn
   await assert.rejects(hold(), { kind: "invalid", message: "the client is closed" });
 });
 
-test("withHold releases after an error, and keeps a confirmed hold", async () => {
+test("withHold releases after an error, and keeps a paying or confirmed hold", async () => {
   const request = { tripId: await openTrip(), seats: ["1A"] };
   let held;
-  const declined = client.withHold(request, async (guard) => {
+  const fail = (isPaying) => async (guard) => {
     held = guard.held;
-    await guard.beginPayment();
-    throw new Error("card declined");
-  });
-  await assert.rejects(declined, /card declined/);
+    if (isPaying) await guard.beginPayment();
+    throw new Error("timed out");
+  };
+  await assert.rejects(client.withHold(request, fail(false)), /timed out/);
   assert.equal(await stateOf(held), "RELEASED");
+  await assert.rejects(client.withHold({ ...request, seats: ["2A"] }, fail(true)), /timed out/);
+  assert.equal(await stateOf(held), "PAYING");
   const confirm = (guard) => guard.confirm().then(() => guard.held);
   assert.equal(await stateOf(await client.withHold(request, confirm)), "CONFIRMED");
 });

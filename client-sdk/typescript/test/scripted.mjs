@@ -96,6 +96,7 @@ export async function scripted(t, options, first = view()) {
       to: connection.address,
       at: clock.elapsed(),
       isMarked: metadata.get("seatgrid-resent").length > 0,
+      isWhileClosed: metadata.get("seatgrid-while-closed").length > 0,
       cluster: String(metadata.get("seatgrid-cluster-bin")),
       reply: end,
       refuse: (code, fields) => end(problem(code, fields)),

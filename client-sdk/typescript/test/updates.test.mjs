@@ -54,12 +54,21 @@ test("replies and superseded replays have the places after a vehicle swap", asyn
   }
 });
 
+test("a trip that is passed on guards the command", async () => {
+  const tripId = await openTrip();
+  const trip = await client.getTrip({ tripId });
+  await client.updateTrip({ tripId, layout: BUS });
+  await assert.rejects(client.cancelTrip(trip), { code: "VERSION_MISMATCH" });
+  await assert.rejects(client.holdBest({ ...trip, quantity: 1 }), { code: "NAMES_CHANGED" });
+});
+
 test("a fence keeps a former owner from cancelling", async () => {
   const held = await book({ tripId: await openTrip(), seats: ["1A"], buyerId: "ada" });
   const tail = await client.tailFeed("end");
   const { fence } = await client.transfer({ ...held, buyerId: "grace" });
   const [change] = (await tail.next()).value.changes;
   assert.deepEqual([change.previousBuyerId, change.after.fence], ["ada", fence]);
+  await assert.rejects(client.cancel(held), { code: "HOLD_FENCED" });
   await assert.rejects(client.cancel({ ...held, ifFence: held.fence }), { code: "HOLD_FENCED" });
   assert.equal((await client.cancel({ ...held, ifFence: fence })).left, 0);
 });

@@ -29,6 +29,7 @@ const RESULTS = Object.entries({
     zones seats channels source sourceKey owners classes geometryId geometry namesId progress`,
   layout: "title stops rules source sourceKey",
   active: "tripId shard",
+  existed: "tripId holdId fence",
   moves: `version kept moved unfit planId retimed shrunk allocations retimings zoneMapping
     waitlistDropped classes units waitlist progress stops keptDepartures reopenedStops shortened
     ridesOver`,

@@ -10,6 +10,7 @@ import type { FeedQuery } from "../feed/read.js";
 import type { TailOptions } from "../feed/tail.js";
 import type { GuardOptions } from "../guard.js";
 import { fileOf } from "../layout/file.js";
+import type * as loading from "../loading.js";
 import type * as manage from "../management.js";
 import type { ManifestQuery } from "../manifest.js";
 import { wireEnum, type Legs, type Position } from "../model/basics.js";
@@ -111,6 +112,11 @@ const trip = named("tripId");
 const tripCommand = named("tripId", "commandId");
 const holdCommand = named("tripId", "commandId", "holdId");
 const ifNames = uint64;
+/** A result that was stored as JSON has its fence as a string. */
+const storedFence: Check = (name, value, lenient) => {
+  const isDecimal = typeof value === "string" && /^\d+$/.test(value);
+  uint64(name, isDecimal ? BigInt(value) : value, lenient);
+};
 const part = { ...named("seats", "quantity"), ifNames };
 const tripFields = {
   ...trip,
@@ -208,7 +214,10 @@ const commands: Record<keyof api.Commands, Check> = {
   ),
   confirm: object<api.ConfirmRequest>({ ...holdCommand, fence: uint64, late: converted }, sale),
   release: object<api.HoldCommand>(holdCommand, sale),
-  cancel: object<api.CancelRequest>({ ...holdCommand, ...part, ifFence: uint64 }, reducing),
+  cancel: object<api.CancelRequest>(
+    { ...holdCommand, ...part, fence: storedFence, ifFence: uint64 },
+    reducing,
+  ),
   swap: object<api.SwapRequest>(
     { ...holdCommand, ...named("give", "take"), fence: uint64, overrideRules: flag, ifNames },
     sale,
@@ -242,6 +251,21 @@ const ofSeason = {
   ...ignoring("tripIds", "countedTripIds", "zones", "freeSeats", "namesId", "served", "unserved"),
   required: ["name"],
 };
+
+const segmentToLoad = object<loading.SegmentToLoad>(
+  { seats: names, legs },
+  { ...ignoring("holdId"), required: ["seats", "legs"] },
+);
+const bookingToLoad = object<loading.BookingToLoad>(
+  {
+    ...named("holdId", "seats", "zone", "quantity", "buyerId", "reference"),
+    ...named("fromStop", "toStop", "fareClass", "channel"),
+    segments: list(segmentToLoad),
+    legs,
+    entitlements: names,
+  },
+  { required: ["holdId"] },
+);
 
 const start = textOr(object({ offset: uint64, timeMs: converted }, inherits(FEED)));
 const call = {
@@ -320,6 +344,10 @@ const schemas = {
     { ...holdCommand, buyerId: converted, fence: uint64, entitlements: names },
     sale,
   ),
+  loadBookings: object<loading.LoadBookingsRequest>(
+    { tripId: text, bookings: list(bookingToLoad), ifNames },
+    { required: ["tripId", "bookings"] },
+  ),
   joinWaitlist: commands.holdBest,
   leaveWaitlist: commands.release,
   waitlistStatus: holdRef,
@@ -370,6 +398,7 @@ const schemas = {
     closeTimeoutMs: converted,
     tls: object<TlsOptions>(named("ca", "caFile", "cert", "certFile", "key", "keyFile")),
     token: text,
+    whileClosed: flag,
     history: rule("a bigint history id", (value) => typeof value === "bigint" && value >= 0n),
     onBackgroundError: rule("a function", (value) => typeof value === "function"),
     ignoreUnknownOptions: flag,

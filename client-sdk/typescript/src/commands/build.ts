@@ -1,5 +1,6 @@
 // Converts each request to its wire form, and its reply to a result.
 
+import { ifNamesOf } from "../arguments/carried.js";
 import { invalid, malformed } from "../errors.js";
 import * as pb from "../generated/seatgrid/v1/inventory.js";
 import { formatId, idFromKey, newId, parseId, parseOptionalId } from "../ids.js";
@@ -100,16 +101,15 @@ export const builders: Builders = {
   },
 
   cancel(request, generateId) {
-    const { holdId, ifFence, ifNames } = request;
-    const selected = part(holdId, request);
+    const selected = part(request.holdId, request);
     // A whole booking is cancelled only once, so that needs no id.
     const isWhole = selected.seats.length + selected.quantity === 0;
     const id = request.commandId ?? (isWhole ? undefined : generateId());
     const value = pb.CancelRequest.create({
       ...target(request, id),
       ...selected,
-      fence: ifFence,
-      ifNames,
+      fence: request.ifFence ?? BigInt(request.fence ?? 0),
+      ifNames: ifNamesOf(request),
     });
     return command(id, { $case: "cancel", value }, "cancelled", reduced);
   },
@@ -122,7 +122,7 @@ export const builders: Builders = {
       give: wireNames("give", request.give),
       take: wireNames("take", request.take),
       overrideRules: request.overrideRules,
-      ifNames: request.ifNames,
+      ifNames: ifNamesOf(request),
     });
     return command(id, { $case: "swap", value }, "swapped", (reply) => ({
       ...holdResult(reply),
@@ -140,7 +140,7 @@ export const builders: Builders = {
       quantity: wireCount("quantity", request.quantity),
       legs: request.legs,
       reason: wireText("reason", request.reason),
-      ifNames: request.ifNames,
+      ifNames: ifNamesOf(request),
     });
     return command(id, { $case: "block", value }, "blocked", (reply) => ({
       ...done(reply),
@@ -156,7 +156,7 @@ export const builders: Builders = {
       blockId: parseId("blockId", request.blockId),
       commandId: parseId("commandId", id),
       ...part(request.blockId, request),
-      ifNames: request.ifNames,
+      ifNames: ifNamesOf(request),
     });
     return command(id, { $case: "unblock", value }, "unblocked", reduced);
   },
@@ -184,7 +184,9 @@ export function buildBatch<List extends readonly api.BatchCommand[]>(
     ) => Command<unknown>;
     // A resent batch must have the same body, so its commands cannot get random ids.
     const generateId = (): string => idFromKey(`${formatId(commandId)}/${index}`);
-    return build({ ...part, tripId: part.tripId ?? tripId }, generateId);
+    const ifNames = ifNamesOf(part) ?? ifNamesOf(request);
+    const whole = { ...part, tripId: part.tripId ?? tripId, ifNames };
+    return build(whole, generateId);
   });
   const commands = parts.map((part, tag) => ({ tag, command: part.wire }));
   const value = pb.BatchRequest.create({ tripId, commandId, commands });
@@ -253,7 +255,7 @@ function setHoldFields(
   wire.fareClass = wireText("fareClass", request.fareClass);
   wire.cheapestClass = request.cheapestClass ?? false;
   wire.overrideRules = request.overrideRules ?? false;
-  wire.ifNames = request.ifNames ?? 0n;
+  wire.ifNames = ifNamesOf(request) ?? 0n;
   return request.holdId === undefined ? id : formatId(wire.holdId);
 }
 

@@ -22,7 +22,7 @@ export interface HoldCommand extends TripCommand, HoldRef {}
 export interface NamesPlaces {
   /**
    * The `namesId` of the trip that they were chosen from. Fails with `NAMES_CHANGED` if an update
-   * has changed their meaning. Default: no check.
+   * has changed their meaning. Default: the `namesId` of a trip that is spread into the request.
    */
   ifNames?: bigint;
 }
@@ -118,10 +118,9 @@ export interface ConfirmRequest extends HoldCommand {
 
 /** The `seats` and `quantity` of an earlier result select nothing: `cancel(held)` cancels all. */
 export interface CancelRequest extends HoldCommand, Part, NamesPlaces {
-  /**
-   * The expected fencing token, which keeps a former owner from cancelling a transferred booking.
-   * The `fence` of an earlier result is not checked.
-   */
+  /** The expected fencing token, which keeps a former owner from cancelling after a transfer. */
+  fence?: bigint;
+  /** Replaces the `fence` of an earlier result. 0 skips the check. */
   ifFence?: bigint;
 }
 

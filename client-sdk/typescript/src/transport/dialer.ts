@@ -29,6 +29,7 @@ const CHANNEL_OPTIONS: ChannelOptions = {
 const RELOAD_INTERVAL_MS = 1_000;
 
 export const HISTORY_KEY = "seatgrid-history";
+const WHILE_CLOSED_KEY = "seatgrid-while-closed";
 
 export interface Headers {
   /** Lets a node pass the request on. Otherwise it names the leader in a `NOT_LEADER` reply. */
@@ -42,11 +43,13 @@ export class Dialer {
   /** `UID/ID` of the cluster that calls are meant for, once that is known. */
   cluster: Buffer | undefined;
   readonly #history: string | undefined;
+  readonly #whileClosed: boolean;
   readonly #authorization: string | undefined;
   readonly #tls: { options: TlsOptions; context: SecureContext; loadedAt: number } | undefined;
 
-  constructor({ tls, token, history }: ClientOptions) {
+  constructor({ tls, token, history, whileClosed }: ClientOptions) {
     this.#history = history?.toString();
+    this.#whileClosed = Boolean(whileClosed);
     if (token !== undefined) {
       if (tls === undefined) throw invalid("token", "needs the tls option");
       if (!/^[!-~]+$/.test(token.trim())) throw invalid("token", "must be printable ASCII");
@@ -86,6 +89,7 @@ export class Dialer {
     if (traceparent !== undefined) metadata.set("traceparent", traceparent);
     if (this.#authorization !== undefined) metadata.set("authorization", this.#authorization);
     if (this.#history !== undefined) metadata.set(HISTORY_KEY, this.#history);
+    if (this.#whileClosed) metadata.set(WHILE_CLOSED_KEY, "1");
     return metadata;
   }
 
