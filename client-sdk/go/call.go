@@ -87,6 +87,9 @@ func (s *session) newCall(
 	if !request.ProtoReflect().IsValid() {
 		return nil, invalid("request", "is nil")
 	}
+	if f := checkSelection(request); f != nil {
+		return nil, f
+	}
 	complete(request, NewID)
 	c := &call{
 		request: request, response: response, traceparent: traceparent(ctx), class: classOf(method, request),

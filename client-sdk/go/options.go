@@ -27,6 +27,9 @@ type Options struct {
 	// History limits calls to this result of [Client.History]. After a restore they are refused
 	// with CODE_HISTORY_CHANGED.
 	History *uint64
+	// WhileClosed lets an inventory-admin hold, confirm and cancel while a restored cluster is
+	// closed. Other clients are refused with CODE_CLUSTER_CLOSED.
+	WhileClosed bool
 	// Credentials make every connection use TLS 1.3.
 	Credentials *Credentials
 }

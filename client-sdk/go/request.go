@@ -80,6 +80,33 @@ func happensOnce(request proto.Message) bool {
 	return false
 }
 
+// checkSelection refuses a list that is empty but not nil. On the wire it would select everything,
+// which a computed selection never intends.
+func checkSelection(request proto.Message) *failure {
+	isEmpty := func(list []string) bool { return list != nil && len(list) == 0 }
+	switch r := request.(type) {
+	case *pb.CancelRequest:
+		if isEmpty(r.Seats) && r.Quantity == 0 {
+			return invalid("seats", "is empty; leave it nil to cancel the whole booking")
+		}
+	case *pb.UnblockRequest:
+		if isEmpty(r.Seats) && r.Quantity == 0 {
+			return invalid("seats", "is empty; leave it nil to remove the whole block")
+		}
+	case *pb.HoldSeasonRequest:
+		if isEmpty(r.TripIds) {
+			return invalid("trip_ids", "is empty; leave it nil to hold all trips")
+		}
+	case *pb.BatchRequest:
+		for _, command := range r.Commands {
+			if f := checkSelection(chosen(command, commandOneof)); f != nil {
+				return f
+			}
+		}
+	}
+	return nil
+}
+
 // complete sets the fields of a request that are the client's responsibility.
 func complete(request proto.Message, newID func() []byte) {
 	message := request.ProtoReflect()

@@ -26,6 +26,7 @@ const (
 	historyKey     = "seatgrid-history"
 	noForwardKey   = "seatgrid-no-forward"
 	problemKey     = "seatgrid-problem-bin"
+	whileClosedKey = "seatgrid-while-closed"
 	resentKey      = "seatgrid-resent"
 	traceparentKey = "traceparent"
 
@@ -52,6 +53,9 @@ func newDialer(options Options) (*dialer, *failure) {
 	}
 	if options.History != nil {
 		d.metadata.Set(historyKey, strconv.FormatUint(*options.History, 10))
+	}
+	if options.WhileClosed {
+		d.metadata.Set(whileClosedKey, "1")
 	}
 	var security credentials.TransportCredentials = insecure.NewCredentials()
 	if files := options.Credentials; files != nil {

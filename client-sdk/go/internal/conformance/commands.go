@@ -87,6 +87,14 @@ func onHold(c *seatgrid.Client, r *request) (object, error) {
 	case "transfer":
 		it, err := c.Transfer(ctx, &pb.TransferRequest{TripId: trip, HoldId: hold, CommandId: key, BuyerId: r.Buyer})
 		return object{"fence": it.GetFence()}, err
+	case "load_bookings":
+		booking := &pb.BookingToLoad{HoldId: hold, Seats: r.Seats, BuyerId: r.Buyer}
+		it, err := c.LoadBookings(ctx, &pb.LoadBookingsRequest{TripId: trip, Bookings: []*pb.BookingToLoad{booking}})
+		if err != nil {
+			return nil, err
+		}
+		result := it.Results[0]
+		return object{"loaded": result.Problem == nil, "fence": result.Fence, "existed": result.Existed}, nil
 	case "leave_waitlist":
 		return receiptJSON(c.LeaveWaitlist(ctx, &pb.LeaveWaitlistRequest{TripId: trip, HoldId: hold, CommandId: key}))
 	}
