@@ -135,7 +135,7 @@ def arguments(request: Json) -> tuple[list[object], Json]:
         return [request["group"]], {}
     op, trip, fields = request["op"], request["trip"], pick(request, *KEYWORDS) | if_names(request)
     if op in ON_A_HOLD:
-        fence = 0 if op == "cancel" else fields.pop("fence", 0)
+        fence = fields.pop("fence", 0)
         return [seatgrid.HoldRef(trip, UUID(fields.pop("hold_id")), fence)], fields
     if op == "update_trip":
         fields.pop("stops", None)
@@ -256,6 +256,12 @@ class Driver:
         if request["op"] == "extend_season":
             added = await call(client.add_season_trip, request["season"], request["trip"])
             return {"served": added.served, "unserved": [it.code.name for it in added.unserved]}
+        if request["op"] == "load_bookings":
+            booking = seatgrid.BookingToLoad(request["hold_id"], **pick(request, "seats", "buyer"))
+            (result,) = await call(client.load_bookings, request["trip"], [booking])
+            if isinstance(result, seatgrid.SeatgridError):
+                return {"loaded": False, "fence": 0, "existed": False}
+            return {"loaded": True, "fence": result.fence, "existed": result.existed}
         args, kwargs = arguments(request)
         return result_json(await call(getattr(client, request["op"]), *args, **kwargs))
 

@@ -189,6 +189,16 @@ CASES = {
         result={"ended": 1},
     ),
     "Management/DeleteTrip": Case("delete_trip", ["DELETED"], OPEN, undo=steps.open_trip),
+    # Its refusals are results of single bookings, so no state refuses the request.
+    "Management/LoadBookings": on_hold(
+        "load_bookings",
+        ["CONFIRMED"],
+        HELD,
+        refused=(),
+        undo=steps.cancel,
+        fields={"seats": ["1A", "1B"]},
+        result={"loaded": True},
+    ),
     "Management/SetChannel": Case(
         "set_channel",
         ["UPDATED"],

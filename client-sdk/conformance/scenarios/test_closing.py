@@ -72,7 +72,7 @@ def test_close_ends_watches_and_consumers(client, observer, proxies, trip):
 
 
 @pytest.mark.needs("guards")
-@pytest.mark.parametrize(("ending", "state"), [("confirm", "CONFIRMED"), ("drop", "RELEASED")])
+@pytest.mark.parametrize(("ending", "state"), [("confirm", "CONFIRMED"), ("drop", "PAYING")])
 def test_close_waits_for_an_open_guard_and_accepts_its_calls(
     connect, begin_close, observer, trip, ending, state
 ):

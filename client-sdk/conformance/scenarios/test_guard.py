@@ -53,6 +53,21 @@ def test_a_duplicate_guard_leaves_a_paying_hold(client, connect, observer, trip,
     assert observer.taken(trip) == {"1A": "SOLD"}
 
 
+@pytest.mark.parametrize("payer", ["the guard", "its client", "another client"])
+def test_a_guard_leaves_a_hold_whose_payment_has_begun(connect, client, observer, trip, payer):
+    owner = connect()
+    guard = owner.open("guard", trip=trip, seats=["1A"])
+    hold = {"trip": trip, "hold_id": guard.opened.hold_id}
+    if payer == "the guard":
+        guard.begin_payment()
+    else:
+        (owner if payer == "its client" else client).begin_payment(**hold)
+    guard.drop()
+    # This waits for the background work of guards.
+    owner.close()
+    assert observer.state(trip, hold["hold_id"]) == "PAYING"
+
+
 def test_a_guard_whose_own_reply_was_lost_still_releases(warm, observer, proxies, trip):
     guard = warm().child("guard")
     proxies.pause("replies")

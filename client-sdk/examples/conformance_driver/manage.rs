@@ -37,6 +37,22 @@ pub(crate) async fn run(client: &Client, request: &Request) -> Result<Value> {
             let transfer = Transfer::new(&trip, hold, BuyerId::new(&request.buyer)?);
             json!({ "fence": client.transfer(with_id!(request, transfer)).await?.fence.get() })
         }
+        "load_bookings" => {
+            let booking = pb::BookingToLoad {
+                hold_id: hold.as_bytes().to_vec().into(),
+                buyer_id: request.buyer.clone(),
+                seats,
+                ..Default::default()
+            };
+            let load = pb::LoadBookingsRequest {
+                trip_id: trip.as_str().to_owned(),
+                bookings: vec![booking],
+                if_names: names,
+            };
+            let result = client.load_bookings(load).await?.results.remove(0);
+            let loaded = result.problem.is_none();
+            json!({ "loaded": loaded, "fence": result.fence, "existed": result.existed })
+        }
         "join_waitlist" => {
             let party = HoldBest { id: hold, ..HoldBest::new(&trip, request.quantity) };
             let join = JoinWaitlist::new(party).if_names(names);
