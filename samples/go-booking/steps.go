@@ -95,6 +95,10 @@ func choose(err error, ifDone, ifRefused step) (step, error) {
 	switch {
 	case !errors.As(err, &refused):
 		return ifDone, err
+	case refused.Code == pb.Code_CODE_CLUSTER_CLOSED:
+		// This says nothing about the order: its booking may stand. The step is repeated until an
+		// operator has reopened the restored cluster.
+		return ifDone, err
 	case refused.Code == pb.Code_CODE_HOLD_CONFIRMED,
 		refused.Code == pb.Code_CODE_HOLD_FENCED && refused.Superseded:
 		// An earlier attempt succeeded and still stands, perhaps on other seats.

@@ -57,6 +57,10 @@ public final class Checkout {
       if (refusal.code() == Code.CODE_ID_REUSED) {
         throw refusal;
       }
+      // The order may be paid and booked. A restored cluster tells that only once it is reopened.
+      if (refusal.code() == Code.CODE_CLUSTER_CLOSED) {
+        throw new Failure.Unknown(refusal);
+      }
       // A concurrent attempt has booked the order.
       if (refusal.code() != Code.CODE_HOLD_CONFIRMED) {
         payments.refund(order);
