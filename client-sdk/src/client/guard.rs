@@ -19,8 +19,8 @@ use crate::request::{BeginPayment, Extend, HoldWith, Release, Swap};
 
 /// Releases its hold on drop, unless the hold was confirmed or released.
 ///
-/// Once a payment has begun, through the guard or not, dropping releases nothing: the buyer may have
-/// been charged. Only [`HoldGuard::release`] or the payment window then ends the hold.
+/// Once a payment has begun, through the guard or not, dropping releases nothing: the buyer may
+/// have been charged. Only [`HoldGuard::release`] or the payment window then ends the hold.
 ///
 /// The release runs in the background with the usual retries. If it fails, the hold expires
 /// normally. If a client has several guards of one hold, only the last one releases it.

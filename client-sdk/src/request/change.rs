@@ -13,8 +13,8 @@ use crate::error::Error;
 use crate::reply::Held;
 use crate::request::id::new_command_id;
 
-/// Stands for an empty selection, which on the wire would cancel the whole booking. No seat has this
-/// name, so a node refuses it also in a batch.
+/// Stands for an empty selection, which on the wire would cancel the whole booking. No seat has
+/// this name, so a node refuses it also in a batch.
 const NO_SEAT: &str = "";
 
 /// Extends a hold's TTL.
