@@ -107,11 +107,12 @@ impl Directory {
 
     /// The name by which clients tell this cluster from others.
     pub(crate) fn cluster_name(&self) -> ClusterName {
-        let uid = match self.map.borrow().cluster_uid {
-            0 => String::new(),
-            uid => format!("{uid:016x}"),
-        };
-        ClusterName::new(&self.cluster_id, uid)
+        ClusterName::new(&self.cluster_id, uid_text(self.map.borrow().cluster_uid))
+    }
+
+    /// See `GetTopologyResponse.origin_uid`.
+    pub(crate) fn origin_uid(&self) -> String {
+        uid_text(self.history.own().origin_uid)
     }
 
     pub(crate) fn map(&self) -> Arc<ClusterMap> {
@@ -373,4 +374,9 @@ pub(crate) fn new_cluster_map(
         groups: initial_groups(config, options, nodes.len()),
     };
     Ok(initial_map(&nodes, counts, options.membership.replication_factor))
+}
+
+/// A cluster's uid as clients see it. Empty for 0, which stands for none.
+fn uid_text(uid: u64) -> String {
+    if uid == 0 { String::new() } else { format!("{uid:016x}") }
 }

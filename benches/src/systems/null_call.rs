@@ -51,6 +51,8 @@ pub async fn serve(listener: TcpListener) -> io::Result<()> {
         history: 0,
         drill: false,
         cluster_uid: "null".to_owned(),
+        origin_uid: String::new(),
+        closed: false,
         shard_count: 1,
         nodes: vec![NodeInfo { node_id: NODE, endpoint }],
         shards: vec![ShardInfo { shard: 0, leader: NODE, term: 1, voters: vec![NODE] }],

@@ -93,6 +93,7 @@ impl SimNode {
             cluster_id: "simulation".to_owned(),
             drill: false,
             cluster_uid: String::new(),
+            origin_uid: String::new(),
             history: 0,
             shard_count: self.world.shards,
             nodes: nodes.collect(),

@@ -1,6 +1,7 @@
 //! Builds the data directory of one node of a new cluster.
 
 use std::collections::BTreeMap;
+use std::num::NonZeroU64;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
@@ -26,7 +27,7 @@ use crate::data_dir::identity::{self, Identity};
 use crate::data_dir::map_file;
 use crate::directory::new_cluster_map;
 use crate::history::record;
-use crate::metadata::seed::seed_metadata;
+use crate::metadata::seed::{exported_origin, seed_metadata};
 use crate::placement::groups;
 
 /// Log indexes that a restore skips, so that the new log does not look like a continuation of the
@@ -103,6 +104,8 @@ pub struct Restore {
     first_node: u64,
     after_fence: u64,
     drill: bool,
+    /// The uid of the cluster that was backed up, or 0 if the backup does not say.
+    predecessor: u64,
 }
 
 impl Restore {
@@ -164,6 +167,7 @@ impl Restore {
             first_node: nodes.into_keys().fold(id, u64::min),
             after_fence: 0,
             drill: false,
+            predecessor: 0,
         })
     }
 
@@ -177,6 +181,12 @@ impl Restore {
     #[must_use]
     pub fn drill(self, drill: bool) -> Self {
         Self { drill, ..self }
+    }
+
+    /// Names the cluster that was backed up, so that its clients follow to the new one.
+    #[must_use]
+    pub fn predecessor(self, cluster_uid: Option<NonZeroU64>) -> Self {
+        Self { predecessor: cluster_uid.map_or(0, NonZeroU64::get), ..self }
     }
 
     /// Whether the new cluster places a replica of the shard on this node.
@@ -212,7 +222,13 @@ impl Restore {
         let path = &directory.path;
         let history =
             record::restored(self.history.into_inner(), identity.node_id, self.first_node);
-        let history = pb::History { after_fence: self.after_fence, drill: self.drill, ..history };
+        // The metadata of release 0.5.0 has no origin, so the line begins at its cluster.
+        let origin_uid = match exported_origin(metadata) {
+            0 => self.predecessor,
+            exported => exported,
+        };
+        let history =
+            pb::History { after_fence: self.after_fence, drill: self.drill, origin_uid, ..history };
         seed_metadata(path, metadata)
             .and_then(|()| map_file::save(path, &self.map))
             .and_then(|()| record::save(path, &history))

@@ -59,12 +59,13 @@ pub(crate) fn recovered(own: &History, lost: &BTreeSet<u64>, cluster_uid: u64) -
     merged(own, &History { drill: own.drill, closed: true, ..next })
 }
 
-/// `next`, with the losses and the fence limit that only `own` has.
+/// `next`, with the losses, the fence limit and the origin that only `own` has.
 pub(super) fn merged(own: &History, next: &History) -> History {
     let mut lost = [&own.lost[..], &next.lost].concat();
     lost.sort_unstable_by_key(|it| (it.node_id, std::cmp::Reverse(it.history)));
     lost.dedup_by_key(|it| it.node_id);
-    History { lost, after_fence: own.after_fence.max(next.after_fence), ..*next }
+    let origin_uid = if next.origin_uid == 0 { own.origin_uid } else { next.origin_uid };
+    History { lost, origin_uid, after_fence: own.after_fence.max(next.after_fence), ..*next }
 }
 
 /// What a node knows about itself.
@@ -144,6 +145,12 @@ mod tests {
         assert_eq!([2, 4, 5].map(|id| node(id, &old).relation(1, &second)), [Lost, Lost, Adopt]);
         assert_eq!([2, 4].map(|id| node(id, &first).relation(1, &second)), [Adopt, Lost]);
         assert_eq!(Local { cluster_uid: 8, ..node(5, &old) }.relation(1, &first), Replaced);
+    }
+
+    #[test]
+    fn a_recovery_keeps_the_origin_of_a_restore() {
+        let restored = History { origin_uid: 7, ..restored(0, 1, 1) };
+        assert_eq!(recovered(&restored, &[2].into(), 9).origin_uid, 7);
     }
 
     #[test]

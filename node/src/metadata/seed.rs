@@ -15,6 +15,9 @@ const LOADED_PREFIX: &str = "seed/";
 /// Has that prefix, so that an export never has the index of an earlier history.
 const INDEX_KEY: &str = "seed/index";
 
+/// The origin of a cluster that is restored from the export. Each export writes it anew.
+const ORIGIN_KEY: &str = "seed/origin";
+
 /// Size at which a part ends.
 const PART_BYTES: usize = 128 << 10;
 
@@ -31,7 +34,16 @@ pub(crate) fn has_seed(data_dir: &Path) -> bool {
 /// it orders exports whatever the clocks showed.
 #[must_use]
 pub fn metadata_index(exported: &[u8]) -> u64 {
-    exported_value(exported, INDEX_KEY).and_then(|it| u64::decode(it).ok()).unwrap_or(0)
+    exported_number(exported, INDEX_KEY)
+}
+
+/// The origin of a cluster that is restored from this export; 0 if its release does not say.
+pub(crate) fn exported_origin(exported: &[u8]) -> u64 {
+    exported_number(exported, ORIGIN_KEY)
+}
+
+fn exported_number(exported: &[u8], key: &str) -> u64 {
+    exported_value(exported, key).and_then(|it| u64::decode(it).ok()).unwrap_or(0)
 }
 
 /// The value of one key in exported metadata.
@@ -56,6 +68,12 @@ impl Metadata {
         let state = self.state();
         let values = state.scan("").filter(|(key, _)| !key.starts_with(LOADED_PREFIX));
         let all = values.fold(Transaction::default(), |all, (key, it)| all.put(key, it.clone()));
+        // All restores of a cluster share one origin, also restores of restores.
+        let origin_uid = match self.directory.history.own().origin_uid {
+            0 => self.directory.map().cluster_uid,
+            inherited => inherited,
+        };
+        let all = all.put(ORIGIN_KEY, origin_uid.encode_to_vec().into());
         all.put(INDEX_KEY, state.index.encode_to_vec().into()).encode_to_vec().into()
     }
 

@@ -72,6 +72,7 @@ impl Monitor {
             drill: directory.history.own().drill,
             closed: directory.history.is_closed(),
             cluster_uid: directory.cluster_name().uid,
+            origin_uid: directory.origin_uid(),
             shard_count: table.count(),
             nodes: table.routing().endpoints.iter().map(node).collect(),
             shards: match selected {

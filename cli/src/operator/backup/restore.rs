@@ -117,6 +117,7 @@ pub(super) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     }
     let restore = Restore::begin(&config, &options, args.id, &args.data_dir)?;
     let restore = restore.after_fence(args.fence.after_fence).drill(args.drill);
+    let restore = restore.predecessor(backup.cluster_uid().await?);
     let copies = backup.manifest.shards.iter().filter(|copy| restore.hosts(copy.shard));
     let bar = progress(copies.clone().map(|copy| copy.bytes).sum(), BYTES_BAR);
     let restored = async {
