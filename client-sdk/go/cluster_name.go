@@ -28,6 +28,50 @@ func (c clusterName) String() string {
 	return fmt.Sprintf("`%s` (%s)", c.id, c.uid)
 }
 
+// newClientHint ends the message about a cluster that has the id of the client's.
+const newClientHint = "a client follows only a restore of its cluster, " +
+	"so create a new client if the change is intended"
+
+// A lineage is what the nodes with the client's uid have reported. A restored node reports its
+// history before it has a uid, so topology.history cannot tell whether a cluster is newer.
+type lineage struct {
+	uid string
+	// originUID is empty unless the cluster was restored.
+	originUID string
+	history   uint64
+	isDrill   bool
+}
+
+func (l *lineage) learn(view *pb.GetTopologyResponse) {
+	l.uid = view.ClusterUid
+	if view.OriginUid != "" {
+		l.originUID = view.OriginUid
+	}
+	l.history = max(l.history, view.History)
+	l.isDrill = l.isDrill || view.Drill
+}
+
+// isRestoredAs reports whether the view's cluster is a later restore of the client's.
+func (l *lineage) isRestoredAs(view *pb.GetTopologyResponse) bool {
+	// Test sales and real sales must not mix, in either direction.
+	if view.Drill || l.isDrill {
+		return false
+	}
+	// The cluster is new, or its backup did not say where it was from.
+	if view.OriginUid == "" {
+		return false
+	}
+	isSameLine := view.OriginUid == l.uid || view.OriginUid == l.originUID
+	// An earlier restore that is started again lacks the later sales, and is not closed.
+	return isSameLine && view.History > l.history
+}
+
+// isOtherDrill recognises a drill even before it has a uid. Its history id must not be taken over.
+func (l *lineage) isOtherDrill(view *pb.GetTopologyResponse) bool {
+	isLive := l.uid != "" && !l.isDrill
+	return isLive && view.Drill && view.ClusterUid != l.uid
+}
+
 // name is the zero value until an endpoint has answered.
 func (t *topology) name() clusterName {
 	if name := t.dialer.cluster.Load(); name != nil {
@@ -53,7 +97,16 @@ func (t *topology) isForeign(view *pb.GetTopologyResponse) bool {
 	if t.shards == nil {
 		return false
 	}
-	return !t.hasSameSettings(view) || t.hasOtherUID(view)
+	return !t.hasSameSettings(view) || t.hasOtherUID(view) || t.lineage.isOtherDrill(view)
+}
+
+// describeForeign says which cluster a foreign view belongs to.
+func (t *topology) describeForeign(view *pb.GetTopologyResponse) string {
+	reason := fmt.Sprintf("it belongs to cluster %v, with %d shards", nameOf(view), view.ShardCount)
+	if view.ClusterId == t.name().id {
+		return reason + "; " + newClientHint
+	}
+	return reason
 }
 
 func (t *topology) hasSameSettings(view *pb.GetTopologyResponse) bool {
@@ -117,37 +170,10 @@ func (t *topology) isNamesakeAtSeed(a answer) bool {
 	return a.view != nil && a.node.isSeed && t.hasSameSettings(a.view) && t.hasOtherUID(a.view)
 }
 
-// isNeighbour reports whether the view's cluster is known to exist beside the client's. It requires
-// the mutex.
-func (t *topology) isNeighbour(view *pb.GetTopologyResponse) bool {
-	// Nodes from before a restore may still have answered beside the restored ones.
-	isRestore := view.History > t.history && !view.Drill
-	if isRestore {
-		return false
-	}
-	for _, uid := range t.neighbours {
-		if uid == view.ClusterUid {
-			return true
-		}
-	}
-	return false
-}
-
-// noteNeighbours takes a round in which the client's cluster has answered. A later outage must not
-// make the client take another cluster of that round for a successor. It requires the mutex.
-func (t *topology) noteNeighbours(answers []answer) {
-	for _, a := range answers {
-		if t.isNamesakeAtSeed(a) {
-			t.neighbours[a.node] = a.view.ClusterUid
-		}
-	}
-}
-
-// mayBeSuccessor reports whether the answer can be that of the client's cluster after it has been
-// recreated or restored. Only the application's endpoints say which cluster it means. It requires
-// the mutex.
+// mayBeSuccessor reports whether the answer is that of a restore of the client's cluster. Only the
+// application's endpoints say which cluster it means. It requires the mutex.
 func (t *topology) mayBeSuccessor(a answer) bool {
-	return t.isNamesakeAtSeed(a) && !t.isNeighbour(a.view)
+	return t.isNamesakeAtSeed(a) && t.lineage.isRestoredAs(a.view)
 }
 
 // adoptSuccessor takes the answers of all nodes. It follows a successor only if the known cluster
@@ -158,7 +184,6 @@ func (t *topology) adoptSuccessor(answers []answer) {
 	var successor *pb.GetTopologyResponse
 	for _, a := range answers {
 		if a.view != nil && nameOf(a.view) == t.name() {
-			t.noteNeighbours(answers)
 			return
 		}
 		if t.mayBeSuccessor(a) {

@@ -87,14 +87,19 @@ func TestASuccessorIsAdoptedOnlyFromAnEndpointWhenTheClusterIsGone(t *testing.T)
 	known := viewOf("staging", "a", 1, 7)
 	known.History = 5
 	successor := viewOf("staging", "b", 3, 1)
+	successor.OriginUid = "a"
+	successor.History = 6
+	otherID := viewOf("production", "b", 3, 1)
+	otherID.OriginUid = "a"
+	otherID.History = 6
 	for name, c := range map[string]struct {
 		views     map[uint64]*pb.GetTopologyResponse
 		isAdopted bool
 	}{
-		"recreated":          {map[uint64]*pb.GetTopologyResponse{2: successor}, true},
+		"restored":           {map[uint64]*pb.GetTopologyResponse{2: successor}, true},
 		"still there":        {map[uint64]*pb.GetTopologyResponse{2: successor, 3: known}, false},
 		"advertised address": {map[uint64]*pb.GetTopologyResponse{1: successor}, false},
-		"other id":           {map[uint64]*pb.GetTopologyResponse{2: viewOf("production", "b", 3, 1)}, false},
+		"other id":           {map[uint64]*pb.GetTopologyResponse{2: otherID}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newScript(t)
@@ -114,7 +119,7 @@ func TestASuccessorIsAdoptedOnlyFromAnEndpointWhenTheClusterIsGone(t *testing.T)
 			for fact, isTrue := range map[string]bool{
 				"new uid":          topology.name().uid == "b",
 				"new leader":       leader == s.node(3),
-				"new history":      topology.knownHistory() == 0,
+				"new history":      topology.knownHistory() == 6,
 				"another pipeline": pipelined.isDiscarded.Load(),
 			} {
 				if isTrue != c.isAdopted {
@@ -125,35 +130,50 @@ func TestASuccessorIsAdoptedOnlyFromAnEndpointWhenTheClusterIsGone(t *testing.T)
 	}
 }
 
-func TestAClusterThatHasAnsweredBesideTheOwnIsAdoptedOnlyIfItIsARestore(t *testing.T) {
+func TestAClientFollowsOnlyALaterRestoreOfItsCluster(t *testing.T) {
 	for name, c := range map[string]struct {
-		uid     string
-		history uint64
-		isDrill bool
-		wantUID string
+		origin        string
+		history       uint64
+		isDrill       bool
+		startsOnDrill bool
+		isFollowed    bool
 	}{
-		"another cluster": {"b", 5, false, "a"},
-		"drill":           {"b", 6, true, "a"},
-		"restore":         {"b", 6, false, "b"},
-		"recreated since": {"c", 0, false, "c"},
+		"a restore of its backup":        {origin: "a", history: 6, isFollowed: true},
+		"another restore of its origin":  {origin: "o", history: 6, isFollowed: true},
+		"an earlier restore":             {origin: "o", history: 4},
+		"a new cluster":                  {},
+		"a backup without an identity":   {history: 6},
+		"a restore of another cluster":   {origin: "x", history: 6},
+		"a drill":                        {origin: "o", history: 6, isDrill: true},
+		"the live cluster after a drill": {origin: "o", history: 6, startsOnDrill: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newScript(t)
 			topology := s.session.topology
 			own := viewOf("staging", "a", 1, 1)
+			own.OriginUid = "o"
 			own.History = 5
-			s.answerTopology(1, own)
-			answerOf := func(uid string) answer {
-				view := viewOf("staging", uid, 2, 1)
-				view.History = c.history
-				view.Drill = c.isDrill
-				return answer{node: s.node(2), view: view}
+			own.Drill = c.startsOnDrill
+			s.answerTopology(2, own)
+			// A restored node reports its history before it has a uid.
+			view := viewOf("staging", "", 2, 1)
+			view.OriginUid = c.origin
+			view.History = c.history
+			view.Drill = c.isDrill
+			s.answerTopology(2, view)
+			if c.isDrill && topology.knownHistory() != 5 {
+				t.Error("the client has taken over the history of a drill")
 			}
-			topology.adoptSuccessor([]answer{{node: s.node(1), view: own}, answerOf("b")})
-			down := answer{node: s.node(1), failure: unsent("connection refused")}
-			topology.adoptSuccessor([]answer{down, answerOf(c.uid)})
-			if got := topology.name().uid; got != c.wantUID {
-				t.Errorf("got the uid %q, want %q", got, c.wantUID)
+
+			view.ClusterUid = "b"
+			other := answer{node: s.node(2), view: view}
+			topology.adoptSuccessor([]answer{other})
+			f := topology.accept(other)
+			if (f == nil) != c.isFollowed {
+				t.Fatalf("got %v", f)
+			}
+			if f != nil && !strings.Contains(f.Message, "create a new client") {
+				t.Errorf("got the message %q", f.Message)
 			}
 		})
 	}
@@ -170,7 +190,7 @@ func TestAWatchLeavesANodeOfAnotherCluster(t *testing.T) {
 	}
 }
 
-func TestAWatchStartsAgainInARecreatedCluster(t *testing.T) {
+func TestAWatchStartsAgainInARestoredCluster(t *testing.T) {
 	w := &Watch{request: &pb.WatchRequest{FromVersion: 5, Incarnation: 10}}
 	if w.enterCluster(0) != nil || w.enterHistory(3) != nil || w.request.FromVersion != 5 {
 		t.Fatalf("the same cluster must not move the position %v", w.request)

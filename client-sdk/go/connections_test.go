@@ -78,7 +78,7 @@ func TestFinalRefusalMarksTheFirstAttempt(t *testing.T) {
 	}
 }
 
-func TestAClientFollowsItsEndpointToARecreatedCluster(t *testing.T) {
+func TestAClientFollowsItsEndpointToARestoredCluster(t *testing.T) {
 	n := startFakeNode(t)
 	client := n.connect(t)
 	n.uid.Store("b")

@@ -89,8 +89,14 @@ func (n *fakeNode) GetTopology(context.Context, *pb.GetTopologyRequest) (*pb.Get
 		return nil, status.Error(codes.Unavailable, "starting")
 	}
 	leader := n.leader.Load()
+	// Every cluster but the first is a restore of it.
+	uid := n.uid.Load().(string)
+	origin, history := "", uint64(0)
+	if uid != "a" && uid != "" {
+		origin, history = "a", 1
+	}
 	return &pb.GetTopologyResponse{
-		ClusterId: "fake", ClusterUid: n.uid.Load().(string),
+		ClusterId: "fake", ClusterUid: uid, OriginUid: origin, History: history,
 		ShardCount: 1, Nodes: []*pb.NodeInfo{{NodeId: leader, Endpoint: n.address}},
 		Shards: []*pb.ShardInfo{{Leader: leader, Term: leader}},
 	}, nil

@@ -52,7 +52,6 @@ func newSession(options Options) (*session, *failure) {
 	s.topology = &topology{
 		ctx: s.ctx, dialer: dialer, options: options,
 		isStale: make(chan struct{}, 1), nodes: map[string]*node{},
-		neighbours: map[*node]string{},
 	}
 	return s, nil
 }

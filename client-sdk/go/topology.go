@@ -2,7 +2,6 @@ package seatgrid
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -59,7 +58,7 @@ type topology struct {
 	pollers atomic.Int64
 	// rotation spreads forwarded attempts over the nodes.
 	rotation atomic.Uint64
-	// adoptions counts the recreated or restored clusters that the client has moved to.
+	// adoptions counts the restored clusters that the client has moved to.
 	adoptions              atomic.Uint64
 	isConsideringSuccessor atomic.Bool
 
@@ -71,9 +70,7 @@ type topology struct {
 	nodes  map[string]*node
 	// members are the nodes in the last response.
 	members []*node
-	// neighbours has, for each seed, the uid of the last cluster that has answered there beside the
-	// client's own.
-	neighbours map[*node]string
+	lineage lineage
 }
 
 // discover waits until one of the endpoints has described the cluster.
@@ -237,7 +234,7 @@ func (t *topology) merge(from *node, view *pb.GetTopologyResponse) *failure {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.isForeign(view) {
-		return from.markForeign(fmt.Sprintf("it belongs to cluster %v, with %d shards", nameOf(view), view.ShardCount))
+		return from.markForeign(t.describeForeign(view))
 	}
 	from.foreign.Store(nil)
 	if view.History < t.history {
@@ -258,6 +255,9 @@ func (t *topology) merge(from *node, view *pb.GetTopologyResponse) *failure {
 	learnsUID := from.isSeed && t.name().uid == "" && view.ClusterUid != ""
 	if t.shards == nil || learnsUID {
 		t.setName(nameOf(view))
+	}
+	if view.ClusterUid != "" && view.ClusterUid == t.name().uid {
+		t.lineage.learn(view)
 	}
 	if t.shards == nil {
 		t.shards = make([]shard, view.ShardCount)

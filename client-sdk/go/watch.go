@@ -250,7 +250,7 @@ func (w *Watch) reportOutage() error {
 	return unsent("no node has served the watch for %v%s", w.options.MaxOutage, reason).toError(false)
 }
 
-// enterCluster fails if the client has moved to a recreated cluster, where the position means
+// enterCluster fails if the client has moved to a restored cluster, where the position means
 // nothing. The next stream then starts with a snapshot.
 func (w *Watch) enterCluster(adoptions uint64) *failure {
 	if adoptions == w.adoptions {
@@ -260,7 +260,7 @@ func (w *Watch) enterCluster(adoptions uint64) *failure {
 	hadPosition := w.request.FromVersion != 0
 	w.resetPosition()
 	if hadPosition {
-		return unsent("the cluster has been recreated or restored")
+		return unsent("the cluster has been restored")
 	}
 	return nil
 }

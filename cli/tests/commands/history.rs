@@ -221,3 +221,44 @@ async fn a_session_read_fails_only_if_a_restore_has_lost_its_position() {
         }
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_client_follows_every_restore_of_its_cluster_but_no_drill() {
+    let mut cluster = start(1);
+    cluster.json("backup create copy");
+    let client = connect(&cluster).await;
+    let first = client.newest_topology().await.unwrap();
+    assert_eq!(first.origin_uid, "");
+
+    // The second restore is of the first one's backup, and the third is of that backup again.
+    for is_backed_up in [true, false, false] {
+        restore(&mut cluster, &[1], "");
+        let view = view_with_uid(&cluster).await;
+        assert_eq!(view.origin_uid, first.cluster_uid);
+        testkit::eventually("the client follows", async || {
+            client.history().await.ok().filter(|_| client.cluster_uid() == view.cluster_uid)
+        })
+        .await;
+        if is_backed_up {
+            fs::remove_dir_all(cluster.path("copy")).unwrap();
+            cluster.json("backup create copy");
+        }
+    }
+
+    restore(&mut cluster, &[1], "--drill");
+    assert!(view_with_uid(&cluster).await.drill);
+    testkit::eventually("the client refuses the drill", async || {
+        let refusal = client.history().await.err()?.to_string();
+        refusal.contains("create a new client").then_some(())
+    })
+    .await;
+}
+
+/// The topology of the cluster that runs now, once it has a uid.
+async fn view_with_uid(cluster: &Processes) -> client_sdk::pb::GetTopologyResponse {
+    let client = connect(cluster).await;
+    testkit::eventually("the cluster has a uid", async || {
+        client.topology().await.ok().filter(|view| !view.cluster_uid.is_empty())
+    })
+    .await
+}

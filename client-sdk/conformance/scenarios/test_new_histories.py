@@ -8,6 +8,7 @@ from harness.cluster import Cluster
 from harness.concurrency import check_each
 from harness.waiting import until
 from harness.workloads import PERSISTENT
+from testkit.processes import run
 
 LEASE_MS = 2_000
 
@@ -25,26 +26,32 @@ def clients(connect_with, drivers):
     return {name: connect_with(driver, **PERSISTENT) for name, driver in drivers.items()}
 
 
-def test_clients_follow_a_cluster_that_is_recreated(clients, cluster, observer, trip):
-    place = {"trip": trip, "zone": "Standing", "quantity": 1}
-    # A restart raises the terms above those of the new cluster.
-    cluster.kill(1)
-    cluster.start()
-    check_each(lambda name: clients[name].hold_quantity(**place), clients)
-
+@pytest.mark.parametrize("replacement", ["a new cluster", "a drill"])
+def test_clients_stay_with_their_cluster(
+    connect_with, drivers, cluster, observer, trip, tmp_path, replacement
+):
+    clients = {name: connect_with(driver, deadline_ms=700) for name, driver in drivers.items()}
+    cluster.back_up(tmp_path / "backup")
+    observer.hold(trip, "1A")
     cluster.erase()
+    if replacement == "a drill":
+        run("backup", "restore", tmp_path / "backup", *cluster.node_args(1), "--drill")
     cluster.start()
     cluster.await_uid()
-    observer.open_trip(trip)
+    if replacement == "a new cluster":
+        observer.open_trip(trip)
 
     def check(name):
-        held = clients[name].hold_quantity(**place)
-        assert observer.state(trip, held.hold_id) == "HELD"
-        assert clients[name].get_hold(trip=trip, hold_id=held.hold_id).state == "HELD"
-        assert clients[name].open("watch", trip=trip).next().kind == "SNAPSHOT"
+        # On a slow machine, a call can end before the other cluster has answered it.
+        until(
+            lambda: clients[name].error("hold", trip=trip, seats=["1A"]),
+            lambda it: it.kind == "unavailable" and "create a new client" in it.message,
+        )
+        new_client = connect_with(drivers[name], **PERSISTENT)
+        assert new_client.open("watch", trip=trip).next().kind == "SNAPSHOT"
 
     check_each(check, clients)
-    assert observer.trip(trip).totals.held == len(clients)
+    assert observer.taken(trip) == {}
 
 
 def test_positions_of_a_lost_history_are_errors(clients, cluster, observer, trip, tmp_path):

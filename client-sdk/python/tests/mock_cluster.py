@@ -188,6 +188,7 @@ class Cluster:
         self.leader = self.term = self.shard_count = 1
         self.history = self.version = self.rejections = 0
         self.is_drill = False
+        self.origin_uid = ""
         self.nodes = [Node(self, number) for number in (1, 2)]
         self.seen, self.watches = [], []
         #: Called with each attempt.
@@ -204,6 +205,7 @@ class Cluster:
         return cluster_pb2.GetTopologyResponse(
             cluster_id=self.name,
             cluster_uid=self.uid,
+            origin_uid=self.origin_uid,
             shard_count=self.shard_count,
             history=self.history,
             drill=self.is_drill,

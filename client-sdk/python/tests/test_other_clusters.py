@@ -84,34 +84,65 @@ async def test_an_endpoint_of_another_cluster_is_not_used_while_ours_answers(wor
 
 
 @pytest.mark.parametrize(
-    ("history", "is_drill", "is_adopted"), [(5, False, False), (6, True, False), (6, False, True)]
+    ("origin", "history", "is_drill", "starts_on_drill", "is_followed"),
+    [
+        pytest.param("u1", 6, False, False, True, id="a restore of its backup"),
+        pytest.param("u0", 6, False, False, True, id="another restore of its origin"),
+        pytest.param("u0", 4, False, False, False, id="an earlier restore"),
+        pytest.param("", 0, False, False, False, id="a new cluster"),
+        pytest.param("", 6, False, False, False, id="a backup without an identity"),
+        pytest.param("u9", 6, False, False, False, id="a restore of another cluster"),
+        pytest.param("u0", 6, True, False, False, id="a drill"),
+        pytest.param("u0", 6, False, True, False, id="the live cluster after a drill"),
+    ],
 )
 @story
-async def test_a_cluster_that_answered_beside_ours_is_adopted_only_if_it_is_a_restore(
-    world, history, is_drill, is_adopted
+async def test_a_client_follows_only_a_later_restore_of_its_cluster(
+    world, origin, history, is_drill, starts_on_drill, is_followed
 ):
     ours = world.cluster()
-    ours.history = 5
+    ours.origin_uid, ours.history, ours.is_drill = "u0", 5, starts_on_drill
     client = await world.connect(2, 7)
     theirs = world.cluster(uid="u2", ports=(7, 8))
-    theirs.history = history
-    theirs.is_drill = is_drill
+    theirs.origin_uid, theirs.history, theirs.is_drill = origin, history, is_drill
     ours.answer = theirs.answer = Seen.grant
-    # The periodic refresh finds both.
-    await asyncio.sleep(11)
 
     for port in ours.ports:
         del asyncio.get_running_loop().listeners[port]
     ours.disconnect()
     await asyncio.sleep(1)
-    if is_adopted:
+    if is_followed:
         await client.hold("trip", "1A")
         assert len(theirs.seen) == 1
     else:
-        await failure(client.hold("trip", "1A"), sg.UnavailableError)
+        error = await failure(client.hold("trip", "1A"), sg.UnavailableError)
+        assert "create a new client" in str(error)
         ours.nodes[0].listen(1)
         await client.hold("trip", "1A")
         assert (len(ours.seen), theirs.seen) == (1, [])
+
+
+@story
+async def test_a_restore_is_followed_although_it_reported_its_history_before_its_uid(world):
+    old, client = world.cluster(), await world.connect()
+    new = world.cluster(uid="")
+    new.answer, new.origin_uid, new.history = Seen.grant, "u1", 6
+    old.disconnect()
+    await asyncio.sleep(1)
+    assert await client.history() == 6
+    new.uid = "u2"
+    await client.hold("trip", "1A")
+    assert [it.metadata["seatgrid-cluster-bin"] for it in new.seen] == [b"u2/staging"]
+
+
+@story
+async def test_the_history_of_a_starting_drill_is_not_taken_over(world):
+    ours, client = world.cluster(), await world.connect(2, 7)
+    drill = world.cluster(uid="", ports=(7, 8))
+    drill.origin_uid, drill.history, drill.is_drill = "u1", 6, True
+    # The periodic refresh finds both.
+    await asyncio.sleep(11)
+    assert await client.history() == ours.history
 
 
 @story
@@ -127,7 +158,7 @@ async def test_the_uid_is_learned_only_from_a_configured_endpoint(world):
 
 
 @story
-async def test_a_cluster_that_is_created_again_keeps_working(world):
+async def test_a_restored_cluster_keeps_working(world):
     old = world.cluster()
     old.answer, old.term, old.history, old.version = Seen.grant, 9, 5, 3
     client = await world.connect()
@@ -136,10 +167,10 @@ async def test_a_cluster_that_is_created_again_keeps_working(world):
     assert [(await anext(watch)).version for _ in range(3)] == [1, 2, 3]
 
     new = world.cluster(uid="u2")
-    new.answer, new.leader = Seen.grant, 2
+    new.answer, new.leader, new.origin_uid, new.history = Seen.grant, 2, "u1", 6
     old.disconnect()
     await client.hold("trip", "1A")
-    assert await client.history() == 0
+    assert await client.history() == 6
     await client.hold("trip", "2A")
     assert (new.seen[-1].node, new.seen[-1].is_forwarded) == (2, False)
     assert {it.metadata["seatgrid-cluster-bin"] for it in new.seen} == {b"u2/staging"}
@@ -153,6 +184,7 @@ async def test_a_cluster_with_another_id_or_shard_count_is_no_replacement(world,
     old, client = world.cluster(), await world.connect()
     new = world.cluster(name, "u2")
     new.answer, new.shard_count = Seen.grant, shard_count
+    new.origin_uid, new.history = "u1", 6
     old.disconnect()
     await asyncio.sleep(1)
     await failure(client.hold("trip", "1A"), sg.UnavailableError)

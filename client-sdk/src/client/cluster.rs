@@ -46,12 +46,7 @@ impl Client {
                         unusable.push((node, view));
                     }
                     Err(error) => return Err(error),
-                    Ok(()) => {
-                        let mut views = unusable;
-                        views.push((node.clone(), view.clone()));
-                        topology.note_neighbours(&views);
-                        return Ok((node, view));
-                    }
+                    Ok(()) => return Ok((node, view)),
                 },
                 Err(error) => last = error,
             }

@@ -31,6 +31,26 @@ impl Client {
         own.into_iter().max_by_key(|view| (view.history, !view.closed)).ok_or(error)
     }
 
+    /// The uid of the client's cluster, which changes when the client follows a restore. Empty
+    /// while a new cluster is starting.
+    #[must_use]
+    pub fn cluster_uid(&self) -> String {
+        self.shared.topology.uid()
+    }
+
+    /// The view of a cluster with the same id to which a configured endpoint leads, although the
+    /// client does not follow it there.
+    #[doc(hidden)]
+    pub async fn other_topology(&self) -> Option<GetTopologyResponse> {
+        let topology = &self.shared.topology;
+        let (views, _) = refresh::views_of(&topology.seeds()).await;
+        let id = topology.cluster_id();
+        let is_other = |(node, view): &(_, GetTopologyResponse)| {
+            view.cluster_id == id && topology.identify(node, view).is_err()
+        };
+        views.into_iter().find(is_other).map(|(_, view)| view)
+    }
+
     /// A client with its own connections, whose calls execute only in the given
     /// [history](Client::history). In a later one they fail with [`Error::is_history_changed`].
     /// Needs a tokio runtime.

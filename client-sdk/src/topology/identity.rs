@@ -4,6 +4,9 @@
 //! reused IP address. Such an address is *foreign*, and gets only topology requests until it
 //! answers for the client's cluster. Only the configured endpoints say which cluster that is. The
 //! address of a node that is too old is treated in the same way.
+//!
+//! The client moves only to a restore of its cluster. A new, empty cluster would sell every seat
+//! again, and the sales of a drill are thrown away.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -15,6 +18,26 @@ use proto::ring::MAX_SHARDS;
 use super::member::Member;
 use super::{Shard, State, Topology, contains};
 use crate::error::Error;
+
+/// What the nodes with the client's uid have reported. A restored node reports its history before
+/// it has a uid, so `State::history` cannot tell whether a cluster is newer than the client's.
+#[derive(Clone, Default)]
+pub(super) struct Lineage {
+    /// Empty unless the cluster was restored.
+    origin_uid: String,
+    history: u64,
+    is_drill: bool,
+}
+
+impl Lineage {
+    fn learn(&mut self, view: &GetTopologyResponse) {
+        if !view.origin_uid.is_empty() {
+            self.origin_uid.clone_from(&view.origin_uid);
+        }
+        self.history = self.history.max(view.history);
+        self.is_drill |= view.drill;
+    }
+}
 
 impl<N: Member> Topology<N> {
     /// Takes the cluster's id and shard count from the first view.
@@ -58,13 +81,18 @@ impl<N: Member> Topology<N> {
             node.health().set_foreign(known.health().is_foreign());
         }
         state.foreign.clone_from(&other.foreign);
-        state.neighbours.clone_from(&other.neighbours);
+        state.lineage.clone_from(&other.lineage);
         state.history = other.history;
         Ok(())
     }
 
     pub(crate) fn has_uid(&self) -> bool {
         !self.state.read().cluster.uid.is_empty()
+    }
+
+    /// Empty until a configured endpoint has reported it.
+    pub(crate) fn uid(&self) -> String {
+        self.state.read().cluster.uid.clone()
     }
 
     fn set_uid(&self, state: &mut State<N>, uid: &str) {
@@ -89,6 +117,9 @@ impl<N: Member> Topology<N> {
             self.refresh.request();
             state.by_endpoint.values().for_each(|node| node.reopen_streams());
         }
+        if !view.cluster_uid.is_empty() && view.cluster_uid == state.cluster.uid {
+            state.lineage.learn(view);
+        }
         if node.health().set_foreign(false) {
             let State { foreign, by_endpoint, .. } = &mut *state;
             foreign.retain(|at, _| by_endpoint.get(at).is_some_and(|it| it.health().is_foreign()));
@@ -99,7 +130,7 @@ impl<N: Member> Topology<N> {
     /// Records that the [`Member`] at the memory address `node` has refused a call with `answer`.
     pub(crate) fn refused_by_other_cluster(&self, node: usize, answer: &str) {
         self.set_foreign(node, answer);
-        // The cluster may have been created again.
+        // The cluster may have been restored.
         self.refresh.request();
     }
 
@@ -145,45 +176,29 @@ impl<N: Member> Topology<N> {
         parts.join("; ")
     }
 
-    /// Remembers the clusters that have answered in the same round as the client's own. They exist
-    /// beside it, so a later outage must not make the client take one for a successor.
-    pub(crate) fn note_neighbours(&self, views: &[(Arc<N>, GetTopologyResponse)]) {
-        let mut state = self.state.write();
-        if !state.has_own_view(views) {
-            return;
-        }
-        for (node, view) in views {
-            let seed = state.seeds.iter().position(|seed| Arc::ptr_eq(seed, node));
-            let Some(seed) = seed else { continue };
-            if state.is_namesake(view) {
-                state.neighbours.insert(seed, view.cluster_uid.clone());
-            }
-        }
-    }
-
-    /// The uid of a cluster that has replaced the client's own, as a restore or a new start does.
-    /// It has the same id and shards, and a configured endpoint leads to it.
+    /// The view of a restore that has replaced the client's cluster. A configured endpoint leads to
+    /// it, and no node answers for the client's cluster any more.
     pub(crate) fn successor<'a>(
         &self,
         views: &'a [(Arc<N>, GetTopologyResponse)],
-    ) -> Option<&'a str> {
+    ) -> Option<&'a GetTopologyResponse> {
         let state = self.state.read();
         if state.has_own_view(views) {
             return None;
         }
         let is_successor = |(node, view): &&(Arc<N>, GetTopologyResponse)| {
-            contains(&state.seeds, node) && state.is_namesake(view) && !state.is_neighbour(view)
+            contains(&state.seeds, node) && state.is_namesake(view) && state.is_restored_as(view)
         };
-        views.iter().find(is_successor).map(|(_, view)| view.cluster_uid.as_str())
+        views.iter().find(is_successor).map(|(_, view)| view)
     }
 
     /// Moves to the [successor](Self::successor), if there is one. `views` must have the answer of
     /// every node that gives one. Returns whether the client has moved.
     pub(crate) fn adopt_successor(&self, views: &[(Arc<N>, GetTopologyResponse)]) -> bool {
-        self.note_neighbours(views);
-        let Some(uid) = self.successor(views) else { return false };
+        let Some(view) = self.successor(views) else { return false };
         let mut state = self.state.write();
-        self.set_uid(&mut state, uid);
+        self.set_uid(&mut state, &view.cluster_uid);
+        state.lineage.learn(view);
         // Histories and terms of different clusters are not comparable.
         state.history = 0;
         for shard in &mut state.shards {
@@ -210,21 +225,37 @@ impl<N> State<N> {
         is_alike && has_both_uids && view.cluster_uid != own.uid
     }
 
-    /// Whether the cluster of `view` is known to exist beside the client's.
-    fn is_neighbour(&self, view: &GetTopologyResponse) -> bool {
-        // Nodes from before a restore may still have answered beside the restored ones.
-        let is_restore = view.history > self.history && !view.drill;
-        !is_restore && self.neighbours.values().any(|uid| *uid == view.cluster_uid)
+    /// Whether the cluster of `view` is a later restore of the client's.
+    fn is_restored_as(&self, view: &GetTopologyResponse) -> bool {
+        let own = &self.lineage;
+        // Test sales and real sales must not mix, in either direction.
+        if view.drill || own.is_drill {
+            return false;
+        }
+        // The cluster is new, or its backup did not say where it was from.
+        if view.origin_uid.is_empty() {
+            return false;
+        }
+        let is_same_line = view.origin_uid == self.cluster.uid || view.origin_uid == own.origin_uid;
+        // An earlier restore that is started again lacks the later sales, and is not closed.
+        is_same_line && view.history > own.history
     }
 
     /// Describes the cluster of `view`, if that is not the client's.
     pub(super) fn other_cluster(&self, view: &GetTopologyResponse) -> Option<String> {
         let name = ClusterName::new(&view.cluster_id, &view.cluster_uid);
         let has_other_shards = view.shard_count as usize != self.shards.len();
+        // A drill is known as one before it has a uid. Its history id must not be taken over.
+        let is_live = !self.cluster.uid.is_empty() && !self.lineage.is_drill;
+        let is_other_drill = is_live && view.drill && name.uid != self.cluster.uid;
         if name.id != self.cluster.id {
             Some(format!("cluster `{}`", name.id))
-        } else if has_other_shards || name.differs_from(&self.cluster) {
-            Some(format!("another cluster named `{}`", name.id))
+        } else if has_other_shards || is_other_drill || name.differs_from(&self.cluster) {
+            Some(format!(
+                "another cluster named `{}`; a client follows only a restore of its cluster, so \
+                 create a new client if the change is intended",
+                name.id
+            ))
         } else {
             None
         }

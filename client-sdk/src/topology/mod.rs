@@ -19,6 +19,7 @@ use proto::ring::shard_of;
 use tokio::sync::Notify;
 
 use crate::error::Error;
+use crate::topology::identity::Lineage;
 use crate::topology::member::Member;
 use crate::topology::node::{address, with_scheme};
 use crate::topology::refresh::Refresh;
@@ -40,9 +41,7 @@ struct State<N> {
     cluster: ClusterName,
     /// For each address that leads to another cluster, a sentence that names both clusters.
     foreign: BTreeMap<String, String>,
-    /// For each of `seeds` by its index, the uid of the last cluster that has answered there in the
-    /// same round as the client's own.
-    neighbours: BTreeMap<usize, String>,
+    lineage: Lineage,
     /// The greatest history id that a node has reported.
     history: u64,
     /// The nodes that calls are routed to, in discovery order. Never empty.
@@ -86,7 +85,7 @@ impl<N: Member> Topology<N> {
         let mut state = State {
             cluster: ClusterName::default(),
             foreign: BTreeMap::new(),
-            neighbours: BTreeMap::new(),
+            lineage: Lineage::default(),
             history: 0,
             nodes: Vec::new(),
             seeds: Vec::new(),
@@ -337,6 +336,7 @@ mod tests {
             cluster_id: "c".into(),
             drill: false,
             cluster_uid: String::new(),
+            origin_uid: String::new(),
             history: 0,
             shard_count: leaders.len() as u32,
             nodes: (1..=3).map(|n| NodeInfo { node_id: n, endpoint: endpoint(n) }).collect(),

@@ -88,7 +88,6 @@ pub(crate) async fn read<N: Member>(topology: &Topology<N>) -> Result<(), Error>
             }
         }
     }
-    topology.note_neighbours(&views);
     if topology.successor(&views).is_some() {
         // A node that is only slow may still answer for the client's cluster.
         views.extend(views_of(&left_out).await.0);

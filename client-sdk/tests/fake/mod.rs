@@ -169,6 +169,7 @@ pub fn topology(endpoints: &[String], leaders: &[u64], term: u64) -> pb::GetTopo
         cluster_id: "test".into(),
         drill: false,
         cluster_uid: String::new(),
+        origin_uid: String::new(),
         history: 0,
         shard_count: leaders.len() as u32,
         shards: shards.collect(),

@@ -55,6 +55,7 @@ async fn changes_come_from_the_replica_that_has_them() {
         cluster_id: "test".into(),
         drill: false,
         cluster_uid: String::new(),
+        origin_uid: String::new(),
         history: 0,
         shard_count: 1,
         nodes: vec![serve(1, Vec::new()), serve(2, changes.clone())],

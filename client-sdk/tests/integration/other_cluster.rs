@@ -29,6 +29,11 @@ fn belong(view: &View, id: &str, uid: &str, leader: &Node) {
     });
 }
 
+fn restore_of(view: &mut GetTopologyResponse, origin_uid: &str, history: u64) {
+    view.origin_uid = origin_uid.into();
+    view.history = history;
+}
+
 /// Connects, and waits until every known address has answered a topology request.
 async fn connect(seed: &Node) -> Client {
     let client = Client::connect([&seed.endpoint], Options::default()).await.unwrap();
@@ -67,6 +72,7 @@ async fn only_a_configured_endpoint_can_name_a_successor() {
     let (advertised, advertised_view) = node().await;
     belong(&seed_view, "staging", "1", &advertised);
     belong(&advertised_view, "staging", "2", &advertised);
+    advertised_view.send_modify(|view| restore_of(view, "1", 7));
     let client = connect(&seed).await;
     belong(&seed_view, "production", "3", &seed);
     client.history().await.unwrap_err();
@@ -79,47 +85,78 @@ async fn only_a_configured_endpoint_can_name_a_successor() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_cluster_that_is_created_again_keeps_working_on_new_pipelines() {
+async fn a_restored_cluster_keeps_working_on_new_pipelines() {
     clock::start();
     let (seed, view) = node().await;
     belong(&view, "staging", "1", &seed);
-    view.send_modify(|view| view.history = 7);
     let client = connect(&seed).await;
     hold(&client).await.unwrap();
 
-    belong(&view, "staging", "2", &seed);
-    assert_eq!(client.topology().await.unwrap().cluster_uid, "2");
+    // A restored node reports its history before it has a uid.
+    for uid in ["", "2"] {
+        view.send_modify(|view| {
+            view.cluster_uid = uid.into();
+            restore_of(view, "1", 7);
+        });
+        assert_eq!(client.topology().await.unwrap().cluster_uid, uid);
+    }
     hold(&client).await.unwrap();
     assert_eq!((seed.commands(), seed.pipelines()), (2, 2));
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_cluster_that_has_answered_beside_the_own_is_adopted_only_if_it_is_a_restore() {
+async fn a_client_follows_only_a_later_restore_of_its_cluster() {
     clock::start();
-    for (history, drill, is_adopted) in [(5, false, false), (6, true, false), (6, false, true)] {
-        let (own, own_view) = node().await;
-        let (other, other_view) = node().await;
-        for view in [&own_view, &other_view] {
-            belong(view, "staging", "1", &own);
-            view.send_modify(|view| view.history = 5);
-        }
-        let endpoints = [&other.endpoint, &own.endpoint];
-        let client = Client::connect(endpoints, Options::default()).await.unwrap();
-        other_view.send_modify(|view| {
-            view.cluster_uid = "2".into();
-            view.history = history;
-            view.drill = drill;
+    // The client's cluster has the uid 1, the origin 0 and the history 5.
+    for (case, origin, history, is_drill, starts_on_drill, is_followed) in [
+        ("a restore of its backup", "1", 6, false, false, true),
+        ("another restore of its origin", "0", 6, false, false, true),
+        ("an earlier restore", "0", 4, false, false, false),
+        ("a new cluster", "", 0, false, false, false),
+        ("a backup without an identity", "", 6, false, false, false),
+        ("a restore of another cluster", "9", 6, false, false, false),
+        ("a drill", "0", 6, true, false, false),
+        ("the live cluster after a drill", "0", 6, false, true, false),
+    ] {
+        let (seed, view) = node().await;
+        belong(&view, "staging", "1", &seed);
+        view.send_modify(|view| {
+            restore_of(view, "0", 5);
+            view.drill = starts_on_drill;
         });
-        assert_eq!(client.newest_topology().await.unwrap().cluster_uid, "1");
-
-        // No address answers for the client's cluster any more.
-        belong(&own_view, "production", "3", &own);
-        for client in [client.in_history(5), client] {
-            let uid = client.newest_topology().await.ok().map(|view| view.cluster_uid);
-            let expected = if is_adopted { Some("2") } else { None };
-            assert_eq!(uid.as_deref(), expected, "history {history}, drill {drill}");
+        let client = connect(&seed).await;
+        let clients = [client.in_history(5), client];
+        view.send_modify(|view| {
+            view.cluster_uid = "2".into();
+            restore_of(view, origin, history);
+            view.drill = is_drill;
+        });
+        for client in clients {
+            assert_eq!(client.history().await.is_ok(), is_followed, "{case}");
+            if let Err(error) = hold(&client).await {
+                assert!(error.to_string().contains("create a new client"), "{case}: {error}");
+            }
         }
+        assert_eq!(seed.commands(), if is_followed { 2 } else { 0 }, "{case}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_client_returns_to_its_cluster_after_a_drill_has_started_at_its_endpoint() {
+    clock::start();
+    let (seed, view) = node().await;
+    belong(&view, "staging", "1", &seed);
+    let client = connect(&seed).await;
+    belong(&view, "staging", "", &seed);
+    view.send_modify(|view| {
+        restore_of(view, "1", 7);
+        view.drill = true;
+    });
+    client.topology().await.unwrap_err();
+
+    belong(&view, "staging", "1", &seed);
+    client.topology().await.unwrap();
+    hold(&client).await.unwrap();
 }
 
 #[tokio::test(start_paused = true)]

@@ -131,7 +131,7 @@ export class Watch extends Subscription<WatchEvent> {
     return history === known;
   }
 
-  /** Forgets the versions, which mean nothing in another history or a recreated cluster. */
+  /** Forgets the versions, which mean nothing in another history. */
   #restart(history: bigint | undefined): void {
     this.#history = history;
     this.#request.fromVersion = 0n;

@@ -44,22 +44,22 @@ for (const id of ["staging", "production"]) {
   });
 }
 
-test("a client and its watch follow a cluster that is created again", async (t) => {
+test("only a new client uses a cluster that is created again", async (t) => {
   const node = await startNode();
   t.after(node.stop);
   await awaitUid(node);
-  const client = await node.open();
-  t.after(() => client.close());
-  const tripId = await fixtures(client).openTrip();
-  await client.hold({ tripId, seats: ["1A"] });
-  const watch = client.watch({ tripId });
-  assert.equal((await watch.next()).value.trip.totals.held, 1);
+  const old = await node.open();
+  t.after(() => old.close());
+  const tripId = await fixtures(old).openTrip();
+  await old.hold({ tripId, seats: ["1A"] });
 
   await node.restore(undefined);
   await awaitUid(node);
+  const client = await node.open();
+  t.after(() => client.close());
   await fixtures(client).openTrip({ tripId });
-  assert.equal((await watch.next()).value.trip.totals.held, 0);
-  assert.equal((await client.hold({ tripId, seats: ["1A"] })).replayed, false);
+  await assert.rejects(old.hold({ tripId, seats: ["1A"] }, { deadlineMs: 1_000 }));
+  assert.equal((await client.getTrip({ tripId })).totals.held, 0);
 });
 
 test("a final refusal also refuses a delayed request of another process", async () => {

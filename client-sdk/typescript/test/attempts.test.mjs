@@ -282,41 +282,59 @@ test("an idle client learns a new cluster's uid soon, but only from an endpoint"
 test("another uid is adopted only from an endpoint, when no node has the known one", async (t) => {
   const { client, sent, views } = await scripted(t);
   const [down, own] = [Failure.notSent("connection refused"), view({ history: 7n })];
-  const recreated = view({ clusterUid: "second", shards: [{ leader: 2n, term: 1n }] });
+  const restore = { clusterUid: "second", originUid: "first", history: 8n };
+  const restored = view({ ...restore, shards: [{ leader: 2n, term: 1n }] });
   const adopts = async (leader, endpoint) => {
     Object.assign(views, { [LEADER]: leader, [FOLLOWER]: endpoint });
-    return (await client.history().catch(() => 7n)) === 0n;
+    return (await client.history().catch(() => 7n)) === 8n;
   };
-  assert.equal(await adopts(own, { ...recreated, clusterUid: "third" }), false);
-  assert.equal(await adopts(recreated, down), false);
-  assert.equal(await adopts(down, { ...recreated, shardCount: 2 }), false);
-  assert.equal(await adopts(down, { ...recreated, clusterId: "production" }), false);
-  assert.equal(await adopts(down, recreated), true);
+  assert.equal(await adopts(own, { ...restored, clusterUid: "third" }), false);
+  assert.equal(await adopts(restored, down), false);
+  assert.equal(await adopts(down, { ...restored, shardCount: 2 }), false);
+  assert.equal(await adopts(down, { ...restored, clusterId: "production" }), false);
+  assert.equal(await adopts(down, restored), true);
   observe(client.cancel(HOLD));
   await settle();
   assert.deepEqual([sent[0].to, sent[0].cluster], [FOLLOWER, "second/staging"]);
 });
 
-for (const [kind, fields, expectedUid] of [
-  ["another cluster", { history: 5n }, "first"],
-  ["a drill", { history: 6n, drill: true }, "first"],
-  ["a restore", { history: 6n }, "second"],
+for (const [kind, fields, isFollowed, startsOnDrill = false] of [
+  ["a restore of its backup", { originUid: "first", history: 6n }, true],
+  ["another restore of its origin", { originUid: "origin", history: 6n }, true],
+  ["an earlier restore", { originUid: "origin", history: 4n }, false],
+  ["a new cluster", {}, false],
+  ["a backup without an identity", { history: 6n }, false],
+  ["a restore of another cluster", { originUid: "other", history: 6n }, false],
+  ["a drill", { originUid: "origin", history: 6n, drill: true }, false],
+  ["a drill that is starting", { clusterUid: "", history: 6n, drill: true }, false],
+  ["the live cluster after a drill", { originUid: "origin", history: 6n }, false, true],
 ]) {
-  test(`an outage after ${kind} has answered too leaves the uid ${expectedUid}`, async (t) => {
-    const own = view({ history: 5n });
+  test(`a client ${isFollowed ? "follows" : "does not follow"} ${kind}`, async (t) => {
+    const own = view({ originUid: "origin", history: 5n, drill: startsOnDrill });
     const { client, sent, views, advance } = await scripted(t, undefined, own);
-    views[FOLLOWER] = view({ clusterUid: "second", shards: [{ leader: 2n, term: 1n }], ...fields });
-    // Each step has one periodic poll.
-    await advance(11_000);
-    views[LEADER] = Failure.notSent("connection refused");
-    await advance(11_000);
-    views[LEADER] = own;
+    views[LEADER] = views[FOLLOWER] = view({ clusterUid: "second", ...fields });
+    if (!isFollowed) {
+      await assert.rejects(client.history(), { message: /create a new client/ });
+      views[LEADER] = views[FOLLOWER] = own;
+    }
+    // This has one periodic poll.
     await advance(11_000);
     observe(client.cancel(HOLD));
     await settle();
-    assert.equal(sent[0].cluster, `${expectedUid}/staging`);
+    assert.equal(sent[0].cluster, isFollowed ? "second/staging" : "first/staging");
   });
 }
+
+test("a restore is followed although it reported its history before its uid", async (t) => {
+  const { client, sent, views } = await scripted(t);
+  for (const clusterUid of ["", "second"]) {
+    views[LEADER] = views[FOLLOWER] = view({ clusterUid, originUid: "first", history: 6n });
+    assert.equal(await client.history(), 6n);
+  }
+  observe(client.cancel(HOLD));
+  await settle();
+  assert.equal(sent[0].cluster, "second/staging");
+});
 
 for (const closeTimeoutMs of [undefined, 200]) {
   const waitMs = closeTimeoutMs ?? 30_000;

@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 from xxhash import xxh3_64_intdigest
 
-from seatgrid._cluster_name import ClusterName
+from seatgrid._cluster_name import NEW_CLIENT_HINT, ClusterName, Lineage
 from seatgrid._connection import Connection
 from seatgrid._enums import Code
 from seatgrid._errors import InvalidRequestError, SeatgridError, invalid
@@ -107,8 +107,7 @@ class Topology:
         self._dialer = dialer
         # Seeds are never forgotten, because a DNS name may lead to other nodes later.
         self._seeds = seeds
-        #: For each seed, the uid of the last cluster that has answered there beside the client's.
-        self._neighbours: dict[Address, str] = {}
+        self._lineage = Lineage()
         self._nodes = {seed: Node(seed, dialer, options) for seed in seeds}
         self._timer: asyncio.TimerHandle | None = None
         self._refreshed_at, self._refresh_at = -math.inf, math.inf
@@ -266,10 +265,9 @@ class Topology:
                 self._nodes.pop(node.address).close()
 
     async def _ask_all(self) -> list[_Answer]:
-        """Waits for all nodes, and follows a cluster that was created again or restored."""
+        """Waits for all nodes, and follows a restore of the client's cluster."""
         known = self._name
         answers = await asyncio.gather(*self._fetch_from_all())
-        self._note_neighbours(answers)
         is_still_there = any(it.view and it.view.cluster_uid == known.uid for it in answers)
         replacement = next(filter(None, map(self._replacement, answers)), None)
         if is_still_there or replacement is None or self._name != known:
@@ -278,28 +276,14 @@ class Topology:
         self._replace_cluster(replacement)
         return [self._receive(it.node, it.view) if it.view else it for it in answers]
 
-    def _note_neighbours(self, answers: list[_Answer]) -> None:
-        """A cluster that answers in the same round as the client's own has not replaced it."""
-        views = {it.node.address: it.view for it in answers if it.view is not None}
-        if not any(view.cluster_uid == self._name.uid for view in views.values()):
-            return
-        for address, view in views.items():
-            if address in self._seeds and self._name.may_be_replaced_by(ClusterName.of(view)):
-                self._neighbours[address] = view.cluster_uid
-
-    def _is_neighbour(self, view: pb.GetTopologyResponse) -> bool:
-        # Nodes from before a restore may still have answered beside the restored ones.
-        is_restore = view.history > self._history and not view.drill
-        return not is_restore and view.cluster_uid in self._neighbours.values()
-
     def _replacement(self, answer: _Answer) -> ClusterName | None:
         """Only a configured endpoint can tell the client which cluster is meant."""
         if answer.view is None or answer.node.address not in self._seeds:
             return None
-        if self._is_neighbour(answer.view):
+        if not self._lineage.is_restored_as(answer.view):
             return None
         name = ClusterName.of(answer.view)
-        return name if self._name.may_be_replaced_by(name) else None
+        return name if self._name.is_namesake_of(name) else None
 
     def _replace_cluster(self, name: ClusterName) -> None:
         self._set_name(name)
@@ -341,19 +325,23 @@ class Topology:
     def _receive(self, node: Node, view: pb.GetTopologyResponse) -> _Answer:
         try:
             if self.shards:
-                self._check_cluster(node, ClusterName.of(view))
+                self._check_cluster(node, view)
             self._merge(view)
         except AttemptError as failure:
             node.has_answered = False
             return _Answer(node, view, failure)
+        if view.cluster_uid and view.cluster_uid == self._name.uid:
+            self._lineage.learn(view)
         node.foreign_reason = ""
         node.note_answer()
         return _Answer(node, view, None)
 
-    def _check_cluster(self, node: Node, name: ClusterName) -> None:
+    def _check_cluster(self, node: Node, view: pb.GetTopologyResponse) -> None:
         """Raises for another cluster, and learns the uid of the client's own."""
-        if self._name.differs_from(name):
-            self._exclude(node, f"it belongs to {name}")
+        name = ClusterName.of(view)
+        if self._name.differs_from(name) or self._lineage.is_other_drill(view):
+            hint = f"; {NEW_CLIENT_HINT}" if name.id == self._name.id else ""
+            self._exclude(node, f"it belongs to {name}{hint}")
             node.check_cluster()
         # An advertised address can lead to another cluster with the same id.
         if name.uid and not self._name.uid and node.address in self._seeds:

@@ -11,7 +11,15 @@ import type { GetTopologyResponse } from "../generated/seatgrid/v1/cluster.js";
 import type { LeaderHint } from "../generated/seatgrid/v1/types.js";
 import type { Dialer } from "../transport/dialer.js";
 import { Failure } from "../transport/failure.js";
-import { describe, isAlike, isForeign, wireName, type ClusterName } from "./cluster-name.js";
+import {
+  describe,
+  isAlike,
+  isForeign,
+  Lineage,
+  NEW_CLIENT_HINT,
+  wireName,
+  type ClusterName,
+} from "./cluster-name.js";
 import { Node, type NodeSettings } from "./node.js";
 import { supportedView } from "./release.js";
 
@@ -46,7 +54,7 @@ interface Answer {
 }
 
 export class Topology {
-  /** How often the client has followed its endpoints to a recreated or restored cluster. */
+  /** How often the client has followed its endpoints to a restored cluster. */
   adoptions = 0;
   /** The greatest history id that a node has reported. */
   history = 0n;
@@ -57,8 +65,7 @@ export class Topology {
   readonly #nodes = new Map<string, Node>();
   /** The configured endpoints. A DNS name among them may lead to other nodes later. */
   readonly #seeds: Set<Node>;
-  /** For each seed, the uid of the last cluster that has answered there beside the client's. */
-  readonly #neighbours = new Map<Node, string>();
+  readonly #lineage = new Lineage();
   /** What each node has listed, if its last request succeeded. */
   readonly #views = new Map<Node, Node[]>();
   /** The request in flight to each node, and the generation of the connection that it uses. */
@@ -175,7 +182,6 @@ export class Topology {
     const ownViews = this.#ownViews;
     const answers = await Promise.all([...this.#nodes.values()].map(ask));
     const isOwnAlive = this.#ownViews > ownViews;
-    if (isOwnAlive) this.#noteNeighbours(answers);
     if (isOwnAlive || this.#closed) return answers;
     const replacement = answers.find((answer) => this.#showsReplacement(answer))?.view;
     if (replacement === undefined) return answers;
@@ -186,29 +192,15 @@ export class Topology {
     });
   }
 
-  /** A cluster that answers in the same round as the client's own has not replaced it. */
-  #noteNeighbours(answers: Answer[]): void {
-    for (const { node, view } of answers) {
-      if (view === undefined || !this.#seeds.has(node)) continue;
-      if (this.#isNamesake(view)) this.#neighbours.set(node, view.clusterUid);
-    }
-  }
-
   /** An advertised address can lead to any cluster, so only a configured endpoint counts. */
   #showsReplacement({ node, view }: Answer): boolean {
     if (view === undefined || !this.#seeds.has(node)) return false;
-    return this.#isNamesake(view) && !this.#isNeighbour(view);
+    return this.#isNamesake(view) && this.#lineage.isRestoredAs(view);
   }
 
   /** Whether only its uid tells the view's cluster from the client's. */
   #isNamesake(view: GetTopologyResponse): boolean {
     return isAlike(this.#name, view) && isForeign(this.#name, view);
-  }
-
-  #isNeighbour(view: GetTopologyResponse): boolean {
-    // Nodes from before a restore may still have answered beside the restored ones.
-    const isRestore = view.history > this.history && !view.drill;
-    return !isRestore && [...this.#neighbours.values()].includes(view.clusterUid);
   }
 
   /** Terms and history ids of different clusters are not comparable. */
@@ -277,6 +269,8 @@ export class Topology {
     }
     if (this.#name.clusterUid === "") this.#learnUid(node, view);
     if (view.clusterUid === this.#name.clusterUid) this.#ownViews++;
+    const hasOwnUid = view.clusterUid !== "" && view.clusterUid === this.#name.clusterUid;
+    if (hasOwnUid) this.#lineage.learn(view);
     if (view.history < this.history) {
       node.admit("outdated");
       return new UnavailableError(`${node.address} predates a restore or unsafe recovery`);
@@ -307,10 +301,12 @@ export class Topology {
       this.#exclude(node, reason);
       return malformed(reason);
     }
-    if (this.shardCount === 0 || !isForeign(this.#name, view)) return undefined;
+    const isOther = isForeign(this.#name, view) || this.#lineage.isOtherDrill(view);
+    if (this.shardCount === 0 || !isOther) return undefined;
     const own = `the client's cluster is ${describe(this.#name, view)}`;
     const other = `${node.address} belongs to another cluster, ${describe(view, this.#name)}`;
-    const mismatch = `${own}, but ${other}`;
+    const hint = view.clusterId === this.clusterId ? `; ${NEW_CLIENT_HINT}` : "";
+    const mismatch = `${own}, but ${other}${hint}`;
     this.#exclude(node, mismatch);
     return new UnavailableError(mismatch);
   }

@@ -136,7 +136,7 @@ async fn archive_history(
     }
     if args.follow {
         return tokio::select! {
-            result = archiver.follow(args) => result,
+            result = archiver.follow(args, cluster) => result,
             never = reporter.keep_reporting() => match never {},
         };
     }
@@ -160,6 +160,17 @@ fn explain(error: BackupError) -> Failure {
         _ => return error.into(),
     };
     Failure::from(error).hint(hint)
+}
+
+/// The client does not follow to a new cluster, so the archiver would retry for ever.
+async fn ensure_not_replaced(cluster: &Cluster) -> Result<(), Failure> {
+    let client = &cluster.client;
+    if client.newest_topology().await.is_ok() || client.other_topology().await.is_none() {
+        return Ok(());
+    }
+    let message = "the endpoints lead to another cluster with the same id";
+    let hint = "if that is intended, archive to a new destination, then create a new backup";
+    Err(Failure::with_exit(Exit::Refused, message).hint(hint))
 }
 
 /// Archives all shards in one history.
@@ -186,7 +197,7 @@ struct Round {
 
 impl Archiver<'_> {
     /// Returns only with an error.
-    async fn follow(&mut self, args: &Args) -> Result<(), Failure> {
+    async fn follow(&mut self, args: &Args, cluster: &Cluster) -> Result<(), Failure> {
         let mut failing_since = None;
         let mut lease = LeaseWriter::new(self.archive, args.interval);
         loop {
@@ -194,6 +205,9 @@ impl Archiver<'_> {
             let mut round = self.round().await?;
             if round.has_progress {
                 round.errors.extend(lease.renew(started.elapsed()).await.err().map(Into::into));
+            }
+            if !round.has_progress {
+                ensure_not_replaced(cluster).await?;
             }
             failing_since = failing_since.or(Some(started)).filter(|_| !round.has_progress);
             for failure in round.errors.into_iter().map(explain) {
