@@ -45,6 +45,7 @@ const MIGRATIONS: &[Migration] = &[
     ("breaking: waiting rooms", include_str!("../migrations/0034_waiting_rooms.sql")),
     ("refund journal", include_str!("../migrations/0035_refund_journal.sql")),
     ("payment keys", include_str!("../migrations/0036_payment_keys.sql")),
+    ("first cluster", include_str!("../migrations/0037_first_cluster.sql")),
 ];
 
 /// By number, the scripts that PostgreSQL runs instead of a released one with the same result.

@@ -26,6 +26,7 @@ const ENQUIRY_TIMEOUT: Duration = Duration::from_secs(5);
 tokio::task_local! {
     static RECONCILED_HISTORY: u64;
     static WHILE_CLOSED: ();
+    static CALLERS_HISTORY: u64;
 }
 
 /// Lets the calls of `work` run in a closed cluster. Only the reconciliation may use this. Its
@@ -43,6 +44,11 @@ fn runs_while_closed() -> bool {
     WHILE_CLOSED.try_with(|_| ()).is_ok()
 }
 
+/// Keeps the calls of `work` in this history, even if the edge moves to a newer one meanwhile.
+pub async fn bound_to<T>(history: u64, work: impl Future<Output = T>) -> T {
+    CALLERS_HISTORY.scope(history, work).await
+}
+
 /// What this process may ask of the cluster.
 #[derive(Default, PartialEq)]
 pub struct Gate {
@@ -52,6 +58,8 @@ pub struct Gate {
     pub changed_at: Option<Time>,
     /// The cluster's history, if it is older or a drill.
     pub refused: Option<u64>,
+    /// The cluster may be a new one, which has none of the database's sales.
+    pub is_other_cluster: bool,
     /// The id of the latest reconciliation.
     pub run: String,
     /// The trips that await reconciliation.
@@ -83,6 +91,14 @@ impl Bound {
 
 fn blocked() -> Error {
     RECONCILING.error("the trip is being reconciled after a restore; retry shortly")
+}
+
+fn other_cluster() -> Error {
+    Code::UNAVAILABLE.error(
+        "the cluster is not the one that the edge's database describes; connect to that cluster \
+        or restore it, or accept this one with `seatgrid saga reconcile --after-restore`, or \
+        start with a new database",
+    )
 }
 
 #[derive(Clone)]
@@ -130,9 +146,9 @@ impl Cluster {
         drop(self.gate.subscribe().wait_for(|gate| condition(gate)).await);
     }
 
-    /// The history that the database describes.
+    /// The history that the database describes, or the one that the caller is [`bound_to`].
     pub fn history(&self) -> u64 {
-        self.gate.borrow().history
+        CALLERS_HISTORY.try_with(|history| *history).unwrap_or_else(|_| self.gate.borrow().history)
     }
 
     /// The edge's own client, bound to `history`.
@@ -163,6 +179,9 @@ impl Cluster {
                 `seatgrid saga reconcile --after-restore`"
             )));
         }
+        if self.gate.borrow().is_other_cluster {
+            return Err(other_cluster());
+        }
         if *blocks_all {
             let count = blocked.len();
             return Err(RECONCILING.error(format!("all trips await reconciliation ({count})")));
@@ -181,13 +200,18 @@ impl Cluster {
         if let Ok(history) = RECONCILED_HISTORY.try_with(|history| *history) {
             return Ok(history);
         }
-        let admit = |gate: &Gate| (!gate.blocked.contains(trip)).then_some(gate.history);
+        if self.gate.borrow().is_other_cluster {
+            return Err(other_cluster());
+        }
+        let bound = CALLERS_HISTORY.try_with(|history| *history).ok();
+        let history = |gate: &Gate| bound.unwrap_or(gate.history);
+        let admit = |gate: &Gate| (!gate.blocked.contains(trip)).then_some(history(gate));
         let admitted = admit(&self.gate.borrow());
         if let Some(history) = admitted {
             return Ok(history);
         }
         let mut gates = self.gate.subscribe();
-        let wait = async { Some(gates.wait_for(|it| admit(it).is_some()).await.ok()?.history) };
+        let wait = async { admit(&gates.wait_for(|it| admit(it).is_some()).await.ok()?) };
         Box::pin(tokio::time::timeout(BLOCKED_WAIT, wait)).await.ok().flatten().ok_or_else(blocked)
     }
 

@@ -7,6 +7,7 @@ pub(crate) mod client_address;
 mod detach;
 mod headers;
 mod health;
+mod history;
 mod idempotency;
 mod middleware;
 mod openapi;
@@ -49,6 +50,7 @@ pub(crate) fn router(app: &App, detached: Detached) -> Result<Router> {
     let (api, document) = stored
         .layer(from_fn_with_state(app.clone(), idempotency::replay))
         .merge(direct)
+        .layer(from_fn_with_state(app.clone(), history::bind))
         .merge(health::routes())
         .split_for_parts();
     let mut router = api

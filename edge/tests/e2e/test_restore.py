@@ -452,3 +452,45 @@ def test_dev_sells_again_from_a_restored_directory(run_cluster, tmp_path):
         ok(until(lambda: hold(seats=["1B"]), lambda it: it.status_code != 503), 201)
         refused(hold(seats=["1A"]), 409, "SEAT_TAKEN")
         assert ok(public.get("shows")) == shows
+
+
+def test_an_edge_sells_nothing_on_a_new_cluster_until_it_is_accepted(run_cluster, run_shop):
+    with run_cluster() as cluster, run_shop(cluster=cluster) as shop:
+        order = Order(shop).buy()
+        await_idle(shop)
+        until(lambda: shop.db.query("SELECT 1 FROM cluster_history WHERE first_cluster_uid <> ''"))
+        cluster.stop()
+        shutil.rmtree(cluster.directory / "node-1")
+        cluster.start()
+        hold = partial(shop.inventory(order.show).post, "holds", seats=["1A"])
+        assert hold().status_code >= 503
+
+        shop.edge.restart()
+        assert "saga reconcile --after-restore" in shop.public.get("/readyz").text
+        refused(hold(), 503, "UNAVAILABLE")
+
+        shop.edge.kill()
+        shop.cli("saga", "reconcile", "--after-restore")
+        shop.edge.start()
+        until(lambda: shop.public.get("/readyz").is_success)
+        order.assert_booked()
+
+
+def test_an_api_key_can_bind_its_requests_to_a_history(run_cluster, run_shop, tmp_path):
+    with run_cluster() as cluster, run_shop(cluster=cluster) as shop:
+        trip = shop.inventory(shop.show())
+        cluster.cli("backup", "create", tmp_path / "backup")
+        holds = f"{trip.path}/holds"
+        first = trip.get("seats").headers["Seatgrid-History"]
+        bound = partial(trip.gateway.header, "Seatgrid-History")
+        ok(bound(first).post(holds, seats=["1A"]), 201)
+        refused(bound("first").post(holds, seats=["2A"]), 400, "VALIDATION_ERROR")
+
+        restore_cluster(cluster, tmp_path / "backup")
+        await_reconciled(shop)
+        refusal = bound(first).post(holds, seats=["1A"])
+        refused(refusal, 409, "HISTORY_CHANGED")
+        second = refusal.headers["Seatgrid-History"]
+        assert int(second) > int(first)
+        ok(bound(second).get(trip.path))
+        refused(bound(str(int(second) + 1)).get(trip.path), 503, "UNAVAILABLE")

@@ -5,6 +5,7 @@
 
 pub mod blocked;
 pub mod lease;
+mod own_cluster;
 
 use std::collections::HashSet;
 use std::sync::OnceLock;
@@ -102,7 +103,7 @@ pub async fn refresh(app: &App) -> Result<()> {
 
 /// The cluster's history id, and whether this edge may store it. Records whether it is closed.
 async fn read(app: &App) -> Result<(u64, bool)> {
-    let view = Box::pin(app.cluster.client.newest_topology()).await?;
+    let view = own_cluster::view(app).await?;
     app.cluster.closure.record(view.closed);
     Ok((view.history, !view.drill || app.config.drill))
 }
@@ -119,6 +120,7 @@ pub async fn accept(app: &App) -> Result<()> {
     let stored = Stored::read(&app.store).await?;
     let history = read_usable(app).await?;
     begin(app, &stored, history, "an operator has reported a restore").await?;
+    own_cluster::accept(app).await?;
     load(app, None).await
 }
 
@@ -170,7 +172,8 @@ async fn load(app: &App, refused: Option<u64>) -> Result<()> {
     let blocks_all = trips > 0 && blocked.len() as i64 >= trips;
     let history = history.cast_unsigned();
     let changed_at = (changed_at.0 > 0).then_some(changed_at);
-    let gate = Gate { history, changed_at, refused, run, blocked, blocks_all };
+    let is_other_cluster = own_cluster::is_other(app, history, refused.is_some()).await?;
+    let gate = Gate { history, changed_at, refused, is_other_cluster, run, blocked, blocks_all };
     if gate == *app.cluster.gate() {
         return Ok(());
     }
