@@ -92,6 +92,8 @@ class Deployment:
 
     async def call(self, method: str, path: str, token: str, **body: object) -> dict[str, Any]:
         url, headers = f"{self.url}/api/v1/{path}", {"Authorization": f"Bearer {token}"}
+        if token == self.api_key:
+            headers["Idempotency-Key"] = uuid.uuid4().hex
         async with self.http.request(method, url, headers=headers, json=body or None) as response:
             text = await response.text()
         check(response.ok, f"{method} {path}: {response.status} {text}")

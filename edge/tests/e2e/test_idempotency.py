@@ -172,3 +172,16 @@ def test_malformed_key(sqlite_shop, key):
     invalid(user.reserve(show, "1A"))
     invalid(user.post("events", slug=unique("event"), name="Concert"))
     assert trip.keyed("k" * 255).hold("1A")
+
+
+def test_freeing_a_quantity_needs_a_key(trip):
+    booking = trip.book(zone="Floor", quantity=3)
+    block = ok(trip.post("blocks", zone="Floor", quantity=2, reason="crew"), 201)["block_id"]
+    cancel = {"command": "cancel", "id": booking["hold_id"], "body": {"quantity": 1}}
+    for response in (
+        trip.command(booking, "cancel", quantity=1),
+        trip.post(f"blocks/{block}/unblock", quantity=1),
+        trip.post("batch", commands=[cancel]),
+    ):
+        assert invalid(response)["field"] == "Idempotency-Key"
+    assert trip.totals()["sold"] == 3

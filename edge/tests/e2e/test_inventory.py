@@ -87,7 +87,7 @@ def test_general_admission(trip):
     assert (details["requested"], details["available"]) == (4, 1)
     ok(trip.command(hold, "confirm"))
     for sold in (8, 7):
-        ok(trip.command(hold, "cancel", quantity=1))
+        ok(trip.keyed().command(hold, "cancel", quantity=1))
         assert trip.totals()["sold"] == sold
 
 
@@ -134,7 +134,7 @@ def test_blocks(trip):
     floor = ok(trip.post("blocks", zone="Floor", quantity=5, reason="press"), 201)["block_id"]
     assert trip.totals()["blocked"] == 7
     ok(trip.post(f"blocks/{seats}/unblock", seats=["1A"]))
-    ok(trip.post(f"blocks/{floor}/unblock", quantity=2))
+    ok(trip.keyed().post(f"blocks/{floor}/unblock", quantity=2))
     assert trip.taken() == {"1B": "blocked"}
     assert trip.totals()["blocked"] == 4
 

@@ -115,7 +115,7 @@ def test_group_code_admits_only_the_places_that_are_left(shop):
     )
     user, booking, payment = buy(shop, show, quantity=101)
     [ticket] = ok(user.get(f"bookings/{booking}/tickets"))["tickets"]
-    ok(trip.command({"hold_id": booking}, "cancel", quantity=11))
+    ok(trip.keyed().command({"hold_id": booking}, "cancel", quantity=11))
     admitted = ok(shop.gateway.post("check-ins", code=ticket["code"]))
     assert (admitted["ticket"]["admits"], admitted["outdated"]) == (90, True)
     refused(shop.gateway.post("check-ins", code=ticket["code"]), 409, "TICKET_USED")

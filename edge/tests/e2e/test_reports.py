@@ -243,7 +243,7 @@ def trade(shop, shows, user, stop):
         with suppress(httpx.TransportError):
             trip = shop.inventory(show)
             ok(
-                trip.command(
+                trip.keyed().command(
                     trip.book(zone="Floor", **places), "cancel", quantity=rng.randint(1, 2)
                 )
             )

@@ -37,7 +37,7 @@ class Sale(Purchase):
         return ok(self.user.get(self.path))
 
     def change(self, command: str, **fields: Any) -> None:
-        ok(self.trip.command(self.hold, command, **fields))
+        ok(self.trip.keyed().command(self.hold, command, **fields))
         self.issued = until(self.codes, lambda codes: codes != self.issued)
 
     def assert_kept(self) -> None:

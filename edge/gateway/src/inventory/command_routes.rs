@@ -87,6 +87,10 @@ impl Call {
 
     async fn authorize(&self, action: Action, id: Option<CommandId>) -> Result<Command> {
         self.api_key.require(action.scope())?;
+        if action.frees_a_quantity() && self.command_id.is_none() {
+            let why = "is required with a quantity, because a retry would free further places";
+            return Err(Error::invalid("Idempotency-Key", why));
+        }
         if matches!(action, Action::Hold { .. }) {
             self.app.auth.credentials.ensure_trip_active(&self.trip)?;
         }

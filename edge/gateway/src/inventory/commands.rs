@@ -224,6 +224,15 @@ impl Action {
         }
     }
 
+    /// Whether the command gives up a number of places, so that a repeat would give up more.
+    pub(super) fn frees_a_quantity(&self) -> bool {
+        match self {
+            Self::Cancel { body: Some(body), .. } => body.quantity.is_some(),
+            Self::Unblock { body: Some(body), .. } => body.quantity.is_some(),
+            _ => false,
+        }
+    }
+
     /// Without a `key`, confirm and release get the id that the cluster derives from the hold.
     pub(super) async fn into_command(
         self,

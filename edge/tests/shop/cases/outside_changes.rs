@@ -61,6 +61,7 @@ fn resold_standing_places_admit_no_more_than_the_capacity() -> Result<()> {
             |quantity| json!({"show_id": show.id, "zone": "Floor", "quantity": quantity});
         let first = Purchase::new(app, standing(3)).await?;
         app.gateway
+            .header("idempotency-key", "two places")
             .post(&show.hold(&first.booking.id, "cancel"), json!({"quantity": 2}))
             .await?
             .ok()?;

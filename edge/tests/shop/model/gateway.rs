@@ -137,7 +137,11 @@ pub(super) async fn fragment(world: &mut World<'_>, trip: usize) -> Result<()> {
 
 async fn command(world: &World<'_>, sale: &Sale, name: &str, body: Value) -> Result<()> {
     let path = world.shows[sale.trip].hold(sale.booking.hold_id(), name);
-    world.app.gateway.post(&path, body).await?.ok().map(drop)
+    let mut gateway = world.app.gateway.clone();
+    if body.get("quantity").is_some() {
+        gateway = gateway.header("idempotency-key", &client_sdk::new_command_id().to_string());
+    }
+    gateway.post(&path, body).await?.ok().map(drop)
 }
 
 async fn cancel(world: &mut World<'_>, sale: &Sale, part: Value, places: u32) -> Result<()> {
