@@ -26,6 +26,7 @@ pub mod pb;
 pub mod pipeline;
 pub mod problem;
 pub mod ring;
+mod sale_rules;
 pub mod spans;
 pub mod trace;
 pub mod trip_stream;
