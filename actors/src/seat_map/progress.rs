@@ -70,6 +70,12 @@ impl Route<'_> {
         (0..stop).filter_map(|earlier| self.leaving_time(earlier)).all(has_passed)
     }
 
+    /// The earliest time at which a ride can be over; [`Timestamp::MAX`] if no time tells.
+    pub(crate) fn first_ride_end(self) -> Timestamp {
+        let times = (1..self.stops.len()).filter_map(|stop| self.leaving_time(stop));
+        times.min().unwrap_or(Timestamp::MAX)
+    }
+
     /// When the trip is over: at the latest time of any stop, unless a correction says otherwise.
     /// `None` if no time tells.
     pub(crate) fn end(self) -> Option<Timestamp> {

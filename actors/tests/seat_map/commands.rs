@@ -88,6 +88,21 @@ pub(crate) fn with(hold: CommandBody, set: impl FnOnce(&mut HoldOptions)) -> Com
     hold.with_options(options).unwrap()
 }
 
+/// Makes a command that can have legs require the names that the trip has now.
+pub(crate) fn as_seen(map: &SeatMap, body: CommandBody) -> CommandBody {
+    let can_have_legs = match body.base() {
+        CommandBody::Hold(_)
+        | CommandBody::HoldBest(_)
+        | CommandBody::HoldQuantity(_)
+        | CommandBody::Block(_) => true,
+        _ => matches!(
+            body.manage(),
+            Some(Manage::JoinWaitlist(_) | Manage::SetClass(_) | Manage::SetClasses(_))
+        ),
+    };
+    if can_have_legs { body.if_names(map.trip().names_id()).unwrap() } else { body }
+}
+
 pub(crate) fn pay(hold: HoldId, window_ms: u64) -> CommandBody {
     CommandBody::BeginPayment(BeginPayment { hold, window_ms })
 }

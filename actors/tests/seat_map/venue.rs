@@ -77,6 +77,8 @@ pub(crate) fn couple(join: &mut Join) {
 pub(crate) struct Venue {
     pub(crate) map: SeatMap,
     pub(crate) now: Timestamp,
+    /// Whether commands that can have legs require the present names.
+    pub(crate) guards_names: bool,
     counter: u64,
 }
 
@@ -91,7 +93,7 @@ impl Venue {
         let now = Timestamp::default();
         let mut map = SeatMap::open(now, position(1), id(1).into(), &Arc::new(open)).unwrap();
         map.configure(ClusterVersion::LATEST.into());
-        Self { map, now, counter: 1 }
+        Self { map, now, guards_names: false, counter: 1 }
     }
 
     /// Blocks the even seats, so that no two free seats are adjacent and none is at a window.
@@ -117,6 +119,7 @@ impl Venue {
 
     /// Gives the body a new id, above those of [`entry_id`].
     pub(crate) fn command(&mut self, body: CommandBody) -> Command {
+        let body = if self.guards_names { as_seen(&self.map, body) } else { body };
         self.counter += 1;
         Command { id: id(1 << 40 | self.counter).into(), body }
     }

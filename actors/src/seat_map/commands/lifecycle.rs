@@ -45,6 +45,7 @@ pub(super) fn cancel_not_departed(
     check_unpinned(map)?;
     if map.trip_details.correction != Some(Correction::NEVER_DEPARTED) {
         Arc::make_mut(&mut map.trip_details).correction = Some(Correction::NEVER_DEPARTED);
+        map.refresh_route();
         map.record_update(ctx, None, Vec::new());
     }
     cancel(map, ctx)

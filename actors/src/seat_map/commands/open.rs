@@ -64,5 +64,6 @@ fn apply(
     map.decided_at = pos;
     map.record_trip_change(at, pos, ChangeKind::Opened);
     map.trip_details = opening.details_or_default();
+    map.refresh_route();
     Ok(map)
 }

@@ -13,7 +13,7 @@ use super::wire::{Reader, decode_message, from_bytes, invalid, put_message, to_b
 use super::{command, layout, restore};
 use crate::seat_map::model::{
     Attributes, BundleAction, BundleStep, Conditions, FileHash, HoldOptions, Join, LatePolicy,
-    Manage, StopDetails, Transfer, TripPolicy, Update, ZoneMapping,
+    Manage, RuleScope, RuleSet, StopDetails, Transfer, TripPolicy, Update, ZoneMapping,
 };
 
 #[derive(prost::Message)]
@@ -58,6 +58,10 @@ struct StoredUpdate {
     shorten_rides: bool,
     #[prost(fixed64, optional, tag = "19")]
     layout_file: Option<u64>,
+    #[prost(uint32, optional, tag = "21")]
+    named_rules: Option<u32>,
+    #[prost(uint32, optional, tag = "22")]
+    given_rules: Option<u32>,
 }
 
 #[derive(prost::Message)]
@@ -287,6 +291,10 @@ pub(crate) fn put_for_fingerprint(out: &mut Vec<u8>, manage: &Manage) {
             if update.layout_file.is_some() {
                 update.layout = None;
             }
+            // A node of the previous release logs the same request as `All`.
+            if matches!(update.rule_scope, RuleScope::Given(_)) {
+                update.rule_scope = RuleScope::All;
+            }
             put(out, &Manage::Update(Box::new(update)), Layouts::ByDigest);
         }
         Manage::OpenFromFile(trip, policy, details, file) => {
@@ -351,6 +359,7 @@ fn store_update(update: &Update) -> StoredUpdate {
         rename_stops,
         keep_seats,
         rules,
+        rule_scope,
         may_omit_selection_rules,
         capacities,
         layout,
@@ -366,7 +375,14 @@ fn store_update(update: &Update) -> StoredUpdate {
         keep_past_departures,
         shorten_rides,
     } = update;
+    let (named_rules, given_rules) = match *rule_scope {
+        RuleScope::All => (None, None),
+        RuleScope::Named(named) => (Some(named.0), None),
+        RuleScope::Given(given) => (None, Some(given.0)),
+    };
     StoredUpdate {
+        named_rules,
+        given_rules,
         title: title.as_deref().map(String::from),
         stops: stops.as_ref().map(|stops| to_bytes(|out| open::put_stops(out, stops))),
         rename_stops: *rename_stops,
@@ -399,12 +415,19 @@ fn load_update(stored: StoredUpdate) -> Result<Update, DecodeError> {
         (None, None) => None,
         _ => return invalid("set of rules"),
     };
+    let rule_scope = match (stored.named_rules, stored.given_rules) {
+        (None, None) => RuleScope::All,
+        (Some(bits), None) => RuleScope::Named(RuleSet(bits)),
+        (None, Some(bits)) => RuleScope::Given(RuleSet(bits)),
+        (Some(_), Some(_)) => return invalid("scope of rules"),
+    };
     Ok(Update {
         title: stored.title.map(Box::from),
         stops: stored.stops.map(|bytes| from_bytes(&bytes, open::get_stops)).transpose()?,
         rename_stops: stored.rename_stops,
         keep_seats: stored.keep_seats,
         rules,
+        rule_scope,
         may_omit_selection_rules: stored.may_omit_selection_rules,
         capacities: stored
             .capacities

@@ -77,3 +77,9 @@ pub const LAYOUT_FILES: ClusterVersion = ClusterVersion::V8;
 pub const LOADED_BOOKINGS: ClusterVersion = ClusterVersion::V8;
 /// An entry says whether the cluster is closed, and no waitlist gets an offer while it is.
 pub const CLOSED_CLUSTER: ClusterVersion = ClusterVersion::V8;
+/// An update can change only some sale rules, and resets none that its caller has left out.
+pub const RULE_SCOPES: ClusterVersion = ClusterVersion::V8;
+/// Once a stop index has passed to another stop, legs need a names id or named stops.
+pub const GUARDED_LEGS: ClusterVersion = ClusterVersion::V8;
+/// A ride that is over is not sold.
+pub const RIDES_OVER: ClusterVersion = ClusterVersion::V8;

@@ -12,11 +12,15 @@ use super::channel::Channel;
 use super::details::{StopDetails, TripDetails};
 use super::fare_class::{ClassChanges, ClassUpdate};
 use super::file_hash::FileHash;
+use super::gate;
 use super::layout::Layout;
 use super::load::Load;
 use super::open::{Open, Rules, Stop};
 use super::policy::TripPolicy;
+use super::refusal::{Cause, Refusal};
 use super::restore::RestoreStep;
+use super::rule_scope::RuleScope;
+use super::version::ClusterVersion;
 use super::waitlist::Join;
 
 /// A management command. It cannot be part of a batch.
@@ -122,8 +126,10 @@ pub struct Update {
     pub stops: Option<Box<[Stop]>>,
     /// Match stops by index instead.
     pub rename_stops: bool,
-    /// All sale rules.
+    /// The sale rules.
     pub rules: Option<(Rules, TripPolicy)>,
+    /// Which of `rules` apply.
+    pub rule_scope: RuleScope,
     /// Whether the client may not know the selection rules. If `rules` has both off, they then
     /// keep their value. It is not part of the fingerprint.
     pub may_omit_selection_rules: bool,
@@ -159,13 +165,37 @@ pub struct Update {
 }
 
 impl Update {
-    /// The rules after the update.
-    pub(crate) fn rules_after(&self, rules: &Rules, old: TripPolicy) -> (Rules, TripPolicy) {
-        let Some((new_rules, new)) = self.rules.clone() else { return (rules.clone(), old) };
-        let TripPolicy { whole_units, no_single_gaps, source, .. } = old;
-        let kept = TripPolicy { whole_units, no_single_gaps, source, ..new };
-        let is_omitted = self.may_omit_selection_rules && !new.has_selection_rules();
-        (new_rules, if is_omitted { kept } else { new })
+    /// The rules after the update. Refuses to reset a rule that the caller has left out.
+    pub(crate) fn rules_after(
+        &self,
+        rules: &Rules,
+        policy: TripPolicy,
+    ) -> Result<(Rules, TripPolicy), Refusal> {
+        let old = (rules.clone(), policy);
+        let Some(mut new) = self.rules.clone() else { return Ok(old) };
+        if self.may_omit_selection_rules && !new.1.has_selection_rules() {
+            let TripPolicy { whole_units, no_single_gaps, source, .. } = policy;
+            new.1 = TripPolicy { whole_units, no_single_gaps, source, ..new.1 };
+        }
+        match self.rule_scope {
+            RuleScope::All => Ok(new),
+            RuleScope::Named(named) => Ok(named.merge(old, &new)),
+            RuleScope::Given(given) => match given.find_resets(&old, &new) {
+                Some(resets) => Err(Cause::ResetsRules(resets.0).into()),
+                None => Ok(new),
+            },
+        }
+    }
+
+    /// The lowest cluster version at which it may be logged.
+    pub fn min_version(&self) -> ClusterVersion {
+        if self.layout_file.is_some() {
+            return gate::LAYOUT_FILES;
+        }
+        if self.rule_scope != RuleScope::All {
+            return gate::RULE_SCOPES;
+        }
+        ClusterVersion::OLDEST_LIVE
     }
 }
 

@@ -10,9 +10,11 @@ impl BodyRef<'_> {
     /// previous release cannot apply must return [`ClusterVersion::LATEST`] here.
     #[inline]
     pub(crate) fn min_version(&self) -> ClusterVersion {
-        if let Some(Manage::Load(_)) = self.manage() {
-            return gate::LOADED_BOOKINGS;
+        match self.manage() {
+            Some(Manage::Update(update)) => update.min_version(),
+            Some(Manage::Load(_)) => gate::LOADED_BOOKINGS,
+            _ if self.layout_file().is_some() => gate::LAYOUT_FILES,
+            _ => ClusterVersion::OLDEST_LIVE,
         }
-        if self.layout_file().is_some() { gate::LAYOUT_FILES } else { ClusterVersion::OLDEST_LIVE }
     }
 }

@@ -44,6 +44,7 @@ mod reply;
 mod restore;
 mod retention_lag;
 mod ride_note;
+mod rule_scope;
 mod split;
 pub(super) mod stored_wording;
 #[cfg(test)]
@@ -101,6 +102,7 @@ pub(super) use restore::{Claim, Rearrangement, RestoreAction, Seating, Source};
 pub(crate) use restore::{HistorySummary, NewDefinition, Renaming, TripChange};
 pub use restore::{RestoreStatus, RestoreStep};
 pub(crate) use retention_lag::{RetentionLag, retention_time};
+pub use rule_scope::{RuleScope, RuleSet};
 pub use split::SeatSegment;
 pub(super) use split::Split;
 pub use version::{ClusterVersion, EntrySettings};

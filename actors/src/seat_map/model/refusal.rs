@@ -205,7 +205,7 @@ pub struct Rejection {
     #[prost(uint32, tag = "7")]
     pub available: u32,
     /// Takes the place of `message` in refusals that are newer than cluster version 5.
-    #[prost(oneof = "Cause", tags = "8, 9, 10, 11, 12")]
+    #[prost(oneof = "Cause", tags = "8, 9, 10, 11, 12, 13, 14")]
     pub(super) cause: Option<Cause>,
 }
 
@@ -230,16 +230,22 @@ pub(crate) enum Cause {
     /// The command names places of an unseated record.
     #[prost(message, tag = "12")]
     Unseated(()),
+    /// The command has only stop indexes, and an update has changed what those mean.
+    #[prost(message, tag = "13")]
+    BareLegs(()),
+    /// An update leaves out rules that the trip has set. These are the bits of their `RuleSet`.
+    #[prost(uint32, tag = "14")]
+    ResetsRules(u32),
 }
 
 impl From<Cause> for Refusal {
     fn from(cause: Cause) -> Self {
         let code = match cause {
-            Cause::NamesChanged(()) => RejectionCode::NamesChanged,
+            Cause::NamesChanged(()) | Cause::BareLegs(()) => RejectionCode::NamesChanged,
             Cause::RestoreOutdated(()) => RejectionCode::VersionMismatch,
-            Cause::RestoreMalformed(()) | Cause::TooManyDepartedStops(_) => {
-                RejectionCode::InvalidArgument
-            }
+            Cause::RestoreMalformed(())
+            | Cause::TooManyDepartedStops(_)
+            | Cause::ResetsRules(_) => RejectionCode::InvalidArgument,
             Cause::Unseated(()) => RejectionCode::NotSupported,
         };
         let rejection = Rejection { code: code.into(), cause: Some(cause), ..Rejection::default() };

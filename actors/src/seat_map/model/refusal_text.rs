@@ -3,6 +3,7 @@
 use std::fmt::{self, Display};
 
 use super::refusal::{BatchFault, Cause, Class, Refusal, SeatRef, Taken};
+use super::rule_scope::RuleSet;
 use crate::collections::InlineVec;
 
 impl fmt::Display for Refusal {
@@ -130,6 +131,16 @@ impl fmt::Display for Cause {
             }
             Self::Unseated(()) => f.write_str(
                 "the ride is over and its places were in an earlier vehicle; it can end only as a whole",
+            ),
+            Self::BareLegs(()) => f.write_str(
+                "the trip's stops have changed, so legs alone are ambiguous; name both stops, or \
+                 read the trip and send its names id as if_names",
+            ),
+            Self::ResetsRules(bits) => write!(
+                f,
+                "the update would reset rules that the trip has set; name the rules to change in \
+                 rule_fields. It leaves out {}",
+                Vec::from_iter(RuleSet(*bits).names()).join(", ")
             ),
         }
     }

@@ -52,6 +52,8 @@ pub struct SeatMap {
     pub(in crate::seat_map) has_splits: bool,
     /// Whether the stalled parts in `report` are from the last command. Not replicated.
     pub(in crate::seat_map) has_stalled: bool,
+    /// Whether an update has given a stop index to another stop. Derived from `revisions`.
+    pub(in crate::seat_map) has_reused_stop_indexes: bool,
     /// What the current command has used of `MAX_SEARCH_WORK`. Zero between commands.
     pub(in crate::seat_map) search_work: SearchWork,
     /// The settings of the entry being applied. Not stored.
@@ -72,6 +74,8 @@ pub struct SeatMap {
     pub(in crate::seat_map) journal: Journal,
     /// Cached sale rules.
     pub(in crate::seat_map) terms: Terms,
+    /// No ride is over before this time. Until then a hold need not read the stops.
+    pub(in crate::seat_map) first_ride_ends_at: Timestamp,
     /// Live holds, bookings and blocks, and the idempotency log.
     pub(in crate::seat_map) registry: Registry,
     /// When the live holds expire.
@@ -138,6 +142,7 @@ impl SeatMap {
             replayed: false,
             has_splits: false,
             has_stalled: false,
+            has_reused_stop_indexes: false,
             classes: Classes::default(),
             search_work: SearchWork::default(),
             settings: EntrySettings::default(),
@@ -151,6 +156,8 @@ impl SeatMap {
             report: Report::default(),
             journal: Journal::default(),
             terms: Terms::of(&open),
+            first_ride_ends_at: Route { stops: &open.stops, details: &TripDetails::default() }
+                .first_ride_end(),
             registry: Registry::default(),
             deadlines: Deadlines::default(),
             occupancy: Occupancy::new(seats, legs),
@@ -161,6 +168,12 @@ impl SeatMap {
             opened_at: LogPosition::default(),
             buyers: Buyers::default(),
         }
+    }
+
+    /// Recomputes the cached facts about the stops, after they or their details have changed.
+    pub(in crate::seat_map) fn refresh_route(&mut self) {
+        self.first_ride_ends_at = self.route().first_ride_end();
+        self.has_reused_stop_indexes = self.reuses_stop_indexes();
     }
 
     /// Sets the rules for the following checks and commands. A new or decoded state has those of

@@ -66,6 +66,25 @@ impl SeatMap {
         self.revisions.get(revision).map_or(&self.open, |old| &old.definition.open)
     }
 
+    /// Whether a stop index has stood for different stops. Adding or removing stops at the end of
+    /// the route leaves the other indexes alone.
+    pub(super) fn reuses_stop_indexes(&self) -> bool {
+        let mut was_shortened = false;
+        for (number, revision) in self.revisions.iter().enumerate() {
+            let old_count = revision.definition.open.stops.len();
+            let new_count = self.definition(number + 1).stops.len();
+            let mut remaining = (0_u16..).zip(&revision.definition.stops).take(new_count);
+            let moves_stops = remaining.any(|(old, new)| *new != Some(old));
+            // A new last stop gets the index of one that was removed earlier.
+            let refills_end = was_shortened && new_count > old_count;
+            if moves_stops || refills_end {
+                return true;
+            }
+            was_shortened |= new_count < old_count;
+        }
+        false
+    }
+
     /// Legs of an earlier revision in the current numbering.
     pub(super) fn current_legs(&self, revision: usize, legs: Legs) -> Option<Legs> {
         let legs = self.revisions[revision..]
@@ -143,6 +162,7 @@ impl SeatMap {
     pub(in crate::seat_map) fn redefine(&mut self, open: Arc<Open>) {
         self.terms = Terms::of(&open);
         self.open = open;
+        self.refresh_route();
     }
 
     /// Recomputes everything that is derived from the definition and the live records, with the

@@ -28,6 +28,7 @@ impl Rewind {
         map.position = now.position;
         map.opened_at = now.opened_at;
         map.trip_details = Arc::clone(&now.trip_details);
+        map.refresh_route();
         map.settings.version = now.settings.version;
         let owners = now.registry.seated_records().filter_map(|(_, record)| {
             Some((record.id, (record.state.class()?, record.legs, record.places.clone())))

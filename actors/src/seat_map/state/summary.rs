@@ -44,6 +44,8 @@ impl SeatMap {
             // Kept in part: when and where passengers can board.
             open,
             trip_details,
+            // Derived again from the times of the copy.
+            first_ride_ends_at: _,
             // Left out: an enquiry reads no record, and only records need these.
             registry: _,
             revisions: _,
@@ -61,6 +63,7 @@ impl SeatMap {
             // Left out: only retries and guards of commands compare them.
             opened_at: _,
             first_definition: _,
+            has_reused_stop_indexes: _,
             // Left out: a running restore sets `frozen`.
             restore: _,
             // Left out: they describe the last command, and no command runs on the copy.

@@ -156,3 +156,50 @@ fn earlier_names_follow_the_mappings_of_all_updates() {
 fn an_id_never_changes() {
     assert_eq!(format!("{:016x}", id_of(&trip())), "c0d50e8d140a3500");
 }
+
+#[test]
+fn bare_legs_are_refused_once_an_index_has_passed_to_another_stop() {
+    let mut trip = trip();
+    trip.settings.version = ClusterVersion::V8;
+    let granted = trip.command(hold_on("1A", 1, 2));
+    let first = trip.send(&granted);
+    trip.ok(route("Essen@1 A@2 B@3 C@4"));
+    assert_eq!(trip.send(&granted), first);
+    let legs = Span::Legs(legs(1, 2));
+    let stock = Stock::Seats(Seats::Names(["2A".into()].into_iter().collect()));
+    let bodies = [
+        hold_on("1B", 1, 2),
+        hold_on("1", 1, 2),
+        CommandBody::Block(Block { stock, legs, note: Note::default() }),
+        join(1, |join| join.request.legs = legs),
+        class("saver", 1, |class| (class.from_stop, class.to_stop) = (1, 2)),
+    ];
+    for body in bodies {
+        let mut command = trip.command(body.clone());
+        assert_eq!(trip.send(&command).unwrap_err().code(), "NAMES_CHANGED");
+        command.body = body.if_names(id_of(&trip)).unwrap();
+        trip.send(&command).unwrap();
+    }
+    let mut stops = Conditions::default();
+    stops.from_stop = "B".into();
+    trip.refuses(hold_on("1", 2, 3).with_conditions(stops.clone()).unwrap(), "NAMES_CHANGED");
+    stops.to_stop = "C".into();
+    trip.ok(hold_on("1", 2, 3).with_conditions(stops).unwrap());
+    trip.ok(hold("1"));
+
+    // Entries of the previous version replay as they ran.
+    trip.settings.version = ClusterVersion::V7;
+    trip.ok(hold_on("1", 0, 1));
+}
+
+#[test]
+fn bare_legs_are_accepted_while_each_index_keeps_its_stop() {
+    let mut trip = trip();
+    trip.settings.version = ClusterVersion::V8;
+    for stops in ["A@1 B@2 C@3 D@4", "A@1 B@2"] {
+        trip.ok(route(stops));
+        trip.ok(hold_on("1", 0, 1));
+    }
+    trip.ok(route("A@1 B@2 Z@3"));
+    trip.refuses(hold_on("1", 1, 2), "NAMES_CHANGED");
+}

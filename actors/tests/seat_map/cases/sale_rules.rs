@@ -135,3 +135,57 @@ fn holds_are_listed_by_buyer_reference_state_and_leg_in_pages() {
     let states = [HoldState::Held, HoldState::Released];
     assert_eq!(list(&|filter| filter.states = states.into()), [unpaid, released]);
 }
+
+#[test]
+fn a_ride_that_is_over_is_not_sold() {
+    let mut trip = Trip::coach();
+    trip.settings.version = ClusterVersion::V8;
+    trip.now_ms = 2 * HOUR_MS - 1;
+    trip.ok(hold_on("1A", 0, 1));
+    trip.now_ms += 1;
+    trip.refuses(hold_on("1B", 0, 1), "SALE_CLOSED");
+    trip.ok(hold_on("1B", 0, 2));
+    trip.ok(with(hold_on("3A", 0, 1), |options| options.after_departure = true));
+    trip.ok(with(hold_on("3B", 0, 1), |options| options.after_close = true));
+    trip.map.configure(trip.settings);
+    let availability = trip.map.availability(trip.map.clock(), legs(0, 1), &HoldOptions::default());
+    assert!(availability.unwrap().is_closed);
+
+    // Entries of the previous version replay as they ran.
+    trip.settings.version = ClusterVersion::V7;
+    trip.ok(hold_on("1", 0, 1));
+}
+
+#[test]
+fn a_party_whose_ride_is_over_gets_no_offer() {
+    let mut trip = Trip::new(crate::layouts::rows(["1A"]));
+    trip.settings.version = ClusterVersion::V8;
+    let booking = trip.book(hold("1A"));
+    trip.ok(join(1, |join| join.request.legs = Span::Legs(legs(0, 1))));
+    trip.now_ms = 2 * HOUR_MS;
+    trip.ok(cancel(booking, ""));
+    assert_eq!(trip.map.waitlist().len(), 1);
+
+    // The coach was only late.
+    trip.ok(update(|update| update.departed_stops = Some(1)));
+    assert_eq!(trip.places(entry_id(1)), "1A");
+}
+
+#[test]
+fn each_rule_can_be_changed_by_its_name_alone() {
+    let mut trip = Trip::coach();
+    trip.settings.version = ClusterVersion::V8;
+    trip.ok(rules(|rules, _| rules.max_seats_per_buyer = 1));
+    let gaps = rules(|_, policy| policy.no_single_gaps = true);
+    let only = |name: &str| RuleSet::of([name]).unwrap();
+    let given = edited(&gaps, |it| it.rule_scope = RuleScope::Given(only("no_single_gaps")));
+    let refusal = trip.run(given).unwrap_err().to_string();
+    assert!(refusal.ends_with("It leaves out max_seats_per_buyer"), "{refusal}");
+    for &name in proto::pb::SaleRules::FIELDS.iter().rev() {
+        let before = trip.map.trip().rules.max_seats_per_buyer;
+        trip.ok(edited(&gaps, |it| it.rule_scope = RuleScope::Named(only(name))));
+        let expected = if name == "max_seats_per_buyer" { 0 } else { before };
+        assert_eq!(trip.map.trip().rules.max_seats_per_buyer, expected);
+        assert!(trip.map.policy().no_single_gaps);
+    }
+}

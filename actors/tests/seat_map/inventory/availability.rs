@@ -99,7 +99,7 @@ impl World {
                 let hold = CommandBody::Hold(Hold { buyer: buyer("ann"), seats, legs, ttl_ms: 0 });
                 let command = Command {
                     id: id(u64::MAX).into(),
-                    body: hold.with_options(options.clone()).unwrap(),
+                    body: as_seen(map, hold.with_options(options.clone()).unwrap()),
                 };
                 assert!(matches!(map.check(map.clock(), &command), Check::Propose), "{command:?}");
                 self.note("availability: held in full", true);

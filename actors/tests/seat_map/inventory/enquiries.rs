@@ -57,7 +57,10 @@ fn try_hold(
         CommandBody::HoldQuantity(HoldQuantity { buyer, zone, quantity, legs, ttl_ms: 0 })
     };
     let options = enquiry.seller.as_deref().cloned().unwrap_or_default();
-    let command = Command { id: id(u64::MAX).into(), body: body.with_options(options).unwrap() };
+    let command = Command {
+        id: id(u64::MAX).into(),
+        body: as_seen(map, body.with_options(options).unwrap()),
+    };
     map.dry_run(&command).map(drop)
 }
 

@@ -53,6 +53,7 @@ impl Drop for World {
 impl World {
     pub(crate) fn new(seed: u64) -> Self {
         let mut venue = Venue::new(generate::layout(0).spec().clone(), 5);
+        venue.guards_names = true;
         let store = Arc::<Store>::default();
         venue.map = store.restored(&venue.map);
         venue.map.configure(settings());

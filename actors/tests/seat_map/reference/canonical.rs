@@ -93,6 +93,23 @@ impl Model {
         Ok(body.with_options(options).unwrap().with_conditions(conditions).unwrap())
     }
 
+    /// Generated commands have no names id, and name both stops or none.
+    pub(crate) fn check_bare_legs(&self, body: &CommandBody) -> Result<(), Refusal> {
+        let legs = match (body.base(), body.manage()) {
+            (CommandBody::Batch(commands), _) => {
+                return (0..).zip(commands).try_for_each(|(place, command)| {
+                    self.check_bare_legs(&command.body)
+                        .map_err(|refusal| Refusal::InBatch { place, refusal: Box::new(refusal) })
+                });
+            }
+            (CommandBody::Block(block), _) => block.legs,
+            (_, Some(Manage::JoinWaitlist(join))) => join.request.legs,
+            (other, _) => span_of(&mut other.clone()).map_or(Span::Whole, |span| *span),
+        };
+        let is_bare = legs != Span::Whole && body.conditions().from_stop.is_empty();
+        require(!(self.v8 && self.has_reused_indexes && is_bare), RejectionCode::NamesChanged)
+    }
+
     /// Generated stops have unique names.
     fn ride(&self, stops: &Conditions, given: Span) -> Result<Span, Refusal> {
         let find = |name: &str| self.open.stops.iter().position(|stop| *stop.name == *name);

@@ -28,6 +28,8 @@ impl Model {
         if let Some(outcome) = self.earlier(command) {
             return outcome;
         }
+        // This refusal is not recorded.
+        self.check_bare_legs(body)?;
         let new: Vec<_> = parts(command).filter(|part| self.earlier(part).is_none()).collect();
         let outcome = self.canonical(body).and_then(|canonical| match body {
             CommandBody::Batch(commands) => self.batch(*id, commands, real),

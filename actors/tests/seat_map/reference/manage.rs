@@ -89,6 +89,7 @@ impl Model {
         let old = Arc::clone(&self.open);
         self.redefine(update);
         self.record_retimings(&old);
+        self.record_indexes(&old);
         self.renumber_waitlist(&old);
         let mut unfit = Vec::new();
         for at in 0..self.items.len() {
@@ -147,6 +148,16 @@ impl Model {
                 ZoneKind::GeneralAdmission { capacity };
         }
         open.layout = Arc::new(Layout::ranked(spec, layout.ranks().to_vec()).unwrap());
+    }
+
+    fn record_indexes(&mut self, old: &Open) {
+        let names = Vec::from_iter(self.open.stops.iter().map(|stop| stop.name.clone()));
+        let is_moved = names.iter().zip(&self.first_stops).any(|(is, was)| is != was);
+        let is_refilled = names.len() > old.stops.len() && old.stops.len() < self.first_stops.len();
+        self.has_reused_indexes |= is_moved || is_refilled;
+        if names.len() > self.first_stops.len() {
+            self.first_stops = names;
+        }
     }
 
     fn record_retimings(&mut self, old: &Open) {

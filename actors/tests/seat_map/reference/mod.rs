@@ -162,7 +162,14 @@ fn run(
     old_steps: usize,
     newest: ClusterVersion,
 ) {
-    let open = Arc::new(setting.open());
+    let mut open = setting.open();
+    // The generated trip has arrived, so this version would sell next to nothing.
+    if newest >= ClusterVersion::V8 {
+        for (index, stop) in (0..).zip(&mut open.stops) {
+            stop.departs_at = Some(Timestamp::from_unix_ms(commands::START_MS + index * 400_000));
+        }
+    }
+    let open = Arc::new(open);
     let first = LogPosition::new(LogIndex::new(1), 0);
     let opened_by = commands::command_id(0);
     let start = Timestamp::from_unix_ms(commands::START_MS);
@@ -191,6 +198,7 @@ fn run(
             model.v4 = sent.len() >= old_steps;
             settings.version = if model.v4 { newest } else { ClusterVersion::V3 };
             model.v5 = settings.version >= ClusterVersion::V5;
+            model.v8 = settings.version >= ClusterVersion::V8;
             settings.idempotency_window_ms = limits::REMEMBER_MS;
             settings.outage_ms += step.outage_ms;
             model.credit_outage(step.outage_ms);

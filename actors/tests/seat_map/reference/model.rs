@@ -26,6 +26,11 @@ pub(crate) struct Model {
     pub(crate) v3: bool,
     pub(crate) v4: bool,
     pub(crate) v5: bool,
+    pub(crate) v8: bool,
+    /// The name of the first stop that had each index.
+    pub(crate) first_stops: Vec<Box<str>>,
+    /// Whether an index has since passed to another stop, or has come back after it was removed.
+    pub(crate) has_reused_indexes: bool,
     pub(crate) policy: TripPolicy,
     pub(crate) channels: Vec<Channel>,
     /// The options of the hold that is being decided.
@@ -50,12 +55,15 @@ pub(crate) struct Model {
 impl Model {
     pub(crate) fn new(open: Arc<Open>) -> Self {
         Self {
+            first_stops: open.stops.iter().map(|stop| stop.name.clone()).collect(),
+            has_reused_indexes: false,
             open,
             items: Vec::new(),
             answers: Vec::new(),
             v3: false,
             v4: false,
             v5: false,
+            v8: false,
             allocations: Vec::new(),
             policy: TripPolicy::default(),
             channels: Vec::new(),

@@ -11,9 +11,10 @@ use seatgrid_actors::seat_map::restore::*;
 use seatgrid_actors::seat_map::*;
 
 use super::commands::{START_MS, Setting, Step};
+use super::manage_commands::{after_departure, options_of};
 use super::plans::{vary, vary_progress};
 use super::restore_rig::{Rig, preferring};
-use crate::venue::commands::{confirm, with};
+use crate::venue::commands::{as_seen, confirm, with};
 
 /// The steps whose changes a second, incomplete feed lacks.
 const GAP: std::ops::Range<usize> = 8..16;
@@ -117,9 +118,22 @@ impl World {
                 }
             }
             best @ CommandBody::HoldBest(_) if is_new => {
-                *best = with(best.clone(), |options| options.split_seats = true);
+                *best = with(best.clone(), |options| {
+                    options.split_seats = true;
+                    options.after_departure = true;
+                });
+            }
+            // A trip that has arrived must get records too.
+            other if is_new => {
+                let options = after_departure(options_of(other));
+                if let Ok(hold) = other.base().clone().with_options(options) {
+                    *other = hold.with_conditions(other.conditions().clone()).unwrap();
+                }
             }
             _ => {}
+        }
+        if is_new {
+            command.body = as_seen(map, command.body);
         }
         self.rig.now = self.rig.now.plus_ms(step.after_ms % 3_000);
         let outcome = self.apply(&command);

@@ -56,13 +56,8 @@ impl Model {
         let rules = &self.open.rules;
         self.check_legs(legs)?;
         self.check_stops(legs)?;
-        let departed = self.open.stops[usize::from(legs.from())].departs_at <= Some(self.at);
         check_ttl(ttl_ms, rules.ttl_min_ms, rules.ttl_max_ms)?;
-        if self.cancelled
-            || self.closed && !self.options.after_close
-            || departed && self.policy.close_at_departure && !self.options.after_departure
-            || rules.sale_closes_at.is_some_and(|closes| self.at >= closes)
-        {
+        if self.is_closed_by_seller(legs) || self.is_over(legs) {
             return Err(Refusal::SaleClosed);
         }
         match rules.sale_opens_at {
@@ -80,6 +75,24 @@ impl Model {
             self.check_buyer(buyer, quantity)?;
         }
         self.check_channel_exists()
+    }
+
+    pub(crate) fn is_closed_by_seller(&self, legs: Legs) -> bool {
+        let departed = self.has_left(legs.from());
+        self.cancelled
+            || self.closed && !self.options.after_close
+            || departed && self.policy.close_at_departure && !self.options.after_departure
+            || self.open.rules.sale_closes_at.is_some_and(|closes| self.at >= closes)
+    }
+
+    fn is_over(&self, legs: Legs) -> bool {
+        let is_exempt = self.options.after_departure || self.options.after_close;
+        self.v8 && !is_exempt && self.has_left(legs.to())
+    }
+
+    /// Generated stops have ascending times.
+    fn has_left(&self, stop: u16) -> bool {
+        self.open.stops[usize::from(stop)].departs_at <= Some(self.at)
     }
 
     pub(crate) fn check_stops(&self, legs: Legs) -> Result<(), Refusal> {

@@ -128,9 +128,10 @@ fn coach(seats: u8, standing: u32) -> LayoutSpec {
 impl Model {
     fn apply(&mut self, event: &Event) {
         let last = self.times.len() as u16 - 1;
+        let names_id = self.rig.map().trip().names_id();
         let ride = |places: &str, from: u16, legs: u16| {
             let from = from % last;
-            hold_on(places, from, last.min(from + legs))
+            hold_on(places, from, last.min(from + legs)).if_names(names_id).unwrap()
         };
         match *event {
             Event::Book { seat, from, legs } => self.book(ride(&format!("S{seat}"), from, legs)),
@@ -188,7 +189,8 @@ impl Model {
         let departed = self.departed_stops();
         assert_eq!(usize::from(map.progress(self.rig.now).unwrap().departed_stops), departed);
         for from in 0..map.trip().leg_count() {
-            let command = Command { id: id(1 << 50).into(), body: hold_on("1", from, from + 1) };
+            let body = as_seen(map, hold_on("1", from, from + 1));
+            let command = Command { id: id(1 << 50).into(), body };
             let is_closed = map.check(self.rig.now, &command) == Check::Refuse(Refusal::SaleClosed);
             assert_eq!(is_closed, usize::from(from) < departed);
         }

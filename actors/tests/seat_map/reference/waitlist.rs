@@ -61,18 +61,18 @@ impl Model {
     }
 
     pub(crate) fn scan_waitlist(&mut self) {
-        let ends = [
-            "SALE_CLOSED",
-            "NO_BOARDING",
-            "NO_ALIGHTING",
-            "MAX_PER_HOLD_EXCEEDED",
-            "BUYER_REQUIRED",
-        ];
+        let ends = ["NO_BOARDING", "NO_ALIGHTING", "MAX_PER_HOLD_EXCEEDED", "BUYER_REQUIRED"];
         for mut entry in std::mem::take(&mut self.waitlist) {
             if self.channels.iter().all(|channel| channel.name != entry.options.channel) {
                 entry.options.channel.clear();
             }
-            if self.offer(&entry).is_err_and(|refusal| !ends.contains(&refusal.code())) {
+            let stays = match self.offer(&entry) {
+                Ok(_) => false,
+                // A party whose ride is over keeps its position.
+                Err(Refusal::SaleClosed) => !self.is_closed_by_seller(resolved(entry.request.legs)),
+                Err(refusal) => !ends.contains(&refusal.code()),
+            };
+            if stays {
                 self.waitlist.push(entry);
             }
         }

@@ -174,6 +174,7 @@ impl StateExt {
                 until_version,
             });
         }
+        map.refresh_route();
         for entry in self.waitlist {
             map.waitlist.get_or_insert_default().push(entry.load()?);
         }

@@ -1,8 +1,17 @@
 //! Names across updates: the precondition of a command, and the translation of earlier names.
+//!
+//! A command with a names id runs only while the trip has that id. One without runs on the present
+//! names, unless it has bare legs and an update has given a stop index to another stop.
+//!
+//! # Example
+//! A trip calls at Bonn, Mainz and Ulm, and Essen is added in front. The legs 1..2 meant Mainz to
+//! Ulm, and now mean Bonn to Mainz. Nothing tells which ride a hold of these legs is for.
 
 use proto::ids::ZoneNo;
 
-use crate::seat_map::model::{BodyRef, Cause, OpRef, Refusal, ZoneMapping, gate};
+use crate::seat_map::model::{
+    BodyRef, Cause, ClassUpdate, Conditions, Manage, OpRef, Refusal, Span, ZoneMapping, gate,
+};
 use crate::seat_map::state::SeatMap;
 
 /// Where the stops and zones of an earlier definition are now.
@@ -58,10 +67,48 @@ impl SeatMap {
 
     #[inline]
     fn check_names_of_one(&self, body: &BodyRef<'_>) -> Result<(), Refusal> {
-        let required = body.conditions().if_names;
-        if required == 0 || required == self.terms.names_id {
+        let if_names = body.conditions().if_names;
+        // Almost no trip has the flag, and then the command need not be examined.
+        let has_bare_legs = self.has_reused_stop_indexes && has_bare_legs(body);
+        self.check_names_of(if_names, has_bare_legs)
+    }
+
+    /// Refuses a command whose names may not mean what its caller has read. Legs are bare if they
+    /// are given as stop indexes, without the names of both stops. An `if_names` of 0 is none.
+    #[inline]
+    pub(in crate::seat_map) fn check_names_of(
+        &self,
+        if_names: u64,
+        has_bare_legs: bool,
+    ) -> Result<(), Refusal> {
+        if if_names == self.terms.names_id {
             return Ok(());
         }
-        Err(Cause::NamesChanged(()).into())
+        if if_names != 0 {
+            return Err(Cause::NamesChanged(()).into());
+        }
+        if has_bare_legs && self.has_reused_stop_indexes && self.has(gate::GUARDED_LEGS) {
+            return Err(Cause::BareLegs(()).into());
+        }
+        Ok(())
+    }
+}
+
+fn has_bare_legs(body: &BodyRef<'_>) -> bool {
+    // One named stop does not vouch for the index of the other.
+    let is_bare = |legs: Span, stops: &Conditions| {
+        legs != Span::Whole && (stops.from_stop.is_empty() || stops.to_stop.is_empty())
+    };
+    match &body.op {
+        OpRef::Hold(hold) => is_bare(hold.legs, body.conditions()),
+        OpRef::HoldBest(hold) => is_bare(hold.legs, body.conditions()),
+        OpRef::HoldQuantity(hold) => is_bare(hold.legs, body.conditions()),
+        OpRef::Block(block) => block.legs != Span::Whole,
+        _ => match body.manage() {
+            Some(Manage::JoinWaitlist(join)) => is_bare(join.request.legs, &join.conditions),
+            Some(Manage::SetClass(update)) => update.names_legs(),
+            Some(Manage::SetClasses(all)) => all.changes.iter().any(ClassUpdate::names_legs),
+            _ => false,
+        },
     }
 }

@@ -66,6 +66,7 @@ impl Settings {
         let mut map = SeatMap::empty(Arc::clone(&self.open), like.opened_by);
         map.policy = self.policy;
         map.trip_details = Arc::clone(&self.details);
+        map.refresh_route();
         map.configure(ClusterVersion::LATEST.into());
         map
     }

@@ -81,9 +81,31 @@ pub(crate) fn check(
     check_records(map)
 }
 
-/// Whether the sale of a ride has ended for good.
+/// Whether the sale of a ride has ended.
 #[inline]
 pub(crate) fn is_closed(
+    map: &SeatMap,
+    at: Timestamp,
+    legs: Legs,
+    options: &OptionsRef<'_>,
+) -> bool {
+    is_closed_by_seller(map, at, legs, options) || is_over(map, at, legs, options)
+}
+
+/// Whether the trip has left the stop at which the ride ends, and the hold is not exempt from that.
+#[inline]
+pub(crate) fn is_over(map: &SeatMap, at: Timestamp, legs: Legs, options: &OptionsRef<'_>) -> bool {
+    if at < map.first_ride_ends_at || !map.has(gate::RIDES_OVER) {
+        return false;
+    }
+    // Staff may know that the trip is late, and a lost booking was sold in time.
+    let is_exempt = options.after_departure || options.after_close;
+    !is_exempt && map.route().has_left(usize::from(legs.to()), |left_at| left_at <= at)
+}
+
+/// Whether a command or a sale rule has ended the sale of a ride.
+#[inline]
+pub(crate) fn is_closed_by_seller(
     map: &SeatMap,
     at: Timestamp,
     legs: Legs,

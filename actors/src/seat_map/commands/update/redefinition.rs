@@ -49,7 +49,7 @@ impl Redefinition {
     ) -> Result<Self, Refusal> {
         check_update_details(update)?;
         let old = &map.open;
-        let (rules, policy) = update.rules_after(&old.rules, map.policy);
+        let (rules, policy) = update.rules_after(&old.rules, map.policy)?;
         let policy = TripPolicy { source: update.source.unwrap_or(map.policy.source), ..policy };
         let open = Arc::new(Open {
             title: update.title.as_ref().unwrap_or(&old.title).clone(),

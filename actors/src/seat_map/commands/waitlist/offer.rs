@@ -86,7 +86,13 @@ fn index(map: &SeatMap, at: Timestamp, waitlist: &Waitlist, queue: &mut Queue) -
         let group = demand.insert(entry);
         let options = entry.join.options.borrowed();
         let request = hold_best::request(&entry.join.request, &options);
-        if grant::check(map, at, &request).is_err_and(|refusal| !may_pass(&refusal)) {
+        let is_excluded = match grant::check(map, at, &request) {
+            Ok(()) => false,
+            // A party whose ride is over keeps its position, because the trip may only be late.
+            Err(Refusal::SaleClosed) => grant::is_closed_by_seller(map, at, request.legs, &options),
+            Err(refusal) => !may_pass(&refusal),
+        };
+        if is_excluded {
             group.ready.remove(&entry.position);
             queue.push(Reverse((entry.position, None)));
         }
@@ -127,7 +133,10 @@ impl Scan {
             };
             let request = &entry.join.request;
             let mut shortage = self.shortage(map, ctx.at, demand, key);
-            if shortage.is_none() {
+            // A failed search would also rule out the parties of its group that are exempt.
+            let options = entry.join.options.borrowed();
+            let is_over = grant::is_over(map, ctx.at, request.legs.legs(), &options);
+            if shortage.is_none() && !is_over {
                 if grant::check_buyer(map, request.buyer.borrowed(), request.quantity).is_err() {
                     demand.suspend(key, entry);
                 } else if self.offer(map, ctx, key, entry) {
