@@ -110,8 +110,13 @@ pub(crate) fn wire_commands() -> Vec<(&'static str, u8, Wire)> {
     let numbers = pb::HoldRequest { seats: Vec::new(), seat_numbers: vec![0, 2], ..hold.clone() };
     let confirm =
         pb::ConfirmRequest { trip_id: trip_id(), hold_id: id(1), fence: 7, ..Default::default() };
-    let cancel =
-        pb::CancelRequest { trip_id: trip_id(), hold_id: id(1), quantity: 1, ..Default::default() };
+    let cancel = pb::CancelRequest {
+        trip_id: trip_id(),
+        hold_id: id(1),
+        command_id: id(9),
+        quantity: 1,
+        ..Default::default()
+    };
     let swap = pb::SwapRequest {
         trip_id: trip_id(),
         hold_id: id(1),

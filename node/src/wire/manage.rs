@@ -1,8 +1,8 @@
 //! Converts the messages of the `Management` service.
 
 use actors::seat_map::{
-    Attributes, Channel, ClassChanges, ClassUpdate, Manage, Receipt, ReplyStatus, Transfer,
-    TripGuard, Update,
+    Attributes, Channel, ClassChanges, ClassUpdate, Manage, Receipt, ReplyStatus, RuleScope,
+    RuleSet, Transfer, TripGuard, Update,
 };
 use proto::pb::{self, Problem};
 
@@ -119,12 +119,15 @@ pub(crate) fn transfer(r: pb::TransferRequest) -> Result<Routed, Problem> {
 pub(super) fn update(wire: Option<pb::TripUpdate>) -> Result<Update, Problem> {
     let wire = wire.ok_or_else(|| Problem::invalid("update", "an update is required"))?;
     let mut update = Update::default();
+    if let Some((rules, scope)) = rules_of(&wire)? {
+        update.rules = Some(layout::rules(rules)?);
+        update.rule_scope = scope;
+    }
     update.title = wire.title.map(layout::title).transpose()?;
     update.stop_details = layout::stop_details(&wire.stops)?;
     update.stops = (!wire.stops.is_empty()).then(|| layout::stops(wire.stops)).transpose()?;
     update.rename_stops = wire.rename_stops;
     update.keep_seats = wire.keep_seats;
-    update.rules = wire.rules.map(layout::rules).transpose()?;
     update.capacities =
         wire.capacities.into_iter().map(|new| (new.zone.into(), new.capacity)).collect();
     if let Some(wire) = wire.layout {
@@ -146,6 +149,26 @@ pub(super) fn update(wire: Option<pb::TripUpdate>) -> Result<Update, Problem> {
         }
     }
     Ok(update)
+}
+
+/// The rules of an update, and which of them apply.
+fn rules_of(wire: &pb::TripUpdate) -> Result<Option<(pb::SaleRules, RuleScope)>, Problem> {
+    if wire.rule_fields.is_empty() {
+        let Some(rules) = wire.rules else { return Ok(None) };
+        // The caller has read the trip's rules, so it means those that it has switched off.
+        if rules.is_complete() {
+            return Ok(Some((rules, RuleScope::All)));
+        }
+        let given = RuleSet::of(rules.set_fields()).expect("these are names of rules");
+        return Ok(Some((rules, RuleScope::Given(given))));
+    }
+    let named = RuleSet::of(wire.rule_fields.iter().map(String::as_str)).map_err(|name| {
+        let name = String::from_iter(name.chars().take(64));
+        Problem::invalid("rule_fields", format!("SaleRules has no field {name:?}"))
+    })?;
+    // This form needs no newer cluster version.
+    let scope = if named == RuleSet::ALL { RuleScope::All } else { RuleScope::Named(named) };
+    Ok(Some((wire.named_rules(), scope)))
 }
 
 pub(crate) fn receipt(

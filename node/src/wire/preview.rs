@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use actors::ids::{HoldId, ShardId, Timestamp, TripId};
 use actors::request::Failure;
 use actors::seat_map::{
-    AllocationChange, Layout, Move, Places, Retiming, SeatMap, UnitChange, UpdatePreview, gate,
+    AllocationChange, ClusterVersion, Layout, Move, Places, Retiming, SeatMap, UnitChange,
+    UpdatePreview,
 };
 use prost::Message;
 use proto::pb::{self, Problem};
@@ -31,8 +32,9 @@ pub(crate) fn query(
     let id = trip.clone();
     let read = move |map: &SeatMap, shard| {
         // The update would be refused too.
-        if update.layout_file.is_some() && !map.cluster_version().has(gate::LAYOUT_FILES) {
-            let inactive = Failure::VersionInactive { required: gate::LAYOUT_FILES };
+        let required = update.min_version();
+        if required > map.cluster_version().max(ClusterVersion::OLDEST_LIVE) {
+            let inactive = Failure::VersionInactive { required };
             return Err(failure_problem(inactive, |_| None));
         }
         raft::runtime::long_running(|| {

@@ -313,6 +313,11 @@ fn cancel(r: pb::CancelRequest) -> Result<Command, Problem> {
     conditions.fence = fence(r.fence).map(Fence::get);
     conditions.if_names = r.if_names;
     let body = Cancel { hold, part: part(r.seats, r.quantity)? };
+    // With a derived id, a second cancel of as many places would be answered as a retry.
+    if matches!(body.part, Part::Quantity(_)) && r.command_id.is_empty() {
+        let cause = "a cancel by quantity needs an id; repeat it only to retry that cancel";
+        return Err(Problem::invalid("command_id", cause));
+    }
     with_id(
         &r.command_id,
         CommandBody::Cancel(body).with_conditions(conditions).map_err(invalid_option)?,

@@ -51,9 +51,8 @@ async fn commands_without_an_id_differ_by_their_arguments() {
     assert_eq!(cancel(1, &["5B"], 0).await, (1, false));
     assert_eq!(cancel(1, &[], 0).await, (0, false));
     cluster.book_standing(2, 4).await;
-    assert_eq!(cancel(2, &[], 1).await, (3, false));
-    assert_eq!(cancel(2, &[], 1).await, (3, true));
-    assert_eq!(cancel(2, &[], 2).await, (1, false));
+    assert_eq!(cancel(2, &[], 0).await, (0, false));
+    assert_eq!(cancel(2, &[], 0).await, (0, true));
 
     let release = &request!(ReleaseRequest { hold_id: id(3) });
     let early = cluster.call(|mut client| async move {
@@ -64,6 +63,22 @@ async fn commands_without_an_id_differ_by_their_arguments() {
     assert_eq!(early.await.unwrap_err().code(), Code::UnknownHold);
     cluster.hold(TRIP, 3, "1A").await.unwrap();
     assert_eq!(rpc!(cluster, Inventory.release, *release).unwrap().state(), HoldState::Released);
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_cancel_by_quantity_needs_an_id() {
+    let cluster = Cluster::start().await.with_coach().await;
+    cluster.book_standing(1, 4).await;
+    let without_id = request!(CancelRequest { hold_id: id(1), quantity: 1 });
+    let refused = rpc!(cluster, Inventory.cancel, without_id).unwrap_err();
+    assert_eq!((refused.code(), &*refused.field), (Code::InvalidArgument, "command_id"));
+    for (command, left, replayed) in [(100, 3, false), (100, 3, true), (101, 2, false)] {
+        let cancel =
+            request!(CancelRequest { hold_id: id(1), command_id: id(command), quantity: 1 });
+        let reply = rpc!(cluster, Inventory.cancel, cancel).unwrap();
+        assert_eq!((reply.left, reply.replayed), (left, replayed));
+    }
     cluster.stop().await;
 }
 

@@ -92,3 +92,24 @@ async fn an_update_replaces_the_selection_rules_too() {
     assert_eq!(cluster.trip(TRIP).await.rules, rules);
     cluster.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_update_changes_only_the_rules_that_it_names() {
+    let cluster = Cluster::start().await;
+    rpc!(cluster, Inventory.open_trip, with_table()).unwrap();
+    let present = cluster.trip(TRIP).await.rules.unwrap();
+    let send = async |command: u128, names: &[&str]| {
+        let rules = pb::SaleRules { max_seats_per_buyer: 2, ..Default::default() };
+        let update = Some(pb::TripUpdate::of_rules(rules, names));
+        let request = request!(UpdateTripRequest { command_id: id(command), update });
+        rpc!(cluster, Management.update_trip, request)
+    };
+    let unnamed = send(4, &[]).await.unwrap_err();
+    assert_eq!(unnamed.code(), Code::InvalidArgument);
+    assert!(unnamed.message.ends_with("whole_units, no_single_gaps"), "{unnamed:?}");
+    assert_eq!(send(5, &["max_per_buyer"]).await.unwrap_err().field, "rule_fields");
+    send(6, &["max_seats_per_buyer", "whole_units"]).await.unwrap();
+    let changed = pb::SaleRules { max_seats_per_buyer: 2, whole_units: false, ..present };
+    assert_eq!(cluster.trip(TRIP).await.rules, Some(changed));
+    cluster.stop().await;
+}
