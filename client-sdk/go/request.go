@@ -123,9 +123,25 @@ func complete(request proto.Message, newID func() []byte) {
 			}
 		}
 	case withUpdate:
-		if update := r.GetUpdate(); update.GetRules() != nil && !update.KnowsSelectionRules {
-			update.KnowsSelectionRules = true
-		}
+		guardRules(r.GetUpdate())
+	}
+}
+
+// partialRules is the bit of Entitlements that makes a node of 0.5.0 refuse an update with
+// RuleFields. Such a node would replace all rules.
+const partialRules = 1 << 31
+
+// guardRules keeps a node of 0.5.0 from changing other rules than the caller meant.
+func guardRules(update *pb.TripUpdate) {
+	if len(update.GetRuleFields()) > 0 && update.GetRules().GetEntitlements()&partialRules == 0 {
+		// The caller may share its rules with other requests.
+		rules := &pb.SaleRules{}
+		proto.Merge(rules, update.GetRules())
+		rules.Entitlements |= partialRules
+		update.Rules = rules
+	}
+	if update.GetRules() != nil && !update.KnowsSelectionRules {
+		update.KnowsSelectionRules = true
 	}
 }
 

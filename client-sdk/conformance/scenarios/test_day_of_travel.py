@@ -20,8 +20,11 @@ def coach(client, unique):
 
 
 def book(client, trip, seat, legs):
+    """Books the ride as before the departure."""
+    client.update_trip(trip=trip, departed_stops=0)
     booking = {"trip": trip, "hold_id": client.hold(trip=trip, seats=[seat], legs=legs).hold_id}
     client.confirm(**booking)
+    client.update_trip(trip=trip, departed_stops=2)
     return booking
 
 
@@ -38,6 +41,11 @@ def test_a_delay_leaves_past_departures_alone(client, observer, coach):
     client.update_trip(trip=coach, stops=STOPS, departures_ms=later, keep_past_departures=True)
     assert client.get_trip(trip=coach).departed_stops == 2
     assert [stop.departure_ms for stop in observer.trip(coach).stops][2:] == later[2:]
+
+
+def test_a_ride_that_is_over_is_not_sold(client, coach):
+    assert client.error("hold", trip=coach, seats=["1A"], legs=[0, 1]).code == "SALE_CLOSED"
+    client.hold(trip=coach, seats=["1A"], legs=[0, 2])
 
 
 def test_a_ride_that_is_over_takes_no_seat_of_a_new_vehicle(client, coach):

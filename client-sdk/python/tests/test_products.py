@@ -169,4 +169,7 @@ def test_classes_change_together_and_count_what_a_seller_can_hold(client, name):
     client.update_trip(name, TripUpdate(rules=SaleRules(no_single_gaps=True)))
     assert client.swap(held, "2A", "2C", override_rules=True).places.seats == ("2B", "2C")
     client.update_trip(name, TripUpdate(rules=SaleRules(max_seats_per_hold=4)))
-    assert not client.get_trip(name).rules.no_single_gaps
+    assert client.get_trip(name).rules.no_single_gaps
+    client.update_trip(name, TripUpdate(rules=SaleRules(no_single_gaps=False)))
+    rules = client.get_trip(name).rules
+    assert (rules.max_seats_per_hold, rules.no_single_gaps) == (4, False)

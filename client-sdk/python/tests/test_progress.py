@@ -33,7 +33,7 @@ def test_a_plan_has_the_departures_that_it_keeps_or_reopens(client, trip):
 
 
 def test_a_view_follows_a_breakdown_and_an_early_end_through_the_feed(client, trip):
-    arrived = client.confirm(client.hold(trip, "1A", legs=(0, 1)))
+    arrived = client.confirm(client.hold(trip, "1A", legs=(0, 1), after_departure=True))
     aboard = client.confirm(client.hold(trip, "1B"))
     swap = TripUpdate(layout=Layout([Row(["X"])]))
     end = TripUpdate(stops=STOPS[:3], shorten_rides=True)

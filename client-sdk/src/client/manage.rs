@@ -129,8 +129,7 @@ impl Client {
         &self,
         mut request: pb::PreviewUpdateRequest,
     ) -> Result<pb::PreviewUpdateResponse, Error> {
-        // A node of 0.5.0 can be configured to keep the selection rules without it.
-        request.update.iter_mut().for_each(|update| update.knows_selection_rules = true);
+        request.update.iter_mut().for_each(pb::TripUpdate::guard_rules);
         let shard = self.shard_of(&TripId::new(&request.trip_id)?);
         call!(self, PreviewUpdate, preview_update, shard, None, request)
     }

@@ -14,7 +14,8 @@ pub struct UpdateTrip {
     pub trip: TripId,
     /// The idempotency key.
     pub id: CommandId,
-    /// The changes. Absent or empty fields keep their value.
+    /// The changes. Absent or empty fields keep their value. To change some sale rules, use
+    /// [`pb::TripUpdate::of_rules`].
     pub update: pb::TripUpdate,
     /// Ends the bookings that do not fit and shrinks allocations, instead of failing with
     /// `BOOKINGS_AFFECTED`.
@@ -88,11 +89,12 @@ impl UpdateTrip {
         self
     }
 
-    pub(crate) fn into_request(self) -> pb::UpdateTripRequest {
+    pub(crate) fn into_request(mut self) -> pb::UpdateTripRequest {
+        self.update.guard_rules();
         pb::UpdateTripRequest {
             trip_id: self.trip.as_str().to_owned(),
             command_id: command_bytes(self.id),
-            update: Some(pb::TripUpdate { knows_selection_rules: true, ..self.update }),
+            update: Some(self.update),
             force: self.force,
             if_version: self.if_version,
             if_plan: self.if_plan,

@@ -30,7 +30,7 @@ export interface TripUpdate {
   /** All stops. They match the old ones by id, station or name, or by index with `renameStops`. */
   stops?: readonly (definition.Stop | string)[];
   renameStops?: boolean;
-  /** Replaces all rules, also the selection rules. To change one, spread `trip.rules`. */
+  /** The rules to change. The others keep their value, and 0 restores a default. */
   rules?: definition.SaleRules;
   /** New capacities of general-admission zones. */
   capacities?: readonly { zone: string; capacity: number }[];
@@ -284,7 +284,7 @@ export function wireUpdate(update: TripUpdate): pb.TripUpdate {
     stops: update.stops?.map(definition.wireStop),
     renameStops: update.renameStops,
     keepSeats: update.keepSeats,
-    rules: update.rules && definition.wireRules(update.rules),
+    ...(update.rules && definition.wireRuleChanges(update.rules)),
     knowsSelectionRules: true,
     capacities: update.capacities?.slice(),
     layout: update.layout && definition.wireLayout(update.layout),

@@ -171,5 +171,8 @@ test("classes change together and count what a seller can hold", async () => {
   await assert.rejects(client.swap(swap), { code: "SELECTION_RULE" });
   await client.swap({ ...swap, overrideRules: true });
   await client.updateTrip({ tripId, rules: { maxSeatsPerHold: 4 } });
-  assert.equal((await client.getTrip({ tripId })).rules.noSingleGaps, false);
+  assert.equal((await client.getTrip({ tripId })).rules.noSingleGaps, true);
+  await client.updateTrip({ tripId, rules: { noSingleGaps: false } });
+  const { rules } = await client.getTrip({ tripId });
+  assert.deepEqual([rules.maxSeatsPerHold, rules.noSingleGaps], [4, false]);
 });

@@ -1,8 +1,9 @@
 """What defines a trip: its stops, sale rules and channels."""
 
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import KW_ONLY, dataclass, field
+from dataclasses import KW_ONLY, dataclass, field, fields
 from datetime import datetime, timedelta
+from typing import Self
 
 from seatgrid import _wire as wire
 from seatgrid._enums import Attribute, LatePolicy
@@ -30,9 +31,31 @@ class Stop:
     expected_departure: datetime | None = None
 
 
+#: The bit of `entitlements` that makes a node of 0.5.0 refuse an update of only some rules.
+_PARTIAL_RULES = 1 << 31
+
+
+class _KeepsArgumentNames:
+    """Remembers which arguments an instance was given, without making that a dataclass field."""
+
+    __slots__ = ("_given",)
+    _given: frozenset[str]
+
+    def __new__(cls, **arguments: object) -> Self:
+        instance = super().__new__(cls)
+        object.__setattr__(instance, "_given", frozenset(arguments))
+        return instance
+
+    def __getnewargs_ex__(self) -> tuple[tuple[()], dict[str, None]]:
+        return (), dict.fromkeys(self._given)
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
-class SaleRules:
-    """`None` and 0 select the cluster's default, or no limit."""
+class SaleRules(_KeepsArgumentNames):
+    """`None` and 0 select the cluster's default, or no limit.
+
+    In an update, only the rules that you pass change.
+    """
 
     sale_opens_at: datetime | None = None
     sale_closes_at: datetime | None = None
@@ -105,7 +128,7 @@ class TripUpdate:
     #: All stops, matched to the old ones by id, station or name, or by index with `rename_stops`.
     stops: Sequence[Stop | str] = ()
     rename_stops: bool = False
-    #: Replaces all rules, also the selection rules. To change one, use `replace(trip.rules, ...)`.
+    #: The rules to change, such as `SaleRules(no_single_gaps=True)`. The others keep their value.
     rules: SaleRules | None = None
     #: New capacities of general-admission zones.
     capacities: Mapping[str, int] = field(default_factory=dict)
@@ -223,6 +246,16 @@ def to_rules(rules: SaleRules | None) -> types_pb2.SaleRules | None:
     )
 
 
+def _rule_fields(rules: SaleRules) -> list[str]:
+    """The wire names of the rules that an update changes."""
+    # `replace` passes every rule, so the names say nothing. The node then tells a trip's own
+    # rules from others, and refuses to reset a rule by accident.
+    if len(rules._given) == len(fields(rules)):
+        return []
+    names = types_pb2.SaleRules.DESCRIPTOR.fields_by_name
+    return [name for name in names if name.removesuffix("_ms") in rules._given]
+
+
 def from_rules(rules: types_pb2.SaleRules) -> SaleRules:
     return SaleRules(
         sale_opens_at=wire.from_optional_unix_ms(rules.sale_opens_at_ms),
@@ -298,6 +331,9 @@ def to_update(update: TripUpdate) -> management_pb2.TripUpdate:
         keep_past_departures=update.keep_past_departures,
         shorten_rides=update.shorten_rides,
     )
+    if update.rules is not None and (rule_fields := _rule_fields(update.rules)):
+        message.rule_fields.extend(rule_fields)
+        message.rules.entitlements |= _PARTIAL_RULES
     if update.departed_stops is not None:
         message.departed_stops = wire.to_uint("departed_stops", update.departed_stops)
     if update.keep_seats is not None:

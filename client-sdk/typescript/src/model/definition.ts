@@ -279,6 +279,25 @@ export function wireRules(rules: SaleRules): pb.SaleRules {
   return wire;
 }
 
+/** The bit of `entitlements` that makes a node of 0.5.0 refuse an update of only some rules. */
+const PARTIAL_RULES = 2 ** 31;
+
+/** The `rules` and `ruleFields` of an update. */
+export function wireRuleChanges(changes: SaleRules): { rules: pb.SaleRules; ruleFields: string[] } {
+  const rules = wireRules(changes);
+  const { minHoldTtlMs, defaultHoldTtlMs, maxHoldTtlMs, maxPaymentWindowMs, holdCapMs } = changes;
+  const durations = [minHoldTtlMs, defaultHoldTtlMs, maxHoldTtlMs, maxPaymentWindowMs, holdCapMs];
+  // A copy of a trip's rules replaces them all, because `undefined` means no limit there.
+  const isCopy = durations.every(Boolean) && "late" in changes && "saleOpensAtMs" in changes;
+  if (isCopy) return { rules, ruleFields: [] };
+
+  const ruleFields = Object.keys(rules)
+    .filter((name) => changes[name as keyof SaleRules] !== undefined)
+    .map((name) => name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`));
+  if (ruleFields.length > 0) rules.entitlements += PARTIAL_RULES;
+  return { rules, ruleFields };
+}
+
 export function saleRules(wire: pb.SaleRules = pb.SaleRules.create()): SaleRules {
   const rules: SaleRules = {
     maxSeatsPerBuyer: wire.maxSeatsPerBuyer || undefined,
