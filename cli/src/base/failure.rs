@@ -303,7 +303,9 @@ fn code_hint(code: Code) -> Option<&'static str> {
         Code::UnknownSeason => Some("see `seatgrid season list`"),
         Code::BookingsAffected => Some("see `seatgrid holds TRIP`; --force ends those affected"),
         Code::VersionMismatch => Some("the trip has changed; review it and try again"),
-        Code::NamesChanged => Some("`seatgrid trip show TRIP --seats` shows the present names"),
+        Code::NamesChanged => Some(
+            "`seatgrid trip show TRIP --seats` shows the present names, and the id for --if-names",
+        ),
         Code::WaitlistFull => Some("see `seatgrid waitlist list TRIP`, and try again later"),
         Code::CursorExpired => Some("choose a later time; see [retention] in cluster.toml"),
         Code::ClusterClosed => Some(

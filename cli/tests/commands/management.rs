@@ -143,3 +143,13 @@ async fn a_watch_follows_a_trip_that_is_removed_and_reopened() {
     assert_eq!(view.count(pb::SeatState::Free), 15);
     assert!(matches!(watch.next().await.unwrap(), Event::Snapshot(trip) if trip.version == 1));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_channel_keeps_its_release_time_when_it_gets_other_seats() {
+    Operator::start().await.script(
+        "trip open t --layout coach-50.json
+        channel set t agent 1A --release-at 2090-01-01T10:00:00Z
+        channel set t agent 1A 1B
+        channel list t | 0 | 2090-01-01T10:00:00Z",
+    );
+}

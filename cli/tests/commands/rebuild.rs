@@ -14,7 +14,7 @@ const SEAT_SOLD_TWICE: &str = "trip open t --layout coach-50.json --stops A,B
     hold t 1A --legs 0..1 --id #1
     confirm t #1
     trip update t --stops X,A,B
-    hold t 1A --legs 0..1 --id #2
+    hold t 1A --from X --to A --id #2
     confirm t #2";
 
 const LATER_CHANGES: &str = "cancel t #2
@@ -22,7 +22,7 @@ const LATER_CHANGES: &str = "cancel t #2
     hold t 9A 9B --from A --id #3
     pay t #3
     swap t #3 --give 9A --take 9C
-    block t 4A 4B --legs 0..1 --reason crew --id #4
+    block t 4A 4B --legs 0..1 --reason crew --if-names NAMES --id #4
     unblock t #4 4A
     channel set t box 8A
     trip swap-vehicle t --layout minibus.txt
@@ -96,7 +96,8 @@ async fn replicas_equal_the_trip_on_every_leg_after_every_command() {
     let mut view = SeatMapView::default();
     view.apply(&watch.next().await.unwrap()).unwrap();
     for line in LATER_CHANGES.lines() {
-        operator.script(line);
+        let names_id = client.trip(&trip(), TripView::default()).await.unwrap().names_id;
+        operator.script(&line.replace("NAMES", &format!("{names_id:016x}")));
         feed(client).await.iter().for_each(|change| replica.apply_feed(change).unwrap());
         while view.version() < replica.version() {
             view.apply(&watch.next().await.unwrap()).unwrap();

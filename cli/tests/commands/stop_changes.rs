@@ -12,7 +12,7 @@ async fn stops_are_recognised_by_id() {
         trip update t --stops X,A,Bonn,C --stop-id Bonn=de=7 | 0 | !RETIMED
         trip show t | 0 | 2 Bonn 2090-01-01T10:00:00Z 4 de=7 3 C hub
         lookup t #1 | 0 | held | legs 2..3
-        hold t 2A --legs 1..2 --from de=7 -o json | 4 | VERSION_MISMATCH
+        hold t 2A --legs 1..2 --from de=7 --to hub -o json | 4 | VERSION_MISMATCH
         hold t 2A --from nowhere | 2 | nowhere
         hold t --best 2 --to A | 0 | legs 0..1
         waitlist join t --quantity 15 --from A | 0 | waiting | legs 1..3
@@ -65,6 +65,7 @@ async fn if_names_refuses_commands_that_were_written_before_a_stop_was_added() {
         block t 5A --if-names {seen} --id #2
         trip update t --stops Essen,Bonn,Mainz,Ulm --if-names {seen}
         hold t 2A --legs 1..2 --if-names {seen} | 4 | have changed | trip show
+        hold t 2A --legs 1..2 | 4 | name both stops | --if-names
         swap t #1 --give 1A --take 2A --if-names {seen} -o json | 4 | NAMES_CHANGED
         cancel t #1 1A --if-names {seen} | 4 | have changed
         block t 2A --if-names {seen} | 4 | have changed

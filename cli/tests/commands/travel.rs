@@ -8,9 +8,9 @@ const OPEN: &str = "trip open t --layout ~/four-seats.txt --stops Ash,Birch,Ceda
     --departure Cedar=2090-01-01T10:00Z --arrival Dale=2090-01-01T11:00Z";
 
 /// Ann and Bob have got off at Birch, and Cy is on board.
-const SALES: &str = "hold t 1A --to Birch --buyer ann --id #1
+const SALES: &str = "hold t 1A --to Birch --after-departure --buyer ann --id #1
     confirm t #1
-    hold t 1B --to Birch --buyer bob --id #2
+    hold t 1B --to Birch --after-departure --buyer bob --id #2
     confirm t #2
     hold t 2A --buyer cy --id #3
     confirm t #3
@@ -93,4 +93,13 @@ async fn a_deleted_trip_returns_with_its_progress_and_the_rides_that_are_over() 
         trip show t | 0 | has left Birch (corrected)",
         backup.display()
     ));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_trip_that_has_arrived_is_not_on_sale() {
+    Operator::start().await.script(
+        "trip open t --layout ~/four-seats.txt --stops Ash,Birch --arrival Birch=2020-01-01T09:00Z
+        trip show t | 0 | closed (departed)
+        hold t 1A -o json | 4 | SALE_CLOSED",
+    );
 }

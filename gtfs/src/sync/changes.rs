@@ -118,8 +118,8 @@ impl Importer<'_> {
             stops::close(&mut wanted.stops, &ends);
         }
         let has_other_rules = current.rules != Some(wanted.rules);
+        let rules = has_other_rules.then(|| pb::TripUpdate::of_all_rules(wanted.rules));
         let update = pb::TripUpdate {
-            rules: if has_other_rules { Some(wanted.rules) } else { None },
             rename_stops: matched.by_position,
             title: Some(wanted.title.clone()),
             stops: matched.for_update(&current.stops, &wanted.stops),
@@ -129,7 +129,7 @@ impl Importer<'_> {
             // The trip can leave another stop after it was compared.
             keep_past_departures: has_past_departures(current),
             shorten_rides: self.import.shorten_rides,
-            ..Default::default()
+            ..rules.unwrap_or_default()
         };
         let preview = self.client.preview_update(&wanted.trip, &update).await?;
         outcome.change = Some(change);

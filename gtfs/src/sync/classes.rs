@@ -101,7 +101,7 @@ impl Importer<'_> {
             self.client.delete_trip(DeleteTrip::new(trip)).await?;
         }
         set?;
-        let update = pb::TripUpdate { rules: Some(rules), ..Default::default() };
+        let update = pb::TripUpdate::of_all_rules(rules);
         self.client.update_trip(UpdateTrip::new(trip, update)).await.map(drop)
     }
 }

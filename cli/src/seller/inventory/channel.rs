@@ -2,13 +2,13 @@
 
 use clap::{ArgGroup, Subcommand};
 use client_sdk::ids::TripId;
-use client_sdk::{SetChannel, TripView, pb};
+use client_sdk::{Client, SetChannel, TripView, pb};
 use serde::Serialize;
 
 use crate::base::failure::{Exit, Failure};
 use crate::base::output::{Show, table, table_text};
-use crate::base::value;
 use crate::base::value::unix_ms_text;
+use crate::base::{cluster_time, value};
 use crate::context::Context;
 use crate::seller::options::names::Names;
 use crate::seller::outcome::{Outcome, send};
@@ -47,7 +47,7 @@ pub(crate) struct SetArgs {
     /// Zone of the quota.
     #[arg(long, conflicts_with = "seats")]
     zone: Option<String>,
-    /// When unsold places go on general sale. Default: never.
+    /// When unsold places go on general sale. Default: the channel's pending release, or never.
     #[arg(long, value_name = "TIME")]
     release_at: Option<jiff::Timestamp>,
     #[command(flatten)]
@@ -91,6 +91,14 @@ impl Show for Listing {
     }
 }
 
+/// The release time of a channel, or 0. One that has passed would release new places at once.
+async fn pending_release_ms(client: &Client, trip: &TripId, name: &str) -> Result<u64, Failure> {
+    let channels = client.trip(trip, TripView::default()).await?.channels;
+    let Some(channel) = channels.iter().find(|channel| channel.name == name) else { return Ok(0) };
+    let is_pending = channel.release_at_ms > cluster_time::now_ms(client).await;
+    Ok(if is_pending { channel.release_at_ms } else { 0 })
+}
+
 pub(crate) async fn run(context: &Context, command: ChannelCommand) -> Result<(), Failure> {
     let client = context.client().await?;
     let (done, request) = match command {
@@ -100,12 +108,16 @@ pub(crate) async fn run(context: &Context, command: ChannelCommand) -> Result<()
             return context.print(&Listing { channels });
         }
         ChannelCommand::Set(args) => {
+            let release_at_ms = match args.release_at {
+                Some(time) => value::unix_ms(time),
+                None => pending_release_ms(&client, &args.trip, &args.name).await?,
+            };
             let channel = pb::Channel {
                 name: args.name,
                 seats: args.seats,
                 zone: args.zone.unwrap_or_default(),
                 quota: args.quota.unwrap_or(0),
-                release_at_ms: args.release_at.map_or(0, value::unix_ms),
+                release_at_ms,
                 used: 0,
             };
             ("channel set", SetChannel::new(&args.trip, channel).if_names(args.names.id()))

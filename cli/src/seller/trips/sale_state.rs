@@ -15,7 +15,7 @@ pub(crate) struct Sale {
     sale_opens_at_ms: Option<u64>,
     sale_closes_at_ms: Option<u64>,
     cancelled: bool,
-    /// Whether every stop has closed at its departure.
+    /// Whether every stop has closed at its departure, or the trip has arrived.
     departed: bool,
     /// The first stop on sale, if earlier ones have closed.
     boarding_from: Option<String>,
@@ -33,7 +33,10 @@ impl Sale {
         let first = rules
             .close_at_departure
             .then(|| first_stop_on_sale(trip, rules.close_offset_ms, now_ms));
-        let departed = first == Some(None);
+        let last_stop = trip.stops.len().saturating_sub(1) as u32;
+        let arrives_at = trip.progress.as_ref().and_then(|it| it.left_at(last_stop));
+        let has_arrived = arrives_at.is_some_and(|ms| ms <= now_ms);
+        let departed = first == Some(None) || has_arrived;
         let sale = if trip.closed || departed || closes.is_some_and(|at| at <= now_ms) {
             "closed"
         } else if opens.is_some_and(|at| at > now_ms) {

@@ -121,18 +121,18 @@ pub(crate) async fn update(context: &Context, args: UpdateArgs) -> Result<(), Fa
     }
     let base = old.rules.filter(|_| !args.reset_rules).unwrap_or_default();
     let has_rules = args.reset_rules || args.rules != Rules::default();
+    let rules = has_rules.then(|| pb::TripUpdate::of_all_rules(args.rules.apply_to(base)));
     let capacity = |(zone, capacity)| pb::ZoneCapacity { zone, capacity };
     let update = pb::TripUpdate {
         title: args.title,
         stops,
         rename_stops: args.rename_stops,
-        rules: has_rules.then(|| args.rules.apply_to(base)),
         capacities: args.capacity.into_iter().map(capacity).collect(),
         departed_stops,
         // Any other trip, or an event, may be moved to another day.
         keep_past_departures: args.delay.is_some() && progress::is_under_way(&old),
         shorten_rides: args.shorten_rides,
-        ..Default::default()
+        ..rules.unwrap_or_default()
     };
     if update == pb::TripUpdate::default() {
         return Err(Failure::usage("nothing to change").hint("see `seatgrid trip update --help`"));
