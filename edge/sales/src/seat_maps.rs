@@ -274,7 +274,7 @@ async fn keep_wheelchair_places(
     let bits = Entitlement::to_wire(Entitlement::WHEELCHAIR);
     let entitlements = if body.kept { present | bits } else { present & !bits };
     let rules = pb::SaleRules { entitlements, companion_needs_accessible: body.kept, ..call.rules };
-    let update = pb::TripUpdate { rules: Some(rules), ..Default::default() };
+    let update = pb::TripUpdate::of_all_rules(rules);
     edit::send(&call.app, UpdateTrip::new(&call.show.trip_id, update).id(call.id)).await?;
     call.record("wheelchair_places.update", json!({"kept": body.kept})).await
 }
@@ -298,7 +298,7 @@ async fn set_selection_rules(call: Edit, Json(body): Json<SelectionRules>) -> Re
         no_single_gaps: body.no_single_gaps.unwrap_or(call.rules.no_single_gaps),
         ..call.rules
     };
-    let update = pb::TripUpdate { rules: Some(rules), ..Default::default() };
+    let update = pb::TripUpdate::of_all_rules(rules);
     edit::update(&call.app, UpdateTrip::new(&call.show.trip_id, update).id(call.id), None).await?;
     call.record("selection_rules.update", json!(body)).await
 }

@@ -142,7 +142,9 @@ def test_a_table_is_sold_whole_until_the_rule_is_lifted(shop):
     details = refused(trip.post("holds", seats=TABLE[:3]), 409, "SELECTION_RULE")
     ok(trip.command(trip.hold(*details["alternatives"]), "release"))
     ok(trip.post("update", rules={"no_single_gaps": True}))
-    assert ok(trip.get("seats"))["rules"]["no_single_gaps"]
+    rules = ok(trip.get("seats"))["rules"]
+    assert rules["no_single_gaps"] and rules["whole_units"]
+    ok(trip.post("update", rules={"whole_units": False}))
     trip.hold("1A", "1B")
 
 

@@ -9,6 +9,7 @@ use client_sdk::{TripView, UpdateTrip, pb};
 use identity::orgs::Org;
 use identity::orgs::plans::{self, Resource};
 use serde::Deserialize;
+use serde_json::{Map, Value};
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
 
@@ -37,8 +38,9 @@ struct UpdateRequest {
     /// Matches stops by index instead.
     #[serde(default)]
     rename_stops: bool,
-    /// Replaces all rules.
-    rules: Option<Rules>,
+    /// The rules to change. The others keep their value. Zero restores a default.
+    #[schema(value_type = Option<Rules>)]
+    rules: Option<RuleChanges>,
     /// Places by general-admission zone.
     #[serde(default)]
     capacities: BTreeMap<String, u32>,
@@ -68,6 +70,28 @@ struct UpdateRequest {
     if_names: Option<NamesId>,
 }
 
+/// Sale rules, and the fields of `SaleRules` that the caller has named.
+#[derive(Deserialize)]
+#[serde(try_from = "Map<String, Value>")]
+struct RuleChanges {
+    values: pb::SaleRules,
+    fields: Vec<String>,
+}
+
+impl TryFrom<Map<String, Value>> for RuleChanges {
+    type Error = serde_json::Error;
+
+    fn try_from(given: Map<String, Value>) -> serde_json::Result<Self> {
+        let field = |key: &String| match key.as_str() {
+            "sale_opens_at" | "sale_closes_at" => format!("{key}_ms"),
+            _ => key.clone(),
+        };
+        let fields = given.keys().map(field).collect();
+        let values: Rules = serde_json::from_value(Value::Object(given))?;
+        Ok(Self { values: values.into(), fields })
+    }
+}
+
 impl UpdateRequest {
     /// Also returns the warnings of the layout file.
     async fn into_wire(self, call: &Management) -> Result<(pb::TripUpdate, Vec<String>)> {
@@ -82,12 +106,14 @@ impl UpdateRequest {
         }
         let capacity = |(zone, capacity)| pb::ZoneCapacity { zone, capacity };
         let mapping = |(old_zone, new_zone)| pb::ZoneMapping { old_zone, new_zone };
+        let rules = self.rules.filter(|rules| !rules.fields.is_empty());
         let update = pb::TripUpdate {
             title: self.title.map(|title| validate::line("title", &title, 0..=256)).transpose()?,
             stops: self.stops.iter().map(Stop::to_wire).collect::<Result<_>>()?,
             rename_stops: self.rename_stops,
             keep_seats: self.keep_seats,
-            rules: self.rules.map(Into::into),
+            rules: rules.as_ref().map(|rules| rules.values),
+            rule_fields: rules.map(|rules| rules.fields).unwrap_or_default(),
             // The SDK sets it.
             knows_selection_rules: false,
             capacities: self.capacities.into_iter().map(capacity).collect(),

@@ -118,7 +118,7 @@ pub(super) async fn update_rules(app: &App, event: &Event) -> Result<()> {
         let present = edit::live_trip(app, &show).await?.rules.unwrap_or_default();
         let rules = event.rules(present);
         if rules != present {
-            let change = pb::TripUpdate { rules: Some(rules), ..Default::default() };
+            let change = pb::TripUpdate::of_all_rules(rules);
             edit::update(app, UpdateTrip::new(&show.trip_id, change), None).await?;
         }
     }

@@ -88,7 +88,7 @@ async fn prepare(app: &App, trip: &TripId, offer: &Offer) -> Result<Option<Prepa
     let rules = read.rules.unwrap_or_default();
     if offer.close_at_departure && !rules.close_at_departure {
         let rules = pb::SaleRules { close_at_departure: true, ..rules };
-        let update = pb::TripUpdate { rules: Some(rules), ..Default::default() };
+        let update = pb::TripUpdate::of_all_rules(rules);
         app.cluster.call(trip, |client| client.update_trip(UpdateTrip::new(trip, update))).await?;
         app.trips.record_update(trip).await;
     }

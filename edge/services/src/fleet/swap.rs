@@ -65,10 +65,9 @@ impl Swap {
         let pairs = pairs.map(|(old_zone, new_zone)| pb::ZoneMapping { old_zone, new_zone });
         let change = pb::TripUpdate {
             layout: Some(layout.clone()),
-            rules,
             zone_mapping: pairs.collect(),
             keep_seats,
-            ..Default::default()
+            ..rules.map(pb::TripUpdate::of_all_rules).unwrap_or_default()
         };
         let preview = plan::preview(app, &show.trip_id, change.clone()).await?;
         let mut offer = carried_offer(app, show, &layout, &preview.zone_mapping).await?;

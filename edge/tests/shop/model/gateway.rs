@@ -130,7 +130,9 @@ pub(super) async fn fragment(world: &mut World<'_>, trip: usize) -> Result<()> {
     let seats = map["seats"].as_array().context("no seats")?.iter();
     let free = Vec::from_iter(seats.filter(|it| it["state"] == "free").map(|it| &it["name"]));
     for (leg, seats) in free.chunks(free.len().div_ceil(2).max(1)).enumerate() {
-        sell(world, trip, json!({"seats": seats, "from_stop": leg, "to_stop": leg + 1})).await?;
+        let hold = json!({"seats": seats, "from_stop": leg, "to_stop": leg + 1,
+            "if_names": map["names_id"]});
+        sell(world, trip, hold).await?;
     }
     Ok(())
 }

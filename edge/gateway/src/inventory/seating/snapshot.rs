@@ -210,7 +210,7 @@ impl SeatingSale {
             stops: trip.stops.iter().map(Stop::from).collect(),
             from,
             to,
-            on_sale: is_on_sale(trip, from),
+            on_sale: is_on_sale(trip, from, to),
             closed: trip.closed,
             frozen: trip.frozen,
             sale_opens_at: Time::from_wire(rules.sale_opens_at_ms),
@@ -226,12 +226,14 @@ impl SeatingSale {
 }
 
 /// Only for display. The cluster decides whether it grants a hold.
-fn is_on_sale(trip: &pb::GetTripResponse, from: usize) -> bool {
+fn is_on_sale(trip: &pb::GetTripResponse, from: usize, to: usize) -> bool {
     let rules = trip.rules.unwrap_or_default();
     let has_passed = |time| Time::from_wire(time).is_some_and(Time::has_passed);
     let is_open = Time::from_wire(rules.sale_opens_at_ms).is_none_or(Time::has_passed);
+    let is_over = progress::left_at(trip, to).is_some_and(Time::has_passed);
     is_open
-        && !(trip.frozen
+        && !(is_over
+            || trip.frozen
             || trip.closed
             || has_passed(rules.sale_closes_at_ms)
             || has_departed(trip, from))

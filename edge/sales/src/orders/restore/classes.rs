@@ -21,7 +21,8 @@ impl Trip<'_> {
         wanted: &[pb::FareClass],
         findings: &mut Findings,
     ) -> Result<()> {
-        for old in self.read(TripView::default()).await?.classes {
+        let present = self.read(TripView::default()).await?;
+        for old in present.classes {
             if wanted.iter().all(|class| (&class.name, &class.zone) != (&old.name, &old.zone)) {
                 self.set_class(SetClass::remove(self.id, old.name).zone(old.zone)).await?;
             } else if old.closed || !old.closed_legs.is_empty() {
@@ -29,7 +30,7 @@ impl Trip<'_> {
             }
         }
         for class in wanted {
-            if let Some(error) = refusal(self.restore_class(class).await)? {
+            if let Some(error) = refusal(self.restore_class(class, present.names_id).await)? {
                 let id = self.id;
                 let name = &class.name;
                 findings.unresolved(format!("trip {id}: set the class {name} again: {error}"));
@@ -38,9 +39,9 @@ impl Trip<'_> {
         Ok(())
     }
 
-    async fn restore_class(self, class: &pb::FareClass) -> Result<()> {
+    async fn restore_class(self, class: &pb::FareClass, names_id: u64) -> Result<()> {
         for change in SetClasses::copy(self.id, std::slice::from_ref(class)).changes {
-            self.set_class(change).await?;
+            self.set_class(change.if_names(names_id)).await?;
         }
         Ok(())
     }

@@ -230,7 +230,8 @@ impl Rebooking<'_> {
         let id = booking.hold();
         let hold = as_booked(hold, booking, &self.target.definition.trip);
         let hold = hold.entitlements(entitlements(booking, self.kept_attributes(booking)));
-        let hold = hold.after_close(self.is_closed);
+        // A paid booking returns even if its ride is over by now.
+        let hold = hold.after_close(self.is_closed).after_departure(!booking.is_unpaid());
         let send = |hold: HoldWith| {
             trip.thawed(move |batch| match booking.is_unpaid() {
                 true => batch.hold(hold),
@@ -299,12 +300,14 @@ pub(super) fn other_seats(
     Ok(Some(hold.id(booking.hold()).buyer(booking.user_id.parse()?).legs(legs).into()))
 }
 
-/// Counts the hold against the booking's class, even above its limit, and marks an exchange.
+/// Names the booking's stops, counts the hold against its class even above the limit, and marks an
+/// exchange.
 pub(super) fn as_booked(
     mut hold: HoldWith,
     booking: &Booking,
     trip: &pb::GetTripResponse,
 ) -> HoldWith {
+    hold = hold.between(&booking.ride.origin.name, &booking.ride.destination.name);
     if let Some(exchange) = &booking.exchange {
         hold = hold.reference(exchanges::reference(exchange.from));
     }

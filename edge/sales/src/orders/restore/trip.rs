@@ -119,7 +119,7 @@ impl<'a> Trip<'a> {
             no_single_gaps: false,
             ..without_limits(trip.rules.unwrap_or_default())
         };
-        self.update(pb::TripUpdate { rules: Some(rules), ..Default::default() }).await?;
+        self.update(pb::TripUpdate::of_all_rules(rules)).await?;
         for channel in trip.channels {
             // Unlike a removal, a release keeps the channel's waitlist entries.
             self.set_channel(pb::Channel { release_at_ms: 1, used: 0, ..channel }).await?;
@@ -135,8 +135,7 @@ impl<'a> Trip<'a> {
 
     /// The waitlist gets offers from then on, so the rules that protect seats apply again.
     pub(super) async fn thaw_without_limits(self, wanted: pb::SaleRules) -> Result<()> {
-        let rules = Some(without_limits(wanted));
-        self.update(pb::TripUpdate { rules, ..Default::default() }).await?;
+        self.update(pb::TripUpdate::of_all_rules(without_limits(wanted))).await?;
         self.set_sale(SaleAction::Thaw).await
     }
 
