@@ -95,13 +95,13 @@ class Nodes(Cluster):
         du = subprocess.run(["du", "-sB1", self.root / "node-1"], capture_output=True)
         return int(du.stdout.split()[0])
 
-    def open_trips(self, numbers: range, flags: str = "") -> None:
-        """Imports coaches that arrive on 2020-01-01 at 01:00 UTC."""
+    def open_trips(self, numbers: range, flags: str = "", year: int = 2090) -> None:
+        """Imports coaches that arrive on 1 January of the year, at 01:00 UTC."""
         tables = {
             "agency": ["agency_name,agency_url,agency_timezone", "A,https://example.com,UTC"],
             "routes": ["route_id,route_short_name,route_type", "r,R,3"],
             "stops": ["stop_id,stop_name", "a,A", "b,B"],
-            "calendar_dates": ["service_id,date,exception_type", "s,20200101,1"],
+            "calendar_dates": ["service_id,date,exception_type", f"s,{year}0101,1"],
             "trips": ["route_id,service_id,trip_id", *(f"r,s,t{n:07}" for n in numbers)],
             "stop_times": [
                 "trip_id,arrival_time,departure_time,stop_id,stop_sequence",
@@ -115,7 +115,8 @@ class Nodes(Cluster):
         (self.root / "gtfs").mkdir(exist_ok=True)
         for name, rows in tables.items():
             (self.root / f"gtfs/{name}.txt").write_text("\n".join(rows))
-        self.run(f"trip import gtfs gtfs --layout coach-50.json --from 2020-01-01 --days 1 {flags}")
+        day = f"--from {year}-01-01 --days 1"
+        self.run(f"trip import gtfs gtfs --layout coach-50.json {day} {flags}")
 
 
 @contextlib.contextmanager

@@ -162,9 +162,8 @@ def archiving(binary: Path) -> None:
     with cluster(binary, settings, shards=2) as nodes:
         for turn in range(10):
             since_arrival = int(time.time()) - 1_577_840_400
-            nodes.open_trips(
-                range(turn * 25_000, (turn + 1) * 25_000), f"--archive-after {since_arrival + 8}s"
-            )
+            numbers = range(turn * 25_000, (turn + 1) * 25_000)
+            nodes.open_trips(numbers, f"--archive-after {since_arrival + 8}s", year=2020)
             nodes.run("cluster snapshot")
             trips = sum(nodes.metric("shard_trips"))
             wait_for("archiving", lambda: sum(nodes.metric("shard_trips")) == 0)

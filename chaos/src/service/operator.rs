@@ -162,7 +162,7 @@ impl<'a> Operator<'a> {
     }
 
     async fn set_rules(&self, rules: pb::SaleRules) -> Result<bool> {
-        let update = pb::TripUpdate { rules: Some(rules), ..Default::default() };
+        let update = pb::TripUpdate::of_all_rules(rules);
         is_done(self.inventory.client.update_trip(UpdateTrip::new(&self.trip, update)).await)
     }
 }

@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use actors::ids::{BuyerId, Legs, Timestamp, TripId};
 use actors::seat_map::{
-    Adjacent, Attributes, Cancel, Command, CommandBody, Confirm, Grant, HoldBest, HoldOptions,
-    HoldQuantity, Manage, Part, Refusal, Reply, Span, StopDetails, TripGuard, TripPolicy, Update,
-    ZoneRef,
+    Adjacent, Attributes, Cancel, Command, CommandBody, Conditions, Confirm, Grant, HoldBest,
+    HoldOptions, HoldQuantity, Manage, Part, Refusal, Reply, Span, StopDetails, TripGuard,
+    TripPolicy, Update, ZoneRef,
 };
 
 use super::call::Client;
@@ -160,7 +160,12 @@ impl Dispatcher {
         };
         let mut options = HoldOptions::default();
         options.after_departure = self.below(2) == 0;
-        body.with_options(options).expect("a hold can have options")
+        // Legs alone are refused once the coach has lost its last stops and got them back.
+        let mut stops = Conditions::default();
+        stops.from_stop = format!("stop {from}");
+        stops.to_stop = format!("stop {to}");
+        let body = body.with_options(options).expect("a hold can have options");
+        body.with_conditions(stops).expect("a hold can name its stops")
     }
 
     /// Repeats a command. The coach may have left further stops since.

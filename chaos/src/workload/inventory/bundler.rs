@@ -79,6 +79,7 @@ impl Bundler {
                 let buyer = self.caller.buyer();
                 let legs = self.caller.ride();
                 part.hold = CommandBody::HoldBest(best(buyer, 1, legs, ttl_ms));
+                part.conditions = super::named_stops(legs);
             }
             part.options = self.caller.options(300);
         }

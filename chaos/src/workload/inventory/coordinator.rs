@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use actors::ids::{HoldId, TripId};
-use actors::seat_map::{Command, CommandBody, Conditions, HoldOptions, LatePolicy, SeatMap};
+use actors::seat_map::{Command, CommandBody, HoldOptions, LatePolicy, SeatMap};
 use node::simulation::coordinator::{self, Call, NewBundle, NewDate, NewPart, Trips};
 use node::simulation::{dry_run_response, part_response};
 use parking_lot::Mutex;
@@ -30,7 +30,7 @@ impl BundleRequest {
             trip: trip.clone(),
             hold: hold.clone(),
             options: HoldOptions::default(),
-            conditions: Conditions::default(),
+            conditions: super::stops_of(hold),
         };
         let parts = trips.iter().map(part).collect();
         Self { id: client.new_id().into(), parts, same_seats: false }

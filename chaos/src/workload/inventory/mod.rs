@@ -10,8 +10,8 @@ use std::time::Duration;
 
 use actors::ids::{BuyerId, Legs, TripId};
 use actors::seat_map::{
-    Adjacent, Attributes, CommandBody, Hold, HoldBest, HoldOptions, HoldQuantity, Reply, Seats,
-    Span, ZoneRef,
+    Adjacent, Attributes, CommandBody, Conditions, Hold, HoldBest, HoldOptions, HoldQuantity,
+    Reply, Seats, Span, ZoneRef,
 };
 use tokio::task::JoinSet;
 
@@ -72,6 +72,26 @@ fn trip(number: u64) -> TripId {
 
 fn legs(from: u16, to: u16) -> Span {
     Span::Legs(Legs::new(from, to).expect("from is smaller than to"))
+}
+
+/// Names the stops of a ride. The operator changes the stops, so legs alone would be refused.
+fn named_stops(ride: Span) -> Conditions {
+    let mut stops = Conditions::default();
+    if let Span::Legs(legs) = ride {
+        stops.from_stop = format!("stop {}", legs.from());
+        stops.to_stop = format!("stop {}", legs.to());
+    }
+    stops
+}
+
+/// The named stops of a hold; empty for any other command.
+fn stops_of(body: &CommandBody) -> Conditions {
+    match body.base() {
+        CommandBody::Hold(Hold { legs, .. })
+        | CommandBody::HoldBest(HoldBest { legs, .. })
+        | CommandBody::HoldQuantity(HoldQuantity { legs, .. }) => named_stops(*legs),
+        _ => Conditions::default(),
+    }
 }
 
 /// A request for any `quantity` seats.
@@ -161,7 +181,10 @@ impl Caller {
 
     /// The reply if the call succeeded.
     async fn call(&mut self, trip: &TripId, body: impl Into<CommandBody>) -> Option<Reply> {
-        match self.0.call(trip, body.into()).await {
+        let body: CommandBody = body.into();
+        let stops = stops_of(&body);
+        let body = body.with_conditions(stops).expect("only a hold has stops");
+        match self.0.call(trip, body).await {
             Called::Decided(outcome) => outcome.ok(),
             Called::Unknown | Called::Unavailable => None,
         }

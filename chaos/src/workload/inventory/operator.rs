@@ -3,6 +3,7 @@
 use std::ops::Range;
 use std::sync::Arc;
 
+use actors::ids::TripId;
 use actors::seat_map::{
     Channel, ClassChanges, ClassUpdate, CommandBody, FileHash, Layout, Manage, Open, SeatMap,
     TripPolicy, Update,
@@ -71,7 +72,14 @@ impl Caller {
             5 => return self.change_classes(number).await,
             _ => update.limit = Some(1 + self.below(6) as u32),
         }
-        self.call(&trip, Manage::SetClass(update)).await;
+        self.call_as_read(&trip, Manage::SetClass(update)).await;
+    }
+
+    /// Sends the command with the trip's names id, which the legs of a class can need.
+    async fn call_as_read(&mut self, trip: &TripId, change: Manage) {
+        let names_id = self.0.query(trip, SeatMap::names_id).await.flatten().unwrap_or(0);
+        let body = CommandBody::from(change).if_names(names_id).expect("a class names places");
+        self.call(trip, body).await;
     }
 
     /// Closes or opens every class on some legs. A leg that the trip lacks refuses all changes.
@@ -86,7 +94,7 @@ impl Caller {
             }
             all.changes.push(update);
         }
-        self.call(&trip(number), Manage::SetClasses(all)).await;
+        self.call_as_read(&trip(number), Manage::SetClasses(all)).await;
     }
 
     async fn change_channel(&mut self, number: u64) {

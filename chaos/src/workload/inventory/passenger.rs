@@ -70,6 +70,7 @@ impl Caller {
         let request = best(self.buyer(), 1 + self.below(4) as u32, self.ride(), 0);
         let hold = self.0.new_id().into();
         let mut join = Join::new(hold, request);
+        join.conditions = super::named_stops(join.request.legs);
         join.options = self.options(900);
         self.call(trip, Manage::JoinWaitlist(join)).await;
         self.pause(2_500).await;
