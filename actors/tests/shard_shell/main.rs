@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod background;
+mod closed;
 mod enquiries;
 mod gaps;
 mod leadership;

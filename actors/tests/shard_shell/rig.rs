@@ -143,7 +143,7 @@ impl Actor for Root {
     }
 }
 
-pub(crate) struct One(parking_lot::Mutex<Option<oneshot::Sender<Answer>>>);
+pub(crate) struct One(pub(crate) parking_lot::Mutex<Option<oneshot::Sender<Answer>>>);
 
 impl AnswerSink for One {
     fn answer(&self, _tag: u32, answer: Answer) {

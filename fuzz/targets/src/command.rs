@@ -60,6 +60,7 @@ pub fn seeds() -> Vec<Seed> {
     let commands = world::commands()
         .into_iter()
         .chain(managed::commands())
+        .chain(managed::loads())
         .chain(inventory::commands())
         .chain(inventory::v5_steps())
         .chain(travel::commands())

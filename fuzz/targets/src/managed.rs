@@ -2,11 +2,11 @@
 
 use std::sync::{Arc, LazyLock};
 
-use actors::ids::{BuyerId, HoldId};
+use actors::ids::{BuyerId, HoldId, Legs};
 use actors::seat_map::{
     Adjacent, Attributes, Channel, ClusterVersion, Command, CommandBody, Conditions, EntrySettings,
-    HoldBest, HoldOptions, Join, Layout, Manage, Rules, SeatMap, Span, StopDetails, Transfer,
-    TripDetails, TripGuard, TripPolicy, Update, ZoneRef,
+    HoldBest, HoldOptions, Join, Layout, Load, LoadSegment, Manage, Rules, SeatMap, Span,
+    StopDetails, Transfer, TripDetails, TripGuard, TripPolicy, Update, ZoneRef,
 };
 
 use crate::world;
@@ -75,6 +75,28 @@ pub(crate) fn commands() -> Vec<(&'static str, Command)> {
         ("cancel-trip-guarded", Manage::CancelTripIf(guard).into()),
     ];
     (601..).zip(bodies).map(|(number, (name, body))| (name, world::command(number, body))).collect()
+}
+
+/// A loaded booking of every shape, and a name for each.
+pub(crate) fn loads() -> Vec<(&'static str, Command)> {
+    let segment = |seat: &str, from, to| {
+        let legs = Legs::new(from, to).expect("the legs are in order");
+        LoadSegment::new(vec![seat.to_owned()], Span::Legs(legs))
+    };
+    let mut seats = Load::default();
+    seats.buyer = "ann".into();
+    seats.segments = vec![LoadSegment::new(vec!["1A".into()], Span::Whole)];
+    seats.options.reference = "order".into();
+    seats.conditions.from_stop = "first".into();
+    let mut standing = Load::default();
+    standing.segments = vec![LoadSegment::new(Vec::new(), Span::Whole)];
+    standing.zone = "floor".into();
+    standing.quantity = 2;
+    let mut split = Load::default();
+    split.segments = vec![segment("1A", 0, 1), segment("1B", 1, 2)];
+    let loads = [("load-seats", seats), ("load-standing", standing), ("load-split", split)];
+    let command = |number, load| world::command(number, Manage::Load(Box::new(load)).into());
+    (651..).zip(loads).map(|(number, (name, load))| (name, command(number, load))).collect()
 }
 
 fn policy() -> TripPolicy {

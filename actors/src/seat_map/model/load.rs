@@ -58,7 +58,8 @@ impl LoadSegment {
         }
     }
 
-    fn span(&self) -> Option<Span> {
+    /// Its legs, unless the indexes are invalid.
+    pub fn span(&self) -> Option<Span> {
         if (self.from, self.to) == (0, 0) {
             return Some(Span::Whole);
         }

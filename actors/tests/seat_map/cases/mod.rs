@@ -3,12 +3,14 @@
 mod after_close;
 mod availability;
 mod channels;
+mod closed;
 mod encodings;
 mod enquiries;
 mod guards;
 mod hall_edits;
 mod inventory;
 mod layout_files;
+mod load;
 mod names;
 mod plans;
 mod retries;

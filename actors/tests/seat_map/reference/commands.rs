@@ -57,6 +57,17 @@ impl Step {
         self.instead = Some(CommandBody::CloseSales);
     }
 
+    /// Replaces every fourth command with a load. Leaves out updates and channels, because the
+    /// model checks them on the premise that every booking has followed the sale rules.
+    pub(crate) fn mix_in_load(&mut self) {
+        let manage = self.instead.as_ref().and_then(CommandBody::manage);
+        if self.luck >> 30 == 0 {
+            self.instead = Some(Manage::Load(Box::default()).into());
+        } else if matches!(manage, Some(Manage::Update(_) | Manage::SetChannel(_))) {
+            self.instead = None;
+        }
+    }
+
     /// The command to send: the drawn one made to fit, or one that was sent before.
     pub(crate) fn command(
         &self,
@@ -65,6 +76,9 @@ impl Step {
         sent: &[Command],
         version: ClusterVersion,
     ) -> Command {
+        if let Some(Manage::Load(_)) = self.instead.as_ref().and_then(CommandBody::manage) {
+            return super::load::command(self.luck, command_id(u128::from(index) * 100), map, sent);
+        }
         let v3 = version >= ClusterVersion::V3;
         let mut command = self.drawn.clone();
         if let Some(body) = self.instead.clone().filter(|_| v3) {

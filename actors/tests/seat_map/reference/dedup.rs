@@ -25,6 +25,9 @@ impl Model {
     /// The first answer to the id, or a new one.
     pub(crate) fn answer(&mut self, command: &Command, real: &Outcome) -> Outcome {
         let Command { id, body } = command;
+        if let Some(Manage::Load(load)) = body.manage() {
+            return self.load(*id, load);
+        }
         if let Some(outcome) = self.earlier(command) {
             return outcome;
         }
@@ -62,6 +65,18 @@ impl Model {
             }
         }
         outcome
+    }
+
+    /// Whether a command that made no item has this id.
+    pub(crate) fn has_answer(&self, id: CommandId) -> bool {
+        self.answers.iter().any(|answer| answer.key == (id, None))
+    }
+
+    /// Makes `reply` the answer to a retry of the hold that made the newest item.
+    pub(crate) fn note_made_by(&mut self, Command { id, body }: Command, reply: Reply) {
+        let open = Arc::clone(&self.open);
+        let answer = Answer { key: (id, None), body, open, outcome: Ok(reply), at: self.at };
+        self.items.last_mut().unwrap().made_by = Some(answer);
     }
 
     fn key(&self, command: &Command) -> Key {

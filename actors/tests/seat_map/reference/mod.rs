@@ -9,6 +9,7 @@ mod consumer;
 mod dedup;
 mod fit;
 mod item;
+mod load;
 mod manage;
 mod manage_commands;
 mod model;
@@ -345,6 +346,16 @@ proptest! {
         events in prop::collection::vec(travel::event(), 10..50),
     ) {
         travel::run(&events);
+    }
+
+    #[test]
+    fn loaded_bookings_match_the_model(
+        setting in setting(),
+        mut steps in prop::collection::vec(prop_oneof![5 => step(), 1 => waitlist_step()], 1..50),
+    ) {
+        steps.iter_mut().for_each(Step::mix_in_load);
+        // The rules of a load do not depend on the version, and the model has those of version 5.
+        run(&setting, &steps, 0, 0, ClusterVersion::V5);
     }
 
     #[test]

@@ -396,7 +396,7 @@ impl Model {
         Ok(Reply::Swapped(grant_of(item)))
     }
 
-    fn grant(
+    pub(crate) fn grant(
         &mut self,
         id: HoldId,
         buyer: &BuyerId,
