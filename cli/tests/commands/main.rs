@@ -16,6 +16,7 @@ mod support;
 mod backup;
 mod bad_input;
 mod bench;
+mod booking_load;
 mod bundles;
 mod cluster_health;
 mod debug_bundle;

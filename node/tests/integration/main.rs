@@ -37,6 +37,7 @@ mod geometry;
 mod health;
 mod idempotency;
 mod layout_files;
+mod loading;
 mod malformed;
 mod management;
 mod names;

@@ -9,3 +9,4 @@ mod rig;
 mod shares;
 mod tenants;
 mod transport;
+mod while_closed;
