@@ -62,6 +62,11 @@ func (s *service) routes(ctx context.Context) http.Handler {
 		}
 		send(w, http.StatusOK, views)
 	})
+	mux.HandleFunc("GET /bookings", func(w http.ResponseWriter, r *http.Request) {
+		if err := s.writeBookings(w, r.FormValue("trip")); err != nil {
+			log.Printf("response: %v", err)
+		}
+	})
 	return mux
 }
 

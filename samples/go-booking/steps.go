@@ -78,11 +78,16 @@ func (s *service) issue(ctx context.Context, o *order) (step, error) {
 		// The trip was archived after its run, with its bookings.
 		return paid, nil
 	}
+	// A restored cluster can lack the booking, or have only its hold, until it has been loaded. So a
+	// read is no reason for a refund. The confirm decides, and it waits for the cluster to reopen.
 	if err != nil {
-		return choose(err, issuing, refunding)
+		return choose(err, issuing, confirming)
+	}
+	if booking.State == pb.HoldState_HOLD_STATE_CANCELLED {
+		return refunding, nil
 	}
 	if booking.State != pb.HoldState_HOLD_STATE_CONFIRMED {
-		return refunding, nil
+		return confirming, nil
 	}
 	o.Seats = booking.Seats
 	return paid, nil
