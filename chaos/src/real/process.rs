@@ -67,6 +67,11 @@ impl Process {
         &self.machine
     }
 
+    /// The node's configuration file.
+    pub(crate) fn config(&self) -> &Path {
+        &self.config
+    }
+
     /// The node's data directory.
     #[must_use]
     pub fn data_dir(&self) -> &Path {

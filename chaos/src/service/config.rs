@@ -32,6 +32,7 @@ pub struct Config {
     refund: Option<String>,
     pub(super) orders: String,
     pub(super) payments: Option<String>,
+    bookings: Option<String>,
     /// Whether the purchase requests with one `$REQUEST` must make one order.
     pub(super) idempotent_buy: bool,
     pub(super) parallel: usize,
@@ -61,6 +62,7 @@ struct File {
     refund: Option<Spanned<String>>,
     orders: Spanned<String>,
     payments: Option<Spanned<String>>,
+    bookings: Option<Spanned<String>>,
     #[serde(default)]
     idempotent_buy: bool,
     parallel: Option<Spanned<usize>>,
@@ -131,6 +133,11 @@ impl Config {
         if let Some(missing) = actions.find_map(|it| self.command_for(it, phase.kind).err()) {
             return Some(missing.to_string());
         }
+        if phase.restores()
+            && let Err(missing) = self.bookings_command()
+        {
+            return Some(missing.to_string());
+        }
         let base = phase.builds_on().into_iter().find(|name| is_listed(name))?;
         Some(format!("`skip` lists {base}"))
     }
@@ -148,6 +155,11 @@ impl Config {
             _ => ("buy", Some(&self.buy)),
         };
         Ok((key, line.with_context(|| format!("there is no `{key}` command"))?))
+    }
+
+    /// The command that prints the service's bookings for `seatgrid booking load`.
+    pub(super) fn bookings_command(&self) -> anyhow::Result<&str> {
+        self.bookings.as_deref().context("there is no `bookings` command")
     }
 
     /// Names the key without which a rule cannot be checked, if it is missing.
@@ -185,6 +197,7 @@ impl File {
             refund: optional("refund", self.refund)?,
             orders: command("orders", &self.orders)?,
             payments: optional("payments", self.payments)?,
+            bookings: optional("bookings", self.bookings)?,
             idempotent_buy: self.idempotent_buy,
             parallel: within(self.parallel.as_ref(), "parallel", 1, 1..=MAX_PARALLEL)?,
             fault: Duration::from_millis(fault_ms),

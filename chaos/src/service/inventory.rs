@@ -13,6 +13,7 @@ use tokio::time::{sleep, timeout};
 
 use super::coverage::Outcomes;
 use super::outcome::Outcome;
+use super::restore::CommandLine;
 use super::step::Call;
 use crate::real::cluster::Cluster;
 use crate::real::{Hardware, Plan, Site, trips};
@@ -27,6 +28,7 @@ const RESPONSIVE_WITHIN: Duration = Duration::from_secs(1);
 pub(super) struct Inventory {
     pub(super) cluster: Cluster,
     pub(super) client: Client,
+    pub(super) command_line: CommandLine,
     /// A trip that the service does not use.
     probe: TripId,
     /// The next offset of the feed. It is locked during a read.
@@ -51,6 +53,7 @@ impl Inventory {
         Ok(Self {
             cluster,
             client,
+            command_line: CommandLine::new(program, dir),
             probe,
             offset: Default::default(),
             changes: Default::default(),
@@ -78,6 +81,15 @@ impl Inventory {
                 return Ok(());
             }
         }
+    }
+
+    /// Forgets the changes so far, some of which a restore has lost, and reads the feed anew.
+    pub(super) async fn read_feed_again(&self) -> Result<()> {
+        let mut offset = self.offset.lock().await;
+        *offset = 0;
+        self.changes.lock().clear();
+        drop(offset);
+        self.read_feed().await
     }
 
     /// A trip's changes up to the last read.
@@ -166,7 +178,7 @@ impl Inventory {
         self.wait_until_led().await
     }
 
-    async fn wait_until_led(&self) -> Result<()> {
+    pub(super) async fn wait_until_led(&self) -> Result<()> {
         until(async || self.cluster.wait_until_led().await.map_err(anyhow::Error::msg)).await
     }
 }

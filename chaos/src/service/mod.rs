@@ -5,6 +5,7 @@
 //!   `random` mixes them.
 //! * `player` runs a script: `traffic` makes its requests, and `nemesis` aims a fault at them.
 //! * `inventory` is the cluster. `gate` injects its API faults, and `operator` changes its trips.
+//!   `restore` returns it to an older backup.
 //! * `settle` checks the [`Order`]s against the change feed with [`compare()`], and against the
 //!   payments with `money`. `rule` and `advice` word the findings.
 //! * `outcome` lists what the cluster can answer, and `coverage` says which of it the service met.
@@ -30,6 +31,7 @@ mod player;
 mod program;
 mod random;
 mod report;
+mod restore;
 mod rule;
 mod run;
 mod settle;

@@ -199,6 +199,8 @@ impl Player<'_> {
         match strike {
             Strike::HandOver => inventory.hand_over().await?,
             Strike::KillLeader => inventory.kill_leader().await?,
+            Strike::BackUp => inventory.back_up().await?,
+            Strike::Restore => inventory.restore().await?,
             Strike::Pause => {
                 inventory.pause(self.rig.config.fault).await?;
                 sleep(DRAIN).await;

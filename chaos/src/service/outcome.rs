@@ -210,7 +210,9 @@ mod tests {
         ];
         let invalid_requests = InvalidArgument as i32..=UnknownSeason as i32;
         let numbers = (1..Overloaded as i32).filter(|number| !invalid_requests.contains(number));
-        for code in numbers.filter_map(|number| Code::try_from(number).ok()) {
+        let codes = numbers.filter_map(|number| Code::try_from(number).ok());
+        // It says nothing about a command. The phase `restore` requires it instead.
+        for code in codes.filter(|code| *code != ClusterClosed) {
             let is_listed = Call::ALL.iter().any(|call| refusals(*call).contains(&code));
             assert_ne!(is_listed, of_other_commands.contains(&code), "{code:?}");
         }

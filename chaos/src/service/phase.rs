@@ -52,6 +52,10 @@ impl Phase {
         self.steps.iter().filter_map(|step| step.action).any(is_wanted)
     }
 
+    pub(super) fn restores(&self) -> bool {
+        self.steps.iter().any(|step| step.strike == Some(Strike::Restore))
+    }
+
     pub(super) fn has_gate_on(&self, call: Call) -> bool {
         self.steps.iter().any(|step| step.gate.is_some_and(|gate| gate.1 == call))
     }
@@ -120,15 +124,18 @@ const DECLINE: Step = Step::of(Action::Decline);
 const REFUND: Step = Step::of(Action::Refund(0));
 const REFUND_SECOND: Step = Step::of(Action::Refund(1));
 const REPEAT_REFUND: Step = Step::of(Action::RefundRepeatedly);
+const BACK_UP: Step =
+    Step { action: None, gate: None, strike: Some(Strike::BackUp), is_brief: false };
 
 macro_rules! phases {
     ($($name:literal, $kind:ident, $steps:expr, $means:literal;)*) => {{
-        use {Call::*, Change::*, Gate::*, Strike::{HandOver, KillLeader, KillService, Pause}};
+        use Strike::{HandOver, KillLeader, KillService, Pause, Restore};
+        use {Call::*, Change::*, Gate::*};
         &[$(Phase { name: $name, means: $means, kind: Kind::$kind, steps: &$steps }),*]
     }};
 }
 
-/// In running order. The kills come last, because a restart can repair earlier orders.
+/// In running order. The kills and the restore come last, because they can repair earlier orders.
 pub(super) const PHASES: &[Phase] = phases! {
     "buy", Baseline, [BUY], "a purchase without a fault";
     "refund", Baseline, [BUY, REFUND], "a refund without a fault";
@@ -263,4 +270,7 @@ pub(super) const PHASES: &[Phase] = phases! {
         "the service is killed during a refund, before its cancel is executed";
     "kill-after-cancel", Optional, [BUY, REFUND.with(Lose, Cancel).strike(KillService)],
         "the service is killed between a cancel and its reply";
+
+    "restore", Required, [BUY, BUY, BACK_UP, BUY, BUY, REFUND, BUY.strike(Restore), BUY],
+        "the cluster is restored from a backup that lacks two sales and a refund";
 };

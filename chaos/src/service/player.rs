@@ -16,7 +16,7 @@ use super::operator::Operator;
 use super::orders::{Order, State};
 use super::phase::{Kind, Script};
 use super::program::{Program, succeeded, summary};
-use super::step::{Action, Gate, Step, Taken};
+use super::step::{Action, Gate, Step, Strike, Taken};
 use super::traffic::{Request, Traffic, Waves};
 use super::trial::{Fired, Trial};
 use crate::verify::call;
@@ -135,6 +135,9 @@ impl<'a> Player<'a> {
         };
         let missed = match step.gate {
             Some(gate) => self.send_under_fault(step, gate, action, &waves).await?,
+            None if step.strike == Some(Strike::Restore) => {
+                self.send_while_closed(action, &waves).await?
+            }
             None => self.send_without_fault(action, &waves, &before).await?,
         };
         let listed = self.orders().await?;

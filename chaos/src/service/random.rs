@@ -47,6 +47,7 @@ impl Mixer {
         let is_usable = |phase: &&Phase| {
             let mut changes = phase.steps.iter().filter_map(|step| step.change());
             phase.kind != Kind::Journey
+                && !phase.restores()
                 && config.skips(phase).is_none()
                 && !phase.has_action(|action| action == excluded)
                 && (follows_feed || !changes.any(|change| change.affects_bookings()))
@@ -112,7 +113,7 @@ mod tests {
     #[test]
     fn seeds_reach_every_fault() {
         let mixed = steps("refund = 'd'\nbuy_declined = 'e'", 0..500);
-        for step in PHASES.iter().flat_map(|phase| phase.steps) {
+        for step in PHASES.iter().filter(|phase| !phase.restores()).flat_map(|phase| phase.steps) {
             assert!(mixed.iter().any(|it| (it.gate, it.strike) == (step.gate, step.strike)));
         }
     }

@@ -70,6 +70,9 @@ pub(super) enum Strike {
     /// executed.
     Pause,
     KillService,
+    BackUp,
+    /// Returns to the last backup. The step's action then meets the closed cluster.
+    Restore,
 }
 
 /// What the operator does to a trip.
@@ -141,7 +144,7 @@ impl fmt::Display for Step {
         let gate = self.gate.and_then(|(gate, call)| gate.text(call));
         let strike = self.strike.map(|strike| strike.text().to_owned());
         let parts = match self.gate {
-            Some((Gate::Open, _)) => [strike, action, None],
+            None | Some((Gate::Open, _)) => [strike, action, None],
             _ => [action, gate, strike],
         };
         write!(f, "{}", Vec::from_iter(parts.into_iter().flatten()).join(", "))?;
@@ -237,6 +240,8 @@ impl Strike {
             Self::KillLeader => "the leader is killed",
             Self::Pause => "all nodes are paused",
             Self::KillService => "the service is killed",
+            Self::BackUp => "the cluster is backed up",
+            Self::Restore => "the cluster is restored from the backup",
         }
     }
 }

@@ -55,6 +55,7 @@ impl Launcher {
             handle.set_trip_budget(budget.clone());
         }
         if let Some(history) = world.variant.history {
+            handle.set_closed(world.variant.is_closed);
             handle.set_history(history, Fence::new(0));
         }
         handle

@@ -97,6 +97,7 @@ impl Variant {
                 (rng.between(1, plan.nodes), if rng.per_mille(500) { ms } else { -ms })
             }),
             history: None,
+            is_closed: false,
             // From less than one trip to about all of them.
             trip_budget_bytes: (plan.seed % 7 == 3).then(|| 1 << rng.between(12, 19)),
         }

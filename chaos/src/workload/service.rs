@@ -92,6 +92,7 @@ impl SimNode {
         let view = GetTopologyResponse {
             cluster_id: "simulation".to_owned(),
             drill: false,
+            closed: false,
             cluster_uid: String::new(),
             origin_uid: String::new(),
             history: 0,

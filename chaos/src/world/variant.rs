@@ -67,6 +67,8 @@ pub(crate) struct Variant {
     pub(crate) wrong_clock: Option<(u64, i64)>,
     /// The history id of the processes that start, once the cluster has been restored.
     pub(crate) history: Option<u64>,
+    /// Whether the processes that start refuse sales, as they do from a restore until reopening.
+    pub(crate) is_closed: bool,
 }
 
 impl Variant {
