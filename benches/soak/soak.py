@@ -12,6 +12,7 @@ from typing import Any
 from reflect import Inventory
 
 from backup import backup
+from booking_load import booking_load
 from class_cost import class_cost
 from feed import check_deliveries
 from growth import growth
@@ -179,7 +180,7 @@ if __name__ == "__main__":
     imported = (hold_cost, class_cost, growth, move_cost, backup, tls_cost, noisy_tenant)
     runs: dict[str, Callable[[Path], None]] = {
         run.__name__.replace("_", "-"): run
-        for run in (*own, *imported, scale_out, threads, regression, railway)
+        for run in (*own, *imported, booking_load, scale_out, threads, regression, railway)
     }
     if len(sys.argv) < 2 or not set(sys.argv[2:]) <= set(runs):
         sys.exit(f"usage: benches/soak/run BINARY [{' | '.join(runs)}]...")
