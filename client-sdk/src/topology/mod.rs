@@ -335,6 +335,7 @@ mod tests {
         GetTopologyResponse {
             cluster_id: "c".into(),
             drill: false,
+            closed: false,
             cluster_uid: String::new(),
             origin_uid: String::new(),
             history: 0,

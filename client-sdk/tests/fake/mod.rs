@@ -168,6 +168,7 @@ pub fn topology(endpoints: &[String], leaders: &[u64], term: u64) -> pb::GetTopo
     pb::GetTopologyResponse {
         cluster_id: "test".into(),
         drill: false,
+        closed: false,
         cluster_uid: String::new(),
         origin_uid: String::new(),
         history: 0,
