@@ -27,6 +27,8 @@ const (
 	Cluster_SnapshotNow_FullMethodName    = "/seatgrid.v1.Cluster/SnapshotNow"
 	Cluster_StartAudit_FullMethodName     = "/seatgrid.v1.Cluster/StartAudit"
 	Cluster_GetAudit_FullMethodName       = "/seatgrid.v1.Cluster/GetAudit"
+	Cluster_Reopen_FullMethodName         = "/seatgrid.v1.Cluster/Reopen"
+	Cluster_ReportEdge_FullMethodName     = "/seatgrid.v1.Cluster/ReportEdge"
 )
 
 // ClusterClient is the client API for Cluster service.
@@ -46,6 +48,17 @@ type ClusterClient interface {
 	StartAudit(ctx context.Context, in *StartAuditRequest, opts ...grpc.CallOption) (*StartAuditResponse, error)
 	// Returns the audit result of this node's replica. Fails with NOT_LEADER if it has none.
 	GetAudit(ctx context.Context, in *GetAuditRequest, opts ...grpc.CallOption) (*GetAuditResponse, error)
+	// Lets a closed cluster sell again. Each shard opens within a moment of the reply.
+	//
+	// A restore or unsafe recovery can lose sales, so it leaves the cluster closed. A closed cluster
+	// serves reads, replays stored outcomes and runs the commands of the role `inventory-admin`,
+	// including `LoadBookings`. It offers nothing to a waitlist. A command of the role `booking` gets
+	// CLUSTER_CLOSED, unless its call has the metadata `seatgrid-while-closed: 1`. That metadata
+	// needs the role `inventory-admin` too.
+	Reopen(ctx context.Context, in *ReopenRequest, opts ...grpc.CallOption) (*ReopenResponse, error)
+	// Makes an edge known to the cluster, and says which history it has reconciled. `Reopen` waits
+	// for every known edge. The record is part of a backup.
+	ReportEdge(ctx context.Context, in *ReportEdgeRequest, opts ...grpc.CallOption) (*ReportEdgeResponse, error)
 }
 
 type clusterClient struct {
@@ -116,6 +129,26 @@ func (c *clusterClient) GetAudit(ctx context.Context, in *GetAuditRequest, opts 
 	return out, nil
 }
 
+func (c *clusterClient) Reopen(ctx context.Context, in *ReopenRequest, opts ...grpc.CallOption) (*ReopenResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ReopenResponse)
+	err := c.cc.Invoke(ctx, Cluster_Reopen_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *clusterClient) ReportEdge(ctx context.Context, in *ReportEdgeRequest, opts ...grpc.CallOption) (*ReportEdgeResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ReportEdgeResponse)
+	err := c.cc.Invoke(ctx, Cluster_ReportEdge_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // ClusterServer is the server API for Cluster service.
 // All implementations must embed UnimplementedClusterServer
 // for forward compatibility
@@ -133,6 +166,17 @@ type ClusterServer interface {
 	StartAudit(context.Context, *StartAuditRequest) (*StartAuditResponse, error)
 	// Returns the audit result of this node's replica. Fails with NOT_LEADER if it has none.
 	GetAudit(context.Context, *GetAuditRequest) (*GetAuditResponse, error)
+	// Lets a closed cluster sell again. Each shard opens within a moment of the reply.
+	//
+	// A restore or unsafe recovery can lose sales, so it leaves the cluster closed. A closed cluster
+	// serves reads, replays stored outcomes and runs the commands of the role `inventory-admin`,
+	// including `LoadBookings`. It offers nothing to a waitlist. A command of the role `booking` gets
+	// CLUSTER_CLOSED, unless its call has the metadata `seatgrid-while-closed: 1`. That metadata
+	// needs the role `inventory-admin` too.
+	Reopen(context.Context, *ReopenRequest) (*ReopenResponse, error)
+	// Makes an edge known to the cluster, and says which history it has reconciled. `Reopen` waits
+	// for every known edge. The record is part of a backup.
+	ReportEdge(context.Context, *ReportEdgeRequest) (*ReportEdgeResponse, error)
 	mustEmbedUnimplementedClusterServer()
 }
 
@@ -157,6 +201,12 @@ func (UnimplementedClusterServer) StartAudit(context.Context, *StartAuditRequest
 }
 func (UnimplementedClusterServer) GetAudit(context.Context, *GetAuditRequest) (*GetAuditResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method GetAudit not implemented")
+}
+func (UnimplementedClusterServer) Reopen(context.Context, *ReopenRequest) (*ReopenResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method Reopen not implemented")
+}
+func (UnimplementedClusterServer) ReportEdge(context.Context, *ReportEdgeRequest) (*ReportEdgeResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method ReportEdge not implemented")
 }
 func (UnimplementedClusterServer) mustEmbedUnimplementedClusterServer() {}
 
@@ -279,6 +329,42 @@ func _Cluster_GetAudit_Handler(srv interface{}, ctx context.Context, dec func(in
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Cluster_Reopen_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ReopenRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClusterServer).Reopen(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Cluster_Reopen_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClusterServer).Reopen(ctx, req.(*ReopenRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Cluster_ReportEdge_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ReportEdgeRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClusterServer).ReportEdge(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Cluster_ReportEdge_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClusterServer).ReportEdge(ctx, req.(*ReportEdgeRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Cluster_ServiceDesc is the grpc.ServiceDesc for Cluster service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -309,6 +395,14 @@ var Cluster_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "GetAudit",
 			Handler:    _Cluster_GetAudit_Handler,
+		},
+		{
+			MethodName: "Reopen",
+			Handler:    _Cluster_Reopen_Handler,
+		},
+		{
+			MethodName: "ReportEdge",
+			Handler:    _Cluster_ReportEdge_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -4,7 +4,7 @@
 // retained, a retry with the same id and body returns that result with `replayed` set, and is not
 // executed again. Check `state` and `superseded`: the places may be gone by then. Holds use
 // `hold_id`. Where `command_id` is optional, an empty one is derived from the request, so an equal
-// request counts as a retry. Send an id with each cancel by quantity and with a second payment.
+// request counts as a retry. A cancel by quantity therefore needs an id, as does a second payment.
 //
 // Routing: any node answers a unary call, forwarding it to the shard's leader if necessary. Streams
 // and calls with the metadata `seatgrid-no-forward: 1` get NOT_LEADER from other nodes instead.
@@ -801,7 +801,8 @@ type HoldRequest struct {
 	// against changed stops: the hold fails with VERSION_MISMATCH unless the legs connect them.
 	FromStop string `protobuf:"bytes,11,opt,name=from_stop,json=fromStop,proto3" json:"from_stop,omitempty"`
 	ToStop   string `protobuf:"bytes,12,opt,name=to_stop,json=toStop,proto3" json:"to_stop,omitempty"`
-	// Ignores `SaleRules.close_at_departure`, for a sale to a latecomer.
+	// Ignores `SaleRules.close_at_departure`, and sells a ride that is over by its times. For a sale
+	// to a latecomer, or on a trip that is late.
 	AfterDeparture bool `protobuf:"varint,13,opt,name=after_departure,json=afterDeparture,proto3" json:"after_departure,omitempty"`
 	// Counts the places against this `FareClass`. Fails with CLASS_CLOSED unless it is open and has
 	// the places on every leg.
@@ -811,14 +812,17 @@ type HoldRequest struct {
 	// Skips the selection rules and every check of `fare_class`, even whether it exists. For staff,
 	// and for restoring paid bookings.
 	OverrideRules bool `protobuf:"varint,16,opt,name=override_rules,json=overrideRules,proto3" json:"override_rules,omitempty"`
-	// Grants the hold although the sale was closed with `SetSale`, for paid bookings that a restore
-	// has lost. A cancelled trip still refuses it.
+	// Grants the hold although the sale was closed with `SetSale` or the ride is over, for paid
+	// bookings that a restore has lost. A cancelled trip still refuses it.
 	AfterClose bool `protobuf:"varint,17,opt,name=after_close,json=afterClose,proto3" json:"after_close,omitempty"`
 	// Grants the hold although its buyer then exceeds `max_seats_per_buyer`, for places that replace
 	// others of that buyer. The places still count.
 	OverrideBuyerLimit bool `protobuf:"varint,18,opt,name=override_buyer_limit,json=overrideBuyerLimit,proto3" json:"override_buyer_limit,omitempty"`
 	// The `GetTripResponse.names_id` that the seats, zone and legs were chosen from, or 0 to skip the
 	// check. Fails with NAMES_CHANGED if the trip has another.
+	//
+	// Once an update has given a stop index to another stop, a command with `legs` also fails with
+	// NAMES_CHANGED unless it has this field, or both `from_stop` and `to_stop`.
 	//
 	// It is not part of the body that a retry must repeat, and the refusal is not stored. A granted
 	// command is therefore always replayed, and a refused id can be used again.
@@ -2387,6 +2391,7 @@ type CancelRequest struct {
 	HoldId    []byte                 `protobuf:"bytes,2,opt,name=hold_id,json=holdId,proto3" json:"hold_id,omitempty"`
 	CommandId []byte                 `protobuf:"bytes,3,opt,name=command_id,json=commandId,proto3" json:"command_id,omitempty"`
 	// The seats or general-admission quantity to cancel. Set neither to cancel the whole booking.
+	// A quantity needs a `command_id`, which tells a retry from a second cancel.
 	Seats    []string `protobuf:"bytes,4,rep,name=seats,proto3" json:"seats,omitempty"`
 	Quantity uint32   `protobuf:"varint,5,opt,name=quantity,proto3" json:"quantity,omitempty"`
 	// The booking's fencing token, or 0 to skip the check. With it, a former owner cannot cancel a

@@ -4,7 +4,7 @@
 // retained, a retry with the same id and body returns that result with `replayed` set, and is not
 // executed again. Check `state` and `superseded`: the places may be gone by then. Holds use
 // `hold_id`. Where `command_id` is optional, an empty one is derived from the request, so an equal
-// request counts as a retry. Send an id with each cancel by quantity and with a second payment.
+// request counts as a retry. A cancel by quantity therefore needs an id, as does a second payment.
 //
 // Routing: any node answers a unary call, forwarding it to the shard's leader if necessary. Streams
 // and calls with the metadata `seatgrid-no-forward: 1` get NOT_LEADER from other nodes instead.
@@ -108,8 +108,8 @@ type InventoryClient interface {
 	Enquire(ctx context.Context, in *EnquireRequest, opts ...grpc.CallOption) (*EnquireResponse, error)
 	// Returns a hold or booking.
 	GetHold(ctx context.Context, in *GetHoldRequest, opts ...grpc.CallOption) (*GetHoldResponse, error)
-	// Lists the trips of all shards, with pagination and stale reads. Fails with UNAVAILABLE if a
-	// shard has no reachable replica.
+	// Lists the trips of all shards, with pagination. A page includes every change that was
+	// acknowledged before the call. Fails with UNAVAILABLE if a shard has no reachable leader.
 	ListTrips(ctx context.Context, in *ListTripsRequest, opts ...grpc.CallOption) (*ListTripsResponse, error)
 	// Returns a seat's current owners and recent history.
 	ExplainSeat(ctx context.Context, in *ExplainSeatRequest, opts ...grpc.CallOption) (*ExplainSeatResponse, error)
@@ -437,8 +437,8 @@ type InventoryServer interface {
 	Enquire(context.Context, *EnquireRequest) (*EnquireResponse, error)
 	// Returns a hold or booking.
 	GetHold(context.Context, *GetHoldRequest) (*GetHoldResponse, error)
-	// Lists the trips of all shards, with pagination and stale reads. Fails with UNAVAILABLE if a
-	// shard has no reachable replica.
+	// Lists the trips of all shards, with pagination. A page includes every change that was
+	// acknowledged before the call. Fails with UNAVAILABLE if a shard has no reachable leader.
 	ListTrips(context.Context, *ListTripsRequest) (*ListTripsResponse, error)
 	// Returns a seat's current owners and recent history.
 	ExplainSeat(context.Context, *ExplainSeatRequest) (*ExplainSeatResponse, error)

@@ -32,6 +32,7 @@ const (
 	Management_SetClass_FullMethodName      = "/seatgrid.v1.Management/SetClass"
 	Management_SetClasses_FullMethodName    = "/seatgrid.v1.Management/SetClasses"
 	Management_Transfer_FullMethodName      = "/seatgrid.v1.Management/Transfer"
+	Management_LoadBookings_FullMethodName  = "/seatgrid.v1.Management/LoadBookings"
 	Management_ListHolds_FullMethodName     = "/seatgrid.v1.Management/ListHolds"
 	Management_ListBlocks_FullMethodName    = "/seatgrid.v1.Management/ListBlocks"
 )
@@ -60,6 +61,9 @@ type ManagementClient interface {
 	SetClasses(ctx context.Context, in *SetClassesRequest, opts ...grpc.CallOption) (*SetClassesResponse, error)
 	// Gives a booking to another buyer, also after the sale has closed.
 	Transfer(ctx context.Context, in *TransferRequest, opts ...grpc.CallOption) (*TransferResponse, error)
+	// Books given places at once, for bookings that a restore has lost or another system has sold.
+	// It also runs while the cluster is closed. Needs cluster version 8.
+	LoadBookings(ctx context.Context, in *LoadBookingsRequest, opts ...grpc.CallOption) (*LoadBookingsResponse, error)
 	// Lists holds and bookings, ordered by trip id and hold id.
 	ListHolds(ctx context.Context, in *ListHoldsRequest, opts ...grpc.CallOption) (*ListHoldsResponse, error)
 	// Lists the blocks of a trip, ordered by id.
@@ -189,6 +193,16 @@ func (c *managementClient) Transfer(ctx context.Context, in *TransferRequest, op
 	return out, nil
 }
 
+func (c *managementClient) LoadBookings(ctx context.Context, in *LoadBookingsRequest, opts ...grpc.CallOption) (*LoadBookingsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(LoadBookingsResponse)
+	err := c.cc.Invoke(ctx, Management_LoadBookings_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *managementClient) ListHolds(ctx context.Context, in *ListHoldsRequest, opts ...grpc.CallOption) (*ListHoldsResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ListHoldsResponse)
@@ -233,6 +247,9 @@ type ManagementServer interface {
 	SetClasses(context.Context, *SetClassesRequest) (*SetClassesResponse, error)
 	// Gives a booking to another buyer, also after the sale has closed.
 	Transfer(context.Context, *TransferRequest) (*TransferResponse, error)
+	// Books given places at once, for bookings that a restore has lost or another system has sold.
+	// It also runs while the cluster is closed. Needs cluster version 8.
+	LoadBookings(context.Context, *LoadBookingsRequest) (*LoadBookingsResponse, error)
 	// Lists holds and bookings, ordered by trip id and hold id.
 	ListHolds(context.Context, *ListHoldsRequest) (*ListHoldsResponse, error)
 	// Lists the blocks of a trip, ordered by id.
@@ -270,6 +287,9 @@ func (UnimplementedManagementServer) SetClasses(context.Context, *SetClassesRequ
 }
 func (UnimplementedManagementServer) Transfer(context.Context, *TransferRequest) (*TransferResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method Transfer not implemented")
+}
+func (UnimplementedManagementServer) LoadBookings(context.Context, *LoadBookingsRequest) (*LoadBookingsResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method LoadBookings not implemented")
 }
 func (UnimplementedManagementServer) ListHolds(context.Context, *ListHoldsRequest) (*ListHoldsResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method ListHolds not implemented")
@@ -460,6 +480,24 @@ func _Management_Transfer_Handler(srv interface{}, ctx context.Context, dec func
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Management_LoadBookings_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(LoadBookingsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ManagementServer).LoadBookings(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Management_LoadBookings_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ManagementServer).LoadBookings(ctx, req.(*LoadBookingsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Management_ListHolds_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(ListHoldsRequest)
 	if err := dec(in); err != nil {
@@ -534,6 +572,10 @@ var Management_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Transfer",
 			Handler:    _Management_Transfer_Handler,
+		},
+		{
+			MethodName: "LoadBookings",
+			Handler:    _Management_LoadBookings_Handler,
 		},
 		{
 			MethodName: "ListHolds",

@@ -45,7 +45,7 @@ type SeasonsClient interface {
 	AddSeasonTrip(ctx context.Context, in *AddSeasonTripRequest, opts ...grpc.CallOption) (*AddSeasonTripResponse, error)
 	// Removes a season, but not its trips or tickets. Succeeds if there is none.
 	DeleteSeason(ctx context.Context, in *DeleteSeasonRequest, opts ...grpc.CallOption) (*DeleteSeasonResponse, error)
-	// Lists seasons, ordered by name.
+	// Lists seasons, ordered by name, from this node's copy. A node that is cut off can lack changes.
 	ListSeasons(ctx context.Context, in *ListSeasonsRequest, opts ...grpc.CallOption) (*ListSeasonsResponse, error)
 	// Returns a season and the places that are free on all its trips.
 	GetSeason(ctx context.Context, in *GetSeasonRequest, opts ...grpc.CallOption) (*GetSeasonResponse, error)
@@ -133,7 +133,7 @@ type SeasonsServer interface {
 	AddSeasonTrip(context.Context, *AddSeasonTripRequest) (*AddSeasonTripResponse, error)
 	// Removes a season, but not its trips or tickets. Succeeds if there is none.
 	DeleteSeason(context.Context, *DeleteSeasonRequest) (*DeleteSeasonResponse, error)
-	// Lists seasons, ordered by name.
+	// Lists seasons, ordered by name, from this node's copy. A node that is cut off can lack changes.
 	ListSeasons(context.Context, *ListSeasonsRequest) (*ListSeasonsResponse, error)
 	// Returns a season and the places that are free on all its trips.
 	GetSeason(context.Context, *GetSeasonRequest) (*GetSeasonResponse, error)

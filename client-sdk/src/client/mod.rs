@@ -3,8 +3,8 @@
 pub(crate) mod backup;
 mod bundles;
 pub(crate) mod call;
-pub(crate) mod closed;
-mod cluster;
+mod closed;
+pub(crate) mod cluster;
 mod commands;
 mod enquiries;
 pub(crate) mod faults;

@@ -54,6 +54,7 @@ async fn changes_come_from_the_replica_that_has_them() {
     let (_sender, topology) = tokio::sync::watch::channel(pb::GetTopologyResponse {
         cluster_id: "test".into(),
         drill: false,
+        closed: false,
         cluster_uid: String::new(),
         origin_uid: String::new(),
         history: 0,

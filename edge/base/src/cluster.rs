@@ -211,7 +211,7 @@ impl Cluster {
             return Ok(history);
         }
         let mut gates = self.gate.subscribe();
-        let wait = async { admit(&gates.wait_for(|it| admit(it).is_some()).await.ok()?) };
+        let wait = async { admit(&**gates.wait_for(|it| admit(it).is_some()).await.ok()?) };
         Box::pin(tokio::time::timeout(BLOCKED_WAIT, wait)).await.ok().flatten().ok_or_else(blocked)
     }
 

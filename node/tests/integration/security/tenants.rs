@@ -275,7 +275,7 @@ async fn the_prefix_of_a_deleted_tenant_is_refused_to_other_names() {
     for prefix in ["co", "coach:", "coach:1", "rail:"] {
         let error = admin.create_tenant(tenant("other", prefix)).await.unwrap_err();
         assert_eq!(error.code(), Code::InvalidArgument, "{prefix}");
-        assert!(error.message().contains("deleted tenant acme"), "{prefix}: {error}");
+        assert!(error.to_string().contains("deleted tenant acme"), "{prefix}: {error}");
     }
     admin.create_tenant(tenant("other", "other:")).await.unwrap();
     admin.create_tenant(tenant("acme", "coach:")).await.unwrap();
