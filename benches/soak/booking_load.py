@@ -11,9 +11,8 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import NamedTuple
 
-from testkit.postgres import postgres_program, postgres_server
-
 from nodes import cluster
+from testkit.postgres import postgres_program, postgres_server
 
 ROWS = 125
 SEATS = [f"{row}{letter}" for row in range(1, ROWS + 1) for letter in "ABCD"]

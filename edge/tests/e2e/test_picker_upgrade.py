@@ -7,6 +7,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
+
 from harness.client import ok, refused
 from harness.seating import PickerToken
 from harness.shop import LAYOUT, Shop, Trip
