@@ -143,7 +143,8 @@ def test_a_table_is_sold_whole_until_the_rule_is_lifted(shop):
     ok(trip.command(trip.hold(*details["alternatives"]), "release"))
     ok(trip.post("update", rules={"no_single_gaps": True}))
     rules = ok(trip.get("seats"))["rules"]
-    assert rules["no_single_gaps"] and rules["whole_units"]
+    assert rules["no_single_gaps"]
+    assert rules["whole_units"]
     ok(trip.post("update", rules={"whole_units": False}))
     trip.hold("1A", "1B")
 
