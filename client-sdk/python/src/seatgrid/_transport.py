@@ -84,7 +84,8 @@ class Method(Generic[R]):
         is_once = spec.retry == MethodSpec.ONCE and not self.has_precondition
         object.__setattr__(self, "is_once", is_once)
         streams = declared.client_streaming, declared.server_streaming
-        object.__setattr__(self, "cardinality", Cardinality(streams))
+        cardinality = next(it for it in Cardinality if it.value == streams)
+        object.__setattr__(self, "cardinality", cardinality)
 
 
 class Address(NamedTuple):
