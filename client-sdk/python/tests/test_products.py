@@ -74,10 +74,10 @@ def test_selection_rules_and_units_survive_an_update_of_another_rule(client, nam
 @pytest.mark.parametrize(
     ("units", "cause"),
     [
-        ([["A"], ["B", "A"]], r"units\[1\]: seat 'A' is already in a unit"),
-        ([["D", "E"]], "'E' is not in the zone"),
+        ([["A"], ["B", "A"]], r'units\[1\]: seat "A" is already in a unit'),
+        ([["D", "E"]], '"E" is not in the zone'),
         ([["F"]], "unknown seat"),
-        ([[]], "seats in the unit: found `0`"),
+        ([[]], "seats in the unit: found 0"),
     ],
 )
 def test_a_bad_unit_names_its_cause(client, name, units, cause):

@@ -18,7 +18,6 @@ import { parsedLayout } from "./layout/upload.js";
 import { loadBookings, type LoadBookingsRequest, type LoadResult } from "./loading.js";
 import * as manage from "./management.js";
 import { manifest, type Manifest, type ManifestQuery } from "./manifest.js";
-import { wireNames } from "./model/basics.js";
 import type { Layout } from "./model/definition.js";
 import type { Block, Hold, SeatExplanation, Trip, TripSummary } from "./model/state.js";
 import { mapNames, type NameMapping, type NamesQuery } from "./names.js";
@@ -50,9 +49,7 @@ export class Client implements AsyncDisposable {
     options: ClientOptions = {},
   ): Promise<Client> {
     checkArguments({ ...options }, "connect", options);
-    const list = typeof endpoints === "string" ? endpoints.split(",") : endpoints;
-    const given = wireNames("endpoints", list).filter((endpoint) => endpoint.trim() !== "");
-    return new Client(await Dispatcher.connect(given, options));
+    return new Client(await Dispatcher.connect(endpoints, options));
   }
 
   get clusterId(): string {
@@ -69,9 +66,7 @@ export class Client implements AsyncDisposable {
 
   /** The cluster's history id: 0 at first, and greater after each restore or unsafe recovery. */
   async history(): Promise<bigint> {
-    const error = await this.#dispatcher.topology.refresh();
-    if (error !== undefined) throw error;
-    return this.#dispatcher.topology.history;
+    return this.#dispatcher.history();
   }
 
   /** Holds specific seats atomically. */
@@ -220,12 +215,7 @@ export class Client implements AsyncDisposable {
     return this.#call("setClasses", manage.setClasses, request, options);
   }
 
-  /**
-   * Books given places at once, after a restore or a move from another system. Each booking has a
-   * result, with an `error` if it was refused. Sale windows, limits and selection rules do not
-   * apply. It needs the role `inventory-admin`, and also runs while the cluster is closed. Each
-   * 1,000 bookings get one deadline. After any error, call it again.
-   */
+  /** Books given places at once. Each has its own result. After any error, call it again. */
   loadBookings(request: LoadBookingsRequest, options?: CallOptions): Promise<LoadResult[]> {
     return this.#call("loadBookings", loadBookings, request, options);
   }

@@ -7,6 +7,7 @@ import { InternalError, UnknownOutcomeError, type AnyError } from "./errors.js";
 import { PipelineCommand } from "./generated/seatgrid/v1/inventory.js";
 import { MethodSpec_RetryClass as RetryClass } from "./generated/seatgrid/v1/types.js";
 import { Lifecycle } from "./lifecycle.js";
+import { wireNames } from "./model/basics.js";
 import { resolveSettings, type CallOptions, type ClientOptions, type Settings } from "./options.js";
 import { GuardedHolds } from "./payments.js";
 import { BACKOFF_CAP_MS } from "./retry/backoff.js";
@@ -82,13 +83,24 @@ export class Dispatcher {
     if (isAdmitted) forgotten.register(this, parts.topology);
   }
 
-  static async connect(endpoints: readonly string[], options: ClientOptions): Promise<Dispatcher> {
+  static async connect(
+    given: string | readonly string[],
+    options: ClientOptions,
+  ): Promise<Dispatcher> {
+    const list = typeof given === "string" ? given.split(",") : given;
+    const endpoints = wireNames("endpoints", list).filter((endpoint) => endpoint.trim() !== "");
     const settings = resolveSettings(options);
     const { connectTimeoutMs, window, deadlineMs } = settings;
     const hash = await loadHash();
     const topology = new Topology(endpoints, new Dialer(options), { connectTimeoutMs, window });
     await discover(topology, deadlineMs);
     return new Dispatcher(assemble(settings, topology, hash), false);
+  }
+
+  async history(): Promise<bigint> {
+    const error = await this.topology.refresh();
+    if (error !== undefined) throw error;
+    return this.topology.history;
   }
 
   get shards(): number[] {

@@ -45,6 +45,11 @@ export interface BookingToLoad {
   entitlements?: readonly SeatAttribute[];
 }
 
+/**
+ * Bookings that a restore has lost, or that another system has sold. Sale windows, limits and
+ * selection rules do not apply. Loading needs the role `inventory-admin`, and also runs while the
+ * cluster is closed. Each 1,000 bookings get one deadline.
+ */
 export interface LoadBookingsRequest extends NamesPlaces {
   tripId: string;
   bookings: readonly BookingToLoad[];
