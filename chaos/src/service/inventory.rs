@@ -11,9 +11,9 @@ use client_sdk::{Client, Error, FeedStart, OpenTrip, Options};
 use parking_lot::Mutex;
 use tokio::time::{sleep, timeout};
 
+use super::command_line::CommandLine;
 use super::coverage::Outcomes;
 use super::outcome::Outcome;
-use super::restore::CommandLine;
 use super::step::Call;
 use crate::real::cluster::Cluster;
 use crate::real::{Hardware, Plan, Site, trips};

@@ -12,6 +12,7 @@
 //! * `journal` keeps the timelines, [`run()`] drives a run, and `report` gives the verdict.
 
 mod advice;
+mod command_line;
 mod compare;
 mod comparison;
 mod config;

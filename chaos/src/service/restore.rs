@@ -4,7 +4,7 @@
 //! and `cluster reopen`. The lost bookings come from the service's own records.
 
 use std::ffi::OsStr;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Output;
 
 use anyhow::{Context as _, Result};
@@ -23,29 +23,6 @@ use crate::shop::wait::{TIMEOUT, until};
 
 /// The exit code of `booking load` if a booking has a conflict.
 const CONFLICTS: i32 = 4;
-
-/// The `seatgrid` command line, and the directory of the run.
-pub(super) struct CommandLine {
-    program: PathBuf,
-    dir: PathBuf,
-}
-
-impl CommandLine {
-    /// The harness can run nodes itself, but the other commands need the `seatgrid` binary. That is
-    /// beside the harness, or on `PATH`.
-    pub(super) fn new(node_program: &Path, dir: &Path) -> Self {
-        let is_harness = std::env::current_exe().is_ok_and(|own| own == node_program);
-        let beside = node_program.with_file_name("seatgrid");
-        let program = if !is_harness {
-            node_program.to_owned()
-        } else if beside.is_file() {
-            beside
-        } else {
-            PathBuf::from("seatgrid")
-        };
-        Self { program, dir: dir.to_owned() }
-    }
-}
 
 impl Inventory {
     /// Runs `seatgrid` with the words of `line` and then `paths`, which may contain spaces.

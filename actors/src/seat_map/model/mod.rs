@@ -29,6 +29,7 @@ mod layout_index;
 mod layout_spec;
 pub mod limits;
 mod load;
+mod load_commands;
 mod manage;
 mod min_version;
 mod open;

@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 use std::num::NonZeroU64;
 use std::time::Duration;
 
-use client_sdk::ids::ShardId;
+use client_sdk::Client;
 use client_sdk::pb::record_backup_request::Event;
-use client_sdk::{Client, Error};
 use tokio::time::{Instant, sleep};
 
 use super::errors::BackupError;
 use crate::base::failure::Failure;
+use crate::base::history;
 use crate::context::Context;
 
 const RETRY_DELAY: Duration = Duration::from_millis(100);
@@ -19,30 +19,15 @@ const RETRY_DELAY: Duration = Duration::from_millis(100);
 const RECORD_RETRY_TIME: Duration = Duration::from_secs(3);
 
 /// A cluster in one history. After a restore or unsafe recovery, all calls fail.
-pub(crate) struct Cluster {
+pub(super) struct Cluster {
     pub(super) client: Client,
-    pub(crate) history: u64,
+    pub(super) history: u64,
 }
 
 impl Cluster {
-    pub(crate) async fn connect(context: &Context) -> Result<Self, Failure> {
+    pub(super) async fn connect(context: &Context) -> Result<Self, Failure> {
         let client = context.client().await?;
-        let started = Instant::now();
-        loop {
-            match Self::pin(&client).await {
-                Err(error) if error.is_history_changed() && started.elapsed() < context.timeout => {
-                    sleep(RETRY_DELAY).await;
-                }
-                pinned => return pinned.map_err(|error| BackupError::from(error).into()),
-            }
-        }
-    }
-
-    async fn pin(client: &Client) -> Result<Self, Error> {
-        let history = crate::base::history::read(client).await?;
-        let client = client.in_history(history);
-        // A restored node reports an earlier id until it serves, so an empty read confirms it.
-        client.read_log(ShardId::new(0), u64::MAX).await?;
+        let (client, history) = history::pin(&client).await.map_err(BackupError::from)?;
         Ok(Self { client, history })
     }
 

@@ -1,7 +1,7 @@
 //! `seatgrid backup`: online backups, log archives and restores. See `docs/cluster/backup.md`.
 
 mod archive;
-pub(crate) mod cluster;
+mod cluster;
 mod create;
 mod errors;
 mod export;

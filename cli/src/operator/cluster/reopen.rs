@@ -14,7 +14,6 @@ use crate::base::output::{Show, progress};
 use crate::base::value::unix_ms_text;
 use crate::context::Context;
 use crate::health::{Health, list};
-use crate::operator::backup::cluster::Cluster;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
@@ -30,8 +29,7 @@ pub(crate) struct Args {
 }
 
 pub(crate) async fn run(context: &Context, client: &Client, args: Args) -> Result<(), Failure> {
-    let cluster = Cluster::connect(context).await?;
-    let history = cluster.history;
+    let (_, history) = crate::base::history::pin(client).await?;
     let request = |dry_run| pb::ReopenRequest { history, force: args.force, dry_run };
     let before = send(client, request(true)).await?;
     let mut report = Report {
