@@ -38,6 +38,7 @@ pub(super) const FORMS: &[(&str, &[&str])] = &[
     ("trip restore", &["<TRIP> --from <BACKUP>", "<TRIP> --abandon"]),
     ("feed reset", &["<GROUP> --to <START>", "<GROUP> --shard <SHARD> --offset <OFFSET>"]),
     ("check-in", &["--url <URL> [CODE]...", "--keys <FILE> [CODE]..."]),
+    ("fault expire", &["<TRIP> <HOLD>", "<TRIP> --all"]),
     ("saga retry", &["<ID>", "--all"]),
 ];
 

@@ -33,7 +33,9 @@ fn load(operator: &Operator, arguments: &str, code: i32) -> Value {
 }
 
 fn report(loaded: u32, existing: u32, cancelled: u32) -> Value {
-    json!({ "loaded": loaded, "existing": existing, "cancelled": cancelled, "conflicts": [] })
+    json!({
+        "loaded": loaded, "existing": existing, "cancelled": cancelled, "unknown": 0, "conflicts": []
+    })
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -136,10 +138,14 @@ async fn cancelled_lines_free_their_places_before_anything_is_loaded() {
         {"id": "#4", "seats": ["1A", "1B"]}
         {"id": "#1", "cancelled": true}
         {"id": "#2", "cancelled": true}
+        {"id": "#3", "seats": ["2A"]}
         {"id": "#3", "cancelled": true}"##;
     let arguments = write(&dir, "bookings.jsonl", lines) + " --trip t";
-    assert_eq!(load(&operator, &arguments, 0), report(1, 0, 3));
-    assert_eq!(load(&operator, &arguments, 0), report(0, 1, 3));
+    for (loaded, existing) in [(1, 0), (0, 1)] {
+        let mut expected = report(loaded, existing, 2);
+        expected["unknown"] = 1.into();
+        assert_eq!(load(&operator, &arguments, 0), expected);
+    }
     operator.script(
         "lookup t #1 | 0 | cancelled
         lookup t #2 | 0 | released

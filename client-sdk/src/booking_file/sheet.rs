@@ -9,10 +9,15 @@ use super::{Entry, FORMER_PLACES, id_bytes, parse_id, trip_of};
 /// Without one of these columns, a booking would get other places or legs than it had.
 const REQUIRED: [&str; 6] = ["seats", "zone", "quantity", "origin", "destination", "hold_id"];
 
+/// Any other column is refused, because it could say something that the load would ignore.
+const OPTIONAL: [&str; 7] =
+    ["trip", "buyer_id", "reference", "channel", "class", "seat_labels", "note"];
+
 pub(super) fn read(text: &str, default_trip: Option<&TripId>) -> Result<Vec<Entry>, String> {
     let mut lines = text.lines().enumerate();
     let heading = lines.find(|(_, line)| line.to_lowercase().contains("hold_id"));
-    let (skipped, heading) = heading.ok_or("it is neither JSON nor a CSV file with `hold_id`")?;
+    let (skipped, heading) =
+        heading.ok_or("it is neither JSON lines nor a manifest with the column `hold_id`")?;
     let delimiter = [b';', b'\t'].into_iter().find(|&it| heading.as_bytes().contains(&it));
     let table = String::from_iter(text.split_inclusive('\n').skip(skipped));
     let mut reader = csv::ReaderBuilder::new()
@@ -22,6 +27,12 @@ pub(super) fn read(text: &str, default_trip: Option<&TripId>) -> Result<Vec<Entr
         .from_reader(table.as_bytes());
     let columns = reader.headers().map_err(|error| error.to_string())?;
     let columns = Vec::from_iter(columns.iter().map(str::to_lowercase));
+    let is_known =
+        |name: &str| name.is_empty() || REQUIRED.contains(&name) || OPTIONAL.contains(&name);
+    if let Some(unknown) = columns.iter().find(|name| !is_known(name)) {
+        let known = [&REQUIRED[..], &OPTIONAL].concat().join(", ");
+        return Err(format!("line {}: the column {unknown:?} is not one of {known}", skipped + 1));
+    }
     for name in REQUIRED {
         let count = columns.iter().filter(|column| *column == name).count();
         if count != 1 {

@@ -57,6 +57,7 @@ fn a_sheet_reads_the_same_however_it_was_saved() {
 #[test]
 fn a_sheet_that_leaves_the_places_in_doubt_is_refused() {
     assert!(error(&format!("seats,hold_id\n1A,{ID}\n")).contains("one column `zone`"));
+    assert!(error(&format!("{HEADING},cancelled\n")).contains("\"cancelled\" is not one of"));
     for seats in ["Row A 1 Row A 2", "1A 1B; change to 2A 2B at Bonn"] {
         let error = error(&format!("{HEADING}\n{seats},,2,A,B,,,,{ID},\n"));
         assert!(error.starts_with("line 2: ") && error.contains("-o json"), "{error}");

@@ -72,6 +72,8 @@ pub(super) fn fixture() -> (Trip, Vec<(&'static str, Command)>) {
     let mut trip = open();
     trip.settings.is_closed = true;
     trip.ok(join(1, |_| ()));
+    // The trip has been restored from its snapshot, which has no settings.
+    trip.map.configure(trip.settings);
     let names = trip.map.names_id().unwrap();
     let described = load_with("A", |load| {
         load.options.reference = "order".into();

@@ -169,8 +169,8 @@ pub(crate) fn remaining_steps(since: &str) -> [String; 3] {
     [
         format!(
             "Bring back what came after {since}. Running edges rebook by themselves. Load other \
-             bookings with `seatgrid booking load FILE`. Repeat changes to seasons, tenants and \
-             tokens: a revoked credential may work again."
+             bookings and cancellations with `seatgrid booking load FILE`. Repeat changes to \
+             waitlists, seasons, tenants and tokens: a revoked credential may work again."
         ),
         "Run `seatgrid cluster reopen`. Until then the cluster serves reads, but sells nothing."
             .to_owned(),

@@ -1,6 +1,6 @@
 //! `seatgrid booking load`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::{BufWriter, Read as _, Write as _};
 use std::path::{Path, PathBuf};
@@ -52,8 +52,10 @@ struct Report {
     loaded: usize,
     /// The bookings that their trip already had.
     existing: usize,
-    /// The bookings that the file has as cancelled, and that their trip no longer has.
+    /// The bookings that the file has as cancelled, and that have ended.
     cancelled: usize,
+    /// The cancelled bookings that their trip does not know, such as those made after the backup.
+    unknown: usize,
     conflicts: Vec<Conflict>,
 }
 
@@ -79,6 +81,7 @@ struct FenceLine<'a> {
 enum Outcome {
     Loaded { fence: u64, existed: bool },
     Cancelled,
+    Unknown,
     Refused { code: Code, message: String },
 }
 
@@ -88,6 +91,7 @@ impl Show for Report {
             ("loaded", self.loaded.to_string()),
             ("existing", self.existing.to_string()),
             ("cancelled", self.cancelled.to_string()),
+            ("unknown", self.unknown.to_string()),
             ("conflicts", self.conflicts.len().to_string()),
         ]);
         if self.conflicts.is_empty() {
@@ -158,7 +162,12 @@ async fn load_trip<'a>(
     bar: &ProgressBar,
 ) -> Result<Outcomes<'a>, Error> {
     let mut outcomes = Vec::with_capacity(entries.len());
-    let (cancelled, booked): (Vec<&Entry>, _) = entries.into_iter().partition(|it| it.is_cancelled);
+    let (cancelled, mut booked): (Vec<&Entry>, _) =
+        entries.into_iter().partition(|it| it.is_cancelled);
+    // A file can have both the sale of a booking and its cancellation.
+    let cancelled_ids = BTreeSet::from_iter(cancelled.iter().map(|entry| entry.id));
+    let superseded = booked.extract_if(.., |entry| cancelled_ids.contains(&entry.id));
+    bar.inc(superseded.count() as u64);
     for entry in cancelled {
         outcomes.push((entry, cancel(canceller, entry).await?));
         bar.inc(1);
@@ -206,9 +215,8 @@ async fn cancel(client: &Client, entry: &Entry) -> Result<Outcome, Error> {
     };
     let Err(error) = ended else { return Ok(Outcome::Cancelled) };
     match error.code() {
-        Code::UnknownHold | Code::HoldCancelled | Code::HoldReleased | Code::HoldExpired => {
-            Ok(Outcome::Cancelled)
-        }
+        Code::UnknownHold => Ok(Outcome::Unknown),
+        Code::HoldCancelled | Code::HoldReleased | Code::HoldExpired => Ok(Outcome::Cancelled),
         code if matches!(error, Error::Refused(_)) => {
             Ok(Outcome::Refused { code, message: error.to_string() })
         }
@@ -235,6 +243,7 @@ fn report(outcomes: Outcomes<'_>) -> Report {
             Outcome::Loaded { existed: false, .. } => report.loaded += 1,
             Outcome::Loaded { existed: true, .. } => report.existing += 1,
             Outcome::Cancelled => report.cancelled += 1,
+            Outcome::Unknown => report.unknown += 1,
             Outcome::Refused { code, message } => report.conflicts.push(Conflict {
                 line: entry.number,
                 trip: entry.trip.to_string(),
