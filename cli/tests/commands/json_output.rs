@@ -21,6 +21,7 @@ lookup t ID
 transfer t ID --to bo
 holds t
 trip manifest t
+booking load /dev/null
 trip update t --title Night
 trip swap-vehicle t --layout samples/layouts/coach-50.json
 channel set t agent 9A

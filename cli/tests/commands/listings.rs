@@ -19,6 +19,9 @@ fn a_list_of_trips_says_whether_it_is_cut() {
 fn a_node_that_has_missed_a_booking_answers_no_search() {
     let mut cluster = Processes::start(3, 1, "");
     cluster.text("trip open a --layout coach.json", 0);
+    // Alone, node 3 will serve only what its snapshot has.
+    cluster.json("check");
+    cluster.json("cluster snapshot");
     cluster.kill(3);
     let held = cluster.json("hold a 1A --reference order-17");
     cluster.text(&format!("confirm a {}", held["hold"].as_str().unwrap()), 0);

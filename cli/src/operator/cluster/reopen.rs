@@ -8,10 +8,10 @@ use serde::Serialize;
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep};
 
-use crate::base::escape;
 use crate::base::failure::{Exit, Failure};
 use crate::base::output::{Show, progress};
 use crate::base::value::unix_ms_text;
+use crate::base::{escape, history};
 use crate::context::Context;
 use crate::health::{Health, list};
 
@@ -29,9 +29,7 @@ pub(crate) struct Args {
 }
 
 pub(crate) async fn run(context: &Context, client: &Client, args: Args) -> Result<(), Failure> {
-    let (_, history) = crate::base::history::pin(client).await?;
-    let request = |dry_run| pb::ReopenRequest { history, force: args.force, dry_run };
-    let before = send(client, request(true)).await?;
+    let (history, before) = read_state(client).await?;
     let mut report = Report {
         cluster: client.cluster_id(),
         history,
@@ -48,7 +46,8 @@ pub(crate) async fn run(context: &Context, client: &Client, args: Args) -> Resul
         if has_terminal && !args.yes {
             ask(&report).await?;
         }
-        let after = send(client, request(false)).await?;
+        let request = pb::ReopenRequest { history, force: args.force, dry_run: false };
+        let after = send(client, request).await?;
         // Another edge may have become known meanwhile.
         if !after.open {
             return Err(unfinished(&after.unfinished_edges));
@@ -57,6 +56,23 @@ pub(crate) async fn run(context: &Context, client: &Client, args: Args) -> Resul
     // Also if it was open, because an earlier run may have ended before the shards had opened.
     await_shards(client, &report, context.timeout).await?;
     context.print(&report)
+}
+
+/// The history that serves, and its state. The survivors of an unsafe recovery begin with different
+/// ids, so the id can change until they have met.
+async fn read_state(client: &Client) -> Result<(u64, pb::ReopenResponse), Error> {
+    let started = Instant::now();
+    loop {
+        let (_, history) = history::pin(client).await?;
+        match send(client, pb::ReopenRequest { history, force: false, dry_run: true }).await {
+            Err(error)
+                if error.is_history_changed() && started.elapsed() < client.options().deadline =>
+            {
+                sleep(POLL_INTERVAL).await;
+            }
+            state => return Ok((history, state?)),
+        }
+    }
 }
 
 /// Retries until `--timeout`, because the nodes may just have started. The call is idempotent.
