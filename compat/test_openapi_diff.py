@@ -7,12 +7,12 @@ from operator import getitem
 import pytest
 
 from compat.openapi_diff import Json, breaking_changes
-from compat.releases import DATA
+from compat.releases import ROOT
 
 
 def changes_after(place: str, edit: Json) -> list[str]:
     """Edits an object below a path or a schema. None removes a key, and a tuple extends a list."""
-    old, new = (json.loads((DATA / "88ac380/openapi.json").read_bytes()) for _ in range(2))
+    old, new = (json.loads((ROOT / "edge/openapi.json").read_bytes()) for _ in range(2))
     root = new["paths"] if place.startswith("/") else new["components"]["schemas"]
     target = reduce(getitem, place.split(), root)
     for key, value in edit.items():
