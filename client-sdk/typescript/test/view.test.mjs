@@ -148,7 +148,7 @@ test("the feed shows two bookings of a seat on their own legs after a stop is ad
   await openTrip({ tripId, stops: ["A", "B", "C"] });
   await book({ ...request, buyerId: "ada" });
   await client.updateTrip({ tripId, stops: ["X", "A", "B", "C"] });
-  await book({ ...request, buyerId: "grace" });
+  await book({ ...request, fromStop: "X", toStop: "A", buyerId: "grace" });
   await assertEqualsNode([fed], tripId);
   const owners = fed.view.ownersOf("1A").map(({ buyerId, legs }) => `${buyerId} ${legs.from}`);
   assert.deepEqual(owners, ["grace 0", "ada 1"]);
