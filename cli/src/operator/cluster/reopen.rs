@@ -64,14 +64,16 @@ async fn read_state(client: &Client) -> Result<(u64, pb::ReopenResponse), Error>
     let started = Instant::now();
     loop {
         let (_, history) = history::pin(client).await?;
-        match send(client, pb::ReopenRequest { history, force: false, dry_run: true }).await {
-            Err(error)
-                if error.is_history_changed() && started.elapsed() < client.options().deadline =>
-            {
-                sleep(POLL_INTERVAL).await;
-            }
-            state => return Ok((history, state?)),
+        let state = send(client, pb::ReopenRequest { history, force: false, dry_run: true }).await;
+        // The dry run waits for the metadata group, which has a leader only once they have met.
+        let has_changed = match &state {
+            Ok(_) => history::read(client).await? != history,
+            Err(error) => error.is_history_changed(),
+        };
+        if !has_changed || started.elapsed() >= client.options().deadline {
+            return Ok((history, state?));
         }
+        sleep(POLL_INTERVAL).await;
     }
 }
 
