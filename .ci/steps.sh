@@ -22,8 +22,8 @@ install_peers() {
   .ci/apt '/usr/lib/postgresql/*/bin/initdb:postgresql'
   python3 -c 'import ensurepip' 2>/dev/null || .ci/apt '/usr/lib/python3*/ensurepip:python3-venv'
   # Debian's Node.js is too old.
-  node -e 'process.exit(Symbol.asyncDispose && parseInt(process.versions.node) >= 20 ? 0 : 1)' \
-    2>/dev/null || micromamba create -qy -p "$PWD/target/node" -c conda-forge 'nodejs>=22'
+  node -e 'process.exit(parseInt(process.versions.node) >= 26 ? 0 : 1)' 2>/dev/null ||
+    micromamba create -qy -p "$PWD/target/node" -c conda-forge 'nodejs>=26.1'
 }
 
 # Runs a cargo command, and fails if the compiler or clippy warns.

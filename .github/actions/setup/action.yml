@@ -6,7 +6,7 @@ runs:
   steps:
     - uses: actions/setup-node@v5
       with:
-        node-version: 22
+        node-version: 26
     - uses: mamba-org/setup-micromamba@v2
       with:
         init-shell: none

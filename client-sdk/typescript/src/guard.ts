@@ -8,7 +8,7 @@ import type { Dispatcher } from "./dispatcher.js";
 import { hasCode, isRetryable, RefusedError, UnknownOutcomeError } from "./errors.js";
 import { newId } from "./ids.js";
 import { AllPlaces, type HoldPlaces } from "./model/places.js";
-import { trackAsyncContexts, type GuardScope } from "./open-guards.js";
+import type { GuardScope } from "./open-guards.js";
 import { inRange, MAX_TIMEOUT_MS, type CallOptions } from "./options.js";
 import type { GuardedHold } from "./payments.js";
 import { getHold } from "./queries.js";
@@ -232,7 +232,6 @@ export async function holdGuarded(
   // An early attempt can be answered with a replay, which looks like a duplicate request's hold.
   if (!isOwnId) command.timeoutMs = settings.attemptTimeoutMs;
   const scope = lifecycle.openGuard();
-  trackAsyncContexts();
   // The call outlives an abort, because a release that overtook its hold would do nothing.
   const holding = dispatcher.execute(command, options).catch((error: unknown) => {
     if (isOwnId && error instanceof UnknownOutcomeError) settlements.start(admitted, command);

@@ -1,8 +1,6 @@
 // Hold and command ids: UUID strings in the API, 16 bytes on the wire.
 
-import { createHash } from "node:crypto";
-
-import { v7 } from "uuid";
+import { createHash, randomUUIDv7 } from "node:crypto";
 
 import { invalid } from "./errors.js";
 
@@ -11,15 +9,10 @@ const HYPHEN = 45;
 const DIGITS = Buffer.from("0123456789abcdef");
 
 const text = Buffer.from("00000000-0000-0000-0000-000000000000");
-/** The newest id, which is usually parsed next. */
-let newest: { id: string; bytes: Uint8Array } | undefined;
 
 /** Generates a hold or command id: a UUIDv7, so ids sort roughly by creation time. */
 export function newId(): string {
-  // Without options, the library would put a counter in place of 32 of the random bits.
-  const bytes = v7({}, new Uint8Array(16));
-  newest = { id: formatId(bytes), bytes };
-  return newest.id;
+  return randomUUIDv7();
 }
 
 /**
@@ -47,7 +40,6 @@ export function formatId(bytes: Uint8Array): string {
 }
 
 export function parseId(field: string, id: string): Uint8Array {
-  if (newest !== undefined && id === newest.id) return newest.bytes;
   if (typeof id !== "string" || !UUID.test(id)) {
     throw invalid(field, "must be a UUID; idFromKey() derives one from any string");
   }

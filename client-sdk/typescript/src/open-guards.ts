@@ -29,14 +29,6 @@ export class GuardScope {
   }
 }
 
-/**
- * Must precede the `await` after which a scope is entered. Before Node.js 24, the code after
- * earlier ones shares one context, so the scope would include unrelated code.
- */
-export function trackAsyncContexts(): void {
-  enclosing.run([], () => undefined);
-}
-
 export class OpenGuards {
   readonly #awaited = new Set<GuardScope>();
   /** Set while `close` waits. */

@@ -103,8 +103,7 @@ export class Lease {
   /** Returns the offset that is being committed, or undefined if the delivery was abandoned. */
   async #offer(batch: FeedBatch): Promise<bigint | undefined> {
     const revoked = this.#ended.signal;
-    let decide!: (offset: bigint | undefined) => void;
-    const decision = new Promise<bigint | undefined>((resolve) => (decide = resolve));
+    const { promise: decision, resolve: decide } = Promise.withResolvers<bigint | undefined>();
     let committed: Promise<void> | undefined;
     let isAbandoned = false;
     // The caller may reorder or consume the array.

@@ -11,8 +11,7 @@ export class Mailbox<T> {
   /** Withdraws the item if the signal is aborted first. Returns whether it was taken. */
   async send(item: T, signal: AbortSignal): Promise<boolean> {
     if (signal.aborted) return false;
-    let taken!: () => void;
-    const receipt = new Promise<void>((resolve) => (taken = resolve));
+    const { promise: receipt, resolve: taken } = Promise.withResolvers<void>();
     const letter = { item, taken };
     this.#queue.add(letter);
     this.#wake?.();

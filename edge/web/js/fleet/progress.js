@@ -77,7 +77,9 @@ function openEarlyEnd(trip, ends) {
     } catch (error) {
       if (!hasCode(error, "VERSION_MISMATCH") && !hasCode(error, "BOOKINGS_AFFECTED")) throw error;
       await preview();
-      throw new Error("The bookings have changed. Check the new plan, then confirm again.");
+      throw new Error("The bookings have changed. Check the new plan, then confirm again.", {
+        cause: error,
+      });
     }
     reloadPage();
   };

@@ -127,6 +127,7 @@ function openRetiming(title, action, { fields, preview, apply }) {
       await refresh();
       throw new Error(
         "The bookings or times have changed. Check the new plan, then confirm again.",
+        { cause: error },
       );
     }
     reloadPage();

@@ -119,6 +119,7 @@ function openLayoutChange(trip, prices, source) {
       await preview();
       throw new Error(
         `The bookings have changed. Check the new plan, then ${source.verb.toLowerCase()} again.`,
+        { cause: error },
       );
     }
   };

@@ -103,7 +103,9 @@ async function save({ id, version }, fields) {
     await write("PUT", `/catalog/halls/${id}`, { ...fields, if_version: version });
   } catch (error) {
     if (!hasCode(error, "VERSION_MISMATCH")) throw error;
-    throw new Error("This hall was saved elsewhere after you opened it. Reload the page first.");
+    throw new Error("This hall was saved elsewhere after you opened it. Reload the page first.", {
+      cause: error,
+    });
   }
   reloadPage();
 }

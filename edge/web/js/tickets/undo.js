@@ -21,6 +21,7 @@ export function undoButton({ id, checked_in_at }, whose, onUndone, text) {
       if (!hasCode(error, "TICKET_USED")) throw error;
       throw new Error(
         "The ticket has been checked in again since then. Look it up again to undo that check-in.",
+        { cause: error },
       );
     }
     // Runs once the dialog has closed, so that it can move the focus.
