@@ -20,7 +20,7 @@ jobs:
     timeout-minutes: 120
     # The scripts install Debian 12 packages.
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       options: --privileged --init --shm-size=1g
     steps:
       - uses: actions/checkout@v5

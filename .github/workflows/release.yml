@@ -28,7 +28,7 @@ jobs:
       # Without git, the checkout would have no repository.
       - run: dnf install -y binutils findutils gcc gcc-c++ git-core gzip make python3.11 tar
       - run: ln -s /usr/bin/python3.11 /usr/local/bin/python3
-      - uses: dtolnay/rust-toolchain@1.95.0
+      - uses: dtolnay/rust-toolchain@1.100.1
         with:
           components: llvm-tools
       - uses: actions/checkout@v5
@@ -50,7 +50,7 @@ jobs:
   libraries:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
-    container: rust:1.95-bookworm
+    container: rust:1.100-bookworm
     steps:
       - uses: actions/checkout@v5
         with:

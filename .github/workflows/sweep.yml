@@ -33,7 +33,7 @@ jobs:
     timeout-minutes: 180
     # The scripts install Debian 12 packages. The deployment tests create network namespaces.
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       options: --privileged --init --shm-size=1g
     steps:
       - uses: actions/checkout@v5

@@ -52,20 +52,20 @@ impl Source {
 
     /// Finds the feed in a zip archive. `path` names it in errors.
     pub(super) fn archive(path: &Path, file: Box<dyn Seekable>) -> Result<Self, GtfsError> {
-        let archive = ZipArchive::new(file)
-            .map_err(|source| GtfsError::NotAZip { path: path.to_owned(), source })?;
+        let not_a_zip = |source| GtfsError::NotAZip { path: path.to_owned(), source };
+        let archive = ZipArchive::new(file).map_err(not_a_zip)?;
         let mut found = Vec::new();
         for (index, name) in archive.file_names().enumerate() {
             if index >= MAX_ENTRIES {
                 return Err(GtfsError::TooManyEntries { path: path.to_owned() });
             }
+            let name = name.map_err(not_a_zip)?;
             if name.ends_with('/') {
                 continue;
             }
             let mut folders: Vec<String> = name.split(['/', '\\']).map(str::to_owned).collect();
             let name_in_folder = folders.pop().unwrap_or_default();
             folders.retain(|folder| folder != ".");
-            let index = archive.index_for_name(name).unwrap_or(index);
             found.push(Found { folders, name: name_in_folder, at: index });
         }
         let chosen = choose(path, found)?;

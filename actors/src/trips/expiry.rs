@@ -7,7 +7,7 @@ use smallvec::SmallVec;
 use crate::ids::Timestamp;
 
 /// The numbers of trips that are registered for one millisecond.
-pub(crate) type Trips = SmallVec<[u32; 4]>;
+pub(crate) type Trips = SmallVec<u32, 4>;
 
 /// Trips by the deadline under which they are registered, the earliest first.
 ///

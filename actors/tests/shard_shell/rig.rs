@@ -84,7 +84,7 @@ impl ShardLog for InstantLog {
 
     fn leadership(&self) -> Leadership {
         let look = |left: u64| left.checked_sub(1);
-        if self.looks.fetch_update(Ordering::SeqCst, Ordering::SeqCst, look) == Ok(1) {
+        if self.looks.try_update(Ordering::SeqCst, Ordering::SeqCst, look) == Ok(1) {
             self.leads.store(false, Ordering::SeqCst);
             self.term.fetch_add(1, Ordering::SeqCst);
         }

@@ -4,24 +4,29 @@
 
 use std::ffi::c_long;
 
-use libmimalloc_sys::{mi_collect, mi_option_set, mi_option_t};
+use libmimalloc_sys::{
+    mi_collect, mi_option_arena_purge_immediate_size, mi_option_page_max_reclaim,
+    mi_option_purge_delay, mi_option_set,
+};
 
-/// `mi_option_purge_delay` in mimalloc.h: milliseconds before freed memory is returned to the OS.
-const PURGE_DELAY: mi_option_t = 15;
-
-/// Thousands of years. With -1, mimalloc would not even record which memory it could return.
+/// The delay before freed memory returns to the OS: thousands of years. With -1, mimalloc would not
+/// even record which memory it could return.
 const NEVER_MS: c_long = c_long::MAX >> 16;
 
-/// `mi_option_page_max_reclaim`: a thread that frees a block takes over its page, unless it
-/// already owns this many pages of that block size.
-const PAGE_MAX_RECLAIM: mi_option_t = 41;
+/// The size from which a freed block skips that delay: more than any machine has.
+const NEVER_KIB: c_long = c_long::MAX >> 16;
 
+/// A thread that frees a block takes over its page, unless it already owns this many pages of that
+/// block size.
 const MAX_RECLAIMED_PAGES: c_long = 8;
 
 /// Keeps freed memory resident until [`release_free_memory`] is called.
 pub(super) fn retain_freed_memory() {
-    // SAFETY: this only sets an integer option of the allocator.
-    unsafe { mi_option_set(PURGE_DELAY, NEVER_MS) };
+    // SAFETY: this only sets integer options of the allocator.
+    unsafe {
+        mi_option_set(mi_option_purge_delay, NEVER_MS);
+        mi_option_set(mi_option_arena_purge_immediate_size, NEVER_KIB);
+    }
     // An earlier free has scheduled a purge, which would also return what is freed from now on.
     release_free_memory();
 }
@@ -32,7 +37,7 @@ pub(super) fn retain_freed_memory() {
 /// emptied it, and an idle thread does not look.
 pub(super) fn limit_owned_pages() {
     // SAFETY: this only sets an integer option of the allocator.
-    unsafe { mi_option_set(PAGE_MAX_RECLAIM, MAX_RECLAIMED_PAGES) };
+    unsafe { mi_option_set(mi_option_page_max_reclaim, MAX_RECLAIMED_PAGES) };
 }
 
 /// Returns all free pages to the OS. Other threads can allocate meanwhile.

@@ -17,7 +17,7 @@ fn unpack(scratch: &Scratch, name: &str) -> String {
     let mut text = String::new();
     for index in 0..zip.len() {
         let mut file = zip.by_index(index).unwrap();
-        text += file.name();
+        text += &file.name().unwrap();
         file.read_to_string(&mut text).unwrap();
     }
     text

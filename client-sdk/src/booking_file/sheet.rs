@@ -18,7 +18,7 @@ pub(super) fn read(text: &str, default_trip: Option<&TripId>) -> Result<Vec<Entr
     let heading = lines.find(|(_, line)| line.to_lowercase().contains("hold_id"));
     let (skipped, heading) =
         heading.ok_or("it is neither JSON lines nor a manifest with the column `hold_id`")?;
-    let delimiter = [b';', b'\t'].into_iter().find(|&it| heading.as_bytes().contains(&it));
+    let delimiter = b";\t".iter().copied().find(|&it| heading.as_bytes().contains(&it));
     let table = String::from_iter(text.split_inclusive('\n').skip(skipped));
     let mut reader = csv::ReaderBuilder::new()
         .delimiter(delimiter.unwrap_or(b','))

@@ -136,7 +136,6 @@ impl Client {
 
     /// Streams the matching holds and bookings, ordered by trip id and hold id. Each page is read
     /// when it is needed, and shows the state at that time.
-    #[must_use]
     pub fn list_holds(
         &self,
         request: pb::ListHoldsRequest,

@@ -330,7 +330,7 @@ macro_rules! inventory {
                 _: Request<pb::ListTripsRequest>,
             ) -> Result<Response<pb::ListTripsResponse>, Status> {
                 let less = |left: usize| left.checked_sub(1);
-                if self.0.busy_lists.fetch_update(Ordering::SeqCst, Ordering::SeqCst, less).is_ok() {
+                if self.0.busy_lists.try_update(Ordering::SeqCst, Ordering::SeqCst, less).is_ok() {
                     let problem = pb::Problem::new(pb::Code::Overloaded, "too much");
                     return Err(pb::Problem { retry_after_ms: 5, ..problem }.into_status());
                 }

@@ -8,7 +8,7 @@ use crate::limits::{MAX_LAYOUT_NAME_BYTES, MAX_STRING_BYTES};
 /// The header must be within this many lines that are not blank.
 const HEADER_LINES: usize = 20;
 
-const DELIMITERS: [u8; 3] = [b',', b';', b'\t'];
+const DELIMITERS: [u8; 3] = *b",;\t";
 
 /// The headings of a zone that release 0.2.0 read.
 const LEGACY_ZONE: &str = "zone zonename category pricezone pricecategory";

@@ -21,7 +21,7 @@ pub(crate) fn follow_leaders(map: &mut ClusterMap, survey: &Survey) -> Vec<u32> 
             led.has_settled_on(&placement.target) && report.revision >= placement.target_revision;
         if is_finished {
             placement.target.clear();
-            finished.extend(Some(shard).filter(|_| !led.shares_log));
+            finished.extend((!led.shares_log).then_some(shard));
         }
         let has_changed = placement.voters != led.voters || placement.shares_log != led.shares_log;
         if is_finished || placement.observed.is_none() || has_changed {

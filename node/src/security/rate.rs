@@ -60,7 +60,7 @@ impl RateLimiter {
         let latest = now_nanos + priority.burst_nanos();
         let charge = |busy: u64| (busy < latest).then(|| busy.max(now_nanos) + cost);
         let charged =
-            self.busy_until_nanos.fetch_update(Ordering::Relaxed, Ordering::Relaxed, charge);
+            self.busy_until_nanos.try_update(Ordering::Relaxed, Ordering::Relaxed, charge);
         charged.map(drop).map_err(|busy| {
             self.refused.fetch_add(1, Ordering::Relaxed);
             Duration::from_nanos(busy - latest)

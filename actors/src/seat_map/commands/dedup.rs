@@ -217,7 +217,7 @@ impl SeatMap {
     /// Adds an outcome to the histories of the live records that the command changed.
     fn pin(&mut self, body: &BodyRef<'_>, outcome: &Finished) {
         let is_batch = matches!(body.op, OpRef::Batch(_));
-        let mut slots = SmallVec::<[u32; 4]>::new();
+        let mut slots = SmallVec::<u32, 4>::new();
         for (index, hold) in pin_targets(body) {
             // A replayed part has changed nothing, so batches of retries must not grow a history.
             let was_replayed =

@@ -12,7 +12,7 @@ use crate::seat_map::model::limits::{MAX_CLASS_NAME_BYTES, MAX_CLASSES};
 use crate::seat_map::model::{FareClass, Layout, Open, Places, Record};
 
 /// A number for each entry of [`Classes`].
-pub(crate) type ByClass<T> = SmallVec<[T; 16]>;
+pub(crate) type ByClass<T> = SmallVec<T, 16>;
 
 /// The entries of a trip, ordered by zone, rank and name. They are boxed because most trips have
 /// none.
@@ -72,7 +72,7 @@ impl Classes {
     /// A nested class can sell while, for it and for each dearer class, the limits of that class and
     /// of all cheaper ones exceed what those have sold together.
     pub(crate) fn remaining(&self, legs: Legs) -> ByClass<u32> {
-        let mut remaining = ByClass::from_elem(u32::MAX, self.len());
+        let mut remaining = ByClass::from_iter(std::iter::repeat_n(u32::MAX, self.len()));
         let classes = &**self;
         let least = &mut remaining[..];
         for leg in usize::from(legs.from())..usize::from(legs.to()) {

@@ -158,7 +158,7 @@ pub(crate) async fn run(context: &Context, command: MemberCommand) -> Result<(),
                      cluster rebalance` then shows the progress"
                 ));
             }
-            (id, revision, Some(wait).filter(|_| !is_waiting))
+            (id, revision, (!is_waiting).then_some(wait))
         }
     };
     if let Some(wait) = wait {

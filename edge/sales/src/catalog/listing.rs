@@ -67,7 +67,7 @@ pub(super) async fn upcoming(
 
 /// The first and last millisecond of a day in the shop's time zone.
 fn shop_day(app: &App, Day(day): Day) -> Result<(i64, i64)> {
-    let start = day.to_zoned(app.config.time_zone()?).map_err(Error::internal)?;
+    let start = day.to_zoned_datetime(app.config.time_zone()?).map_err(Error::internal)?;
     let end = start.end_of_day().map_err(Error::internal)?;
     Ok((start.timestamp().as_millisecond(), end.timestamp().as_millisecond()))
 }

@@ -161,7 +161,7 @@ pub(crate) async fn pay_out(
 pub(crate) fn today(org: &Org) -> Date {
     Time::now()
         .timestamp()
-        .to_zoned(time_zones::get(&org.time_zone).unwrap_or(TimeZone::UTC))
+        .to_zoned_datetime(time_zones::get(&org.time_zone).unwrap_or(TimeZone::UTC))
         .date()
 }
 

@@ -88,7 +88,7 @@ impl Content {
             claims(config, order, booking, show).into_iter().map(sign).collect::<Result<_>>()?;
         let issuer = org.as_ref().map_or(&config.shop_name, |org| &org.name).clone();
         let call = |stop: &ride::Call| {
-            let at = stop.time.map(|at| at.timestamp().to_zoned(stop.zone()));
+            let at = stop.time.map(|at| at.timestamp().to_zoned_datetime(stop.zone()));
             let text = |format: &str| at.as_ref().map(|at| at.strftime(format).to_string());
             let [date, time] = ["%a %-d %b %Y", "%H:%M %Z"].map(|it| text(it).unwrap_or_default());
             Call { stop: stop.name.clone(), date, time }

@@ -212,7 +212,7 @@ impl Check<'_> {
 /// Whether the ride starts on the present local date, is boarding or is under way.
 fn is_today(ride: &Ride) -> bool {
     let now = Time::now();
-    let date = |at: Time| at.timestamp().to_zoned(ride.origin.zone()).date();
+    let date = |at: Time| at.timestamp().to_zoned_datetime(ride.origin.zone()).date();
     let Some(start) = ride.starts_at else { return true };
     // A trip that is overdue is still boarding, and one that is early is under way.
     let is_due = start <= now.plus_s(BOARDING_S) || ride.has_started(now);

@@ -135,7 +135,8 @@ fn runs(schedule: &Schedule, line: &Line, first: Day) -> Result<Vec<Range<Time>>
 }
 
 fn describe(org: &Org, (title, start): (String, Time)) -> Result<String> {
-    let start = start.timestamp().to_zoned(time_zones::parse("time_zone", &org.time_zone)?);
+    let start =
+        start.timestamp().to_zoned_datetime(time_zones::parse("time_zone", &org.time_zone)?);
     let start = start.strftime("%-d %b %Y at %H:%M %Z");
     Ok(format!("the vehicle is also needed for {title}, which departs on {start}"))
 }

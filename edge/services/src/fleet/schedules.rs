@@ -99,7 +99,7 @@ pub(super) async fn recent_shows(store: &Store, id: &str) -> Result<Vec<(Day, Sh
         WHERE (schedule_id = $1 AND starts_at > $2) OR (schedule_id = $1 AND starts_at IS NULL)
         ORDER BY starts_at";
     let shows: Vec<Show> = sql!(select, id, since).all(&store.reader).await?;
-    let today = Time::now().timestamp().to_zoned(jiff::tz::TimeZone::UTC).date();
+    let today = Time::now().timestamp().to_zoned_datetime(jiff::tz::TimeZone::UTC).date();
     let dated = shows.into_iter().filter_map(|show| Some((day_of(&show)?, show)));
     Ok(dated
         .filter(|(day, show)| show.terms.boarding_ends(0).is_some() || day.0 >= today)

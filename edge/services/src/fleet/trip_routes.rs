@@ -202,7 +202,7 @@ impl TripFilter {
         let (source, from, until) = if let Some(Day(day)) = self.date {
             let zone = time_zones::parse("time_zone", &staff.org.time_zone)?;
             let start = |day: jiff::civil::Date| {
-                let start = day.to_zoned(zone.clone()).map_err(Error::internal);
+                let start = day.to_zoned_datetime(zone.clone()).map_err(Error::internal);
                 start.map(|start| start.timestamp().as_millisecond())
             };
             (BY_START, start(day)?, start(gtfs::add_days(day, 1))? - 1)

@@ -61,7 +61,7 @@ pub fn has_template(config: &Config, file: &str) -> bool {
 }
 
 pub(super) fn local_time(time: Timestamp, zone: TimeZone) -> String {
-    time.to_zoned(zone).strftime("%a %-d %b %Y, %H:%M %Z").to_string()
+    time.to_zoned_datetime(zone).strftime("%a %-d %b %Y, %H:%M %Z").to_string()
 }
 
 fn failure(reason: impl ToString) -> minijinja::Error {

@@ -138,6 +138,6 @@ fn write_row(
 }
 
 fn time<'a>(at: Option<Time>, zone: &TimeZone) -> Cell<'a> {
-    let local = at.map(|at| at.timestamp().to_zoned(zone.clone()));
+    let local = at.map(|at| at.timestamp().to_zoned_datetime(zone.clone()));
     Cell::Number(local.map(|at| at.strftime("%Y-%m-%d %H:%M").to_string()).unwrap_or_default())
 }

@@ -69,7 +69,7 @@ impl OrderFilter {
             return Err(Error::invalid("to", "must not be before the first day"));
         }
         let start = |day: Date| {
-            let start = day.to_zoned(zone.clone()).map_err(Error::internal);
+            let start = day.to_zoned_datetime(zone.clone()).map_err(Error::internal);
             start.map(|start| Time(start.timestamp().as_millisecond()))
         };
         let next = last.map(|day| gtfs::add_days(day, 1));

@@ -53,7 +53,7 @@ pub(super) struct Scope {
 
 impl Scope {
     pub(super) fn new(tenant: String, zone: TimeZone, query: ReportQuery) -> Result<Self> {
-        let today = Time::now().timestamp().to_zoned(zone.clone()).date();
+        let today = Time::now().timestamp().to_zoned_datetime(zone.clone()).date();
         let from = date("from", query.from.as_deref())?.unwrap_or(today);
         let to = date("to", query.to.as_deref())?.unwrap_or(from);
         let by = query.by.unwrap_or_default();
@@ -64,7 +64,7 @@ impl Scope {
         }
         // Where midnight is skipped, this gives the day's first instant.
         let start_of = |day: Date| {
-            let start = day.to_zoned(zone.clone()).map_err(Error::internal)?;
+            let start = day.to_zoned_datetime(zone.clone()).map_err(Error::internal)?;
             Ok::<_, Error>(Time(start.timestamp().as_millisecond()))
         };
         let start = start_of(from)?;
@@ -99,7 +99,10 @@ impl Scope {
     }
 
     pub(super) fn local_time(&self, time: Time) -> String {
-        time.timestamp().to_zoned(self.zone.clone()).strftime("%Y-%m-%dT%H:%M%:z").to_string()
+        time.timestamp()
+            .to_zoned_datetime(self.zone.clone())
+            .strftime("%Y-%m-%dT%H:%M%:z")
+            .to_string()
     }
 
     pub(super) fn time_zone_name(&self) -> String {

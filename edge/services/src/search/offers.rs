@@ -276,7 +276,11 @@ fn call(app: &App, show: &Show, ride: &Ride, boards: bool) -> Option<Call> {
         name: stop.name.clone(),
         time,
         time_zone: time_zones::name(&zone),
-        local_time: time.timestamp().to_zoned(zone).strftime("%Y-%m-%dT%H:%M:%S%:z").to_string(),
+        local_time: time
+            .timestamp()
+            .to_zoned_datetime(zone)
+            .strftime("%Y-%m-%dT%H:%M:%S%:z")
+            .to_string(),
     })
 }
 

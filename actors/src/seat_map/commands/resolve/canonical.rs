@@ -200,7 +200,7 @@ impl Resolver<'_> {
         if is_ascending(&given) {
             return Ok(given);
         }
-        let mut numbers = SmallVec::<[SeatNo; 8]>::from_slice(&given);
+        let mut numbers = SmallVec::<SeatNo, 8>::from(&given[..]);
         numbers.sort_unstable();
         if let Some(twice) = numbers.windows(2).find(|pair| pair[0] == pair[1]) {
             return Err(Refusal::DuplicateSeat { seat: twice[0] });

@@ -8,7 +8,7 @@
 //! Cedar gets the ride from the second call.
 
 use proto::ids::Legs;
-use smallvec::{SmallVec, smallvec};
+use smallvec::SmallVec;
 use unicode_normalization::UnicodeNormalization as _;
 
 use crate::seat_map::model::{
@@ -53,7 +53,7 @@ impl SeatMap {
 }
 
 /// Stop indexes, ascending.
-type Visits = SmallVec<[u16; 4]>;
+type Visits = SmallVec<u16, 4>;
 
 /// Replaces named stops with legs, also in a batch.
 pub(crate) fn resolve_body(
@@ -119,7 +119,7 @@ fn select(
     to: &str,
 ) -> Result<Legs, Refusal> {
     let find = |stop: &str, default: usize| match stop {
-        "" => Ok(smallvec![default as u16]),
+        "" => Ok(SmallVec::from([default as u16])),
         _ => Some(visits(route, stop))
             .filter(|visits| !visits.is_empty())
             .ok_or_else(|| stored_wording::unknown_stop(stop)),
@@ -151,7 +151,7 @@ fn select(
 }
 
 /// The first two rides from one of `starts` to one of `ends`.
-fn first_rides(starts: &[u16], ends: &[u16]) -> SmallVec<[Legs; 2]> {
+fn first_rides(starts: &[u16], ends: &[u16]) -> SmallVec<Legs, 2> {
     let rides = starts.iter().flat_map(|&start| {
         let later = &ends[ends.partition_point(|&end| end <= start)..];
         later.iter().filter_map(move |&end| Legs::new(start, end).ok())

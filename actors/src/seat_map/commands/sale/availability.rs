@@ -3,7 +3,7 @@
 //! The other rules depend on the buyer or on the rest of the choice, so they are not counted.
 
 use proto::ids::{Legs, SeatNo, Timestamp, ZoneNo};
-use smallvec::{SmallVec, smallvec};
+use smallvec::SmallVec;
 
 use super::grant;
 use crate::seat_map::commands::fares::channel::Access;
@@ -157,7 +157,7 @@ impl<'a> Seller<'a> {
         if whole_units || lists_seats || !self.missing.is_empty() {
             return self.scan(zone, u32::MAX, &mut |_| ());
         }
-        Supply { quota: access.available(zone, legs), by_size: smallvec![(1, free)] }
+        Supply { quota: access.available(zone, legs), by_size: SmallVec::from([(1, free)]) }
     }
 
     /// Calls `offer` for each seat that it may take. Units above `limit` are left out.
@@ -175,7 +175,7 @@ impl<'a> Seller<'a> {
                 offer(seat);
             }
         }
-        let mut supply = Supply { quota, by_size: smallvec![(1, singles)] };
+        let mut supply = Supply { quota, by_size: SmallVec::from([(1, singles)]) };
         let mut seats = Vec::new();
         let largest = quota.min(limit).min(map.terms.max_seats_per_hold);
         for unit in layout.units_in(zone).take_while(|_| whole_units) {
@@ -193,7 +193,7 @@ pub(super) struct Supply {
     /// The most that channels allow.
     quota: u32,
     /// Each size of their units, which is 1 outside units, with their number.
-    by_size: SmallVec<[(u32, u32); 2]>,
+    by_size: SmallVec<(u32, u32), 2>,
 }
 
 impl Supply {

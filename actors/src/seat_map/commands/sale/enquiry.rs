@@ -87,7 +87,7 @@ pub struct EnquiryAnswer {
     /// Has the names of the zones.
     pub layout: Arc<Layout>,
     /// In layout order.
-    pub zones: SmallVec<[ZonePlaces; 4]>,
+    pub zones: SmallVec<ZonePlaces, 4>,
     /// Ordered by zone, then cheapest first.
     pub classes: Vec<ClassPlaces>,
 }
@@ -152,7 +152,7 @@ pub(super) fn answer(
     let has_ended = matches!(sale, SaleStatus::Closed | SaleStatus::Cancelled);
     let party = Party { map, at, legs, options, size: enquiry.party_size };
 
-    let mut supplies = SmallVec::<[Supply; 4]>::new();
+    let mut supplies = SmallVec::<Supply, 4>::new();
     let mut places = SmallVec::new();
     for zone in zones(map) {
         let free = map.view().free(zone, legs);

@@ -28,7 +28,7 @@ pub(crate) fn sweep(map: &mut SeatMap, at: Timestamp, pos: LogPosition) -> u32 {
 fn sweep_due(map: &mut SeatMap, at: Timestamp, pos: LogPosition) -> u32 {
     hook!(let at = crate::seat_map::commands::planted::expire_early(at));
     map.registry.forget_old(at);
-    let mut due: SmallVec<[u32; 8]> = std::iter::from_fn(|| map.deadlines.pop_due(at)).collect();
+    let mut due: SmallVec<u32, 8> = std::iter::from_fn(|| map.deadlines.pop_due(at)).collect();
     due.sort_unstable_by_key(|&slot| {
         let record = map.registry.record(slot);
         (record.deadline, record.fence, record.id)

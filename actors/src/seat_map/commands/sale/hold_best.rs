@@ -1,7 +1,7 @@
 //! HoldBest: atomically holds the best available seats.
 
 use proto::ids::{HoldId, Timestamp, ZoneNo};
-use smallvec::{SmallVec, smallvec};
+use smallvec::SmallVec;
 
 use super::grant::{CheckedPlaces, GrantRequest};
 use super::{grant, segments};
@@ -16,7 +16,7 @@ use crate::seat_map::model::{
 };
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
-type Zones = SmallVec<[ZoneNo; 8]>;
+type Zones = SmallVec<ZoneNo, 8>;
 
 /// A request for the best seats, from a command or a waitlist entry.
 #[derive(Clone, Copy)]
@@ -84,12 +84,12 @@ fn choose_by_class(
 ) -> Result<Choice, Refusal> {
     let quantity = seating.best.quantity;
     let Selection { access, legs, .. } = seating.rules;
-    let mut ranked: SmallVec<[_; 8]> =
+    let mut ranked: SmallVec<_, 8> =
         zones.iter().map(|&zone| (fares.tier(zone, quantity), zone)).collect();
     ranked.sort_unstable();
     let (closed, open) = ranked.split_at(ranked.partition_point(|(tier, _)| tier.is_none()));
     let zones_of = |part: &[(Option<u32>, ZoneNo)]| part.iter().map(|(_, zone)| *zone).collect();
-    let tiers: SmallVec<[Zones; 2]> = open.chunk_by(|a, b| a.0 == b.0).map(zones_of).collect();
+    let tiers: SmallVec<Zones, 2> = open.chunk_by(|a, b| a.0 == b.0).map(zones_of).collect();
     choose(seating, &tiers, may_split).map_err(|refusal| {
         let mut roomy: Zones = zones_of(closed);
         roomy.retain(|zone| access.has(*zone, legs, quantity));
@@ -102,7 +102,7 @@ fn choose(seating: Seating<'_>, tiers: &[Zones], may_split: bool) -> Result<Choi
     let mut first_refusal = None;
     for zones in tiers {
         match seating.find(zones) {
-            Ok(seats) => return Ok(smallvec![(seating.rules.legs, seats)]),
+            Ok(seats) => return Ok(SmallVec::from([(seating.rules.legs, seats)])),
             Err(refusal) => first_refusal = first_refusal.or(Some(refusal)),
         }
     }

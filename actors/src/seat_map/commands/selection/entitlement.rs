@@ -119,7 +119,7 @@ pub(crate) fn owners(map: &SeatMap, seat: SeatNo) -> impl Iterator<Item = &Recor
 }
 
 /// The nearest accessible seats in the same or a neighbouring row.
-fn nearest_accessible(layout: &Layout, companion: SeatNo) -> SmallVec<[SeatNo; 6]> {
+fn nearest_accessible(layout: &Layout, companion: SeatNo) -> SmallVec<SeatNo, 6> {
     let all = layout.accessible_seats();
     let mut near = SmallVec::new();
     let Some(own) = layout.place(companion) else { return near };

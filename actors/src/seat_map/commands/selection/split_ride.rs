@@ -14,7 +14,7 @@ use crate::seat_map::model::limits::MAX_SEGMENTS;
 use crate::seat_map::model::{Adjacent, HoldBest, SeatList, Span};
 
 /// The seats for each part of a ride. There are several only for split seats.
-pub(crate) type Choice = SmallVec<[(Legs, SeatList); 1]>;
+pub(crate) type Choice = SmallVec<(Legs, SeatList), 1>;
 
 /// The seats of each segment, in the zone that needs the fewest. Earlier zones win a tie.
 pub(crate) fn find(seating: Seating<'_>, zones: impl Iterator<Item = ZoneNo>) -> Option<Choice> {
