@@ -8,7 +8,7 @@ pub(crate) const GROUP: &str = "ladder";
 
 /// Prints each stage's time per hold and its increase over the previous stage.
 pub(crate) fn print(stages: &[&str]) {
-    let Some(folder) = folder() else { return };
+    let folder = folder();
     println!("| stage | ns per hold | 95 % CI | added ns |\n|---|---:|---:|---:|");
     let mut below = None;
     for stage in stages {
@@ -23,11 +23,9 @@ pub(crate) fn print(stages: &[&str]) {
 }
 
 /// Criterion's output directory for the group.
-fn folder() -> Option<PathBuf> {
-    let home = std::env::var_os("CRITERION_HOME").map(PathBuf::from);
-    let program = std::env::current_exe().ok()?;
-    let beside = || Some(program.ancestors().nth(3)?.join("criterion"));
-    Some(home.or_else(beside)?.join(GROUP))
+fn folder() -> PathBuf {
+    let in_target = || Path::new(env!("CARGO_TARGET_TMPDIR")).with_file_name("criterion");
+    std::env::var_os("CRITERION_HOME").map_or_else(in_target, PathBuf::from).join(GROUP)
 }
 
 /// A stage's median in nanoseconds, between the bounds of its 95 % confidence interval.
