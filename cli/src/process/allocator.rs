@@ -5,8 +5,8 @@
 use std::ffi::c_long;
 
 use libmimalloc_sys::{
-    mi_collect, mi_option_arena_purge_immediate_size, mi_option_page_max_reclaim,
-    mi_option_purge_delay, mi_option_set,
+    mi_collect, mi_option_arena_purge_immediate_size, mi_option_arena_purge_min_size,
+    mi_option_page_max_reclaim, mi_option_purge_delay, mi_option_set,
 };
 
 /// The delay before freed memory returns to the OS: thousands of years. With -1, mimalloc would not
@@ -15,6 +15,9 @@ const NEVER_MS: c_long = c_long::MAX >> 16;
 
 /// The size from which a freed block skips that delay: more than any machine has.
 const NEVER_KIB: c_long = c_long::MAX >> 16;
+
+/// The smallest free range that returns to the OS: one slice of an arena.
+const MIN_PURGE_KIB: c_long = 64;
 
 /// A thread that frees a block takes over its page, unless it already owns this many pages of that
 /// block size.
@@ -38,6 +41,14 @@ pub(super) fn retain_freed_memory() {
 pub(super) fn limit_owned_pages() {
     // SAFETY: this only sets an integer option of the allocator.
     unsafe { mi_option_set(mi_option_page_max_reclaim, MAX_RECLAIMED_PAGES) };
+}
+
+/// Lets parts of a huge page return to the OS.
+///
+/// By default only whole ones do. The few trips that stay in use would then keep nearly all.
+pub(super) fn purge_small_ranges() {
+    // SAFETY: this only sets an integer option of the allocator.
+    unsafe { mi_option_set(mi_option_arena_purge_min_size, MIN_PURGE_KIB) };
 }
 
 /// Returns all free pages to the OS. Other threads can allocate meanwhile.

@@ -85,6 +85,7 @@ impl Reserve {
 /// If the thread cannot be spawned.
 pub(crate) fn reserve(mib: u32) -> io::Result<Reserve> {
     allocator::limit_owned_pages();
+    allocator::purge_small_ranges();
     if mib == 0 {
         return Ok(Reserve { resident_bytes: 0 });
     }
