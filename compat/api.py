@@ -93,12 +93,15 @@ def library_flags() -> list[str]:
     build = [cargo, "test", "--no-run", "--locked", "--features=seatgrid-cli/kafka"]
     build += ["--message-format=json-render-diagnostics"]
     libraries: dict[str, Path] = {}
+    # Each crate has a directory of its own.
+    directories: set[Path] = set()
     for message in map(json.loads, subprocess.check_output(build, cwd=ROOT).splitlines()):
         for file in map(Path, message.get("filenames", [])):
-            if file.suffix == ".rlib" and message["package_id"].rpartition("#")[2] in wanted:
+            directories.add(file.parent)
+            if file.suffix == ".rmeta" and message["package_id"].rpartition("#")[2] in wanted:
                 libraries[message["target"]["name"]] = file
     externs = [f"--extern={crate}={libraries[crate]}" for crate in EXAMPLE_CRATES]
-    return [f"-Ldependency={libraries['tokio'].parent}", *externs]
+    return [*(f"-Ldependency={directory}" for directory in sorted(directories)), *externs]
 
 
 if __name__ == "__main__":

@@ -215,7 +215,8 @@ def test_nothing_is_left_after_sigkill(
         until(lambda: started.exists() or runner.poll() is not None, timeout=TIMEOUT_S)
         table = processes()
         # The process of a test file is Node.js's own, and runs until its tests end.
-        expected = {pid for pid in descendants(runner.pid, table) if table[pid][0] != "node"}
+        children = descendants(runner.pid, table)
+        expected = {pid for pid in children if not table[pid][0].startswith("node")}
         assert [table[pid][0] for pid in expected].count("seatgrid") == 2
         assert len(list(project.temporary.glob("seatgrid-*"))) == 1
 
