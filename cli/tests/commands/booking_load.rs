@@ -166,3 +166,13 @@ async fn an_invalid_line_refuses_the_whole_file() {
         hold t 1A"
     ));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_empty_file_of_a_failed_export_is_refused() {
+    let operator = Operator::start().await;
+    let dir = tempfile::tempdir().unwrap();
+    for content in ["", "\r\n", "\u{feff}"] {
+        let file = write(&dir, "bookings.jsonl", content);
+        operator.script(&format!("booking load {file} | 2 | it is empty"));
+    }
+}

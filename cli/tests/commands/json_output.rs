@@ -21,7 +21,7 @@ lookup t ID
 transfer t ID --to bo
 holds t
 trip manifest t
-booking load /dev/null
+booking load bookings.jsonl
 trip update t --title Night
 trip swap-vehicle t --layout samples/layouts/coach-50.json
 channel set t agent 9A
@@ -175,6 +175,8 @@ fn every_command_prints_json() {
     let port = scratch.ports.first;
     let _dev = scratch
         .start(&format!("dev --port {port} {ANY_HTTP_PORT} --shards 1 --faults --no-samples"));
+    let booking = r#"{"trip": "t", "key": "order-1", "cancelled": true}"#;
+    std::fs::write(scratch.path("bookings.jsonl"), booking).unwrap();
     let mut id = String::new();
     let is_built = |line: &&str| cfg!(feature = "edge") || !line.contains("edge.toml");
     for line in SCRIPT.lines().filter(is_built) {

@@ -132,7 +132,13 @@ fn read(path: &Path, trip: Option<&TripId>) -> Result<Vec<Entry>, Failure> {
     if read.map_err(|error| refuse(error.to_string()))? as u64 > MAX_FILE_BYTES {
         return Err(refuse("it is larger than 1 GiB; split it".to_owned()));
     }
-    booking_file::read(&bytes, trip).map_err(|why| refuse(why).hint("nothing was loaded"))
+    let entries =
+        booking_file::read(&bytes, trip).map_err(|why| refuse(why).hint("nothing was loaded"))?;
+    // A failed export leaves an empty file. Success would suggest that no booking is lost.
+    if entries.is_empty() && text_encoding::decode(&bytes).is_some_and(|it| it.trim().is_empty()) {
+        return Err(refuse("it is empty".to_owned()).hint("check the program that wrote it"));
+    }
+    Ok(entries)
 }
 
 type Outcomes<'a> = Vec<(&'a Entry, Outcome)>;
