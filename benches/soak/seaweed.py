@@ -4,6 +4,7 @@ Uses `weed` from $SEATGRID_WEED or PATH, or installs it with micromamba.
 """
 
 import contextlib
+import http.client
 import os
 import shutil
 import signal
@@ -32,6 +33,13 @@ def is_foreign(variable: str) -> bool:
     return variable.startswith("AWS_") or variable.lower().endswith("_proxy")
 
 
+def assigns_a_file(master_port: int) -> bool:
+    """Asking also makes the master create the bucket's volumes."""
+    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", master_port)) as master:
+        master.request("GET", "/dir/assign?collection=seatgrid")
+        return master.getresponse().status == http.client.OK
+
+
 @contextlib.contextmanager
 def s3_server(first_port: int) -> Iterator[dict[str, str]]:
     """Serves the empty bucket `seatgrid` on eight ports, and yields a client's environment."""
@@ -48,4 +56,7 @@ def s3_server(first_port: int) -> Iterator[dict[str, str]]:
             shell = ["shell", f"-master=127.0.0.1:{master}.{master + 1}"]
             shell += [f"-filer=127.0.0.1:{filer}.{filer + 1}"]
             run(*shell, program=weed(), stdin="s3.bucket.create -name seatgrid\n", env=CREDENTIALS)
+            # Once it has its first volume, a new master refuses further writes for 15 s. An upload
+            # would stall, and be stored even after its client has given up.
+            server.await_ready(lambda: assigns_a_file(master) and assigns_a_file(master))
             yield CREDENTIALS | {"AWS_ENDPOINT_URL": f"http://127.0.0.1:{s3}"}
