@@ -49,8 +49,9 @@ def test_holds_and_updates_find_stops_by_id(sqlite_shop: Shop) -> None:
     assert retimed["new_departure"] == route[2]["expected_departure"]
     ok(trip.post("update", stops=route))
     assert route[2].items() <= ok(trip.get("seats"))["stops"][2].items()
-    outdated = trip.post("holds", seats=["2A"], from_stop=1, to_stop=2, origin="r")
-    refused(outdated, 409, "VERSION_MISMATCH")
+    outdated = {"seats": ["2A"], "from_stop": 1, "to_stop": 2, "origin": "r"}
+    refused(trip.post("holds", **outdated), 409, "NAMES_CHANGED")
+    refused(trip.post("holds", **outdated, destination="Coast"), 409, "VERSION_MISMATCH")
 
 
 def test_former_owner_cannot_cancel(trip: Trip) -> None:
