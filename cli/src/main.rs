@@ -28,8 +28,8 @@ use std::process::ExitCode;
 
 use clap::FromArgMatches as _;
 use clap::error::ErrorKind;
-// Cargo.toml says why this is a dependency.
-use protox as _;
+// Cargo.toml says why these are dependencies.
+use {anyhow as _, protox as _};
 
 use crate::args::{Cli, Command};
 use crate::base::failure::Failure;
