@@ -195,6 +195,18 @@ mod tests {
     }
 
     #[test]
+    fn a_large_freed_block_stays_in_the_reserve() {
+        if has_passed_in_own_process() {
+            return;
+        }
+        reserve(1).expect("no thread is needed");
+        let block = touched(Vec::with_capacity(64 << 20));
+        let peak = resident_bytes();
+        drop(black_box(block));
+        assert!(resident_bytes() > peak - (16 << 20), "{} of {peak} are left", resident_bytes());
+    }
+
+    #[test]
     fn reserve_stays_resident_and_margin_avoids_page_faults() {
         // The allocator is process-wide, so other tests would change the resident memory.
         if has_passed_in_own_process() {
