@@ -21,8 +21,8 @@ install_peers() {
     { echo "error: install micromamba, which provides Helm, SeaweedFS and grpcurl" >&2; exit 1; }
   .ci/apt '/usr/lib/postgresql/*/bin/initdb:postgresql'
   python3 -c 'import ensurepip' 2>/dev/null || .ci/apt '/usr/lib/python3*/ensurepip:python3-venv'
-  # Debian's Node.js is too old.
-  node -e 'process.exit(parseInt(process.versions.node) >= 26 ? 0 : 1)' 2>/dev/null ||
+  # Debian's Node.js is too old. The SDK needs this function, from 26.1.
+  node -e 'process.exit(require("crypto").randomUUIDv7 ? 0 : 1)' 2>/dev/null ||
     micromamba create -qy -p "$PWD/target/node" -c conda-forge 'nodejs>=26.1'
 }
 
