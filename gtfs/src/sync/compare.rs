@@ -3,21 +3,22 @@
 //! A departure without a trip is opened, unless the fleet has no vehicle for it, a sync finds that
 //! it has arrived, the feed is damaged, or it overlaps a trip that stays on sale. One with a trip
 //! is compared with it: a sync updates the trip, and a plain import refuses a difference. The
-//! operator's own changes are no difference (`day_changes`).
+//! operator's own changes are no difference (`day_changes`). A sync changes no trip that is over.
 //!
-//! Ended bookings are never restored, so a trip without a departure is cancelled only if nothing
-//! else explains it. The first rule that applies decides:
+//! A cancelled trip never gets its places back, so a trip without a departure is cancelled only if
+//! nothing else explains it. The first rule that applies decides:
 //!
 //! 1. Some departures could be it: it is ambiguous, or a conflict if it has another feed's tag.
 //! 2. It is cancelled, belongs to another feed, or left before the feed's first day: it is ignored.
 //! 3. The feed may have lost its rows: it is unreadable.
 //! 4. Nothing shows that it came from this feed: it is unclaimed.
 //! 5. The feed does not cover its day: it is uncovered.
-//! 6. Otherwise it has vanished, and a sync cancels it.
+//! 6. It has arrived: it is past, and stays as the record of who travelled.
+//! 7. Otherwise it has vanished, and a sync cancels it.
 //!
 //! For example, `17@2030-06-03` has a booking of seat 1A, and the next feed lacks it. If that feed
 //! begins on 4 June, the trip is uncovered until it departs. If the feed covers 3 June and is
-//! undamaged, the trip has vanished. A sync lists 1A, and cancels the trip only with `--force`.
+//! undamaged, the trip has vanished. A sync lists 1A, and cancels the trip only with consent.
 
 use std::sync::atomic::Ordering;
 
@@ -35,7 +36,7 @@ use super::survey::{OnSale, Target};
 use super::vehicles::Choice;
 use super::{
     Importer, Mode, Outcome, Refusal, Status, classes, day_changes, difference, has_passed, hash,
-    stops,
+    progress, stops,
 };
 use crate::TripInstance;
 
@@ -130,6 +131,8 @@ impl Importer<'_> {
             outcome.status = Status::Unclaimed;
         } else if !self.damage.covers(day) {
             outcome.status = Status::Uncovered;
+        } else if trip.has_arrived {
+            trip.leave_as_over(&mut outcome);
         } else if self.import.mode == Mode::Open {
             outcome.status = Status::Vanished;
         } else {
@@ -340,6 +343,10 @@ impl Importer<'_> {
             if may_store && let Some(key) = new_key {
                 self.store_key(&trip.id, &key).await?;
             }
+            return Ok(());
+        }
+        if !only_opens && !is_pending && progress::is_over(&current, instance) {
+            trip.leave_as_over(outcome);
             return Ok(());
         }
         outcome.status = Status::Changed;

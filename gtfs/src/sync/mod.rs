@@ -12,6 +12,7 @@ mod day_changes;
 mod delays;
 mod departure;
 mod difference;
+mod effects;
 mod exchange;
 mod layouts;
 mod matching;
@@ -85,7 +86,11 @@ pub struct Import<'a> {
     pub source: u64,
     /// What the import may change.
     pub mode: Mode,
-    /// Ends the bookings and allocations of a vanished trip, and those that no longer fit.
+    /// Consents to changes that take places. The bookings of a vanished trip, and those that no
+    /// longer fit, are kept. Unpaid holds end, and allocations shrink. Needs cluster version 8.
+    pub displace: bool,
+    /// Like `displace`, but ends the bookings that have [`AffectedBooking::ends_if_forced`]. With
+    /// both, they are kept.
     pub force: bool,
     /// Refuses the changes whose effects on bookings and allocations differ from this preview.
     pub plan: Option<&'a Plan>,
@@ -93,7 +98,7 @@ pub struct Import<'a> {
     pub matches: BTreeMap<String, String>,
     /// Takes an unknown stop in the place of a missing one as renamed, unless names contradict it.
     pub rename_stops: bool,
-    /// Shortens the rides that go beyond a trip's new last stop, instead of ending them.
+    /// Consents to shorter rides for those who lose a stop, but not to taking a place.
     pub shorten_rides: bool,
     /// Also undoes the operator's changes, which otherwise last until the feed changes that field.
     pub discard_changes: bool,
@@ -123,6 +128,7 @@ impl<'a> Import<'a> {
             first_day: from,
             source: 0,
             mode,
+            displace: false,
             force: false,
             plan: None,
             matches: BTreeMap::new(),
@@ -170,6 +176,11 @@ impl<'a> Import<'a> {
         importer.repeats = importer.find_repeats().await;
         importer.run(record).await;
         Ok(())
+    }
+
+    /// Whether the bookings end that get no place.
+    fn ends_bookings(&self) -> bool {
+        self.force && !self.displace
     }
 
     /// The departures of the import, and those of `margin` days on either side.

@@ -1,5 +1,7 @@
 //! What an import found and did for one trip.
 
+use std::hash::{Hash, Hasher};
+
 use client_sdk::code::meaning;
 use client_sdk::ids::HoldId;
 use client_sdk::pb::{self, Code};
@@ -34,7 +36,7 @@ pub enum Status {
     Ambiguous,
     /// On sale on a day that the feed does not cover.
     Uncovered,
-    /// Not on sale, and it has already arrived. It may have been archived.
+    /// It has already arrived, so a sync does not open, change or cancel it.
     Past,
     /// Not on sale, and a rule of the fleet skips it.
     Skipped,
@@ -56,9 +58,9 @@ pub struct Outcome {
     pub details: Vec<String>,
     /// Holds, bookings and blocks that the update keeps as they are.
     pub kept: u32,
-    /// Those that it ends or moves, if it is applied.
+    /// Those that it moves, displaces or ends, if it is applied.
     pub bookings: Vec<AffectedBooking>,
-    /// Holds and bookings that stay, but end at the trip's new last stop.
+    /// Holds and bookings that stay, and have places for a shorter ride.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub shortened: Vec<AffectedBooking>,
     /// Holds and bookings that stay, but depart or arrive at another time.
@@ -111,8 +113,8 @@ pub struct Outcome {
     /// [`Import::rename_stops`](super::Import::rename_stops) would match more of its stops.
     #[serde(skip)]
     pub may_be_renamed: bool,
-    /// [`Import::shorten_rides`](super::Import::shorten_rides) would keep some of the bookings that
-    /// end.
+    /// [`Import::shorten_rides`](super::Import::shorten_rides) is enough consent for some of the
+    /// bookings.
     #[serde(skip)]
     pub may_be_shortened: bool,
     /// A hash of the change to the trip, if there is one.
@@ -121,7 +123,7 @@ pub struct Outcome {
 }
 
 /// A hold, booking or block as it was before the import.
-#[derive(Debug, Hash, Serialize)]
+#[derive(Debug, Serialize)]
 #[non_exhaustive]
 pub struct AffectedBooking {
     /// Its id.
@@ -140,6 +142,22 @@ pub struct AffectedBooking {
     pub quantity: u32,
     /// What the import does to it.
     pub reason: String,
+    /// If it is kept, it lacks a place for the rest of its ride. Only its first segment says so.
+    pub displaced: bool,
+    /// [`Import::force`](super::Import::force) ends it, and
+    /// [`Import::displace`](super::Import::displace) keeps it.
+    pub ends_if_forced: bool,
+    /// It ends if the change is applied with the import's options.
+    pub ends: bool,
+}
+
+/// Leaves out `ends`, so that a plan does not depend on the consent.
+impl Hash for AffectedBooking {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        (&self.hold, &self.state, &self.buyer, &self.reference).hash(hasher);
+        (&self.seats, &self.zone, self.quantity).hash(hasher);
+        (&self.reason, self.displaced, self.ends_if_forced).hash(hasher);
+    }
 }
 
 impl AffectedBooking {
@@ -151,7 +169,19 @@ impl AffectedBooking {
         };
         let pb::GetHoldResponse { buyer_id: buyer, reference, seats, zone, quantity, .. } = hold;
         let hold = id.map(|id| id.to_string()).unwrap_or_default();
-        Self { hold, state, buyer, reference, seats, zone, quantity, reason }
+        Self {
+            hold,
+            state,
+            buyer,
+            reference,
+            seats,
+            zone,
+            quantity,
+            reason,
+            displaced: false,
+            ends_if_forced: false,
+            ends: false,
+        }
     }
 }
 
@@ -184,8 +214,8 @@ pub enum Refusal {
     /// In [`Mode::Open`](super::Mode::Open), the trip has other seats.
     #[error("the trip is on sale with another layout")]
     OtherLayout,
-    /// The change would end bookings or shrink allocations, and it is not forced.
-    #[error("not changed, because bookings or allocations would end")]
+    /// The change would take from bookings or allocations, and it lacks consent.
+    #[error("not changed, because bookings or allocations would lose places")]
     BookingsAffected,
     /// See [`Status::Ambiguous`].
     #[error("cannot tell which departure of the feed is which trip on sale")]
@@ -241,6 +271,10 @@ impl Outcome {
     pub fn affects_sales(&self) -> bool {
         let lists = [&self.bookings, &self.shortened, &self.retimed, &self.renamed];
         lists.iter().any(|list| !list.is_empty()) || !self.allocations.is_empty()
+    }
+
+    pub(super) fn end_forced_bookings(&mut self) {
+        self.bookings.iter_mut().for_each(|booking| booking.ends |= booking.ends_if_forced);
     }
 
     pub(super) fn drop_waitlist(&mut self, entries: u32) {

@@ -9,9 +9,10 @@
 
 use client_sdk::{Error, OpenTrip, pb};
 
-use super::Importer;
 use super::difference::time;
 use super::stops::StopMatch;
+use super::{Importer, has_passed};
+use crate::TripInstance;
 
 impl Importer<'_> {
     /// Puts the times that must stay into `wanted`. Returns a line that names them.
@@ -46,6 +47,20 @@ impl Importer<'_> {
         }
         Ok(line)
     }
+}
+
+/// Whether the cluster says that the trip has reached its last stop.
+pub(super) fn has_arrived(trip: &pb::GetTripResponse) -> bool {
+    let last = trip.stops.len().saturating_sub(1) as u32;
+    trip.progress.as_ref().is_some_and(|it| it.has_left(last))
+}
+
+/// Whether the trip has arrived, and the feed does not say that it is only late.
+pub(super) fn is_over(trip: &pb::GetTripResponse, departure: &TripInstance) -> bool {
+    let planned = trip.stops.last().map_or(0, |stop| stop.arrival_ms.cast_signed());
+    let in_feed = departure.stops.last().and_then(|stop| stop.arrival_ms);
+    let is_late = in_feed.is_some_and(|arrival| arrival > planned && !has_passed(arrival));
+    has_arrived(trip) && !is_late
 }
 
 /// Whether the cluster says that the trip has left a stop.

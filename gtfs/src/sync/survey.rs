@@ -10,14 +10,15 @@ use futures::{StreamExt as _, stream};
 use jiff::civil::Date;
 
 use super::baseline::LayoutHash;
-use super::changes::allocations;
 use super::departure::{Departure, Departures, Schedule};
+use super::effects::allocations;
 use super::matching::{self, Match, Matches};
 use super::ownership::{Owner, Ownership};
+use super::progress::has_arrived;
 use super::source_key::SourceKey;
 use super::stop_index::StopIndex;
 use super::vehicles::Vehicles;
-use super::{Import, MAX_TRIPS_IN_FLIGHT, Refusal, classes, delays, hash, stops};
+use super::{Import, MAX_TRIPS_IN_FLIGHT, Outcome, Refusal, Status, classes, delays, hash, stops};
 use crate::TripInstance;
 use crate::names::{numbered_key, split_key};
 use crate::time::days_between;
@@ -35,6 +36,7 @@ pub(super) struct OnSale {
     pub(super) owner: Owner,
     pub(super) tagged: bool,
     pub(super) cancelled: bool,
+    pub(super) has_arrived: bool,
     /// See [`SourceKey::withdrawn`].
     pub(super) withdrawn: bool,
     /// Its sale is frozen or closed.
@@ -51,7 +53,8 @@ pub(super) struct OnSale {
     classes: Vec<pb::FareClass>,
     /// Its classes that do not apply to the departures which take over all or part of it.
     pub(super) lost_classes: Vec<String>,
-    /// This import has updated or cancelled it, or would do so if it were no preview.
+    /// This import has updated or cancelled it, would do so if it were no preview, or has found
+    /// that it is over.
     pub(super) synced: AtomicBool,
 }
 
@@ -59,6 +62,13 @@ impl OnSale {
     /// Whether only the operator may let another trip take its place.
     pub(super) fn needs_confirmation(&self) -> bool {
         (self.has_sales || self.stopped) && !self.owner.is_foreign()
+    }
+
+    /// Leaves a trip alone that has arrived. It sells nothing, so no departure waits for it.
+    pub(super) fn leave_as_over(&self, outcome: &mut Outcome) {
+        self.synced.store(true, Ordering::Relaxed);
+        outcome.status = Status::Past;
+        outcome.details = vec!["the feed differs, but the trip has arrived".to_owned()];
     }
 }
 
@@ -204,8 +214,11 @@ impl Survey {
             departure: builder.build(key, &trip.title, &trip.stops),
             owner,
             cancelled: trip.cancelled,
+            has_arrived: has_arrived(&trip),
             has_key: !trip.source_key.is_empty(),
-            has_sales: totals.free < totals.capacity || !allocations(&trip).is_empty(),
+            has_sales: totals.free < totals.capacity
+                || trip.displaced.is_some()
+                || !allocations(&trip).is_empty(),
             definition,
             classes: trip.classes,
             lost_classes: Vec::new(),
