@@ -20,7 +20,6 @@ use utoipa_axum::routes;
 
 use super::access::Booker;
 use super::bundles::{self, Bundle, HeldBundle, reachable_trips};
-use super::commands::{BeginPaymentRequest, ExtendRequest};
 use super::final_refusal::FinalRefusal;
 use super::holds::HoldRequest;
 use super::receipt::Outcome;
@@ -132,13 +131,30 @@ impl BundleCall {
     }
 }
 
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct ExtendBundleRequest {
+    /// New lifetime from now. Defaults to the trip's.
+    ttl_ms: Option<u64>,
+}
+
 /// Give a bundle more time
 #[utoipa::path(post, path = "/api/v1/trips/{trip}/bundles/{bundle}/extend",
     security(("api_key" = ["book"])), responses((status = 200, body = Data<Bundle>)))]
-async fn extend_bundle(call: BundleCall, Json(body): Json<ExtendRequest>) -> Result<Data<Bundle>> {
+async fn extend_bundle(
+    call: BundleCall,
+    Json(body): Json<ExtendBundleRequest>,
+) -> Result<Data<Bundle>> {
     let mut extend = ExtendBundle::new(&call.trip, call.bundle).id(call.command_id);
     extend.ttl = duration(body.ttl_ms);
     call.run(extend).await
+}
+
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct BeginBundlePaymentRequest {
+    /// Defaults to the trip's longest payment window.
+    window_ms: Option<u64>,
 }
 
 /// Keep a bundle for the payment window
@@ -146,7 +162,7 @@ async fn extend_bundle(call: BundleCall, Json(body): Json<ExtendRequest>) -> Res
     security(("api_key" = ["book"])), responses((status = 200, body = Data<Bundle>)))]
 async fn begin_bundle_payment(
     call: BundleCall,
-    Json(body): Json<BeginPaymentRequest>,
+    Json(body): Json<BeginBundlePaymentRequest>,
 ) -> Result<Data<Bundle>> {
     let mut begin = BeginBundlePayment::new(&call.trip, call.bundle).id(call.command_id);
     begin.window = duration(body.window_ms);

@@ -8,7 +8,7 @@ use utoipa::ToSchema;
 
 use super::definition::TripDefinition;
 use super::names::NamesId;
-use super::views::{HoldLinks, Places, RideChanges, id_text, non_empty};
+use super::views::{HoldLinks, Places, Ride, RideChanges, id_text, non_empty};
 
 #[derive(Serialize, ToSchema)]
 pub(crate) struct Change {
@@ -44,6 +44,9 @@ struct OwnerDetails {
     /// Why the places are blocked.
     #[serde(skip_serializing_if = "Option::is_none")]
     reason: Option<String>,
+    /// What was sold, if the owner's places differ from that.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    ride: Option<Ride>,
 }
 
 impl Change {
@@ -63,6 +66,7 @@ impl Change {
                 fence: (change.fence > 0).then_some(change.fence),
                 expires_at: Time::from_wire(change.expires_at_ms),
                 reason: non_empty(&change.reason),
+                ride: change.ride.as_deref().map(Ride::from),
             },
         }
     }

@@ -7,7 +7,7 @@ use base::time::Time;
 use client_sdk::ids::{Timestamp, TripId};
 use client_sdk::{SetClass, SetClasses};
 use identity::auth::Reader;
-use serde::{Deserialize, Deserializer, Serialize};
+use serde::{Deserialize, Serialize};
 use serde_json::json;
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
@@ -18,6 +18,7 @@ use super::holds::legs;
 use super::management_routes::{Management, TripReceipt};
 use super::names::NamesId;
 use super::receipt::Outcome;
+use super::views::present;
 use crate::app::{App, Routes};
 
 pub(super) fn routes() -> Routes {
@@ -94,11 +95,6 @@ impl TripClassRequest {
         set.closed = self.closed;
         Ok(set.if_names(NamesId::to_wire(self.if_names)))
     }
-}
-
-/// Tells null from an absent field.
-fn present<'de, T: Deserialize<'de>, D: Deserializer<'de>>(from: D) -> Result<Option<T>, D::Error> {
-    T::deserialize(from).map(Some)
 }
 
 /// Create or change a fare class

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use base::error::{Error, Result};
-use base::http::{Data, Empty, IdempotencyKey, Json, NoQuery, Path};
+use base::http::{Data, IdempotencyKey, Json, NoQuery, Path};
 use base::ids;
 use client_sdk::ids::{CommandId, TripId};
 use client_sdk::pb::pipeline_command::Command;
@@ -18,7 +18,7 @@ use utoipa_axum::routes;
 use super::access::Booker;
 use super::commands::{
     Action, BeginPaymentRequest, BlockRequest, CancelHoldRequest, ConfirmRequest, ExtendRequest,
-    PartRequest, SaleRequest, SwapRequest,
+    PartRequest, ReleaseRequest, SaleRequest, SwapRequest,
 };
 use super::final_refusal::FinalRefusal;
 use super::holds::{HoldRequest, wire_id};
@@ -144,8 +144,8 @@ async fn confirm_hold(call: Call, Json(body): Json<ConfirmRequest>) -> Result<Ou
 /// Release a hold
 #[utoipa::path(post, path = "/api/v1/trips/{trip}/holds/{hold}/release",
     security(("api_key" = ["book"])), responses((status = 200, body = Data<Receipt>)))]
-async fn release_hold(call: Call, Json(body): Json<Empty>) -> Result<Outcome<Receipt>> {
-    call.run_on_target(|id| Action::Release { id, _body: Some(body) }).await
+async fn release_hold(call: Call, Json(body): Json<ReleaseRequest>) -> Result<Outcome<Receipt>> {
+    call.run_on_target(|id| Action::Release { id, body: Some(body) }).await
 }
 
 /// Cancel all or part of a booking

@@ -1,7 +1,6 @@
 //! Inventory commands as JSON, and their translation to the wire format.
 
 use base::error::{Error, Result};
-use base::http::Empty;
 use base::validate;
 use bytes::Bytes;
 use client_sdk::ids::{CommandId, HoldId, TripId};
@@ -40,8 +39,7 @@ pub(super) enum Action {
     },
     Release {
         id: String,
-        #[serde(rename = "body")]
-        _body: Option<Empty>,
+        body: Option<ReleaseRequest>,
     },
     Cancel {
         id: String,
@@ -64,18 +62,22 @@ pub(super) enum Action {
     },
 }
 
-#[derive(Deserialize, ToSchema)]
+#[derive(Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct ExtendRequest {
     /// New lifetime from now. Defaults to the trip's.
-    pub(super) ttl_ms: Option<u64>,
+    ttl_ms: Option<u64>,
+    /// The `revision` that it must have. Not checked if absent.
+    if_revision: Option<u64>,
 }
 
-#[derive(Deserialize, ToSchema)]
+#[derive(Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct BeginPaymentRequest {
     /// Defaults to the trip's longest payment window.
-    pub(super) window_ms: Option<u64>,
+    window_ms: Option<u64>,
+    /// The `revision` that it must have. Not checked if absent.
+    if_revision: Option<u64>,
 }
 
 #[derive(Default, Deserialize, ToSchema)]
@@ -84,6 +86,15 @@ pub(super) struct ConfirmRequest {
     /// The hold's fencing token. Not checked if absent.
     fence: Option<u64>,
     late: Option<LatePolicy>,
+    /// The `revision` that it must have. Not checked if absent.
+    if_revision: Option<u64>,
+}
+
+#[derive(Default, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct ReleaseRequest {
+    /// The `revision` that it must have. Not checked if absent.
+    if_revision: Option<u64>,
 }
 
 /// Some seats, or some general-admission places. Neither means everything.
@@ -97,7 +108,8 @@ pub(super) struct PartRequest {
     if_names: Option<NamesId>,
 }
 
-/// Some seats or general-admission places of a booking. Neither means everything.
+/// Some seats or general-admission places of a booking. Neither means everything. Of a booking with
+/// a `ride`, a quantity takes those without a place first.
 #[derive(Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct CancelHoldRequest {
@@ -108,6 +120,8 @@ pub(super) struct CancelHoldRequest {
     /// The booking's fencing token, which a transfer replaces. Not checked if absent.
     fence: Option<u64>,
     if_names: Option<NamesId>,
+    /// The `revision` that it must have. Not checked if absent.
+    if_revision: Option<u64>,
 }
 
 /// On the wire an empty selection means everything, which a caller must not get by accident.
@@ -146,6 +160,7 @@ impl CancelHoldRequest {
             quantity,
             fence,
             if_names,
+            if_revision: self.if_revision.unwrap_or(0),
         }))
     }
 }
@@ -160,6 +175,8 @@ pub(super) struct SwapRequest {
     #[serde(default)]
     override_rules: bool,
     if_names: Option<NamesId>,
+    /// The `revision` that it must have. Not checked if absent.
+    if_revision: Option<u64>,
 }
 
 #[derive(Default, Deserialize, ToSchema)]
@@ -252,26 +269,42 @@ impl Action {
                 body.into_command(trip, chosen(id)?, standing)?
             }
             Self::Extend { id, body } => {
-                let hold_id = target(id)?;
-                let ttl_ms = body.and_then(|b| b.ttl_ms).unwrap_or(0);
-                Command::Extend(pb::ExtendRequest { trip_id, hold_id, command_id, ttl_ms })
+                let body = body.unwrap_or_default();
+                Command::Extend(pb::ExtendRequest {
+                    trip_id,
+                    hold_id: target(id)?,
+                    command_id,
+                    ttl_ms: body.ttl_ms.unwrap_or(0),
+                    if_revision: body.if_revision.unwrap_or(0),
+                })
             }
-            Self::BeginPayment { id, body } => Command::BeginPayment(pb::BeginPaymentRequest {
+            Self::BeginPayment { id, body } => {
+                let body = body.unwrap_or_default();
+                Command::BeginPayment(pb::BeginPaymentRequest {
+                    trip_id,
+                    hold_id: target(id)?,
+                    command_id,
+                    window_ms: body.window_ms.unwrap_or(0),
+                    if_revision: body.if_revision.unwrap_or(0),
+                })
+            }
+            Self::Confirm { id, body } => {
+                let body = body.unwrap_or_default();
+                Command::Confirm(pb::ConfirmRequest {
+                    trip_id,
+                    hold_id: target(id)?,
+                    command_id,
+                    fence: body.fence.unwrap_or(0),
+                    late: LatePolicy::to_wire(body.late),
+                    if_revision: body.if_revision.unwrap_or(0),
+                })
+            }
+            Self::Release { id, body } => Command::Release(pb::ReleaseRequest {
                 trip_id,
                 hold_id: target(id)?,
                 command_id,
-                window_ms: body.and_then(|body| body.window_ms).unwrap_or(0),
+                if_revision: body.and_then(|body| body.if_revision).unwrap_or(0),
             }),
-            Self::Confirm { id, body } => {
-                let hold_id = target(id)?;
-                let body = body.unwrap_or_default();
-                let fence = body.fence.unwrap_or(0);
-                let late = LatePolicy::to_wire(body.late);
-                Command::Confirm(pb::ConfirmRequest { trip_id, hold_id, command_id, fence, late })
-            }
-            Self::Release { id, .. } => {
-                Command::Release(pb::ReleaseRequest { trip_id, hold_id: target(id)?, command_id })
-            }
             Self::Cancel { id, body } => {
                 body.unwrap_or_default().into_wire(trip_id, target(id)?, command_id)?
             }
@@ -284,6 +317,7 @@ impl Action {
                 take: body.take,
                 override_rules: body.override_rules,
                 if_names: NamesId::to_wire(body.if_names),
+                if_revision: body.if_revision.unwrap_or(0),
             }),
             Self::Block { id, body } => Command::Block(body.into_wire(trip, chosen(id)?)?),
             Self::Unblock { id, body } => {

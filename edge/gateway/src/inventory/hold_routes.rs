@@ -45,7 +45,7 @@ async fn get_hold(
 
 /// A trip that cannot be read, such as one that was just deleted, leaves its holds without labels.
 async fn labelled(app: &App, holds: Vec<pb::GetHoldResponse>) -> Vec<Hold> {
-    let with_seats = holds.iter().filter(|hold| !hold.seats.is_empty());
+    let with_seats = holds.iter().filter(|it| !it.seats.is_empty() || !it.segments.is_empty());
     let trips = BTreeSet::from_iter(with_seats.map(|hold| hold.trip_id.clone()));
     let reads = stream::iter(trips).map(|trip| read_labels(app, trip));
     let directories: BTreeMap<_, _> = reads.buffer_unordered(CONCURRENT_TRIP_READS).collect().await;
@@ -70,6 +70,9 @@ struct HoldFilter {
     /// Comma-separated. Ended holds are retained for at most a day.
     #[param(default = "held,paying,confirmed")]
     state: Option<String>,
+    /// Only displaced bookings and payments, each once.
+    #[serde(default)]
+    displaced: bool,
     /// With `to_stop`: only holds that overlap these legs.
     from_stop: Option<u16>,
     to_stop: Option<u16>,
@@ -87,6 +90,7 @@ impl HoldFilter {
             buyer_id: filter_text("buyer_id", self.buyer_id)?,
             reference: filter_text("reference", self.reference)?,
             states: states.collect::<Result<_>>()?,
+            displaced: self.displaced,
             legs: wire_legs(self.from_stop, self.to_stop)?,
             page_size: validate::number("limit", self.limit.unwrap_or(100), 1..=1000)?,
             page_token: self.page_token.unwrap_or_default(),

@@ -79,17 +79,17 @@ impl Management {
     where
         F: Future<Output = Result<pb::Receipt, client_sdk::Error>>,
     {
-        let pb::Receipt { replayed, version, moved, ended, shortened, rides_over, .. } =
-            self.app.cluster.call(&self.trip, command).await?;
+        let receipt = TripReceipt::from(self.app.cluster.call(&self.trip, command).await?);
         self.app.trips.record_update(&self.trip).await;
-        if !replayed {
-            details["moved"] = moved.into();
-            details["ended"] = ended.into();
+        if !receipt.replayed {
+            details["moved"] = receipt.moved.into();
+            details["ended"] = receipt.ended.into();
+            if receipt.displaced > 0 {
+                details["displaced"] = receipt.displaced.into();
+            }
             record(&self.app, &self.api_key, action, &self.trip, details).await;
         }
-        let receipt =
-            TripReceipt { replayed, version, moved, ended, shortened, rides_over, warning: None };
-        Ok(Outcome::new(replayed, receipt))
+        Ok(Outcome::new(receipt.replayed, receipt))
     }
 }
 
@@ -122,10 +122,34 @@ pub(super) struct TripReceipt {
     /// For an update: the part of `moved` whose ride is over, and that got no new places. For a
     /// cancellation: the bookings of `ended` whose ride was over.
     rides_over: u32,
+    /// The trip's displaced bookings after an update or a cancellation, including earlier ones.
+    displaced: u32,
+    /// The bookings that were displaced before an update, and now have all their places.
+    seated: u32,
+    /// The block that an update has made.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    block_id: Option<String>,
     /// Present if the positions and labels of the layout were not stored.
     /// Also names the parts of a seat list that were not used.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) warning: Option<String>,
+}
+
+impl From<pb::Receipt> for TripReceipt {
+    fn from(receipt: pb::Receipt) -> Self {
+        Self {
+            replayed: receipt.replayed,
+            version: receipt.version,
+            moved: receipt.moved,
+            ended: receipt.ended,
+            shortened: receipt.shortened,
+            rides_over: receipt.rides_over,
+            displaced: receipt.displaced,
+            seated: receipt.seated,
+            block_id: receipt.block_id.map(|id| id.to_string()),
+            warning: None,
+        }
+    }
 }
 
 #[derive(Deserialize, ToSchema)]
@@ -138,6 +162,13 @@ struct TripGuard {
     /// applies to a trip that is cancelled already.
     #[serde(default)]
     not_departed: bool,
+    /// The trip has run, so the rides that are over by its times were taken. Once all its times
+    /// have passed, a trip with bookings needs this or `not_departed`.
+    #[serde(default)]
+    ran: bool,
+    /// Keeps the bookings and payments, without places, until each is cancelled.
+    #[serde(default)]
+    displace: bool,
 }
 
 /// Cancel a trip with all its holds and bookings
@@ -152,8 +183,12 @@ async fn cancel_trip(
         .id(call.id)
         .if_version(body.if_version.unwrap_or(0))
         .if_incarnation(body.if_incarnation.unwrap_or(0))
-        .not_departed(body.not_departed);
-    let details = if body.not_departed { json!({"not_departed": true}) } else { json!({}) };
+        .not_departed(body.not_departed)
+        .ran(body.ran)
+        .displace(body.displace);
+    let choices =
+        [("not_departed", body.not_departed), ("ran", body.ran), ("displace", body.displace)];
+    let details = choices.into_iter().filter(|&(_, is_set)| is_set).collect();
     call.run_with_details("trip.cancel", details, |client| client.cancel_trip(cancel)).await
 }
 
@@ -250,6 +285,8 @@ struct TransferRequest {
     entitlements: Vec<Entitlement>,
     /// The booking's fencing token. Not checked if absent.
     fence: Option<u64>,
+    /// The `revision` that it must have. Not checked if absent.
+    if_revision: Option<u64>,
 }
 
 /// Give a booking to another buyer
@@ -266,7 +303,8 @@ async fn transfer_booking(
     let trip = trip.parse()?;
     let mut transfer = Transfer::new(&trip, hold.parse()?, body.buyer_id.parse()?)
         .id(key.command_id(&api_key.id).unwrap_or_else(new_command_id))
-        .entitlements(Entitlement::to_wire(&body.entitlements));
+        .entitlements(Entitlement::to_wire(&body.entitlements))
+        .if_revision(body.if_revision.unwrap_or(0));
     transfer.fence = body.fence.map(Fence::new);
     let outcome = app.cluster.call(&trip, |client| client.send(transfer)).await?;
     app.trips.record_write(&trip);

@@ -30,6 +30,7 @@ mod season_routes;
 pub mod seat_map;
 pub mod seating;
 pub mod seats;
+mod stop_list;
 mod update_routes;
 pub mod views;
 mod waitlist_routes;

@@ -11,7 +11,7 @@ use utoipa::ToSchema;
 use super::classes::ClassDefinition;
 use super::definition::zone_names;
 use super::progress::TripProgress;
-use super::views::{Entitlement, Hold, Stop, id_text, labels, non_empty};
+use super::views::{Entitlement, Hold, Ride, SeatSegment, Stop, id_text, labels, non_empty};
 
 /// What an update would do. The totals cover all pages.
 #[derive(Serialize, ToSchema)]
@@ -26,10 +26,19 @@ pub(super) struct UpdatePlan {
     /// The parts of `moved` whose ride is shortened, and whose ride is over.
     shortened: u32,
     rides_over: u32,
+    /// The holds, bookings and blocks for which the update needs consent.
     unfit: u32,
+    /// The parts of `unfit` that need no more than `shorten_rides`, and that `force` ends although
+    /// `displace` keeps them.
+    only_shortened: u32,
+    ends_if_forced: u32,
+    /// The trip's displaced bookings after the update with `displace`, including earlier ones.
+    displaced: u32,
+    /// The bookings that are displaced now, and get all their places.
+    seated: u32,
     retimed: u32,
-    /// Channels and blocks that lose places, and items with `needs_force`. The update needs `force`
-    /// if this or `unfit` is not 0.
+    /// Channels and blocks that lose places, and items with `needs_force`. The update needs
+    /// `displace` or `force` if this or `unfit` is not 0.
     shrunk: u32,
     /// The items of `waitlist` that are dropped.
     waitlist_dropped: u32,
@@ -67,6 +76,7 @@ struct Move {
     new_seat_labels: Option<Vec<String>>,
     /// It stays on its seats. Only their names, zones or attributes change.
     same_seats: bool,
+    /// Why it needs consent. It then ends, unless it has `is_kept`.
     unfit_reason: Option<String>,
     /// Kinds of seat that it gives up for ordinary ones.
     lost_attributes: Vec<Entitlement>,
@@ -78,10 +88,20 @@ struct Move {
     new_zones: Vec<String>,
     /// A segment that its split booking no longer needs.
     joined: bool,
-    /// Its ride ends at an earlier stop, `new_to_stop`.
+    /// It loses a stop of its ride.
     shortened: bool,
     /// Its ride is over, and its places are gone or needed. It gets no others, and does not end.
     ride_over: bool,
+    /// The move stands for a whole booking with all its segments, which `displace` keeps.
+    is_kept: bool,
+    /// With `is_kept`. Absent if its new places are again what was sold.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    new_ride: Option<Ride>,
+    /// With `is_kept`: all its places after the update. Absent if it gets none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    new_segments: Option<Vec<SeatSegment>>,
+    /// It gets no place and is not on board, so `force` ends it.
+    ends_if_forced: bool,
 }
 
 /// The entry of a fare class that gets another zone or other limits, or ends with its zone.
@@ -164,6 +184,10 @@ impl From<pb::PreviewUpdateResponse> for UpdatePlan {
             joined: one.joined,
             shortened: one.shortened,
             ride_over: one.ride_over,
+            is_kept: one.is_kept,
+            new_ride: one.new_ride.as_deref().map(Ride::from),
+            new_segments: SeatSegment::all(&one.new_segments),
+            ends_if_forced: one.ends_if_forced,
         });
         let classes = plan.classes.into_iter().map(|one| ClassCarryOver {
             old_class: (&one.old_class.unwrap_or_default()).into(),
@@ -211,6 +235,10 @@ impl From<pb::PreviewUpdateResponse> for UpdatePlan {
             shortened: plan.shortened,
             rides_over: plan.rides_over,
             unfit: plan.unfit,
+            only_shortened: plan.only_shortened,
+            ends_if_forced: plan.ends_if_forced,
+            displaced: plan.displaced,
+            seated: plan.seated,
             retimed: plan.retimed,
             shrunk: plan.shrunk,
             waitlist_dropped: plan.waitlist_dropped,

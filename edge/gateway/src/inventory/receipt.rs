@@ -12,7 +12,7 @@ use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::holds::granted_seats;
-use super::views::{Places, SeatSegment, id_text, non_empty, state_word};
+use super::views::{Places, Ride, SeatSegment, id_text, non_empty, state_word};
 
 /// The response to a command. A replay is marked with a header.
 pub(super) struct Outcome<T> {
@@ -93,6 +93,9 @@ struct HoldPlaces {
     /// All segments of a split booking. `seats` and the stops are those of the first.
     #[serde(skip_serializing_if = "Option::is_none")]
     segments: Option<Vec<SeatSegment>>,
+    /// What was sold, if these places differ from that. A displaced booking may have none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    ride: Option<Ride>,
 }
 
 impl HoldPlaces {
@@ -101,6 +104,7 @@ impl HoldPlaces {
             places: Places::new(now.seats.clone(), &now.zone, now.quantity, now.legs),
             moved: now.moved,
             segments: SeatSegment::all(&now.segments),
+            ride: now.ride.as_deref().map(Ride::from),
         }
     }
 

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use base::error::{Error, Result};
 use base::http::{Data, Json, NoQuery, Query};
 use base::validate;
+use client_sdk::ids::HoldId;
 use client_sdk::{TripView, UpdateTrip, pb};
 use identity::orgs::Org;
 use identity::orgs::plans::{self, Resource};
@@ -14,12 +15,14 @@ use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
 
 use super::access;
+use super::holds::{wire_id, wire_legs};
 use super::management_routes::{Management, TripReceipt};
 use super::names::NamesId;
 use super::open::{LayoutFile, file_warning};
 use super::plan::{self, UpdatePlan};
 use super::receipt::Outcome;
-use super::views::{Rules, Stop};
+use super::stop_list::{self, ListedStop};
+use super::views::{Rules, Stop, StopPatch};
 use crate::app::Routes;
 
 pub(super) fn routes() -> Routes {
@@ -32,9 +35,14 @@ pub(super) fn routes() -> Routes {
 #[schema(example = json!({"title": "Replacement coach"}))]
 struct UpdateRequest {
     title: Option<String>,
-    /// All stops. They are matched to the old ones by id or station, then by name.
+    /// All stops. They are matched to the old ones by id or station, then by name. An absent
+    /// expected time keeps its value, and null removes it.
     #[serde(default)]
-    stops: Vec<Stop>,
+    #[schema(value_type = Vec<Stop>)]
+    stops: Vec<ListedStop>,
+    /// Changes single stops, instead of `stops`.
+    #[serde(default)]
+    stop_patches: Vec<StopPatch>,
     /// Matches stops by index instead.
     #[serde(default)]
     rename_stops: bool,
@@ -57,10 +65,21 @@ struct UpdateRequest {
     /// Treats new planned times as a delay, which leaves past departures alone.
     #[serde(default)]
     keep_past_departures: bool,
-    /// If the trip ends before a booking's destination, shortens its ride instead of ending it.
+    block: Option<NewBlock>,
+    /// The ids of blocks to lift, such as those that belong to the old vehicle.
+    #[serde(default)]
+    unblock: Vec<String>,
+    /// Zones that the bookings which lack a place may use, in order of preference.
+    #[serde(default)]
+    other_zones: Vec<OtherZone>,
+    /// Consents to shorter rides for those that lose a stop, but not to taking a place.
     #[serde(default)]
     shorten_rides: bool,
-    /// Ends the holds, bookings and blocks that do not fit, and accepts the plan's other losses.
+    /// Keeps the bookings and payments that do not fit, with the places that exist for them. Ends
+    /// the unpaid holds and blocks that do not fit, and accepts the plan's other losses.
+    #[serde(default)]
+    displace: bool,
+    /// Like `displace`, but ends the bookings and payments that have `ends_if_forced` in the plan.
     #[serde(default)]
     force: bool,
     /// The `plan_id` of a preview, to apply exactly that plan.
@@ -68,6 +87,44 @@ struct UpdateRequest {
     /// The version that the trip must have.
     if_version: Option<u64>,
     if_names: Option<NamesId>,
+}
+
+/// Blocks places, also sold ones, whose owners then get others or do not fit. Its names and stops
+/// are those after the update.
+#[derive(Default, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+#[schema(as = UpdateBlock)]
+struct NewBlock {
+    seats: Vec<String>,
+    /// A general-admission zone, instead of seats.
+    zone: String,
+    quantity: u32,
+    reason: String,
+    from_stop: Option<u16>,
+    to_stop: Option<u16>,
+}
+
+impl NewBlock {
+    fn into_wire(self) -> Result<pb::NewBlock> {
+        Ok(pb::NewBlock {
+            seats: self.seats,
+            zone: self.zone,
+            quantity: self.quantity,
+            legs: wire_legs(self.from_stop, self.to_stop)?,
+            reason: validate::line("block.reason", &self.reason, 0..=256)?,
+        })
+    }
+}
+
+/// The bookings that lack a place remember this, also for places that become free later.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = UpdateOtherZone)]
+struct OtherZone {
+    /// The zone that was sold. Absent for any.
+    #[serde(default)]
+    sold: String,
+    allowed: String,
 }
 
 /// Sale rules, and the fields of `SaleRules` that the caller has named.
@@ -93,8 +150,8 @@ impl TryFrom<Map<String, Value>> for RuleChanges {
 }
 
 impl UpdateRequest {
-    /// Also returns the warnings of the layout file.
-    async fn into_wire(self, call: &Management) -> Result<(pb::TripUpdate, Vec<String>)> {
+    /// Returns the forms for [`send_in_turn`], and the warnings of the layout file.
+    async fn into_wire(self, call: &Management) -> Result<(Vec<pb::TripUpdate>, Vec<String>)> {
         let org = access::org_of(&call.app, &call.api_key).await?;
         let file = match self.layout {
             Some(file) => Some(file.parse(&call.app, org.as_ref()).await?),
@@ -106,10 +163,15 @@ impl UpdateRequest {
         }
         let capacity = |(zone, capacity)| pb::ZoneCapacity { zone, capacity };
         let mapping = |(old_zone, new_zone)| pb::ZoneMapping { old_zone, new_zone };
+        let other_zone =
+            |zone: OtherZone| pb::ZoneMapping { old_zone: zone.sold, new_zone: zone.allowed };
+        let block_id = |id: &String| id.parse::<HoldId>().map(wire_id);
+        let patches = self.stop_patches.iter().map(StopPatch::to_wire);
         let rules = self.rules.filter(|rules| !rules.fields.is_empty());
         let update = pb::TripUpdate {
             title: self.title.map(|title| validate::line("title", &title, 0..=256)).transpose()?,
-            stops: self.stops.iter().map(Stop::to_wire).collect::<Result<_>>()?,
+            stops: self.stops.iter().map(ListedStop::to_wire).collect::<Result<_>>()?,
+            stop_patches: patches.collect::<Result<_>>()?,
             rename_stops: self.rename_stops,
             keep_seats: self.keep_seats,
             rules: rules.as_ref().map(|rules| rules.values),
@@ -124,15 +186,50 @@ impl UpdateRequest {
             departed_stops: self.departed_stops,
             keep_past_departures: self.keep_past_departures,
             shorten_rides: self.shorten_rides,
+            block: self.block.map(NewBlock::into_wire).transpose()?,
+            unblock: self.unblock.iter().map(block_id).collect::<Result<_, _>>()?,
+            other_zones: self.other_zones.into_iter().map(other_zone).collect(),
         };
         if update == pb::TripUpdate::default() {
-            return Err(Error::invalid(
-                "body",
-                "give a title, stops, rules, capacities, a layout or departed_stops",
-            ));
+            let reason = "give a title, stops, stop_patches, rules, capacities, a layout, a block, \
+                          unblock, other_zones or departed_stops";
+            return Err(Error::invalid("body", reason));
         }
-        Ok((update, warnings.unwrap_or_default()))
+        let forms = if self.stops.iter().any(ListedStop::leaves_out_a_time) {
+            let trip = call.app.trips.current(&call.trip).await?;
+            stop_list::forms(update, &self.stops, &trip.stops)
+        } else {
+            vec![update]
+        };
+        Ok((forms, warnings.unwrap_or_default()))
     }
+}
+
+/// Sends the first form of an update, and the next one only if that could not be used.
+///
+/// The forms depend on the trip, which the update changes. So the first attempt of a retried
+/// request may have had another form, and only that one gets its answer again. Once an id is known
+/// to be used, no form can run under it.
+async fn send_in_turn<T, F>(
+    forms: Vec<pb::TripUpdate>,
+    send: impl Fn(pb::TripUpdate) -> F,
+) -> Result<T>
+where
+    F: Future<Output = Result<T>>,
+{
+    let mut refusal = Error::key_reused();
+    for form in forms {
+        let is_patch = !form.stop_patches.is_empty();
+        // Before cluster version 8 there are no patches, and they are stricter than a list.
+        let needs_list =
+            |error: &Error| error.is(pb::Code::NotSupported) || error.is(pb::Code::InvalidArgument);
+        match send(form).await {
+            Err(error) if error.is(pb::Code::IdReused) => {}
+            Err(error) if is_patch && needs_list(&error) => refusal = error,
+            result => return result,
+        }
+    }
+    Err(refusal)
 }
 
 /// A trip that exceeds the plan already can shrink, but not grow.
@@ -169,13 +266,18 @@ async fn update_trip(
     Json(body): Json<UpdateRequest>,
 ) -> Result<Outcome<TripReceipt>> {
     let force = body.force;
+    let displace = body.displace;
     let version = body.if_version.unwrap_or(0);
     let plan = body.if_plan.as_deref().map_or(Ok(0), plan::parse_id)?;
     let names = NamesId::to_wire(body.if_names);
-    let (change, warnings) = body.into_wire(&call).await?;
-    let update = UpdateTrip::new(&call.trip, change).id(call.id);
-    let update = update.force(force).if_version(version).if_plan(plan).if_names(names);
-    let mut outcome = call.run("trip.update", |client| client.update_trip(update)).await?;
+    let (forms, warnings) = body.into_wire(&call).await?;
+    let send = |change| {
+        let update =
+            UpdateTrip::new(&call.trip, change).id(call.id).force(force).displace(displace);
+        let update = update.if_version(version).if_plan(plan).if_names(names);
+        call.run("trip.update", |client| client.update_trip(update))
+    };
+    let mut outcome = send_in_turn(forms, send).await?;
     outcome.data.warning = file_warning(&warnings);
     Ok(outcome)
 }
@@ -198,14 +300,16 @@ async fn preview_update(
         let present = call.app.trips.current(&call.trip).await?.names_id;
         NamesId::check(body.if_names, NamesId::from_wire(present))?;
     }
-    let (update, warnings) = body.into_wire(&call).await?;
-    let request = pb::PreviewUpdateRequest {
-        trip_id: call.trip.to_string(),
-        update: Some(update),
-        page_token: query.page_token,
+    let (forms, warnings) = body.into_wire(&call).await?;
+    let send = |update| {
+        let request = pb::PreviewUpdateRequest {
+            trip_id: call.trip.to_string(),
+            update: Some(update),
+            page_token: query.page_token.clone(),
+        };
+        call.app.cluster.call(&call.trip, |client| client.preview_update_page(request))
     };
-    let page = call.app.cluster.call(&call.trip, |client| client.preview_update_page(request));
-    let mut plan = UpdatePlan::from(page.await?);
+    let mut plan = UpdatePlan::from(send_in_turn(forms, send).await?);
     plan.warning = file_warning(&warnings);
     Ok(plan.into())
 }

@@ -118,6 +118,7 @@ impl<'a> Batch<'a> {
                 trip_id: self.edit.trip.to_string(),
                 hold_id: hold.hold.hold_id.clone(),
                 command_id: wire_id(new_command_id()),
+                if_revision: 0,
             }));
             let kept = hold.places.iter().filter(|place| !is_removed(place));
             let kept = Vec::from_iter(kept.map(|place| (hold, place)));

@@ -102,7 +102,11 @@ fn check_covers(terms: &Terms, cart: &Cart) -> Result<()> {
     terms.check_limit(cart.size().into(), 0)?;
     for hold in &cart.holds {
         for place in &hold.places {
-            let checked = terms.check_ride(&place.trip_id, place.from_stop, place.to_stop);
+            // The buyer has not chosen the stops that an update has left to a ride.
+            let checked = match hold.hold.ride {
+                Some(_) => Ok(()),
+                None => terms.check_ride(&place.trip_id, place.from_stop, place.to_stop),
+            };
             checked
                 .and_then(|()| match hold.is_held() {
                     true => terms.check_for_sale(&place.trip_id, &place.zone),

@@ -16,6 +16,7 @@ use client_sdk::ids::TripId;
 use client_sdk::pb;
 
 use super::places::{CartHold, TripNames};
+use super::spots::present_seats;
 use super::tokens::Token;
 use super::updates::mapping_to;
 use crate::app::App;
@@ -106,9 +107,9 @@ async fn read_names(
         // A late confirm can bring back a hold on a trip that new terms have left out.
         None => app.trips.current(&id).await?,
     };
-    let seats = Vec::from_iter(holds.iter().flat_map(|hold| &hold.seats));
+    let seats = Vec::from_iter(holds.iter().flat_map(|hold| present_seats(hold)));
     // A hold of general admission names its own zone, so the seats need not be read.
-    if seats.is_empty() {
+    if seats.is_empty() && holds.iter().all(|hold| hold.ride.is_none()) {
         let names = TripNames { read, directory: Arc::default(), mappings: Vec::new() };
         return Ok(Some((names, None)));
     }

@@ -16,6 +16,7 @@ mod positions;
 mod prices;
 mod routes;
 mod seating;
+mod spots;
 mod terms;
 mod token_routes;
 mod tokens;

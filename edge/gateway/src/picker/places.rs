@@ -7,6 +7,7 @@ use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::prices::is_same_name;
+use super::spots::{Spot, spots};
 use super::tokens::{Position, StoredPlace, Token};
 use crate::inventory::names::{NameMapping, NamesId};
 use crate::inventory::seating::Directory;
@@ -30,7 +31,7 @@ pub(super) struct Place {
     /// Stays the same when other places change, and when the place is reseated.
     pub(super) id: String,
     pub(super) trip_id: String,
-    /// Null for general admission.
+    /// Null for general admission, and while it has no place.
     pub(super) seat: Option<String>,
     /// The seat or zone as the buyer sees it.
     pub(super) label: String,
@@ -41,6 +42,9 @@ pub(super) struct Place {
     pub(super) ticket_type: Option<String>,
     /// In minor units. Null if the token has no price for the place, or its terms are outdated.
     pub(super) price: Option<u64>,
+    /// True if an update has left it without a place on a remaining leg. It stays paid for or sold.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    displaced: Option<bool>,
     /// An update has left the place without a price until the token has new terms.
     #[serde(skip)]
     pub(super) outdated: bool,
@@ -83,26 +87,24 @@ impl CartHold {
         let id = id_text(&hold.hold_id).unwrap_or_default();
         let stored = Vec::from_iter(token.row.places.iter().filter(|place| place.hold_id == id));
         let chosen = !hold.seats.is_empty() && stored.iter().any(|place| place.chosen);
-        let pb::Legs { from, to } = hold.legs.unwrap_or_default();
+        let pb::Legs { from, to } = hold.ride_legs().or(hold.legs).unwrap_or_default();
         let directory = trip.directory.clone();
+        let spots = spots(&hold, &directory)?;
+        let matched = match_places(&spots, trip, stored);
         let mut places = Vec::new();
-        for (index, stored) in match_places(&hold, trip, stored).into_iter().enumerate() {
-            let seat = hold.seats.get(index);
-            let (zone, label) = match seat {
-                Some(seat) => (&directory.get(seat)?.zone, directory.label(seat)),
-                None => (&hold.zone, None),
-            };
+        for (index, (spot, stored)) in spots.into_iter().zip(matched).enumerate() {
             let mut place = Place {
                 id: stored.map_or_else(|| place_id(&id, index), |it| it.id.clone()),
                 trip_id: hold.trip_id.clone(),
-                seat: seat.cloned(),
-                label: label.unwrap_or_else(|| seat.unwrap_or(zone).clone()),
-                zone: zone.clone(),
+                seat: spot.seat,
+                label: spot.label,
+                zone: spot.zone,
                 from_stop: from,
                 to_stop: to,
                 fare_class: non_empty(&hold.fare_class),
                 ticket_type: stored.and_then(|it| it.ticket_type.clone()),
                 price: None,
+                displaced: spot.is_displaced.then_some(true),
                 outdated: false,
                 moved_from: None,
                 names_id: trip.id(),
@@ -146,7 +148,8 @@ impl Place {
     fn has_moved_price(&self, token: &Token, trip: &TripNames, stored: &Position) -> bool {
         let Some(written) = token.written.trip(&self.trip_id) else { return false };
         let is_updated = written.names_id != trip.id() && trip.mapping(stored).is_some();
-        if !is_updated || self.seat.is_none() || stored.zone.is_none() {
+        let is_standing = self.seat.is_none() && stored.seat.is_none() && self.displaced.is_none();
+        if !is_updated || is_standing || stored.zone.is_none() {
             return false;
         }
         match trip.zone(stored) {
@@ -187,25 +190,23 @@ pub(super) fn place_id(first_hold_id: &str, index: usize) -> String {
 /// order. An update can pass a seat's name to another seat, so after one the label identifies it.
 /// Earlier releases stored no entries.
 fn match_places<'a>(
-    hold: &pb::GetHoldResponse,
+    spots: &[Spot],
     trip: &TripNames,
     mut stored: Vec<&'a StoredPlace>,
 ) -> Vec<Option<&'a StoredPlace>> {
-    let mut matched = vec![None; hold.seats.len().max(hold.quantity as usize)];
-    let mut pass = |fits: &dyn Fn(&str, &Position) -> bool| {
-        for (index, entry) in matched.iter_mut().enumerate().filter(|(_, it)| it.is_none()) {
-            let seat = hold.seats.get(index).map_or("", String::as_str);
-            let found = stored.iter().position(|it| fits(seat, &it.position));
+    let mut matched = vec![None; spots.len()];
+    let mut pass = |fits: &dyn Fn(&Spot, &Position) -> bool| {
+        for (spot, entry) in spots.iter().zip(&mut matched).filter(|(_, it)| it.is_none()) {
+            let found = stored.iter().position(|it| fits(spot, &it.position));
             *entry = found.map(|at| stored.remove(at));
         }
     };
-    pass(&|seat, it| match trip.mapping(it) {
-        None => it.seat.as_ref().is_some_and(|own| is_same_name(own, seat)),
-        Some(_) => it.label == Some(trip.directory.text(seat)),
+    pass(&|spot, it| match (&spot.seat, trip.mapping(it)) {
+        (None, _) => false,
+        (Some(seat), None) => it.seat.as_ref().is_some_and(|own| is_same_name(own, seat)),
+        (Some(_), Some(_)) => it.label.as_ref() == Some(&spot.label),
     });
-    pass(&|seat, it| {
-        trip.directory.get(seat).is_some_and(|seat| trip.zone(it) == Some(&seat.zone))
-    });
+    pass(&|spot, it| trip.zone(it) == Some(&spot.zone));
     pass(&|_, _| true);
     matched
 }

@@ -6,7 +6,7 @@ use client_sdk::pb;
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use super::{Entitlement, Stops, id_text, non_empty};
+use super::{Entitlement, Ride, Stops, id_text, non_empty};
 
 #[derive(Serialize, ToSchema)]
 pub(crate) struct Hold {
@@ -27,6 +27,8 @@ pub(crate) struct Hold {
     #[serde(flatten)]
     stops: Stops,
     fence: u64,
+    /// Rises with each change of its state, buyer, places or ride. Send it as `if_revision`.
+    revision: u64,
     granted_at: Option<Time>,
     expires_at: Option<Time>,
     #[serde(flatten)]
@@ -34,8 +36,12 @@ pub(crate) struct Hold {
     /// All segments of a split booking. `seats` and the stops are those of the first.
     #[serde(skip_serializing_if = "Option::is_none")]
     segments: Option<Vec<SeatSegment>>,
+    /// Present if its places differ from what was sold. `seats`, `zone`, `quantity` and the stops
+    /// are then those of one segment, and there may be none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    ride: Option<Ride>,
     #[serde(flatten)]
-    ride: RideChanges,
+    changes: RideChanges,
 }
 
 impl From<pb::GetHoldResponse> for Hold {
@@ -47,7 +53,8 @@ impl From<pb::GetHoldResponse> for Hold {
             state: state_word(hold.state()).unwrap_or_else(|| "blocked".into()),
             links: HoldLinks::new(&hold.fare_class, &hold.split_of, bundle_id),
             segments: SeatSegment::all(&hold.segments),
-            ride: RideChanges::new(&hold.booked_to_stop, hold.former_places),
+            ride: hold.ride.as_deref().map(Ride::from),
+            changes: RideChanges::new(&hold.booked_to_stop, hold.former_places),
             trip_id: hold.trip_id,
             hold_id: id_text(&hold.hold_id).unwrap_or_default(),
             buyer_id: non_empty(&hold.buyer_id),
@@ -60,6 +67,7 @@ impl From<pb::GetHoldResponse> for Hold {
             seat_labels: None,
             stops: hold.legs.into(),
             fence: hold.fence,
+            revision: hold.revision,
             granted_at: Time::from_wire(hold.granted_at_ms),
             expires_at: Time::from_wire(hold.expires_at_ms).filter(|_| expires),
         }
@@ -69,7 +77,7 @@ impl From<pb::GetHoldResponse> for Hold {
 impl Hold {
     pub(crate) fn with_labels(mut self, labels: impl Fn(&[String]) -> Option<Vec<String>>) -> Self {
         // The present layout can have other seats with these names.
-        self.seat_labels = labels(&self.seats).filter(|_| self.ride.former_places.is_none());
+        self.seat_labels = labels(&self.seats).filter(|_| self.changes.former_places.is_none());
         for segment in self.segments.iter_mut().flatten() {
             segment.seat_labels = labels(&segment.seats);
         }
@@ -83,8 +91,8 @@ pub(crate) struct RideChanges {
     /// If an update has shortened its ride: the name of the stop that it was booked to.
     #[serde(skip_serializing_if = "Option::is_none")]
     booked_to_stop: Option<String>,
-    /// True if its ride was over when an update took its places away. It has not ended, and takes
-    /// no place in the present layout.
+    /// True if its ride was over when an update took its places away, and in the feed also if it is
+    /// displaced without any place. It has not ended, and takes no place in the present layout.
     #[serde(skip_serializing_if = "Option::is_none")]
     former_places: Option<bool>,
 }
@@ -122,7 +130,7 @@ impl HoldLinks {
     }
 }
 
-/// The seats of a split booking between two changes.
+/// The places of a booking between two changes.
 #[derive(Serialize, ToSchema)]
 pub(crate) struct SeatSegment {
     /// The segment's id in lists and in the feed.
@@ -131,17 +139,24 @@ pub(crate) struct SeatSegment {
     /// The `seats` as buyers see them. Absent if they have no labels.
     #[serde(skip_serializing_if = "Option::is_none")]
     seat_labels: Option<Vec<String>>,
+    /// With `quantity`, in place of seats: general admission. Only a booking with a `ride` has it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    zone: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    quantity: Option<u32>,
     #[serde(flatten)]
     stops: Stops,
 }
 
 impl SeatSegment {
-    /// `None` unless the booking is split.
+    /// `None` if there are none.
     pub(crate) fn all(segments: &[pb::SeatSegment]) -> Option<Vec<Self>> {
         let view = |segment: &pb::SeatSegment| Self {
             hold_id: id_text(&segment.hold_id).unwrap_or_default(),
             seats: segment.seats.clone(),
             seat_labels: None,
+            zone: non_empty(&segment.zone),
+            quantity: (segment.quantity > 0).then_some(segment.quantity),
             stops: segment.legs.into(),
         };
         (!segments.is_empty()).then(|| segments.iter().map(view).collect())

@@ -1,8 +1,12 @@
 //! Trips as JSON.
 
 mod hold;
+mod ride;
+mod stop_patch;
 
 pub(crate) use self::hold::{Hold, HoldLinks, RideChanges, SeatSegment, state_word};
+pub(crate) use self::ride::Ride;
+pub use self::stop_patch::StopPatch;
 
 use base::error::{Result, enum_word};
 use base::time::Time;
@@ -10,7 +14,7 @@ use base::validate;
 use client_sdk::ids::HoldId;
 use client_sdk::layout::Attribute;
 use client_sdk::{attribute_bits, attribute_names, pb};
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 use utoipa::ToSchema;
 
 use super::names::NamesId;
@@ -23,6 +27,13 @@ pub(crate) fn id_text(bytes: &[u8]) -> Option<String> {
 
 pub fn non_empty(text: &str) -> Option<String> {
     (!text.is_empty()).then(|| text.to_owned())
+}
+
+/// Tells null from an absent field.
+pub(super) fn present<'de, T: Deserialize<'de>, D: Deserializer<'de>>(
+    from: D,
+) -> Result<Option<T>, D::Error> {
+    T::deserialize(from).map(Some)
 }
 
 /// The cluster sends no labels for seats that have none.
@@ -52,6 +63,9 @@ pub struct Trip {
     progress: Option<TripProgress>,
     rules: Rules,
     totals: Totals,
+    /// Absent if no booking is displaced, and with `as_of`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    displaced: Option<DisplacedTotals>,
     zones: Vec<ZoneTotals>,
     /// Empty unless the seat map was requested.
     seats: Vec<Seat>,
@@ -90,6 +104,7 @@ impl Trip {
             progress: trip.progress.as_ref().map(Into::into),
             rules: trip.rules.unwrap_or_default().into(),
             totals: trip.totals.into(),
+            displaced: trip.displaced.map(Into::into),
             zones: trip.zones.iter().map(zone).collect(),
             seats: Vec::new(),
         }
@@ -300,6 +315,20 @@ impl From<Option<pb::Totals>> for Totals {
     fn from(totals: Option<pb::Totals>) -> Self {
         let pb::Totals { capacity, free, held, paying, sold, blocked } = totals.unwrap_or_default();
         Self { capacity, free, held, paying, sold, blocked }
+    }
+}
+
+/// The bookings that lack a place on any remaining leg.
+#[derive(Serialize, ToSchema)]
+struct DisplacedTotals {
+    bookings: u32,
+    /// The members of their parties who lack a place, each booking counted on its worst leg.
+    passengers: u32,
+}
+
+impl From<pb::DisplacedTotals> for DisplacedTotals {
+    fn from(totals: pb::DisplacedTotals) -> Self {
+        Self { bookings: totals.bookings, passengers: totals.passengers }
     }
 }
 
