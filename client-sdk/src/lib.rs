@@ -54,6 +54,7 @@ mod replica;
 mod reply;
 pub mod request;
 mod retry;
+mod ride_text;
 mod spans;
 pub mod testing;
 mod topology;
@@ -92,7 +93,7 @@ pub use self::client::waitlist::{Joined, WaitlistStatus};
 pub use self::credentials::Credentials;
 pub use self::error::{Error, Invalid, Refusal};
 pub use self::feed::{Consumer, Delivery, FeedBatch, FeedStart, FeedTail, GroupOptions};
-pub use self::manifest::{Manifest, ride_note, seat_changes, text_cell};
+pub use self::manifest::{Manifest, text_cell};
 pub use self::options::Options;
 pub use self::position::Position;
 pub use self::replica::event::{Event, Gap};
@@ -104,5 +105,8 @@ pub use self::reply::{
 };
 pub use self::request::id::{new_command_id, new_hold_id};
 pub use self::request::*;
+pub use self::ride_text::{
+    booking_note, places_text, ride_note, ride_text, seat_changes, segments_text,
+};
 pub use self::watch::Watch;
 pub use self::watch::view::{SeatMapView, SeatView};

@@ -12,6 +12,7 @@ use crate::client::reads::TripView;
 use crate::error::Error;
 use crate::plan::Plan;
 use crate::request::wire_legs;
+use crate::ride_text::{booking_note, describe_places, places_text};
 
 /// Excel needs the byte order mark to read UTF-8.
 const CSV_HEADER: &str =
@@ -23,11 +24,13 @@ const CSV_HEADER: &str =
 pub struct Manifest {
     /// The trip, without its seats.
     pub trip: pb::GetTripResponse,
-    /// Ordered by boarding stop, then by time of sale. A split booking is one entry, with its
-    /// `segments`.
+    /// Ordered by boarding stop, then by time of sale. A split or displaced booking is one entry,
+    /// with its `segments` and its `ride`.
     pub bookings: Vec<pb::GetHoldResponse>,
     /// By seat name: what buyers see, where that is not the name.
     labels: BTreeMap<String, String>,
+    /// The stops of the rides that the trip does not serve.
+    unserved_stops: BTreeSet<String>,
 }
 
 impl Client {
@@ -40,13 +43,17 @@ impl Client {
         let request = pb::ListHoldsRequest {
             trip_id: id.as_str().to_owned(),
             states: vec![pb::HoldState::Confirmed.into()],
-            legs: wire_legs(legs),
             page_size: MAX_PAGE_SIZE,
             ..Default::default()
         };
         let before = self.trip(id, TripView::default()).await?;
         let listed = self.list_holds(request).try_collect().await?;
         let mut bookings = self.join_segments(id, listed).await?;
+        // The legs on which a booking has no place count too, which a listing by legs may not see.
+        if let Some(wanted) = wire_legs(legs) {
+            let overlaps = |legs: pb::Legs| legs.from < wanted.to && wanted.from < legs.to;
+            bookings.retain(|booking| booking.ride_legs().is_some_and(overlaps));
+        }
         let labels = match before.geometry_id {
             0 => BTreeMap::new(),
             _ => self.seat_labels(id).await?,
@@ -59,8 +66,12 @@ impl Client {
             let message = "the trip changed while its manifest was read";
             return Err(Problem::new(Code::VersionMismatch, message).into());
         }
-        bookings.sort_by_key(|booking| (booking.legs.map(|legs| legs.from), booking.granted_at_ms));
-        Ok(Manifest { trip, bookings, labels })
+        bookings.sort_by_key(|it| (it.ride_legs().map(|legs| legs.from), it.granted_at_ms));
+        let rides = bookings.iter().filter_map(|booking| booking.ride.as_deref());
+        let unserved = rides.filter(|ride| ride.legs.is_none());
+        let unserved_stops =
+            unserved.flat_map(|it| [&it.from_stop, &it.to_stop]).cloned().collect();
+        Ok(Manifest { trip, bookings, labels, unserved_stops })
     }
 
     async fn seat_labels(&self, id: &TripId) -> Result<BTreeMap<String, String>, Error> {
@@ -71,8 +82,8 @@ impl Client {
         Ok(labelled.map(|(seat, text)| (seat.name.clone(), text)).collect())
     }
 
-    /// Replaces the later segments of split bookings with their bookings, which a listing of some
-    /// legs may lack.
+    /// Replaces the later segments of split bookings with their bookings, which a listing lacks if
+    /// they were confirmed between its pages.
     async fn join_segments(
         &self,
         trip: &TripId,
@@ -94,11 +105,15 @@ impl Client {
 }
 
 impl Manifest {
-    /// The names of a booking's origin and destination.
+    /// The names of the stops at which a booking boards and alights, or of those that were sold if
+    /// the trip serves no part of its ride.
     #[must_use]
     pub fn stops_of(&self, booking: &pb::GetHoldResponse) -> [&str; 2] {
-        let pb::Legs { from, to } = booking.legs.unwrap_or_default();
-        let to = booking.segments.last().and_then(|last| last.legs).map_or(to, |legs| legs.to);
+        if let Some(ride) = booking.ride.as_ref().filter(|ride| ride.legs.is_none()) {
+            let name = |stop| self.unserved_stops.get(stop).map_or("", String::as_str);
+            return [&ride.from_stop, &ride.to_stop].map(name);
+        }
+        let pb::Legs { from, to } = booking.ride_legs().unwrap_or_default();
         [from, to].map(|index| self.trip.stops.get(index as usize).map_or("", |stop| &stop.name))
     }
 
@@ -117,26 +132,28 @@ impl Manifest {
         if booking.former_places {
             return String::new();
         }
-        let text = |seats: &[String]| self.seat_labels(seats).map(|labels| labels.join("; "));
-        let segments = Vec::from_iter(booking.segments.iter().map(|segment| pb::SeatSegment {
-            seats: text(&segment.seats).map_or_else(|| segment.seats.clone(), |text| vec![text]),
-            ..segment.clone()
-        }));
-        if text(&booking.seats).is_none() && segments == booking.segments {
+        let mut labelled = booking.clone();
+        let segments = labelled.segments.iter_mut().map(|segment| &mut segment.seats);
+        let mut has_label = false;
+        for seats in segments.chain([&mut labelled.seats]) {
+            if let Some(labels) = self.seat_labels(seats) {
+                *seats = vec![labels.join("; ")];
+                has_label = true;
+            }
+        }
+        if !has_label {
             return String::new();
         }
-        let mut parts = vec![text(&booking.seats).unwrap_or_else(|| booking.seats.join(" "))];
-        parts.extend(seat_changes(&segments, &self.trip.stops));
-        parts.join("; ")
+        describe_places(&labelled, booking.has_plain_places(), &self.trip.stops)
     }
 
     /// Renders one row per booking. Text that a spreadsheet would evaluate or convert starts with
     /// an apostrophe. A trip whose plan has labels gets the column `seat_labels`. If an
-    /// update has shortened a ride or taken its places away, a last column `note` says so.
+    /// update has shortened a ride or taken places away, a last column `note` says so.
     #[must_use]
     pub fn to_csv(&self) -> String {
         let has_labels = !self.labels.is_empty();
-        let note = |it: &pb::GetHoldResponse| ride_note(&it.booked_to_stop, it.former_places);
+        let note = |it: &pb::GetHoldResponse| booking_note(it, &self.trip.stops);
         let has_notes = self.bookings.iter().any(|booking| !note(booking).is_empty());
         let header = format!(
             "{CSV_HEADER}{}{}\n",
@@ -148,12 +165,10 @@ impl Manifest {
             .from_writer(header.into_bytes());
         for booking in &self.bookings {
             let [origin, destination] = self.stops_of(booking);
-            let mut seats = vec![booking.seats.join(" ")];
-            seats.extend(seat_changes(&booking.segments, &self.trip.stops));
             let row = [
-                text_cell(&seats.join("; ")),
+                text_cell(&places_text(booking, &self.trip.stops)),
                 text_cell(&booking.zone),
-                booking.seats.len().max(booking.quantity as usize).to_string(),
+                booking.party_size().to_string(),
                 text_cell(origin),
                 text_cell(destination),
                 text_cell(&booking.buyer_id),
@@ -170,33 +185,6 @@ impl Manifest {
         let bytes = writer.into_inner().expect("the writer flushes to memory");
         String::from_utf8(bytes).expect("all cells are strings")
     }
-}
-
-/// Describes each seat change of a split booking, as in `change to 4B at Bonn`. A stop that
-/// `stops` lacks is given by its number.
-#[must_use]
-pub fn seat_changes(segments: &[pb::SeatSegment], stops: &[pb::Stop]) -> Vec<String> {
-    let describe = |segment: &pb::SeatSegment| {
-        let at = segment.legs.unwrap_or_default().from;
-        let stop =
-            stops.get(at as usize).map_or_else(|| format!("stop {at}"), |it| it.name.clone());
-        format!("change to {} at {stop}", segment.seats.join(" "))
-    };
-    segments.chunk_by(|a, b| a.seats == b.seats).skip(1).map(|run| describe(&run[0])).collect()
-}
-
-/// Describes the fields of these names of a hold or a change, as in `shortened, booked to Bonn`.
-/// Empty if neither is set.
-#[must_use]
-pub fn ride_note(booked_to_stop: &str, former_places: bool) -> String {
-    let mut notes = Vec::new();
-    if !booked_to_stop.is_empty() {
-        notes.push(format!("shortened, booked to {booked_to_stop}"));
-    }
-    if former_places {
-        notes.push("places of an earlier vehicle".to_owned());
-    }
-    notes.join("; ")
 }
 
 /// Prefixes an apostrophe if a spreadsheet would read a formula, number, date or boolean.
@@ -220,16 +208,6 @@ pub fn text_cell(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn segments_on_the_same_seat_are_no_change() {
-        let segments = [(0, "7"), (1, "7"), (2, "8")].map(|(from, seat)| pb::SeatSegment {
-            seats: vec![seat.into()],
-            legs: Some(pb::Legs { from, to: from + 1 }),
-            ..Default::default()
-        });
-        assert_eq!(seat_changes(&segments, &[]), ["change to 8 at stop 2"]);
-    }
 
     #[test]
     fn cells_stay_text_in_a_spreadsheet() {

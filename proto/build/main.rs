@@ -52,6 +52,23 @@ const LARGE: &[&str] = &[
     ".seatgrid.v1.SwapResponse.places",
     ".seatgrid.v1.TransferResponse.places",
     ".seatgrid.v1.JoinWaitlistResponse.places",
+    ".seatgrid.v1.HoldPlaces.ride",
+    ".seatgrid.v1.GetHoldResponse.ride",
+    ".seatgrid.v1.Change.ride",
+    ".seatgrid.v1.Move.new_ride",
+];
+
+/// Traits that the SDK promises, and that prost does not derive for these messages by itself.
+const DERIVES: &[(&str, &str)] = &[
+    (".seatgrid.v1.Ride", "Eq, Hash"),
+    (".seatgrid.v1.Change", "Eq, Hash"),
+    (".seatgrid.v1.UpdateTripResponse", "Copy"),
+    (".seatgrid.v1.CancelTripResponse", "Copy"),
+    (".seatgrid.v1.DeleteTripResponse", "Copy"),
+    (".seatgrid.v1.SetChannelResponse", "Copy"),
+    (".seatgrid.v1.SetClassResponse", "Copy"),
+    (".seatgrid.v1.SetClassesResponse", "Copy"),
+    (".seatgrid.v1.LeaveWaitlistResponse", "Copy"),
 ];
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
@@ -69,7 +86,12 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     fs::write(out.join("commands.rs"), commands::table(&specs, &pool))?;
     fs::write(out.join("shapes.rs"), shapes::of_requests(&pool))?;
     let generate = || LARGE.iter().fold(tonic_prost_build::configure(), |all, one| all.boxed(one));
-    generate()
+    DERIVES
+        .iter()
+        .fold(generate(), |all, (one, traits)| {
+            all.type_attribute(one, format!("#[derive({traits})]"))
+        })
+        .extern_path(".seatgrid.v1.Receipt", "crate::pb::Receipt")
         .build_server(false)
         .bytes(".seatgrid.v1")
         .skip_debug([".seatgrid.v1.CreateTokenResponse"])

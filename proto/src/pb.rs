@@ -2,6 +2,8 @@
 
 #![allow(missing_docs, unreachable_pub, clippy::all, clippy::disallowed_methods)]
 
+pub use crate::receipt::Receipt;
+
 tonic::include_proto!("seatgrid.v1");
 include!(concat!(env!("OUT_DIR"), "/servers/seatgrid.v1.rs"));
 

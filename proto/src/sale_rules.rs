@@ -2,7 +2,8 @@
 
 use crate::pb::{SaleRules, TripUpdate};
 
-/// The bit of `entitlements` that makes a node of 0.5.0 refuse an update of only some rules.
+/// The bit of `entitlements` that makes a node of 0.5.0 refuse an update that it would misread: one
+/// of only some rules, or with patches.
 const PARTIAL_MARK: u32 = 1 << 31;
 
 macro_rules! fields {
@@ -80,15 +81,28 @@ impl TripUpdate {
         Self::of_rules(rules, SaleRules::FIELDS)
     }
 
-    /// Sets the fields that keep a node of 0.5.0 from changing other rules than the caller meant.
+    /// Sets the fields that keep a node of 0.5.0 from doing other than the caller meant.
     #[doc(hidden)]
     pub fn guard_rules(&mut self) {
         self.knows_selection_rules = true;
         let is_named = |&field: &&str| self.rule_fields.iter().any(|name| name == field);
         let is_partial = !self.rule_fields.is_empty() && !SaleRules::FIELDS.iter().all(is_named);
-        if is_partial {
+        if is_partial || self.has_patches() {
             self.rules.get_or_insert_default().entitlements |= PARTIAL_MARK;
         }
+    }
+
+    /// `rules` as the caller gave them, before [`Self::guard_rules`] marked them for patches.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn given_rules(&self) -> Option<SaleRules> {
+        let mut rules = self.rules?;
+        let is_marked = self.has_patches() && rules.entitlements & PARTIAL_MARK != 0;
+        if !is_marked {
+            return Some(rules);
+        }
+        rules.entitlements &= !PARTIAL_MARK;
+        (rules != SaleRules::default()).then_some(rules)
     }
 
     /// The values of the rules in `rule_fields`. All others are zero.
@@ -116,5 +130,17 @@ mod tests {
         let mut all = TripUpdate::of_all_rules(rules);
         all.guard_rules();
         assert_eq!(all.rules, Some(rules));
+    }
+
+    #[test]
+    fn an_update_with_patches_is_marked_and_keeps_its_rules() {
+        let rules = SaleRules { entitlements: 4, ..SaleRules::default() };
+        for rules in [None, Some(rules)] {
+            let update = TripUpdate { rules, ..TripUpdate::default() };
+            let mut update = update.with_other_zone("First", "Standard");
+            update.guard_rules();
+            assert_ne!(update.rules.unwrap().entitlements & PARTIAL_MARK, 0);
+            assert_eq!(update.given_rules(), rules);
+        }
     }
 }

@@ -5,7 +5,7 @@ use proto::pb;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
-use super::{Entry, FORMER_PLACES, id_bytes, id_from_key, parse_id, trip_of};
+use super::{Entry, FORMER_PLACES, IRREGULAR_PLACES, id_bytes, id_from_key, parse_id, trip_of};
 
 /// A mistyped field would book the whole trip instead of a part, so unknown ones are refused.
 #[derive(Default, Deserialize)]
@@ -59,6 +59,26 @@ struct Listed {
     entitlements: Vec<String>,
     #[serde(default)]
     former_places: bool,
+    ride: Option<ListedRide>,
+}
+
+#[derive(Deserialize)]
+struct ListedRide {
+    legs: Option<IgnoredAny>,
+    #[serde(default)]
+    missing: Vec<IgnoredAny>,
+}
+
+impl Listed {
+    fn obstacle(&self) -> Option<&'static str> {
+        if self.former_places {
+            return Some(FORMER_PLACES);
+        }
+        let ride = self.ride.as_ref()?;
+        let has_standing_segment = self.segments.iter().flatten().any(|it| it.seats.is_empty());
+        let is_plain = ride.legs.is_some() && ride.missing.is_empty() && !has_standing_segment;
+        (!is_plain).then_some(IRREGULAR_PLACES)
+    }
 }
 
 pub(super) fn read(text: &str, default_trip: Option<&TripId>) -> Result<Vec<Entry>, String> {
@@ -95,17 +115,17 @@ fn read_manifests(text: &str, default_trip: Option<&TripId>) -> Result<Vec<Entry
         let Manifest { trip, bookings } = manifest.map_err(|error| error.to_string())?;
         for listed in bookings {
             let number = entries.len() + 1;
-            let entry = line_of(&trip, listed).and_then(|line| entry(number, line, default_trip));
-            entries.push(entry.map_err(|why| format!("booking {number}: {why}"))?);
+            let obstacle = listed.obstacle();
+            let entry = entry(number, line_of(&trip, listed), default_trip);
+            let entry = entry.map_err(|why| format!("booking {number}: {why}"))?;
+            entries.push(Entry { obstacle, ..entry });
         }
     }
     Ok(entries)
 }
 
-fn line_of(trip: &str, listed: Listed) -> Result<Line, String> {
-    if listed.former_places {
-        return Err(FORMER_PLACES.to_owned());
-    }
+fn line_of(trip: &str, listed: Listed) -> Line {
+    let has_obstacle = listed.obstacle().is_some();
     let mut line = Line {
         trip: Some(trip.to_owned()),
         id: Some(listed.hold),
@@ -116,9 +136,12 @@ fn line_of(trip: &str, listed: Listed) -> Result<Line, String> {
         entitlements: Some(listed.entitlements),
         ..Line::default()
     };
+    if has_obstacle {
+        return line;
+    }
     if listed.segments.is_some() {
         line.segments = listed.segments;
-        return Ok(line);
+        return line;
     }
     // With both, the trip refuses a booking whose indexes now mean other stops.
     line.legs = listed.legs;
@@ -130,7 +153,7 @@ fn line_of(trip: &str, listed: Listed) -> Result<Line, String> {
     } else {
         line.seats = Some(listed.seats);
     }
-    Ok(line)
+    line
 }
 
 fn entry(number: usize, line: Line, default_trip: Option<&TripId>) -> Result<Entry, String> {
@@ -163,7 +186,14 @@ fn entry(number: usize, line: Line, default_trip: Option<&TripId>) -> Result<Ent
         entitlements: entitlement_bits(&line.entitlements.unwrap_or_default())?,
         segments,
     };
-    Ok(Entry { number, trip, id, is_cancelled: line.cancelled.unwrap_or(false), booking })
+    Ok(Entry {
+        number,
+        trip,
+        id,
+        is_cancelled: line.cancelled.unwrap_or(false),
+        obstacle: None,
+        booking,
+    })
 }
 
 fn parse_legs(text: &str) -> Result<pb::Legs, String> {

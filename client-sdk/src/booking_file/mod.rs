@@ -2,6 +2,7 @@
 //!
 //! The file has JSON lines, or it is a manifest in JSON or CSV. `docs/booking/migrating.md`
 //! describes the fields. Any error refuses the whole file, so that no booking is left out unnoticed.
+//! A booking that a manifest describes correctly, but that no load can make, has an obstacle.
 
 mod json;
 mod sheet;
@@ -24,6 +25,8 @@ pub struct Entry {
     pub id: HoldId,
     /// The booking has been cancelled, so the trip must not have it.
     pub is_cancelled: bool,
+    /// Why it cannot be loaded. `booking` then has no places, and the caller must report it.
+    pub obstacle: Option<&'static str>,
     /// What to load.
     pub booking: pb::BookingToLoad,
 }
@@ -71,5 +74,9 @@ fn id_bytes(id: HoldId) -> Bytes {
 }
 
 /// Its seat names belong to a vehicle that the trip no longer has.
-const FORMER_PLACES: &str =
-    "the booking has places of an earlier vehicle, which cannot be loaded; remove it from the file";
+const FORMER_PLACES: &str = "it has places of an earlier vehicle, which cannot be loaded";
+
+/// A load books the same number of places on every leg, so it would invent some or drop a part of
+/// the ride.
+const IRREGULAR_PLACES: &str = "it is displaced, or its party has different places from leg to \
+    leg, which cannot be loaded; give it places in a JSON line";

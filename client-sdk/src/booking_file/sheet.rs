@@ -4,7 +4,8 @@ use csv::StringRecord;
 use proto::ids::TripId;
 use proto::pb;
 
-use super::{Entry, FORMER_PLACES, id_bytes, parse_id, trip_of};
+use super::{Entry, FORMER_PLACES, IRREGULAR_PLACES, id_bytes, parse_id, trip_of};
+use crate::ride_text;
 
 /// Without one of these columns, a booking would get other places or legs than it had.
 const REQUIRED: [&str; 6] = ["seats", "zone", "quantity", "origin", "destination", "hold_id"];
@@ -68,9 +69,12 @@ impl Row<'_> {
     fn entry(&self, number: usize, default_trip: Option<&TripId>) -> Result<Entry, String> {
         let trip = trip_of(self.cell("trip"), default_trip)?;
         let id = parse_id(self.cell("hold_id"))?;
-        if self.cell("note").contains("earlier vehicle") {
-            return Err(FORMER_PLACES.to_owned());
-        }
+        let note = self.cell("note");
+        let obstacle = if note.contains(ride_text::FORMER_PLACES) {
+            Some(FORMER_PLACES)
+        } else {
+            ride_text::notes_irregular_places(note).then_some(IRREGULAR_PLACES)
+        };
         let quantity = self.cell("quantity");
         let quantity: u32 =
             quantity.parse().map_err(|_| format!("the quantity {quantity:?} is not a number"))?;
@@ -84,13 +88,16 @@ impl Row<'_> {
             channel: self.cell("channel").to_owned(),
             ..Default::default()
         };
+        if obstacle.is_some() {
+            return Ok(Entry { number, trip, id, is_cancelled: false, obstacle, booking });
+        }
         if self.cell("seats").is_empty() {
             booking.zone = self.cell("zone").to_owned();
             booking.quantity = quantity;
         } else {
             booking.seats = seat_names(self.cell("seats"), quantity)?;
         }
-        Ok(Entry { number, trip, id, is_cancelled: false, booking })
+        Ok(Entry { number, trip, id, is_cancelled: false, obstacle, booking })
     }
 }
 

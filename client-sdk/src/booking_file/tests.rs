@@ -63,3 +63,44 @@ fn a_sheet_that_leaves_the_places_in_doubt_is_refused() {
         assert!(error.starts_with("line 2: ") && error.contains("-o json"), "{error}");
     }
 }
+
+fn assert_has_no_places(entry: &Entry, obstacle: &str) {
+    assert_eq!(entry.obstacle, Some(obstacle));
+    let pb::BookingToLoad { seats, segments, quantity, .. } = &entry.booking;
+    assert_eq!((seats.len(), segments.len(), *quantity), (0, 0, 0));
+}
+
+#[test]
+fn a_sheet_lists_what_cannot_be_loaded() {
+    let row = |seats, note| only(&format!("{HEADING},note\n{seats},,2,A,C,,,,{ID},,\"{note}\"\n"));
+    let gap = "no place for 1 from B to C";
+    assert_has_no_places(&row("", "displaced; no place for 2 from A to C"), IRREGULAR_PLACES);
+    assert_has_no_places(&row("1A 1B from A to B; 1A from B to C", gap), IRREGULAR_PLACES);
+    assert_has_no_places(&row("1A 1B", "places of an earlier vehicle"), FORMER_PLACES);
+
+    let shortened = row("1A 1B", "shortened, booked to D");
+    assert_eq!((shortened.obstacle, shortened.booking.seats.len()), (None, 2));
+}
+
+#[test]
+fn a_manifest_in_json_lists_what_cannot_be_loaded() {
+    let listed = |rest: &str| {
+        only(&format!(
+            r#"{{"trip": "coach", "bookings": [{{"hold": "{ID}", "buyer": "", "reference": "",
+            "seats": ["1A"], "zone": "", "quantity": 1, "origin": "A", "destination": "C",
+            "fare_class": "", "channel": "", "entitlements": [], {rest}}}]}}"#
+        ))
+    };
+    for rest in [
+        r#""ride": {"legs": "0..2", "missing": [{"legs": "1..2", "quantity": 1}]}"#,
+        r#""ride": {"legs": null, "missing": []}"#,
+        r#""ride": {"legs": "0..2", "missing": []},
+           "segments": [{"seats": ["1A"], "legs": "0..1"}, {"seats": [], "legs": "1..2"}]"#,
+    ] {
+        assert_has_no_places(&listed(rest), IRREGULAR_PLACES);
+    }
+    assert_has_no_places(&listed(r#""former_places": true"#), FORMER_PLACES);
+
+    let shortened = listed(r#""ride": {"legs": "0..2", "missing": []}"#);
+    assert_eq!((shortened.obstacle, shortened.booking.seats), (None, vec!["1A".to_owned()]));
+}

@@ -10,8 +10,8 @@ use crate::reply::{
     Batched, Blocked, Booked, Confirmed, Done, Extended, Held, PaymentBegun, Reduced, Swapped,
 };
 use crate::request::{
-    Batch, BeginPayment, Block, BlockWith, CancelWith, Confirm, Extend, HoldWith, Release, SetSale,
-    Swap, SwapWith, Unblock, UnblockWith,
+    Batch, BeginPayment, Block, BlockWith, CancelWith, Confirm, Extend, HoldWith, IfRevision,
+    Release, SetSale, Swap, SwapWith, Unblock, UnblockWith,
 };
 
 impl Client {
@@ -75,6 +75,29 @@ impl Client {
     /// Releases a hold and frees its seats.
     pub async fn release(&self, request: impl Into<Release>) -> Result<Done, Error> {
         self.send(request.into()).await?.into_current()
+    }
+
+    /// Like [`Client::extend`], for a hold that must have a given revision.
+    pub async fn extend_if(&self, request: IfRevision<Extend>) -> Result<Extended, Error> {
+        self.send(request).await?.into_current()
+    }
+
+    /// Like [`Client::begin_payment`], for a hold that must have a given revision.
+    pub async fn begin_payment_if(
+        &self,
+        request: IfRevision<BeginPayment>,
+    ) -> Result<PaymentBegun, Error> {
+        self.send(request).await?.into_current()
+    }
+
+    /// Like [`Client::confirm`], for a hold that must have a given revision.
+    pub async fn confirm_if(&self, request: IfRevision<Confirm>) -> Result<Confirmed, Error> {
+        self.send(request).await?.into_current()
+    }
+
+    /// Like [`Client::release`], for a hold that must have a given revision.
+    pub async fn release_if(&self, request: IfRevision<Release>) -> Result<Done, Error> {
+        self.send(request).await?.into_current()
     }
 
     /// Cancels all or part of a booking.

@@ -61,7 +61,7 @@ impl Client {
         self.send(request).await?.into_current()
     }
 
-    /// Cancels a trip and all its bookings. The trip stays readable.
+    /// Cancels a trip, and ends or displaces all its bookings. The trip stays readable.
     pub async fn cancel_trip(&self, request: CancelTrip) -> Result<pb::Receipt, Error> {
         self.send(request).await?.into_current()
     }
@@ -160,7 +160,12 @@ impl Client {
             "" => ShardId::new(0),
             trip => self.shard_of(&TripId::new(trip)?),
         };
-        call!(self, ListHolds, list_holds, shard, None, request)
+        let only_displaced = request.displaced;
+        let mut page: pb::ListHoldsResponse =
+            call!(self, ListHolds, list_holds, shard, None, request)?;
+        // A node of 0.5.0 ignores the filter.
+        page.holds.retain(|hold| !only_displaced || hold.is_displaced());
+        Ok(page)
     }
 
     /// Returns all blocks of a trip, ordered by id.
@@ -223,10 +228,13 @@ impl Operation for CancelTrip {
 
     async fn run(self, client: &Client) -> Result<Outcome<pb::Receipt>, Error> {
         let shard = client.shard_of(&self.trip);
-        outcome(
-            call!(client, CancelTrip, cancel_trip, shard, Some(self.id), self.into_request())?
-                .receipt,
-        )
+        let id = Some(self.id);
+        let response = if self.displace {
+            call!(client, DisplaceTrip, displace_trip, shard, id, self.into_request())?
+        } else {
+            call!(client, CancelTrip, cancel_trip, shard, id, self.into_request())?
+        };
+        outcome(response.receipt)
     }
 }
 

@@ -15,7 +15,8 @@ use crate::reply::{
 };
 use crate::request::{
     Batch, BeginPayment, Block, BlockWith, Cancel, CancelWith, Confirm, Extend, Hold, HoldBest,
-    HoldQuantity, HoldWith, Release, Request as _, SetSale, Swap, SwapWith, Unblock, UnblockWith,
+    HoldQuantity, HoldWith, IfRevision, Release, Request as _, SetSale, Swap, SwapWith, Unblock,
+    UnblockWith,
 };
 use crate::retry::call::Call;
 use crate::spans;
@@ -143,6 +144,14 @@ impl Operation for Extend {
     type Output = Extended;
 
     async fn run(self, client: &Client) -> Result<Outcome<Extended>, Error> {
+        self.if_revision(0).run(client).await
+    }
+}
+
+impl Operation for IfRevision<Extend> {
+    type Output = Extended;
+
+    async fn run(self, client: &Client) -> Result<Outcome<Extended>, Error> {
         pipelined!(client, self, Extended)?.try_map(|reply| {
             Ok(Extended {
                 expires_at: Timestamp::from_unix_ms(reply.expires_at_ms),
@@ -153,6 +162,14 @@ impl Operation for Extend {
 }
 
 impl Operation for BeginPayment {
+    type Output = PaymentBegun;
+
+    async fn run(self, client: &Client) -> Result<Outcome<PaymentBegun>, Error> {
+        self.if_revision(0).run(client).await
+    }
+}
+
+impl Operation for IfRevision<BeginPayment> {
     type Output = PaymentBegun;
 
     async fn run(self, client: &Client) -> Result<Outcome<PaymentBegun>, Error> {
@@ -169,6 +186,14 @@ impl Operation for Confirm {
     type Output = Confirmed;
 
     async fn run(self, client: &Client) -> Result<Outcome<Confirmed>, Error> {
+        self.if_revision(0).run(client).await
+    }
+}
+
+impl Operation for IfRevision<Confirm> {
+    type Output = Confirmed;
+
+    async fn run(self, client: &Client) -> Result<Outcome<Confirmed>, Error> {
         pipelined!(client, self, Confirmed)?.try_map(|reply| {
             Ok(Confirmed {
                 reacquired: reply.reacquired,
@@ -180,6 +205,14 @@ impl Operation for Confirm {
 }
 
 impl Operation for Release {
+    type Output = Done;
+
+    async fn run(self, client: &Client) -> Result<Outcome<Done>, Error> {
+        self.if_revision(0).run(client).await
+    }
+}
+
+impl Operation for IfRevision<Release> {
     type Output = Done;
 
     async fn run(self, client: &Client) -> Result<Outcome<Done>, Error> {

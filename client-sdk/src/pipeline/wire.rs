@@ -205,7 +205,8 @@ mod tests {
     fn a_release_decodes_on_the_fast_path() {
         let trip_id = "trip-1".into();
         let hold_id = vec![7; 16].into();
-        let release = ReleaseRequest { trip_id, hold_id, command_id: vec![8; 16].into() };
+        let release =
+            ReleaseRequest { trip_id, hold_id, command_id: vec![8; 16].into(), if_revision: 0 };
         let command = Command::Release(release.clone());
         let borrowed = HoldEnd::from(&release);
         for sendable in [Sendable::from(&command), Sendable::from(&borrowed)] {

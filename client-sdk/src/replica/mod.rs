@@ -19,6 +19,8 @@ use crate::request::wire_legs;
 ///
 /// Give it the trip's feed from its `OPENED` change on, or the events of a watch
 /// [with owners](crate::Watch::with_owners). The feed can also continue from such a snapshot.
+///
+/// Each segment of a booking is an owner. A displaced booking is none while it has no place.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct TripReplica {
     trip_id: String,
@@ -197,7 +199,7 @@ impl TripReplica {
         &self.classes
     }
 
-    /// Every live hold, booking and block, ordered by id.
+    /// Every hold, booking and block that has places, ordered by id.
     pub fn owners(&self) -> impl Iterator<Item = &pb::Owner> {
         self.owners.values()
     }

@@ -49,7 +49,8 @@ pub struct PaymentBegun {
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct Booked {
-    /// The present seat names. Unless the booking has changed, they are [`Held::seats`].
+    /// The present seat names. Unless the booking has changed, they are [`Held::seats`]. A
+    /// displaced booking can have fewer or none; see [`Booked::ride`].
     pub seats: Vec<String>,
     /// Whether a trip update or a swap has replaced places since the hold was granted.
     pub moved: bool,
@@ -58,6 +59,14 @@ pub struct Booked {
     pub places: Option<pb::HoldPlaces>,
     /// The fencing token and log position.
     pub confirmed: Confirmed,
+}
+
+impl Booked {
+    /// What was sold, if an update during the payment has left it with other places than that.
+    #[must_use]
+    pub fn ride(&self) -> Option<&pb::Ride> {
+        self.places.as_ref()?.ride.as_deref()
+    }
 }
 
 /// The result of confirming a hold. [`Booked`] also has its places.

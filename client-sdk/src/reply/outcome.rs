@@ -61,6 +61,12 @@ impl<T> Outcome<T> {
         self.places.as_ref().map_or(&[], |places| &places.segments)
     }
 
+    /// What was sold, if the hold's places differ from that.
+    #[must_use]
+    pub fn ride(&self) -> Option<&pb::Ride> {
+        self.places.as_ref()?.ride.as_deref()
+    }
+
     /// Whether this client created the hold and no other request is known to use it.
     pub(crate) fn is_own(&self) -> bool {
         !self.replayed || self.resent && self.state == Some(HoldState::Held)

@@ -9,8 +9,8 @@ use proto::pb;
 use proto::pb::pipeline_command::Command;
 
 use super::{
-    BeginPayment, Block, BlockWith, CancelWith, Confirm, Extend, HoldWith, Release, Request,
-    SetSale, Swap, SwapWith, Unblock, UnblockWith, command_bytes,
+    BeginPayment, Block, BlockWith, CancelWith, Confirm, Extend, HoldWith, IfRevision, Release,
+    Request, SetSale, Swap, SwapWith, Unblock, UnblockWith, command_bytes,
 };
 use crate::request::id::new_command_id;
 
@@ -30,7 +30,7 @@ pub struct Batch {
 }
 
 macro_rules! batch_commands {
-    ($($method:ident($given:ty) $request:ident $what:literal;)*) => {
+    ($($method:ident($given:ty) $request:ty, $what:literal;)*) => {
         impl Batch {
             $(
                 #[doc = concat!("Adds a command that ", $what, ".")]
@@ -44,22 +44,26 @@ macro_rules! batch_commands {
 }
 
 batch_commands! {
-    hold(impl Into<HoldWith>) HoldWith "holds specific seats";
-    hold_best(impl Into<HoldWith>) HoldWith "holds seats chosen by the server";
-    hold_quantity(impl Into<HoldWith>) HoldWith "holds places of a zone";
-    hold_with(HoldWith) HoldWith "holds places, with optional fields";
-    extend(Extend) Extend "extends a hold";
-    begin_payment(BeginPayment) BeginPayment "starts a payment";
-    confirm(Confirm) Confirm "turns a hold into a booking";
-    release(Release) Release "releases a hold";
-    cancel(impl Into<CancelWith>) CancelWith "cancels all or part of a booking";
-    swap(Swap) SwapWith "exchanges seats";
-    swap_with(SwapWith) SwapWith "exchanges seats, with optional fields";
-    block(Block) BlockWith "withdraws seats from sale";
-    block_with(BlockWith) BlockWith "withdraws seats from sale, with optional fields";
-    unblock(Unblock) UnblockWith "puts seats back on sale";
-    unblock_with(UnblockWith) UnblockWith "puts seats back on sale, with optional fields";
-    set_sale(SetSale) SetSale "pauses, resumes or closes the sale";
+    hold(impl Into<HoldWith>) HoldWith, "holds specific seats";
+    hold_best(impl Into<HoldWith>) HoldWith, "holds seats chosen by the server";
+    hold_quantity(impl Into<HoldWith>) HoldWith, "holds places of a zone";
+    hold_with(HoldWith) HoldWith, "holds places, with optional fields";
+    extend(Extend) Extend, "extends a hold";
+    begin_payment(BeginPayment) BeginPayment, "starts a payment";
+    confirm(Confirm) Confirm, "turns a hold into a booking";
+    release(Release) Release, "releases a hold";
+    extend_if(IfRevision<Extend>) IfRevision<Extend>, "extends an unchanged hold";
+    begin_payment_if(IfRevision<BeginPayment>) IfRevision<BeginPayment>, "pays an unchanged hold";
+    confirm_if(IfRevision<Confirm>) IfRevision<Confirm>, "confirms an unchanged hold";
+    release_if(IfRevision<Release>) IfRevision<Release>, "releases an unchanged hold";
+    cancel(impl Into<CancelWith>) CancelWith, "cancels all or part of a booking";
+    swap(Swap) SwapWith, "exchanges seats";
+    swap_with(SwapWith) SwapWith, "exchanges seats, with optional fields";
+    block(Block) BlockWith, "withdraws seats from sale";
+    block_with(BlockWith) BlockWith, "withdraws seats from sale, with optional fields";
+    unblock(Unblock) UnblockWith, "puts seats back on sale";
+    unblock_with(UnblockWith) UnblockWith, "puts seats back on sale, with optional fields";
+    set_sale(SetSale) SetSale, "pauses, resumes or closes the sale";
 }
 
 impl Batch {

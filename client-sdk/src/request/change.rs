@@ -90,7 +90,7 @@ pub struct Cancel {
     pub id: Option<CommandId>,
     /// Seats to cancel. If empty and `quantity` is 0, cancels the whole booking.
     pub seats: Vec<String>,
-    /// General-admission places to cancel.
+    /// General-admission places to cancel, or members of a party that has a ride.
     pub quantity: u32,
 }
 
@@ -104,6 +104,8 @@ pub struct CancelWith {
     pub fence: Option<Fence>,
     /// The `names_id` that the trip must have, or 0 to skip the check.
     pub if_names: u64,
+    /// The `revision` that the booking must have, or 0 to skip the check.
+    pub if_revision: u64,
 }
 
 /// Atomically exchanges seats of a hold or booking.
@@ -133,6 +135,8 @@ pub struct SwapWith {
     pub override_rules: bool,
     /// The `names_id` that the trip must have, or 0 to skip the check.
     pub if_names: u64,
+    /// The `revision` that the booking must have, or 0 to skip the check.
+    pub if_revision: u64,
 }
 
 impl Extend {
@@ -205,7 +209,9 @@ impl Cancel {
         Self::part(trip, hold, strings(seats), 0)
     }
 
-    /// Cancels `quantity` places of a general-admission booking. The call fails for 0.
+    /// Cancels `quantity` places of a general-admission booking, or of a booking with a
+    /// [`ride`](pb::GetHoldResponse::ride), where those without a place go first. The call fails
+    /// for 0.
     #[must_use]
     pub fn quantity(trip: &TripId, hold: HoldId, quantity: u32) -> Self {
         Self::part(trip, hold, Vec::new(), quantity)
@@ -231,7 +237,7 @@ impl Cancel {
     /// transfer.
     #[must_use]
     pub fn fence(self, fence: Fence) -> CancelWith {
-        CancelWith { cancel: self, fence: Some(fence), if_names: 0 }
+        CancelWith { fence: Some(fence), ..self.into() }
     }
 
     /// See [`HoldWith::if_names`](crate::HoldWith::if_names).
@@ -252,7 +258,7 @@ impl CancelWith {
 
 impl From<Cancel> for CancelWith {
     fn from(cancel: Cancel) -> Self {
-        Self { cancel, fence: None, if_names: 0 }
+        Self { cancel, fence: None, if_names: 0, if_revision: 0 }
     }
 }
 
@@ -287,7 +293,7 @@ impl Swap {
     /// Skips the selection rules and the limit of the fare class.
     #[must_use]
     pub fn override_rules(self, override_rules: bool) -> SwapWith {
-        SwapWith { swap: self, override_rules, if_names: 0 }
+        SwapWith { swap: self, override_rules, if_names: 0, if_revision: 0 }
     }
 
     /// See [`HoldWith::if_names`](crate::HoldWith::if_names).
@@ -343,6 +349,7 @@ impl Request for Extend {
             hold_id: hold_bytes(self.hold),
             command_id: command_bytes(self.id),
             ttl_ms: wire_ms(self.ttl),
+            if_revision: 0,
         })
     }
 }
@@ -358,6 +365,7 @@ impl Request for BeginPayment {
             hold_id: hold_bytes(self.hold),
             command_id: command_bytes(self.id),
             window_ms: wire_ms(self.window),
+            if_revision: 0,
         })
     }
 }
@@ -374,6 +382,7 @@ impl Request for Confirm {
             command_id: self.id.map(command_bytes).unwrap_or_default(),
             fence: self.fence.map_or(0, Fence::get),
             late: self.late.into(),
+            if_revision: 0,
         })
     }
 }
@@ -388,6 +397,7 @@ impl Request for Release {
             trip_id: self.trip.as_str().to_owned(),
             hold_id: hold_bytes(self.hold),
             command_id: Bytes::new(),
+            if_revision: 0,
         })
     }
 }
@@ -407,6 +417,7 @@ impl Request for CancelWith {
             quantity,
             fence: self.fence.map_or(0, Fence::get),
             if_names: self.if_names,
+            if_revision: self.if_revision,
         })
     }
 }
@@ -426,6 +437,7 @@ impl Request for SwapWith {
             take: self.swap.take,
             override_rules: self.override_rules,
             if_names: self.if_names,
+            if_revision: self.if_revision,
         })
     }
 }

@@ -17,9 +17,10 @@ pub struct UpdateTrip {
     /// The changes. Absent or empty fields keep their value. To change some sale rules, use
     /// [`pb::TripUpdate::of_rules`].
     pub update: pb::TripUpdate,
-    /// Ends the bookings that do not fit and shrinks allocations, instead of failing with
-    /// `BOOKINGS_AFFECTED`.
+    /// Like `displace`, but ends the bookings that get no place and are not on board.
     pub force: bool,
+    /// Keeps the bookings that do not fit, instead of failing with `BOOKINGS_AFFECTED`.
+    pub displace: bool,
     /// The version that the trip must have, or 0 to skip the check.
     pub if_version: u64,
     /// The `plan_id` that the update must have, or 0 to skip the check.
@@ -37,6 +38,7 @@ impl UpdateTrip {
             id: new_command_id(),
             update,
             force: false,
+            displace: false,
             if_version: 0,
             if_plan: 0,
             if_names: 0,
@@ -50,7 +52,16 @@ impl UpdateTrip {
         self
     }
 
-    /// Sets whether to end the bookings that do not fit.
+    /// Sets whether to keep the bookings and payments that do not fit, with the places that exist
+    /// for them. Unpaid holds and blocks that do not fit end, and allocations shrink. It overrides
+    /// [`UpdateTrip::force`].
+    #[must_use]
+    pub fn displace(mut self, displace: bool) -> Self {
+        self.displace = displace;
+        self
+    }
+
+    /// Like [`UpdateTrip::displace`], but ends the bookings that get no place and are not on board.
     #[must_use]
     pub fn force(mut self, force: bool) -> Self {
         self.force = force;
@@ -95,7 +106,9 @@ impl UpdateTrip {
             trip_id: self.trip.as_str().to_owned(),
             command_id: command_bytes(self.id),
             update: Some(self.update),
-            force: self.force,
+            // A node of 0.5.0 ignores `displace`, and would end the bookings.
+            force: self.force && !self.displace,
+            displace: self.displace,
             if_version: self.if_version,
             if_plan: self.if_plan,
             if_names: self.if_names,
@@ -103,7 +116,7 @@ impl UpdateTrip {
     }
 }
 
-/// Ends every hold, booking and block of a trip, and closes its sale.
+/// Closes the sale of a trip, and ends its holds and blocks. Its bookings end or are displaced.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct CancelTrip {
@@ -117,6 +130,10 @@ pub struct CancelTrip {
     pub if_incarnation: u64,
     /// Whether the trip never left its first stop, whatever its times say.
     pub not_departed: bool,
+    /// Whether the trip has run, so that the rides which are over by its times were taken.
+    pub ran: bool,
+    /// Keeps the bookings and payments, without places on the remaining legs.
+    pub displace: bool,
 }
 
 impl CancelTrip {
@@ -129,6 +146,8 @@ impl CancelTrip {
             if_version: 0,
             if_incarnation: 0,
             not_departed: false,
+            ran: false,
+            displace: false,
         }
     }
 
@@ -161,6 +180,21 @@ impl CancelTrip {
         self
     }
 
+    /// Says that the trip has run. Once all its times have passed, a trip with bookings is
+    /// cancelled only with this or [`CancelTrip::not_departed`].
+    #[must_use]
+    pub fn ran(mut self, ran: bool) -> Self {
+        self.ran = ran;
+        self
+    }
+
+    /// Sets whether to keep the bookings and payments. They are displaced until they are cancelled.
+    #[must_use]
+    pub fn displace(mut self, displace: bool) -> Self {
+        self.displace = displace;
+        self
+    }
+
     pub(crate) fn into_request(self) -> pb::CancelTripRequest {
         pb::CancelTripRequest {
             trip_id: self.trip.as_str().to_owned(),
@@ -168,6 +202,7 @@ impl CancelTrip {
             if_version: self.if_version,
             if_incarnation: self.if_incarnation,
             not_departed: self.not_departed,
+            ran: self.ran,
         }
     }
 }
@@ -291,13 +326,23 @@ pub struct Transfer {
     pub fence: Option<Fence>,
     /// The new buyer's entitlements. Build the mask with [`crate::attribute_bits`].
     pub entitlements: u32,
+    /// The `revision` that the booking must have, or 0 to skip the check.
+    pub if_revision: u64,
 }
 
 impl Transfer {
     /// Creates the request with a new id.
     #[must_use]
     pub fn new(trip: &TripId, hold: HoldId, buyer: BuyerId) -> Self {
-        Self { trip: trip.clone(), id: new_command_id(), hold, buyer, fence: None, entitlements: 0 }
+        Self {
+            trip: trip.clone(),
+            id: new_command_id(),
+            hold,
+            buyer,
+            fence: None,
+            entitlements: 0,
+            if_revision: 0,
+        }
     }
 
     /// Sets the id, for example to retry an earlier request.
@@ -321,6 +366,13 @@ impl Transfer {
         self
     }
 
+    /// See [`CancelWith::if_revision`](crate::CancelWith::if_revision).
+    #[must_use]
+    pub fn if_revision(mut self, revision: u64) -> Self {
+        self.if_revision = revision;
+        self
+    }
+
     pub(crate) fn into_request(self) -> pb::TransferRequest {
         pb::TransferRequest {
             trip_id: self.trip.as_str().to_owned(),
@@ -329,6 +381,7 @@ impl Transfer {
             buyer_id: self.buyer.as_str().to_owned(),
             fence: self.fence.map_or(0, Fence::get),
             entitlements: self.entitlements,
+            if_revision: self.if_revision,
         }
     }
 }

@@ -28,8 +28,8 @@ check_fields! {
         seats, reference, channel, entitlements, from_stop, to_stop, after_departure, fare_class,
         cheapest_class, override_rules, after_close, override_buyer_limit, if_names
     };
-    ConfirmRequest { trip_id, hold_id, command_id, fence, late };
-    ReleaseRequest { trip_id, hold_id, command_id };
+    ConfirmRequest { trip_id, hold_id, command_id, fence, late } prost_only { if_revision };
+    ReleaseRequest { trip_id, hold_id, command_id } prost_only { if_revision };
     Legs { from, to };
 
     // `ReplyWriter`.

@@ -5,7 +5,8 @@ use crate::pb::{ConfirmRequest, ReleaseRequest};
 use crate::pipeline::Envelope;
 use crate::pipeline::fields::{Fields, Writer};
 
-/// A borrowed `ConfirmRequest` or `ReleaseRequest`.
+/// A borrowed `ConfirmRequest` or `ReleaseRequest` without `if_revision`. Converting a request that
+/// has one panics, rather than drop the check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct HoldEnd<'a> {
     /// The trip id.
@@ -101,16 +102,21 @@ impl<'a> HoldEnd<'a> {
     }
 }
 
+const NO_REVISION: &str = "a HoldEnd cannot carry if_revision; send the request as a Command";
+
 impl<'a> From<&'a ConfirmRequest> for HoldEnd<'a> {
     fn from(request: &'a ConfirmRequest) -> Self {
-        let ConfirmRequest { trip_id, hold_id, command_id, fence, late } = request;
+        let ConfirmRequest { trip_id, hold_id, command_id, fence, late, if_revision } = request;
+        assert_eq!(*if_revision, 0, "{NO_REVISION}");
         let ending = Ending::Confirm { fence: *fence, late: *late };
         Self { trip_id, hold_id, command_id, ending }
     }
 }
 
 impl<'a> From<&'a ReleaseRequest> for HoldEnd<'a> {
-    fn from(ReleaseRequest { trip_id, hold_id, command_id }: &'a ReleaseRequest) -> Self {
+    fn from(request: &'a ReleaseRequest) -> Self {
+        let ReleaseRequest { trip_id, hold_id, command_id, if_revision } = request;
+        assert_eq!(*if_revision, 0, "{NO_REVISION}");
         Self { trip_id, hold_id, command_id, ending: Ending::Release }
     }
 }
@@ -133,12 +139,18 @@ mod tests {
                 command_id,
                 fence,
                 late,
+                if_revision: 0,
             })
         };
         let release = |trip: &str, id_bytes| {
             let hold_id = vec![9; 16].into();
             let command_id = vec![3; id_bytes].into();
-            Command::Release(ReleaseRequest { trip_id: trip.into(), hold_id, command_id })
+            Command::Release(ReleaseRequest {
+                trip_id: trip.into(),
+                hold_id,
+                command_id,
+                if_revision: 0,
+            })
         };
         let commands = [
             confirm("coach-101", 16, 7 << 20, 2),
@@ -210,7 +222,10 @@ mod tests {
 
     #[test]
     fn other_commands_are_left_to_prost() {
-        for command in [Some(Command::Cancel(CancelRequest::default())), None] {
+        let confirm = Command::Confirm(ConfirmRequest { if_revision: 3, ..Default::default() });
+        let release = Command::Release(ReleaseRequest { if_revision: 3, ..Default::default() });
+        let cancel = Command::Cancel(CancelRequest::default());
+        for command in [Some(confirm), Some(release), Some(cancel), None] {
             let other = PipelineCommand { tag: 1, command, ..Default::default() };
             assert_eq!(HoldEnd::read(&other.encode_to_vec()), None);
         }

@@ -311,9 +311,12 @@ fn request(epoch: u32, ask: &SeatRequest, hold: HoldId) -> (TripId, Request) {
             command_id: command_id(),
             ..Default::default()
         }),
-        Step::Release => {
-            Request::Release(ReleaseRequest { trip_id, hold_id, command_id: command_id() })
-        }
+        Step::Release => Request::Release(ReleaseRequest {
+            trip_id,
+            hold_id,
+            command_id: command_id(),
+            if_revision: 0,
+        }),
     };
     (trip, request)
 }
