@@ -25,7 +25,7 @@
 //! # Time
 //! `apply` first expires the holds that are due at the command's log time, whether or not an
 //! `Expire` command was proposed for them.
-//! Freed places go to the waitlist before the command runs.
+//! Freed places go to displaced bookings and then to the waitlist, before the command runs.
 
 pub mod codec;
 mod commands;
@@ -43,8 +43,8 @@ mod state;
 
 pub use crate::collections::InlineVec;
 pub use commands::{
-    AllocationChange, ClassChange, Departures, Move, NameMapping, Retiming, UnitChange,
-    UpdatePreview, WaitlistChange,
+    AllocationChange, ClassChange, Departures, KeptBooking, Move, NameMapping, Retiming,
+    UnitChange, UpdatePreview, WaitlistChange,
 };
 pub use commands::{Availability, Availability as WholeTripAvailability, ClassStatus};
 #[doc(hidden)]
@@ -55,6 +55,6 @@ pub use progress::Progress;
 pub(crate) use state::CountStage;
 pub(crate) use state::Rewind;
 pub use state::{
-    Counts, HoldDetails, HoldFilter, HoldView, Journal, KeptPages, Link, Owner, PagesToWrite,
-    RetiredIds, SeatMap, SeatStory, SpillStore, View, invariants,
+    Counts, DisplacedTotals, HoldDetails, HoldFilter, HoldView, Journal, KeptPages, Link, Owner,
+    PagesToWrite, RetiredIds, SeatMap, SeatStory, SpillStore, View, invariants,
 };

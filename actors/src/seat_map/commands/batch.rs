@@ -3,11 +3,13 @@
 use mutants::{Mutant, planted};
 use proto::ids::{CommandId, HoldId};
 
+use super::displaced::upkeep;
 use super::sale::segments;
 use super::selection;
 use crate::seat_map::model::limits::MAX_SEARCH_WORK;
 use crate::seat_map::model::{
-    BatchFault, Check, CommandRef, OpRef, Outcome, Refusal, Reply, gate, hold_of, stored_wording,
+    BatchFault, Cause, Check, CommandRef, Lateness, OpRef, Outcome, Refusal, Reply, gate, hold_of,
+    stored_wording,
 };
 use crate::seat_map::prepare::bounds::check_batch_shape;
 use crate::seat_map::state::{ApplyContext, SeatMap};
@@ -34,9 +36,15 @@ pub(super) fn apply(
     let mut rule_work = 0;
     let mut replies = Vec::with_capacity(commands.len());
     for (place, command) in (0..).zip(commands) {
+        // Displaced bookings are seated after the batch, because that cannot be rolled back.
+        let takes_places = command.body.buyer().is_some()
+            || matches!(command.body.op, OpRef::Swap(_) | OpRef::Confirm(_));
+        let is_too_early = takes_places && upkeep::has_place_to_give(map, ctx.at);
         let mut outcome = map.run(ctx.at, ctx.pos, command);
         if std::mem::take(&mut map.replayed) {
             replayed.push((usize::from(place), map.decided_at));
+        } else if is_too_early && outcome.as_ref().is_ok_and(has_taken_places) {
+            outcome = Err(Cause::DisplacedFirst(()).into());
         } else if let Ok(reply) = &outcome
             && map.policy.has_selection_rules()
         {
@@ -61,6 +69,13 @@ pub(super) fn apply(
         map.decided_at = ctx.pos;
     }
     Ok(Reply::Batch(replies))
+}
+
+fn has_taken_places(reply: &Reply) -> bool {
+    matches!(
+        reply,
+        Reply::Held(_) | Reply::Swapped(_) | Reply::Confirmed { late: Lateness::Reacquired, .. }
+    )
 }
 
 /// The records that the commands can create, change or end.

@@ -2,12 +2,12 @@
 //!
 //! `apply` works in this order:
 //!
-//! 1. Holds that are due expire, and their places are offered to the waitlist.
+//! 1. Holds that are due expire, and their places go to displaced bookings or the waitlist.
 //! 2. A retry gets its first outcome.
 //! 3. Names, stops and defaults are resolved.
 //! 4. A running restore refuses most commands.
 //! 5. The command's handler runs, on every segment of a split booking.
-//! 6. The outcome is recorded, and the places that the command freed are offered to the waitlist.
+//! 6. The outcome is recorded, and the places that the command freed are passed on likewise.
 //!
 //! `check` takes steps 2 to 5 without changing anything. It refuses a command only if the refusal
 //! is certain and need not be logged.
@@ -19,17 +19,19 @@
 use mutants::{Mutant, hook, planted};
 use proto::ids::{CommandId, HoldId, LogPosition, Timestamp};
 
+use super::displaced::upkeep;
 use super::fares::{channel, fare_class};
 use super::sale::hold_best::BestRequest;
 use super::sale::{
-    block, cancel, confirm, expire, extend, hold, hold_best, hold_quantity, payment, release,
-    sales, segments, swap, transfer,
+    block, cancel, confirm, expire, extend, hold, hold_best, hold_quantity, lookup, payment,
+    release, sales, segments, swap, transfer,
 };
 use super::waitlist::offer;
 use super::{batch, bundles, lifecycle, load, restore, update, waitlist};
 use crate::seat_map::encoding::fingerprint;
 use crate::seat_map::model::{
-    BodyRef, Check, Command, CommandRef, Manage, OpRef, Outcome, Receipt, Refusal, Reply,
+    BodyRef, Cancellation, Check, Command, CommandRef, Manage, OpRef, Outcome, Receipt, Refusal,
+    Reply,
 };
 use crate::seat_map::prepare::bounds::check_batch_shape;
 use crate::seat_map::state::{ApplyContext, SeatMap};
@@ -67,7 +69,8 @@ impl SeatMap {
         // The counts still include the holds that are due, and the offers that their expiry leads
         // to can change any refusal.
         let has_due_holds = self.next_deadline().is_some_and(|deadline| deadline <= at);
-        let may_change = has_due_holds && (rests_on_counts || self.waitlist.is_some());
+        let passes_places_on = self.waitlist.is_some() || self.displaced.is_some();
+        let may_change = has_due_holds && (rests_on_counts || passes_places_on);
         if may_change {
             return Check::Propose;
         }
@@ -117,6 +120,7 @@ impl SeatMap {
     #[inline]
     pub(super) fn before_command(&mut self, at: Timestamp, pos: LogPosition) -> ApplyContext {
         let at = at.max(self.clock);
+        upkeep::note_time(self, at);
         self.clock = at;
         self.position = pos;
         self.decided_at = pos;
@@ -125,16 +129,23 @@ impl SeatMap {
         expire::credit_outage(self);
         self.swept = expire::sweep(self, at, pos);
         let ctx = ApplyContext { at, pos, fingerprint: 0 };
-        offer::scan_if_due(self, ctx);
+        self.pass_on_places(ctx);
         ctx
     }
 
     /// Offers the places that the command freed, and spills old idempotency entries.
     #[inline]
     pub(super) fn after_command(&mut self, ctx: ApplyContext) {
-        offer::scan_if_due(self, ctx);
+        self.pass_on_places(ctx);
         self.search_work = Default::default();
         self.spill(Timestamp::default());
+    }
+
+    /// Gives free places to the displaced bookings, and offers the rest to the waitlist.
+    #[inline]
+    fn pass_on_places(&mut self, ctx: ApplyContext) {
+        upkeep::seat_if_due(self, ctx);
+        offer::scan_if_due(self, ctx);
     }
 
     /// Runs a command's checks without applying it.
@@ -145,6 +156,7 @@ impl SeatMap {
         body: &BodyRef<'_>,
     ) -> Result<(), Refusal> {
         restore::check_allowed(self, at, body)?;
+        lookup::check_revision(self, at, body)?;
         let later = self.later_segments(at, body)?;
         if later.is_empty() {
             return self.refuse_one(at, id, body);
@@ -231,6 +243,7 @@ impl SeatMap {
     #[inline]
     pub(super) fn decide(&mut self, ctx: ApplyContext, id: HoldId, body: &BodyRef<'_>) -> Outcome {
         restore::check_allowed(self, ctx.at, body)?;
+        lookup::check_revision(self, ctx.at, body)?;
         let later = self.later_segments(ctx.at, body)?;
         // All segments change or none, so all are checked before the first is changed.
         if !later.is_empty() {
@@ -277,7 +290,7 @@ impl SeatMap {
             OpRef::Manage(manage) => {
                 let receipt = self.manage(ctx, id.into(), manage)?;
                 // The receipt's version includes the offers that the command led to.
-                offer::scan_if_due(self, ctx);
+                self.pass_on_places(ctx);
                 Ok(Reply::Managed(Receipt { version: self.version, ..receipt }))
             }
         }
@@ -293,15 +306,16 @@ impl SeatMap {
             Manage::Open(..) | Manage::OpenDetailed(..) | Manage::OpenFromFile(..) => {
                 Err(Refusal::TripExists)
             }
-            Manage::Update(update) => update::apply(self, ctx, update),
-            Manage::CancelTrip => lifecycle::cancel(self, ctx),
-            Manage::CancelTripIf(guard) => {
-                lifecycle::check_guard(self, *guard).and_then(|()| lifecycle::cancel(self, ctx))
+            Manage::Update(update) => update::apply(self, ctx, id, update),
+            Manage::CancelTrip => lifecycle::cancel(self, ctx, Cancellation::default()),
+            &Manage::CancelTripIf(guard) => {
+                lifecycle::cancel(self, ctx, Cancellation { guard, ..Cancellation::default() })
             }
-            Manage::CancelNotDeparted(guard) => {
-                lifecycle::check_guard(self, *guard)?;
-                lifecycle::cancel_not_departed(self, ctx)
+            &Manage::CancelNotDeparted(guard) => {
+                let how = Cancellation { guard, ran: Some(false), displace: false };
+                lifecycle::cancel(self, ctx, how)
             }
+            &Manage::CancelTripWith(how) => lifecycle::cancel(self, ctx, how),
             Manage::Delete { archive, force } => lifecycle::delete(self, ctx, *archive, *force),
             Manage::ArchiveIfDue => lifecycle::archive_if_due(self, ctx),
             Manage::SetChannel(spec) => channel::set(self, ctx, spec),

@@ -2,15 +2,18 @@
 
 use std::sync::Arc;
 
+use super::displaced::booking::Booking;
+use super::displaced::rewrite;
 use super::parts::pins;
 use super::waitlist;
 use crate::seat_map::model::{
-    ChangeKind, Correction, HoldState, Receipt, Record, Refusal, TripGuard, stored_wording,
+    Cancellation, Cause, ChangeKind, Correction, HoldState, Receipt, Record, Refusal, TripGuard,
+    gate, stored_wording,
 };
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
 /// Refuses a trip that has changed, or was deleted and opened again.
-pub(super) fn check_guard(map: &SeatMap, guard: TripGuard) -> Result<(), Refusal> {
+fn check_guard(map: &SeatMap, guard: TripGuard) -> Result<(), Refusal> {
     if guard.incarnation.is_some_and(|incarnation| incarnation != map.opened_at.packed()) {
         return Err(stored_wording::trip_reopened());
     }
@@ -24,9 +27,27 @@ pub(super) fn check_version(map: &SeatMap, expected: u64) -> Result<(), Refusal>
     Err(stored_wording::version_differs(map.version, expected))
 }
 
-/// Closes the sale and ends every hold, booking, block and waitlist entry.
-pub(super) fn cancel(map: &mut SeatMap, ctx: ApplyContext) -> Result<Receipt, Refusal> {
-    check_unpinned(map)?;
+/// Closes the sale and ends every hold, block and waitlist entry. Bookings and payments end too,
+/// unless they are displaced.
+pub(super) fn cancel(
+    map: &mut SeatMap,
+    ctx: ApplyContext,
+    how: Cancellation,
+) -> Result<Receipt, Refusal> {
+    check_guard(map, how.guard)?;
+    if how.ran.is_none() && may_have_run(map, ctx) {
+        return Err(Cause::MayHaveRun(()).into());
+    }
+    // A pinned part that is displaced can still be confirmed.
+    if !how.displace {
+        check_unpinned(map)?;
+    }
+    // Feed readers learn that the trip never left before any booking ends.
+    if how.ran == Some(false) && map.trip_details.correction != Some(Correction::NEVER_DEPARTED) {
+        Arc::make_mut(&mut map.trip_details).correction = Some(Correction::NEVER_DEPARTED);
+        map.refresh_route();
+        map.record_update(ctx, None, Vec::new());
+    }
     let rides_over = count_rides_over(map, ctx);
     if !std::mem::replace(&mut map.closed, true) {
         map.record_trip_change(ctx.at, ctx.pos, ChangeKind::SalesClosed);
@@ -34,21 +55,20 @@ pub(super) fn cancel(map: &mut SeatMap, ctx: ApplyContext) -> Result<Receipt, Re
     if !std::mem::replace(&mut map.cancelled, true) {
         map.record_trip_change(ctx.at, ctx.pos, ChangeKind::TripCancelled);
     }
-    Ok(Receipt { rides_over, ..end_all(map, ctx, false) })
+    let receipt = if how.displace { displace_all(map, ctx) } else { end_all(map, ctx, false) };
+    Ok(Receipt { rides_over, ..receipt })
 }
 
-/// Cancels a trip that never left. Feed readers learn that before any booking ends.
-pub(super) fn cancel_not_departed(
-    map: &mut SeatMap,
-    ctx: ApplyContext,
-) -> Result<Receipt, Refusal> {
-    check_unpinned(map)?;
-    if map.trip_details.correction != Some(Correction::NEVER_DEPARTED) {
-        Arc::make_mut(&mut map.trip_details).correction = Some(Correction::NEVER_DEPARTED);
-        map.refresh_route();
-        map.record_update(ctx, None, Vec::new());
+/// Whether only the timetable says that the trip's bookings were used. A shop would keep their
+/// money on that guess.
+fn may_have_run(map: &SeatMap, ctx: ApplyContext) -> bool {
+    if !map.has(gate::CANCEL_AFTER_ARRIVAL) || map.cancelled {
+        return false;
     }
-    cancel(map, ctx)
+    let has_arrived = usize::from(map.departed_stops(ctx.at)) == map.open.stops.len();
+    let was_seen_to_leave = map.trip_details.correction.is_some_and(|it| it.departed_stops > 0);
+    let has_bookings = || map.registry.records().any(|(_, record)| record.state == HoldState::Sold);
+    has_arrived && !was_seen_to_leave && has_bookings()
 }
 
 /// The bookings whose ride is over. A split booking counts once, by its last segment.
@@ -56,9 +76,41 @@ fn count_rides_over(map: &SeatMap, ctx: ApplyContext) -> u32 {
     let Some(progress) = map.progress(ctx.at) else { return 0 };
     let is_over = |record: &Record| {
         let ends_ride = record.split().is_none_or(|split| split.index + 1 == split.count);
-        record.state == HoldState::Sold && ends_ride && progress.is_over(map.legs_of(record))
+        let is_over = match record.sold_ride() {
+            Some(ride) => ride.is_over_after(progress.departed_stops),
+            None => progress.is_over(map.legs_of(record)),
+        };
+        record.state == HoldState::Sold && ends_ride && is_over
     };
     map.registry.records().filter(|(_, record)| is_over(record)).count() as u32
+}
+
+/// Takes the places on the remaining legs from all bookings and payments, and ends the rest.
+fn displace_all(map: &mut SeatMap, ctx: ApplyContext) -> Receipt {
+    let departed_stops = map.departed_stops(ctx.at);
+    let mut receipt = Receipt::default();
+    let is_paid = |slot: &u32| {
+        matches!(map.registry.record(*slot).state, HoldState::Sold | HoldState::Paying)
+    };
+    let (mut paid, others): (Vec<_>, Vec<_>) = map.live_slots().into_iter().partition(is_paid);
+    paid.retain(|&slot| !map.registry.record(slot).is_continuation());
+    for slot in others {
+        map.revoke(ctx, slot);
+        receipt.ended += 1;
+    }
+    for slot in paid {
+        let mut booking = Booking::of(map, slot);
+        let Some(legs) = booking.remaining_legs(departed_stops) else { continue };
+        let lost = booking.places.split_off(legs.from());
+        let settled = booking.settle(map, map.layout(), departed_stops);
+        let is_unchanged = lost.0.is_empty() && settled.ride.as_ref() == Some(&booking.ride);
+        if !is_unchanged {
+            rewrite::replace(map, ctx, slot, settled);
+            receipt.moved += 1;
+        }
+    }
+    waitlist::clear(map, ctx);
+    Receipt { displaced: map.displaced_totals(ctx.at).bookings, ..receipt }
 }
 
 /// Reports what is left and marks the trip for removal by its shard.

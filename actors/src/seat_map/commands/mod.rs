@@ -6,6 +6,7 @@ mod batch;
 mod bundles;
 mod dedup;
 mod dispatch;
+mod displaced;
 mod fares;
 mod lifecycle;
 mod load;
@@ -31,6 +32,6 @@ pub use sale::{
     Availability, ClassPlaces, ClassStatus, Enquiry, EnquiryAnswer, SaleStatus, Summary, ZonePlaces,
 };
 pub use update::{
-    AllocationChange, ClassChange, Departures, Move, Retiming, UnitChange, UpdatePreview,
-    WaitlistChange,
+    AllocationChange, ClassChange, Departures, KeptBooking, Move, Retiming, UnitChange,
+    UpdatePreview, WaitlistChange,
 };

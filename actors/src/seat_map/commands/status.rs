@@ -9,7 +9,7 @@ use crate::seat_map::model::{
     ChangeKind, Command, CommandRef, HoldPlaces, Manage, OpRef, Outcome, Record, Refusal, Reply,
     ReplyStatus, hold_of,
 };
-use crate::seat_map::state::SeatMap;
+use crate::seat_map::state::{SeatMap, shown_places};
 
 impl SeatMap {
     /// The status of an outcome. `original` is its position if replayed; otherwise the command
@@ -55,7 +55,8 @@ impl SeatMap {
         let is_move = |item| matches!(item, Item::Step(step) if step.kind == ChangeKind::SwappedIn);
         let has_moved = |record: &Record| history::items(record.history()).any(is_move);
         record.state.counts_for_buyer().then(|| HoldPlaces {
-            places: record.places.clone(),
+            places: shown_places(record),
+            ride: self.shown_ride(record).map(Box::new),
             legs: self.legs_of(record),
             layout: Arc::clone(&self.definition_of(record).layout),
             moved: has_moved(record) || self.segment_records(record).any(|one| has_moved(&one)),

@@ -201,7 +201,7 @@ struct StoredOwner {
 impl StoredOwner {
     #[inline]
     fn write(out: &mut Writer<'_>, owner: &OwnerState, change: &NewChange<'_>) {
-        let OwnerState { class, fence, expires_at, previous_buyer, note } = owner;
+        let OwnerState { class, fence, expires_at, previous_buyer, note, ride: _ } = owner;
         if let Some(class) = class {
             out.head(varint(owner::CLASS), *class as u64);
         }
@@ -218,7 +218,7 @@ impl StoredOwner {
         }
     }
 
-    fn load(&self, change: &Change) -> OwnerState {
+    fn load(&self, change: &Change, options: Option<&HoldOptions>) -> OwnerState {
         let at = |ms| Timestamp::from_unix_ms(change.at.as_unix_ms().wrapping_add_signed(ms));
         OwnerState {
             class: self.class.and_then(|class| CLASSES.get(class as usize).copied()),
@@ -230,6 +230,7 @@ impl StoredOwner {
                 .and_then(|id| id.parse().ok())
                 .map(Box::new),
             note: self.note.as_ref().map(|text| Box::new(Note::new(text))),
+            ride: options.and_then(HoldOptions::sold_ride).cloned().map(Box::new),
         }
     }
 }
@@ -243,9 +244,10 @@ impl StoredChange {
             let (tag, kind) = decode_key(&mut bytes)?;
             let context = DecodeContext::default();
             match u64::from(tag) {
-                change::VERSION..=change::NUMBERS | change::QUANTITY | change::OWNER => {
-                    change.merge_field(tag, kind, &mut bytes, context)?
-                }
+                change::VERSION..=change::NUMBERS
+                | change::QUANTITY
+                | change::OPTIONS
+                | change::OWNER => change.merge_field(tag, kind, &mut bytes, context)?,
                 _ => skip_field(kind, tag, &mut bytes, context)?,
             }
         }
@@ -288,7 +290,7 @@ impl StoredChange {
             legs: Legs::new(self.from.try_into().ok()?, self.to.try_into().ok()?).ok(),
             places,
         };
-        let owner = self.owner.as_ref().map(|owner| owner.load(&change));
+        let owner = self.owner.as_ref().map(|owner| owner.load(&change, self.options.as_deref()));
         Some((change, owner))
     }
 }

@@ -26,13 +26,14 @@ use crate::seat_map::model::{
 pub(crate) fn of(body: &BodyRef<'_>) -> u64 {
     let BodyRef { op, options, conditions } = body;
     let base = of_op(op);
-    if options.is_empty() && conditions.as_ref().is_none_or(|it| it.is_empty_but_for_names()) {
+    if options.is_empty() && conditions.as_ref().is_none_or(|it| it.has_only_guards()) {
         return base;
     }
     let mut hasher = Fingerprinter::NEW;
     hasher.options(base, options);
     if let Some(conditions) = conditions.as_deref() {
-        let Conditions { from_stop, to_stop, fence, unavailable: _, if_names: _ } = conditions;
+        let Conditions { from_stop, to_stop, fence, unavailable: _, if_names: _, if_revision: _ } =
+            conditions;
         let from_stop = from_stop.clone();
         let to_stop = to_stop.clone();
         let hashed = Conditions { from_stop, to_stop, fence: *fence, ..Conditions::default() };

@@ -13,7 +13,8 @@ use super::wire::{Reader, decode_message, from_bytes, invalid, put_message, to_b
 use super::{command, layout, restore};
 use crate::seat_map::model::{
     Attributes, BundleAction, BundleStep, Conditions, FileHash, HoldOptions, Join, LatePolicy,
-    Manage, RuleScope, RuleSet, StopDetails, Transfer, TripPolicy, Update, ZoneMapping,
+    Manage, NewBlock, OtherZone, RuleScope, RuleSet, StopDetails, StopPatch, Transfer, TripPolicy,
+    Update, ZoneMapping,
 };
 
 #[derive(prost::Message)]
@@ -62,6 +63,16 @@ struct StoredUpdate {
     named_rules: Option<u32>,
     #[prost(uint32, optional, tag = "22")]
     given_rules: Option<u32>,
+    #[prost(bool, tag = "23")]
+    displace: bool,
+    #[prost(message, repeated, tag = "24")]
+    stop_patches: Vec<StopPatch>,
+    #[prost(message, optional, tag = "25")]
+    block: Option<NewBlock>,
+    #[prost(bytes = "vec", repeated, tag = "26")]
+    unblock: Vec<Vec<u8>>,
+    #[prost(message, repeated, tag = "27")]
+    other_zones: Vec<OtherZone>,
 }
 
 #[derive(prost::Message)]
@@ -259,6 +270,10 @@ pub(crate) fn put(out: &mut Vec<u8>, manage: &Manage, layouts: Layouts) {
             out.push(tag::CANCEL_NOT_DEPARTED);
             put_message(out, guard);
         }
+        Manage::CancelTripWith(cancellation) => {
+            out.push(tag::CANCEL_TRIP_WITH);
+            put_message(out, cancellation);
+        }
         Manage::SetClass(update) => {
             out.push(tag::SET_CLASS);
             put_message(out, update);
@@ -343,6 +358,7 @@ pub(crate) fn get(reader: &mut Reader<'_>, resolver: Resolver<'_>) -> Result<Man
         ),
         tag::CANCEL_TRIP_IF => Manage::CancelTripIf(reader.message()?),
         tag::CANCEL_NOT_DEPARTED => Manage::CancelNotDeparted(reader.message()?),
+        tag::CANCEL_TRIP_WITH => Manage::CancelTripWith(reader.message()?),
         tag::SET_CLASS => Manage::SetClass(reader.message()?),
         tag::BUNDLE => Manage::Bundle(reader.message::<StoredStep>()?.load()?),
         tag::RESTORE => Manage::Restore(Box::new(restore::get(reader, resolver)?)),
@@ -365,6 +381,11 @@ fn store_update(update: &Update) -> StoredUpdate {
         layout,
         layout_file,
         force,
+        displace,
+        stop_patches,
+        block,
+        unblock,
+        other_zones,
         if_version,
         source,
         stop_details,
@@ -397,6 +418,11 @@ fn store_update(update: &Update) -> StoredUpdate {
         layout: layout.as_ref().map(|layout| to_bytes(|out| layout.write_canonical(out))),
         layout_file: layout_file.map(|file| file.0),
         force: *force,
+        displace: *displace,
+        stop_patches: stop_patches.clone(),
+        block: block.clone(),
+        unblock: unblock.iter().map(|id| id.as_bytes().to_vec()).collect(),
+        other_zones: other_zones.clone(),
         if_version: *if_version,
         source: *source,
         stop_details: stop_details.clone(),
@@ -441,6 +467,15 @@ fn load_update(stored: StoredUpdate) -> Result<Update, DecodeError> {
             .map(Arc::new),
         layout_file: stored.layout_file.map(FileHash),
         force: stored.force,
+        displace: stored.displace,
+        stop_patches: stored.stop_patches,
+        block: stored.block,
+        unblock: stored
+            .unblock
+            .iter()
+            .map(|id| HoldId::from_slice(id).or(invalid("block id")))
+            .collect::<Result<_, _>>()?,
+        other_zones: stored.other_zones,
         if_version: stored.if_version,
         source: stored.source,
         stop_details: stored.stop_details,

@@ -55,6 +55,7 @@ pub(super) mod manage {
     pub(crate) const CANCEL_NOT_DEPARTED: u8 = 22;
     pub(crate) const OPEN_FROM_FILE: u8 = 23;
     pub(crate) const LOAD: u8 = 24;
+    pub(crate) const CANCEL_TRIP_WITH: u8 = 25;
 }
 
 /// The action of a step of a restore.
@@ -66,6 +67,7 @@ pub(super) mod restore {
     pub(crate) const REJOIN: u8 = 5;
     pub(crate) const FINISH: u8 = 6;
     pub(crate) const REARRANGE_WITH_MAPPING: u8 = 7;
+    pub(crate) const REARRANGE_WITH_RIDES: u8 = 8;
 }
 
 /// The action of a bundle step.

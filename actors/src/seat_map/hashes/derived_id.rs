@@ -17,6 +17,7 @@ enum Seed {
     Variant,
     Join,
     Segment,
+    Block,
 }
 
 /// The id of the command that opens `trip`.
@@ -35,6 +36,11 @@ pub fn of_segment(booking: HoldId, index: u32) -> HoldId {
         0 => booking,
         _ => hash(&[&booking.as_bytes()[..], &index.to_be_bytes()].concat(), Seed::Segment).into(),
     }
+}
+
+/// The id of the block that an update makes. The update's own id names its outcome.
+pub fn of_block(update: CommandId) -> HoldId {
+    hash(update.as_bytes(), Seed::Block).into()
 }
 
 /// The id of a payment, confirm, release or cancel. Other commands need their own.

@@ -10,6 +10,7 @@ use super::open::Open;
 use super::policy::TripPolicy;
 use super::refusal::Class;
 use super::reply::Places;
+use super::ride::Ride;
 
 /// One change of a trip.
 #[derive(Clone, Debug, PartialEq)]
@@ -136,6 +137,8 @@ pub struct OwnerState {
     pub previous_buyer: Option<Box<BuyerId>>,
     /// The reason for a block, if it has one.
     pub note: Option<Box<Note>>,
+    /// What was sold, if its places differ from that. It is stored with the owner's options.
+    pub ride: Option<Box<Ride>>,
 }
 
 /// What it takes to undo a [`Change`].

@@ -6,8 +6,8 @@ use proto::ids::SeatNo;
 use super::invalid_option::InvalidOption;
 use super::limits::{MAX_SEATS, MAX_STOP_NAME_BYTES};
 
-/// The stops and excluded seats of a hold, the fence of a cancel, or the names id of any command
-/// that names places.
+/// The stops and excluded seats of a hold, the fence of a cancel, the names id of any command that
+/// names places, or the revision of any command on a booking.
 #[derive(Clone, PartialEq, Eq, prost::Message)]
 #[non_exhaustive]
 pub struct Conditions {
@@ -29,6 +29,10 @@ pub struct Conditions {
     /// not part of the fingerprint either.
     #[prost(fixed64, tag = "5")]
     pub if_names: u64,
+    /// The revision that the hold or booking must have, or 0 to skip the check. It is not part of
+    /// the fingerprint. Needs cluster version 8.
+    #[prost(uint64, tag = "6")]
+    pub if_revision: u64,
 }
 
 impl Conditions {
@@ -38,14 +42,16 @@ impl Conditions {
         fence: None,
         unavailable: Vec::new(),
         if_names: 0,
+        if_revision: 0,
     };
 
     /// Whether no field is set.
     pub fn is_empty(&self) -> bool {
-        self.if_names == 0 && self.is_empty_but_for_names()
+        self.if_names == 0 && self.if_revision == 0 && self.has_only_guards()
     }
 
-    pub(crate) fn is_empty_but_for_names(&self) -> bool {
+    /// Whether no field is set but those that a retry may change: the names id and the revision.
+    pub(crate) fn has_only_guards(&self) -> bool {
         !self.names_stops() && self.fence.is_none() && self.unavailable.is_empty()
     }
 
@@ -61,7 +67,22 @@ impl Conditions {
 
     /// Checks conditions that are not empty for a kind of command.
     pub(crate) fn validate_for(&self, kind: CommandKind) -> Result<(), InvalidOption> {
+        let changes_a_booking = matches!(
+            kind,
+            CommandKind::Extend
+                | CommandKind::BeginPayment
+                | CommandKind::Confirm
+                | CommandKind::Release
+                | CommandKind::Cancel
+                | CommandKind::Swap
+                | CommandKind::Transfer
+        );
+        let has_only_revision = self.if_names == 0 && self.has_only_guards();
         let (field, reason) = match kind {
+            _ if self.if_revision != 0 && !changes_a_booking => {
+                ("if_revision", "applies only to commands on a hold or booking")
+            }
+            _ if has_only_revision => return Ok(()),
             CommandKind::HoldBest => return self.validate_stops(),
             _ if !self.unavailable.is_empty() => {
                 ("unavailable", "applies only to best-available holds")
@@ -76,7 +97,7 @@ impl Conditions {
             | CommandKind::SetClass
             | CommandKind::SetClasses
             | CommandKind::UpdateTrip
-                if self.is_empty_but_for_names() =>
+                if self.has_only_guards() =>
             {
                 return Ok(());
             }
@@ -87,7 +108,7 @@ impl Conditions {
 
     /// Checks the conditions that a waitlist entry keeps.
     pub(crate) fn validate_entry(&self) -> Result<(), InvalidOption> {
-        if self.if_names != 0 {
+        if self.if_names != 0 || self.if_revision != 0 {
             let reason = "belongs to the command, not to its waitlist entry".into();
             return Err(InvalidOption { field: "if_names", reason });
         }
@@ -95,7 +116,7 @@ impl Conditions {
     }
 
     fn validate_stops(&self) -> Result<(), InvalidOption> {
-        let Self { from_stop, to_stop, fence, unavailable, if_names: _ } = self;
+        let Self { from_stop, to_stop, fence, unavailable, if_names: _, if_revision: _ } = self;
         if unavailable.len() > MAX_SEATS.div_ceil(8) {
             let reason = "has more seats than any layout".into();
             return Err(InvalidOption { field: "unavailable", reason });

@@ -83,3 +83,12 @@ pub const RULE_SCOPES: ClusterVersion = ClusterVersion::V8;
 pub const GUARDED_LEGS: ClusterVersion = ClusterVersion::V8;
 /// A ride that is over is not sold.
 pub const RIDES_OVER: ClusterVersion = ClusterVersion::V8;
+/// A booking that does not fit keeps its ride, and gets the places that exist or appear.
+pub const DISPLACEMENT: ClusterVersion = ClusterVersion::V8;
+/// A command can require the revision of its booking.
+pub const BOOKING_REVISIONS: ClusterVersion = ClusterVersion::V8;
+/// An update can patch single stops. Expected times stay in order, and a stop that was left stays
+/// left while the trip is under way.
+pub const STOP_PATCHES: ClusterVersion = ClusterVersion::V8;
+/// Cancelling a trip whose times have passed must say whether it ran.
+pub const CANCEL_AFTER_ARRIVAL: ClusterVersion = ClusterVersion::V8;

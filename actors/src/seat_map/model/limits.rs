@@ -139,8 +139,15 @@ pub const MAX_CLASS_NAME_BYTES: usize = 32;
 /// Maximum seats of a table or compartment, and of the choice that a refusal offers instead.
 pub const MAX_UNIT_SEATS: usize = 32;
 
-/// Maximum segments of a split booking. Each takes a search.
+/// Maximum segments of a split booking when it is sold. Each takes a search.
 pub const MAX_SEGMENTS: usize = 8;
+/// Maximum segments of a booking that was displaced. It allows a seat change at every stop of the
+/// longest known train routes.
+pub const MAX_DISPLACED_SEGMENTS: usize = 128;
+/// Maximum stops that a shortened ride remembers, including both its ends.
+pub(crate) const MAX_RIDE_STOPS: usize = 64;
+/// Maximum entries in the list of other zones of an update. Each displaced booking stores its own.
+pub const MAX_OTHER_ZONES: usize = 64;
 
 /// How long a part of a bundle stays pinned before its shard asks for recovery, and the interval
 /// at which it asks again, in milliseconds. A confirm normally takes a few log entries.

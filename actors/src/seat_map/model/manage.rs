@@ -16,6 +16,7 @@ use super::gate;
 use super::layout::Layout;
 use super::load::Load;
 use super::open::{Open, Rules, Stop};
+use super::patches::{NewBlock, OtherZone, StopPatch};
 use super::policy::TripPolicy;
 use super::refusal::{Cause, Refusal};
 use super::restore::RestoreStep;
@@ -68,6 +69,8 @@ pub enum Manage {
     OpenFromFile(Arc<Open>, TripPolicy, Arc<TripDetails>, FileHash),
     /// Book given places under the id of the command. Not deduplicated.
     Load(Box<Load>),
+    /// Like [`Manage::CancelTripIf`], with the choices of cluster version 8.
+    CancelTripWith(Cancellation),
 }
 
 impl Manage {
@@ -86,9 +89,10 @@ impl Manage {
                 CommandKind::OpenTrip
             }
             Self::Update(_) => CommandKind::UpdateTrip,
-            Self::CancelTrip | Self::CancelTripIf(_) | Self::CancelNotDeparted(_) => {
-                CommandKind::CancelTrip
-            }
+            Self::CancelTrip
+            | Self::CancelTripIf(_)
+            | Self::CancelNotDeparted(_)
+            | Self::CancelTripWith(_) => CommandKind::CancelTrip,
             Self::Delete { .. } => CommandKind::DeleteTrip,
             Self::ArchiveIfDue => CommandKind::ArchiveIfDue,
             Self::SetChannel(_) => CommandKind::SetChannel,
@@ -116,6 +120,21 @@ pub struct TripGuard {
     pub incarnation: Option<u64>,
 }
 
+/// How a trip is cancelled.
+#[derive(Clone, Copy, PartialEq, Eq, prost::Message)]
+#[non_exhaustive]
+pub struct Cancellation {
+    /// The state that the trip must have.
+    #[prost(message, required, tag = "1")]
+    pub guard: TripGuard,
+    /// Whether the trip has left the stops whose times have passed. If false, it has left none.
+    #[prost(bool, optional, tag = "2")]
+    pub ran: Option<bool>,
+    /// Keep the bookings and payments without their places, instead of ending them.
+    #[prost(bool, tag = "3")]
+    pub displace: bool,
+}
+
 /// A change to a trip's definition. `None` keeps the current value.
 #[derive(Clone, Debug, Default, PartialEq)]
 #[non_exhaustive]
@@ -139,8 +158,20 @@ pub struct Update {
     pub layout: Option<Arc<Layout>>,
     /// The file that `layout` was read from. Needs cluster version 8.
     pub layout_file: Option<FileHash>,
-    /// End what does not fit and shrink allocations, instead of refusing.
+    /// Like `displace`, but end the bookings that get no place and are not on board. Before
+    /// cluster version 8 it ends all that do not fit.
     pub force: bool,
+    /// Keep the bookings and payments that do not fit, end such holds and blocks, and shrink
+    /// allocations, instead of refusing. Needs cluster version 8, like the next four fields.
+    pub displace: bool,
+    /// Changes of single stops. They cannot be combined with `stops`.
+    pub stop_patches: Vec<StopPatch>,
+    /// A block to make, which may take sold places.
+    pub block: Option<NewBlock>,
+    /// The blocks to lift.
+    pub unblock: Vec<HoldId>,
+    /// The zones that the bookings which lack a place may use, in order of preference.
+    pub other_zones: Vec<OtherZone>,
     /// Refuse unless the trip has this version.
     pub if_version: Option<u64>,
     /// See [`TripPolicy::source`].
@@ -160,7 +191,7 @@ pub struct Update {
     pub departed_stops: Option<u32>,
     /// Whether new planned times are a delay, which leaves past departures alone.
     pub keep_past_departures: bool,
-    /// Whether rides are shortened if the trip ends before their destination.
+    /// Consents to shorter rides. Before cluster version 8, only if the trip ends early.
     pub shorten_rides: bool,
 }
 
@@ -187,6 +218,11 @@ impl Update {
         }
     }
 
+    /// Whether it can move bookings although the definition stays the same.
+    pub(crate) fn changes_occupants(&self) -> bool {
+        self.block.is_some() || !self.unblock.is_empty() || !self.other_zones.is_empty()
+    }
+
     /// The lowest cluster version at which it may be logged.
     pub fn min_version(&self) -> ClusterVersion {
         if self.layout_file.is_some() {
@@ -194,6 +230,12 @@ impl Update {
         }
         if self.rule_scope != RuleScope::All {
             return gate::RULE_SCOPES;
+        }
+        if !self.stop_patches.is_empty() {
+            return gate::STOP_PATCHES;
+        }
+        if self.displace || self.changes_occupants() {
+            return gate::DISPLACEMENT;
         }
         ClusterVersion::OLDEST_LIVE
     }

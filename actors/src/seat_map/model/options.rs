@@ -13,6 +13,7 @@ use smol_str::SmolStr;
 use super::bundle::BundleMark;
 use super::invalid_option::InvalidOption;
 use super::limits::{MAX_CHANNEL_NAME_BYTES, MAX_CLASS_NAME_BYTES};
+use super::ride::Ride;
 use super::ride_note::RideNote;
 use super::split::Split;
 
@@ -78,11 +79,19 @@ impl HoldOptions {
 
     /// If an update has shortened its ride, the name of the stop that it was booked to.
     pub fn booked_to(&self) -> Option<&str> {
-        self.ride.as_ref()?.booked_to.as_deref()
+        match self.sold_ride() {
+            Some(ride) => ride.ends_elsewhere().then(|| ride.to_stop()),
+            None => self.ride.as_ref()?.booked_to.as_deref(),
+        }
     }
 
-    /// Whether its ride was over when an update took its places away. It keeps them as a record,
-    /// and occupies none in the present layout.
+    /// What was sold, if its places differ from that.
+    pub fn sold_ride(&self) -> Option<&Ride> {
+        self.ride.as_ref()?.sold.as_ref()
+    }
+
+    /// Whether it occupies no place in the present layout, because its ride is over or it is
+    /// displaced. The places that it lists are the last that it had.
     pub fn is_unseated(&self) -> bool {
         self.ride.as_ref().is_some_and(|note| note.is_unseated)
     }

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use prost::Message as _;
 use proto::ids::{BuyerId, Fence, HoldId, Legs, LogPosition, Timestamp};
 
 use super::arguments::Note;
@@ -11,6 +12,7 @@ use super::hold_state::HoldState;
 use super::limits::PIN_CHECK_MS;
 use super::options::{KeptOptions, OptionsRef};
 use super::reply::{Grant, Places, Reply};
+use super::ride::Ride;
 use super::ride_note::RideNote;
 use super::split::Split;
 
@@ -70,7 +72,13 @@ impl Record {
     /// Roughly the bytes that it owns on the heap. Short texts count although they are inline.
     pub(crate) fn heap_bytes(&self) -> usize {
         let Some(extra) = &self.extra else { return 0 };
-        let options = |options: &KeptOptions| size_of::<KeptOptions>() + options.reference.len();
+        let options = |options: &KeptOptions| {
+            let ride = options
+                .ride
+                .as_ref()
+                .map_or(0, |note| size_of::<RideNote>() + 4 * note.encoded_len());
+            size_of::<KeptOptions>() + options.reference.len() + ride
+        };
         size_of::<Extra>()
             + extra.history.capacity()
             + extra.first.as_ref().map_or(0, |_| size_of::<Grant>())
@@ -165,6 +173,23 @@ impl Record {
     #[inline]
     pub(crate) fn ride_note(&self) -> Option<&RideNote> {
         self.stored_options()?.ride.as_deref()
+    }
+
+    /// Whether an update has left its booking with other places or another ride than were sold.
+    #[inline]
+    pub(crate) fn differs_from_sale(&self) -> bool {
+        self.ride_note().is_some_and(|note| note.sold.is_some() || note.booked_to.is_some())
+    }
+
+    /// What was sold, if the places of its booking differ from that.
+    #[inline]
+    pub(crate) fn sold_ride(&self) -> Option<&Ride> {
+        self.ride_note()?.sold.as_ref()
+    }
+
+    /// The id of its booking, which is that of the first segment.
+    pub(crate) fn booking(&self) -> HoldId {
+        self.split().map_or(self.id, Split::booking)
     }
 
     /// A note in which no field remains set is removed.

@@ -205,7 +205,7 @@ pub struct Rejection {
     #[prost(uint32, tag = "7")]
     pub available: u32,
     /// Takes the place of `message` in refusals that are newer than cluster version 5.
-    #[prost(oneof = "Cause", tags = "8, 9, 10, 11, 12, 13, 14")]
+    #[prost(oneof = "Cause", tags = "8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22")]
     pub(super) cause: Option<Cause>,
 }
 
@@ -236,17 +236,90 @@ pub(crate) enum Cause {
     /// An update leaves out rules that the trip has set. These are the bits of their `RuleSet`.
     #[prost(uint32, tag = "14")]
     ResetsRules(u32),
+    /// The command requires another revision than its booking has. It has this one.
+    #[prost(uint64, tag = "15")]
+    RevisionDiffers(u64),
+    /// An update lacks the consent for the holds, bookings or blocks that do not fit.
+    #[prost(message, tag = "16")]
+    DoNotFit(Misfits),
+    /// The times of a trip have passed, and its cancellation does not say whether it ran.
+    #[prost(message, tag = "17")]
+    MayHaveRun(()),
+    /// A command of a batch takes places, although an earlier one has freed some for a displaced
+    /// booking.
+    #[prost(message, tag = "18")]
+    DisplacedFirst(()),
+    /// The patch of a stop is invalid.
+    #[prost(message, tag = "19")]
+    InvalidPatch(PatchFault),
+    /// The update names more other zones than allowed.
+    #[prost(message, tag = "20")]
+    TooManyOtherZones(()),
+    /// The block of an update has both seats and a quantity or neither, or only past legs.
+    #[prost(message, tag = "21")]
+    InvalidBlock(()),
+    /// The command would change the seats of a booking that has none.
+    #[prost(message, tag = "22")]
+    NoPlaces(()),
+}
+
+/// The holds, bookings and blocks for which an update lacks consent.
+#[derive(Clone, PartialEq, Eq, prost::Message)]
+pub(crate) struct Misfits {
+    #[prost(uint32, tag = "1")]
+    pub(crate) count: u32,
+    /// How many of them only get a shorter ride.
+    #[prost(uint32, tag = "2")]
+    pub(crate) only_shortened: u32,
+    /// The id of the first, and why it does not fit.
+    #[prost(string, tag = "3")]
+    pub(crate) first: String,
+    #[prost(string, tag = "4")]
+    pub(crate) reason: String,
+}
+
+/// What is wrong with the patch of a stop.
+#[derive(Clone, PartialEq, Eq, prost::Message)]
+pub(crate) struct PatchFault {
+    /// Its place among the patches, from 0.
+    #[prost(uint32, tag = "1")]
+    pub(crate) place: u32,
+    #[prost(enumeration = "PatchFaultKind", tag = "2")]
+    pub(crate) kind: i32,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, prost::Enumeration)]
+pub(crate) enum PatchFaultKind {
+    /// The trip does not call at the stop, or not at that index.
+    UnknownStop = 0,
+    /// The trip calls there more than once.
+    AmbiguousStop = 1,
+    /// The update also replaces all stops.
+    WithStops = 2,
+    /// An earlier patch is for the same stop.
+    Repeated = 3,
+    /// Its expected times are before those of an earlier stop, or it departs before it arrives.
+    OutOfOrder = 4,
 }
 
 impl From<Cause> for Refusal {
     fn from(cause: Cause) -> Self {
         let code = match cause {
             Cause::NamesChanged(()) | Cause::BareLegs(()) => RejectionCode::NamesChanged,
-            Cause::RestoreOutdated(()) => RejectionCode::VersionMismatch,
+            Cause::RestoreOutdated(()) | Cause::RevisionDiffers(_) => {
+                RejectionCode::VersionMismatch
+            }
+            Cause::DoNotFit(_) => RejectionCode::BookingsAffected,
             Cause::RestoreMalformed(())
             | Cause::TooManyDepartedStops(_)
+            | Cause::MayHaveRun(())
+            | Cause::InvalidPatch(_)
+            | Cause::TooManyOtherZones(())
+            | Cause::InvalidBlock(())
             | Cause::ResetsRules(_) => RejectionCode::InvalidArgument,
-            Cause::Unseated(()) => RejectionCode::NotSupported,
+            Cause::Unseated(()) | Cause::DisplacedFirst(()) | Cause::NoPlaces(()) => {
+                RejectionCode::NotSupported
+            }
         };
         let rejection = Rejection { code: code.into(), cause: Some(cause), ..Rejection::default() };
         debug_assert!(

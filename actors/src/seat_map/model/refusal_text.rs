@@ -2,7 +2,10 @@
 
 use std::fmt::{self, Display};
 
-use super::refusal::{BatchFault, Cause, Class, Refusal, SeatRef, Taken};
+use super::limits::MAX_OTHER_ZONES;
+use super::refusal::{
+    BatchFault, Cause, Class, Misfits, PatchFault, PatchFaultKind, Refusal, SeatRef, Taken,
+};
 use super::rule_scope::RuleSet;
 use crate::collections::InlineVec;
 
@@ -142,7 +145,53 @@ impl fmt::Display for Cause {
                  rule_fields. It leaves out {}",
                 Vec::from_iter(RuleSet(*bits).names()).join(", ")
             ),
+            Self::RevisionDiffers(revision) => {
+                write!(f, "the booking has changed since it was read; its revision is {revision}")
+            }
+            Self::DoNotFit(misfits) => misfits.fmt(f),
+            Self::MayHaveRun(()) => f.write_str(
+                "the trip's times have passed; say whether it ran, with ran or not_departed",
+            ),
+            Self::DisplacedFirst(()) => f.write_str(
+                "the places that the batch frees go to displaced bookings first; send the \
+                 commands one by one",
+            ),
+            Self::InvalidPatch(fault) => fault.fmt(f),
+            Self::TooManyOtherZones(()) => {
+                write!(f, "other_zones: at most {MAX_OTHER_ZONES} are allowed")
+            }
+            Self::InvalidBlock(()) => f.write_str(
+                "block: it needs either seats or a zone and a quantity, on legs that are not past",
+            ),
+            Self::NoPlaces(()) => {
+                f.write_str("the booking has no place; cancel it as a whole or by quantity")
+            }
         }
+    }
+}
+
+impl fmt::Display for Misfits {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { count, only_shortened, first, reason } = self;
+        write!(f, "holds, bookings or blocks would not fit ({count}), such as {first}: {reason}")?;
+        f.write_str("; set displace to keep the bookings")?;
+        if only_shortened == count {
+            f.write_str(", shorten_rides to allow only shorter rides")?;
+        }
+        f.write_str(", or force to end those that get no place")
+    }
+}
+
+impl fmt::Display for PatchFault {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let problem = match self.kind() {
+            PatchFaultKind::UnknownStop => "the trip does not call at this stop",
+            PatchFaultKind::AmbiguousStop => "the trip calls there more than once; add its index",
+            PatchFaultKind::WithStops => "it cannot be combined with stops",
+            PatchFaultKind::Repeated => "an earlier patch is for the same stop",
+            PatchFaultKind::OutOfOrder => "its times are before an earlier time of the trip",
+        };
+        write!(f, "stop_patches[{}]: {problem}", self.place)
     }
 }
 

@@ -8,6 +8,7 @@ use super::arguments::SeatList;
 use super::hold_state::HoldState;
 use super::layout::Layout;
 use super::refusal::Refusal;
+use super::ride::Ride;
 use super::split::SeatSegment;
 
 /// The result of a command.
@@ -139,6 +140,8 @@ pub struct HoldPlaces {
     pub moved: bool,
     /// All segments of a split booking. `places` and `legs` are those of the first.
     pub segments: Vec<SeatSegment>,
+    /// What was sold, if its places differ from that. `places` is then empty if it has none.
+    pub ride: Option<Box<Ride>>,
 }
 
 /// What a hold was granted.
@@ -213,6 +216,14 @@ impl Places {
         }
     }
 
+    /// The zone and the number of general-admission places.
+    pub fn standing(&self) -> Option<(ZoneNo, u32)> {
+        match *self {
+            Self::Seats(_) => None,
+            Self::Quantity { zone, count } => Some((zone, count)),
+        }
+    }
+
     /// The numbered seats; none for general admission.
     pub fn seats(&self) -> &[proto::ids::SeatNo] {
         match self {
@@ -257,4 +268,29 @@ pub struct Receipt {
     /// The fence of a loaded booking.
     #[prost(uint64, tag = "7")]
     pub fence: u64,
+    /// The trip's displaced bookings after an update or a cancellation. 0 before cluster version 8.
+    #[prost(uint32, tag = "8")]
+    pub displaced: u32,
+    /// The bookings that were displaced before an update, and have all their places after it.
+    #[prost(uint32, tag = "9")]
+    pub seated: u32,
+    /// The two halves of the id of the block that an update has made.
+    #[prost(fixed64, tag = "10")]
+    pub(crate) block_high: u64,
+    #[prost(fixed64, tag = "11")]
+    pub(crate) block_low: u64,
+}
+
+impl Receipt {
+    /// The block that an update has made.
+    pub fn block(&self) -> Option<HoldId> {
+        let number = u128::from(self.block_high) << 64 | u128::from(self.block_low);
+        HoldId::new(number.to_be_bytes()).ok()
+    }
+
+    pub(crate) fn set_block(&mut self, block: HoldId) {
+        let number = u128::from_be_bytes(*block.as_bytes());
+        self.block_high = (number >> 64) as u64;
+        self.block_low = number as u64;
+    }
 }

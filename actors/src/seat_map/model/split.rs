@@ -4,11 +4,11 @@
 
 use std::sync::Arc;
 
-use proto::ids::{HoldId, Legs};
+use proto::ids::{HoldId, Legs, ZoneNo};
 
 use super::arguments::SeatList;
 use super::layout::Layout;
-use super::limits::MAX_SEGMENTS;
+use super::limits::MAX_DISPLACED_SEGMENTS;
 
 /// Makes a record one segment of a split booking.
 #[derive(Clone, PartialEq, Eq, prost::Message)]
@@ -31,7 +31,7 @@ impl Split {
 
     pub(super) fn is_valid(&self) -> bool {
         HoldId::from_slice(&self.booking).is_ok()
-            && (2..=MAX_SEGMENTS).contains(&(self.count as usize))
+            && (2..=MAX_DISPLACED_SEGMENTS).contains(&(self.count as usize))
             && self.index < self.count
     }
 
@@ -48,6 +48,9 @@ pub struct SeatSegment {
     pub hold: HoldId,
     /// Its seats, ascending.
     pub seats: SeatList,
+    /// Its general-admission zone and places, if it has no seats. Only a booking with a
+    /// [`Ride`](super::Ride) has such segments.
+    pub standing: Option<(ZoneNo, u32)>,
     /// Its legs.
     pub legs: Legs,
     /// The layout that its seats refer to, if that is not the one of the record that was asked

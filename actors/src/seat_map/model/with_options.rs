@@ -37,6 +37,17 @@ impl CommandBody {
     /// 0 removes the requirement.
     pub fn if_names(self, names_id: u64) -> Result<Self, InvalidOption> {
         let conditions = Conditions { if_names: names_id, ..self.conditions().clone() };
+        self.replace_conditions(conditions)
+    }
+
+    /// Requires its hold or booking to have this revision, after the options and other conditions
+    /// were attached. 0 removes the requirement.
+    pub fn if_revision(self, revision: u64) -> Result<Self, InvalidOption> {
+        let conditions = Conditions { if_revision: revision, ..self.conditions().clone() };
+        self.replace_conditions(conditions)
+    }
+
+    fn replace_conditions(self, conditions: Conditions) -> Result<Self, InvalidOption> {
         match self {
             Self::WithOptions(with) => with.base.with_options(with.options)?,
             base => base,

@@ -31,6 +31,8 @@ impl SeatMap {
         self.publish_change(at, pos, kind, slot, &places, lists_places);
         if lists_places {
             self.add_to_history(at, pos, kind, slot, places);
+        } else if kind != ChangeKind::Extended && self.has(gate::BOOKING_REVISIONS) {
+            self.registry.record_mut(slot).edit_ride_note(|note| note.changed_at = pos.packed());
         }
     }
 
@@ -66,7 +68,8 @@ impl SeatMap {
             ChangeKind::Paying => record.state == HoldState::Held,
             _ => true,
         };
-        if is_history && self.has(gate::HOLD_HISTORY) {
+        // A change without places comes with others that have the same position.
+        if is_history && places.count() > 0 && self.has(gate::HOLD_HISTORY) {
             let step = Step { version, pos, at, kind, legs: record.legs, places };
             history::put_step(&mut self.registry.record_mut(slot).extra_mut().history, &step);
         }
@@ -99,7 +102,7 @@ impl SeatMap {
             kind,
             hold: Some(record.id),
             buyer: record.buyer.borrowed(),
-            legs: Some(self.legs_of(record)),
+            legs: Some(if lists_places { record.legs } else { self.legs_of(record) }),
             places: if lists_places { places } else { &no_places },
             before: record.state.class(),
             owner: self.has(gate::SELF_CONTAINED_CHANGES).then(|| owner_state(record, kind)),
@@ -134,6 +137,7 @@ impl SeatMap {
         pos: LogPosition,
         kind: ChangeKind,
     ) {
+        self.schedule_seating();
         self.schedule_waitlist_scan();
         let change = self.next_change(at, pos, kind);
         self.push_change(&change, None, Vec::new());
@@ -147,6 +151,7 @@ impl SeatMap {
         replaced: Option<Replaced>,
         channels: Vec<Channel>,
     ) {
+        self.schedule_seating();
         self.schedule_waitlist_scan();
         let change = self.next_change(ctx.at, ctx.pos, ChangeKind::Updated);
         self.push_change(&change, replaced.as_ref(), channels);
@@ -258,5 +263,7 @@ fn owner_state(record: &Record, kind: ChangeKind) -> OwnerState {
         expires_at: state.can_expire().then_some(record.deadline),
         previous_buyer: if kind == Transferred { previous_buyer() } else { None },
         note: (!record.note().is_empty()).then(|| Box::new(Note::new(record.note()))),
+        // The change is written with the record's options, which include it.
+        ride: None,
     }
 }

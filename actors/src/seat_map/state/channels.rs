@@ -95,16 +95,30 @@ impl Channels {
         places: &Places,
         change: fn(&mut Counters, ZoneNo, Legs, Class, u32),
     ) {
+        if self.0.is_some() {
+            self.count_on(layout, record.channel(), record.legs, places, change);
+        }
+    }
+
+    /// Like [`Channels::count`], for places of this channel on these legs.
+    pub(super) fn count_on(
+        &mut self,
+        layout: &Layout,
+        seller: &str,
+        legs: Legs,
+        places: &Places,
+        change: fn(&mut Counters, ZoneNo, Legs, Class, u32),
+    ) {
         let Some(Indexed { list, by_seat }) = self.0.as_deref_mut() else { return };
-        if let Some(own) = list.iter_mut().find(|channel| channel.spec.name == record.channel()) {
+        if let Some(own) = list.iter_mut().find(|channel| channel.spec.name == seller) {
             for (zone, count) in by_zone(layout, places) {
-                change(&mut own.counters, zone, record.legs, USED, count);
+                change(&mut own.counters, zone, legs, USED, count);
             }
         }
         for &seat in places.seats() {
             for index in indexes(by_seat.get(seat.index()).copied().unwrap_or(0)) {
                 let counters = &mut list[index].counters;
-                change(counters, layout.zone_of(seat), record.legs, OCCUPIED, 1);
+                change(counters, layout.zone_of(seat), legs, OCCUPIED, 1);
             }
         }
     }

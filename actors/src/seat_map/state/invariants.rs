@@ -51,7 +51,8 @@ pub enum Violation {
     Deadlines,
     /// A buyer's counter is not the sum of the buyer's live holds and bookings.
     Buyers,
-    /// The id index does not match the records, the idempotency log and the waitlist.
+    /// The id index or the index of displaced bookings does not match the records, the idempotency
+    /// log and the waitlist.
     Ids,
     /// The idempotency log is inconsistent or exceeds its limit.
     Memory,
@@ -126,15 +127,27 @@ fn check_records(map: &SeatMap) -> Result<(), Violation> {
     Ok(())
 }
 
-/// Whether all segments of a split booking are live, alike and consecutive.
+/// Whether all segments of a split booking are live, alike and in order. Without a stored ride they
+/// must also be consecutive.
 pub(in crate::seat_map) fn is_in_step_with_segments(map: &SeatMap, record: &Record) -> bool {
     let Some(split) = record.split() else { return true };
+    // The first segment checks all others.
+    if split.index > 0 {
+        let first = map.registry.live_slot(split.booking()).map(|slot| map.registry.record(slot));
+        let count = first.and_then(Record::split).map(|first| first.count);
+        return count == Some(split.count);
+    }
     let segments = split.ids().map(|id| Some(map.registry.record(map.registry.live_slot(id)?)));
     let Some(segments) = segments.collect::<Option<Vec<_>>>() else { return false };
     map.has_splits
         && segments.is_sorted_by(|a, b| {
+            let is_in_order = match a.sold_ride() {
+                Some(_) => a.legs.from() <= b.legs.from() && !a.is_unseated() && !b.is_unseated(),
+                None => map.legs_of(a).to() == map.legs_of(b).from(),
+            };
             (a.state, a.deadline, &a.buyer) == (b.state, b.deadline, &b.buyer)
-                && map.legs_of(a).to() == map.legs_of(b).from()
+                && a.sold_ride() == b.sold_ride()
+                && is_in_order
         })
 }
 
@@ -224,7 +237,8 @@ fn check_ids(map: &SeatMap) -> Result<(), Violation> {
     let sound = registry.id_count() == registry.record_count() + registry.idempotency().len()
         && registry.records().all(live)
         && registry.idempotency().iter().all(finished)
-        && map.is_waitlist_consistent();
+        && map.is_waitlist_consistent()
+        && map.is_displaced_index_consistent();
     if sound { Ok(()) } else { Err(Violation::Ids) }
 }
 

@@ -14,6 +14,7 @@ use super::occupancy::Occupancy;
 use super::registry::Registry;
 use super::report::Report;
 use super::revisions::Revision;
+use super::rides::Displaced;
 use super::terms::Terms;
 use super::waitlist::Waitlist;
 use crate::seat_map::model::{
@@ -68,6 +69,8 @@ pub struct SeatMap {
     pub(in crate::seat_map) classes: Classes,
     /// The parties that wait for places; `None` if there are none.
     pub(in crate::seat_map) waitlist: Option<Box<Waitlist>>,
+    /// The bookings that lack a place; `None` if there are none.
+    pub(in crate::seat_map) displaced: Option<Box<Displaced>>,
     /// Earlier definitions, oldest first.
     pub(in crate::seat_map) revisions: Box<[Revision]>,
     /// Where changes are written: the trip's own journal, or one lent to it.
@@ -150,6 +153,7 @@ impl SeatMap {
             policy: TripPolicy::default(),
             channels: Channels::default(),
             waitlist: None,
+            displaced: None,
             revisions: Box::default(),
             first_definition: None,
             restore: None,
@@ -279,11 +283,14 @@ impl SeatMap {
         self.clock
     }
 
-    /// When the next hold or payment window ends, or the waitlist needs a scan: propose `Expire`
-    /// then.
+    /// When the next hold or payment window ends, or places can appear for displaced bookings or
+    /// the waitlist: propose `Expire` then.
     #[inline]
     pub fn next_deadline(&self) -> Option<Timestamp> {
-        let expiry = self.deadlines.earliest();
+        let mut expiry = self.deadlines.earliest();
+        if self.displaced.is_some() {
+            expiry = expiry.into_iter().chain(self.next_seating()).min();
+        }
         match self.waitlist.as_ref().and_then(|waitlist| waitlist.wake_at) {
             Some(wake_at) => Some(expiry.map_or(wake_at, |expiry| expiry.min(wake_at))),
             None => expiry,

@@ -28,6 +28,7 @@ pub(super) mod revisions;
 mod rewind;
 #[cfg(test)]
 mod rewind_tests;
+mod rides;
 mod savepoint;
 mod spill;
 pub(super) mod steps;
@@ -43,7 +44,9 @@ pub(super) use occupancy::Occupancy;
 pub use pages::{KeptPages, PagesToWrite};
 pub(crate) use prefetch::CountStage;
 pub use prefetch::Link;
+pub(super) use queries::shown_places;
 pub use queries::{HoldDetails, HoldFilter};
 pub(crate) use rewind::Rewind;
+pub use rides::DisplacedTotals;
 pub use spill::{RetiredIds, SpillStore};
 pub use view::{Counts, HoldView, Owner, SeatStory, View};

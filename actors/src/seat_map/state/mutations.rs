@@ -26,7 +26,8 @@ impl Ending {
         Self { state: HoldState::Cancelled, change: ChangeKind::Cancelled };
     pub(in crate::seat_map) const UNBLOCKED: Self =
         Self { state: HoldState::Unblocked, change: ChangeKind::Unblocked };
-    const SWAPPED_OUT: Self = Self { state: HoldState::Released, change: ChangeKind::SwappedOut };
+    pub(in crate::seat_map) const SWAPPED_OUT: Self =
+        Self { state: HoldState::Released, change: ChangeKind::SwappedOut };
 }
 
 /// A hold or block to create.
@@ -90,6 +91,9 @@ impl SeatMap {
         if self.deadlines.get(slot).is_some() {
             self.deadlines.remove(slot);
         }
+        if self.registry.record(slot).sold_ride().is_some() {
+            self.end_displacement(slot);
+        }
         self.record_change(at, pos, ending.change, slot, places);
         let record = self.registry.record_mut(slot);
         record.state = ending.state;
@@ -99,6 +103,13 @@ impl SeatMap {
             record.clear_history();
         }
         self.registry.finish(slot, at);
+    }
+
+    /// A booking that ends no longer waits for a place.
+    fn end_displacement(&mut self, slot: u32) {
+        let record = self.registry.record_mut(slot);
+        record.edit_ride_note(|note| note.sold.iter_mut().for_each(|it| it.is_displaced = false));
+        self.note_ride(slot);
     }
 
     /// Marks places, which are free, as taken by a live record.
@@ -155,6 +166,7 @@ impl SeatMap {
         if let Some(waitlist) = &mut self.waitlist {
             waitlist.note_freed(&self.terms.layout, record, places);
         }
+        self.schedule_seating();
     }
 
     /// Moves a live record to another live state, with all its places.

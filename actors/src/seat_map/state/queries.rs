@@ -1,17 +1,18 @@
 //! Lists and histories of holds.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use proto::ids::{BuyerId, HoldId, Legs, SeatNo};
+use proto::ids::{BuyerId, HoldId, Legs, SeatNo, Timestamp};
 
 use super::map::SeatMap;
 use super::view::{HoldView, hold_view};
 use crate::seat_map::encoding::finished::Finished;
 use crate::seat_map::encoding::history::{self, Item, Step};
+use crate::seat_map::encoding::stored_outcome::StoredOutcome;
 use crate::seat_map::model::{
-    Change, ChangeKind, HoldOptions, HoldState, Layout, Record, SeatSegment,
+    Change, ChangeKind, HoldOptions, HoldState, Layout, Places, Record, Ride, SeatSegment,
 };
 
 /// Selects holds and bookings. `None` matches everything.
@@ -30,6 +31,8 @@ pub struct HoldFilter {
     pub after: Option<HoldId>,
     /// Only parts of bundles that name this season, or have not recorded whether they have one.
     pub season: Option<String>,
+    /// Only the first segments of the bookings that are displaced at this time.
+    pub displaced_at: Option<Timestamp>,
 }
 
 /// A hold with everything needed to display it.
@@ -44,6 +47,11 @@ pub struct HoldDetails<'a> {
     pub layout: &'a Layout,
     /// All segments, if it is one of a split booking.
     pub segments: Vec<SeatSegment>,
+    /// What was sold, if its places differ from that. If it then has no place, `hold` lists its
+    /// last ones only if it has ridden on them.
+    pub ride: Option<Ride>,
+    /// See [`Conditions::if_revision`](crate::seat_map::Conditions::if_revision).
+    pub revision: u64,
 }
 
 impl SeatMap {
@@ -63,15 +71,41 @@ impl SeatMap {
         })
     }
 
-    /// Whether a swap has changed the seats of a live hold or booking. The moves of an update that
-    /// changes the trip's seats or stops do not count.
+    /// Whether a swap command has changed the seats of a live hold or booking. The moves of updates
+    /// and the seating of a displaced booking do not count.
     pub fn is_swapped(&self, id: HoldId) -> bool {
-        let is_update = |pos| self.revisions.iter().any(|old| old.until_position == pos);
-        self.history(id).iter().any(|it| it.kind == ChangeKind::SwappedIn && !is_update(it.pos))
+        let Some(slot) = self.registry.live_slot(id) else { return false };
+        // A record keeps the outcomes of the commands that were sent for it.
+        let mut own_commands = BTreeSet::new();
+        let mut swaps = Vec::new();
+        for item in history::items(self.registry.record(slot).history()) {
+            match item {
+                Item::Step(step) if step.kind == ChangeKind::SwappedIn => swaps.push(step.pos),
+                // Confirms and cancels have outcomes of their own kinds, and can lead to a seating.
+                Item::Outcome(Finished::Command {
+                    position,
+                    answer: StoredOutcome::Other(_),
+                    ..
+                }) => {
+                    own_commands.insert(position);
+                }
+                _ => {}
+            }
+        }
+        swaps.iter().any(|position| own_commands.contains(position))
     }
 
     /// The first `limit` matches in id order.
     pub fn list_holds(&self, filter: &HoldFilter, limit: usize) -> Vec<HoldDetails<'_>> {
+        let departed_stops = filter.displaced_at.map(|at| self.departed_stops(at));
+        let is_wanted = |record: &Record| {
+            let is_displaced = |departed_stops| {
+                let ride = record.sold_ride().filter(|ride| ride.is_displaced);
+                ride.is_some_and(|ride| ride.is_displaced_after(departed_stops))
+                    && !record.is_continuation()
+            };
+            departed_stops.is_none_or(is_displaced) && self.matches(filter, record)
+        };
         let live = self.registry.records().map(|(_, record)| Cow::Borrowed(record));
         let wants_finished = filter.states.iter().any(|state| state.class().is_none());
         let finished =
@@ -82,7 +116,7 @@ impl SeatMap {
                 },
             );
         let mut page = BTreeMap::new();
-        for record in live.chain(finished).filter(|record| self.matches(filter, record)) {
+        for record in live.chain(finished).filter(|record| is_wanted(record)) {
             if page.len() < limit
                 || page.last_key_value().is_some_and(|(last, _)| record.id < *last)
             {
@@ -96,14 +130,17 @@ impl SeatMap {
     }
 
     fn matches(&self, filter: &HoldFilter, record: &Record) -> bool {
-        let HoldFilter { buyer, reference, states, legs, after, season } = filter;
+        let HoldFilter { buyer, reference, states, legs, after, season, displaced_at: _ } = filter;
         let may_be_ticket = |season: &String| {
             let own = record.bundle().map(|mark| mark.links.as_ref()?.season.as_ref());
             own.is_some_and(|own| own.is_none_or(|own| own == season))
         };
         let overlaps = |legs| {
-            self.current_legs(record.revision as usize, record.legs)
-                .is_some_and(|own| own.overlaps(legs))
+            let own = match record.sold_ride() {
+                Some(ride) if record.is_unseated() => ride.legs(),
+                _ => self.current_legs(record.revision as usize, record.legs),
+            };
+            own.is_some_and(|own| own.overlaps(legs))
         };
         after.is_none_or(|after| record.id > after)
             && (states.contains(&record.state)
@@ -118,10 +155,26 @@ impl SeatMap {
 
     pub(in crate::seat_map) fn details(&self, record: &Record) -> HoldDetails<'_> {
         HoldDetails {
-            hold: HoldView { legs: self.legs_of(record), ..hold_view(record) },
+            hold: HoldView {
+                legs: self.legs_of(record),
+                places: shown_places(record),
+                ..hold_view(record)
+            },
+            ride: self.shown_ride(record),
+            revision: self.booking_revision(record),
             options: record.options().map(|it| it.to_hold_options()).unwrap_or_default(),
             layout: &self.definition_of(record).layout,
             segments: self.segments_of(record),
+        }
+    }
+
+    /// The ride of a record whose places differ from what was sold.
+    pub(in crate::seat_map) fn shown_ride(&self, record: &Record) -> Option<Ride> {
+        let is_live = record.state.class().is_some();
+        if is_live && record.differs_from_sale() {
+            Some(self.ride_of(record))
+        } else {
+            record.sold_ride().cloned()
         }
     }
 
@@ -130,6 +183,7 @@ impl SeatMap {
         let segment = |record: Cow<'_, Record>| SeatSegment {
             hold: record.id,
             seats: record.places.seats().into(),
+            standing: record.places.standing(),
             legs: self.legs_of(&record),
             other_layout: self.other_layout(&record, revision),
         };
@@ -207,4 +261,13 @@ impl SeatMap {
                 .and_then(|own| self.current_legs(revision, own))
                 .is_none_or(|own| own.overlaps(legs))
     }
+}
+
+/// The places to show for a record. One without places shows its last ones only if it rode on them.
+pub(in crate::seat_map) fn shown_places(record: &Record) -> Places {
+    let lacked_places = |ride: &Ride| ride.missing_after(0) > 0;
+    if record.is_unseated() && record.sold_ride().is_some_and(lacked_places) {
+        return Places::none();
+    }
+    record.places.clone()
 }

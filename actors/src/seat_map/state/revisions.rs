@@ -94,10 +94,14 @@ impl SeatMap {
     }
 
     /// The legs of a live record in the current numbering. Those of a finished one stay in its own.
+    /// A booking that has neither places nor a leg that is served gets those of the whole trip.
     #[inline]
     pub(in crate::seat_map) fn legs_of(&self, record: &Record) -> Legs {
         if !record.is_unseated() || record.state.class().is_none() {
             return record.legs;
+        }
+        if let Some(ride) = record.sold_ride() {
+            return ride.legs().unwrap_or(self.terms.whole());
         }
         self.current_legs(record.revision as usize, record.legs)
             .expect("an update that removes the stop of a record ends it")
@@ -105,6 +109,14 @@ impl SeatMap {
 
     /// Whether a record refers to the current definition as a live one has to.
     pub(in crate::seat_map) fn has_ride_of(&self, record: &Record) -> bool {
+        if let Some(ride) = record.sold_ride() {
+            let stop_count = self.open.stops.len() as u32;
+            let has_stops =
+                ride.stops.iter().filter_map(|stop| stop.index).all(|it| it < stop_count);
+            let has_legs = ride.legs().is_none_or(|legs| legs.to() <= self.terms.leg_count);
+            let has_places = record.is_unseated() || record.revision == self.revision();
+            return has_stops && has_legs && has_places;
+        }
         if record.is_unseated() {
             return self.current_legs(record.revision as usize, record.legs).is_some();
         }
@@ -113,6 +125,13 @@ impl SeatMap {
 
     /// A finished record in the current numbering, if its places and stops still exist.
     pub(in crate::seat_map) fn renumber(&self, record: &Record) -> Option<Record> {
+        // Updates do not visit finished records, so its ride may no longer describe the trip.
+        if let Some(ride) = record.sold_ride() {
+            let is_outdated = record.revision != self.revision();
+            if is_outdated || record.is_unseated() || !ride.missing.is_empty() {
+                return None;
+            }
+        }
         let mut current = record.clone();
         current.edit_ride_note(|note| note.is_unseated = false);
         if record.revision != self.revision() {

@@ -50,6 +50,7 @@ impl SeatMap {
                 self.deadlines.remove(slot);
             }
             self.registry.remove(slot);
+            self.forget_displaced(id);
         }
         self.registry.undo_idempotency();
         saved.records.into_iter().for_each(|record| self.restore_record(record));
@@ -62,6 +63,8 @@ impl SeatMap {
         if let Some(waitlist) = &mut self.waitlist {
             waitlist.mark_scanned();
         }
+        // The index may have been emptied and filled again, which loses a seating that is overdue.
+        self.schedule_seating();
     }
 
     /// Adds a live record whose places are free, without a change record.
@@ -70,6 +73,9 @@ impl SeatMap {
         let deadline = record.timer();
         let slot = self.registry.insert(record);
         self.take_places(slot, &places);
+        if self.registry.record(slot).sold_ride().is_some() {
+            self.note_ride(slot);
+        }
         if let Some(deadline) = deadline {
             self.deadlines.insert(slot, deadline);
         }

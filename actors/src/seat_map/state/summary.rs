@@ -57,6 +57,8 @@ impl SeatMap {
             buyers: _,
             // Left out: a waiting party takes no place until it gets a hold.
             waitlist: _,
+            // Left out: a displaced booking has taken every free place that it can use.
+            displaced: _,
             // Left out: an enquiry reads no changes.
             journal: _,
             last_change: _,

@@ -50,6 +50,8 @@ pub(super) struct StateExt {
     restore: Option<Box<RestoreStatus>>,
     #[prost(bool, tag = "20")]
     is_waitlist_paused: bool,
+    #[prost(bool, tag = "21")]
+    is_seating_due: bool,
 }
 
 #[derive(PartialEq, prost::Message)]
@@ -130,6 +132,7 @@ impl StateExt {
             spill_scope: map.registry.spill.inherited_scope,
             classes: map.class_specs(),
             is_waitlist_paused: map.waitlist.as_ref().is_some_and(|list| list.is_paused),
+            is_seating_due: map.displaced.as_ref().is_some_and(|displaced| displaced.is_due),
             has_splits: map.has_splits,
             restore: map.restore.clone(),
         };
@@ -180,6 +183,9 @@ impl StateExt {
         }
         if let Some(ms) = self.waitlist_wake_at_ms {
             map.waitlist.get_or_insert_default().wake_at = Some(Timestamp::from_unix_ms(ms));
+        }
+        if self.is_seating_due {
+            map.displaced.get_or_insert_default().is_due = true;
         }
         if self.is_waitlist_paused {
             map.waitlist.get_or_insert_default().is_paused = true;

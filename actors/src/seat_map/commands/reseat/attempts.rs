@@ -1,4 +1,5 @@
-//! Decides who loses their places if a new definition has too little room.
+//! Decides who loses their places if a new definition has too little room, before cluster
+//! version 8. `with_rides.rs` has the present rule.
 //!
 //! Reseating is attempted up to six times. A later attempt wins only if it loses less.
 //!

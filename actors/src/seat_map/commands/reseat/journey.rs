@@ -3,7 +3,8 @@
 //! 1. A record is *past* once the trip has left the stop at which it ends.
 //! 2. A party is *on board* from its boarding stop until then, with all its remaining segments.
 //! 3. A trip *ends early* at the last of its old stops at which one can still alight. If the update
-//!    asks for it, the rides that go beyond that stop end there.
+//!    asks for it, the rides that go beyond that stop end there. Only cluster version 7 has this
+//!    rule; later ones use `displaced/ride.rs`.
 //!
 //! Before cluster version 7 no stop counts as left, and no ride is shortened.
 //!

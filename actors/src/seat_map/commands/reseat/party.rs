@@ -22,6 +22,7 @@ use super::companions;
 use super::companions::ROW_DISTANCE;
 use super::occupants::Share;
 use super::units::{UnitRequest, UnitSeating};
+use crate::seat_map::commands::displaced::booking;
 use crate::seat_map::commands::fares::channel::Access;
 use crate::seat_map::commands::selection::choose::{IntoSorted as _, Search};
 use crate::seat_map::commands::selection::{choose, together};
@@ -197,8 +198,12 @@ impl Party<'_> {
         }
     }
 
-    /// Without an entitlement rule any buyer could take such a seat, so it implies no need.
+    /// Without an entitlement rule any buyer could take such a seat, so it implies no need. From
+    /// cluster version 8 on, an accessible seat always does.
     fn may_give_up(&self, kind: Attributes) -> bool {
+        if self.new.has(gate::DISPLACEMENT) {
+            return booking::required(&self.new.policy, kind).is_empty();
+        }
         let needs_entitlement = self.new.policy.entitlements & kind.bits() != 0;
         self.new.has(gate::RESEAT_BY_NEEDS) && !needs_entitlement
     }

@@ -34,11 +34,9 @@ use crate::seat_map::matching::{LayoutMatch, SeatMatch};
 use crate::seat_map::model::limits::MAX_RESEAT_WORK;
 use crate::seat_map::model::stored_wording::{NO_BLOCKED_SEAT, NO_ROOM, NO_STOP, NO_ZONE};
 use crate::seat_map::model::{
-    Attributes, Channel, Class, Layout, Open, Places, Record, Refusal, TripPolicy, gate,
-    stored_wording,
+    Attributes, Channel, Layout, Open, Places, Record, Refusal, TripPolicy, gate, stored_wording,
 };
 use crate::seat_map::state::SeatMap;
-use crate::seat_map::state::channels::by_zone;
 use crate::seat_map::state::revisions::map_legs;
 
 /// What all attempts have in common.
@@ -86,7 +84,7 @@ pub(super) struct Planner<'a> {
     pub(super) partners: &'a BTreeMap<u32, Partner>,
     /// Where the first record of each pair was seated, by [`Partner::order`].
     pair_seats: BTreeMap<usize, SeatNo>,
-    placed: Vec<Placed>,
+    pub(super) placed: Vec<Placed>,
 }
 
 impl<'a> Planner<'a> {
@@ -268,9 +266,7 @@ impl<'a> Planner<'a> {
     }
 
     pub(super) fn occupy(&mut self, record: &Record, places: &Places, legs: Legs) {
-        places.seats().iter().for_each(|&seat| self.new.occupancy.mark_taken(seat, legs));
-        by_zone(&self.new.open.layout, places)
-            .for_each(|(zone, count)| self.new.counters.add(zone, legs, Class::Sold, count));
+        self.new.reserve(record.channel(), places, legs);
         if let Some(units) = &mut self.units {
             units.assign(record, places.seats(), legs);
         }
@@ -278,9 +274,7 @@ impl<'a> Planner<'a> {
 
     /// Reverses [`Planner::occupy`].
     pub(super) fn vacate(&mut self, record: &Record, places: &Places, legs: Legs) {
-        places.seats().iter().for_each(|&seat| self.new.occupancy.mark_free(seat, legs));
-        by_zone(&self.new.open.layout, places)
-            .for_each(|(zone, count)| self.new.counters.subtract(zone, legs, Class::Sold, count));
+        self.new.unreserve(record.channel(), places, legs);
         if let Some(units) = &mut self.units {
             units.withdraw(record, places.seats(), legs);
         }

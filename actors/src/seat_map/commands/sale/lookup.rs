@@ -4,7 +4,7 @@ use proto::ids::{HoldId, Timestamp};
 
 use crate::seat_map::commands::parts::pins;
 use crate::seat_map::commands::selection::conflicts;
-use crate::seat_map::model::{HoldState, Record, Refusal};
+use crate::seat_map::model::{BodyRef, Cause, HoldState, Record, Refusal, hold_of};
 use crate::seat_map::state::SeatMap;
 use crate::seat_map::state::registry::Found;
 
@@ -34,6 +34,25 @@ pub(crate) fn find(
             Ok((found, state))
         }
     }
+}
+
+/// Refuses a command whose hold or booking has changed since its caller has read it. One that has
+/// ended gets the refusal that says so.
+#[inline]
+pub(crate) fn check_revision(
+    map: &SeatMap,
+    at: Timestamp,
+    body: &BodyRef<'_>,
+) -> Result<(), Refusal> {
+    let required = body.conditions().if_revision;
+    if required == 0 {
+        return Ok(());
+    }
+    let Some((found, _)) = hold_of(body).and_then(|hold| find(map, at, hold).ok()) else {
+        return Ok(());
+    };
+    let revision = map.booking_revision(&found.record);
+    if revision == required { Ok(()) } else { Err(Cause::RevisionDiffers(revision).into()) }
 }
 
 /// Builds `HoldExpired` with the fences of the seats' current owners.

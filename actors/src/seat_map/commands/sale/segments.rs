@@ -5,8 +5,8 @@ use std::borrow::Cow;
 use mutants::hook;
 use proto::ids::{HoldId, Timestamp};
 
-use super::grant;
 use super::grant::{CheckedPlaces, GrantRequest};
+use super::{cancel, grant};
 use crate::seat_map::commands::selection::split_ride::Choice;
 use crate::seat_map::commands::selection::together;
 use crate::seat_map::hashes::derived_id;
@@ -74,6 +74,12 @@ pub(crate) fn later_commands(
     };
     if split.index > 0 {
         return Err(stored_wording::later_segment(split.booking()));
+    }
+    // Such a cancel changes all segments by itself.
+    if let (OpRef::Cancel(cancel), Some(found)) = (&body.op, &found)
+        && cancel::reduces_party(&found.record, &cancel.part)
+    {
+        return Ok(Vec::new());
     }
     let ids: Vec<_> = split.ids().skip(1).collect();
     hook!(let ids = crate::seat_map::commands::planted::skip_last_segment(ids));

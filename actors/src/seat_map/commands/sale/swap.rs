@@ -5,13 +5,16 @@ use mutants::{InventoryMutant, Mutant, planted};
 use proto::ids::Timestamp;
 
 use super::{cancel, confirm, lookup, transfer};
+use crate::seat_map::commands::displaced::booking::Booking;
+use crate::seat_map::commands::displaced::party;
 use crate::seat_map::commands::fares::channel::Access;
 use crate::seat_map::commands::fares::class_limits;
 use crate::seat_map::commands::parts::pins;
 use crate::seat_map::commands::selection::{Selection, conflicts, entitlement};
 use crate::seat_map::model::limits::MAX_SEATS_PER_HOLD;
 use crate::seat_map::model::{
-    ChangeKind, HoldState, OptionsRef, Outcome, Part, Places, Refusal, Reply, SeatList, Swap,
+    ChangeKind, HoldState, OptionsRef, Outcome, Part, Places, Refusal, Reply, RideGroup, SeatList,
+    Swap,
 };
 use crate::seat_map::state::registry::Found;
 use crate::seat_map::state::{ApplyContext, SeatMap};
@@ -80,7 +83,23 @@ pub(crate) fn apply(
         record.places.without(&Places::Seats(give.clone())).with(&Places::Seats(take.clone()));
     record.fence = ctx.pos.into();
     let reply = Reply::Swapped(record.grant());
+    if record.sold_ride().is_some() {
+        update_ride(map, ctx.at, slot, give, take);
+    }
     map.record_change(ctx.at, ctx.pos, ChangeKind::SwappedOut, slot, Places::Seats(give.clone()));
     map.record_change(ctx.at, ctx.pos, ChangeKind::SwappedIn, slot, Places::Seats(take.clone()));
     Ok(reply)
+}
+
+/// A member who chooses another zone or kind of seat is entitled to that from now on.
+fn update_ride(map: &mut SeatMap, at: Timestamp, slot: u32, give: &SeatList, take: &SeatList) {
+    let layout = map.layout();
+    let mut booking = Booking::of(map, slot);
+    for (&old, &new) in give.iter().zip(take) {
+        let member = RideGroup::new(layout, layout.zone_of(new), layout.restrictions(new), 1);
+        party::replace_member(layout, &mut booking.ride, old, member);
+    }
+    let settled = booking.settle(map, layout, map.departed_stops(at));
+    map.registry.record_mut(slot).edit_ride_note(|note| note.sold = settled.ride);
+    map.note_ride(slot);
 }

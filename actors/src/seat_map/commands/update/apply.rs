@@ -5,8 +5,7 @@
 //! 1. the trip does not have the required version;
 //! 2. it cannot be planned;
 //! 3. its plan is not the one that the caller has seen;
-//! 4. it is not forced, and loses a record, places of a channel or block, a fare class, a unit or a
-//!    waiting party;
+//! 4. it lacks the consent for a loss (`consent.rs`);
 //! 5. it would end a pinned part of a bundle, even if it is forced.
 //!
 //! The feed gets the records that end or leave their places, then the update, and then the new
@@ -14,33 +13,48 @@
 //!
 //! # Example
 //! A coach loses row 12. Ann can move from 12A to 3C, but Bob on 12B finds no seat, so the update
-//! needs `force`. The feed then has Ann's `SwappedOut` of 12A, Bob's `Cancelled`, `Updated`, and
-//! Ann's `SwappedIn` of 3C.
+//! needs `displace`. The feed then has their `SwappedOut` of 12A and 12B, `Updated`, Ann's
+//! `SwappedIn` of 3C, and a `SwappedOut` without places that has Bob's ride.
 
 use std::sync::Arc;
 
-use proto::ids::Timestamp;
+use proto::ids::{BuyerRef, CommandId, Legs, Timestamp};
 
+use super::consent;
 use super::plan::UpdatePlan;
+use super::requests::PlannedBlock;
 use crate::seat_map::commands::dedup::definition_fingerprint;
+use crate::seat_map::commands::displaced::{rewrite, upkeep};
 use crate::seat_map::commands::fares::channel;
 use crate::seat_map::commands::parts::pins;
+use crate::seat_map::commands::reseat::carried::Reseated;
 use crate::seat_map::commands::reseat::journey::whole_ride;
 use crate::seat_map::commands::reseat::placement::{Placed, Placement};
 use crate::seat_map::commands::{lifecycle, waitlist};
+use crate::seat_map::hashes::derived_id;
 use crate::seat_map::model::{
-    ChangeKind, Channel, Open, Places, Receipt, Refusal, Replaced, Stop, Update, gate,
-    stored_wording,
+    ChangeKind, Channel, Extra, HoldState, Open, Places, Receipt, Record, Refusal, Replaced, Stop,
+    Update, gate, stored_wording,
 };
+use crate::seat_map::state::mutations::NewRecord;
 use crate::seat_map::state::revisions::Revision;
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
 pub(crate) fn apply(
     map: &mut SeatMap,
     ctx: ApplyContext,
+    id: CommandId,
     update: &Update,
 ) -> Result<Receipt, Refusal> {
-    let plan = check(map, ctx.at, update)?;
+    let mut plan = check(map, ctx.at, update)?;
+    if let Some(block) = &mut plan.block {
+        block.id = derived_id::of_block(id);
+        // The block outlasts the outcome of its update, so this is also a very late retry.
+        let is_used = map.registry.lookup(block.id.into(), ctx.at).is_some();
+        if is_used || map.waitlist_entry(block.id).is_some() {
+            return Err(Refusal::IdReused);
+        }
+    }
     Ok(execute(map, ctx, plan))
 }
 
@@ -48,43 +62,17 @@ fn check(map: &SeatMap, at: Timestamp, update: &Update) -> Result<UpdatePlan, Re
     if let Some(version) = update.if_version {
         lifecycle::check_version(map, version)?;
     }
-    let plan = UpdatePlan::new(map, at, update)?;
+    let mut plan = UpdatePlan::new(map, at, update)?;
     if let Some(accepted) = update.if_plan
         && accepted != plan.id(map)
     {
         return Err(stored_wording::plan_differs());
     }
-    if !update.force {
-        check_lossless(map, &plan)?;
-    }
+    consent::settle(map, update, &mut plan)?;
     // The other parts of its bundle may be confirmed already.
     let ended = plan.placements.iter().filter(|(_, to)| to.is_err());
     pins::check_all_unpinned(ended.map(|(slot, _)| map.registry.record(*slot)))?;
     Ok(plan)
-}
-
-/// Refuses a plan that has any loss. The refusal is stored, so the order is fixed.
-fn check_lossless(map: &SeatMap, plan: &UpdatePlan) -> Result<(), Refusal> {
-    let unfit = plan.moves().filter_map(|(slot, to)| Some((*slot, *to.as_ref().err()?)));
-    let unfit = Vec::from_iter(unfit);
-    if let Some(&(slot, reason)) = unfit.first() {
-        let first = map.registry.record(slot).id;
-        return Err(stored_wording::records_do_not_fit(unfit.len(), first, reason));
-    }
-    if let Some(loss) = plan.allocations(map).iter().find(|change| change.shrinks()) {
-        let places = [loss.places, loss.new_places];
-        return Err(stored_wording::allocation_shrinks(loss.block, &loss.channel, places));
-    }
-    if let Some(loss) = plan.class_changes.iter().find(|change| change.needs_force) {
-        return Err(stored_wording::class_loss(&loss.old, loss.new.is_some()));
-    }
-    if let Some(loss) = plan.unit_changes.iter().find(|change| change.needs_force) {
-        return Err(stored_wording::unit_loss(loss.hold));
-    }
-    if !plan.displaced.is_empty() {
-        return Err(stored_wording::waitlist_loss(plan.displaced.len()));
-    }
-    Ok(())
 }
 
 /// Changes the trip as planned. Nothing can refuse this any more.
@@ -101,6 +89,9 @@ pub(crate) fn execute(map: &mut SeatMap, ctx: ApplyContext, plan: UpdatePlan) ->
         channels,
         classes,
         shortened,
+        bookings,
+        block,
+        lifted,
         ..
     } = plan;
 
@@ -110,6 +101,11 @@ pub(crate) fn execute(map: &mut SeatMap, ctx: ApplyContext, plan: UpdatePlan) ->
         placements.into_iter().partition(|(_, to)| to.as_ref().is_ok_and(Placement::is_joined));
     drop_joined(map, ctx, &joined);
     let revision = map.revision() + u32::from(is_revision);
+    lifted.into_iter().for_each(|slot| map.revoke(ctx, slot));
+    let (changed, unchanged): (Vec<_>, Vec<_>) = bookings.into_iter().partition(|it| it.is_changed);
+    changed.iter().for_each(|booking| rewrite::withdraw(map, ctx, booking.slot, &booking.new));
+    let seated = changed.iter().chain(&unchanged).filter(|it| it.is_seated_again).count() as u32;
+    unchanged.into_iter().for_each(|booking| renumber_booking(map, booking, revision));
     let remaining = placements.iter().filter(|(_, to)| to.is_ok()).map(|(slot, _)| *slot);
     let remaining = Vec::from_iter(remaining);
     let Renumbered { moved, ended, unseated } = renumber_records(map, ctx, placements, revision);
@@ -143,8 +139,9 @@ pub(crate) fn execute(map: &mut SeatMap, ctx: ApplyContext, plan: UpdatePlan) ->
         note_destination(map, slot, old_destination);
     }
     map.record_update(ctx, Some(replaced), channels);
-    let receipt = Receipt {
-        moved: (moved.len() + joined.len()) as u32 + unseated,
+    let mut receipt = Receipt {
+        moved: (moved.len() + joined.len() + changed.len()) as u32 + unseated,
+        seated,
         ended,
         shortened: shortened_rides,
         rides_over: unseated,
@@ -153,7 +150,55 @@ pub(crate) fn execute(map: &mut SeatMap, ctx: ApplyContext, plan: UpdatePlan) ->
     for (slot, places) in moved {
         map.record_change(ctx.at, ctx.pos, ChangeKind::SwappedIn, slot, places);
     }
-    receipt
+    changed.into_iter().for_each(|booking| rewrite::assign(map, ctx, booking.slot, booking.new));
+    if let Some(block) = block {
+        receipt.set_block(block.id);
+        make_block(map, ctx, block);
+    }
+    // The receipt counts those who remain displaced after this.
+    upkeep::seat_if_due(map, ctx);
+    Receipt { displaced: map.displaced_totals(ctx.at).bookings, ..receipt }
+}
+
+/// Gives a booking that keeps its places and its ride their new numbers.
+fn renumber_booking(map: &mut SeatMap, Reseated { slot, new, .. }: Reseated, revision: u32) {
+    let mut segments = new.segments.into_iter();
+    for own in map.segment_slots(slot) {
+        let record = map.registry.record_mut(own);
+        record.edit_ride_note(|note| {
+            note.sold.clone_from(&new.ride);
+            note.booked_to = None;
+        });
+        if let Some(to) = segments.next() {
+            renumber(record, to.places, to.legs, revision);
+        }
+    }
+    map.note_ride(slot);
+}
+
+fn renumber(record: &mut Record, places: Places, legs: Legs, revision: u32) {
+    // A retry of the hold gets its first answer, with the numbers of that time.
+    let changes_numbers = record.places != places || record.legs != legs;
+    if changes_numbers {
+        record.keep_first_grant();
+    }
+    record.places = places;
+    record.legs = legs;
+    record.revision = revision;
+}
+
+fn make_block(map: &mut SeatMap, ctx: ApplyContext, block: PlannedBlock) {
+    let PlannedBlock { id, seating, note } = block;
+    let new = NewRecord {
+        id,
+        buyer: BuyerRef::default(),
+        places: &seating.places,
+        legs: seating.legs,
+        state: HoldState::Blocked,
+        ttl_ms: 0,
+        extra: Some(Box::new(Extra { note, ..Extra::default() })),
+    };
+    map.admit(ctx, new, ChangeKind::Blocked);
 }
 
 /// Keeps the stop that a shortened ride was booked to, until a restore lets it end there again.
@@ -224,15 +269,7 @@ fn renumber_records(
             }
             result.moved.push((slot, to.places.clone()));
         }
-        let record = map.registry.record_mut(slot);
-        // A retry of the hold gets its first answer, with the numbers of that time.
-        let changes_numbers = record.places != to.places || record.legs != to.legs;
-        if changes_numbers {
-            record.keep_first_grant();
-        }
-        record.places = to.places;
-        record.legs = to.legs;
-        record.revision = revision;
+        renumber(map.registry.record_mut(slot), to.places, to.legs, revision);
     }
     result
 }

@@ -3,6 +3,8 @@
 
 mod apply;
 mod carry_classes;
+mod consent;
+mod delays;
 mod departures;
 mod effects;
 mod match_seats;
@@ -13,9 +15,11 @@ mod plan_id;
 mod preview;
 mod reallocate;
 pub(super) mod redefinition;
+pub(super) mod requests;
+mod stop_patches;
 mod unit_changes;
 
 pub(super) use apply::{apply, execute};
 pub use departures::Departures;
 pub use effects::{AllocationChange, ClassChange, Retiming, UnitChange, WaitlistChange};
-pub use preview::{Move, UpdatePreview};
+pub use preview::{KeptBooking, Move, UpdatePreview};

@@ -3,7 +3,8 @@
 //! 1. `redefinition.rs` works out the new definition, and `departures.rs` the progress in it.
 //! 2. The update's [`Scope`] says whether the records all end, all stay, or must be placed.
 //! 3. Fare classes follow their zones and stops.
-//! 4. The records are placed, and the segments of split bookings are brought in step.
+//! 4. The records are placed, and the segments of split bookings are brought in step. A booking
+//!    that cannot be placed as a whole gets the places that are left.
 //! 5. Lost units and displaced waiting parties are listed.
 //! 6. Channels get their share of what the records have left.
 //!
@@ -20,11 +21,15 @@ use proto::ids::{HoldId, Legs, Timestamp, ZoneNo};
 use super::departures::{self, Departures};
 use super::effects::{AllocationChange, ClassChange, Retiming, UnitChange};
 use super::redefinition::Redefinition;
+use super::requests::{self, PlannedBlock};
 use super::{carry_classes, reallocate, unit_changes};
+use crate::seat_map::commands::displaced::ride::RouteChange;
+use crate::seat_map::commands::reseat::carried::Reseated;
 use crate::seat_map::commands::reseat::journey::{Journey, whole_ride};
 use crate::seat_map::commands::reseat::occupants::Occupants;
 use crate::seat_map::commands::reseat::placement::{Placed, Placement};
 use crate::seat_map::commands::reseat::split;
+use crate::seat_map::commands::reseat::with_rides::{self, Arrangement, Target};
 use crate::seat_map::commands::{reseat, waitlist};
 use crate::seat_map::model::stored_wording::ARCHIVED;
 use crate::seat_map::model::{
@@ -44,8 +49,13 @@ pub(crate) struct UpdatePlan {
     pub(crate) is_revision: bool,
     /// Whether all records and indexes stay as they are, so that none has to be visited.
     pub(crate) keeps_all: bool,
-    /// Every live record, unless `keeps_all`.
+    /// Every live record that the next two lists do not cover, unless `keeps_all`.
     pub(crate) placements: Vec<Placed>,
+    /// The bookings that have or get a stored ride. Empty before cluster version 8.
+    pub(crate) bookings: Vec<Reseated>,
+    /// The slots of the blocks that are lifted.
+    pub(crate) lifted: Vec<u32>,
+    pub(crate) block: Option<PlannedBlock>,
     /// The channels that change, each as it is and as it will be.
     pub(crate) channels: Vec<(Channel, Channel)>,
     /// All fare classes as they will be, unless `keeps_all`.
@@ -55,7 +65,8 @@ pub(crate) struct UpdatePlan {
     pub(crate) unit_changes: Vec<UnitChange>,
     /// The waiting parties that only a forced update drops.
     pub(crate) displaced: BTreeSet<HoldId>,
-    /// The records of the shortened rides, by slot, with the old index of their destination.
+    /// At cluster version 7, the records of the shortened rides, by slot, with the old index of
+    /// their destination.
     pub(crate) shortened: BTreeMap<u32, u16>,
     /// Empty before cluster version 7.
     pub(crate) departures: Departures,
@@ -73,12 +84,14 @@ enum Scope {
 }
 
 impl Scope {
-    fn of(map: &SeatMap, new: &Redefinition, departures: &Departures) -> Self {
+    fn of(map: &SeatMap, update: &Update, new: &Redefinition, departures: &Departures) -> Self {
         // A ride that was over may need places again. Other updates do not visit the records.
         let may_seat_again = !departures.reopened.is_empty()
             && map.registry.records().any(|(_, record)| record.is_unseated());
         if map.has(gate::UPDATE_PLANS) && archives_early(map, new) {
             Self::Ends
+        } else if update.changes_occupants() || may_change_rides(map, &new.open, departures) {
+            Self::Places
         } else if !new.is_revision && !may_seat_again && keeps_records(map, &new.open) {
             Self::Keeps
         } else {
@@ -93,21 +106,54 @@ impl UpdatePlan {
         let departures = departures::settle(map, at, update, &mut new)?;
         let Redefinition { open, replaced, .. } = &new;
         let layouts = new.layouts();
-        let scope = Scope::of(map, &new, &departures);
-        let mut journey = Journey::new(map, &replaced.stops, &departures.progress);
-        if update.shorten_rides {
-            journey = journey.shortening(open);
-        }
+        let scope = Scope::of(map, update, &new, &departures);
+        let departed_stops = departures.progress.departed_stops;
+        let block = update.block.as_ref().map(|it| requests::block(map, open, departed_stops, it));
+        let block = block.transpose()?;
+        let lifted = requests::lifted(map, &update.unblock)?;
+        requests::check_other_zones(map, &open.layout, &update.other_zones)?;
+        let changes_places = layouts.old != layouts.new || !layouts.zones.is_empty();
+        // Rides can get longer when stops change their order, which leaves less room for quotas.
+        let reorders_stops = !replaced.stops.iter().flatten().is_sorted();
+        let reallocates =
+            map.has(gate::UPDATE_PLANS) && (changes_places || reorders_stops || block.is_some());
 
         let (classes, class_changes) = match scope {
             Scope::Keeps => Default::default(),
             Scope::Ends | Scope::Places => carry_classes::carry_over(map, replaced, open)?,
         };
-
-        let mut placements = match scope {
-            Scope::Ends => map.live_slots().into_iter().map(|it| (it, Err(ARCHIVED))).collect(),
-            Scope::Keeps => Vec::new(),
-            Scope::Places => reseat::place_all(map, open, new.policy, journey, layouts)?,
+        let mut journey = Journey::new(map, &replaced.stops, &departures.progress);
+        let whole = |placements| Arrangement { placements, bookings: Vec::new() };
+        let Arrangement { mut placements, bookings } = match scope {
+            Scope::Ends => {
+                let slots = map.live_slots().into_iter().filter(|slot| !lifted.contains(slot));
+                whole(slots.map(|slot| (slot, Err(ARCHIVED))).collect())
+            }
+            Scope::Keeps => whole(Vec::new()),
+            Scope::Places if map.has(gate::DISPLACEMENT) => {
+                let route =
+                    &route_change(map, at, &new, &departures, update.departed_stops.is_some());
+                let block = block.as_ref().map(|block| &block.seating);
+                let policy = new.policy;
+                let target = Target {
+                    open,
+                    policy,
+                    journey,
+                    route,
+                    layouts,
+                    at,
+                    update,
+                    block,
+                    reallocates,
+                };
+                with_rides::place_all(map, target)?
+            }
+            Scope::Places => {
+                if update.shorten_rides {
+                    journey = journey.shortening(open);
+                }
+                whole(reseat::place_all(map, open, new.policy, journey, layouts)?)
+            }
         };
         split::end_together(map, &mut placements);
         split::join_segments(map, &mut placements);
@@ -121,11 +167,9 @@ impl UpdatePlan {
             displaced = waitlist::displaced(map, open, replaced);
         }
 
-        let changes_places = layouts.old != layouts.new || !layouts.zones.is_empty();
-        // Rides can get longer when stops change their order, which leaves less room for quotas.
-        let reorders_stops = !replaced.stops.iter().flatten().is_sorted();
-        let channels = if map.has(gate::UPDATE_PLANS) && (changes_places || reorders_stops) {
-            reallocate::channels(map, layouts, open.leg_count(), &placements)
+        let channels = if reallocates {
+            let taken = taken_places(map, &placements, &bookings, block.as_ref());
+            reallocate::channels(map, layouts, open.leg_count(), taken)
         } else {
             Vec::new()
         };
@@ -138,6 +182,9 @@ impl UpdatePlan {
             is_revision: new.is_revision,
             keeps_all: scope == Scope::Keeps,
             placements,
+            bookings,
+            lifted,
+            block,
             channels,
             classes,
             class_changes,
@@ -155,7 +202,9 @@ impl UpdatePlan {
 
     /// How many holds and bookings are shortened. A split booking counts once.
     pub(super) fn shortened_rides(&self, map: &SeatMap) -> usize {
-        self.shortened.keys().filter(|&&slot| !map.registry.record(slot).is_continuation()).count()
+        let is_first = |&&slot: &&u32| !map.registry.record(slot).is_continuation();
+        self.shortened.keys().filter(is_first).count()
+            + self.bookings.iter().filter(|booking| booking.is_shortened).count()
     }
 
     /// The channels that change, and then the blocks that lose seats.
@@ -199,8 +248,19 @@ impl UpdatePlan {
         let placed =
             self.placements.iter().filter_map(|(slot, to)| Some((*slot, to.as_ref().ok()?.legs)));
         let redivided = self.redivided(map);
-        kept.chain(placed).filter_map(move |(slot, new_legs)| {
+        let with_rides =
+            self.bookings.iter().filter(|booking| !booking.is_shortened).filter_map(|it| {
+                let record = map.registry.record(it.slot);
+                let old = map.ride_of(record).legs()?;
+                self.retiming(map, record, old, map_legs(&self.replaced.stops, old)?)
+            });
+        let others = kept.chain(placed).filter_map(move |(slot, new_legs)| {
             let record = map.registry.record(slot);
+            // Its segments do not cover its ride, so the first one stands for that.
+            if let Some(ride) = record.sold_ride() {
+                let legs = ride.legs().filter(|_| !record.is_continuation())?;
+                return self.retiming(map, record, legs, legs);
+            }
             // A block has no passenger to tell.
             if record.state.is_block() {
                 return None;
@@ -219,7 +279,8 @@ impl UpdatePlan {
             }
             let ride = whole_ride(map, record)?;
             self.retiming(map, record, ride, map_legs(&self.replaced.stops, ride)?)
-        })
+        });
+        others.chain(with_rides)
     }
 
     fn retiming(&self, map: &SeatMap, record: &Record, old: Legs, new: Legs) -> Option<Retiming> {
@@ -244,6 +305,69 @@ impl UpdatePlan {
         }
         bookings
     }
+}
+
+/// How the stops change, and which of the old ones the trip has left once it `is_corrected`.
+pub(crate) fn route_change<'a>(
+    map: &'a SeatMap,
+    at: Timestamp,
+    new: &'a Redefinition,
+    departures: &Departures,
+    is_corrected: bool,
+) -> RouteChange<'a> {
+    let progress = &departures.progress;
+    let mapping = &new.replaced.stops;
+    let last_left = mapping.iter().rposition(|stop| stop.is_some_and(|it| progress.has_left(it)));
+    let mut old_departed = last_left.map_or(0, |stop| stop as u16 + 1);
+    // A stop that is removed stays left, unless the update says that the trip is not that far.
+    if !is_corrected && departures.reopened.is_empty() {
+        old_departed = old_departed.max(map.departed_stops(at));
+    }
+    let stops = [&*map.open.stops, &*new.open.stops];
+    RouteChange::new(stops, mapping, new.layouts(), [old_departed, progress.departed_stops])
+}
+
+/// The places that are taken after the update, each with its channel and legs.
+fn taken_places<'a>(
+    map: &'a SeatMap,
+    placements: &'a [Placed],
+    bookings: &'a [Reseated],
+    block: Option<&'a PlannedBlock>,
+) -> Vec<reallocate::Sold<'a>> {
+    let sold = |slot: u32, places, legs| reallocate::Sold {
+        channel: map.registry.record(slot).channel(),
+        places,
+        legs,
+    };
+    let mut all = Vec::new();
+    for (slot, to) in placements {
+        all.extend(to.iter().map(|to| sold(*slot, &to.places, to.legs)));
+    }
+    for Reseated { slot, new, .. } in bookings {
+        all.extend(new.segments.iter().map(|to| sold(*slot, &to.places, to.legs)));
+    }
+    all.extend(block.map(|it| reallocate::Sold {
+        channel: "",
+        places: &it.seating.places,
+        legs: it.seating.legs,
+    }));
+    all
+}
+
+/// Whether an update that moves nobody else can lengthen a ride, or give a booking a place.
+fn may_change_rides(map: &SeatMap, new: &Open, departures: &Departures) -> bool {
+    if !map.has(gate::DISPLACEMENT) {
+        return false;
+    }
+    if map.displaced.is_some() && map.open.layout != new.layout {
+        return true;
+    }
+    let opens = |(was, is): (&Stop, &Stop)| {
+        (!was.boarding && is.boarding) || (!was.alighting && is.alighting)
+    };
+    let adds_legs =
+        map.open.stops.iter().zip(&new.stops).any(opens) || !departures.reopened.is_empty();
+    adds_legs && map.registry.records().any(|(_, record)| record.differs_from_sale())
 }
 
 /// See [`UpdatePlan::shortened`].

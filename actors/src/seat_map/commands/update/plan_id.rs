@@ -40,6 +40,22 @@ impl UpdatePlan {
             }
             id = id.wrapping_add(xxh3_64(out));
         }
+        for booking in self.bookings.iter().filter(|booking| booking.is_changed) {
+            let record = map.registry.record(booking.slot);
+            record.id.as_bytes()[..].clone_into(out);
+            put_text(out, record.buyer.as_str());
+            put_places(out, &record.places);
+            booking.new.ride.iter().for_each(|ride| put_message(out, ride));
+            for segment in &booking.new.segments {
+                put_places(out, &segment.places);
+                put_legs(out, segment.legs);
+            }
+            // Consent to ending a payment does not cover the booking that it becomes.
+            if booking.ends_if_forced {
+                out.push(record.state as u8);
+            }
+            id = id.wrapping_add(xxh3_64(out));
+        }
         for Retiming { hold, departure: [_, new_departure], .. } in self.retimings(map) {
             hold.as_bytes()[..].clone_into(out);
             put_moment(out, new_departure);
@@ -77,6 +93,13 @@ impl UpdatePlan {
                     put_message(out, new);
                 }
             }
+        }
+        if let Some(block) = &self.block {
+            put_places(out, &block.seating.places);
+            put_legs(out, block.seating.legs);
+        }
+        for &slot in &self.lifted {
+            out.extend_from_slice(map.registry.record(slot).id.as_bytes());
         }
         for hold in &self.displaced {
             out.extend_from_slice(hold.as_bytes());

@@ -5,22 +5,25 @@
 //! 3. If parties are waiting, the plan runs on a copy to find those that leave the waitlist.
 //!
 //! # Example
-//! Ann has the accessible seat 1A, and the new coach has no accessible seats. The preview has her
-//! move to an ordinary seat, with `ACCESSIBLE` among its `lost_attributes`.
+//! Ann has the companion seat 1B, and the new coach has no companion seats. The preview has her
+//! move to an ordinary seat, with `COMPANION` among its `lost_attributes`.
 
 use std::sync::Arc;
 
 use proto::ids::{Legs, SeatNo, Timestamp};
 
-use super::apply;
 use super::departures::Departures;
 use super::effects::{AllocationChange, ClassChange, Retiming, UnitChange, WaitlistChange};
 use super::plan::UpdatePlan;
+use super::{apply, consent};
+use crate::seat_map::commands::reseat::carried::{Loss, Reseated};
 use crate::seat_map::commands::reseat::placement::{Movement, Placed};
 use crate::seat_map::commands::waitlist;
 use crate::seat_map::commands::waitlist::offer;
+use crate::seat_map::hashes::derived_id;
 use crate::seat_map::model::{
-    Attributes, Layout, Open, Places, Refusal, TripDetails, Update, ZoneMapping, gate,
+    Attributes, Layout, Open, Places, Refusal, Ride, SeatSegment, Seating, TripDetails, Update,
+    ZoneMapping, gate,
 };
 use crate::seat_map::state::{ApplyContext, HoldDetails, SeatMap};
 
@@ -56,6 +59,10 @@ pub struct UpdatePreview<'a> {
     pub shortened: usize,
     /// The effect on the trip's progress; `None` before cluster version 7.
     pub departures: Option<Departures>,
+    /// The trip's displaced bookings after the update, if none ends.
+    pub displaced: usize,
+    /// The bookings that are displaced, and get all their places.
+    pub seated: usize,
 }
 
 impl UpdatePreview<'_> {
@@ -74,7 +81,7 @@ impl UpdatePreview<'_> {
 pub struct Move<'a> {
     /// Its present state.
     pub from: HoldDetails<'a>,
-    /// Its places in the new layout, or why it does not fit.
+    /// Its places in the new layout, or why it does not fit. It then ends, unless it is `kept`.
     pub to: Result<Places, &'static str>,
     /// Its legs in the new numbering, if it has places.
     pub legs: Option<Legs>,
@@ -85,10 +92,26 @@ pub struct Move<'a> {
     /// Whether it stays on its seats, and only their names, zones or attributes change, or its ride
     /// is shortened.
     pub same_seats: bool,
-    /// Whether its ride ends at an earlier stop.
+    /// Whether it loses a stop of its ride.
     pub shortened: bool,
     /// Whether its ride is over and it is unseated. It then gets no places, and does not end.
     pub ride_over: bool,
+    /// Set if the move stands for a whole booking that has or gets a stored ride.
+    pub kept: Option<KeptBooking>,
+}
+
+/// A booking after an update with [`Update::displace`].
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct KeptBooking {
+    /// `None` if its places are again what was sold.
+    pub ride: Option<Ride>,
+    /// All its places, in the new layout.
+    pub segments: Vec<SeatSegment>,
+    /// Whether it gets no place and is not on board, so that [`Update::force`] ends it.
+    pub ends_if_forced: bool,
+    /// Whether [`Update::shorten_rides`] is all the consent that it lacks.
+    pub is_only_shortened: bool,
 }
 
 impl SeatMap {
@@ -104,10 +127,26 @@ impl SeatMap {
         update.rank_by_stage();
         let plan = UpdatePlan::new(self, at.max(self.clock), update)?;
         let mut moves = Vec::from_iter(plan.moves().map(|one| self.describe(one, &plan)));
+        let changed = plan.bookings.iter().filter(|booking| booking.is_changed);
+        let segments: usize = changed.clone().map(|it| self.segment_slots(it.slot).len()).sum();
+        let kept = self.registry.record_count() - moves.len() - segments - plan.lifted.len();
+        moves.extend(changed.map(|booking| self.describe_booking(booking, update, &plan)));
         moves.sort_by_key(|one| one.to.is_ok());
+        let is_displaced =
+            |it: &&Reseated| it.new.ride.as_ref().is_some_and(|ride| ride.is_displaced);
+        let displaced = if plan.keeps_all {
+            let departed_stops = plan.departures.progress.departed_stops;
+            let rides =
+                self.displaced_slots().filter_map(|it| self.registry.record(it).sold_ride());
+            rides.filter(|ride| ride.is_displaced_after(departed_stops)).count()
+        } else {
+            plan.bookings.iter().filter(is_displaced).count()
+        };
         let plan_id = if self.has(gate::UPDATE_PLANS) { Some(plan.id(self)) } else { None };
         let mut preview = UpdatePreview {
-            kept: self.registry.record_count() - moves.len(),
+            kept,
+            displaced,
+            seated: plan.bookings.iter().filter(|booking| booking.is_seated_again).count(),
             moves,
             allocations: plan.allocations(self),
             retimings: plan.retimings(self).collect(),
@@ -138,6 +177,7 @@ impl SeatMap {
             same_seats: false,
             shortened: plan.shortened.contains_key(slot),
             ride_over: false,
+            kept: None,
         };
         let Ok(to) = placement else { return described };
         if to.is_unseated() {
@@ -158,6 +198,47 @@ impl SeatMap {
                 old.lost_in(&RestrictedSeats::among(&plan.open.layout, to.places.seats()));
         }
         described
+    }
+
+    fn describe_booking(&self, booking: &Reseated, update: &Update, plan: &UpdatePlan) -> Move<'_> {
+        let from = self.details(self.registry.record(booking.slot));
+        let Reseated { new, .. } = booking;
+        let first = new.segments.first();
+        let places = first.map_or_else(Places::none, |first| first.places.clone());
+        let loss = consent::open_loss(booking, update);
+        let is_whole = new.ride.as_ref().is_none_or(|ride| !ride.is_displaced) && first.is_some();
+        let lost_attributes = if is_whole {
+            let old = RestrictedSeats::among(from.layout, from.hold.places.seats());
+            old.lost_in(&RestrictedSeats::among(&plan.open.layout, places.seats()))
+        } else {
+            Attributes::NONE
+        };
+        let segment = |(index, Seating { places, legs }): (u32, &Seating)| SeatSegment {
+            hold: derived_id::of_segment(from.hold.id, index),
+            seats: places.seats().into(),
+            standing: places.standing(),
+            legs: *legs,
+            other_layout: None,
+        };
+        let departed_stops = plan.departures.progress.departed_stops;
+        let is_over = new.ride.as_ref().is_some_and(|ride| ride.is_over_after(departed_stops));
+        let kept = KeptBooking {
+            ride: new.ride.clone(),
+            segments: (0..).zip(&new.segments).map(segment).collect(),
+            ends_if_forced: booking.ends_if_forced,
+            is_only_shortened: loss == Some(Loss::Stop),
+        };
+        Move {
+            from,
+            to: loss.map_or(Ok(places), |loss| Err(loss.reason())),
+            legs: first.map(|first| first.legs).or(new.ride.as_ref().and_then(Ride::legs)),
+            joined: false,
+            lost_attributes,
+            same_seats: booking.has_same_seats,
+            shortened: booking.is_shortened,
+            ride_over: is_over && first.is_none(),
+            kept: Some(kept),
+        }
     }
 
     /// Runs the plan on a copy, because offers depend on every sale rule. Only a whole `apply`

@@ -14,9 +14,8 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use proto::ids::{SeatNo, ZoneNo};
+use proto::ids::{Legs, SeatNo, ZoneNo};
 
-use crate::seat_map::commands::reseat::placement::{Placed, Placement};
 use crate::seat_map::matching::LayoutMatch;
 use crate::seat_map::model::{Channel, Places};
 use crate::seat_map::state::SeatMap;
@@ -41,11 +40,19 @@ impl Seller<'_> {
 /// The new seats that no channel lists, ascending, by their seller, zone and restrictions.
 type Spare<'a> = BTreeMap<(Seller<'a>, ZoneNo, u32), VecDeque<SeatNo>>;
 
+/// Places that a record has in the new layout.
+#[derive(Clone, Copy)]
+pub(super) struct Sold<'a> {
+    /// Empty for general sale.
+    pub(super) channel: &'a str,
+    pub(super) places: &'a Places,
+    pub(super) legs: Legs,
+}
+
 struct Allocator<'a> {
     map: &'a SeatMap,
     layouts: LayoutMatch<'a>,
-    /// The new places of each record, with its channel.
-    placements: Vec<(&'a str, &'a Placement)>,
+    sold: Vec<Sold<'a>>,
     /// Whether a channel has each new seat.
     is_listed: Vec<bool>,
 }
@@ -55,19 +62,15 @@ pub(super) fn channels(
     map: &SeatMap,
     layouts: LayoutMatch<'_>,
     leg_count: u16,
-    placed: &[Placed],
+    sold: Vec<Sold<'_>>,
 ) -> Vec<(Channel, Channel)> {
     let active = map.channels.iter().filter(|channel| channel.is_active(map.clock));
     let (quotas, lists): (Vec<_>, Vec<_>) = active.partition(|channel| channel.spec.quota > 0);
     if quotas.is_empty() && lists.is_empty() {
         return Vec::new();
     }
-    let placements = placed
-        .iter()
-        .filter_map(|(slot, to)| Some((map.registry.record(*slot).channel(), to.as_ref().ok()?)))
-        .collect();
     let is_listed = vec![false; layouts.new.seats().len()];
-    let mut allocator = Allocator { map, layouts, placements, is_listed };
+    let mut allocator = Allocator { map, layouts, sold, is_listed };
     let new = [allocator.seat_lists(&lists), allocator.quotas(&quotas, leg_count)].concat();
     let old = lists.into_iter().chain(quotas).map(|channel| channel.spec.clone());
     old.zip(new).filter(|(old, new)| old != new).collect()
@@ -169,8 +172,8 @@ impl<'a> Allocator<'a> {
     /// For each new seat, who has sold it.
     fn sellers(&self) -> Vec<Seller<'a>> {
         let mut sellers = vec![Seller::None; self.is_listed.len()];
-        for &(channel, placement) in &self.placements {
-            for seat in placement.places.seats() {
+        for &Sold { channel, places, .. } in &self.sold {
+            for seat in places.seats() {
                 let seller = &mut sellers[seat.index()];
                 *seller =
                     if seller.is_at_most(channel) { Seller::One(channel) } else { Seller::Several };
@@ -221,8 +224,8 @@ impl<'a> Allocator<'a> {
         };
         // The places that board and that alight at each stop.
         let mut stops = vec![(0, 0); usize::from(leg_count) + 1];
-        for (_, to) in self.placements.iter().filter(|(channel, _)| includes(channel)) {
-            let count = match &to.places {
+        for to in self.sold.iter().filter(|to| includes(to.channel)) {
+            let count = match to.places {
                 Places::Quantity { zone: own, count } if *own == zone => *count,
                 places => places.seats().iter().filter(counts).count() as u32,
             };

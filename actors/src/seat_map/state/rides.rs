@@ -1,0 +1,217 @@
+//! The ride of a booking, its revision, and the index of the displaced bookings.
+
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+
+use proto::ids::{HoldId, Legs, Timestamp, ZoneNo};
+
+use super::channels::by_zone;
+use super::counters::Counters;
+use super::map::SeatMap;
+use crate::seat_map::encoding::history::{self, Item};
+use crate::seat_map::model::{
+    Attributes, Class, HoldState, Places, Record, Ride, RideGroup, RideStop, ZoneMapping, gate,
+};
+
+/// How often a trip whose seating is overdue looks whether the cluster has been reopened.
+const REOPEN_CHECK_MS: u64 = 5_000;
+
+/// The bookings that lack a place. A trip has this only while there are some.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Displaced {
+    /// The live bookings with [`Ride::is_displaced`]. Some of their rides may be over by now.
+    pub(crate) bookings: BTreeSet<HoldId>,
+    /// Whether places may have appeared since they were last seated. Between commands it is true
+    /// only while the cluster is closed or the trip is being restored.
+    pub(crate) is_due: bool,
+}
+
+/// The displaced bookings of a trip at one time.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct DisplacedTotals {
+    /// Their number.
+    pub bookings: u32,
+    /// The members of their parties who lack a place, each booking counted on its worst leg.
+    pub passengers: u32,
+}
+
+impl SeatMap {
+    /// The bookings and payments that are displaced on a leg that remains at `at`.
+    pub fn displaced_totals(&self, at: Timestamp) -> DisplacedTotals {
+        let mut totals = DisplacedTotals::default();
+        if self.displaced.is_none() {
+            return totals;
+        }
+        let departed_stops = self.departed_stops(at);
+        for slot in self.displaced_slots() {
+            let ride = self.registry.record(slot).sold_ride();
+            let missing = ride.map_or(0, |ride| ride.missing_after(departed_stops));
+            totals.bookings += u32::from(missing > 0);
+            totals.passengers += missing;
+        }
+        totals
+    }
+
+    /// How many stops the trip has left at `at`, or at its own clock if that is later.
+    pub(in crate::seat_map) fn departed_stops(&self, at: Timestamp) -> u16 {
+        self.progress(at.max(self.clock)).map_or(0, |progress| progress.departed_stops)
+    }
+
+    /// The first segment of each displaced booking, by id.
+    pub(in crate::seat_map) fn displaced_slots(&self) -> impl Iterator<Item = u32> {
+        let ids = self.displaced.iter().flat_map(|displaced| &displaced.bookings);
+        ids.filter_map(|&id| self.registry.live_slot(id))
+    }
+
+    /// Updates the index after the ride of a live record has changed.
+    #[inline]
+    pub(in crate::seat_map) fn note_ride(&mut self, slot: u32) {
+        let record = self.registry.record(slot);
+        let id = record.id;
+        if is_indexed(record) {
+            self.displaced.get_or_insert_default().bookings.insert(id);
+        } else {
+            self.forget_displaced(id);
+        }
+    }
+
+    #[inline]
+    pub(super) fn forget_displaced(&mut self, id: HoldId) {
+        if let Some(displaced) = &mut self.displaced {
+            displaced.bookings.remove(&id);
+            self.displaced.take_if(|displaced| displaced.bookings.is_empty());
+        }
+    }
+
+    pub(super) fn is_displaced_index_consistent(&self) -> bool {
+        let records = self.registry.records().filter(|(_, record)| is_indexed(record));
+        let expected = BTreeSet::from_iter(records.map(|(_, record)| record.id));
+        match &self.displaced {
+            Some(displaced) => !expected.is_empty() && displaced.bookings == expected,
+            None => expected.is_empty(),
+        }
+    }
+
+    /// Makes the current command seat the displaced bookings before it ends.
+    #[inline]
+    pub(in crate::seat_map) fn schedule_seating(&mut self) {
+        if let Some(displaced) = &mut self.displaced {
+            displaced.is_due = true;
+        }
+    }
+
+    /// The next time at which places can appear for the displaced bookings without a command.
+    #[cold]
+    pub(in crate::seat_map) fn next_seating(&self) -> Option<Timestamp> {
+        let displaced = self.displaced.as_ref().filter(|_| !self.cancelled)?;
+        if displaced.is_due {
+            return Some(self.clock.plus_ms(REOPEN_CHECK_MS));
+        }
+        let releases = self.channels.iter().map(|channel| channel.spec.release_at_ms);
+        releases.map(Timestamp::from_unix_ms).filter(|&time| time > self.clock).min()
+    }
+
+    /// Counts places as taken without giving them an owner, while places are being chosen.
+    pub(in crate::seat_map) fn reserve(&mut self, channel: &str, places: &Places, legs: Legs) {
+        places.seats().iter().for_each(|&seat| self.occupancy.mark_taken(seat, legs));
+        self.count_reserved(channel, places, legs, Counters::add);
+    }
+
+    /// Reverses [`SeatMap::reserve`].
+    pub(in crate::seat_map) fn unreserve(&mut self, channel: &str, places: &Places, legs: Legs) {
+        places.seats().iter().for_each(|&seat| self.occupancy.mark_free(seat, legs));
+        self.count_reserved(channel, places, legs, Counters::subtract);
+    }
+
+    fn count_reserved(
+        &mut self,
+        channel: &str,
+        places: &Places,
+        legs: Legs,
+        change: fn(&mut Counters, ZoneNo, Legs, Class, u32),
+    ) {
+        for (zone, count) in by_zone(&self.terms.layout, places) {
+            change(&mut self.counters, zone, legs, Class::Sold, count);
+        }
+        self.channels.count_on(&self.terms.layout, channel, legs, places, change);
+    }
+
+    /// The slots of all segments of the booking whose first segment is in `slot`.
+    pub(in crate::seat_map) fn segment_slots(&self, slot: u32) -> Vec<u32> {
+        match self.registry.record(slot).split() {
+            Some(split) => split.ids().filter_map(|id| self.registry.live_slot(id)).collect(),
+            None => vec![slot],
+        }
+    }
+
+    /// The ride of a live hold or booking: the one that it stores, or the one that its places
+    /// imply. This is also how the notes of cluster version 7 are read.
+    pub(in crate::seat_map) fn ride_of(&self, record: &Record) -> Ride {
+        if let Some(ride) = record.sold_ride() {
+            return ride.clone();
+        }
+        let mut segments = Vec::from_iter(self.segment_records(record));
+        if segments.is_empty() {
+            segments.push(Cow::Borrowed(record));
+        }
+        let from = self.legs_of(&segments[0]).from();
+        let to = self.legs_of(&segments[segments.len() - 1]).to();
+        let mut ride = Ride::default();
+        ride.set_legs(Legs::new(from, to).ok());
+        ride.stops = Vec::from([from, to].map(|stop| RideStop::of(&self.open.stops, stop)));
+        if let Some(name) = record.ride_note().and_then(|note| note.booked_to.clone()) {
+            // The stop is either removed, or closed and still on the route.
+            let mut later = (0..).zip(&self.open.stops).skip(usize::from(to) + 1);
+            let index = later.find(|(_, stop)| *stop.name == *name).map(|(index, _)| index);
+            ride.stops.push(RideStop { name, index, planned_ms: 0 });
+        }
+        let seated = segments.iter().find(|segment| !segment.is_unseated());
+        self.add_party(&mut ride, seated.unwrap_or(&segments[0]));
+        ride
+    }
+
+    fn add_party(&self, ride: &mut Ride, record: &Record) {
+        let layout = &self.definition_of(record).layout;
+        let renamed =
+            if record.is_unseated() { self.zones_since(record) } else { ZoneMapping::new() };
+        let mut add = |zone, needs, count| {
+            let mut group = RideGroup::new(layout, zone, needs, count);
+            if let Some(name) = renamed.get(&group.zone) {
+                group.zone.clone_from(name);
+            }
+            ride.add_members(group);
+        };
+        match &record.places {
+            Places::Quantity { zone, count } => add(*zone, Attributes::NONE, *count),
+            Places::Seats(seats) => {
+                for &seat in seats {
+                    add(layout.zone_of(seat), layout.restrictions(seat), 1);
+                }
+            }
+        }
+    }
+
+    /// The revision of a hold or booking: the log position of the last change of any segment.
+    /// Extensions do not count. It is 0 if the record cannot change again.
+    pub(in crate::seat_map) fn booking_revision(&self, record: &Record) -> u64 {
+        let can_change = record.state.class().is_some() || record.state == HoldState::Expired;
+        if !can_change || !self.has(gate::BOOKING_REVISIONS) {
+            return 0;
+        }
+        self.segment_records(record).map(|it| last_change(&it)).fold(last_change(record), u64::max)
+    }
+}
+
+fn is_indexed(record: &Record) -> bool {
+    record.sold_ride().is_some_and(|ride| ride.is_displaced) && !record.is_continuation()
+}
+
+fn last_change(record: &Record) -> u64 {
+    let steps = history::items(record.history()).filter_map(|item| match item {
+        Item::Step(step) => Some(step.pos.packed()),
+        Item::BuyerReplaced(_) | Item::Outcome(_) => None,
+    });
+    let without_places = record.ride_note().map_or(0, |note| note.changed_at);
+    steps.fold(record.fence.get().max(without_places), u64::max)
+}
