@@ -74,6 +74,7 @@ func (s *session) invoke(
 	} else if err != nil {
 		return err
 	}
+	applyFilter(request, response)
 	return checkResponse(request, response)
 }
 

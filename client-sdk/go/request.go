@@ -122,22 +122,33 @@ func complete(request proto.Message, newID func() []byte) {
 				complete(part, func() []byte { return DeriveID(fmt.Sprintf("%s/%d", FormatID(r.CommandId), i)) })
 			}
 		}
+	case *pb.UpdateTripRequest:
+		if r.Displace && r.Force {
+			// A node of 0.5.0 would ignore Displace, and end the bookings.
+			r.Force = false
+		}
+		guardUpdate(r.Update)
 	case withUpdate:
-		guardRules(r.GetUpdate())
+		guardUpdate(r.GetUpdate())
 	}
 }
 
-// partialRules is the bit of Entitlements that makes a node of 0.5.0 refuse an update with
-// RuleFields. Such a node would replace all rules.
-const partialRules = 1 << 31
+// newerFields is the bit of Entitlements that makes a node of 0.5.0 refuse an update with fields
+// that it would ignore.
+const newerFields = 1 << 31
 
-// guardRules keeps a node of 0.5.0 from changing other rules than the caller meant.
-func guardRules(update *pb.TripUpdate) {
-	if len(update.GetRuleFields()) > 0 && update.GetRules().GetEntitlements()&partialRules == 0 {
+func hasNewerFields(update *pb.TripUpdate) bool {
+	return len(update.GetRuleFields()) > 0 || len(update.GetStopPatches()) > 0 ||
+		update.GetBlock() != nil || len(update.GetUnblock()) > 0 || len(update.GetOtherZones()) > 0
+}
+
+// guardUpdate keeps a node of 0.5.0 from making another update than the caller meant.
+func guardUpdate(update *pb.TripUpdate) {
+	if hasNewerFields(update) && update.GetRules().GetEntitlements()&newerFields == 0 {
 		// The caller may share its rules with other requests.
 		rules := &pb.SaleRules{}
 		proto.Merge(rules, update.GetRules())
-		rules.Entitlements |= partialRules
+		rules.Entitlements |= newerFields
 		update.Rules = rules
 	}
 	if update.GetRules() != nil && !update.KnowsSelectionRules {

@@ -40,6 +40,16 @@ func unpack(reply *pb.PipelineReply, response proto.Message) *failure {
 	return nil
 }
 
+// applyFilter removes the holds that a node of 0.5.0 lists because it ignores Displaced.
+func applyFilter(request, response proto.Message) {
+	if filter, ok := request.(*pb.ListHoldsRequest); ok && filter.Displaced {
+		page := response.(*pb.ListHoldsResponse)
+		page.Holds = slices.DeleteFunc(page.Holds, func(hold *pb.GetHoldResponse) bool {
+			return !hold.GetRide().GetDisplaced()
+		})
+	}
+}
+
 // A promise is a response that grants or keeps the places of a hold.
 type promise interface {
 	GetSuperseded() bool

@@ -347,8 +347,9 @@ type FeedChange struct {
 	SplitOf      []byte `protobuf:"bytes,9,opt,name=split_of,json=splitOf,proto3" json:"split_of,omitempty"`
 	BundleTripId string `protobuf:"bytes,10,opt,name=bundle_trip_id,json=bundleTripId,proto3" json:"bundle_trip_id,omitempty"`
 	BookedToStop string `protobuf:"bytes,11,opt,name=booked_to_stop,json=bookedToStop,proto3" json:"booked_to_stop,omitempty"`
-	// The owner's ride is over, and it has no place in the present layout. It has not ended, although
-	// no CHANGE_KIND_SWAPPED_IN follows its CHANGE_KIND_SWAPPED_OUT. Its later changes list no places.
+	// The owner has no place in the present layout, because its ride is over or it is displaced. It
+	// has not ended, although no CHANGE_KIND_SWAPPED_IN follows its CHANGE_KIND_SWAPPED_OUT. Its
+	// changes list no places until it gets some.
 	FormerPlaces  bool `protobuf:"varint,12,opt,name=former_places,json=formerPlaces,proto3" json:"former_places,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

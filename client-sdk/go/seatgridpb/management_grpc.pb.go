@@ -27,6 +27,7 @@ const (
 	Management_PreviewUpdate_FullMethodName = "/seatgrid.v1.Management/PreviewUpdate"
 	Management_ReadLayout_FullMethodName    = "/seatgrid.v1.Management/ReadLayout"
 	Management_CancelTrip_FullMethodName    = "/seatgrid.v1.Management/CancelTrip"
+	Management_DisplaceTrip_FullMethodName  = "/seatgrid.v1.Management/DisplaceTrip"
 	Management_DeleteTrip_FullMethodName    = "/seatgrid.v1.Management/DeleteTrip"
 	Management_SetChannel_FullMethodName    = "/seatgrid.v1.Management/SetChannel"
 	Management_SetClass_FullMethodName      = "/seatgrid.v1.Management/SetClass"
@@ -50,6 +51,9 @@ type ManagementClient interface {
 	ReadLayout(ctx context.Context, opts ...grpc.CallOption) (Management_ReadLayoutClient, error)
 	// Ends every hold, booking and block, and closes the sale. The trip stays readable.
 	CancelTrip(ctx context.Context, in *CancelTripRequest, opts ...grpc.CallOption) (*CancelTripResponse, error)
+	// Like CancelTrip, but keeps the bookings and the payments in progress. They lose their places on
+	// the remaining legs, and are displaced until they are cancelled. Needs cluster version 8.
+	DisplaceTrip(ctx context.Context, in *CancelTripRequest, opts ...grpc.CallOption) (*CancelTripResponse, error)
 	// Removes a trip. Its id can be opened again. The new trip refuses the command and hold ids of
 	// the old one with ID_REUSED, until their idempotency window ends.
 	DeleteTrip(ctx context.Context, in *DeleteTripRequest, opts ...grpc.CallOption) (*DeleteTripResponse, error)
@@ -137,6 +141,16 @@ func (c *managementClient) CancelTrip(ctx context.Context, in *CancelTripRequest
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(CancelTripResponse)
 	err := c.cc.Invoke(ctx, Management_CancelTrip_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *managementClient) DisplaceTrip(ctx context.Context, in *CancelTripRequest, opts ...grpc.CallOption) (*CancelTripResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CancelTripResponse)
+	err := c.cc.Invoke(ctx, Management_DisplaceTrip_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -236,6 +250,9 @@ type ManagementServer interface {
 	ReadLayout(Management_ReadLayoutServer) error
 	// Ends every hold, booking and block, and closes the sale. The trip stays readable.
 	CancelTrip(context.Context, *CancelTripRequest) (*CancelTripResponse, error)
+	// Like CancelTrip, but keeps the bookings and the payments in progress. They lose their places on
+	// the remaining legs, and are displaced until they are cancelled. Needs cluster version 8.
+	DisplaceTrip(context.Context, *CancelTripRequest) (*CancelTripResponse, error)
 	// Removes a trip. Its id can be opened again. The new trip refuses the command and hold ids of
 	// the old one with ID_REUSED, until their idempotency window ends.
 	DeleteTrip(context.Context, *DeleteTripRequest) (*DeleteTripResponse, error)
@@ -272,6 +289,9 @@ func (UnimplementedManagementServer) ReadLayout(Management_ReadLayoutServer) err
 }
 func (UnimplementedManagementServer) CancelTrip(context.Context, *CancelTripRequest) (*CancelTripResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method CancelTrip not implemented")
+}
+func (UnimplementedManagementServer) DisplaceTrip(context.Context, *CancelTripRequest) (*CancelTripResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method DisplaceTrip not implemented")
 }
 func (UnimplementedManagementServer) DeleteTrip(context.Context, *DeleteTripRequest) (*DeleteTripResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method DeleteTrip not implemented")
@@ -386,6 +406,24 @@ func _Management_CancelTrip_Handler(srv interface{}, ctx context.Context, dec fu
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(ManagementServer).CancelTrip(ctx, req.(*CancelTripRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Management_DisplaceTrip_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CancelTripRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ManagementServer).DisplaceTrip(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Management_DisplaceTrip_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ManagementServer).DisplaceTrip(ctx, req.(*CancelTripRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -552,6 +590,10 @@ var Management_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "CancelTrip",
 			Handler:    _Management_CancelTrip_Handler,
+		},
+		{
+			MethodName: "DisplaceTrip",
+			Handler:    _Management_DisplaceTrip_Handler,
 		},
 		{
 			MethodName: "DeleteTrip",

@@ -32,3 +32,33 @@ async def test_a_leader_that_is_too_old_gets_no_call_until_it_is_upgraded(world)
     await client.history()
     await client.hold("trip", "2A")
     assert [it.node for it in cluster.seen] == [2, 1]
+
+
+@story
+async def test_an_update_is_marked_if_a_node_of_0_5_0_would_ignore_a_part(world):
+    cluster = world.cluster()
+    cluster.answer = Seen.grant
+    client = await world.connect()
+    newer = [
+        sg.TripUpdate(stop_patches=[sg.StopPatch("Ash", platform="2")]),
+        sg.TripUpdate(block=sg.NewBlock("1A")),
+        sg.TripUpdate(unblock=[sg.new_id()]),
+        sg.TripUpdate(other_zones={"": "Deck"}),
+    ]
+    for update in [*newer, sg.TripUpdate(title="Night coach")]:
+        await client.update_trip("trip", update, displace=True, force=True)
+    requests = [it.request for it in cluster.seen]
+    assert [it.update.rules.entitlements for it in requests] == [1 << 31] * 4 + [0]
+    assert {(it.displace, it.force) for it in requests} == {(True, False)}
+
+
+@story
+async def test_the_client_applies_the_displaced_filter_too(world):
+    cluster, displaced = world.cluster(), sg.new_id()
+    holds = [
+        {"hold_id": sg.new_id().bytes},
+        {"hold_id": displaced.bytes, "ride": {"displaced": True}},
+    ]
+    cluster.answer = lambda seen: seen.grant(holds=holds)
+    client = await world.connect()
+    assert [it.id async for it in client.list_holds("trip", displaced=True)] == [displaced]

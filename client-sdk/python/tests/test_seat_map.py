@@ -8,7 +8,7 @@ from itertools import pairwise
 import pytest
 
 import seatgrid as sg
-from seatgrid import ChangeKind, Layout, SeatMapView, SeatState, TripUpdate, Zone
+from seatgrid import ChangeKind, Layout, NewBlock, SeatMapView, SeatState, TripUpdate, Zone
 
 
 class Sales:
@@ -26,6 +26,10 @@ class Sales:
     def stops(self):
         return sorted(self.rng.sample("abcde", self.rng.choice((4, 5))))
 
+    def update(self, **fields):
+        consent = {self.rng.choice(("force", "displace")): True}
+        self.client.update_trip(self.trip, TripUpdate(**fields), **consent)
+
     def step(self):
         client, trip, pick = self.client, self.trip, self.rng.choice
         state = client.get_trip(trip, seats=True)
@@ -38,9 +42,11 @@ class Sales:
             lambda: client.join_waitlist(trip, 3, legs=legs),
             lambda: client.block(trip, {seat, pick(state.seats).name}, legs=legs, reason="wet"),
             lambda: client.block(trip, zone=deck, quantity=2, legs=legs),
-            lambda: client.update_trip(trip, TripUpdate(layout=self.layout()), force=True),
-            lambda: client.update_trip(trip, TripUpdate(stops=self.stops()), force=True),
-            lambda: client.update_trip(trip, TripUpdate(capacities={deck: 6}), force=True),
+            lambda: self.update(layout=self.layout()),
+            lambda: self.update(stops=self.stops()),
+            lambda: self.update(capacities={deck: 6}),
+            lambda: self.update(block=NewBlock(seat, legs=legs)),
+            lambda: self.update(other_zones={"": deck}),
         ]
         if holds := sorted(client.list_holds(trip), key=lambda it: (it.fence, it.seats)):
             hold = pick(holds)
@@ -95,7 +101,7 @@ def test_both_views_are_exact_after_every_random_command(client, name, seed):
         for _ in range(100):
             sales.step()
             assert_equal(client, name, views)
-        client.cancel_trip(name)
+        client.cancel_trip(name, displace=seed == 0)
         assert_equal(client, name, views)
 
 

@@ -110,12 +110,12 @@ def test_a_plan_lists_a_shrinking_channel(client, trip):
 
 
 def test_a_plan_follows_the_zone_mapping_and_flags_a_lost_attribute(client, name):
-    client.open_trip(name, Layout([Row([sg.Place("1", attributes=sg.Attribute.ACCESSIBLE)])]))
+    client.open_trip(name, Layout([Row([sg.Place("1", attributes=sg.Attribute.WOMEN_ONLY)])]))
     client.hold(name, "1")
     layout = Layout([Row(["X", sg.Place("Y", "Back")])], [Zone("Front"), Zone("Back")])
     plan = client.preview_update(name, TripUpdate(layout=layout, zone_mapping={"Standard": "Back"}))
     (move,) = plan.moves
-    assert (move.new_seats, move.lost_attributes) == (("Y",), sg.Attribute.ACCESSIBLE)
+    assert (move.new_seats, move.lost_attributes) == (("Y",), sg.Attribute.WOMEN_ONLY)
     assert plan.zone_mapping == {"Standard": "Back"}
 
 

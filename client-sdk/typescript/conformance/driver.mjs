@@ -20,6 +20,8 @@ const big = (number) => (number === undefined ? undefined : BigInt(number));
 const parseNames = (hex) => hex && BigInt(`0x${hex}`);
 const formatNames = (id) => id?.toString(16).padStart(16, "0");
 
+const legsOf = (pair) => pair && { from: pair[0], to: pair[1] };
+const legsPair = (legs) => (legs ? [legs.from, legs.to] : null);
 const pair = ({ shard, index }) => [shard, index];
 const callOptions = ({ after, deadline_ms, final_refusal }) => ({
   deadlineMs: deadline_ms,
@@ -37,10 +39,11 @@ function command(request) {
     zone: request.zone,
     quantity: request.quantity,
     adjacent: request.adjacent,
-    legs: request.legs && { from: request.legs[0], to: request.legs[1] },
+    legs: legsOf(request.legs),
     ttlMs: request.ttl_ms,
     reference: request.reference,
     fence: big(request.fence),
+    ifRevision: big(request.if_revision),
     give: request.give,
     take: request.take,
     fromStop: request.from_stop,
@@ -70,6 +73,9 @@ const call = (method, fields) => (request, client) =>
 const counted = (method, fields) => async (request, client) => ({
   shortened: 0,
   ridesOver: 0,
+  displaced: 0,
+  seated: 0,
+  blockId: "",
   ...(await call(method, fields)(request, client)),
 });
 
@@ -90,7 +96,49 @@ const newHold = (method) => async (request, client) => {
 };
 
 function segments({ segments = [] } = {}) {
-  return segments.map(({ seats, legs }) => ({ seats, legs: [legs.from, legs.to] }));
+  return segments.map(({ seats, legs, zone, quantity }) => ({
+    seats,
+    legs: legsPair(legs),
+    zone,
+    quantity,
+  }));
+}
+
+function ride(sold) {
+  if (sold === undefined) return null;
+  return snakeCaseKeys({
+    ...sold,
+    legs: legsPair(sold.legs),
+    groups: sold.groups.map(({ zone, quantity }) => [zone, quantity]),
+    missing: sold.missing.map(({ legs, quantity }) => [legsPair(legs), quantity]),
+  });
+}
+
+function update(request) {
+  return {
+    stops: request.stops?.map((name, at) => ({ name, departureMs: request.departures_ms?.[at] })),
+    departedStops: request.departed_stops,
+    keepPastDepartures: request.keep_past_departures,
+    shortenRides: request.shorten_rides,
+    stopPatches: request.stop_patches?.map((patch) => ({
+      stop: patch.stop,
+      index: patch.index,
+      departureMs: patch.departure_ms,
+      expectedDepartureMs: patch.expected_departure_ms,
+      platform: patch.platform,
+      noBoarding: patch.no_boarding,
+    })),
+    block: request.block && { ...request.block, legs: legsOf(request.block.legs) },
+    unblock: request.unblock,
+    otherZones: request.other_zones?.map(([oldZone, newZone]) => ({ oldZone, newZone })),
+    displace: request.displace,
+    force: request.force,
+  };
+}
+
+function move({ hold, isKept = false, endsIfForced = false, newRide, newSegments }) {
+  const places = { newRide: ride(newRide), newSegments: segments({ segments: newSegments }) };
+  return snakeCaseKeys({ holdId: hold.holdId, isKept, endsIfForced, ...places });
 }
 
 function bundle({ bundleId, state, expiresAtMs = 0, parts }) {
@@ -116,7 +164,8 @@ async function next(subscription) {
 }
 
 function batch({ shard, changes }) {
-  return { shard, changes: changes.map((change) => ({ ...change, trip: change.tripId })) };
+  const convert = (change) => ({ ...change, trip: change.tripId, ride: ride(change.ride) });
+  return { shard, changes: changes.map(convert) };
 }
 
 const operations = {
@@ -147,10 +196,10 @@ const operations = {
   begin_payment: call("beginPayment"),
   async confirm(request, client) {
     const { fence, places, position } = await client.confirm(command(request));
-    const result = { fence, position: pair(position) };
+    const result = { fence, position: pair(position), ride: ride(places?.ride) };
     if (places === undefined) return result;
     const { seats, legs, moved } = places;
-    return { ...result, places: { seats, legs: [legs.from, legs.to], moved } };
+    return { ...result, places: { seats, legs: legsPair(legs), moved } };
   },
   release: call("release"),
   cancel: call("cancel"),
@@ -213,13 +262,16 @@ const operations = {
     changes: names.map((name) => ({ name, limit: 1 })),
   })),
   set_class: call("setClass", ({ name, limit, rank, nested }) => ({ name, limit, rank, nested })),
-  update_trip: counted("updateTrip", (request) => ({
-    stops: request.stops?.map((name, at) => ({ name, departureMs: request.departures_ms?.[at] })),
-    departedStops: request.departed_stops,
-    keepPastDepartures: request.keep_past_departures,
-    shortenRides: request.shorten_rides,
+  update_trip: counted("updateTrip", update),
+  async preview_update(request, client) {
+    const plan = await call("previewUpdate", update)(request, client);
+    return { ...plan, moves: plan.moves.map(move) };
+  },
+  cancel_trip: counted("cancelTrip", ({ not_departed, ran, displace }) => ({
+    notDeparted: not_departed,
+    ran,
+    displace,
   })),
-  cancel_trip: counted("cancelTrip", (request) => ({ notDeparted: request.not_departed })),
   delete_trip: call("deleteTrip"),
   block: call("block"),
   unblock: call("unblock"),
@@ -241,11 +293,13 @@ const operations = {
       classes = [],
       namesId,
       progress,
+      displacedTotals: { bookings = 0, passengers = 0 } = {},
     } = await client.getTrip({ tripId: request.trip, seats: true }, callOptions(request));
     return {
       version,
       namesId: formatNames(namesId),
       departedStops: progress?.departedStops,
+      displaced: [bookings, passengers],
       ...totals,
       seats: Object.fromEntries(seats.map(({ name, state }) => [name, state])),
       classes: Object.fromEntries(classes.map(({ name, available }) => [name, available])),
@@ -253,24 +307,29 @@ const operations = {
   },
   async get_hold(request, client) {
     const hold = await client.getHold(command(request), callOptions(request));
-    const absent = { fareClass: "", bookedToStop: "", formerPlaces: false };
-    return { ...absent, ...hold, buyer: hold.buyerId, segments: segments(hold) };
+    const absent = { fareClass: "", bookedToStop: "", formerPlaces: false, revision: 0 };
+    return {
+      ...absent,
+      ...hold,
+      buyer: hold.buyerId,
+      segments: segments(hold),
+      ride: ride(hold.ride),
+    };
   },
   async map_names(request, client) {
     const { tripId, legs, zone } = command(request);
     const mapping = await client.mapNames({ tripId, namesId: parseNames(request.names_id) });
-    const ride = mapping.legs(legs);
     return {
       namesId: formatNames(mapping.namesId),
-      legs: ride ? [ride.from, ride.to] : null,
+      legs: legsPair(mapping.legs(legs)),
       zone: mapping.zones.get(zone) ?? null,
     };
   },
   list_trips: async ({ prefix }, client) => ({
     trips: await collect(client.listTrips({ prefix }), (trip) => trip.tripId),
   }),
-  list_holds: async ({ trip }, client) => ({
-    holdIds: await collect(client.listHolds({ tripId: trip }), (hold) => hold.holdId),
+  list_holds: async ({ trip, displaced }, client) => ({
+    holdIds: await collect(client.listHolds({ tripId: trip, displaced }), (hold) => hold.holdId),
   }),
 
   async guard_open(request, client) {
@@ -300,7 +359,8 @@ const operations = {
     const watch = watches.get(request.watch);
     const event = await next(watch);
     const { kind = "SNAPSHOT", version, namesId } = event.change ?? event.trip;
-    return { kind, version, incarnation: watch.incarnation, namesId: formatNames(namesId) };
+    const details = { namesId: formatNames(namesId), ride: ride(event.change?.ride) };
+    return { kind, version, incarnation: watch.incarnation, ...details };
   },
   watch_close: ({ watch }) => watches.get(watch).close(),
 

@@ -103,7 +103,7 @@ export class Client implements AsyncDisposable {
   }
 
   /** Releases a hold and frees its seats. */
-  release(request: api.HoldCommand, options?: CallOptions): Promise<api.HoldResult> {
+  release(request: api.ChangesHold, options?: CallOptions): Promise<api.HoldResult> {
     return this.#execute("release", request, options);
   }
 
@@ -190,7 +190,7 @@ export class Client implements AsyncDisposable {
     return this.#call("layout", parsedLayout, layout, options);
   }
 
-  /** Cancels a trip and all its bookings. The trip stays readable. */
+  /** Cancels a trip, and its bookings unless `displace` is set. The trip stays readable. */
   cancelTrip(request: manage.CancelTripRequest, options?: CallOptions): Promise<manage.Receipt> {
     return this.#call("cancelTrip", manage.cancelTrip, request, options);
   }

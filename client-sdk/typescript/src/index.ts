@@ -90,11 +90,14 @@ export type {
   ZoneMapping,
 } from "./model/definition.js";
 export type { Geometry, Section, Shape, ShapeKind } from "./model/geometry.js";
+export type { NewBlock, StopPatch } from "./model/patches.js";
 export type { HoldPlaces, ListsPlaces, Part, Segment } from "./model/places.js";
 export type { TripProgress } from "./model/progress.js";
+export type { MissingPlaces, Ride, RideGroup } from "./model/ride.js";
 export type {
   Block,
   Change,
+  DisplacedTotals,
   Hold,
   HoldLinks,
   Owner,

@@ -3,11 +3,12 @@
 import { ifIncarnationOf, ifNamesOf, ifPlanOf, ifVersionOf } from "./arguments/carried.js";
 import { done } from "./commands/build.js";
 import { supersededHold } from "./commands/superseded.js";
-import type { Done, HoldCommand, NamesPlaces, TripCommand } from "./commands/types.js";
+import type { ChangesHold, Done, NamesPlaces, TripCommand } from "./commands/types.js";
 import type { Dispatcher, Rpc } from "./dispatcher.js";
 import { invalid, isRetryable, messageOf } from "./errors.js";
 import * as pb from "./generated/seatgrid/v1/management.js";
-import { newId, parseId } from "./ids.js";
+import { SaleRules } from "./generated/seatgrid/v1/types.js";
+import { formatId, newId, parseId } from "./ids.js";
 import { explainFileRefusal, fitUpdate } from "./layout/upload.js";
 import {
   attributeBits,
@@ -18,10 +19,14 @@ import {
   type SeatAttribute,
 } from "./model/basics.js";
 import * as definition from "./model/definition.js";
+import { wireNewBlock, wireStopPatch, type NewBlock, type StopPatch } from "./model/patches.js";
 import { presentPlaces, type HoldPlaces } from "./model/places.js";
 import type { CallOptions } from "./options.js";
 import { unsettled } from "./retry/outcome.js";
 import { methods, type Method } from "./transport/methods.js";
+
+/** The bit of `entitlements` that makes a node of 0.5.0 refuse an update with newer fields. */
+const NEWER_FIELDS = 2 ** 31;
 
 /** Omitted fields keep their value. */
 export interface TripUpdate {
@@ -47,14 +52,33 @@ export interface TripUpdate {
   keepSeats?: boolean;
   /** Corrects how many of the new stops the trip has left; 0 if it has not departed. */
   departedStops?: number;
-  /** Treats new planned times as a delay, which leaves past departures alone. */
+  /**
+   * Treats new planned times as a delay, which leaves past departures alone. That is the default
+   * while the trip is under way.
+   */
   keepPastDepartures?: boolean;
-  /** If the trip ends before a booking's destination, shortens its ride instead of ending it. */
+  /** Consents to shorter rides for those who lose a stop, but not to taking a place. */
   shortenRides?: boolean;
+  /** Changes single stops. Cannot be combined with `stops`. */
+  stopPatches?: readonly StopPatch[];
+  /** Blocks places, also sold ones. Their owners get other places, or do not fit. */
+  block?: NewBlock;
+  /** The ids of blocks to lift. */
+  unblock?: readonly string[];
+  /**
+   * The zones that bookings which lack a place may use, in order of preference. `oldZone` is the
+   * zone that was sold; omit it for any. The bookings remember this for places that become free.
+   */
+  otherZones?: readonly { oldZone?: string; newZone: string }[];
 }
 
 export interface UpdateTripRequest extends TripUpdate, TripCommand, NamesPlaces {
-  /** Accepts the losses that a preview counts as `unfit` and `shrunk`. */
+  /**
+   * Accepts the losses that a preview counts as `unfit` and `shrunk`. Bookings that lose places
+   * stay valid, and get those that become free. Unpaid holds and blocks that do not fit end.
+   */
+  displace?: boolean;
+  /** Like `displace`, but without that it ends the bookings that have `Move.endsIfForced`. */
   force?: boolean;
   /** Fails with `VERSION_MISMATCH` unless the trip has this version. Default: a spread `Trip`'s. */
   ifVersion?: bigint;
@@ -71,6 +95,13 @@ export interface CancelTripRequest extends TripCommand {
    * already.
    */
   notDeparted?: boolean;
+  /**
+   * The trip has run. Once all its times have passed, a trip with bookings needs this or
+   * `notDeparted`.
+   */
+  ran?: boolean;
+  /** Keeps the bookings and payments, without places on the remaining legs. */
+  displace?: boolean;
 }
 
 export interface DeleteTripRequest extends TripCommand {
@@ -117,7 +148,7 @@ export interface SetClassesRequest extends TripCommand, NamesPlaces {
   replace?: boolean;
 }
 
-export interface TransferRequest extends HoldCommand {
+export interface TransferRequest extends ChangesHold {
   /** The new buyer. */
   buyerId: string;
   /** The expected fencing token. Default: no check. */
@@ -138,6 +169,12 @@ export interface Receipt extends Done {
    * of `ended` whose ride was over. Undefined if there is none.
    */
   ridesOver?: number;
+  /** The trip's displaced bookings afterwards, including earlier ones. Undefined for none. */
+  displaced?: number;
+  /** The displaced bookings that an update has given all their places. Undefined for none. */
+  seated?: number;
+  /** The block that an update has made. */
+  blockId?: string;
 }
 
 export interface Transferred extends Receipt {
@@ -151,7 +188,9 @@ export async function updateTrip(
   request: UpdateTripRequest,
   options?: CallOptions,
 ): Promise<Receipt> {
-  const { force } = request;
+  const { displace } = request;
+  // A node of 0.5.0 would ignore `displace`, and end the bookings.
+  const force = displace ? false : request.force;
   const ifVersion = ifVersionOf(request);
   const ifPlan = ifPlanOf(request);
   const ifNames = ifNamesOf(request);
@@ -167,7 +206,8 @@ export async function updateTrip(
     if (!isRetryable(error) || !dispatcher.isUnanswered(methods.updateTrip, id)) throw error;
     throw Object.assign(unsettled(messageOf(error)), { id });
   }
-  const wire = { ...pb.UpdateTripRequest.create({ force, ifVersion, ifPlan, ifNames }), update };
+  const conditions = { displace, force, ifVersion, ifPlan, ifNames };
+  const wire = { ...pb.UpdateTripRequest.create(conditions), update };
   const explain = update.layout?.file && explainFileRefusal;
   const reply = await sendCommand(dispatcher, methods.updateTrip, command, wire, options, explain);
   return receipt(reply);
@@ -182,8 +222,10 @@ export async function cancelTrip(
     ifVersion: ifVersionOf(request),
     ifIncarnation: ifIncarnationOf(request),
     notDeparted: request.notDeparted,
+    ran: request.ran,
   });
-  return receipt(await sendCommand(dispatcher, methods.cancelTrip, request, wire, options));
+  const method = request.displace ? methods.displaceTrip : methods.cancelTrip;
+  return receipt(await sendCommand(dispatcher, method, request, wire, options));
 }
 
 export async function deleteTrip(
@@ -254,6 +296,7 @@ export async function transfer(
     holdId: parseId("holdId", request.holdId),
     buyerId: wireText("buyerId", request.buyerId),
     fence: request.fence,
+    ifRevision: request.ifRevision,
     entitlements: attributeBits("entitlements", request.entitlements),
   });
   const reply = await sendCommand(dispatcher, methods.transfer, request, wire, options);
@@ -279,7 +322,7 @@ export function sendCommand<Request extends { tripId: string; commandId: Uint8Ar
 }
 
 export function wireUpdate(update: TripUpdate): pb.TripUpdate {
-  return pb.TripUpdate.create({
+  const wire = pb.TripUpdate.create({
     title: update.title,
     stops: update.stops?.map(definition.wireStop),
     renameStops: update.renameStops,
@@ -294,15 +337,28 @@ export function wireUpdate(update: TripUpdate): pb.TripUpdate {
     departedStops: update.departedStops,
     keepPastDepartures: update.keepPastDepartures,
     shortenRides: update.shortenRides,
+    stopPatches: update.stopPatches?.map(wireStopPatch),
+    block: update.block && wireNewBlock(update.block),
+    unblock: update.unblock?.map((id) => parseId("unblock", id)),
+    otherZones: update.otherZones?.slice(),
   });
+  const newerLists = [wire.ruleFields, wire.stopPatches, wire.unblock, wire.otherZones];
+  if (newerLists.some((list) => list.length > 0) || wire.block !== undefined) {
+    (wire.rules ??= SaleRules.create()).entitlements += NEWER_FIELDS;
+  }
+  return wire;
 }
 
 export function receipt(response: { receipt?: pb.Receipt }): Receipt {
-  const { shortened, ridesOver, ...wire } = required("receipt", response.receipt);
+  const all = required("receipt", response.receipt);
+  const { shortened, ridesOver, displaced, seated, blockId, ...wire } = all;
   return {
     ...wire,
     ...done(wire),
     ...(shortened > 0 && { shortened }),
     ...(ridesOver > 0 && { ridesOver }),
+    ...(displaced > 0 && { displaced }),
+    ...(seated > 0 && { seated }),
+    ...(blockId.length > 0 && { blockId: formatId(blockId) }),
   };
 }

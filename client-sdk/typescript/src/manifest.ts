@@ -5,13 +5,14 @@ import { isDeepStrictEqual } from "node:util";
 import type { Dispatcher } from "./dispatcher.js";
 import { RefusedError } from "./errors.js";
 import type { Legs } from "./model/basics.js";
+import { noteOf, placesText, seatChanges, stopName } from "./model/ride-text.js";
 import type { Hold, Trip } from "./model/state.js";
 import type { CallOptions } from "./options.js";
-import { getHold, getTrip, listHolds, READ_ATTEMPTS } from "./queries.js";
+import { getHold, getTrip, listHolds, READ_ATTEMPTS, type TripQuery } from "./queries.js";
 
 /** Excel needs the byte order mark to read UTF-8. */
 const CSV_HEADER =
-  "\ufeffseats,zone,quantity,origin,destination,buyer_id,reference,channel,hold_id,class\n";
+  "\ufeffseats,zone,quantity,origin,destination,buyer_id,reference,channel,hold_id,class";
 
 /** The words that a spreadsheet accepts in a date, time or boolean. */
 const VALUE_WORDS = new Set(
@@ -31,9 +32,15 @@ export interface Manifest {
   trip: Trip;
   /**
    * With the names of their stops. Ordered by boarding stop, then by time of sale. A split booking
-   * is one entry, whose `seatChanges` read like `change to 4B at Bonn`.
+   * is one entry, whose `seatChanges` read like `change to 4B at Bonn`. So is a displaced booking,
+   * whose `note` reads like `displaced; no place for 1 from Köln to Bonn`.
    */
-  bookings: (Hold & { origin: string; destination: string; seatChanges?: string[] })[];
+  bookings: (Hold & {
+    origin: string;
+    destination: string;
+    seatChanges?: string[];
+    note?: string;
+  })[];
 }
 
 export async function manifest(
@@ -43,14 +50,20 @@ export async function manifest(
 ): Promise<Manifest> {
   // Options can be shared with other reads, but the comparison below needs the leader's state.
   const options = { ...given, after: undefined };
-  const readTrip = (): Promise<Trip> => getTrip(dispatcher, { tripId, seats: true }, options);
+  const readTrip = (query: Partial<TripQuery> = {}): Promise<Trip> =>
+    getTrip(dispatcher, { tripId, seats: true, ...query }, options);
   for (let attempt = 0; attempt < READ_ATTEMPTS; attempt++) {
-    const before = await readTrip();
-    const holds = await readBookings(dispatcher, { tripId, legs }, options);
-    const bookings = holds.map((booking) => withStops(booking, before));
+    // The read refuses legs that the trip does not have.
+    const before = await readTrip({ legs });
+    const holds = await readBookings(dispatcher, { tripId }, options);
+    // The legs on which a booking has no place count too, which a listing by legs may not see.
+    const bookings = holds
+      .filter((booking) => !legs || travelsOn(booking, legs))
+      .map((booking) => withStops(booking, before));
     const trip = await readTrip();
     if (!isDeepStrictEqual(placeNames(before), placeNames(trip))) continue;
-    bookings.sort((a, b) => a.legs.from - b.legs.from || a.grantedAtMs - b.grantedAtMs);
+    const boardsAt = (booking: Hold): number => legsOf(booking)?.from ?? -1;
+    bookings.sort((a, b) => boardsAt(a) - boardsAt(b) || a.grantedAtMs - b.grantedAtMs);
     return { trip: { ...trip, seats: [] }, bookings };
   }
   throw new RefusedError("VERSION_MISMATCH", "the trip changed while its manifest was read");
@@ -67,7 +80,7 @@ async function readBookings(
     if (hold.splitOf === undefined) bookings.set(hold.holdId, hold);
     else split.add(hold.splitOf);
   }
-  // The first segment of a split booking may lie outside the legs.
+  // A split booking that was confirmed between two pages may lack its first segment.
   for (const holdId of [...split].filter((id) => !bookings.has(id))) {
     const booking = await getHold(dispatcher, { tripId: query.tripId, holdId }, options);
     if (booking.state === "CONFIRMED") bookings.set(holdId, booking);
@@ -75,20 +88,24 @@ async function readBookings(
   return [...bookings.values()];
 }
 
+/** Undefined if the trip serves no part of its ride. */
+function legsOf({ ride, legs, segments }: Hold): Legs | undefined {
+  return ride ? ride.legs : { from: legs.from, to: (segments?.at(-1)?.legs ?? legs).to };
+}
+
+function travelsOn(booking: Hold, { from, to }: Legs): boolean {
+  const legs = legsOf(booking);
+  return legs !== undefined && legs.from < to && from < legs.to;
+}
+
 function withStops(booking: Hold, { stops }: Trip): Manifest["bookings"][number] {
-  const stopName = (index: number): string => stops[index]?.name ?? "";
-  const later = booking.segments?.slice(1) ?? [];
-  const changes = later.filter(
-    ({ seats }, index) => !isDeepStrictEqual(seats, booking.segments?.[index]?.seats),
-  );
-  const seatChanges = changes.map(
-    ({ seats, legs }) => `change to ${seats.join(" ")} at ${stopName(legs.from)}`,
-  );
+  const [legs, note] = [legsOf(booking), noteOf(booking, stops)];
   return {
     ...booking,
-    origin: stopName(booking.legs.from),
-    destination: stopName((later.at(-1) ?? booking).legs.to),
-    ...(later.length > 0 && { seatChanges }),
+    origin: legs ? stopName(stops, legs.from) : booking.ride!.fromStop,
+    destination: legs ? stopName(stops, legs.to) : booking.ride!.toStop,
+    ...(booking.segments && { seatChanges: seatChanges(booking, stops) }),
+    ...(note && { note }),
   };
 }
 
@@ -99,21 +116,23 @@ function placeNames({ incarnation, stops, zones, seats }: Trip): unknown {
 
 /**
  * Renders one row per booking. Text that a spreadsheet would evaluate or convert starts with an
- * apostrophe.
+ * apostrophe. If a booking has a `note`, that is a last column.
  */
-export function manifestCsv({ bookings }: Manifest): string {
+export function manifestCsv({ trip, bookings }: Manifest): string {
+  const hasNotes = bookings.some(({ note }) => note !== undefined);
   const rows = bookings.map((booking) => {
     const { seats, zone, quantity, origin, destination, buyerId, reference, channel } = booking;
     const cells = [
-      ...[[seats.join(" "), ...(booking.seatChanges ?? [])].join("; "), zone].map(textCell),
-      Math.max(seats.length, quantity),
+      ...[placesText(booking, trip.stops), zone].map(textCell),
+      booking.ride?.quantity ?? Math.max(seats.length, quantity),
       ...[origin, destination, buyerId, reference, channel].map(textCell),
       `"${booking.holdId}"`,
       textCell(booking.fareClass ?? ""),
+      ...(hasNotes ? [textCell(booking.note ?? "")] : []),
     ];
     return `${cells.join(",")}\n`;
   });
-  return CSV_HEADER + rows.join("");
+  return `${CSV_HEADER}${hasNotes ? ",note" : ""}\n${rows.join("")}`;
 }
 
 function textCell(text: string): string {

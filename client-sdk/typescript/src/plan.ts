@@ -20,7 +20,9 @@ import {
   type Stop,
   type ZoneMapping,
 } from "./model/definition.js";
+import { segment, type Segment } from "./model/places.js";
 import { presentProgress, type TripProgress } from "./model/progress.js";
+import { ride, type Ride } from "./model/ride.js";
 import { hold, type Hold } from "./model/state.js";
 import type { CallOptions } from "./options.js";
 import { READ_ATTEMPTS } from "./queries.js";
@@ -40,7 +42,7 @@ export interface UpdatePreview extends UpdatePlan {
   planId: bigint;
   /** The number of `retimings`. */
   retimed: number;
-  /** The `allocations` that lose places and the items with `needsForce`. They need `force`. */
+  /** The `allocations` that lose places and the items with `needsForce`. They need consent. */
   shrunk: number;
   /** The number of items of `waitlist` that are dropped. */
   waitlistDropped: number;
@@ -62,14 +64,22 @@ export interface UpdatePreview extends UpdatePlan {
   /** The parts of `moved` that have `Move.shortened` and `Move.rideOver`. */
   shortened?: number;
   ridesOver?: number;
+  /** See `Receipt`. `displaced` is the number with `displace`. */
+  displaced?: number;
+  seated?: number;
+  /** The part of `unfit` that has `Move.endsIfForced`. */
+  endsIfForced?: number;
+  /** The part of `unfit` that needs no more consent than `shortenRides`. */
+  onlyShortened?: number;
 }
 
 export interface Move {
   hold: Hold;
+  /** With `newRide`, those of its first segment. */
   newSeats: string[];
-  /** Empty if it fits. */
+  /** Empty if it fits. Otherwise the update needs consent, and ends it unless it has `isKept`. */
   unfitReason: string;
-  /** The accessible, companion or women-only kinds of seat that it gives up for ordinary ones. */
+  /** The companion or women-only kinds of seat that it gives up for ordinary ones. */
   lostAttributes?: SeatAttribute[];
   /** Among the new stops. Undefined if it does not fit or is joined. */
   newLegs?: Legs | undefined;
@@ -86,10 +96,18 @@ export interface Move {
   newSeatLabels?: string[];
   /** It stays on its seats. Only their names, zones or attributes change. */
   sameSeats?: boolean;
-  /** Its ride ends at an earlier stop; see `newLegs`. */
+  /** It loses a stop of its ride; see `newRide`. */
   shortened?: boolean;
   /** Its ride is over, and its places are gone or needed. It gets no others, and does not end. */
   rideOver?: boolean;
+  /** It stands for the whole booking, which `displace` keeps. Only then are the next fields set. */
+  isKept?: boolean;
+  /** Undefined if its new places are again what was sold. */
+  newRide?: Ride;
+  /** All its places after the update. */
+  newSegments?: Segment[];
+  /** It gets no place and is not on board, so `force` ends it. */
+  endsIfForced?: boolean;
 }
 
 /** The entry of a fare class that gets another zone or other limits, or ends with its zone. */
@@ -217,17 +235,24 @@ function preview(pages: pb.PreviewUpdateResponse[]): UpdatePreview {
   };
 }
 
-/** The parts of a plan about the trip's progress. They are the same on every page. */
+/** The parts of a plan about the trip's progress and rides. They are the same on every page. */
 function travel(page: pb.PreviewUpdateResponse): Partial<UpdatePreview> {
   const { progress, stops, keptDepartures, reopenedStops, shortened, ridesOver } = page;
   if (progress === undefined) return {};
-  const counts = { keptDepartures, reopenedStops, shortened, ridesOver };
-  return { ...presentProgress(progress), stops: stops.map(stop), ...counts };
+  const { displaced, seated, endsIfForced, onlyShortened } = page;
+  const rides = { shortened, ridesOver, displaced, seated, endsIfForced, onlyShortened };
+  const departures = { stops: stops.map(stop), keptDepartures, reopenedStops };
+  return { ...presentProgress(progress), ...departures, ...rides };
 }
 
-function move(wire: pb.Move): Move {
-  const lostAttributes = attributeNames(wire.lostAttributes);
-  return { ...wire, hold: hold(required("hold", wire.hold)), lostAttributes };
+function move({ isKept, newRide, newSegments, endsIfForced, ...wire }: pb.Move): Move {
+  return {
+    ...wire,
+    hold: hold(required("hold", wire.hold)),
+    lostAttributes: attributeNames(wire.lostAttributes),
+    ...(isKept && { isKept, newSegments: newSegments.map(segment), endsIfForced }),
+    ...(newRide && { newRide: ride(newRide) }),
+  };
 }
 
 function classCarryOver({ oldClass, newClass, needsForce }: pb.ClassCarryOver): ClassCarryOver {

@@ -62,6 +62,8 @@ export interface HoldFilter {
   states?: readonly HoldState[];
   /** Lists only holds that overlap these legs. */
   legs?: Legs;
+  /** Lists only displaced bookings, each once. */
+  displaced?: boolean;
 }
 
 export async function getTrip(
@@ -151,13 +153,16 @@ export async function* listHolds(
     reference: wireText("reference", filter.reference),
     states: filter.states?.map((name) => wireEnum("states", pb.HoldState, name)),
     legs: filter.legs,
+    displaced: filter.displaced,
     pageSize: PAGE_SIZE,
   });
   const shard = filter.tripId === undefined ? 0 : dispatcher.shardOf(filter.tripId);
   const rpc = { shard, timeoutMs: dispatcher.longTimeoutMs };
   do {
     const page = await dispatcher.call(methods.listHolds, request, rpc, options);
-    yield* page.holds.map(state.hold);
+    // A node of 0.5.0 ignores the filter.
+    const holds = page.holds.filter(({ ride }) => !request.displaced || ride?.displaced);
+    yield* holds.map(state.hold);
     request.pageToken = page.nextPageToken;
   } while (request.pageToken !== "");
 }

@@ -5,9 +5,14 @@ import { test } from "node:test";
 import { promisify } from "node:util";
 
 import { Metadata, Server, ServerCredentials, status } from "@grpc/grpc-js";
-import { Client, parseLayout } from "seatgrid";
+import { Client, newId, parseLayout } from "seatgrid";
 
 import { GetTopologyResponse } from "../dist/generated/seatgrid/v1/cluster.js";
+import {
+  ListHoldsResponse,
+  UpdateTripRequest,
+  UpdateTripResponse,
+} from "../dist/generated/seatgrid/v1/management.js";
 import { Code, Problem } from "../dist/generated/seatgrid/v1/types.js";
 import { methods } from "../dist/transport/methods.js";
 import { PATIENT } from "./node.mjs";
@@ -18,8 +23,16 @@ async function fakeNode(t, leader) {
   const bind = promisify(server.bindAsync).bind(server);
   const endpoint = `127.0.0.1:${await bind("127.0.0.1:0", ServerCredentials.createInsecure())}`;
   t.after(() => server.forceShutdown());
-  const answer = ({ path }, bytes = new Uint8Array()) =>
-    server.register(path, (_, reply) => reply(null, bytes), Buffer.from, Buffer.from, "unary");
+  /** Returns a list that collects the encoded requests. */
+  const answer = ({ path }, bytes = new Uint8Array()) => {
+    const requests = [];
+    const handle = ({ request }, reply) => {
+      requests.push(request);
+      reply(null, bytes);
+    };
+    server.register(path, handle, Buffer.from, Buffer.from, "unary");
+    return requests;
+  };
   const topology = GetTopologyResponse.create({
     clusterId: "fake",
     shardCount: 1,
@@ -73,4 +86,32 @@ test("a node that does not read layout files is named as the cause", async (t) =
   }
   refuse(methods.openTripStream, { code: Code.INVALID_ARGUMENT, field: "part" });
   await assert.rejects(client.openTrip(request), tooOld);
+});
+
+test("a node of 0.5.0 gets no update or filter that it would silently misread", async (t) => {
+  const { endpoint, answer } = await fakeNode(t);
+  const encoded = (type, fields) => type.encode(type.create(fields)).finish();
+  answer(methods.enquire);
+  const received = answer(methods.updateTrip, encoded(UpdateTripResponse, { receipt: {} }));
+  const holds = [{ buyerId: "ada" }, { buyerId: "bob", ride: { displaced: true } }];
+  answer(methods.listHolds, encoded(ListHoldsResponse, { holds }));
+  const client = await Client.connect(endpoint, PATIENT);
+  t.after(() => client.close());
+  const tripId = "coach";
+  for (const [fields, entitlements] of [
+    [{ title: "Night coach" }, undefined],
+    [{ stopPatches: [{ stop: "Ash", platform: "2" }] }, 2 ** 31],
+    [{ block: { seats: ["1A"] } }, 2 ** 31],
+    [{ unblock: [newId()] }, 2 ** 31],
+    [{ otherZones: [{ newZone: "Deck" }], rules: { wholeUnits: true } }, 2 ** 31],
+  ]) {
+    await client.updateTrip({ tripId, ...fields, displace: true, force: true });
+    const { update, displace, force } = UpdateTripRequest.decode(received.at(-1));
+    assert.deepEqual([update.rules?.entitlements, displace, force], [entitlements, true, false]);
+  }
+  const listed = await Array.fromAsync(client.listHolds({ tripId, displaced: true }));
+  assert.deepEqual(
+    listed.map(({ buyerId }) => buyerId),
+    ["bob"],
+  );
 });

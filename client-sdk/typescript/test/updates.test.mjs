@@ -74,10 +74,10 @@ test("a fence keeps a former owner from cancelling", async () => {
 });
 
 test("a plan lists its losses, and only that plan is applied", async () => {
-  const accessible = { places: [{ seat: "W", attributes: ["ACCESSIBLE"] }] };
+  const reserved = { places: [{ seat: "W", attributes: ["WOMEN_ONLY"] }] };
   const tripId = await openTrip({
     stops: STOPS,
-    layout: { ...COACH, rows: [accessible, ...COACH.rows] },
+    layout: { ...COACH, rows: [reserved, ...COACH.rows] },
   });
   await book({ tripId, seats: ["W"] });
   await client.setChannel({ tripId, channel: { name: "office", seats: ["2A", "2B", "2C"] } });
@@ -90,7 +90,7 @@ test("a plan lists its losses, and only that plan is applied", async () => {
   const zoneMapping = [{ oldZone: "Standard", newZone: "Economy" }];
   const update = { tripId, layout, zoneMapping, stops: DELAYED };
   const plan = await client.previewUpdate(update);
-  assert.deepEqual([plan.zoneMapping, plan.moves[0].lostAttributes], [zoneMapping, ["ACCESSIBLE"]]);
+  assert.deepEqual([plan.zoneMapping, plan.moves[0].lostAttributes], [zoneMapping, ["WOMEN_ONLY"]]);
   assert.deepEqual([plan.shrunk, plan.allocations[0].channel], [1, "office"]);
   assert.deepEqual([plan.retimed, plan.retimings[0].newDepartureMs], [1, START_MS + 500]);
   await assert.rejects(client.updateTrip(update), { code: "BOOKINGS_AFFECTED" });

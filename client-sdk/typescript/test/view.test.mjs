@@ -67,6 +67,8 @@ function randomCommand({ below, pick }, trip) {
     { stops: pick(ROUTES) },
     { layout, stops: pick(ROUTES) },
     { capacities: [{ zone: standing.zone, capacity: 4 + below(8) }] },
+    { block: { seats: [pick(seats).name], legs: ride.legs } },
+    { otherZones: [{ newZone: standing.zone }] },
   ]);
   return pick([
     ["holdBest", party],
@@ -79,7 +81,7 @@ function randomCommand({ below, pick }, trip) {
         reason: "crew",
       },
     ],
-    ["updateTrip", { tripId, force: true, ...update }],
+    ["updateTrip", { tripId, [pick(["force", "displace"])]: true, ...update }],
     ["setChannel", { tripId, channel: { name: "office", seats: [pick(seats).name] } }],
   ]);
 }
@@ -117,7 +119,8 @@ test("views of a watch and of the feed equal the node on every leg after every s
     await client[method](request).catch((error) => assert.match(error.kind, /refused|invalid/));
   }
   for (const action of ["FREEZE", "THAW"]) await client.setSale({ tripId, action }).then(compare);
-  await client.cancelTrip({ tripId }).then(compare);
+  await client.cancelTrip({ tripId, displace: true }).then(compare);
+  assert.ok(fed.events.some(({ kind, ride }) => kind === "SWAPPED_IN" && ride?.displaced));
   const kinds = new Set(fed.events.map(({ kind }) => kind));
   for (const kind of ["UPDATED", "SWAPPED_IN", "TRANSFERRED", "UNBLOCKED", "PAYMENT_BEGUN"]) {
     assert.ok(kinds.has(kind), kind);

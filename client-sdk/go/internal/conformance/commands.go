@@ -16,10 +16,7 @@ func holds(c *seatgrid.Client, r *request) (object, error) {
 			TripId: r.Trip, HoldId: r.HoldID, Seats: r.Seats, BuyerId: r.Buyer, TtlMs: r.TTLMs,
 			Reference: r.Reference, FromStop: r.FromStop, ToStop: r.ToStop,
 			FareClass: r.FareClass, CheapestClass: r.CheapestClass, OverrideRules: r.OverrideRules,
-			IfNames: uint64(r.IfNames),
-		}
-		if r.Legs != nil {
-			hold.Legs = &pb.Legs{From: r.Legs[0], To: r.Legs[1]}
+			IfNames: uint64(r.IfNames), Legs: legsOf(r.Legs),
 		}
 		held, err := c.Hold(ctx, hold, r.callOptions()...)
 		return heldJSON(hold.HoldId, held), err
@@ -55,37 +52,39 @@ func holds(c *seatgrid.Client, r *request) (object, error) {
 }
 
 func onHold(c *seatgrid.Client, r *request) (object, error) {
-	trip, hold, key := r.Trip, r.HoldID, r.CommandID
+	trip, hold, key, revision := r.Trip, r.HoldID, r.CommandID, r.IfRevision
 	switch r.Op {
 	case "extend":
-		it, err := c.Extend(ctx, &pb.ExtendRequest{TripId: trip, HoldId: hold, CommandId: key, TtlMs: r.TTLMs})
+		it, err := c.Extend(ctx, &pb.ExtendRequest{TripId: trip, HoldId: hold, CommandId: key, TtlMs: r.TTLMs, IfRevision: revision})
 		return object{"expires_at_ms": it.GetExpiresAtMs()}, err
 	case "begin_payment":
-		it, err := c.BeginPayment(ctx, &pb.BeginPaymentRequest{TripId: trip, HoldId: hold, CommandId: key})
+		it, err := c.BeginPayment(ctx, &pb.BeginPaymentRequest{TripId: trip, HoldId: hold, CommandId: key, IfRevision: revision})
 		return object{"pinned_until_ms": it.GetPinnedUntilMs()}, err
 	case "confirm":
-		it, err := c.Confirm(ctx, &pb.ConfirmRequest{TripId: trip, HoldId: hold, CommandId: key, Fence: r.Fence})
+		it, err := c.Confirm(ctx, &pb.ConfirmRequest{TripId: trip, HoldId: hold, CommandId: key, Fence: r.Fence, IfRevision: revision})
 		result := object{"fence": it.GetFence(), "position": positionJSON(it.GetPosition())}
 		if places := it.GetPlaces(); places != nil {
 			result["places"] = object{"seats": list(places.Seats), "legs": legsJSON(places.Legs), "moved": places.Moved}
+			result["ride"] = rideJSON(places.Ride)
 		}
 		return result, err
 	case "release":
-		_, err := c.Release(ctx, &pb.ReleaseRequest{TripId: trip, HoldId: hold, CommandId: key})
+		_, err := c.Release(ctx, &pb.ReleaseRequest{TripId: trip, HoldId: hold, CommandId: key, IfRevision: revision})
 		return nil, err
 	case "cancel":
 		it, err := c.Cancel(ctx, &pb.CancelRequest{
 			TripId: trip, HoldId: hold, CommandId: key, Seats: r.Seats, Quantity: r.Quantity, Fence: r.Fence,
-			IfNames: uint64(r.IfNames),
+			IfNames: uint64(r.IfNames), IfRevision: revision,
 		})
 		return object{"left": it.GetLeft()}, err
 	case "swap":
 		it, err := c.Swap(ctx, &pb.SwapRequest{
 			TripId: trip, HoldId: hold, CommandId: key, Give: r.Give, Take: r.Take, IfNames: uint64(r.IfNames),
+			IfRevision: revision,
 		})
 		return object{"fence": it.GetFence()}, err
 	case "transfer":
-		it, err := c.Transfer(ctx, &pb.TransferRequest{TripId: trip, HoldId: hold, CommandId: key, BuyerId: r.Buyer})
+		it, err := c.Transfer(ctx, &pb.TransferRequest{TripId: trip, HoldId: hold, CommandId: key, BuyerId: r.Buyer, IfRevision: revision})
 		return object{"fence": it.GetFence()}, err
 	case "load_bookings":
 		booking := &pb.BookingToLoad{HoldId: hold, Seats: r.Seats, BuyerId: r.Buyer}
@@ -126,9 +125,18 @@ func trips(c *seatgrid.Client, r *request) (object, error) {
 		_, err := c.SetSale(ctx, &pb.SetSaleRequest{TripId: trip, CommandId: key, Action: action})
 		return nil, err
 	case "update_trip":
-		return receiptJSON(c.UpdateTrip(ctx, &pb.UpdateTripRequest{TripId: trip, CommandId: key, Update: update(r), IfNames: names}))
+		return receiptJSON(c.UpdateTrip(ctx, &pb.UpdateTripRequest{
+			TripId: trip, CommandId: key, Update: update(r), IfNames: names, Displace: r.Displace, Force: r.Force,
+		}))
+	case "preview_update":
+		it, err := c.PreviewUpdate(ctx, &pb.PreviewUpdateRequest{TripId: trip, Update: update(r)})
+		return planJSON(it), err
 	case "cancel_trip":
-		return receiptJSON(c.CancelTrip(ctx, &pb.CancelTripRequest{TripId: trip, CommandId: key, NotDeparted: r.NotDeparted}))
+		cancel := &pb.CancelTripRequest{TripId: trip, CommandId: key, NotDeparted: r.NotDeparted, Ran: r.Ran}
+		if r.Displace {
+			return receiptJSON(c.DisplaceTrip(ctx, cancel))
+		}
+		return receiptJSON(c.CancelTrip(ctx, cancel))
 	case "delete_trip":
 		return receiptJSON(c.DeleteTrip(ctx, &pb.DeleteTripRequest{TripId: trip, CommandId: key}))
 	case "set_channel":
@@ -150,6 +158,14 @@ func trips(c *seatgrid.Client, r *request) (object, error) {
 func update(r *request) *pb.TripUpdate {
 	update := &pb.TripUpdate{
 		DepartedStops: r.DepartedStops, KeepPastDepartures: r.KeepPastDepartures, ShortenRides: r.ShortenRides,
+		StopPatches: r.StopPatches,
+		Unblock:     each(r.Unblock, func(block id) []byte { return block }),
+		OtherZones: each(r.OtherZones, func(pair [2]string) *pb.ZoneMapping {
+			return &pb.ZoneMapping{OldZone: pair[0], NewZone: pair[1]}
+		}),
+	}
+	if r.Block != nil {
+		update.Block = &pb.NewBlock{Seats: r.Block.Seats, Legs: legsOf(r.Block.Legs), Reason: r.Block.Reason}
 	}
 	if r.Rows != nil || r.FileLayout.layout != nil {
 		update.Layout = layout(r)
@@ -270,16 +286,31 @@ func heldJSON(hold []byte, it *pb.HoldResponse) object {
 func positionJSON(it *pb.Position) []uint64 { return []uint64{uint64(it.GetShard()), it.GetIndex()} }
 
 func segmentJSON(it *pb.SeatSegment) object {
-	return object{"seats": list(it.Seats), "legs": legsJSON(it.Legs)}
+	segment := object{"seats": list(it.Seats), "legs": legsJSON(it.Legs)}
+	if it.Quantity > 0 {
+		segment["zone"], segment["quantity"] = it.Zone, it.Quantity
+	}
+	return segment
+}
+
+func legsOf(pair *[2]uint32) *pb.Legs {
+	if pair == nil {
+		return nil
+	}
+	return &pb.Legs{From: pair[0], To: pair[1]}
 }
 
 func legsJSON(legs *pb.Legs) []uint32 { return []uint32{legs.GetFrom(), legs.GetTo()} }
 
 func receiptJSON(it interface{ GetReceipt() *pb.Receipt }, err error) (object, error) {
-	receipt := it.GetReceipt()
+	receipt, block := it.GetReceipt(), ""
+	if len(receipt.GetBlockId()) > 0 {
+		block = seatgrid.FormatID(receipt.BlockId)
+	}
 	return object{
 		"moved": receipt.GetMoved(), "ended": receipt.GetEnded(),
 		"shortened": receipt.GetShortened(), "rides_over": receipt.GetRidesOver(),
+		"displaced": receipt.GetDisplaced(), "seated": receipt.GetSeated(), "block_id": block,
 	}, err
 }
 

@@ -50,6 +50,12 @@ func (f *fileLayout) UnmarshalText(path []byte) (err error) {
 	return err
 }
 
+type newBlock struct {
+	Seats  []string
+	Legs   *[2]uint32
+	Reason string
+}
+
 // A request has the fields of all operations.
 type request struct {
 	ID                                            int
@@ -98,6 +104,14 @@ type request struct {
 	KeepPastDepartures bool     `json:"keep_past_departures"`
 	ShortenRides       bool     `json:"shorten_rides"`
 	NotDeparted        bool     `json:"not_departed"`
+
+	Displace, Displaced, Force, Ran bool
+
+	Block       *newBlock
+	Unblock     []id
+	StopPatches []*pb.StopPatch `json:"stop_patches"`
+	OtherZones  [][2]string     `json:"other_zones"`
+	IfRevision  uint64          `json:"if_revision"`
 
 	IfNames namesID `json:"if_names"`
 	NamesID namesID `json:"names_id"`

@@ -26,6 +26,7 @@ func queries(c *seatgrid.Client, r *request) (object, error) {
 			"version": it.GetVersion(), "seats": seats, "classes": classes, "names_id": namesID(it.GetNamesId()),
 			"free": totals.GetFree(), "held": totals.GetHeld(), "sold": totals.GetSold(),
 			"departed_stops": it.GetProgress().GetDepartedStops(),
+			"displaced":      []uint32{it.GetDisplaced().GetBookings(), it.GetDisplaced().GetPassengers()},
 		}, err
 	case "get_hold":
 		it, err := c.GetHoldAfter(ctx, &pb.GetHoldRequest{TripId: r.Trip, HoldId: r.HoldID}, after(r))
@@ -33,7 +34,7 @@ func queries(c *seatgrid.Client, r *request) (object, error) {
 			"state": name(it.GetState(), "HOLD_STATE_"), "seats": list(it.GetSeats()), "buyer": it.GetBuyerId(),
 			"reference": it.GetReference(), "fence": it.GetFence(), "fare_class": it.GetFareClass(),
 			"segments": each(it.GetSegments(), segmentJSON), "booked_to_stop": it.GetBookedToStop(),
-			"former_places": it.GetFormerPlaces(),
+			"former_places": it.GetFormerPlaces(), "ride": rideJSON(it.GetRide()), "revision": it.GetRevision(),
 		}, err
 	case "map_names":
 		it, err := c.MapNames(ctx, &pb.MapNamesRequest{TripId: r.Trip, NamesId: uint64(r.NamesID)})
@@ -54,7 +55,7 @@ func queries(c *seatgrid.Client, r *request) (object, error) {
 		return object{"trips": found}, err
 	case "list_holds":
 		err := pages(func(token string) (string, error) {
-			page, err := c.ListHolds(ctx, &pb.ListHoldsRequest{TripId: r.Trip, PageToken: token})
+			page, err := c.ListHolds(ctx, &pb.ListHoldsRequest{TripId: r.Trip, Displaced: r.Displaced, PageToken: token})
 			for _, hold := range page.GetHolds() {
 				found = append(found, seatgrid.FormatID(hold.HoldId))
 			}
@@ -107,7 +108,7 @@ func watches(c *seatgrid.Client, r *request) (object, error) {
 		}
 		return object{
 			"kind": kind, "version": version, "incarnation": watch.Position().Incarnation,
-			"names_id": namesID(event.GetSnapshot().GetNamesId()),
+			"names_id": namesID(event.GetSnapshot().GetNamesId()), "ride": rideJSON(event.GetChange().GetRide()),
 		}, err
 	case "watch_close":
 		return nil, get[*seatgrid.Watch](r.Watch).Close()
@@ -190,5 +191,6 @@ func changeJSON(it *pb.FeedChange) object {
 	return object{
 		"offset": it.Offset, "trip": it.TripId, "seats": list(it.SeatNames),
 		"kind": name(it.Change.Kind, "CHANGE_KIND_"), "version": it.Change.Version,
+		"ride": rideJSON(it.Change.Ride),
 	}
 }

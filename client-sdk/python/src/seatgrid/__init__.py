@@ -63,6 +63,7 @@ from seatgrid._manifest import Manifest
 from seatgrid._names import NameMapping
 from seatgrid._options import Credentials, Options
 from seatgrid._pages import AsyncPages
+from seatgrid._patches import NewBlock, StopPatch
 from seatgrid._plan import (
     AllocationChange,
     ClassCarryOver,
@@ -86,11 +87,14 @@ from seatgrid._results import (
     HoldRef,
     Joined,
     Legs,
+    MissingPlaces,
     Opened,
     PaymentBegun,
     Position,
     Receipt,
     Reduced,
+    Ride,
+    RideGroup,
     Segment,
 )
 from seatgrid._seat_map import SeatMapView
@@ -98,6 +102,7 @@ from seatgrid._trace import trace_context
 from seatgrid._views import (
     BlockInfo,
     Change,
+    DisplacedTotals,
     HoldInfo,
     Owner,
     Seat,
@@ -143,6 +148,7 @@ __all__ = [
     "Credentials",
     "CursorExpiredError",
     "Delivery",
+    "DisplacedTotals",
     "Done",
     "Enquiry",
     "EnquiryAnswer",
@@ -168,8 +174,10 @@ __all__ = [
     "Legs",
     "Loaded",
     "Manifest",
+    "MissingPlaces",
     "Move",
     "NameMapping",
+    "NewBlock",
     "Opened",
     "Options",
     "OverloadedError",
@@ -181,6 +189,8 @@ __all__ = [
     "Reduced",
     "RefusedError",
     "Retiming",
+    "Ride",
+    "RideGroup",
     "Row",
     "SaleAction",
     "SaleRules",
@@ -201,6 +211,7 @@ __all__ = [
     "ShapeKind",
     "ShardFeed",
     "Stop",
+    "StopPatch",
     "Tail",
     "Totals",
     "Trip",

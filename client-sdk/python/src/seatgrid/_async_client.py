@@ -355,10 +355,11 @@ class AsyncClient:
         reference: str = "",
         states: Iterable[HoldState] = (),
         legs: tuple[int, int] | None = None,
+        displaced: bool = False,
     ) -> AsyncPages[HoldInfo]:
         """Iterates over live holds and bookings, or over those in `states`.
 
-        Without `trip`, it searches all trips.
+        Without `trip`, it searches all trips. `displaced` lists only displaced bookings, each once.
         """
         request = management.ListHoldsRequest(
             trip_id=trip,
@@ -367,14 +368,14 @@ class AsyncClient:
             reference=reference,
             states=[f"HOLD_STATE_{state.name}" for state in states],
             legs=wire.to_legs(legs),
+            displaced=displaced,
         )
-        return pages(
-            self._session,
-            trip or 0,
-            _LIST_HOLDS,
-            request,
-            lambda page: [views.from_hold(it) for it in page.holds],
-        )
+
+        def holds(page: management.ListHoldsResponse) -> list[HoldInfo]:
+            # A node of 0.5.0 ignores the filter.
+            return [views.from_hold(it) for it in page.holds if it.ride.displaced or not displaced]
+
+        return pages(self._session, trip or 0, _LIST_HOLDS, request, holds)
 
     @checked
     def list_blocks(self, trip: str) -> AsyncPages[BlockInfo]:

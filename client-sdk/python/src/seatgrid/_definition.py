@@ -8,7 +8,9 @@ from typing import Self
 from seatgrid import _wire as wire
 from seatgrid._enums import Attribute, LatePolicy
 from seatgrid._errors import invalid
+from seatgrid._ids import Id, parse_id
 from seatgrid._layout import Layout, from_shared_layout, to_layout
+from seatgrid._patches import NewBlock, StopPatch, to_new_block, to_stop_patch
 from seatgrid._progress import TripProgress, from_progress
 from seatgrid._wire import Duration
 from seatgrid.v1 import feed_pb2, management_pb2, types_pb2
@@ -31,8 +33,9 @@ class Stop:
     expected_departure: datetime | None = None
 
 
-#: The bit of `entitlements` that makes a node of 0.5.0 refuse an update of only some rules.
-_PARTIAL_RULES = 1 << 31
+#: The bit of `entitlements` that makes a node of 0.5.0 refuse an update with fields that it
+#: would ignore.
+_NEWER_FIELDS = 1 << 31
 
 
 class _KeepsArgumentNames:
@@ -144,11 +147,20 @@ class TripUpdate:
     keep_seats: bool | None = None
     #: Corrects how many of the new stops the trip has left; 0 if it has not departed.
     departed_stops: int | None = None
-    #: Treats new planned times as a delay, which leaves past departures alone. Expected times
-    #: always do.
+    #: Treats new planned times as a delay, which leaves past departures alone. That is the default
+    #: while the trip is under way.
     keep_past_departures: bool = False
-    #: If the trip ends before a booking's destination, shortens its ride instead of ending it.
+    #: Consents to shorter rides for those who lose a stop, but not to taking a place.
     shorten_rides: bool = False
+    #: Changes single stops. Cannot be combined with `stops`.
+    stop_patches: Sequence[StopPatch] = ()
+    #: Blocks places, also sold ones. Their owners get other places, or do not fit.
+    block: NewBlock | None = None
+    #: The ids of blocks to lift.
+    unblock: Sequence[Id] = ()
+    #: The zones that bookings which lack a place may use, in order of preference, by the zone that
+    #: was sold, or "" for any. The bookings remember this for places that become free later.
+    other_zones: Mapping[str, str | Sequence[str]] = field(default_factory=dict)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -330,10 +342,19 @@ def to_update(update: TripUpdate) -> management_pb2.TripUpdate:
         source_key=update.source_key,
         keep_past_departures=update.keep_past_departures,
         shorten_rides=update.shorten_rides,
+        rule_fields=None if update.rules is None else _rule_fields(update.rules),
+        stop_patches=[to_stop_patch(it) for it in update.stop_patches],
+        block=None if update.block is None else to_new_block(update.block),
+        unblock=[parse_id("unblock", it).bytes for it in update.unblock],
+        other_zones=[
+            types_pb2.ZoneMapping(old_zone=sold, new_zone=zone)
+            for sold, zones in update.other_zones.items()
+            for zone in ([zones] if isinstance(zones, str) else zones)
+        ],
     )
-    if update.rules is not None and (rule_fields := _rule_fields(update.rules)):
-        message.rule_fields.extend(rule_fields)
-        message.rules.entitlements |= _PARTIAL_RULES
+    newer_lists = message.rule_fields, message.stop_patches, message.unblock, message.other_zones
+    if any(newer_lists) or message.HasField("block"):
+        message.rules.entitlements |= _NEWER_FIELDS
     if update.departed_stops is not None:
         message.departed_stops = wire.to_uint("departed_stops", update.departed_stops)
     if update.keep_seats is not None:

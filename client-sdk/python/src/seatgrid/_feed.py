@@ -57,7 +57,8 @@ class FeedChange:
     split_of: UUID | None = None
     bundle_trip: str = ""
     booked_to_stop: str = ""
-    #: No SWAPPED_IN follows the SWAPPED_OUT of such a booking, although it has not ended.
+    #: The booking has no place, because its ride is over or it is displaced. No SWAPPED_IN follows
+    #: its SWAPPED_OUT, although it has not ended.
     former_places: bool = False
 
 

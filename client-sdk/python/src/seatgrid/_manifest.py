@@ -4,9 +4,9 @@ import csv
 import io
 import re
 from dataclasses import dataclass
-from itertools import pairwise
 from typing import TYPE_CHECKING
 
+from seatgrid import _ride_text as ride_text
 from seatgrid._definition import Stop
 from seatgrid._enums import Code, HoldState
 from seatgrid._errors import RefusedError
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from seatgrid._async_client import AsyncClient
 
 # Excel needs the byte order mark to read UTF-8.
-_HEADER = "\ufeffseats,zone,quantity,origin,destination,buyer_id,reference,channel,hold_id,class\n"
+_HEADER = "\ufeffseats,zone,quantity,origin,destination,buyer_id,reference,channel,hold_id,class"
 _FORMULA_STARTS = tuple("=+-@'\uff1d\uff0b\uff0d\uff20")
 _VALUE_WORD = re.compile(
     "am|pm|true|false|jan(uary)?|feb(ruary)?|mar(ch)?|apr(il)?|may|june?|july?|aug(ust)?"
@@ -30,34 +30,50 @@ class Manifest:
 
     #: Without its seats.
     trip: Trip
-    #: Ordered by boarding stop, then by time of sale. A split booking is one entry.
+    #: Ordered by boarding stop, then by time of sale. A split or displaced booking is one entry.
     bookings: tuple[HoldInfo, ...]
 
     def stops_of(self, booking: HoldInfo) -> tuple[Stop, Stop]:
-        """A booking's origin and destination."""
+        """Where a booking boards and alights.
+
+        If the trip serves no part of its ride, these have only the names that were sold.
+        """
+        if (sold := booking.sold_ride) is not None and sold.legs is None:
+            return Stop(sold.from_stop), Stop(sold.to_stop)
         return self.trip.stops[booking.ride.start], self.trip.stops[booking.ride.end]
 
     def seat_changes(self, booking: HoldInfo) -> list[str]:
-        """Where a split booking changes seats, as in `change to 4B at Bonn`."""
-        return [
-            f"change to {' '.join(it.seats)} at {self.trip.stops[it.legs.start].name}"
-            for previous, it in pairwise(booking.segments)
-            if it.seats != previous.seats
-        ]
+        """Where a split booking changes seats, as in `change to 4B at Bonn`.
+
+        Empty if its places have gaps or include general admission; see `places_text`.
+        """
+        return ride_text.seat_changes(booking, self.trip.stops)
+
+    def places_text(self, booking: HoldInfo) -> str:
+        """Its seats with their changes, or else its segments, as in `1A from Köln to Bonn`."""
+        return ride_text.places_text(booking, self.trip.stops)
+
+    def note(self, booking: HoldInfo) -> str:
+        """How it differs from what was sold: `displaced; no place for 1 from Köln to Bonn`."""
+        return ride_text.note(booking, self.trip.stops)
 
     def to_csv(self) -> str:
-        """One row per booking. Text that a spreadsheet would evaluate starts with an apostrophe."""
+        """One row per booking. Text that a spreadsheet would evaluate starts with an apostrophe.
+
+        If a booking has a `note`, that is a last column.
+        """
+        has_notes = any(map(self.note, self.bookings))
         output = io.StringIO()
+        output.write(f"{_HEADER},note\n" if has_notes else f"{_HEADER}\n")
         writer = csv.writer(output, quoting=csv.QUOTE_NONNUMERIC, lineterminator="\n")
         for it in self.bookings:
             origin, destination = self.stops_of(it)
-            seats = "; ".join([" ".join(it.seats), *self.seat_changes(it)])
-            places = map(_text_cell, (seats, it.zone))
+            places = map(_text_cell, (self.places_text(it), it.zone))
             texts = origin.name, destination.name, it.buyer, it.reference, it.channel
-            count = len(it.seats) or it.quantity
-            fare_class = _text_cell(it.fare_class)
-            writer.writerow([*places, count, *map(_text_cell, texts), str(it.id), fare_class])
-        return _HEADER + output.getvalue()
+            row = [*places, it.party_size, *map(_text_cell, texts), str(it.id)]
+            last = (it.fare_class, self.note(it)) if has_notes else (it.fare_class,)
+            writer.writerow([*row, *map(_text_cell, last)])
+        return output.getvalue()
 
 
 def _text_cell(text: str) -> str:
@@ -71,11 +87,12 @@ def _text_cell(text: str) -> str:
 
 
 async def read_manifest(client: "AsyncClient", trip: str, legs: tuple[int, int] | None) -> Manifest:
-    before = await client.get_trip(trip)
-    listed = client.list_holds(trip, states=[HoldState.CONFIRMED], legs=legs)
+    # The read refuses legs that the trip does not have.
+    before = await client.get_trip(trip, legs=legs)
+    listed = client.list_holds(trip, states=[HoldState.CONFIRMED])
     holds = [hold async for hold in listed]
     bookings = [hold for hold in holds if not hold.split_of]
-    # The first segment of a split booking may lie outside `legs`.
+    # A split booking that was confirmed between two pages may lack its first segment.
     for key in {it.split_of for it in holds if it.split_of} - {it.id for it in bookings}:
         if (booking := await client.get_hold(trip, key)).state is HoldState.CONFIRMED:
             bookings.append(booking)
@@ -83,5 +100,17 @@ async def read_manifest(client: "AsyncClient", trip: str, legs: tuple[int, int] 
     if (before.stops, before.incarnation) != (after.stops, after.incarnation):
         message = "the trip changed while its manifest was read"
         raise RefusedError(Code.VERSION_MISMATCH, message)
-    bookings.sort(key=lambda it: (it.legs.start, it.granted_at))
+    # The legs on which a booking has no place count too, which a listing by legs may not see.
+    if legs is not None:
+        bookings = [it for it in bookings if _travels_on(it, legs)]
+    bookings.sort(key=lambda it: (it.ride.start if _is_served(it) else -1, it.granted_at))
     return Manifest(after, tuple(bookings))
+
+
+def _is_served(booking: HoldInfo) -> bool:
+    return booking.sold_ride is None or booking.sold_ride.legs is not None
+
+
+def _travels_on(booking: HoldInfo, legs: tuple[int, int]) -> bool:
+    start, end = legs
+    return _is_served(booking) and booking.ride.start < end and start < booking.ride.end

@@ -19,7 +19,7 @@ from seatgrid._enums import Attribute, Code
 from seatgrid._errors import RefusedError
 from seatgrid._layout_calls import fit_update
 from seatgrid._progress import TripProgress, from_progress
-from seatgrid._results import Legs
+from seatgrid._results import Legs, Ride, Segment
 from seatgrid._session import Session
 from seatgrid._transport import Method
 from seatgrid._views import HoldInfo, from_hold
@@ -31,10 +31,11 @@ _PREVIEW_UPDATE = Method("Management/PreviewUpdate", pb.PreviewUpdateResponse)
 @dataclass(frozen=True, slots=True)
 class Move:
     hold: HoldInfo
+    #: With `new_ride`, those of its first segment.
     new_seats: tuple[str, ...]
-    #: Empty if the hold fits.
+    #: Empty if the hold fits. Otherwise the update needs consent, and ends it unless `is_kept`.
     unfit_reason: str
-    #: The kinds of seat, such as ACCESSIBLE, that it gives up for ordinary ones.
+    #: The kinds of seat, such as COMPANION, that it gives up for ordinary ones.
     lost_attributes: Attribute = Attribute.NONE
     #: Among the new stops. None if it does not fit or is joined.
     new_legs: Legs | None = None
@@ -49,10 +50,19 @@ class Move:
     new_seat_labels: tuple[str, ...] = ()
     #: It stays on its seats. Only their names, zones or attributes change.
     same_seats: bool = False
-    #: Its ride ends at an earlier stop; see `new_legs`.
+    #: It loses a stop of its ride; see `new_ride`.
     shortened: bool = False
     #: Its ride is over, and its places are gone or needed. It gets no others, and does not end.
     ride_over: bool = False
+    #: The move stands for the whole booking, which `displace` keeps. The remaining fields are set
+    #: only with it.
+    is_kept: bool = False
+    #: `None` if its new places are again what was sold.
+    new_ride: Ride | None = None
+    #: All its places after the update.
+    new_segments: tuple[Segment, ...] = ()
+    #: It gets no place and is not on board, so `force` ends it.
+    ends_if_forced: bool = False
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -145,10 +155,17 @@ class UpdatePlan:
     kept_departures: int = 0
     #: The indexes in `stops` of those that the trip has left, and will not have left afterwards.
     reopened_stops: tuple[int, ...] = ()
+    #: See `Receipt`. `displaced` is the number with `displace`.
+    displaced: int = 0
+    seated: int = 0
+    #: The number of moves that have `Move.ends_if_forced`.
+    ends_if_forced: int = 0
+    #: The number of moves that need no more consent than `TripUpdate.shorten_rides`.
+    only_shortened: int = 0
 
     @property
     def needs_force(self) -> bool:
-        """Whether the plan has any loss."""
+        """Whether the plan has any loss, so that the update needs `displace` or `force`."""
         return (
             any(it.unfit_reason for it in self.moves)
             or any(it.new_places < it.places for it in self.allocations)
@@ -186,6 +203,10 @@ async def preview(session: Session, trip: str, update: TripUpdate, timeout: floa
         stops=tuple(map(from_stop, pages[0].stops)),
         kept_departures=pages[0].kept_departures,
         reopened_stops=tuple(pages[0].reopened_stops),
+        displaced=pages[0].displaced,
+        seated=pages[0].seated,
+        ends_if_forced=pages[0].ends_if_forced,
+        only_shortened=pages[0].only_shortened,
     )
 
 
@@ -204,6 +225,10 @@ def _from_move(it: pb.Move) -> Move:
         same_seats=it.same_seats,
         shortened=it.shortened,
         ride_over=it.ride_over,
+        is_kept=it.is_kept,
+        new_ride=wire.from_ride(it.new_ride) if it.HasField("new_ride") else None,
+        new_segments=tuple(map(wire.from_segment, it.new_segments)),
+        ends_if_forced=it.ends_if_forced,
     )
 
 

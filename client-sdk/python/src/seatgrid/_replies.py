@@ -22,7 +22,14 @@ from seatgrid._results import (
     Receipt,
     Reduced,
 )
-from seatgrid._wire import from_legs, from_position, from_segment, from_unix_ms
+from seatgrid._wire import (
+    from_legs,
+    from_optional_id,
+    from_position,
+    from_ride,
+    from_segment,
+    from_unix_ms,
+)
 from seatgrid.v1 import bundles_pb2, management_pb2, seasons_pb2, waitlist_pb2
 from seatgrid.v1 import inventory_pb2 as pb
 
@@ -76,7 +83,7 @@ def _check_current(response: _Promise, if_live: Code = Code.HOLD_FENCED) -> None
 
 def _places(response: _Promise) -> HoldPlaces | None:
     it = response.places
-    if not it.HasField("legs"):
+    if not it.HasField("legs") and not it.HasField("ride"):
         return None
     return HoldPlaces(
         seats=tuple(it.seats),
@@ -85,6 +92,7 @@ def _places(response: _Promise) -> HoldPlaces | None:
         legs=from_legs(it.legs),
         moved=it.moved,
         segments=tuple(map(from_segment, it.segments)),
+        sold_ride=from_ride(it.ride) if it.HasField("ride") else None,
     )
 
 
@@ -223,8 +231,18 @@ def opened(_: Command[Any], reply: pb.PipelineReply | pb.OpenTripStreamResponse)
 
 def receipt(_: Command[Any], response: _HasReceipt) -> Receipt:
     it = response.receipt
-    counts = it.moved, it.ended, it.shortened, it.rides_over
-    return Receipt(from_position(it.position), it.replayed, it.version, *counts)
+    return Receipt(
+        position=from_position(it.position),
+        replayed=it.replayed,
+        version=it.version,
+        moved=it.moved,
+        ended=it.ended,
+        shortened=it.shortened,
+        rides_over=it.rides_over,
+        displaced=it.displaced,
+        seated=it.seated,
+        block_id=from_optional_id(it.block_id),
+    )
 
 
 def batched(command: Command[Any], reply: pb.PipelineReply) -> Batched:

@@ -5,7 +5,7 @@ from datetime import datetime
 from typing import NamedTuple
 from uuid import UUID
 
-from seatgrid._enums import HoldState, SeatState
+from seatgrid._enums import Attribute, HoldState, SeatState
 from seatgrid._ids import Id, parse_id
 
 
@@ -34,12 +34,58 @@ class BlockingSeat:
 
 @dataclass(frozen=True, slots=True)
 class Segment:
-    """The seats of a split booking between two changes."""
+    """The places of a booking between two changes."""
 
     #: Its id in listings and in the feed. The first segment has the id of the booking.
     id: UUID
     seats: tuple[str, ...]
     legs: Legs
+    #: For general admission, which only the segments of a booking with a `Ride` have.
+    zone: str = ""
+    quantity: int = 0
+
+
+@dataclass(frozen=True, slots=True)
+class RideGroup:
+    """The members of a party who were sold the same kind of place."""
+
+    #: The layout may no longer have it.
+    zone: str
+    quantity: int
+    #: The ACCESSIBLE, COMPANION and WOMEN_ONLY attributes of their seats.
+    needs: Attribute
+
+
+@dataclass(frozen=True, slots=True)
+class MissingPlaces:
+    legs: Legs
+    #: How many of the party have no place on each of these legs.
+    quantity: int
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Ride:
+    """What was sold to a booking whose places differ from that.
+
+    Its places are its segments, which can leave gaps and differ in size.
+    """
+
+    #: The names of the stops that were sold. The trip may no longer have them.
+    from_stop: str
+    to_stop: str
+    #: The part that the trip serves, if any.
+    legs: Legs | None
+    #: `legs` do not begin at `from_stop`, or do not end at `to_stop`.
+    shortened: bool
+    #: The size of the party.
+    quantity: int
+    groups: tuple[RideGroup, ...]
+    #: In travel order. Past legs stay listed.
+    missing: tuple[MissingPlaces, ...]
+    #: The ride is not over, and it lacks a place on a remaining leg or has no `legs`.
+    displaced: bool
+    #: The zones in which it has places, if these were not sold to it.
+    other_zones: tuple[str, ...]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -56,6 +102,8 @@ class HoldPlaces:
     moved: bool
     #: For a split booking: all segments in travel order. `seats` and `legs` are those of the first.
     segments: tuple[Segment, ...] = ()
+    #: See `HoldInfo.sold_ride`.
+    sold_ride: Ride | None = None
 
 
 @dataclass(frozen=True, slots=True, init=False)
@@ -196,3 +244,9 @@ class Receipt(Done):
     #: For an update: the part of `moved` that has `Move.ride_over`. For a cancellation: the
     #: bookings of `ended` whose ride was over.
     rides_over: int = 0
+    #: The trip's displaced bookings after an update or a cancellation, including earlier ones.
+    displaced: int = 0
+    #: The bookings that were displaced before an update, and have all their places after it.
+    seated: int = 0
+    #: The block that an update has made.
+    block_id: UUID | None = None

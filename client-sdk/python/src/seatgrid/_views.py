@@ -1,7 +1,7 @@
 """The results of queries."""
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime
 from uuid import UUID
 
@@ -19,7 +19,7 @@ from seatgrid._definition import (
 from seatgrid._enums import Attribute, ChangeKind, HoldState, SeatState
 from seatgrid._geometry import Geometry, from_geometry
 from seatgrid._progress import TripProgress, from_progress
-from seatgrid._results import HoldRef, Legs, Position, Segment
+from seatgrid._results import HoldRef, Legs, Position, Ride, Segment
 from seatgrid.v1 import inventory_pb2 as pb
 from seatgrid.v1 import management_pb2, waitlist_pb2
 
@@ -34,6 +34,13 @@ class Totals:
     paying: int
     sold: int
     blocked: int
+
+
+@dataclass(frozen=True, slots=True)
+class DisplacedTotals:
+    bookings: int = 0
+    #: The members of their parties who lack a place, each booking counted on its worst leg.
+    passengers: int = 0
 
 
 @dataclass(frozen=True, slots=True)
@@ -108,6 +115,8 @@ class Trip:
     names_id: int = 0
     #: At the time of the read.
     progress: TripProgress | None = None
+    #: Those who lack a place on any remaining leg. 0 with `as_of`. A watch does not update it.
+    displaced: DisplacedTotals = field(default_factory=DisplacedTotals)
 
 
 @dataclass(frozen=True, slots=True)
@@ -141,17 +150,34 @@ class HoldInfo(HoldRef):
     split_of: UUID | None = None
     #: For a part of a bundle: the bundle's lead trip. The bundle has the same id.
     bundle_trip: str = ""
-    #: If an update has shortened its ride: the name of the stop that it was booked to.
+    #: If its ride ends at another stop than was sold: `Ride.to_stop`.
     booked_to_stop: str = ""
     #: Its ride was over when an update took its places away. `seats` and `zone` are those that it
     #: had then, and it takes no place in the present layout.
     former_places: bool = False
+    #: Set if its places differ from what was sold. `seats`, `zone`, `quantity` and `legs` are then
+    #: those of one segment. A booking without any place has none of the first three.
+    sold_ride: Ride | None = None
+    #: Rises with each change of its state, buyer, places or ride. Pass it as `if_revision`.
+    revision: int = 0
 
     @property
     def ride(self) -> Legs:
-        """The legs of all its segments."""
+        """The legs that it travels on, with or without places."""
+        if self.sold_ride is not None:
+            return self.sold_ride.legs or self.legs
         parts = self.segments or (self,)
         return Legs(parts[0].legs.start, parts[-1].legs.end)
+
+    @property
+    def party_size(self) -> int:
+        """How many travel on it, with or without a place."""
+        return self.sold_ride.quantity if self.sold_ride else len(self.seats) or self.quantity
+
+    @property
+    def displaced(self) -> bool:
+        """Whether it lacks a place for the rest of its ride. See `Ride.displaced`."""
+        return self.sold_ride is not None and self.sold_ride.displaced
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -198,6 +224,8 @@ class Change:
     previous_buyer: str = ""
     #: For blocks.
     reason: str = ""
+    #: See `HoldInfo.sold_ride`. A SWAPPED_OUT with places has the one before the swap.
+    sold_ride: Ride | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -289,6 +317,7 @@ def from_trip(trip: pb.GetTripResponse) -> Trip:
         geometry=from_geometry(trip.geometry) if trip.HasField("geometry") else None,
         names_id=trip.names_id,
         progress=from_progress(trip.progress) if trip.HasField("progress") else None,
+        displaced=DisplacedTotals(trip.displaced.bookings, trip.displaced.passengers),
     )
 
 
@@ -314,6 +343,8 @@ def from_hold(hold: pb.GetHoldResponse) -> HoldInfo:
         bundle_trip=hold.bundle_trip_id,
         booked_to_stop=hold.booked_to_stop,
         former_places=hold.former_places,
+        sold_ride=wire.from_ride(hold.ride) if hold.HasField("ride") else None,
+        revision=hold.revision,
     )
 
 
@@ -352,6 +383,7 @@ def from_change(change: pb.Change) -> Change:
         expires_at=wire.from_optional_unix_ms(change.expires_at_ms),
         previous_buyer=change.previous_buyer_id,
         reason=change.reason,
+        sold_ride=wire.from_ride(change.ride) if change.HasField("ride") else None,
     )
 
 

@@ -3,11 +3,12 @@
 import math
 from collections.abc import Iterable
 from datetime import UTC, datetime, timedelta
-from typing import TypeAlias
+from typing import Literal, TypeAlias
 from uuid import UUID
 
+from seatgrid._enums import Attribute
 from seatgrid._errors import invalid
-from seatgrid._results import Legs, Position, Segment
+from seatgrid._results import Legs, MissingPlaces, Position, Ride, RideGroup, Segment
 from seatgrid.v1 import inventory_pb2, types_pb2
 
 #: A number is in seconds.
@@ -73,6 +74,11 @@ def to_unix_ms(field: str, value: datetime | None) -> int:
     return max(1, (value - _EPOCH) // _MILLISECOND)
 
 
+def to_changed_time(field: str, value: datetime | Literal[0] | None) -> int | None:
+    """For a field where `None` keeps a time, and 0 removes it."""
+    return None if value is None else to_unix_ms(field, value or None)
+
+
 def from_unix_ms(ms: int) -> datetime:
     return datetime.fromtimestamp(min(ms, _LAST_MS) / 1000, UTC)
 
@@ -94,7 +100,23 @@ def from_legs(legs: types_pb2.Legs) -> Legs:
 
 
 def from_segment(it: inventory_pb2.SeatSegment) -> Segment:
-    return Segment(UUID(bytes=it.hold_id), tuple(it.seats), from_legs(it.legs))
+    return Segment(
+        UUID(bytes=it.hold_id), tuple(it.seats), from_legs(it.legs), it.zone, it.quantity
+    )
+
+
+def from_ride(it: inventory_pb2.Ride) -> Ride:
+    return Ride(
+        from_stop=it.from_stop,
+        to_stop=it.to_stop,
+        legs=from_legs(it.legs) if it.HasField("legs") else None,
+        shortened=it.shortened,
+        quantity=it.quantity,
+        groups=tuple(RideGroup(g.zone, g.quantity, Attribute(g.needs)) for g in it.groups),
+        missing=tuple(MissingPlaces(from_legs(gap.legs), gap.quantity) for gap in it.missing),
+        displaced=it.displaced,
+        other_zones=tuple(it.other_zones),
+    )
 
 
 def from_position(position: types_pb2.Position) -> Position:

@@ -6,10 +6,10 @@ import type { Given, Rules } from "./checks.js";
 const words = (list: string): Set<string> => new Set(list.split(/\s+/));
 
 const PLACES = "tripId holdId buyerId seats zone quantity legs allPlaces";
-const LINKS = "fareClass splitOf bundleTripId bookedToStop formerPlaces";
+const LINKS = "fareClass splitOf bundleTripId bookedToStop formerPlaces ride";
 const OUTCOME = `tripId holdId blockId seats allPlaces places position replayed state fence left
   expiresAtMs pinnedUntilMs reacquired results version moved ended queuePosition fareClass
-  shortened ridesOver`;
+  shortened ridesOver displaced seated`;
 const OWNER = words(`${PLACES} seatNumbers state fence expiresAtMs reason`);
 
 /** The fields of each kind of result, and of `openTrip`, by a field that identifies the kind. */
@@ -19,20 +19,21 @@ const RESULTS = Object.entries({
   replayed: OUTCOME,
   position: OUTCOME,
   grantedAtMs: `${PLACES} position state fence expiresAtMs reference channel entitlements origin
-    destination segments seatChanges ${LINKS}`,
+    destination segments seatChanges revision note ${LINKS}`,
   joinedAtMs: `${PLACES} queuePosition require avoid prefer adjacent ttlMs reference channel
     entitlements fareClass cheapestClass`,
   createdAtMs: `${PLACES} blockId reason`,
   atMs: `${PLACES} version position kind seatNumbers after previousBuyerId offset reference channel
     definition ${LINKS}`,
   liveHolds: `tripId title stops rules version incarnation position frozen closed cancelled totals
-    zones seats channels source sourceKey owners classes geometryId geometry namesId progress`,
+    zones seats channels source sourceKey owners classes geometryId geometry namesId progress
+    displacedTotals`,
   layout: "title stops rules source sourceKey",
   active: "tripId shard",
   existed: "tripId holdId fence",
   moves: `version kept moved unfit planId retimed shrunk allocations retimings zoneMapping
     waitlistDropped classes units waitlist progress stops keptDepartures reopenedStops shortened
-    ridesOver`,
+    ridesOver displaced seated endsIfForced onlyShortened`,
   history: "seat zone owners historyFromVersion",
   endOffset: "shard changes nextOffset firstOffset bytes groups revoked commit abandon",
   epoch: "name offset consumer leaseUntilMs skippedOffsets",
@@ -46,7 +47,8 @@ export const SALE = `tripId commandId holdId blockId buyerId legs fromStop toSto
 export const TRIP = `tripId commandId title layout stops renameStops rules capacities source
   sourceKey zoneMapping keepSeats force archive departedStops keepPastDepartures shortenRides`;
 export const READ = `${SALE} ${TRIP} ifVersion ifPlan ifFence ifIncarnation action commands seat
-  stale fromVersion incarnation withOwners states notDeparted`;
+  stale fromVersion incarnation withOwners states notDeparted ran displace ifRevision stopPatches
+  block unblock otherZones`;
 export const FEED = "group shard start from to leaseMs maxChanges waitMs largeLayouts";
 
 /**

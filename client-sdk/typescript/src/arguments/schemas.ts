@@ -16,6 +16,7 @@ import type { ManifestQuery } from "../manifest.js";
 import { wireEnum, type Legs, type Position } from "../model/basics.js";
 import type * as definition from "../model/definition.js";
 import type { Geometry, Section, Shape } from "../model/geometry.js";
+import type { NewBlock, StopPatch } from "../model/patches.js";
 import type { NamesQuery } from "../names.js";
 import type { CallOptions, ClientOptions, TlsOptions } from "../options.js";
 import type { HoldFilter, ReadOptions, SeatQuery, TripQuery } from "../queries.js";
@@ -84,15 +85,13 @@ const builtLayout = object<definition.Layout>({
 const layout: Check = (name, value, lenient) => {
   if (fileOf(value) === undefined) builtLayout(name, value, lenient);
 };
-const stop = object<definition.Stop>({
+const stopDetails = {
   ...named("arrivalMs", "departureMs", "expectedArrivalMs", "expectedDepartureMs"),
-  name: text,
-  id: text,
-  station: text,
   platform: text,
   noBoarding: flag,
   noAlighting: flag,
-});
+};
+const stop = object<definition.Stop>({ ...stopDetails, name: text, id: text, station: text });
 const rules = object<definition.SaleRules>({
   ...named("saleOpensAtMs", "saleClosesAtMs", "maxSeatsPerBuyer", "maxSeatsPerHold", "late"),
   ...named("minHoldTtlMs", "defaultHoldTtlMs", "maxHoldTtlMs", "maxPaymentWindowMs", "holdCapMs"),
@@ -111,6 +110,7 @@ const channel = object<definition.Channel>(
 const trip = named("tripId");
 const tripCommand = named("tripId", "commandId");
 const holdCommand = named("tripId", "commandId", "holdId");
+const changesHold = { ...holdCommand, ifRevision: uint64 };
 const ifNames = uint64;
 /** A result that was stored as JSON has its fence as a string. */
 const storedFence: Check = (name, value, lenient) => {
@@ -127,6 +127,7 @@ const tripFields = {
   source: uint64,
   sourceKey: text,
 };
+const zoneMapping = list(object<definition.ZoneMapping>({ oldZone: text, newZone: text }));
 const update = {
   ...tripFields,
   renameStops: flag,
@@ -135,7 +136,11 @@ const update = {
   keepPastDepartures: flag,
   shortenRides: flag,
   capacities: list(object({ zone: text, capacity: count }, zoneTotals)),
-  zoneMapping: list(object<definition.ZoneMapping>({ oldZone: text, newZone: text })),
+  zoneMapping,
+  stopPatches: list(object<StopPatch>({ ...stopDetails, stop: text, index: count })),
+  block: object<NewBlock>({ ...named("seats", "zone", "quantity", "reason"), legs }),
+  unblock: names,
+  otherZones: zoneMapping,
 };
 const classChange = {
   ...named("opensAtMs", "closesAtMs"),
@@ -205,21 +210,21 @@ const commands: Record<keyof api.Commands, Check> = {
     holding,
   ),
   extend: object<api.ExtendRequest>(
-    { ...holdCommand, ttlMs: converted },
+    { ...changesHold, ttlMs: converted },
     inherits(SALE, { windowMs: ["ttlMs"], expiresAtMs: ["ttlMs"] }),
   ),
   beginPayment: object<api.BeginPaymentRequest>(
-    { ...holdCommand, windowMs: converted },
+    { ...changesHold, windowMs: converted },
     inherits(SALE, { ttlMs: ["windowMs", "seatNumbers", ...selection] }),
   ),
-  confirm: object<api.ConfirmRequest>({ ...holdCommand, fence: uint64, late: converted }, sale),
-  release: object<api.HoldCommand>(holdCommand, sale),
+  confirm: object<api.ConfirmRequest>({ ...changesHold, fence: uint64, late: converted }, sale),
+  release: object<api.ChangesHold>(changesHold, sale),
   cancel: object<api.CancelRequest>(
-    { ...holdCommand, ...part, fence: storedFence, ifFence: uint64 },
+    { ...changesHold, ...part, fence: storedFence, ifFence: uint64 },
     reducing,
   ),
   swap: object<api.SwapRequest>(
-    { ...holdCommand, ...named("give", "take"), fence: uint64, overrideRules: flag, ifNames },
+    { ...changesHold, ...named("give", "take"), fence: uint64, overrideRules: flag, ifNames },
     sale,
   ),
   block: object<api.BlockRequest>(
@@ -285,12 +290,30 @@ const schemas = {
   layout,
   openTrip: object<api.OpenTripRequest>({ ...tripFields, ...tripCommand }, inherits(TRIP)),
   updateTrip: object<manage.UpdateTripRequest>(
-    { ...update, ...tripCommand, force: flag, ifVersion: uint64, ifPlan: uint64, ifNames },
+    {
+      ...update,
+      ...tripCommand,
+      displace: flag,
+      force: flag,
+      ifVersion: uint64,
+      ifPlan: uint64,
+      ifNames,
+    },
     inherits(TRIP),
   ),
-  previewUpdate: object<manage.TripUpdate>(update, inherits(`${TRIP} ifVersion ifPlan ifNames`)),
+  previewUpdate: object<manage.TripUpdate>(
+    update,
+    inherits(`${TRIP} displace ifVersion ifPlan ifNames`),
+  ),
   cancelTrip: object<manage.CancelTripRequest>(
-    { ...tripCommand, ifVersion: uint64, ifIncarnation: uint64, notDeparted: flag },
+    {
+      ...tripCommand,
+      ifVersion: uint64,
+      ifIncarnation: uint64,
+      notDeparted: flag,
+      ran: flag,
+      displace: flag,
+    },
     // It could be mistaken for `notDeparted`.
     inherits(TRIP, { departedStops: [] }),
   ),
@@ -341,7 +364,7 @@ const schemas = {
     { required: ["name", "places"] },
   ),
   transfer: object<manage.TransferRequest>(
-    { ...holdCommand, buyerId: converted, fence: uint64, entitlements: names },
+    { ...changesHold, buyerId: converted, fence: uint64, entitlements: names },
     sale,
   ),
   loadBookings: object<loading.LoadBookingsRequest>(
@@ -349,7 +372,7 @@ const schemas = {
     { required: ["tripId", "bookings"] },
   ),
   joinWaitlist: commands.holdBest,
-  leaveWaitlist: commands.release,
+  leaveWaitlist: object<api.HoldCommand>(holdCommand, sale),
   waitlistStatus: holdRef,
   listWaitlist: object<WaitlistFilter>(named("tripId", "buyerId"), read),
   getTrip: object<TripQuery>(
@@ -363,7 +386,12 @@ const schemas = {
   mapNames: object<NamesQuery>({ ...trip, namesId: uint64 }, read),
   listTrips: object(named("prefix")),
   listHolds: object<HoldFilter>(
-    { ...named("tripId", "tripPrefix", "buyerId", "reference"), states: names, legs },
+    {
+      ...named("tripId", "tripPrefix", "buyerId", "reference"),
+      states: names,
+      legs,
+      displaced: flag,
+    },
     inherits(READ, { state: [], seat: [] }),
   ),
   listBlocks: object(trip, read),

@@ -290,11 +290,12 @@ function isPrivate(request: api.NewHold, generateId: () => string): boolean {
   return !request.holdId && generateId === newId;
 }
 
-function target(request: api.HoldRef, id: string | undefined): Partial<pb.ReleaseRequest> {
+function target(request: api.ChangesHold, id: string | undefined): Partial<pb.ReleaseRequest> {
   return {
     tripId: request.tripId,
     holdId: parseId("holdId", request.holdId),
     commandId: parseOptionalId("commandId", id),
+    ifRevision: request.ifRevision,
   };
 }
 

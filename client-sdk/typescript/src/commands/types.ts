@@ -18,6 +18,12 @@ export interface HoldRef {
 
 export interface HoldCommand extends TripCommand, HoldRef {}
 
+/** A command that can require the hold or booking that the caller has read. */
+export interface ChangesHold extends HoldCommand {
+  /** Fails with `VERSION_MISMATCH` unless this is its `Hold.revision`. Default: no check. */
+  ifRevision?: bigint;
+}
+
 /** A request that names seats, zones or legs. */
 export interface NamesPlaces {
   /**
@@ -99,32 +105,36 @@ export interface HoldQuantityRequest extends NewHold {
   quantity: number;
 }
 
-export interface ExtendRequest extends HoldCommand {
+export interface ExtendRequest extends ChangesHold {
   /** The new time to live, from now. Default: the trip's. */
   ttlMs?: number;
 }
 
-export interface BeginPaymentRequest extends HoldCommand {
+export interface BeginPaymentRequest extends ChangesHold {
   /** Default: the trip's maximum. */
   windowMs?: number;
 }
 
-export interface ConfirmRequest extends HoldCommand {
+export interface ConfirmRequest extends ChangesHold {
   /** The expected fencing token. Default: no check. */
   fence?: bigint;
   /** Default: the trip's policy. */
   late?: LatePolicy;
 }
 
-/** The `seats` and `quantity` of an earlier result select nothing: `cancel(held)` cancels all. */
-export interface CancelRequest extends HoldCommand, Part, NamesPlaces {
+/**
+ * The `seats` and `quantity` of an earlier result select nothing: `cancel(held)` cancels all. For a
+ * booking with a `ride`, seats must be those of one segment, and a quantity takes those without a
+ * place first.
+ */
+export interface CancelRequest extends ChangesHold, Part, NamesPlaces {
   /** The expected fencing token, which keeps a former owner from cancelling after a transfer. */
   fence?: bigint;
   /** Replaces the `fence` of an earlier result. 0 skips the check. */
   ifFence?: bigint;
 }
 
-export interface SwapRequest extends HoldCommand, NamesPlaces {
+export interface SwapRequest extends ChangesHold, NamesPlaces {
   give: readonly string[];
   /** As many seats as in `give`. */
   take: readonly string[];
@@ -242,7 +252,7 @@ export interface Commands {
   extend: { request: ExtendRequest; result: Extended };
   beginPayment: { request: BeginPaymentRequest; result: PaymentBegun };
   confirm: { request: ConfirmRequest; result: Confirmed };
-  release: { request: HoldCommand; result: HoldResult };
+  release: { request: ChangesHold; result: HoldResult };
   cancel: { request: CancelRequest; result: Reduced };
   swap: { request: SwapRequest; result: Swapped };
   block: { request: BlockRequest; result: Blocked };

@@ -180,7 +180,7 @@ function batch(shard: number, response: pb.ReadFeedResponse): FeedBatch {
 function feedChange(wire: pb.FeedChange): FeedChange {
   const { offset, tripId, seatNames: seats, reference, channel, definition } = wire;
   const common = change(required("change", wire.change));
-  return {
+  return AllPlaces.bind({
     ...common,
     offset,
     tripId,
@@ -191,5 +191,5 @@ function feedChange(wire: pb.FeedChange): FeedChange {
     ...holdLinks(wire),
     ...rideChanges(wire),
     ...(definition && { definition: tripDefinition(definition) }),
-  };
+  });
 }

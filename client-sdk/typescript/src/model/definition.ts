@@ -279,9 +279,6 @@ export function wireRules(rules: SaleRules): pb.SaleRules {
   return wire;
 }
 
-/** The bit of `entitlements` that makes a node of 0.5.0 refuse an update of only some rules. */
-const PARTIAL_RULES = 2 ** 31;
-
 /** The `rules` and `ruleFields` of an update. */
 export function wireRuleChanges(changes: SaleRules): { rules: pb.SaleRules; ruleFields: string[] } {
   const rules = wireRules(changes);
@@ -294,7 +291,6 @@ export function wireRuleChanges(changes: SaleRules): { rules: pb.SaleRules; rule
   const ruleFields = Object.keys(rules)
     .filter((name) => changes[name as keyof SaleRules] !== undefined)
     .map((name) => name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`));
-  if (ruleFields.length > 0) rules.entitlements += PARTIAL_RULES;
   return { rules, ruleFields };
 }
 

@@ -31,6 +31,7 @@ import {
 import { geometry, type Geometry } from "./geometry.js";
 import { AllPlaces, presentSegments, type ListsPlaces, type Segment } from "./places.js";
 import { presentProgress, type TripProgress } from "./progress.js";
+import { presentRide, type Ride } from "./ride.js";
 
 export interface Trip {
   tripId: string;
@@ -74,6 +75,17 @@ export interface Trip {
   namesId?: bigint;
   /** At the time of the read. */
   progress?: TripProgress;
+  /**
+   * Set if a booking lacks a place on any remaining leg, but not with `asOfMs`. A watch does not
+   * update it.
+   */
+  displacedTotals?: DisplacedTotals;
+}
+
+export interface DisplacedTotals {
+  bookings: number;
+  /** The members of their parties who lack a place, each booking counted on its worst leg. */
+  passengers: number;
 }
 
 export interface Totals {
@@ -118,11 +130,12 @@ export interface HoldLinks {
 
 /** What updates on the day of travel have done to a hold. Each field is set only if it applies. */
 export interface RideChanges {
-  /** If an update has shortened its ride: the name of the stop that it was booked to. */
+  /** If its ride ends at another stop than was sold: `Ride.toStop`. */
   bookedToStop?: string;
   /**
    * Its ride was over when an update took its places away. It has not ended, and takes no place in
-   * the present layout. A hold's `seats` and `zone` are those that it had then.
+   * the present layout. A hold's `seats` and `zone` are those that it had then. A change also
+   * has this if its booking is displaced and has no place.
    */
   formerPlaces?: boolean;
 }
@@ -148,6 +161,13 @@ export interface Hold extends ListsPlaces, HoldLinks, RideChanges {
   entitlements: SeatAttribute[];
   /** For a split booking: all segments in travel order. `seats` and `legs` are those of one. */
   segments?: Segment[];
+  /**
+   * Set if its places differ from what was sold. `seats`, `zone`, `quantity` and `legs` are then
+   * those of one segment. A booking without any place has none of the first three.
+   */
+  ride?: Ride;
+  /** Rises with each change of its state, buyer, places or ride. Pass it as `ifRevision`. */
+  revision?: bigint;
 }
 
 /** Places that are withdrawn from sale. */
@@ -200,6 +220,8 @@ export interface Change extends OwnedPlaces {
   after?: OwnerState;
   /** For `TRANSFERRED`, unless that buyer was anonymous. */
   previousBuyerId?: string;
+  /** See `Hold.ride`. A `SWAPPED_OUT` with places has the one before the swap. */
+  ride?: Ride;
 }
 
 export interface SeatExplanation {
@@ -252,14 +274,15 @@ export function trip(wire: pb.GetTripResponse): Trip {
     ...(wire.geometry && { geometry: geometry(wire.geometry) }),
     ...(wire.namesId > 0 && { namesId: wire.namesId }),
     ...presentProgress(wire.progress),
+    ...(wire.displaced && { displacedTotals: wire.displaced }),
   };
 }
 
 export function hold(response: pb.GetHoldResponse): Hold {
-  const { fareClass, splitOf, bundleTripId, segments, bookedToStop, formerPlaces, ...wire } =
-    response;
+  const { fareClass, splitOf, bundleTripId, segments, ...unlinked } = response;
+  const { bookedToStop, formerPlaces, ride, revision, ...wire } = unlinked;
   const holdId = formatId(wire.holdId);
-  return {
+  return AllPlaces.bind({
     ...wire,
     holdId,
     allPlaces: new AllPlaces(holdId, wire.seats, wire.quantity),
@@ -272,7 +295,9 @@ export function hold(response: pb.GetHoldResponse): Hold {
     ...holdLinks({ fareClass, splitOf, bundleTripId }),
     ...presentSegments(segments),
     ...rideChanges({ bookedToStop, formerPlaces }),
-  };
+    ...presentRide(ride),
+    ...(revision > 0 && { revision }),
+  });
 }
 
 export function holdLinks({
@@ -301,6 +326,7 @@ export function change(wire: pb.Change): Change {
     ...ownedPlaces(wire),
     ...(seatState(wire.state) !== "UNSPECIFIED" && { after: ownerState(wire) }),
     ...(previousBuyerId && { previousBuyerId }),
+    ...presentRide(wire.ride),
   };
 }
 

@@ -228,12 +228,20 @@ def _new_hold(
 
 @checked
 def extend(
-    hold: HoldRef, ttl: Duration | None = None, *, command_id: Id | None = None
+    hold: HoldRef,
+    ttl: Duration | None = None,
+    *,
+    if_revision: int = 0,
+    command_id: Id | None = None,
 ) -> Command[Extended]:
     """Extends a hold to `ttl` from now."""
     key, ttl_ms = id_or_new("command_id", command_id), wire.to_ms("ttl", ttl)
     request = pb.ExtendRequest(
-        trip_id=hold.trip, hold_id=hold.id.bytes, command_id=key.bytes, ttl_ms=ttl_ms
+        trip_id=hold.trip,
+        hold_id=hold.id.bytes,
+        command_id=key.bytes,
+        ttl_ms=ttl_ms,
+        if_revision=wire.to_uint("if_revision", if_revision, 64),
     )
     message = pb.PipelineCommand(extend=request)
     return Command(
@@ -248,12 +256,20 @@ def extend(
 
 @checked
 def begin_payment(
-    hold: HoldRef, window: Duration | None = None, *, command_id: Id | None = None
+    hold: HoldRef,
+    window: Duration | None = None,
+    *,
+    if_revision: int = 0,
+    command_id: Id | None = None,
 ) -> Command[PaymentBegun]:
     """Keeps a hold from expiring during payment. Call it before charging."""
     key, window_ms = id_or_new("command_id", command_id), wire.to_ms("window", window)
     request = pb.BeginPaymentRequest(
-        trip_id=hold.trip, hold_id=hold.id.bytes, command_id=key.bytes, window_ms=window_ms
+        trip_id=hold.trip,
+        hold_id=hold.id.bytes,
+        command_id=key.bytes,
+        window_ms=window_ms,
+        if_revision=wire.to_uint("if_revision", if_revision, 64),
     )
     message = pb.PipelineCommand(begin_payment=request)
     return Command(
@@ -268,7 +284,11 @@ def begin_payment(
 
 @checked
 def confirm(
-    hold: HoldRef, *, late: LatePolicy = LatePolicy.UNSPECIFIED, command_id: Id | None = None
+    hold: HoldRef,
+    *,
+    late: LatePolicy = LatePolicy.UNSPECIFIED,
+    if_revision: int = 0,
+    command_id: Id | None = None,
 ) -> Command[Confirmed]:
     """Turns a hold into a booking. Equal confirms count as one, even from different processes."""
     key = None if command_id is None else parse_id("command_id", command_id)
@@ -278,15 +298,20 @@ def confirm(
         command_id=key.bytes if key else None,
         fence=wire.to_uint("fence", hold.fence, 64),
         late=f"LATE_POLICY_{late.name}",
+        if_revision=wire.to_uint("if_revision", if_revision, 64),
     )
     message = pb.PipelineCommand(confirm=request)
     return Command(hold.trip, key, (message,), replies.confirmed, subject=hold.id)
 
 
 @checked
-def release(hold: HoldRef) -> Command[Done]:
+def release(hold: HoldRef, *, if_revision: int = 0) -> Command[Done]:
     """Releases a hold and frees its places. Repeating it is harmless."""
-    request = pb.ReleaseRequest(trip_id=hold.trip, hold_id=hold.id.bytes)
+    request = pb.ReleaseRequest(
+        trip_id=hold.trip,
+        hold_id=hold.id.bytes,
+        if_revision=wire.to_uint("if_revision", if_revision, 64),
+    )
     message = pb.PipelineCommand(release=request)
     return Command(hold.trip, None, (message,), replies.released, subject=hold.id)
 
@@ -299,12 +324,19 @@ def cancel(
     quantity: int | None = None,
     fence: int | None = None,
     if_names: int = 0,
+    if_revision: int = 0,
     command_id: Id | None = None,
 ) -> Command[Reduced]:
     """Cancels some seats or general-admission places of a booking, or else all of it.
 
     It fails with HOLD_FENCED if the booking has been transferred or swapped since `booking` got its
     fence. `fence` replaces that token, and 0 skips the check.
+
+    With a `HoldInfo.revision` as `if_revision`, it fails with VERSION_MISMATCH after any change of
+    the booking. The other commands on a hold or booking take it likewise.
+
+    For a booking with a `sold_ride`, `seats` must be those of one segment, and `quantity` takes
+    those without a place first.
     """
     names, count = wire.to_part(seats, quantity)
     # A whole booking is cancelled only once, so an equal request is a retry.
@@ -317,6 +349,7 @@ def cancel(
         quantity=count,
         fence=wire.to_uint("fence", booking.fence if fence is None else fence, 64),
         if_names=wire.to_uint("if_names", if_names, 64),
+        if_revision=wire.to_uint("if_revision", if_revision, 64),
     )
     message = pb.PipelineCommand(cancel=request)
     return Command(
@@ -337,6 +370,7 @@ def swap(
     *,
     override_rules: bool = False,
     if_names: int = 0,
+    if_revision: int = 0,
     command_id: Id | None = None,
 ) -> Command[Changed]:
     """Exchanges seats of a hold or booking. The result has the new fencing token.
@@ -353,6 +387,7 @@ def swap(
         take=wire.to_names("take", take),
         override_rules=override_rules,
         if_names=wire.to_uint("if_names", if_names, 64),
+        if_revision=wire.to_uint("if_revision", if_revision, 64),
     )
     message = pb.PipelineCommand(swap=request)
     return Command(
@@ -371,6 +406,7 @@ def transfer(
     buyer: str,
     *,
     entitlements: Attribute = Attribute.NONE,
+    if_revision: int = 0,
     command_id: Id | None = None,
 ) -> Command[Changed]:
     """Gives a booking to another buyer. The result has the new fencing token."""
@@ -382,5 +418,6 @@ def transfer(
         buyer_id=buyer,
         fence=wire.to_uint("fence", booking.fence, 64),
         entitlements=entitlements,
+        if_revision=wire.to_uint("if_revision", if_revision, 64),
     )
     return Command(booking.trip, key, (request,), replies.transferred, _TRANSFER, booking.id)

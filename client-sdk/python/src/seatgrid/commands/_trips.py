@@ -27,6 +27,7 @@ from seatgrid.v1 import management_pb2 as management
 _OPEN_STREAM = Method("Inventory/OpenTripStream", pb.OpenTripStreamResponse)
 _UPDATE = Method("Management/UpdateTrip", management.UpdateTripResponse)
 _CANCEL = Method("Management/CancelTrip", management.CancelTripResponse)
+_DISPLACE = Method("Management/DisplaceTrip", management.CancelTripResponse)
 _DELETE = Method("Management/DeleteTrip", management.DeleteTripResponse)
 _SET_CHANNEL = Method("Management/SetChannel", management.SetChannelResponse)
 _SET_CLASS = Method("Management/SetClass", management.SetClassResponse)
@@ -103,7 +104,10 @@ def block(
     if_names: int = 0,
     block_id: Id | None = None,
 ) -> Command[Blocked]:
-    """Withdraws free seats, or places of a general-admission zone, from sale."""
+    """Withdraws free seats, or places of a general-admission zone, from sale.
+
+    `TripUpdate.block` also takes sold ones.
+    """
     key = id_or_new("block_id", block_id)
     request = pb.BlockRequest(
         trip_id=trip,
@@ -211,13 +215,18 @@ def update_trip(
     trip: str,
     update: TripUpdate,
     *,
+    displace: bool = False,
     force: bool = False,
     if_version: int = 0,
     if_plan: UpdatePlan | int = 0,
     if_names: int = 0,
     command_id: Id | None = None,
 ) -> Command[Receipt]:
-    """Changes a trip and keeps its bookings. `force` ends those that no longer fit.
+    """Changes a trip and keeps its bookings. It fails with BOOKINGS_AFFECTED if one loses a place.
+
+    `displace` consents to that. Such bookings stay valid, and get the places that become free.
+    Unpaid holds and blocks that do not fit end. `force` without `displace` does the same, but ends
+    the bookings that get no place and are not on board.
 
     `if_plan` is a result of `preview_update`, or its `plan_id`. The update then does exactly what
     the plan lists, or fails with VERSION_MISMATCH.
@@ -232,7 +241,9 @@ def update_trip(
         trip_id=trip,
         command_id=key.bytes,
         update=definition.to_update(update),
-        force=force,
+        displace=displace,
+        # A node of 0.5.0 would ignore `displace`, and end the bookings.
+        force=force and not displace,
         if_version=wire.to_uint("if_version", if_version, 64),
         if_plan=wire.to_uint("if_plan", if_plan, 64),
         if_names=wire.to_uint("if_names", if_names, 64),
@@ -255,13 +266,18 @@ def cancel_trip(
     if_version: int = 0,
     if_incarnation: int = 0,
     not_departed: bool = False,
+    ran: bool = False,
+    displace: bool = False,
     command_id: Id | None = None,
 ) -> Command[Receipt]:
     """Ends every hold, booking and block, and closes the sale. The trip stays readable.
 
+    `displace` keeps the bookings and payments instead, without places on the remaining legs.
+
     With a `Trip`'s version and incarnation, it fails with VERSION_MISMATCH after any change.
     `not_departed` says that the trip never left, so that no ride counts as over. It also applies
-    to a trip that is cancelled already.
+    to a trip that is cancelled already. `ran` says the opposite. Once all its times have passed, a
+    trip with bookings needs one of the two.
     """
     key = id_or_new("command_id", command_id)
     request = management.CancelTripRequest(
@@ -270,8 +286,10 @@ def cancel_trip(
         if_version=wire.to_uint("if_version", if_version, 64),
         if_incarnation=wire.to_uint("if_incarnation", if_incarnation, 64),
         not_departed=not_departed,
+        ran=ran,
     )
-    return Command(trip, key, (request,), replies.receipt, _CANCEL)
+    method = _DISPLACE if wire.to_flag("displace", displace) else _CANCEL
+    return Command(trip, key, (request,), replies.receipt, method)
 
 
 @checked
@@ -326,10 +344,6 @@ def set_class(
     nested ones. A time of 0 removes that bound of the sale window. `closed` stops or resumes new
     holds, on `legs` or else on all.
     """
-
-    def bound(field: str, value: datetime | Literal[0] | None) -> int | None:
-        return None if value is None else wire.to_unix_ms(field, value or None)
-
     key = id_or_new("command_id", command_id)
     request = management.SetClassRequest(
         trip_id=trip,
@@ -340,8 +354,8 @@ def set_class(
         legs=wire.to_legs(legs),
         unlimited=unlimited,
         rank=None if rank is None else wire.to_uint("rank", rank),
-        opens_at_ms=bound("opens_at", opens_at),
-        closes_at_ms=bound("closes_at", closes_at),
+        opens_at_ms=wire.to_changed_time("opens_at", opens_at),
+        closes_at_ms=wire.to_changed_time("closes_at", closes_at),
         remove=remove,
         if_names=wire.to_uint("if_names", if_names, 64),
     )
