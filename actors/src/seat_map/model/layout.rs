@@ -328,6 +328,10 @@ impl Layout {
     /// The seat of this name, or else of a canonically equivalent one.
     pub fn find_seat(&self, name: &str) -> Option<SeatNo> {
         self.seat_named(name).or_else(|| {
+            // ASCII is in normal form. A vehicle swap looks up many names that are missing.
+            if name.is_ascii() {
+                return self.by_nfc.get(name).copied();
+            }
             let name: String = name.nfc().collect();
             self.seat_named(&name).or_else(|| self.by_nfc.get(&name).copied())
         })

@@ -22,9 +22,6 @@ use crate::seat_map::model::{Adjacent, Attributes, HoldBest, Places, SeatList, S
 use crate::seat_map::state::SeatMap;
 use crate::seat_map::state::steps::step;
 
-/// Seating a party apart costs about as much as this many searches of its zone.
-const WORK_OF_SITTING_APART: u32 = 8;
-
 /// Whose places a search may take.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Pool {
@@ -128,7 +125,7 @@ impl Finder {
         if let Some(seats) = self.together(supply, request, legs) {
             return Some(seating(&seats, legs));
         }
-        let searched = if self.spend(supply, 1) { usize::MAX } else { 1 };
+        let searched = if self.spend(supply) { usize::MAX } else { 1 };
         let others = supply.seats_from(first.get()).take(searched);
         let mut longest = None;
         let mut reached = legs.from();
@@ -154,7 +151,7 @@ impl Finder {
         legs: Legs,
     ) -> Option<SeatList> {
         let Request { kind, count, near, .. } = *request;
-        if supply.count(legs) < count || !self.spend(supply, 1) {
+        if supply.count(legs) < count || !self.spend(supply) {
             return None;
         }
         let best = HoldBest {
@@ -175,8 +172,11 @@ impl Finder {
         }
         match choose::side_by_side(&search) {
             Ok((_, seats)) => Some(seats),
-            Err(miss) if miss.available >= count && self.spend(supply, WORK_OF_SITTING_APART) => {
-                together::closest(&search, 1).map(|(_, seats)| seats)
+            // Comparing all groups of seats would take a third of a vehicle swap, and a full train
+            // has little choice.
+            Err(miss) if miss.available >= count => {
+                let run = search.runs().find(|run| run.len == miss.longest as usize)?;
+                together::near(&search, search.seats_of(&run).next()?)
             }
             Err(_) => None,
         }
@@ -192,11 +192,11 @@ impl Finder {
         found
     }
 
-    /// Counts searches of the zone. False if the run has used up its work.
-    fn spend(&mut self, supply: Supply<'_>, searches: u32) -> bool {
+    /// Counts a search of the zone. False if the run has used up its work.
+    fn spend(&mut self, supply: Supply<'_>) -> bool {
         let is_allowed = self.work < MAX_SEARCH_WORK;
         let seats = supply.map.layout().capacity(supply.kind.zone);
-        self.work = self.work.saturating_add(seats * searches);
+        self.work = self.work.saturating_add(seats);
         is_allowed
     }
 }

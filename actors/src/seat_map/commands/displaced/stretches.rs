@@ -1,8 +1,9 @@
 //! The places of one booking, which can differ from leg to leg.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use proto::ids::{Legs, SeatNo, ZoneNo};
+use smallvec::SmallVec;
 
 use crate::seat_map::model::{Places, Seating};
 
@@ -54,15 +55,12 @@ impl Stretches {
     }
 
     /// The parts of `legs` within which the places do not change.
-    pub(crate) fn intervals(&self, legs: Legs) -> Vec<Legs> {
+    pub(crate) fn intervals(&self, legs: Legs) -> SmallVec<Legs, 8> {
         let ends = self.0.iter().flat_map(|one| [one.legs.from(), one.legs.to()]);
         let inner = ends.filter(|&stop| legs.from() < stop && stop < legs.to());
-        let stops = BTreeSet::from_iter(inner.chain([legs.from(), legs.to()]));
-        stops
-            .iter()
-            .zip(stops.iter().skip(1))
-            .filter_map(|(&from, &to)| between(from, to))
-            .collect()
+        let mut stops = SmallVec::<u16, 8>::from_iter(inner.chain([legs.from(), legs.to()]));
+        stops.sort_unstable();
+        stops.array_windows().filter_map(|&[from, to]| between(from, to)).collect()
     }
 
     /// The fewest segments that have these places, by their first stop. A segment has either seats
