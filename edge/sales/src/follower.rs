@@ -164,6 +164,8 @@ async fn follow_booking(app: &App, record: &pb::FeedChange) -> Result<()> {
             Some(change.at_ms)
         }
         ChangeKind::SwappedIn => None,
+        // No change follows for a booking that is left without any place.
+        ChangeKind::SwappedOut if change.seats.is_empty() && change.quantity == 0 => None,
         _ => return Ok(()),
     };
     let id = if record.split_of.is_empty() { &change.hold_id } else { &record.split_of };

@@ -194,6 +194,7 @@ async fn replace(
         trip_id: trip.to_string(),
         hold_id: wire(old),
         command_id: command_id("release"),
+        if_revision: 0,
     });
     let commands = (0..).zip([release, item.command(app, user, new, quote)?]);
     let commands = Vec::from_iter(commands.map(|(tag, command)| pb::PipelineCommand {

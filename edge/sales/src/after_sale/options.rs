@@ -15,7 +15,8 @@ use crate::orders::{self, TicketView, holders};
 
 #[derive(Serialize, ToSchema)]
 pub(super) struct BookingOptions {
-    /// For returns and exchanges.
+    /// For returns and exchanges. A disrupted booking can be returned until its start, and at any
+    /// time if it has no place.
     deadline: Option<Time>,
     /// Whether the user may override the policy, waive a difference and refund an amount.
     may_override: bool,
@@ -71,7 +72,7 @@ pub(super) async fn read<'a>(app: &'a App, agent: Agent<'a>, id: &str) -> Result
         ticket: order.ticket_view(&ticket),
     };
     Ok(BookingOptions {
-        deadline: conditions.deadline(),
+        deadline: conditions.last_deadline(),
         may_override: agent.ensure_may_override().is_ok(),
         refundable_amount: order.refundable(&booking.tenant_id),
         wheelchair,

@@ -41,6 +41,9 @@ pub(super) fn check<'a>(
 ) -> Result<&'a str> {
     if ticket.is_void() {
         return Err(Code::CONFLICT.error("the ticket is no longer valid"));
+    } else if !booking.has_plain_places() {
+        let message = "a ticket cannot be moved while its booking lacks places";
+        return Err(Code::from(pb::Code::NotSupported).error(message));
     } else if booking.is_split() {
         let message = "a ticket with seat changes cannot be moved; exchange it instead";
         return Err(Code::from(pb::Code::NotSupported).error(message));

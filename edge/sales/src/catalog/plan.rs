@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashSet};
 
 use base::error::{Error, Result};
 use base::time::Time;
-use client_sdk::ids::TripId;
+use client_sdk::ids::{HoldId, TripId};
 use client_sdk::plan::Plan;
 use client_sdk::{TripView, pb};
 use gateway::inventory::views::{Entitlement, labels, non_empty};
@@ -32,6 +32,15 @@ pub struct ChangePlan {
     shortened: u32,
     rides_over: u32,
     unfit: u32,
+    /// The parts of `unfit`. With consent, bookings and payments in progress are kept, while unpaid
+    /// holds and blocks end.
+    unfit_bookings: usize,
+    unfit_holds: usize,
+    unfit_blocks: usize,
+    /// The trip's bookings that lack a place afterwards, including those that do already.
+    displaced: u32,
+    /// The displaced bookings that get all their places.
+    seated: u32,
     retimed: u32,
     /// Allocations that lose places, and items with `needs_force`. The change needs `force` if
     /// this or `unfit` is not 0.
@@ -47,6 +56,8 @@ pub struct ChangePlan {
     retimings: Vec<ChangedTimes>,
     /// The parties that leave the waitlist.
     waitlist: Vec<ChangedWaiting>,
+    /// For a new vehicle or hall: the present blocks. They carry over unless they are lifted.
+    blocks: Vec<PresentBlock>,
     /// The new name of each renamed zone.
     zone_mapping: BTreeMap<String, String>,
     /// The seasons of this date that cannot be sold with its new layout.
@@ -58,6 +69,16 @@ pub struct PausedSeason {
     pub(crate) id: String,
     pub(crate) title: String,
     pub(crate) reason: String,
+}
+
+#[derive(Serialize, ToSchema)]
+struct PresentBlock {
+    block_id: String,
+    seats: Vec<String>,
+    /// For general admission.
+    zone: Option<String>,
+    quantity: u32,
+    reason: Option<String>,
 }
 
 #[derive(Serialize, ToSchema)]
@@ -75,11 +96,19 @@ struct SwapMove {
     /// Kinds of seat that it gives up for ordinary ones.
     lost_attributes: Vec<Entitlement>,
     is_block: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    block_id: Option<String>,
+    /// False if it does not fit and ends.
+    is_kept: bool,
+    /// How many of its party lack a place afterwards, on its worst leg.
+    missing: u32,
+    /// The zones that it gets, and that were not sold to it.
+    other_zones: Vec<String>,
     zones: Vec<String>,
     new_zones: Vec<String>,
     /// A segment that its split booking no longer needs.
     joined: bool,
-    /// Its ride ends at an earlier stop.
+    /// It loses a stop of its ride.
     shortened: bool,
     /// Its ride is over. It gets no place in the new vehicle, and stays as it is.
     ride_over: bool,
@@ -165,10 +194,31 @@ struct ChangedTimes {
     new_arrival: Option<Time>,
 }
 
+fn is_block(one: &pb::Move) -> bool {
+    one.hold.as_ref().is_some_and(|it| it.state() == pb::HoldState::Unspecified)
+}
+
+fn id_text(id: &[u8]) -> Option<String> {
+    HoldId::from_slice(id).ok().map(|id| id.to_string())
+}
+
 impl From<pb::PreviewUpdateResponse> for ChangePlan {
     fn from(plan: pb::PreviewUpdateResponse) -> Self {
+        let unfit = || plan.moves.iter().filter(|one| !one.unfit_reason.is_empty());
+        let unfit_bookings = unfit().filter(|one| one.is_kept).count();
+        let unfit_blocks = unfit().filter(|one| is_block(one)).count();
+        let unfit_holds = unfit().filter(|one| !one.is_kept && !is_block(one)).count();
+        let departed_stops = plan.progress.as_ref().map_or(0, |it| it.departed_stops);
         let moves = plan.moves.into_iter().map(|one| SwapMove {
-            is_block: one.hold.as_ref().is_some_and(|it| it.state() == pb::HoldState::Unspecified),
+            is_block: is_block(&one),
+            block_id: one
+                .hold
+                .as_ref()
+                .filter(|_| is_block(&one))
+                .and_then(|it| id_text(&it.hold_id)),
+            is_kept: one.is_kept || one.unfit_reason.is_empty(),
+            missing: one.new_ride.as_ref().map_or(0, |ride| ride.missing_after(departed_stops)),
+            other_zones: one.new_ride.map(|ride| ride.other_zones).unwrap_or_default(),
             seats: one.hold.unwrap_or_default().seats,
             seat_labels: None,
             new_seats: one.new_seats,
@@ -218,6 +268,11 @@ impl From<pb::PreviewUpdateResponse> for ChangePlan {
             shortened: plan.shortened,
             rides_over: plan.rides_over,
             unfit: plan.unfit,
+            unfit_bookings,
+            unfit_holds,
+            unfit_blocks,
+            displaced: plan.displaced,
+            seated: plan.seated,
             retimed: plan.retimed,
             shrunk: plan.shrunk,
             moves: moves.collect(),
@@ -228,6 +283,7 @@ impl From<pb::PreviewUpdateResponse> for ChangePlan {
             units: units.collect(),
             retimings: retimings.collect(),
             waitlist: waitlist.collect(),
+            blocks: Vec::new(),
             zone_mapping: zones.collect(),
             paused_seasons: Vec::new(),
         }
@@ -235,6 +291,20 @@ impl From<pb::PreviewUpdateResponse> for ChangePlan {
 }
 
 impl ChangePlan {
+    #[base::boxed]
+    pub async fn with_blocks(self, app: &App, show: &Show) -> Result<Self> {
+        let trip = &show.trip_id;
+        let blocks = app.cluster.call(trip, |client| client.list_blocks(trip)).await?;
+        let blocks = blocks.into_iter().map(|block| PresentBlock {
+            block_id: id_text(&block.block_id).unwrap_or_default(),
+            quantity: block.quantity.max(block.seats.len() as u32),
+            seats: block.seats,
+            zone: non_empty(&block.zone),
+            reason: non_empty(&block.reason),
+        });
+        Ok(Self { blocks: blocks.collect(), ..self })
+    }
+
     /// Adds the labels of the seats that move, and those that change. `layout` is the new one.
     #[base::boxed]
     pub async fn labelled(
@@ -279,7 +349,7 @@ impl ChangePlan {
     }
 }
 
-/// The first page of a preview.
+/// The first page of a preview, or all of it if that page lacks some of those that do not fit.
 #[base::boxed]
 pub async fn preview(
     app: &App,
@@ -287,9 +357,13 @@ pub async fn preview(
     change: pb::TripUpdate,
 ) -> Result<pb::PreviewUpdateResponse> {
     let trip_id = trip.to_string();
-    let update = Some(change);
+    let update = Some(change.clone());
     let request = pb::PreviewUpdateRequest { trip_id, update, page_token: String::new() };
-    app.cluster.call(trip, |client| client.preview_update_page(request)).await
+    let page = app.cluster.call(trip, |client| client.preview_update_page(request)).await?;
+    if page.moves.len() >= page.unfit as usize {
+        return Ok(page);
+    }
+    app.cluster.call(trip, |client| client.preview_update(trip, &change)).await
 }
 
 /// The value for `if_plan`.

@@ -261,6 +261,11 @@ impl Terms {
         self.zones.iter().chain(&self.off_sale)
     }
 
+    /// Then come the zones of earlier layouts, the latest first.
+    pub(crate) fn present_and_dropped_zones(&self) -> impl Iterator<Item = &PricedZone> {
+        self.all_zones().chain(&self.dropped_zones)
+    }
+
     /// The zone at this index of [`Self::all_zones`].
     pub(crate) fn zone_at(&self, index: usize) -> &PricedZone {
         self.zones.get(index).unwrap_or_else(|| &self.off_sale[index - self.zones.len()])

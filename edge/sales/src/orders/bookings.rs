@@ -12,9 +12,10 @@ use unicode_normalization::UnicodeNormalization as _;
 use utoipa::ToSchema;
 
 use super::amendments::Amendments;
+use super::disruption;
 use super::exchange::Exchange;
 use super::ride::Ride;
-use super::split::{self, SeatChange};
+use super::split::SeatChange;
 use crate::catalog::refund_policy::RefundPolicy;
 use crate::ids::{HoldIds, OrderId, PaymentId};
 use crate::payments::records::PaymentStatus;
@@ -130,6 +131,10 @@ impl Booking {
 
     /// Whether the cluster's hold has exactly the places that were priced.
     pub fn matches(&self, hold: &pb::GetHoldResponse) -> bool {
+        let signature = disruption::places::signature(hold);
+        if signature.is_some() || !self.has_plain_places() {
+            return signature == self.ride.signature() && hold.party_size() == self.quantity;
+        }
         let legs = pb::Legs { from: self.from_stop.into(), to: self.to_stop.into() };
         let same_places = if self.seats.is_empty() {
             self.zone.as_ref() == Some(&hold.zone) && self.quantity == hold.quantity
@@ -138,7 +143,7 @@ impl Booking {
             let names = |seats: &[String]| BTreeSet::from_iter(seats.iter().map(normalized));
             self.seats == hold.seats || names(&self.seats) == names(&hold.seats)
         };
-        same_places && split::whole_ride(hold) == legs && self.has_changes_of(hold)
+        same_places && hold.ride_legs() == Some(legs) && self.has_changes_of(hold)
     }
 
     /// How many places of returned or exchanged tickets the hold still has.
@@ -150,7 +155,7 @@ impl Booking {
         if hold.former_places {
             return 0;
         }
-        hold.quantity.max(hold.seats.len() as u32).saturating_sub(self.quantity)
+        hold.party_size().saturating_sub(self.quantity)
     }
 
     /// False for a hold that was transferred, which the shop must leave alone.

@@ -52,6 +52,8 @@ pub(super) enum Effect {
     SyncPayment(PaymentId, Time),
     WatchPayment(PaymentId, Time),
     Refund(PaymentId),
+    /// Refunds what a disrupted booking has not got by then.
+    Compensate(HoldId, Time),
     /// This change has done the job's work.
     WithdrawJob(Scheduled),
     Announce(HoldId, Notice),
@@ -284,8 +286,9 @@ impl Change {
                 self.spend(&mut funds, ticket.id.into(), ticket.price);
             }
             self.order.tickets.extend(tickets);
-            // The ride may have been shortened since it was priced.
+            // The ride may have been disrupted since it was priced.
             self.update_shortened_issue(&booking);
+            self.schedule_compensation(&booking);
             self.effects.push(Effect::Announce(booking.id, Notice::Confirmed));
             self.effects.push(Effect::RenderTickets(booking.id));
         }

@@ -6,7 +6,9 @@ use base::store::Writes;
 use identity::orgs::usage::{self, Meter};
 
 use super::change::{Change, Effect};
-use super::jobs::{ConfirmBooking, FollowBooking, RefundPayment, ReleaseSeats, RenderTicket};
+use super::jobs::{
+    CompensateRide, ConfirmBooking, FollowBooking, RefundPayment, ReleaseSeats, RenderTicket,
+};
 use super::{Order, events, holders, rows};
 use crate::app::App;
 use crate::payments::{SyncPayment, WatchPayment};
@@ -36,6 +38,9 @@ pub(super) fn writes(app: &App, stored: &Order, change: Change) -> Result<(Order
             }
             // Two refunds of one payment must not reach the provider at the same time.
             Effect::Refund(payment) => jobs.push(RefundPayment(payment).job(tenant).unique()),
+            Effect::Compensate(booking, at) => {
+                jobs.push(CompensateRide(booking).job(tenant).unique().at(at));
+            }
             Effect::WithdrawJob(job) => job.withdraw(&mut writes),
             Effect::CopyHolders(booking) => {
                 let new = order.booking(booking)?;

@@ -42,6 +42,8 @@ pub enum EventKind {
     Exchanged,
     /// Giving up a date of a season ticket has made another dearer. The first's amount is negative.
     Repriced,
+    /// Tickets have become cheaper by this amount, because their ride was less than was sold.
+    Compensated,
     /// These three let reports tell exchanges from other reservations, sales and cancellations.
     ExchangeStarted,
     ExchangedIn,

@@ -1,20 +1,23 @@
 //! The one function that makes tickets follow the cluster. It is pure; `sync.rs` calls it.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::{BTreeMap, HashSet};
 
 use base::money;
 use base::time::Time;
 use client_sdk::ids::HoldId;
 use unicode_normalization::UnicodeNormalization as _;
 
+use super::assignment::{Place, assign, with_present_names};
 use super::bookings::{Booking, BookingStatus, TRANSFERRED};
 use super::change::{Change, Effect};
+use super::disruption::record::{Recorder, RideState};
 use super::events::EventKind;
 use super::notices::Notice;
 use super::repayment::Retained;
 use super::ride::Ride;
 use super::split::SeatChange;
 use super::tickets::{self, Ticket, TicketState};
+use super::trip_change::TripChange;
 use crate::catalog::seat_labels::SeatLabels;
 
 const ALL_CANCELLED: &str = "the operator cancelled the booking";
@@ -34,6 +37,8 @@ pub(super) struct Observation {
     pub(super) ride: Ride,
     /// Those of its seats that were cancelled rather than swapped, oldest first, as far as known.
     pub(super) cancelled_seats: Vec<String>,
+    /// How a live hold differs from what was sold.
+    pub(super) state: RideState,
     pub(super) is_event: bool,
     /// When the places were lost, if the feed has reported that, and otherwise now.
     pub(super) at: Time,
@@ -43,6 +48,7 @@ pub(super) struct Observation {
 
 pub(super) enum Hold {
     Live {
+        /// One for each member of the party, also for those who have no place.
         places: Vec<Place>,
         seat_changes: Vec<SeatChange>,
         from_stop: u16,
@@ -61,12 +67,10 @@ pub(super) enum Hold {
     Missing,
 }
 
-#[derive(Clone)]
-pub(super) struct Place {
-    /// `None` for general admission.
-    pub(super) seat: Option<String>,
-    /// `None` if the zone has no price, or the seat is one of an earlier vehicle.
-    pub(super) zone: Option<String>,
+impl Observation {
+    fn recorder<'a>(&'a self, old: &'a Booking) -> Recorder<'a> {
+        Recorder { old, state: &self.state, is_event: self.is_event }
+    }
 }
 
 impl Change {
@@ -118,7 +122,7 @@ impl Change {
         self.cancel(Some(id), reason);
     }
 
-    /// A booking that has lost some places while it is unpaid stays as it was priced, as does an
+    /// A booking that was partly cancelled while it is unpaid stays as it was priced, as does an
     /// exchange. Neither can then be confirmed.
     fn move_reservation(
         &mut self,
@@ -128,11 +132,12 @@ impl Change {
         seen: &Observation,
     ) {
         let priced = tickets::issue(old);
-        let (kept, mut lost) =
+        let (placed, mut lost) =
             assign(priced.clone(), places, 0, &seen.cancelled_seats, seen.is_database_in_doubt);
         if (old.is_unpaid() || old.is_open_exchange()) && !lost.is_empty() {
             return;
         }
+        let kept = seen.recorder(old).run(&mut new, placed, false);
         if kept != priced {
             tickets::summarize(&mut new, &kept);
         }
@@ -156,14 +161,21 @@ impl Change {
                 cancelled.remove(at);
             }
         }
-        let (places, returned) = self.with_returned_seats_last(&old, places);
+        // A passenger who lacks a place takes over that of a returned ticket.
+        let (places, returned) = match seen.state.signature {
+            Some(_) => (places.to_vec(), 0),
+            None => self.with_returned_seats_last(&old, places),
+        };
         let renamed = with_present_names(&live, &old.ride.seat_labels, &places, seen);
-        let (mut kept, mut lost) =
+        let (placed, mut lost) =
             assign(renamed, &places, returned, &cancelled, seen.is_database_in_doubt);
-        if !lost.is_empty() && new.ride.is_over(seen.at) {
-            kept = live.clone();
-            lost = Vec::new();
-        }
+        let mut kept = if !lost.is_empty() && new.ride.is_over(seen.at) {
+            lost.clear();
+            new.ride.disruption.clone_from(&old.ride.disruption);
+            live.clone()
+        } else {
+            seen.recorder(&old).run(&mut new, placed, true)
+        };
         if kept.is_empty() {
             let notice = Notice::Cancelled { whole_trip: false, explanation: None };
             self.effects.push(Effect::Announce(old.id, notice));
@@ -181,7 +193,7 @@ impl Change {
         self.void(&old, &kept, &mut lost, seen);
         let stayed =
             live.into_iter().filter(|it| lost.binary_search_by_key(&it.id, |it| it.id).is_err());
-        let former_seats = Vec::from_iter(stayed.filter_map(|ticket| ticket.seat));
+        let stayed = Vec::from_iter(stayed);
         let mut updated = BTreeMap::from_iter(kept.into_iter().chain(lost).map(|it| (it.id, it)));
         for ticket in &mut self.order.tickets {
             if let Some(new) = updated.remove(&ticket.id) {
@@ -189,30 +201,16 @@ impl Change {
             }
         }
         new.ride.seat_labels = self.labels_of_tickets(&old, &places, &seen.ride.seat_labels);
-        let former_texts = former_texts(&old, &new, &former_seats);
         if new != old {
             self.effects.push(Effect::RenderTickets(old.id));
+            self.schedule_compensation(&new);
         }
-        // Another seating plan matters to an event's visitors only if their seats move.
-        let swapped = old.ride.was_swapped_for(&new.ride) && !seen.is_event;
-        let rerouted = has_other_end(&old, &new);
-        if rerouted {
+        let change = TripChange::new(&old, &new, &stayed, &self.order.live_tickets(&new), seen);
+        if change.rerouted {
             self.update_shortened_issue(&new);
         }
-        let matters = swapped
-            || former_seats != new.seats
-            || former_texts != new.ride.seat_labels.texts(&new.seats)
-            || !old.changes_like(&new)
-            || !old.ride.has_times_of(&new.ride)
-            || old.ride.venue != new.ride.venue;
-        let is_past = old.ride.is_over(self.now) && new.ride.is_over(self.now);
-        // A buyer who was set down early is told even afterwards.
-        if rerouted || matters && !is_past {
-            let later_seats = new.seat_changes.iter().map(|it| &it.seats);
-            let changes_moved = later_seats.ne(old.seat_changes.iter().map(|it| &it.seats));
-            let former = old.ride.into();
-            let notice = Notice::Changed { former, former_texts, swapped, changes_moved, rerouted };
-            self.effects.push(Effect::Announce(old.id, notice));
+        if change.matters(&old, &new, self.now) {
+            self.effects.push(Effect::Announce(old.id, Notice::Changed(change.into())));
         }
         self.replace(new);
         self.end_stale_exchanges();
@@ -276,18 +274,6 @@ impl Change {
     }
 }
 
-/// Whether the ride has been shortened, or a restore of its trip has undone that.
-fn has_other_end(old: &Booking, new: &Booking) -> bool {
-    let is_shortened = new.ride.booked_to.is_some();
-    if old.ride.booked_to.is_some() != is_shortened {
-        return true;
-    }
-    // A renamed stop keeps its index, and a renumbered one its name.
-    is_shortened
-        && old.to_stop != new.to_stop
-        && old.ride.destination.name != new.ride.destination.name
-}
-
 /// Such as "ticket 1 (40.00 EUR), tickets 2 to 4 (10.00 EUR)".
 fn describe(tickets: &[Ticket], currency: &str) -> String {
     let runs = tickets.chunk_by(|a, b| a.price == b.price && a.id.number + 1 == b.id.number);
@@ -308,93 +294,4 @@ pub(super) fn was_ended_by_cluster(booking: &Booking) -> bool {
         booking.end_reason.as_deref(),
         Some(ALL_CANCELLED | SHOW_CANCELLED | TRIP_CANCELLED | LOST_IN_RESTORE | GIVEN_UP)
     )
-}
-
-/// What the buyer has read for these seats. A seat that only gains or loses its label counts as
-/// unchanged, and so has its present text.
-fn former_texts(old: &Booking, new: &Booking, seats: &[String]) -> Vec<String> {
-    let label = |booking: &Booking, seat: &String| booking.ride.seat_labels.get(Some(seat));
-    let text = |seat: &String| match (label(old, seat), label(new, seat)) {
-        (Some(_), None) if new.seats.contains(seat) => seat.clone(),
-        (former, now) => former.or(now).unwrap_or_else(|| seat.clone()),
-    };
-    seats.iter().map(text).collect()
-}
-
-/// Gives each ticket the name that its seat has now. An edited hall can pass a name to another seat
-/// of the same booking, so only the label tells which is the ticket's own.
-fn with_present_names(
-    tickets: &[Ticket],
-    former: &SeatLabels,
-    places: &[Place],
-    seen: &Observation,
-) -> Vec<Ticket> {
-    let seats = places.iter().filter_map(|place| place.seat.as_ref());
-    let names = seats.filter_map(|seat| Some((seen.ride.seat_labels.get(Some(seat))?, seat)));
-    let names: HashMap<String, &String> = names.collect();
-    let renamed = |ticket: &Ticket| {
-        let name = former.get(ticket.seat.as_ref()).and_then(|label| names.get(&label));
-        match name.filter(|name| ticket.seat.iter().any(|seat| seat.nfc().ne(name.nfc()))) {
-            Some(&name) => Ticket { seat: Some(name.clone()), ..ticket.clone() },
-            None => ticket.clone(),
-        }
-    };
-    // Where two tickets then have one name, the one whose seat remains must come first.
-    let mut tickets = Vec::from_iter(tickets);
-    tickets.sort_by_cached_key(|it| {
-        former.get(it.seat.as_ref()).is_none_or(|it| !names.contains_key(&it))
-    });
-    tickets.into_iter().map(renamed).collect()
-}
-
-/// Returns the tickets on their present places, and those without one, each sorted by number.
-///
-/// A ticket that was not `cancelled` keeps a seat that the booking still has. If there are too few
-/// other places, unused tickets go first, and among those the dearest, which favours the buyer.
-/// After a restore of the database the cheapest go first, so that a wrong guess refunds too little,
-/// which staff can correct. The last `returned` places do not make up for a cancelled seat.
-fn assign(
-    tickets: Vec<Ticket>,
-    places: &[Place],
-    returned: usize,
-    cancelled: &[String],
-    is_database_in_doubt: bool,
-) -> (Vec<Ticket>, Vec<Ticket>) {
-    let missing = tickets.len().saturating_sub(places.len() - returned);
-    let cancelled = &cancelled[..cancelled.len().min(missing)];
-    let is_cancelled = |it: &Ticket| it.seat.as_ref().is_some_and(|seat| cancelled.contains(seat));
-    let (mut lost, tickets): (Vec<_>, Vec<_>) = tickets.into_iter().partition(is_cancelled);
-    let name = |seat: &Option<String>| seat.as_ref().map(|seat| String::from_iter(seat.nfc()));
-    let named = places.iter().zip(0..).filter_map(|(place, at)| Some((name(&place.seat)?, at)));
-    let positions: HashMap<String, usize> = named.collect();
-    let mut vacant = Vec::from_iter(places.iter().map(Some));
-    let mut kept = Vec::new();
-    let mut others = Vec::new();
-    for ticket in tickets {
-        match name(&ticket.seat).and_then(|seat| vacant[*positions.get(&seat)?].take()) {
-            Some(place) => {
-                kept.push(Ticket { zone: place.zone.clone().unwrap_or(ticket.zone), ..ticket })
-            }
-            None => others.push(ticket),
-        }
-    }
-    others.sort_by_key(|ticket| {
-        let is_unused = ticket.state != TicketState::Used;
-        // A free ticket has no refund, so staff would get no issue that names the guess.
-        let is_cheapest_first = is_database_in_doubt && ticket.seat.is_none();
-        let rank = match ticket.price {
-            0 if is_cheapest_first => i64::MIN,
-            price if is_cheapest_first => -price,
-            price => price,
-        };
-        (is_unused, rank)
-    });
-    lost.extend(others.split_off(others.len().min(places.len() - kept.len())));
-    others.sort_by_key(|ticket| ticket.id);
-    for (ticket, place) in others.into_iter().zip(vacant.into_iter().flatten().cloned()) {
-        kept.push(Ticket { seat: place.seat, zone: place.zone.unwrap_or(ticket.zone), ..ticket });
-    }
-    kept.sort_by_key(|ticket| ticket.id);
-    lost.sort_by_key(|ticket| ticket.id);
-    (kept, lost)
 }

@@ -11,6 +11,7 @@ use crate::payments::SyncPayment;
 
 job!(pub(crate) ConfirmBooking(OrderId) = "confirm_booking");
 job!(pub(super) ReleaseSeats(HoldId) = "release_seats");
+job!(pub(super) CompensateRide(HoldId) = "compensate_ride");
 job!(pub(super) RefundPayment(PaymentId) = "refund_payment");
 job!(
     /// Brings the booking's stored PDF up to date, or deletes it.

@@ -31,6 +31,11 @@ enum Entry {
     Return(Voided),
     Exchange(Voided),
     Goodwill(Goodwill),
+    /// The booking's tickets have become cheaper by `total`.
+    Compensation {
+        booking: Tag,
+        total: i64,
+    },
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -121,6 +126,9 @@ impl Order {
                     due: payment.goodwill_due,
                     request: refund.request.clone(),
                 })
+            } else if kind == RefundKind::Compensation {
+                let total = self.compensations(places.id).map(Refund::price).sum();
+                Entry::Compensation { booking, total }
             } else if tickets.is_empty() {
                 continue;
             } else {
@@ -162,8 +170,9 @@ impl Order {
     }
 }
 
-pub(super) fn has_goodwill(journals: &[String]) -> bool {
-    entries(journals).any(|entry| matches!(entry, Entry::Goodwill(_)))
+/// Whether money has gone back for tickets that stayed valid.
+pub(super) fn has_refund_of_valid_tickets(journals: &[String]) -> bool {
+    entries(journals).any(|entry| matches!(entry, Entry::Goodwill(_) | Entry::Compensation { .. }))
 }
 
 /// Yields each entry once. A journal that cannot be read counts as absent.
@@ -196,6 +205,11 @@ impl Change {
                 // Its new tickets cannot be rebuilt, and may have been used.
                 Entry::Exchange(_) => {}
                 Entry::Goodwill(entry) => self.replay_goodwill(&entry),
+                Entry::Compensation { booking, total } => {
+                    if let Some(booking) = self.order.tagged(booking, Tag::of_booking) {
+                        self.replay_compensation(booking, total);
+                    }
+                }
             }
         }
     }

@@ -6,6 +6,7 @@
 //! (`saga.rs`, `sync.rs`). Other crates load an [`Order`] or use [`reads`].
 
 pub(crate) mod amendments;
+mod assignment;
 mod attempts;
 mod booking_routes;
 pub mod bookings;
@@ -14,6 +15,7 @@ mod change;
 pub mod contacts;
 pub(crate) mod deadlines;
 pub(crate) mod direct;
+pub mod disruption;
 mod driver;
 mod effects;
 pub mod events;
@@ -27,6 +29,7 @@ mod journal;
 pub(crate) mod kept_seats;
 pub mod ledger;
 pub mod legacy;
+mod live_hold;
 pub mod locked;
 mod notices;
 pub(crate) mod observe;
@@ -55,6 +58,7 @@ pub mod sync;
 pub(crate) mod terms;
 pub(crate) mod testing;
 pub mod tickets;
+mod trip_change;
 mod trip_restore;
 mod unknown;
 pub mod unrefunded;
@@ -187,6 +191,7 @@ fn tasks(tasks: &mut Tasks<'_>) {
     });
     tasks.jobs(cluster, async |app: App, ReleaseSeats(id)| saga::release_seats(&app, id).await);
     tasks.jobs(cluster, places::follow);
+    tasks.jobs(cluster, disruption::compensation::run);
     tasks.jobs(Policy::LONG, sync::show);
     restore::tasks(tasks);
     reminders::tasks(tasks);

@@ -7,22 +7,16 @@ use serde_json::json;
 use super::Order;
 use super::bookings::{Booking, BookingStatus};
 use super::refunds::Refund;
-use super::ride::{Call, Ride};
+use super::ride::Call;
 use super::tickets::{self, Ticket, TicketState};
+use super::trip_change::TripChange;
 use crate::ids::PaymentId;
 use crate::payments::records::PaymentMethod;
 use crate::pricing::Passenger;
 
 pub(super) enum Notice {
     Confirmed,
-    Changed {
-        former: Box<Ride>,
-        former_texts: Vec<String>,
-        swapped: bool,
-        changes_moved: bool,
-        /// The ride ends at another stop.
-        rerouted: bool,
-    },
+    Changed(Box<TripChange>),
     Cancelled {
         whole_trip: bool,
         explanation: Option<String>,
@@ -104,22 +98,29 @@ impl Notice {
         };
         match self {
             Self::Confirmed => message("booking_confirmed"),
-            Self::Changed { former, former_texts, swapped, changes_moved, rerouted } => {
+            Self::Changed(change) => {
+                let TripChange { former, rerouted, has_other_start, .. } = *change;
+                let [former_zones, zones] = change.zones;
                 // The time at another stop is no former time of this one.
                 let former_arrival = if rerouted { &ride.destination } else { &former.destination };
+                let former_departure = if has_other_start { &ride.origin } else { &former.origin };
                 message("trip_changed")
-                    .value("departure", call(&ride.origin, &former.origin))
+                    .value("departure", call(&ride.origin, former_departure))
+                    .value("former_origin", has_other_start.then_some(&former.origin.name))
                     .value("arrival", call(&ride.destination, former_arrival))
                     .value("former_destination", rerouted.then_some(&former.destination.name))
                     .value("shortened", rerouted && ride.booked_to.is_some())
                     .value("seats", ride.seat_labels.texts(&booking.seats))
-                    .value("former_seats", former_texts)
+                    .value("former_seats", change.former_texts)
+                    .value("zones", zones)
+                    .value("former_zones", former_zones)
+                    .value("seated", change.seated)
                     .value("retimed", !former.has_times_of(ride))
                     .value("relocated", former.venue != ride.venue)
                     .value("former_venue", former.venue)
                     .value("returnable", is_fully_refundable(order, booking))
-                    .value("later_seats_moved", changes_moved)
-                    .value("swapped", swapped)
+                    .value("later_seats_moved", change.changes_moved)
+                    .value("swapped", change.swapped)
             }
             Self::Cancelled { whole_trip, explanation } => with_refund("trip_cancelled")
                 .value("whole_trip", whole_trip)

@@ -6,14 +6,14 @@ use base::error::Result;
 use base::time::Time;
 use client_sdk::TripView;
 use client_sdk::pb::{self, HoldState};
-use unicode_normalization::UnicodeNormalization as _;
 
 use super::Order;
 use super::bookings::{Booking, BookingStatus};
-use super::follow::{Hold, Observation, Place};
-use super::ride::Ride;
+use super::disruption::record::RideState;
+use super::follow::{Hold, Observation};
+use super::live_hold::LiveHold;
+use super::restore;
 use super::tickets::MAX_CODES;
-use super::{restore, split};
 use crate::app::App;
 use crate::catalog::shows::{self, Show};
 use crate::catalog::{names, sync, trip_restore};
@@ -112,35 +112,28 @@ impl Read {
         let trip = self.trip.as_ref().filter(|_| !self.is_replaced(booking));
         let is_cancelled = self.hold.as_ref().is_some_and(|it| it.state() == HoldState::Cancelled);
         let mut cancelled_seats = Vec::new();
+        let mut state = RideState::default();
         let hold = match (self.live_hold(booking), trip) {
             (Some(hold), _) if !booking.owns(hold) => Hold::Transferred,
+            // Its ride was over when it lost its places or its stops, so its tickets are a record.
+            (Some(hold), _) if is_record(hold) => Hold::Missing,
             (Some(hold), _) => {
-                let legs = split::whole_ride(hold);
-                let from_stop = legs.from as u16;
-                let to_stop = legs.to as u16;
-                ride = Ride::new(show, from_stop, to_stop, &app.config);
-                ride.booked_to = booked_destination(booking, hold, &ride);
-                let mut seat_changes = split::changes(show, &hold.segments);
-                if !hold.seats.is_empty() {
-                    let labels = app.shows.seat_labels(&app.cluster, show).await?;
-                    ride.seat_labels = labels.only(&hold.seats);
-                    split::label(&mut seat_changes, &labels);
-                }
-                // The labels of the present vehicle say nothing about the seats of an earlier one.
-                if hold.former_places {
-                    ride.seat_labels.clone_from(&booking.ride.seat_labels);
-                }
+                let live = LiveHold { app, show, booking, hold };
+                let legs = live.legs();
+                ride = live.ride().await?;
+                state = live.state(&ride, trip.is_some_and(|trip| trip.cancelled)).await?;
                 // A returned seat that is not free yet can hide a cancellation from the count.
                 let may_be_hidden = order.tickets_of(booking.id).any(|ticket| ticket.is_void())
                     && booking.seats.iter().any(|seat| !hold.seats.contains(seat));
-                if hold.seats.len() < booking.seats.len() || may_be_hidden {
+                let has_shrunk = hold.party_size() < booking.quantity && !booking.seats.is_empty();
+                if has_shrunk || may_be_hidden {
                     cancelled_seats = cancellations(app, show, booking, hold).await?;
                 }
                 Hold::Live {
-                    places: places(app, show, hold).await?,
-                    seat_changes,
-                    from_stop,
-                    to_stop,
+                    places: live.places(&ride).await?,
+                    seat_changes: live.seat_changes().await?,
+                    from_stop: legs[0],
+                    to_stop: legs[1],
                 }
             }
             (None, Some(trip)) if trip.cancelled => {
@@ -155,7 +148,7 @@ impl Read {
         let is_event = show.event_id.is_some();
         let at = ended_at.unwrap_or_else(Time::now);
         let is_database_in_doubt = restore::is_database_in_doubt();
-        Ok(Observation { hold, ride, cancelled_seats, is_event, at, is_database_in_doubt })
+        Ok(Observation { hold, ride, cancelled_seats, state, is_event, at, is_database_in_doubt })
     }
 }
 
@@ -163,41 +156,9 @@ pub(crate) fn is_live(hold: &pb::GetHoldResponse) -> bool {
     matches!(hold.state(), HoldState::Held | HoldState::Paying | HoldState::Confirmed)
 }
 
-/// The stop that a shortened ride was booked to.
-fn booked_destination(
-    booking: &Booking,
-    hold: &pb::GetHoldResponse,
-    ride: &Ride,
-) -> Option<String> {
-    let booked = if !hold.booked_to_stop.is_empty() {
-        Some(hold.booked_to_stop.clone())
-    } else if booking.ride.destination.name == ride.destination.name {
-        // A booking that reconciliation has made again was never longer in the cluster.
-        booking.ride.booked_to.clone()
-    } else {
-        None
-    };
-    booked.filter(|name| *name != ride.destination.name)
-}
-
-async fn places(app: &App, show: &Show, hold: &pb::GetHoldResponse) -> Result<Vec<Place>> {
-    if hold.seats.is_empty() {
-        return Ok(vec![
-            Place { seat: None, zone: Some(hold.zone.clone()) };
-            hold.quantity as usize
-        ]);
-    }
-    if hold.former_places {
-        let place = |seat: &String| Place { seat: Some(seat.clone()), zone: None };
-        return Ok(hold.seats.iter().map(place).collect());
-    }
-    let zones = app.shows.seat_zones(&app.cluster, show).await?;
-    let place = |seat: &String| {
-        let zone =
-            zones.get(&String::from_iter(seat.nfc())).map(|&at| &show.terms.zone_at(at).name);
-        Place { seat: Some(seat.clone()), zone: zone.cloned() }
-    };
-    Ok(hold.seats.iter().map(place).collect())
+fn is_record(hold: &pb::GetHoldResponse) -> bool {
+    let is_over = |ride: &pb::Ride| hold.former_places || ride.legs.is_none() && !ride.displaced;
+    hold.ride.as_deref().is_some_and(is_over)
 }
 
 /// After a cancel and a swap, the hold alone does not tell which ticket has lost its seat. A group

@@ -30,7 +30,7 @@ pub(super) async fn follow(app: App, job: FollowBooking) -> Result<()> {
 pub(crate) async fn release_early(app: &App, booking: &Booking) {
     let released = if booking.has_ended() {
         Box::pin(saga::release_seats(app, booking.id)).await
-    } else if booking.seats.is_empty() {
+    } else if booking.seats.is_empty() || !booking.has_plain_places() {
         // Two concurrent cancels by quantity could both apply.
         Ok(())
     } else {
@@ -60,9 +60,10 @@ async fn try_release(app: &App, id: HoldId) -> Result<()> {
     let trip = &read.show.trip_id;
     let surplus = booking.surplus(hold);
     let mut cancel = Cancel::all(trip, booking.hold());
-    if hold.seats.is_empty() {
+    // A cancel by quantity takes those without a place first.
+    if hold.seats.is_empty() || !hold.has_plain_places() {
         // An attempt whose outcome is unknown has the same id as its retry.
-        let state = format!("{id} {} {}", hold.fence, hold.quantity);
+        let state = format!("{id} {} {}", hold.fence, hold.party_size());
         cancel.id = Some(ids::derive(&["surplus", &state]));
         cancel.quantity = surplus;
     } else {

@@ -29,6 +29,9 @@ pub enum RefundKind {
     Exchange,
     /// Granted by staff. The tickets stay valid.
     Goodwill,
+    /// For a cheaper zone, or a part of the ride that was not served. The tickets cost that much
+    /// less.
+    Compensation,
 }
 text_enum!(RefundKind);
 

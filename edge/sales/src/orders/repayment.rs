@@ -9,10 +9,10 @@ use client_sdk::ids::HoldId;
 use super::Order;
 use super::bookings::{Booking, BookingStatus};
 use super::change::{Change, Effect};
-use super::ledger::{Account, Kind};
+use super::ledger::{Account, Funds, Kind};
 use super::refunds::{Refund, RefundKind, RefundState};
 use super::tickets::Ticket;
-use crate::ids::PaymentId;
+use crate::ids::{PaymentId, TicketId};
 use crate::payments::records::PaymentStatus;
 
 const GOODWILL: &str = "the seller granted a refund";
@@ -102,6 +102,31 @@ impl Change {
         retained: Retained,
         reason: &str,
     ) -> i64 {
+        let accounts = tickets.iter().map(|ticket| ticket.id.into());
+        let accounts = Vec::from_iter(accounts.chain([Kind::Prepaid.of(places.id)]));
+        self.repay_from(self.order.funds(&accounts), places, tickets, retained, reason)
+    }
+
+    /// Refunds a part of the price of each of these tickets, which stay valid. `part` has the total.
+    pub(super) fn repay_parts(
+        &mut self,
+        part: &Booking,
+        cuts: &BTreeMap<TicketId, i64>,
+        reason: &str,
+    ) {
+        let funds = self.order.partial_funds(cuts.iter().map(|(&id, &cut)| (id.into(), cut)));
+        let retained = Retained { kind: RefundKind::Compensation, ..Retained::default() };
+        self.repay_from(funds, part, &[], retained, reason);
+    }
+
+    fn repay_from(
+        &mut self,
+        mut funds: Funds,
+        places: &Booking,
+        tickets: &[Ticket],
+        retained: Retained,
+        reason: &str,
+    ) -> i64 {
         let (Some(own), id) = (places.payment_id, places.id) else { return 0 };
         let Retained { kind, fee, credits } = retained;
         let order = &self.order;
@@ -113,8 +138,6 @@ impl Change {
             false => i64::MAX,
         };
         let mut shares = BTreeMap::from_iter(payments.iter().map(|&it| (it, (share(it), 0))));
-        let accounts = tickets.iter().map(|ticket| ticket.id.into());
-        let mut funds = order.funds(&Vec::from_iter(accounts.chain([Kind::Prepaid.of(id)])));
         let price = match &places.exchange {
             Some(exchange) if !exchange.completed => exchange.amount_due,
             _ => places.amount,

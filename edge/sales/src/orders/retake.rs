@@ -51,7 +51,10 @@ pub(super) async fn run(
     }
     let ride = Ride::new(&read.show, booking.from_stop, booking.to_stop, &app.config);
     let has_same_ride = booking.ride.has_stops_of(&ride) && !read.is_replaced(booking);
-    if !has_same_ride || !has_same_places(app, &read.show, booking).await? {
+    if !has_same_ride
+        || !booking.has_plain_places()
+        || !has_same_places(app, &read.show, booking).await?
+    {
         return Ok(Some(Unsold::TripChanged));
     }
     if booking.is_bundled() {

@@ -8,6 +8,7 @@ use jiff::tz::TimeZone;
 use serde::{Deserialize, Serialize};
 
 use super::bookings::Booking;
+use super::disruption::Disruption;
 use crate::catalog::progress::Progress;
 use crate::catalog::seat_labels::SeatLabels;
 use crate::catalog::shows::{Show, Terms};
@@ -36,6 +37,9 @@ pub struct Ride {
     /// leaves it empty.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub booked_to: Option<String>,
+    /// Set if the passengers get something else than was sold. [`Self::new`] leaves it empty.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub disruption: Option<Box<Disruption>>,
     pub vehicle: Option<u64>,
     /// Of the booking's seats and void tickets. [`Self::new`] leaves them empty.
     #[serde(default, skip_serializing_if = "SeatLabels::is_empty")]
@@ -116,6 +120,7 @@ impl Ride {
             ends_at: destination.arrival.or(destination.departure),
             corrected: None,
             booked_to: None,
+            disruption: None,
             vehicle: show.vehicle(),
             seat_labels: SeatLabels::default(),
         }
@@ -134,8 +139,17 @@ impl Ride {
         self.begins_at().is_some_and(|start| start <= at)
     }
 
+    pub(super) fn over_at(&self) -> Option<Time> {
+        self.span().over_at
+    }
+
+    /// When it is over by its times alone, whatever the trip's progress.
+    pub(super) fn planned_end(&self) -> Option<Time> {
+        Span::new(self.starts_at, self.ends_at).over_at
+    }
+
     pub fn is_over(&self, at: Time) -> bool {
-        self.span().over_at.is_some_and(|end| end <= at)
+        self.over_at().is_some_and(|end| end <= at)
     }
 
     pub fn is_on(&self, incarnation: Option<u64>) -> bool {

@@ -72,12 +72,6 @@ pub(crate) fn of_passenger(
     changes.iter().filter_map(own).filter(moves).collect()
 }
 
-/// From the first segment's start to the last one's end.
-pub(crate) fn whole_ride(hold: &pb::GetHoldResponse) -> pb::Legs {
-    let first = hold.legs.unwrap_or_default();
-    pb::Legs { to: hold.segments.last().and_then(|it| it.legs).unwrap_or(first).to, ..first }
-}
-
 impl Booking {
     pub(crate) fn is_split(&self) -> bool {
         !self.seat_changes.is_empty()

@@ -153,6 +153,7 @@ pub(super) async fn with_show(driver: &mut Driver<'_>, id: HoldId) -> Result<()>
     let mut ride = Ride::new(&show, booking.from_stop, booking.to_stop, &app.config);
     ride.seat_labels.clone_from(&booking.ride.seat_labels);
     ride.booked_to.clone_from(&booking.ride.booked_to);
+    ride.disruption.clone_from(&booking.ride.disruption);
     if ride == booking.ride
         || booking.ensure_live().is_err()
         || !booking.ride.is_on(ride.incarnation)

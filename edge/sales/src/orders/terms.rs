@@ -20,6 +20,10 @@ pub struct Conditions {
     start: Option<Time>,
     chargeable: Chargeable,
     pub(super) is_overridden: bool,
+    /// The ride is less than was sold, so the policy does not apply to a return.
+    is_return_free: bool,
+    /// Nobody can have boarded with these tickets, so they can also be returned after the start.
+    has_no_place: bool,
 }
 
 impl Conditions {
@@ -34,6 +38,8 @@ impl Conditions {
             start: booking.ride.begins_at().filter(|_| !is_overridden),
             chargeable,
             is_overridden,
+            is_return_free: booking.ride.is_worse(),
+            has_no_place: booking.ride.has_no_place(),
         }
     }
 
@@ -41,12 +47,25 @@ impl Conditions {
         self.start.map(|start| self.policy.deadline(start))
     }
 
+    /// The later of the deadlines for a return and for an exchange.
+    pub(crate) fn last_deadline(self) -> Option<Time> {
+        if self.is_return_free {
+            self.start.filter(|_| !self.has_no_place)
+        } else {
+            self.deadline()
+        }
+    }
+
     /// Keeps a buyer from travelling and then taking a refund.
     pub(crate) fn check_return(self, ticket: &Ticket, now: Time) -> Result<()> {
         if self.is_overridden {
             return Ok(());
         }
-        self.check_unused(ticket, now, "cancelled")?;
+        let start = self.start.filter(|_| !self.has_no_place);
+        Self { start, ..self }.check_unused(ticket, now, "cancelled")?;
+        if self.is_return_free {
+            return Ok(());
+        }
         self.check_policy(self.policy.refundable, now, "refund")
     }
 
@@ -79,6 +98,9 @@ impl Conditions {
     }
 
     pub(crate) fn return_fee(self, ticket: &Ticket) -> i64 {
+        if self.is_return_free {
+            return 0;
+        }
         let extra = if self.is_overridden { 0 } else { ticket.extra_fee };
         self.chargeable.round(fee_of(self.policy, ticket.price, 1) + extra).min(ticket.price)
     }
@@ -131,12 +153,22 @@ pub(super) fn add_fees(tickets: &mut [Ticket], policy: RefundPolicy, total: i64)
 }
 
 impl Order {
+    /// Whether a disruption lets the buyer return a ticket now, whatever the policy.
+    pub(super) fn has_free_return(&self, booking: &Booking, now: Time) -> bool {
+        let conditions = Conditions::with(Chargeable::ANY, booking, false);
+        let mut live = self.tickets_of(booking.id).filter(|ticket| !ticket.is_void());
+        conditions.is_return_free && live.any(|it| conditions.check_return(it, now).is_ok())
+    }
+
     /// Each ticket pays its fee first.
     pub(crate) fn surcharges_on_return(
         &self,
         given: &[Ticket],
         conditions: Conditions,
     ) -> Vec<(TicketId, i64)> {
+        if conditions.is_return_free {
+            return Vec::new();
+        }
         let net =
             |it: &Ticket| Ticket { price: it.price - conditions.return_fee(it), ..it.clone() };
         self.season_surcharges(&Vec::from_iter(given.iter().map(net)), i64::MAX)

@@ -7,9 +7,12 @@ use base::error::Result;
 use base::time::Time;
 use client_sdk::ids::HoldId;
 
+use super::assignment::Place;
 use super::bookings::{Booking, BookingStatus};
+use super::disruption::Stretch;
+use super::disruption::record::RideState;
 use super::events::OrderEvent;
-use super::follow::{Hold, Observation, Place};
+use super::follow::{Hold, Observation};
 use super::issues::{IssueKind, PaymentIssue, Resolution};
 use super::ledger::{Entry, Kind, Ledger};
 use super::ride::Ride;
@@ -120,9 +123,25 @@ pub fn finish_change(change: Change) -> (Order, Vec<OrderEvent>) {
     (change.order, change.events)
 }
 
-/// Follows an event's hold that has this many places of general admission left.
-pub fn follow_places(change: &mut Change, booking: &Booking, count: usize) {
-    let places = vec![Place { seat: None, zone: None }; count];
+/// Follows an event's hold with general admission, whose party is `count`. The last `displaced` of
+/// them have no place.
+pub fn follow_places(change: &mut Change, booking: &Booking, count: usize, displaced: usize) {
+    let place = |index: usize| {
+        let zone = booking.zone.clone().filter(|_| index + displaced < count);
+        let stretch = Stretch {
+            from_stop: 0,
+            to_stop: 1,
+            origin: String::new(),
+            destination: String::new(),
+            seat: None,
+            seat_label: None,
+            zone: zone.clone(),
+        };
+        Place { seat: None, zone, stretches: vec![stretch] }
+    };
+    let places = (0..count).map(place).collect();
+    let is_displaced = displaced > 0;
+    let signature = is_displaced.then_some(displaced as u64);
     let hold = Hold::Live { places, seat_changes: Vec::new(), from_stop: 0, to_stop: 1 };
     let ride = booking.ride.clone();
     let cancelled_seats = Vec::new();
@@ -130,11 +149,17 @@ pub fn follow_places(change: &mut Change, booking: &Booking, count: usize) {
         hold,
         ride,
         cancelled_seats,
+        state: RideState { is_displaced, signature, ..RideState::default() },
         is_event: true,
         at: change.now,
         is_database_in_doubt: false,
     };
     change.follow(booking.id, &seen);
+}
+
+/// Does what the job does once a disrupted ride is over.
+pub fn compensate(change: &mut Change, booking: HoldId) {
+    change.compensate(booking, Chargeable::ANY);
 }
 
 pub fn ledger(order: &Order) -> &Ledger {

@@ -47,9 +47,10 @@ impl Unrefunded {
             ORDER BY created_at, id";
         let mut bookings: Vec<Booking> = sql!(select, show.id).all(&app.store.reader).await?;
         let now = Time::now();
-        // The others are confirmed only until their job has run.
+        // The others are confirmed only until their job has run, or have outlived the trip.
         bookings.retain(|booking| {
             booking.ride.is_on(show.terms.incarnation)
+                && !booking.ride.is_on_cancelled_trip()
                 && booking.present_ride(show, &app.config).is_over(now)
         });
         if bookings.is_empty() {

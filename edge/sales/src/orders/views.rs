@@ -7,6 +7,7 @@ use utoipa::ToSchema;
 
 use super::Order;
 use super::bookings::{Booking, BookingStatus};
+use super::disruption::{DisruptionView, Stretch};
 use super::exchange::Exchange;
 use super::split::SeatChange;
 use super::tickets::Ticket;
@@ -41,6 +42,9 @@ pub struct BookingView {
     /// The destination that was booked, if the trip ends before it.
     #[serde(skip_serializing_if = "Option::is_none")]
     booked_to_stop: Option<String>,
+    /// Present if the ride is shorter, lacks places or is in another zone than was sold.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    disruption: Option<DisruptionView>,
     /// Of the origin and the destination.
     time_zones: Vec<String>,
     pub departs_at: Option<Time>,
@@ -137,6 +141,12 @@ pub struct TicketView {
     /// What to show for `seat`, such as "Stalls, row C, seat 12". Absent if it has no label.
     #[serde(skip_serializing_if = "Option::is_none")]
     seat_label: Option<String>,
+    /// Its places in travel order, if they have gaps or differ. Absent otherwise.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    places: Vec<Stretch>,
+    /// It is valid, and still waits for a place. Absent if false.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    displaced: bool,
 }
 
 impl Booking {
@@ -150,7 +160,10 @@ impl Order {
     pub fn ticket_view(&self, ticket: &Ticket) -> TicketView {
         let booking = self.booking(ticket.id.booking).ok();
         let seat_label = booking.and_then(|it| it.ride.seat_labels.get(ticket.seat.as_ref()));
-        TicketView { ticket: ticket.clone(), seat_label }
+        let ride = booking.filter(|_| !ticket.is_void()).map(|it| &it.ride);
+        let places = ride.map_or(&[][..], |ride| ride.places_of(ticket.id.number)).to_vec();
+        let displaced = ride.is_some_and(|ride| ride.lacks_place(ticket.id.number));
+        TicketView { ticket: ticket.clone(), seat_label, places, displaced }
     }
 
     pub async fn views(&self, app: &App) -> Result<Vec<BookingView>> {
@@ -182,6 +195,7 @@ impl Order {
             origin: ride.origin.name,
             destination: ride.destination.name,
             booked_to_stop: ride.booked_to,
+            disruption: DisruptionView::new(self, booking),
             time_zones: vec![ride.origin.time_zone, ride.destination.time_zone],
             departs_at: ride.origin.time,
             arrives_at: ride.destination.time,

@@ -11,6 +11,7 @@ use super::code::{Claims, TICKET_CANCELLED};
 use crate::app::App;
 use crate::catalog::shows::Show;
 use crate::orders::bookings::{Booking, BookingStatus};
+use crate::orders::disruption::Stretch;
 use crate::orders::split::TicketSeatChange;
 use crate::orders::tickets::Ticket;
 use crate::orders::{Order, ride, sync};
@@ -30,6 +31,9 @@ pub struct Content {
     pub venue: Option<String>,
     pub origin: Call,
     pub destination: Call,
+    /// The origin and the destination that were booked, if the ride is shorter.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub booked_stops: Option<[String; 2]>,
     pub total: String,
     pub seller_lines: Vec<String>,
     pub sandbox: bool,
@@ -53,6 +57,11 @@ pub struct Page {
     pub holder: String,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub seat_changes: Vec<TicketSeatChange>,
+    /// Empty unless its places have gaps or differ.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub places: Vec<Stretch>,
+    #[serde(skip)]
+    pub is_displaced: bool,
     #[serde(skip)]
     pub checked_in_at: Option<Time>,
 }
@@ -81,8 +90,21 @@ impl Content {
             let holder = names.get(ticket.id).to_owned();
             let checked_in_at = ticket.checked_in_at;
             let seat_changes = booking.changes_of(claims.seat.as_ref());
+            // One code stands for a whole group, whose passengers can have different places.
+            let is_own = claims.group.is_none() || booking.ride.has_no_place();
+            let places =
+                if is_own { booking.ride.places_of(ticket.id.number) } else { &[] }.to_vec();
+            let is_displaced = booking.ride.lacks_place(ticket.id.number);
             let code = key.sign(&claims.shortened());
-            code.map(|code| Page { claims, code, holder, seat_changes, checked_in_at })
+            code.map(|code| Page {
+                claims,
+                code,
+                holder,
+                seat_changes,
+                places,
+                is_displaced,
+                checked_in_at,
+            })
         };
         let pages =
             claims(config, order, booking, show).into_iter().map(sign).collect::<Result<_>>()?;
@@ -105,6 +127,10 @@ impl Content {
             venue: show.event_id.as_ref().map(|_| booking.ride.venue.clone()),
             origin,
             destination,
+            booked_stops: booking
+                .ride
+                .has_lost_legs()
+                .then(|| booking.ride.booked_stops().map(String::clone)),
             total: money::format(booking.amount, &booking.currency)?,
             seller_lines: details.seller_lines(app).await?,
             sandbox: config.payments.provider == Some(ProviderName::Sandbox)

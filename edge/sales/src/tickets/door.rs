@@ -16,6 +16,7 @@ use crate::app::App;
 use crate::catalog::shows::{self, Show, TripState};
 use crate::ids::TicketId;
 use crate::orders::bookings::Booking;
+use crate::orders::disruption::Stretch;
 use crate::orders::locked::Locked;
 use crate::orders::ride::Ride;
 use crate::orders::split::TicketSeatChange;
@@ -55,6 +56,12 @@ pub(super) struct Admission {
     ticket: Ticket,
     /// Where the passenger changes seats, in travel order.
     seat_changes: Vec<TicketSeatChange>,
+    /// The passenger's places in travel order, if they have gaps or differ. Absent otherwise.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    places: Vec<Stretch>,
+    /// The ticket is valid, and still waits for a place. Absent if false.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    displaced: bool,
     title: String,
     /// Set for a performance, whose stops have no meaningful names.
     venue: Option<String>,
@@ -131,8 +138,8 @@ impl Check<'_> {
         let ride = &booking.ride;
         self.ensure_trip(&ticket, ride)?;
         let request_id = &self.inspector.request_id;
-        let is_retry =
-            request_id.is_some() && first.scan.is_some_and(|it| it.request_id == *request_id);
+        let is_retry = request_id.is_some()
+            && first.scan.as_ref().is_some_and(|it| it.request_id == *request_id);
         let checked_in_at = match first.checked_in_at {
             Some(at) if is_retry => at,
             Some(at) => return Err(ticket.used(at)),
@@ -143,6 +150,8 @@ impl Check<'_> {
         };
         Ok(Admission {
             seat_changes: booking.changes_of(ticket.seat.as_ref()),
+            places: ride.places_of(first.id.number).to_vec(),
+            displaced: ride.lacks_place(first.id.number),
             ticket,
             title: ride.title.clone(),
             venue: self.venue(ride),
@@ -164,7 +173,9 @@ impl Check<'_> {
         let claims = content::claims(&self.app.config, order, booking, &self.show);
         let present =
             claims.into_iter().find(|(claims, _)| is_in_group || claims.n == self.id.number);
-        match (present.filter(|_| self.show.trip_state != TripState::Cancelled), &self.scanned) {
+        let has_ended =
+            self.show.trip_state == TripState::Cancelled && !booking.ride.is_on_cancelled_trip();
+        match (present.filter(|_| !has_ended), &self.scanned) {
             (Some((claims, first)), _) => Ok((claims, first.clone())),
             (None, Some(code)) => Err(Ticket::from(code.clone()).refusal(TICKET_CANCELLED, VOID)),
             (None, None) if own.is_some() => Err(TICKET_CANCELLED.error(VOID)),

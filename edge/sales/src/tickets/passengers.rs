@@ -23,6 +23,7 @@ use crate::catalog::seat_labels::SeatLabels;
 use crate::catalog::shows::{self, Show, ShowView};
 use crate::ids::TicketId;
 use crate::orders;
+use crate::orders::disruption::{self, Stretch};
 use crate::orders::holders::{self, Holders};
 use crate::orders::ride::Ride;
 use crate::orders::split::{self, SeatChange, TicketSeatChange};
@@ -86,23 +87,39 @@ struct ListedPassenger {
     checked_in_at: Option<Time>,
     /// For a split booking, in travel order. `seat` is the first seat.
     seat_changes: Vec<TicketSeatChange>,
+    /// The passenger's places in travel order, if they have gaps or differ. Absent otherwise.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    places: Vec<Stretch>,
+    /// The passenger still waits for a place. Absent if false.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    displaced: bool,
+}
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct ListQuery {
+    /// Lists only those who lack a place on a remaining leg, or whose ride is not served.
+    #[serde(default)]
+    displaced: bool,
 }
 
 /// List a trip's passengers by boarding stop
-#[utoipa::path(get, path = "/api/v1/operator/boarding/{id}",
+#[utoipa::path(get, path = "/api/v1/operator/boarding/{id}", params(ListQuery),
     security(("token" = ["staff:check_in"])),
     responses((status = 200, body = Data<PassengerList>)))]
 async fn list_passengers(
     State(app): State<App>,
     staff: Staff<can::CheckIn>,
     Path(id): Path<String>,
+    Query(query): Query<ListQuery>,
 ) -> Result<Data<PassengerList>> {
     let show = shows::of_org(&app.store, &staff.org.id, &id).await?;
     let manifest = tokio::time::timeout(CLUSTER_TIMEOUT, Manifest::read(&app, &show)).await;
     let manifest = manifest.ok().and_then(Result::ok);
     let (rows, names) = of_show(&app, &show).await?;
     let complete = manifest.is_some();
-    let passengers = manifest.unwrap_or_default().passengers(&show, &rows, &names);
+    let mut passengers = manifest.unwrap_or_default().passengers(&show, &rows, &names);
+    passengers.retain(|passenger| passenger.displaced || !query.displaced);
     Ok(PassengerList { show: ShowView::load(&app, &show).await?, passengers, complete }.into())
 }
 
@@ -226,8 +243,14 @@ impl Row {
                 &self.first_seats,
                 self.seat.as_ref(),
             ),
+            places: ride.places_of(self.id.number).to_vec(),
+            displaced: ride.lacks_place(self.id.number),
         }
     }
+}
+
+fn has_gap_ahead(show: &Show, places: &[Stretch]) -> bool {
+    places.iter().any(|stretch| !stretch.has_place() && !show.has_departed(stretch.to_stop))
 }
 
 /// The cluster's side of a trip.
@@ -279,9 +302,12 @@ impl Manifest {
     fn passengers(&self, show: &Show, rows: &Rows, names: &Holders) -> Vec<ListedPassenger> {
         let own = rows.iter().map(|(row, ride)| {
             let stated = self.stated.get(&row.id.booking).copied().unwrap_or(0);
+            let listed = row.listed(ride, names);
+            let is_ahead = !ride.is_served() || has_gap_ahead(show, &listed.places);
             ListedPassenger {
                 wheelchair: self.is_wheelchair(row.seat.as_ref(), stated),
-                ..row.listed(ride, names)
+                displaced: listed.displaced && is_ahead,
+                ..listed
             }
         });
         let mut all =
@@ -294,7 +320,10 @@ impl Manifest {
     }
 
     fn places(&self, show: &Show, hold: &pb::GetHoldResponse) -> Vec<ListedPassenger> {
-        let legs = split::whole_ride(hold);
+        let legs = hold.ride_legs().or(hold.legs).unwrap_or_default();
+        if !hold.has_plain_places() {
+            return self.uneven_places(show, hold, legs);
+        }
         let mut changes = split::changes(show, &hold.segments);
         split::label(&mut changes, &self.labels);
         let count = hold.seats.len().max(hold.quantity as usize);
@@ -309,6 +338,36 @@ impl Manifest {
             seat_changes: split::of_passenger(&changes, &hold.seats, seat),
             wheelchair: self.is_wheelchair(seat, hold.entitlements),
             ..ListedPassenger::default()
+        }))
+    }
+
+    /// For a booking whose places have gaps or differ.
+    fn uneven_places(
+        &self,
+        show: &Show,
+        hold: &pb::GetHoldResponse,
+        legs: pb::Legs,
+    ) -> Vec<ListedPassenger> {
+        let zone_of = |seat: &String| self.seat(Some(seat)).map(|seat| seat.1.zone.clone());
+        let passengers = disruption::places::of_passengers(show, hold, &self.labels, zone_of);
+        let groups = hold.ride.iter().flat_map(|ride| &ride.groups);
+        let sold = groups.flat_map(|group| std::iter::repeat_n(group, group.quantity as usize));
+        Vec::from_iter(passengers.into_iter().zip(sold).map(|(places, sold)| {
+            let seat = places.first().and_then(|first| first.seat.clone());
+            let needs = sold.needs & hold.entitlements;
+            ListedPassenger {
+                reference: non_empty(&hold.reference),
+                seat_label: self.labels.get(seat.as_ref()),
+                seat,
+                zone: places.iter().find_map(|it| it.zone.as_ref()).unwrap_or(&sold.zone).clone(),
+                from_stop: legs.from,
+                to_stop: legs.to,
+                wheelchair: needs & Entitlement::to_wire(&[Entitlement::Accessible]) != 0,
+                displaced: hold.is_displaced()
+                    && (places.is_empty() || has_gap_ahead(show, &places)),
+                places,
+                ..ListedPassenger::default()
+            }
         }))
     }
 

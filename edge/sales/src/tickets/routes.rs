@@ -17,6 +17,7 @@ use super::content::{Content, Page};
 use super::{Link, keys};
 use crate::app::{App, Routes};
 use crate::orders::bookings;
+use crate::orders::disruption::Stretch;
 use crate::orders::split::TicketSeatChange;
 
 pub(super) fn routes() -> Routes {
@@ -42,6 +43,12 @@ struct IssuedTicket {
     code: String,
     /// In travel order. `seat` is then the first seat.
     seat_changes: Vec<TicketSeatChange>,
+    /// The passenger's places in travel order, if they have gaps or differ. Absent otherwise.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    places: Vec<Stretch>,
+    /// The ticket is valid, and still waits for a place. Absent if false.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    displaced: bool,
     checked_in_at: Option<Time>,
 }
 
@@ -57,11 +64,15 @@ async fn list_booking_tickets(
     let Link { path, expires_at } = Link::new(&app, booking.id);
     let pages = Content::current(&app, booking).await?.pages;
     let tickets = Vec::from_iter(pages.into_iter().map(
-        |Page { claims, code, seat_changes, checked_in_at, .. }| IssuedTicket {
-            ticket: claims.into(),
-            code,
-            seat_changes,
-            checked_in_at,
+        |Page { claims, code, seat_changes, places, is_displaced, checked_in_at, .. }| {
+            IssuedTicket {
+                ticket: claims.into(),
+                code,
+                seat_changes,
+                places,
+                displaced: is_displaced,
+                checked_in_at,
+            }
         },
     ));
     Ok(BookingTickets { pdf_url: path, pdf_url_expires_at: expires_at, tickets }.into())

@@ -1,4 +1,6 @@
-//! The bookings that a change of a route or schedule ends, and the staff's consent to that.
+//! The bookings that lose places in a change of a route or schedule, and the staff's consent to that.
+//!
+//! They are displaced if their trip changes, and end if it is withdrawn.
 
 use std::collections::BTreeSet;
 
@@ -79,19 +81,20 @@ impl Endings {
         let what = match (bookings, self.allocations.difference(&consent.allocations).count()) {
             (0, 0) => return Ok(()),
             (0, allocations) => format!("shrink allocations ({allocations})"),
-            _ => format!("end bookings ({bookings})"),
+            _ => format!("take places from bookings ({bookings})"),
         };
         let message = format!("the change would {what} without confirmation");
         Err(Code::from(pb::Code::BookingsAffected).error(message))
     }
 }
 
-/// What a change of a route or schedule would end.
+/// What would lose places in a change of a route or schedule.
 #[derive(Serialize, ToSchema)]
 pub(super) struct TimetablePlan {
-    /// Pass it with `force` to end exactly these.
+    /// Pass it with `force` to consent for exactly these.
     plan_id: String,
-    /// Holds and bookings that end, whichever interface sold them.
+    /// Holds and bookings that lose places, whichever interface sold them. The bookings of a
+    /// withdrawn trip end, and the others are kept.
     bookings: usize,
     /// Blocks and channels that lose places, and lost classes, units and waiting parties.
     shrunk: usize,
@@ -108,7 +111,7 @@ impl TimetablePlan {
 
     pub(super) fn into_refusal(self) -> Error {
         Code::from(pb::Code::BookingsAffected)
-            .error(format!("this change ends bookings: {} in all", self.bookings))
+            .error(format!("this change takes places from bookings: {} in all", self.bookings))
             .detail("bookings", self.bookings)
             .detail("shrunk", self.shrunk)
             .detail("plan_id", self.plan_id)

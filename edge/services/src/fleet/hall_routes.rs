@@ -33,7 +33,8 @@ struct HallChangeRequest {
     /// Needed if the hall has a zone that the show's prices do not cover. A zone that replaces
     /// another one takes its price.
     prices: Option<Vec<Price>>,
-    /// Ends and refunds the bookings that do not fit, and shrinks allocations.
+    /// Consents to the preview's losses. Bookings that do not fit are kept as displaced. Unpaid
+    /// reservations and blocks that do not fit end, and allocations shrink.
     #[serde(default)]
     force: bool,
     /// The hall's zone for a zone of the show, where their names do not tell.
@@ -55,7 +56,11 @@ impl HallChangeRequest {
         app.pricing.check_renamed_zones(&show.tenant_id, &zones).await?;
         zones.extend(self.zone_mapping.clone());
         let keep_seats = source.is_hall_of(app, &show.id).await?;
-        let layout = NewLayout { layout: document.to_wire(), rules, keep_seats };
+        let other = pb::TripUpdate {
+            keep_seats,
+            ..rules.map(pb::TripUpdate::of_all_rules).unwrap_or_default()
+        };
+        let layout = NewLayout { layout: document.to_wire(), other };
         let prices = self.prices.as_deref();
         Ok((Swap::plan(app, staff, show, layout, &zones, prices).await?, source))
     }

@@ -195,7 +195,8 @@ fn busy() -> Error {
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 struct ApplyImportRequest {
-    /// Also makes the changes that end bookings or allocations, and refunds those bookings.
+    /// Also makes the changes that take places from bookings or allocations. Those bookings are
+    /// kept as displaced, also on a trip that has vanished.
     #[serde(default)]
     force: bool,
     /// The `plan_id` of the preview that was reviewed. Refused if another one has replaced it.

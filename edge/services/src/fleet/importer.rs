@@ -87,7 +87,7 @@ async fn execute(app: &App, import: &Import) -> Result<Difference> {
     job.shorten_rides = settings.shorten_rides;
     job.first_day = settings.shift_to.map_or(from, |day| day.0);
     job.source = source_tag(&prefix);
-    job.force = import.forced == 1;
+    job.displace = import.forced == 1;
     job.rename_stops = settings.rename_stops;
     // The preview stays stored until the import has finished, so it also binds a repeated run.
     job.plan = import.difference.as_ref().map(|preview| &preview.plan);

@@ -141,7 +141,7 @@ pub(super) struct ImportSettings {
     /// Also undoes the changes that staff have made to trips, such as a closed stop.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) discard_changes: bool,
-    /// Shortens the rides that go beyond a trip's new last stop, instead of ending them.
+    /// Consents to shorter rides, so that these alone need no `force`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) shorten_rides: bool,
 }
@@ -152,7 +152,7 @@ stored_as!(ImportSettings, String, to_json, from_json);
 pub(super) struct Difference {
     /// Trips by status: `new`, `unchanged`, `changed`, `vanished` and others.
     pub(super) counts: BTreeMap<String, u64>,
-    /// Holds and bookings that end.
+    /// Holds and bookings that lose their places or get others.
     bookings: u64,
     /// Holds and bookings that get other times.
     #[serde(default)]
@@ -284,7 +284,7 @@ impl Difference {
         if is_early || matters && self.trips.len() < MAX_LISTED_WITH_BOOKINGS {
             outcome.details.truncate(MAX_DETAILS);
             if outcome.may_be_shortened {
-                outcome.details.push("rides can be shortened instead of ended".into());
+                outcome.details.push("rides can be shortened".into());
             }
             outcome.details.append(&mut outcome.allocations);
             kept.truncate(MAX_DETAILS);

@@ -164,7 +164,7 @@ pub(super) struct RouteRequest {
     /// In an update: ends and refunds the bookings at stops that are no longer served.
     #[serde(default)]
     pub(super) force: bool,
-    /// The `plan_id` of a preview. A forced update is refused if it would end other bookings.
+    /// The `plan_id` of a preview. A forced update is refused if it would affect other bookings.
     pub(super) plan_id: Option<String>,
 }
 

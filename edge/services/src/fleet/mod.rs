@@ -18,6 +18,7 @@ mod lines;
 mod overlaps;
 mod progress_routes;
 mod refund_policy_routes;
+mod reseat_routes;
 mod schedule_routes;
 mod schedules;
 mod sold;
@@ -85,6 +86,7 @@ fn routes() -> Routes {
         .merge(trip_routes::routes())
         .merge(trip_change_routes::routes())
         .merge(progress_routes::routes())
+        .merge(reseat_routes::routes())
         .merge(hall_routes::routes())
         .merge(import_routes::routes())
 }

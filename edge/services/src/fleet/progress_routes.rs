@@ -79,7 +79,8 @@ async fn correct_progress(
 struct EarlyEndRequest {
     /// The index of the last stop that is served.
     last_stop: u16,
-    /// Ends and refunds the bookings that would board there or later.
+    /// Consents to the bookings that would board there or later. They are kept without a ride, in
+    /// case the line reopens, and are refunded otherwise.
     #[serde(default)]
     force: bool,
     /// The `plan_id` of a preview. The change is refused if it would have other effects.
@@ -98,7 +99,7 @@ impl EarlyEndRequest {
             let reason = "must be the index of a stop between the first and the last";
             return Err(Error::invalid("last_stop", reason));
         }
-        // Reopening a stop would sell the seats of passengers whose ride now ends before it.
+        // Only staff know which of the closed stops had no boarding or alighting before.
         if trip.stops[last..].iter().all(|stop| stop.no_alighting) {
             return Err(Error::invalid("last_stop", "the trip already ends before this stop"));
         }
@@ -131,7 +132,7 @@ async fn end_trip_early(
 ) -> Result<Data<CatalogTrip>> {
     let show = own(&app, &staff, &id).await?;
     let command = key.command_id(&staff.user.id).unwrap_or_else(new_command_id);
-    let request = body.to_update(&app, &show).await?.id(command).force(body.force);
+    let request = body.to_update(&app, &show).await?.id(command).displace(body.force);
     let request = request.if_plan(plan::parse_id(body.plan_id.as_deref())?);
     edit::update_alone(&app, &show, request, None, &[Aspect::Stops]).await?;
     let details = json!({"last_stop": body.last_stop, "force": body.force});

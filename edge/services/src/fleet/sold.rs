@@ -29,7 +29,9 @@ pub(super) async fn read(app: &App, show: &Show) -> Option<(pb::GetTripResponse,
 async fn count(app: &App, show: &Show, trip: &pb::GetTripResponse) -> Result<i64> {
     let totals = trip.totals.unwrap_or_default();
     // The totals count a place once, even if several passengers use it on different legs.
-    if trip.stops.len() <= 2 || totals.sold + totals.blocked == 0 && trip.live_holds == 0 {
+    let has_one_ticket_per_place =
+        trip.stops.len() <= 2 || totals.sold + totals.blocked == 0 && trip.live_holds == 0;
+    if has_one_ticket_per_place && trip.displaced.is_none() {
         return Ok(totals.sold.into());
     }
     let request = pb::ListHoldsRequest {
@@ -40,7 +42,7 @@ async fn count(app: &App, show: &Show, trip: &pb::GetTripResponse) -> Result<i64
     };
     let add = |sum: i64, hold: pb::GetHoldResponse| {
         // The first segment of a split booking has all its passengers.
-        let places = hold.quantity.max(hold.seats.len() as u32);
+        let places = hold.party_size();
         ready(Ok(if hold.split_of.is_empty() { sum + i64::from(places) } else { sum }))
     };
     app.cluster.call(&show.trip_id, |client| client.list_holds(request).try_fold(0, add)).await

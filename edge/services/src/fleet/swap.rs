@@ -17,9 +17,8 @@ use crate::app::App;
 
 pub(super) struct NewLayout {
     pub(super) layout: pb::Layout,
-    pub(super) rules: Option<pb::SaleRules>,
-    /// See [`pb::TripUpdate::keep_seats`].
-    pub(super) keep_seats: Option<bool>,
+    /// What else the update has.
+    pub(super) other: pb::TripUpdate,
 }
 
 pub(super) struct Swap {
@@ -54,7 +53,7 @@ impl Swap {
         app: &App,
         staff: &Member,
         show: &Show,
-        NewLayout { layout, rules, keep_seats }: NewLayout,
+        NewLayout { layout, other }: NewLayout,
         zone_mapping: &BTreeMap<String, String>,
         prices: Option<&[Price]>,
     ) -> Result<Self> {
@@ -63,12 +62,8 @@ impl Swap {
         let zones = Vec::from_iter(layout.zones.iter().map(|zone| zone.name.clone()));
         let pairs = zone_mapping.clone().into_iter();
         let pairs = pairs.map(|(old_zone, new_zone)| pb::ZoneMapping { old_zone, new_zone });
-        let change = pb::TripUpdate {
-            layout: Some(layout.clone()),
-            zone_mapping: pairs.collect(),
-            keep_seats,
-            ..rules.map(pb::TripUpdate::of_all_rules).unwrap_or_default()
-        };
+        let change =
+            pb::TripUpdate { layout: Some(layout.clone()), zone_mapping: pairs.collect(), ..other };
         let preview = plan::preview(app, &show.trip_id, change.clone()).await?;
         let mut offer = carried_offer(app, show, &layout, &preview.zone_mapping).await?;
         let mut repriced = false;
@@ -94,17 +89,18 @@ impl Swap {
         if let Some(layout) = &self.change.layout {
             plan.paused_seasons = paused_seasons(app, show, layout).await?;
         }
-        plan.labelled(app, show, self.change.layout).await
+        plan.with_blocks(app, show).await?.labelled(app, show, self.change.layout).await
     }
 
     pub(super) async fn apply(
         self,
         app: &App,
         show: &Show,
-        force: bool,
+        has_consent: bool,
         plan_id: u64,
     ) -> Result<()> {
-        let request = UpdateTrip::new(&show.trip_id, self.change).force(force).if_plan(plan_id);
+        let request =
+            UpdateTrip::new(&show.trip_id, self.change).displace(has_consent).if_plan(plan_id);
         let request = request.if_names(self.if_names);
         edit::update_alone(app, show, request, Some(&self.offer), &self.aspects).await
     }

@@ -69,7 +69,7 @@ impl<'a> Template<'a> {
         Ok(shows)
     }
 
-    /// What would end on these trips if the schedule were applied now.
+    /// What would lose places on these trips if the schedule were applied now.
     pub(super) async fn endings(&self, trips: Trips) -> Result<Endings> {
         let mut all = Endings::default();
         for batch in self.shows(trips).await?.chunks(CONCURRENT_PREVIEWS) {
@@ -99,7 +99,7 @@ impl<'a> Template<'a> {
             return Ok(Endings::default());
         }
         let own = overrides::of(&self.app.store, show).await?;
-        let Update { trip, plan, .. } = self.plan(day, show, &own).await?;
+        let Update { trip, plan, .. } = self.plan(day, show, &own, &[]).await?;
         Ok(Endings::of_plan(&trip, &plan))
     }
 
@@ -107,13 +107,25 @@ impl<'a> Template<'a> {
         show.bus_id.as_ref() == Some(&self.bus.id)
     }
 
-    async fn plan(&self, day: Day, show: &Show, own: &[Aspect]) -> Result<Update> {
+    async fn plan(
+        &self,
+        day: Day,
+        show: &Show,
+        own: &[Aspect],
+        reset: &[Aspect],
+    ) -> Result<Update> {
         let app = self.app;
         let id = &show.trip_id;
         let name = &self.line.name;
         let trip = edit::live_trip(app, show).await?;
         let scheduled = self.stops(day)?;
-        let merged = trip_stops::merge(&self.line.id, &trip.stops, scheduled, own);
+        let mut present = trip.stops.clone();
+        // A trip that follows the schedule's times again loses its delay.
+        for stop in present.iter_mut().filter(|_| reset.contains(&Aspect::Times)) {
+            stop.expected_arrival_ms = 0;
+            stop.expected_departure_ms = 0;
+        }
+        let merged = trip_stops::merge(&self.line.id, &present, scheduled, own);
         let stops = merged.before_renaming;
         times::check("departure", &trip, &stops)?;
         let renamed = if merged.stops == stops { Vec::new() } else { merged.stops };
@@ -138,7 +150,7 @@ impl<'a> Template<'a> {
         let id = &show.trip_id;
         let (show, own) = self.reload(show, reset).await?;
         let show = names::refreshed(app, &show).await?.unwrap_or(show);
-        let Update { trip, change, plan, renamed } = self.plan(day, &show, &own).await?;
+        let Update { trip, change, plan, renamed } = self.plan(day, &show, &own, reset).await?;
         let endings = Endings::of_plan(&trip, &plan);
         endings.check(&self.schedule.consent)?;
         let swaps = change.layout.is_some();
@@ -149,7 +161,7 @@ impl<'a> Template<'a> {
         }
         let mut request = UpdateTrip::new(id, change).if_names(show.terms.if_names());
         if !endings.is_empty() {
-            request = request.force(true).as_previewed(&plan);
+            request = request.displace(true).as_previewed(&plan);
         }
         edit::send(app, request).await?;
         if !renamed.is_empty() {

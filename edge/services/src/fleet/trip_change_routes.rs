@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use axum::extract::State;
 use base::error::{Code, Error, Result};
 use base::http::{Data, IdempotencyKey, Json, Path};
-use client_sdk::{UpdateTrip, new_command_id};
+use client_sdk::ids::CommandId;
+use client_sdk::{UpdateTrip, new_command_id, pb};
 use gateway::inventory::views::Stop;
 use identity::audit;
 use identity::orgs::plans::{self, Resource};
@@ -24,6 +25,7 @@ use utoipa::ToSchema;
 use utoipa_axum::routes;
 
 use super::overlaps::{self, Demand};
+use super::reseat_routes::OtherZone;
 use super::swap::{NewLayout, Swap};
 use super::template::Template;
 use super::trip_routes::{CatalogTrip, own, present};
@@ -91,6 +93,7 @@ impl DelayRequest {
             stop: self.from_stop.into(),
             from_arrival: self.from_arrival,
             not_departed: self.not_departed || show.event_id.is_some(),
+            reschedules: show.event_id.is_some(),
             by_ms: i64::from(self.minutes) * 60_000,
         };
         Ok(UpdateTrip::new(&show.trip_id, delay.to_update(&trip)?).if_names(trip.names_id))
@@ -153,9 +156,16 @@ struct VehicleSwapRequest {
     /// Needed if the vehicle has a zone that the trip's prices do not cover. A zone that replaces
     /// another one takes its price.
     prices: Option<Vec<Price>>,
-    /// Ends and refunds the bookings that do not fit, and shrinks allocations.
+    /// Consents to the preview's losses. Bookings that do not fit are kept as displaced. Unpaid
+    /// reservations and blocks that do not fit end, and allocations shrink.
     #[serde(default)]
     force: bool,
+    /// Zones of the vehicle that those without a place may use, in order of preference.
+    #[serde(default)]
+    other_zones: Vec<OtherZone>,
+    /// The `block_id`s of the preview's `blocks` that belong to the old vehicle. They are lifted.
+    #[serde(default)]
+    unblock: Vec<String>,
     /// The vehicle's zone for a zone of the trip, where their names do not tell.
     #[serde(default)]
     zone_mapping: BTreeMap<String, String>,
@@ -180,7 +190,14 @@ impl VehicleSwapRequest {
         let prices = self.prices.as_deref();
         // In another vehicle, passengers keep the zone that they have paid for.
         let keep_seats = Some(show.bus_id.as_ref() == Some(&bus.id));
-        let layout = NewLayout { layout, rules: None, keep_seats };
+        let other_zones = self.other_zones.iter().map(OtherZone::to_wire).collect();
+        let mut other = pb::TripUpdate { keep_seats, other_zones, ..Default::default() };
+        for id in &self.unblock {
+            let id = id.parse::<CommandId>();
+            other = other
+                .with_unblock(id.map_err(|_| Error::invalid("unblock", "must list block ids"))?);
+        }
+        let layout = NewLayout { layout, other };
         Swap::plan(app, staff, show, layout, &self.zone_mapping, prices).await
     }
 }
@@ -198,7 +215,13 @@ async fn swap_vehicle(
     let plan_id = plan::parse_id(body.plan_id.as_deref())?;
     body.plan(&app, &staff, &show).await?.apply(&app, &show, body.force, plan_id).await?;
     edit::assign_vehicle(&app, &show, &body.bus_id).await?;
-    let details = json!({"bus_id": body.bus_id, "prices": body.prices, "force": body.force});
+    let mut details = json!({"bus_id": body.bus_id, "prices": body.prices, "force": body.force});
+    if !body.unblock.is_empty() {
+        details["unblock"] = json!(body.unblock);
+    }
+    if !body.other_zones.is_empty() {
+        details["other_zones"] = json!(body.other_zones);
+    }
     audit::submit(&app.store, staff.actor(), "show.swap_vehicle", &id, details).await?;
     Ok(present(&app, &staff, &id).await?.into())
 }

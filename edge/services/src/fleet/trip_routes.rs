@@ -81,6 +81,8 @@ pub(super) struct CatalogTrip {
     /// False if `tickets` counts only the shop's, because the trip is cancelled or archived, or the
     /// cluster did not answer.
     tickets_from_cluster: bool,
+    /// The passengers who lack a place, whoever sold it. Null unless `tickets_from_cluster`.
+    displaced: Option<u32>,
     bus_id: Option<String>,
     plate: Option<String>,
     /// Names another trip that needs the vehicle at the same time.
@@ -130,6 +132,7 @@ async fn view(app: &App, show: &Show) -> Result<CatalogTrip> {
         tickets: tickets.unwrap_or(shop_tickets),
         shop_tickets,
         tickets_from_cluster: tickets.is_some(),
+        displaced: trip.map(|trip| trip.displaced.as_ref().map_or(0, |it| it.passengers)),
         bus_id: show.bus_id.clone(),
         plate: plate.optional::<(String,)>(&app.store.reader).await?.map(|(plate,)| plate),
         vehicle_conflict: overlaps::of_show(app, show).await?,

@@ -4,6 +4,8 @@ use std::collections::HashSet;
 
 use client_sdk::pb;
 use sales::catalog::edit::overrides::Aspect;
+use sales::catalog::edit::times::with_expected_times;
+use sales::catalog::shows::as_expected;
 
 use super::stop_ids::{self, Identity};
 
@@ -34,6 +36,11 @@ pub(super) fn merge(
     let mut stops = scheduled;
     if own.contains(&Aspect::Times) {
         copy_times(&mut stops, sources());
+        // A new stop gets the delay of the one before it.
+        let delayed = Vec::from_iter(sources().map(|old| old.map(as_expected)));
+        let mut late = stops.clone();
+        copy_times(&mut late, delayed.iter().map(Option::as_ref));
+        stops = with_expected_times(&stops, late);
     }
     let mut before_renaming = Vec::new();
     for (stop, old) in stops.iter_mut().zip(sources()) {

@@ -14,7 +14,7 @@ use serde_json::json;
 
 use crate::app::Tasks;
 
-const KINDS: [&str; 7] = [
+const KINDS: [&str; 8] = [
     "order.paid",
     "order.confirmed",
     "order.cancelled",
@@ -22,6 +22,7 @@ const KINDS: [&str; 7] = [
     "order.refunded",
     "order.other_return",
     "order.repriced",
+    "order.compensated",
 ];
 
 pub(crate) fn check_kinds(config: &Config) -> Result<()> {

@@ -6,6 +6,7 @@ use base::http::{Data, Path};
 use identity::auth::SignedIn;
 use qrcode::{Color, EcLevel, QrCode};
 use sales::orders::bookings;
+use sales::orders::disruption::Stretch;
 use sales::orders::split::TicketSeatChange;
 use sales::tickets::content::{Content, Page};
 use serde::Serialize;
@@ -43,6 +44,12 @@ struct TicketQrCode {
     seat_label: Option<String>,
     /// In travel order. `seat` is then the first seat.
     seat_changes: Vec<TicketSeatChange>,
+    /// The passenger's places in travel order, if they have gaps or differ. Absent otherwise.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    places: Vec<Stretch>,
+    /// The ticket is valid, and still waits for a place. Absent if false.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    displaced: bool,
     zone: Option<String>,
     /// In modules. A scanner needs a light margin of four more on each side.
     size: usize,
@@ -60,6 +67,8 @@ fn draw(page: Page) -> Result<TicketQrCode> {
         seat: claims.seat,
         seat_label: claims.label,
         seat_changes: page.seat_changes,
+        places: page.places,
+        displaced: page.is_displaced,
         zone: claims.zone,
         size,
         path,

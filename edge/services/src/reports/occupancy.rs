@@ -1,8 +1,8 @@
 //! Keeps `report_bookings` equal to the confirmed holds of the trips that have a show.
 //!
-//! The feed alone is not enough in three cases: it has dropped changes that were not read, a trip
-//! was published after its first sale, or an update may have renumbered the stops. The trip is
-//! then stale, and its bookings are listed once.
+//! The feed alone is not enough in four cases: it has dropped changes that were not read, a trip
+//! was published after its first sale, an update may have renumbered the stops, or a displaced
+//! booking has got other segments. The trip is then stale, and its bookings are listed once.
 
 use std::collections::BTreeMap;
 
@@ -51,7 +51,8 @@ pub(super) fn is_relevant(record: &pb::FeedChange) -> bool {
         [Kind::Confirmed, Kind::Reacquired, Kind::Cancelled, Kind::SwappedOut, Kind::SwappedIn];
     let of_trip = [Kind::Opened, Kind::Updated, Kind::TripCancelled, Kind::Archived, Kind::Deleted];
     // A ride that is over stays counted, although a new vehicle has no place for it.
-    if record.former_places && kind != Kind::Cancelled {
+    let has_ride = record.change.as_ref().is_some_and(|change| change.ride.is_some());
+    if record.former_places && !has_ride && kind != Kind::Cancelled {
         return false;
     }
     of_booking.contains(&kind) || of_trip.contains(&kind)
@@ -172,6 +173,7 @@ async fn with_show(
     let is_listed = state == Some(State::Listed) && Some(change.version.cast_signed()) <= version;
     // An unpaid hold has no row, so its swaps change nothing.
     let add = "UPDATE report_bookings SET places = places + $3 WHERE trip_id = $1 AND hold_id = $2";
+    let stale = if state == Some(State::Withdrawn) { state } else { Some(State::Stale) };
     let write = match change.kind() {
         Kind::Opened => return clear(trip).execute(&mut **tx).await.map(|_| None),
         Kind::TripCancelled | Kind::Deleted => return Ok(Some(State::Withdrawn)),
@@ -180,13 +182,15 @@ async fn with_show(
         Kind::Updated => {
             let any = sql!("SELECT places FROM report_bookings WHERE trip_id = $1 LIMIT 1", trip);
             let is_sold = any.optional::<(i64,)>(&mut **tx).await?.is_some();
-            return Ok(if is_sold && state != Some(State::Withdrawn) {
-                Some(State::Stale)
-            } else {
-                state
-            });
+            return Ok(if is_sold { stale } else { state });
         }
-        Kind::SwappedIn => sql!(add, trip, hold, places),
+        _ if change.ride.is_some() && change.kind() != Kind::Archived => return Ok(stale),
+        Kind::SwappedIn => {
+            let has_row = sql!(add, trip, hold, places).execute(&mut **tx).await? > 0;
+            crash::point("occupancy_projected");
+            let is_new_segment = !has_row && change.state() == pb::SeatState::Sold;
+            return Ok(if is_new_segment { stale } else { state });
+        }
         Kind::SwappedOut => sql!(add, trip, hold, -places),
         // The booking had no place in the present vehicle, so the change does not count its places.
         Kind::Cancelled if places == 0 && state != Some(State::Withdrawn) => {
@@ -251,7 +255,9 @@ async fn replace(
         return set_state(shard, trip, None, 0).execute(&mut **tx).await.map(drop);
     };
     clear(trip).execute(&mut **tx).await?;
-    let sold = holds.into_iter().map(|hold| {
+    // A booking without any place gets its row with its first one.
+    let seated = holds.into_iter().filter(|hold| !hold.place_segments().is_empty());
+    let sold = seated.map(|hold| {
         let places = hold.quantity.max(hold.seats.len() as u32).into();
         (hex::encode(&hold.hold_id), (hold.legs.unwrap_or_default(), places))
     });

@@ -42,7 +42,7 @@ const FIGURES: [Figure; 16] = [
     ("tickets", "WHEN 'confirmed' THEN quantity"),
     ("sales", "WHEN 'confirmed' THEN amount WHEN 'repriced' THEN (amount + ABS(amount)) / 2"),
     ("cancelled_tickets", "WHEN 'cancelled' THEN quantity"),
-    ("cancelled_sales", "WHEN 'cancelled' THEN amount"),
+    ("cancelled_sales", "WHEN 'cancelled' THEN amount WHEN 'compensated' THEN amount"),
     ("paid", "WHEN 'paid' THEN amount WHEN 'exchanged' THEN amount WHEN 'repriced' THEN amount"),
     ("refunded", "WHEN 'refunded' THEN amount"),
     ("other_returns", "WHEN 'other_return' THEN amount"),

@@ -10,7 +10,7 @@ use base::store::sql;
 use base::time::Time;
 use base::validate;
 use client_sdk::{CancelTrip, TripView, UpdateTrip, pb};
-use gateway::inventory::views::Stop;
+use gateway::inventory::views::{Stop, StopPatch};
 use identity::audit::{self, Actor};
 use identity::orgs::Member;
 use serde::Deserialize;
@@ -34,8 +34,12 @@ use crate::app::App;
 pub struct ShowEdit {
     /// For a journey. The shows of an event have its name.
     title: Option<String>,
-    /// For a journey: all stops, matched to the old ones by id, station or name.
+    /// For a journey: all stops, matched to the old ones by id, station or name. If none of
+    /// their times was edited, a delay stays.
     stops: Option<Vec<Stop>>,
+    /// For a journey: changes of single stops, instead of `stops`.
+    #[serde(default)]
+    stop_patches: Vec<StopPatch>,
     /// For an event's show. Without `ends_at`, the show keeps its length.
     starts_at: Option<Time>,
     ends_at: Option<Time>,
@@ -44,10 +48,11 @@ pub struct ShowEdit {
     /// replace the table.
     use_fare_table: Option<bool>,
     waiting_room: Option<bool>,
-    /// Ends and refunds the bookings that do not fit the new stops.
+    /// Consents to the preview's losses. Bookings that do not fit the new stops are kept, with a
+    /// shorter ride or none. Unpaid reservations that do not fit end.
     #[serde(default)]
     force: bool,
-    /// If the new stops end before a booking's destination, shortens its ride instead.
+    /// Consents to shorter rides alone.
     #[serde(default)]
     shorten_rides: bool,
     /// The `plan_id` of a preview. The edit is refused if it would have other effects.
@@ -59,12 +64,15 @@ pub struct ShowEdit {
 impl ShowEdit {
     fn to_update(&self, event: bool, trip: &pb::GetTripResponse) -> Result<pb::TripUpdate> {
         let mut stops = Vec::new();
-        if event && (self.title.is_some() || self.stops.is_some()) {
+        let stop_patches = self.stop_patches.iter().map(StopPatch::to_wire);
+        let stop_patches: Vec<_> = stop_patches.collect::<Result<_>>()?;
+        if event && (self.title.is_some() || self.stops.is_some() || !stop_patches.is_empty()) {
             return Err(Error::invalid("body", "an event's show has no title or stops of its own"));
         }
         if let Some(given) = &self.stops {
             stops = given.iter().map(Stop::to_wire).collect::<Result<_>>()?;
             times::check("stops", trip, &stops)?;
+            stops = times::keeping_delay(trip, stops);
         }
         if self.starts_at.is_some() || self.ends_at.is_some() {
             if !event {
@@ -73,8 +81,14 @@ impl ShowEdit {
             stops = self.rescheduled(trip)?;
         }
         let title = self.title.as_ref().map(|title| validate::line("title", title, 1..=200));
-        let shorten_rides = self.shorten_rides && !stops.is_empty();
-        Ok(pb::TripUpdate { title: title.transpose()?, stops, shorten_rides, ..Default::default() })
+        let shorten_rides = self.shorten_rides && !(stops.is_empty() && stop_patches.is_empty());
+        Ok(pb::TripUpdate {
+            title: title.transpose()?,
+            stops,
+            stop_patches,
+            shorten_rides,
+            ..Default::default()
+        })
     }
 
     fn rescheduled(&self, trip: &pb::GetTripResponse) -> Result<Vec<pb::Stop>> {
@@ -135,9 +149,14 @@ pub async fn apply(
     let names_id = NamesId::from_wire(trip.names_id);
     NamesId::check(edit.if_names, names_id)?;
     let change = edit.to_update(show.event_id.is_some(), &trip)?;
+    let mut new_stops = change.stops.clone();
+    if !change.stop_patches.is_empty() {
+        new_stops = plan::preview(app, &show.trip_id, change.clone()).await?.stops;
+        times::check("stop_patches", &trip, &new_stops)?;
+    }
     let mut details = json!({
         "title": change.title,
-        "times_or_stops": !change.stops.is_empty(),
+        "times_or_stops": !new_stops.is_empty(),
         "prices": edit.prices,
         "waiting_room": edit.waiting_room,
         "force": edit.force,
@@ -154,14 +173,15 @@ pub async fn apply(
     }
     offer.ignores_fare_table = ignores_fare_table(app, show, &trip, &edit).await?;
     offer.waiting_room = edit.waiting_room.unwrap_or(offer.waiting_room);
-    let aspects = changed_aspects(show, &trip, &change, &offer);
+    let aspects = changed_aspects(show, &trip, change.title.as_ref(), &new_stops, &offer);
     let is_repriced = edit.prices.is_some() || edit.use_fare_table.is_some();
     if let Some(staff) = staff.filter(|_| is_repriced) {
         let zones = Vec::from_iter(trip.zones.iter().map(|zone| zone.zone.clone()));
         free_fares::check_show(app, staff, show, &offer, &zones, &[]).await?;
     }
     let offer = (is_repriced || edit.waiting_room.is_some()).then_some(&offer);
-    let request = UpdateTrip::new(&show.trip_id, change).force(edit.force).if_names(trip.names_id);
+    let request =
+        UpdateTrip::new(&show.trip_id, change).displace(edit.force).if_names(trip.names_id);
     let request = request.if_plan(plan::parse_id(edit.plan_id.as_deref())?);
     update_alone(app, show, request, offer, &aspects).await?;
     audit::submit(&app.store, actor, "show.update", &show.id, details).await
@@ -195,7 +215,8 @@ fn differs_in_price(show: &Show, trip: &pb::GetTripResponse, prices: &[Price]) -
 fn changed_aspects(
     show: &Show,
     trip: &pb::GetTripResponse,
-    change: &pb::TripUpdate,
+    title: Option<&String>,
+    stops: &[pb::Stop],
     offer: &Offer,
 ) -> Vec<Aspect> {
     let leaves_table = offer.ignores_fare_table && !show.terms.ignores_fare_table;
@@ -203,12 +224,12 @@ fn changed_aspects(
     let is_repriced = differs_in_price(show, trip, &offer.prices)
         || pricing::differ_in_sale(&show.terms.offer().prices, &offer.prices, &zones);
     let mut aspects = Aspect::select([
-        (Aspect::Title, change.title.as_ref().is_some_and(|title| *title != trip.title)),
+        (Aspect::Title, title.is_some_and(|title| *title != trip.title)),
         (Aspect::Prices, leaves_table || is_repriced),
         (Aspect::WaitingRoom, offer.waiting_room != show.terms.waiting_room),
     ]);
-    if !change.stops.is_empty() {
-        aspects.extend(times::differences(&trip.stops, &change.stops));
+    if !stops.is_empty() {
+        aspects.extend(times::differences(&trip.stops, stops));
     }
     aspects
 }
@@ -257,6 +278,31 @@ pub struct ShowCancellation {
     /// refunded too. It can follow a cancellation without it.
     #[serde(default)]
     not_departed: bool,
+    /// The trip has run, so the rides that are over get no refund. Once its times have passed, a
+    /// trip with bookings needs this or `not_departed`.
+    #[serde(default)]
+    ran: bool,
+}
+
+impl ShowCancellation {
+    /// The cluster has the same rule, but would refuse only after the cancellation was recorded.
+    async fn check(&self, app: &App, show: &Show) -> Result<()> {
+        if self.ran && self.not_departed {
+            return Err(Error::invalid("ran", "cannot be combined with not_departed"));
+        }
+        let has_arrived = show.has_departed(show.terms.leg_count());
+        let is_known = show.terms.correction().is_some() || show.trip_state == TripState::Cancelled;
+        if self.ran || self.not_departed || !has_arrived || is_known {
+            return Ok(());
+        }
+        let (_, holds) = app.cluster.trip_with_holds(&show.trip_id).await?;
+        if holds.iter().any(|hold| hold.state() == pb::HoldState::Confirmed) {
+            let reason = "the trip's times have passed; set ran if it took place, or not_departed \
+                to refund its bookings";
+            return Err(Error::invalid("ran", reason));
+        }
+        Ok(())
+    }
 }
 
 /// Repeating it changes nothing.
@@ -269,11 +315,16 @@ pub async fn cancel(
     let reason = validate::line("reason", body.reason.as_deref().unwrap_or(""), 0..=200)?;
     let is_cancelled = show.trip_state == TripState::Cancelled;
     let never_departs = show.terms.correction().is_some_and(Progress::never_departs);
-    if is_cancelled && (never_departs || !body.not_departed) {
+    // Bookings that have outlived the first cancellation end with this one.
+    let has_bookings = own_trip(app, show).await?.displaced.is_some();
+    if is_cancelled && !has_bookings && (never_departs || !body.not_departed) {
         return Ok(());
     }
-    own_trip(app, show).await?;
+    body.check(app, show).await?;
     let mut details = json!({"reason": reason});
+    if body.ran {
+        details["ran"] = true.into();
+    }
     if body.not_departed {
         details["not_departed"] = true.into();
     }
@@ -286,7 +337,8 @@ pub async fn cancel(
     }
     audit::record(&mut tx, actor, "show.cancel", &show.id, details).await?;
     tx.commit().await?;
-    send_cancellation(app, CancelTrip::new(&show.trip_id).not_departed(body.not_departed)).await
+    let request = CancelTrip::new(&show.trip_id).not_departed(body.not_departed).ran(body.ran);
+    send_cancellation(app, request).await
 }
 
 pub async fn send_cancellation(app: &App, request: CancelTrip) -> Result<()> {

@@ -15,6 +15,8 @@ pub struct Delay {
     pub from_arrival: bool,
     /// Whether departures move although their time has passed.
     pub not_departed: bool,
+    /// Whether the planned times move, as those of an event's show do.
+    pub reschedules: bool,
     pub by_ms: i64,
 }
 
@@ -27,9 +29,9 @@ impl Delay {
         shift(&mut late, self.kept_times(trip), self.by_ms);
         check("minutes", trip, &late)?;
         let departed_stops = self.first_reopened_stop(trip, &late);
-        // A trip from a timetable gets expected times, because the next sync would undo a change to
-        // its planned ones.
-        let has_own_times = trip.source_key.is_empty() && present == trip.stops;
+        // A journey gets expected times. A sync, or stops that were read earlier, would undo a
+        // change to its planned ones.
+        let has_own_times = self.reschedules && present == trip.stops;
         Ok(pb::TripUpdate {
             stops: if has_own_times { late } else { with_expected_times(&trip.stops, late) },
             keep_past_departures: !self.not_departed,
@@ -66,7 +68,7 @@ impl Delay {
 }
 
 /// The planned stops, with the times of `late` as expected ones where they differ.
-fn with_expected_times(planned: &[pb::Stop], late: Vec<pb::Stop>) -> Vec<pb::Stop> {
+pub fn with_expected_times(planned: &[pb::Stop], late: Vec<pb::Stop>) -> Vec<pb::Stop> {
     let expected = |time, planned| if time == planned { 0 } else { time };
     let stops = planned.iter().zip(late).map(|(stop, late)| pb::Stop {
         expected_arrival_ms: expected(late.arrival_ms, stop.arrival_ms),
@@ -74,6 +76,49 @@ fn with_expected_times(planned: &[pb::Stop], late: Vec<pb::Stop>) -> Vec<pb::Sto
         ..stop.clone()
     });
     stops.collect()
+}
+
+/// The shop shows a stop's expected times as its times, so stops that are sent back have the
+/// planned ones if they were read before a delay, and the expected ones otherwise. Neither is an
+/// edit, so they get the trip's present times.
+pub(super) fn keeping_delay(trip: &pb::GetTripResponse, given: Vec<pb::Stop>) -> Vec<pb::Stop> {
+    let times = |it: &pb::Stop| {
+        [it.arrival_ms, it.departure_ms, it.expected_arrival_ms, it.expected_departure_ms]
+    };
+    // A stop that becomes the first or the last can lose a time.
+    let is_copy = |new: &pb::Stop, old: &pb::Stop| {
+        times(new).into_iter().zip(times(old)).all(|(new, old)| new == 0 || new == old)
+    };
+    let pairs = pairs(&trip.stops, &given);
+    let is_unedited = pairs.iter().all(|(old, new)| is_copy(new, old))
+        || pairs.iter().all(|(old, new)| is_copy(new, &shows::as_expected(old)));
+    if !is_unedited {
+        return given;
+    }
+    let mut stops = given.clone();
+    for (stop, given) in stops.iter_mut().zip(&given) {
+        let Some((old, _)) = pairs.iter().find(|(_, new)| std::ptr::eq(*new, given)) else {
+            continue;
+        };
+        if stop.arrival_ms != 0 {
+            stop.arrival_ms = old.arrival_ms;
+            stop.expected_arrival_ms = old.expected_arrival_ms;
+        }
+        if stop.departure_ms != 0 {
+            stop.departure_ms = old.departure_ms;
+            stop.expected_departure_ms = old.expected_departure_ms;
+        }
+    }
+    // An added stop can have a time that fits only between the delayed ones.
+    if first_out_of_order(&stops).is_some() { given } else { stops }
+}
+
+fn first_out_of_order(stops: &[pb::Stop]) -> Option<&pb::Stop> {
+    let mut latest = 0;
+    stops.iter().find(|stop| {
+        let mut times = [stop.arrival_ms, stop.departure_ms].into_iter().filter(|time| *time != 0);
+        times.any(|time| time < std::mem::replace(&mut latest, time))
+    })
 }
 
 /// Moves all but the first `kept` times.
@@ -89,15 +134,9 @@ pub fn check(field: &str, trip: &pb::GetTripResponse, stops: &[pb::Stop]) -> Res
     if stops.len() < 2 {
         return Err(Error::invalid(field, "a trip has at least two stops"));
     }
-    let mut latest = 0;
-    for stop in stops {
-        for time in [stop.arrival_ms, stop.departure_ms].into_iter().filter(|time| *time != 0) {
-            if time < latest {
-                let reason = format!("a time at {:?} is before the previous one", stop.name);
-                return Err(Error::invalid(field, reason));
-            }
-            latest = time;
-        }
+    if let Some(stop) = first_out_of_order(stops) {
+        let reason = format!("a time at {:?} is before the previous one", stop.name);
+        return Err(Error::invalid(field, reason));
     }
     let totals = trip.totals.unwrap_or_default();
     if totals.free == totals.capacity {

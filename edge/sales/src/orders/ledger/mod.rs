@@ -227,6 +227,11 @@ impl Order {
         }
         Funds(funds)
     }
+
+    /// Up to an amount from each of these accounts.
+    pub(super) fn partial_funds(&self, parts: impl Iterator<Item = (Account, i64)>) -> Funds {
+        Funds(parts.flat_map(|(account, amount)| self.funds(&[account]).take(amount)).collect())
+    }
 }
 
 impl Change {

@@ -61,8 +61,8 @@ pub(super) async fn settle(
         // The payment's issue, or its dismissal, stands for these places.
         if let Some(order) = statement.intent.order.filter(|_| statement.kept() > 0) {
             by_order.remove(&order);
-        } else if journal::has_goodwill(&statement.journals) {
-            // Goodwill leaves the tickets valid, even if it takes all of the money.
+        } else if journal::has_refund_of_valid_tickets(&statement.journals) {
+            // The tickets stay valid, even if such a refund takes all of the money.
             for hold in
                 statement.intent.order.and_then(|it| by_order.remove(&it)).unwrap_or_default()
             {
@@ -201,8 +201,12 @@ async fn open_issue(app: &App, hold: &Hold) -> Result<()> {
     if issues::find(&app.store, &id).await?.is_some() {
         return Ok(());
     }
-    let quantity = hold.quantity.max(hold.seats.len() as u32);
-    let places = if hold.seats.is_empty() { hold.zone.clone() } else { hold.seats.join(", ") };
+    let quantity = hold.party_size();
+    let places = match &hold.seats[..] {
+        [] if hold.zone.is_empty() => "no place yet".to_owned(),
+        [] => hold.zone.clone(),
+        seats => seats.join(", "),
+    };
     let sale = origin
         .map_or("a counter sale or an order that cost nothing".into(), |_| hold.reference.clone());
     let detail = format!(

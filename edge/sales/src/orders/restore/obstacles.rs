@@ -218,6 +218,10 @@ impl<'a> Obstacles<'a> {
         let Some(hold) = trip.hold(id).await?.filter(|_| is_misplaced || is_outdated) else {
             return Ok(());
         };
+        // The cluster cannot swap a seat of such a booking, and cancelling it would void a ticket.
+        if !hold.has_plain_places() {
+            return Ok(());
+        }
         let view = TripView { legs: Some(Places::of_hold(&hold)?.legs), ..TripView::with_seats() };
         let mut seats = trip.read(view).await?.seats;
         let zone = seats.iter().find(|it| nfc(&it.name) == nfc(seat)).map(|it| it.zone.clone());

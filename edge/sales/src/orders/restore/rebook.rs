@@ -46,6 +46,14 @@ impl Rebooking<'_> {
         for booking in &paid {
             self.confirm(booking, fence(booking)).await?;
         }
+        let paid_at = payment_times(self.trip, show).await?;
+        let rank =
+            |it: &Booking| (it.status == BookingStatus::Confirming, paid_at.get(&it.id).copied());
+        if paid.iter().any(|booking| booking.ride.is_worse()) {
+            let mut by_payment = paid.clone();
+            by_payment.sort_by_key(|booking| rank(booking));
+            Box::pin(self.book_as_sold(&by_payment)).await?;
+        }
         let shortens = bookings.iter().any(|booking| booking.ride.booked_to.is_some());
         self.trip.redefine(&self.target.definition, shortens, self.findings).await?;
         self.trip.restore_classes(&self.target.definition.trip.classes, self.findings).await?;
@@ -63,16 +71,17 @@ impl Rebooking<'_> {
             }
         }
         // Standing places and other seats can run out, so the earlier payment gets them first.
-        let paid_at = payment_times(self.trip, show).await?;
-        let rank =
-            |it: &Booking| (it.status == BookingStatus::Confirming, paid_at.get(&it.id).copied());
         paid.sort_by_key(|booking| booking.seats.is_empty().then(|| rank(booking)));
         let mut unseated = Vec::new();
         for booking in paid {
             let Some(places) = self.missing(booking, &read).await? else { continue };
-            let has_places = match booking.is_split() {
-                true => self.clear_segments(booking, &places, sold_at(booking), &read).await?,
-                false => self.book(booking, &places, sold_at(booking)).await?,
+            let has_places = if !booking.has_plain_places() {
+                // Its seats are only a part of its places, and would count as a partial cancel.
+                false
+            } else if booking.is_split() {
+                self.clear_segments(booking, &places, sold_at(booking), &read).await?
+            } else {
+                self.book(booking, &places, sold_at(booking)).await?
             };
             if !has_places {
                 unseated.push((booking, places));
@@ -82,9 +91,34 @@ impl Rebooking<'_> {
         for (booking, places) in unseated {
             self.reseat(booking, &places).await?;
         }
-        for booking in unpaid.into_iter().filter(|_| !self.is_closed) {
+        for booking in unpaid.into_iter().filter(|it| !self.is_closed && it.has_plain_places()) {
             if let Some(places) = self.missing(booking, &read).await? {
                 self.reserve(booking, &places, read.rules.unwrap_or_default()).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// No command makes a displaced booking. If the cluster has also lost the update that displaced
+    /// it, the lost bookings therefore get any places of the older trip, and the update is repeated.
+    async fn book_as_sold(&self, paid: &[&Booking]) -> Result<()> {
+        let trip = self.trip;
+        let present = trip.definition().await?;
+        let wanted = &self.target.definition;
+        if present.layout == wanted.layout && present.trip.stops == wanted.trip.stops {
+            return Ok(());
+        }
+        for booking in paid {
+            let [origin, destination] = booking.ride.booked_stops();
+            let from = find_stop(&present.trip, origin, booking.from_stop);
+            let stops = from.zip(find_stop(&present.trip, destination, booking.to_stop));
+            let Some(legs) = stops.and_then(|(from, to)| Legs::new(from, to).ok()) else {
+                continue;
+            };
+            let is_lost = trip.hold(booking.hold()).await?.is_none();
+            if let Some(hold) = any_places(trip, booking, legs, &present.trip)?.filter(|_| is_lost)
+            {
+                self.grant_between(booking, hold, [origin, destination]).await?;
             }
         }
         Ok(())
@@ -95,7 +129,6 @@ impl Rebooking<'_> {
         let trip = self.trip;
         let id = booking.hold();
         let Some(hold) = trip.hold(id).await?.filter(|it| booking.owns(it)) else { return Ok(()) };
-        let places = Places::of_hold(&hold)?;
         if hold.state() == HoldState::Expired {
             let sold_at = if booking.matches(&hold) { sold_at } else { 0 };
             for segment in Places::of_segments(&hold)? {
@@ -105,10 +138,10 @@ impl Rebooking<'_> {
         if hold.state() != HoldState::Confirmed {
             refusal(trip.call(|client| client.confirm(confirm(trip, id))).await)?;
         }
-        let surplus = places.quantity.saturating_sub(booking.quantity);
+        let surplus = hold.party_size().saturating_sub(booking.quantity);
         if surplus > 0 {
             let mut seats = without(&hold.seats, &booking.seats);
-            seats.truncate(surplus as usize);
+            seats.truncate(if hold.has_plain_places() { surplus as usize } else { 0 });
             let quantity = if seats.is_empty() { surplus } else { 0 };
             // A cancel by quantity must not run twice.
             let key =
@@ -124,7 +157,7 @@ impl Rebooking<'_> {
         let trip = self.trip;
         let Some(hold) = trip.hold(booking.hold()).await? else { return Ok(false) };
         let is_newer = sold_at == 0 || (sold_at + 1..=self.target.position).contains(&hold.fence);
-        let is_split = booking.is_split() || !hold.segments.is_empty();
+        let is_split = booking.is_split() || !hold.segments.is_empty() || !hold.has_plain_places();
         if is_newer || is_split || hold.state() != HoldState::Confirmed || !booking.owns(&hold) {
             return Ok(false);
         }
@@ -182,7 +215,11 @@ impl Rebooking<'_> {
 
     /// Books other seats, in the zone of the dearest ticket.
     async fn reseat(&self, booking: &Booking, places: &Places) -> Result<()> {
-        if let Some(hold) = other_seats(self.trip, booking, places.legs)? {
+        let hold = match booking.has_plain_places() {
+            true => other_seats(self.trip, booking, places.legs)?,
+            false => any_places(self.trip, booking, places.legs, &self.target.definition.trip)?,
+        };
+        if let Some(hold) = hold {
             self.grant(booking, hold).await?;
         }
         Ok(())
@@ -226,9 +263,20 @@ impl Rebooking<'_> {
 
     /// Holds the places, and confirms them if they are paid. Returns the refusal, if any.
     async fn grant(&self, booking: &Booking, hold: HoldWith) -> Result<Option<Error>> {
+        let ride = &booking.ride;
+        self.grant_between(booking, hold, [&ride.origin.name, &ride.destination.name]).await
+    }
+
+    async fn grant_between(
+        &self,
+        booking: &Booking,
+        hold: HoldWith,
+        [origin, destination]: [&str; 2],
+    ) -> Result<Option<Error>> {
         let trip = self.trip;
         let id = booking.hold();
-        let hold = as_booked(hold, booking, &self.target.definition.trip);
+        let hold =
+            as_booked(hold, booking, &self.target.definition.trip).between(origin, destination);
         let hold = hold.entitlements(entitlements(booking, self.kept_attributes(booking)));
         // A paid booking returns even if its ride is over by now.
         let hold = hold.after_close(self.is_closed).after_departure(!booking.is_unpaid());
@@ -298,6 +346,30 @@ pub(super) fn other_seats(
     };
     let hold = HoldBest::new(trip.id, booking.quantity).zone(ticket.zone);
     Ok(Some(hold.id(booking.hold()).buyer(booking.user_id.parse()?).legs(legs).into()))
+}
+
+/// Places for the whole party, in the zone that was sold to its dearest ticket. `None` if the trip
+/// lacks that zone, or the booking is owed no places.
+fn any_places(
+    trip: Trip<'_>,
+    booking: &Booking,
+    legs: Legs,
+    read: &pb::GetTripResponse,
+) -> Result<Option<HoldWith>> {
+    let dearest = tickets::issue(booking).into_iter().max_by_key(|ticket| ticket.price);
+    let Some(ticket) = dearest.filter(|_| booking.status != BookingStatus::Confirming) else {
+        return Ok(None);
+    };
+    let name = booking.ride.booked_zone(ticket.id.number).unwrap_or(&ticket.zone);
+    let Some(zone) = read.zones.iter().find(|zone| zone.zone == *name) else { return Ok(None) };
+    let id = booking.hold();
+    let buyer = booking.user_id.parse()?;
+    Ok(Some(if zone.general_admission {
+        let hold = HoldQuantity::new(trip.id, name, booking.quantity);
+        HoldQuantity { id, buyer, legs: Some(legs), ..hold }.into()
+    } else {
+        HoldBest::new(trip.id, booking.quantity).zone(name).id(id).buyer(buyer).legs(legs).into()
+    }))
 }
 
 /// Names the booking's stops, counts the hold against its class even above the limit, and marks an

@@ -128,7 +128,10 @@ impl Repair<'_> {
             self.adopt(target).await?;
         }
         if wanted.trip.cancelled {
-            trip.cancel(wanted, self.findings).await?;
+            let bookings = self.bookings().await?;
+            let displaces =
+                bookings.iter().any(|it| self.is_paid(it) && it.ride.is_on_cancelled_trip());
+            trip.cancel(wanted, displaces, self.findings).await?;
         }
         self.sync_open_payments().await?;
         let Difference { surplus, lacking } = self.compare().await?;

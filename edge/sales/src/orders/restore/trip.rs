@@ -85,7 +85,13 @@ impl<'a> Trip<'a> {
         Ok(())
     }
 
-    pub(super) async fn cancel(self, wanted: &Definition, findings: &mut Findings) -> Result<()> {
+    /// `displaces` if the bookings had outlived the cancellation.
+    pub(super) async fn cancel(
+        self,
+        wanted: &Definition,
+        displaces: bool,
+        findings: &mut Findings,
+    ) -> Result<()> {
         let present = self.read(TripView::default()).await?;
         let never_departs = |trip: &pb::GetTripResponse| {
             progress::correction_of(trip).is_some_and(|it| it.never_departs())
@@ -94,7 +100,10 @@ impl<'a> Trip<'a> {
         let not_departed =
             present.progress.is_some() && never_departs(&wanted.trip) && !never_departs(&present);
         if !present.cancelled || not_departed {
-            let cancel = CancelTrip::new(self.id).not_departed(not_departed);
+            // The cluster asks only once the trip's times have passed. Tickets follow those.
+            let ran = !not_departed && departed_stops(&present) == present.stops.len();
+            let cancel = CancelTrip::new(self.id).not_departed(not_departed).ran(ran);
+            let cancel = cancel.displace(displaces);
             self.call(|client| client.cancel_trip(cancel)).await?;
             findings.repaired(format!("trip {}: back on sale; cancelled again", self.id));
         }
@@ -160,7 +169,8 @@ impl<'a> Trip<'a> {
         let Some((update, plan)) = plans.into_iter().min_by_key(|(_, plan)| plan.unfit) else {
             return Ok(());
         };
-        let request = UpdateTrip::new(self.id, update).if_version(plan.version).force(true);
+        let request = UpdateTrip::new(self.id, update).if_version(plan.version);
+        let request = request.displace(plan.unfit > 0 || plan.shrunk > 0);
         self.call(|client| client.update_trip(request)).await?;
         findings.repaired(format!("trip {}: had older stops or seats; updated again", self.id));
         for pb::Move { hold, unfit_reason, .. } in plan.moves {
@@ -168,7 +178,7 @@ impl<'a> Trip<'a> {
             if !unfit_reason.is_empty() && hold.state() == pb::HoldState::Confirmed {
                 let trip = self.id;
                 let id = HoldId::from_slice(&hold.hold_id)?;
-                findings.unresolved(format!("trip {trip}: booking {id} has ended: {unfit_reason}"));
+                findings.repaired(format!("trip {trip}: booking {id} is kept: {unfit_reason}"));
             }
         }
         Ok(())

@@ -23,7 +23,7 @@ const MARGIN: f32 = 30.0;
 const INNER: f32 = WIDTH - 2.0 * MARGIN;
 const GAP: f32 = 14.0;
 const QR_SIZE: f32 = 204.0;
-/// What the QR code gives up for the seat changes.
+/// What the QR code gives up for the seat changes and a shorter ride.
 const CHANGES_HEIGHT: f32 = 36.0;
 
 const NAVY: Colour = [0x10, 0x23, 0x3f];
@@ -114,8 +114,10 @@ fn place(canvas: &mut Canvas<'_>, ticket: &Page) {
     let claims = &ticket.claims;
     field(canvas, "NAME", &ticket.holder, [MARGIN, 206.0], INNER);
     let fare = claims.fare.as_ref().map(|fare| fare[..1].to_uppercase() + &fare[1..]);
+    let starts_without_place = ticket.places.first().is_some_and(|first| !first.has_place());
+    let no_seat = starts_without_place.then(|| "No seat yet".to_owned());
     let facts = [
-        ("SEAT", claims.label.clone().or(claims.seat.clone())),
+        ("SEAT", claims.label.clone().or(claims.seat.clone()).or(no_seat)),
         ("ADMITS", claims.group.map(|size| format!("{size} persons"))),
         ("ZONE", claims.zone.clone()),
         ("FARE", fare),
@@ -131,23 +133,35 @@ fn place(canvas: &mut Canvas<'_>, ticket: &Page) {
     canvas.rectangle([MARGIN, 292.0, INNER, 0.6], LINE);
 }
 
-/// Returns the height that they take.
-fn seat_changes(canvas: &mut Canvas<'_>, ticket: &Page) -> f32 {
-    if ticket.seat_changes.is_empty() {
+/// Prints what the fields do not say about the ride. Returns the height that it takes.
+fn notes(canvas: &mut Canvas<'_>, content: &Content, ticket: &Page) -> f32 {
+    let mut notes = Vec::new();
+    if !ticket.seat_changes.is_empty() {
+        let changes = ticket.seat_changes.iter().map(|it| {
+            format!("{} at {}", it.seat_label.as_ref().unwrap_or(&it.seat), it.stop_name)
+        });
+        notes.push(format!("Change to {}", Vec::from_iter(changes).join(", then ")));
+    }
+    if ticket.places.len() > 1 {
+        let places = ticket.places.iter().map(|it| {
+            format!("{} from {}", it.text().map_or("No seat yet", String::as_str), it.origin)
+        });
+        notes.push(Vec::from_iter(places).join(". "));
+    }
+    if let Some([origin, destination]) = &content.booked_stops {
+        notes.push(format!("Shortened ride, booked from {origin} to {destination}"));
+    }
+    if notes.is_empty() {
         return 0.0;
     }
-    let changes = ticket
-        .seat_changes
-        .iter()
-        .map(|it| format!("{} at {}", it.seat_label.as_ref().unwrap_or(&it.seat), it.stop_name));
-    let text = format!("Change to {}", Vec::from_iter(changes).join(", then "));
+    let text = notes.join(". ");
     let style = Style { size: 12.0, height: CHANGES_HEIGHT, ..VALUE };
     canvas.text(&text, [MARGIN, 295.0], INNER, style);
     CHANGES_HEIGHT
 }
 
 fn code(canvas: &mut Canvas<'_>, content: &Content, ticket: &Page) -> Result<()> {
-    let taken = seat_changes(canvas, ticket);
+    let taken = notes(canvas, content, ticket);
     let size = QR_SIZE - taken;
     canvas.qr_code(&ticket.code, [(WIDTH - size) / 2.0, 306.0 + taken], size)?;
     let sandbox = if content.sandbox { " (sandbox payment: no money was moved)" } else { "" };

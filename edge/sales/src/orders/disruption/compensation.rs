@@ -1,0 +1,169 @@
+//! Refunds what a disrupted booking did not get, once its ride is over.
+//!
+//! Each leg of the booked ride has an equal share of a ticket's price. A leg that was not served,
+//! or on which the ticket had no place, loses its share. A leg in a cheaper zone loses the part by
+//! which that zone's fare was lower. The ticket then costs the rest.
+//!
+//! For example, Ann pays 36.00 for three legs in First. She travels two of them in Standard, which
+//! costs half as much, and the trip ends before the third. She gets 6.00 + 6.00 + 12.00 back.
+
+use std::collections::BTreeMap;
+
+use base::error::Result;
+use base::jobs::Progress;
+use base::time::Time;
+use client_sdk::ids::HoldId;
+
+use super::{Group, Service};
+use crate::app::App;
+use crate::ids::TicketId;
+use crate::orders::bookings::{Booking, BookingStatus};
+use crate::orders::change::{Change, Effect};
+use crate::orders::driver::Driver;
+use crate::orders::events::EventKind;
+use crate::orders::jobs::CompensateRide;
+use crate::orders::refunds::{Refund, RefundKind};
+use crate::orders::ride::Ride;
+use crate::orders::tickets::{self, Ticket, TicketState};
+use crate::orders::{Order, payment_sync, sync};
+use crate::payments::amounts::Chargeable;
+
+const NO_PLACE: &str = "we had no place for you";
+const NOT_SERVED: &str = "a part of the ride was not served, or had no place for you";
+const DOWNGRADED: &str = "your places were in a cheaper class than you had booked";
+/// The fractions of all legs are added in these units, and rounded once.
+const PRECISION: i128 = 1 << 32;
+
+impl Group {
+    fn loss(&self, price: i64, lost_legs: u16) -> i64 {
+        let share = |service: &Service| match *service {
+            Service::NoPlace => PRECISION,
+            Service::OtherZone { fare, booked_fare, .. } if fare < booked_fare => {
+                PRECISION * i128::from(booked_fare - fare) / i128::from(booked_fare)
+            }
+            _ => 0,
+        };
+        let lost = PRECISION * i128::from(lost_legs);
+        let whole = (lost + PRECISION * self.legs.len() as i128).max(1);
+        let lost = lost + self.legs.iter().map(share).sum::<i128>();
+        ((i128::from(price) * lost + whole / 2) / whole) as i64
+    }
+}
+
+impl Ride {
+    /// When the ride is over, but not before the arrival that was booked: until then a line can
+    /// reopen. `None` if no time tells.
+    fn settles_at(&self) -> Option<Time> {
+        // A trip never reaches the stops that it does not serve.
+        let over_at = if self.is_served() { self.over_at() } else { self.planned_end() }?;
+        let booked = self.disruption.as_ref()?.booked.as_ref();
+        Some(booked.and_then(|it| it.ends_at).map_or(over_at, |end| end.max(over_at)))
+    }
+}
+
+impl Order {
+    pub(in crate::orders) fn compensations(&self, id: HoldId) -> impl Iterator<Item = &Refund> {
+        let all = self.refunds.iter();
+        all.filter(move |it| it.booking_id == id && it.kind == RefundKind::Compensation)
+    }
+
+    pub(in crate::orders) fn is_compensated(&self, id: HoldId) -> bool {
+        self.compensations(id).next().is_some()
+    }
+
+    /// What each live ticket is still to get back. A booking is compensated only once.
+    pub(in crate::orders) fn losses(&self, booking: &Booking) -> Vec<(Ticket, i64)> {
+        let is_open =
+            booking.status == BookingStatus::Confirmed && !self.is_compensated(booking.id);
+        let Some(disruption) = booking.ride.disruption.as_ref().filter(|_| is_open) else {
+            return Vec::new();
+        };
+        let loss = |ticket: Ticket| {
+            let group = disruption.group_of(ticket.id.number)?;
+            let loss = group.loss(ticket.price, disruption.lost_legs);
+            (loss > 0).then_some((ticket, loss))
+        };
+        self.live_tickets(booking).into_iter().filter_map(loss).collect()
+    }
+
+    fn compensation_time(&self, booking: &Booking) -> Option<Time> {
+        booking.ride.settles_at().filter(|_| !self.losses(booking).is_empty())
+    }
+}
+
+impl Change {
+    /// Call it whenever a confirmed booking gets another ride.
+    pub(in crate::orders) fn schedule_compensation(&mut self, booking: &Booking) {
+        let due = self.order.compensation_time(booking);
+        self.effects.extend(due.map(|at| Effect::Compensate(booking.id, at)));
+    }
+
+    /// Does nothing before the compensation is due, or after it.
+    pub(in crate::orders) fn compensate(&mut self, id: HoldId, chargeable: Chargeable) {
+        let Ok(booking) = self.order.booking(id).cloned() else { return };
+        if self.order.compensation_time(&booking).is_none_or(|at| at > self.now) {
+            return;
+        }
+        let has_boarded = self.order.tickets_of(id).any(|it| it.state == TicketState::Used);
+        // Otherwise a late correction of the trip's progress could seat it for nothing.
+        if booking.ride.has_no_place() && !has_boarded {
+            return self.cancel(Some(id), NO_PLACE);
+        }
+        let losses = self.order.losses(&booking).into_iter();
+        let cuts = losses.map(|(it, loss)| (it.id, chargeable.round(loss).min(it.price)));
+        self.lower_prices(booking, cuts.collect());
+    }
+
+    /// Repeats a compensation that a restored database has lost. It may lack the disruption too.
+    pub(in crate::orders) fn replay_compensation(&mut self, booking: Booking, total: i64) {
+        let live = self.order.live_tickets(&booking);
+        let total = total.min(tickets::total(&live));
+        if total <= 0 || self.order.is_compensated(booking.id) {
+            return;
+        }
+        let mut weighted = self.order.losses(&booking);
+        if weighted.iter().map(|(_, loss)| loss).sum::<i64>() != total {
+            weighted = Vec::from_iter(live.into_iter().map(|it| (it.clone(), it.price)));
+        }
+        let (tickets, weights): (Vec<_>, Vec<_>) = weighted.into_iter().unzip();
+        let cuts = tickets.iter().map(|it| it.id).zip(Chargeable::ANY.shares(total, &weights));
+        self.lower_prices(booking, cuts.collect());
+    }
+
+    fn lower_prices(&mut self, mut booking: Booking, cuts: BTreeMap<TicketId, i64>) {
+        let disruption = booking.ride.disruption.as_ref();
+        let is_downgrade = disruption
+            .is_some_and(|it| it.lost_legs == 0 && it.services().all(|it| *it != Service::NoPlace));
+        let part = Booking { quantity: 0, amount: cuts.values().sum(), ..booking.clone() };
+        self.log(EventKind::Compensated, &part);
+        self.repay_parts(&part, &cuts, if is_downgrade { DOWNGRADED } else { NOT_SERVED });
+        for ticket in &mut self.order.tickets {
+            ticket.price -= cuts.get(&ticket.id).unwrap_or(&0);
+        }
+        let live = self.order.live_tickets(&booking);
+        tickets::summarize(&mut booking, &live);
+        self.effects.push(Effect::RenderTickets(booking.id));
+        self.replace(booking);
+    }
+}
+
+/// The job. It runs again if the ride has been delayed since it was scheduled.
+pub(in crate::orders) async fn run(
+    app: App,
+    CompensateRide(id): CompensateRide,
+) -> Result<Progress> {
+    let mut driver = match Driver::of_booking(&app, id).await {
+        Err(error) if error.status() == 404 => return Ok(Progress::Done),
+        driver => driver?,
+    };
+    // The feed may not have reported a seat or a delay yet.
+    let booking = sync::follow(&mut driver, id, None).await?.booking;
+    if driver.order.compensation_time(&booking).is_some_and(Time::has_passed) {
+        // If the provider fails, the refund's job reads them before it sends anything.
+        Box::pin(payment_sync::read_journals(&mut driver)).await?;
+        let chargeable = Chargeable::or_any(&app.config, &booking.currency);
+        driver.apply(|change| change.compensate(id, chargeable)).await?;
+    }
+    let next = driver.order.compensation_time(driver.order.booking(id)?);
+    Ok(next.map_or(Progress::Done, Progress::RunAt))
+}
