@@ -80,7 +80,10 @@ pub(crate) enum Command {
     /// Read the change feed and manage its consumer groups.
     #[command(subcommand)]
     Feed(feed::FeedCommand),
-    /// Withdraw free seats from sale.
+    /// Withdraw seats from sale.
+    ///
+    /// Fails if one is taken. With --displace, --force or a plan, it also blocks sold seats, and
+    /// gives their owners other places as far as there are any.
     Block(block::BlockArgs),
     /// Put blocked seats back on sale.
     Unblock(block::UnblockArgs),
@@ -206,9 +209,11 @@ pub(crate) enum TripCommand {
     /// Move a trip to another layout.
     ///
     /// A booking keeps seats of the same name, or is reseated together in the matching zone. If the
-    /// plan has a loss, prints it and exits with 4, unless forced.
+    /// plan has a loss, prints it and exits with 4, unless --displace or --force accepts it.
     SwapVehicle(update::SwapArgs),
-    /// Cancel a trip and all its bookings. Only a restore from a backup undoes this.
+    /// Cancel a trip. Only a restore from a backup undoes this.
+    ///
+    /// Its bookings end, unless --displace keeps them.
     Cancel(lifecycle::CancelArgs),
     /// Remove a trip, and report its bookings to the feed as cancelled.
     Delete(lifecycle::RemoveArgs),

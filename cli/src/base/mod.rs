@@ -11,4 +11,5 @@ pub(crate) mod line_file;
 pub(crate) mod node_problem;
 pub(crate) mod output;
 pub(crate) mod places;
+pub(crate) mod ride;
 pub(crate) mod value;

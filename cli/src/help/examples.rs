@@ -65,6 +65,8 @@ pub(super) const EXAMPLES: &[(&str, &[&str])] = &[
         &[
             "# Announce a delay",
             "seatgrid trip update coach-101 --expected-delay 30m",
+            "# Change one stop's platform",
+            "seatgrid trip update coach-101 --platform Riverside=4",
             "# See what dropping a stop would do to the bookings",
             "seatgrid trip update coach-101 --stops Central,Coast --dry-run",
         ],
@@ -102,6 +104,8 @@ pub(super) const EXAMPLES: &[(&str, &[&str])] = &[
             "# Those of one trip, or of one buyer on all trips",
             "seatgrid holds coach-101",
             "seatgrid holds --buyer alice",
+            "# Who lacks a place, on all trips",
+            "seatgrid holds --displaced",
         ],
     ),
     (
@@ -189,6 +193,8 @@ pub(super) const EXAMPLES: &[(&str, &[&str])] = &[
             "# Withdraw two seats, or 50 standing places",
             "seatgrid block coach-101 2A 2B --reason crew",
             "seatgrid block concert-1 --zone Standing --quantity 50",
+            "# Withdraw a sold seat, and give its owners others",
+            "seatgrid block coach-101 7A --reason broken --displace",
         ],
     ),
     (

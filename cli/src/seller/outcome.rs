@@ -112,6 +112,10 @@ pub(crate) struct Outcome {
     pub(crate) shortened: Option<u32>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) rides_over: Option<u32>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) displaced: Option<u32>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) seated: Option<u32>,
     pub(crate) shard: u32,
     pub(crate) position: u64,
     #[serde(flatten)]
@@ -127,11 +131,14 @@ impl Outcome {
 
     pub(crate) fn managed(done: &'static str, (receipt, status): (pb::Receipt, Status)) -> Self {
         Self {
+            id: receipt.block_id.map(|id| id.to_string()),
             version: Some(receipt.version),
             moved: Some(receipt.moved),
             ended: Some(receipt.ended),
             shortened: Some(receipt.shortened).filter(|&count| count > 0),
             rides_over: Some(receipt.rides_over).filter(|&count| count > 0),
+            displaced: Some(receipt.displaced).filter(|&count| count > 0),
+            seated: Some(receipt.seated).filter(|&count| count > 0),
             ..Self::new(done, receipt.position.into(), status)
         }
     }
@@ -150,6 +157,8 @@ impl Show for Outcome {
             ("version", optional(self.version)),
             ("moved", optional(self.moved.filter(|&count| count > 0))),
             ("ended", optional(self.ended.filter(|&count| count > 0))),
+            ("displaced", optional(self.displaced)),
+            ("seated", optional(self.seated)),
             ("shortened", optional(self.shortened)),
             ("rides over", optional(self.rides_over)),
         ])

@@ -21,6 +21,7 @@ mod bundles;
 mod cluster_health;
 mod debug_bundle;
 mod dev_process;
+mod disruptions;
 mod ephemeral;
 mod exit_codes;
 mod fare_classes;

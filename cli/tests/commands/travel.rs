@@ -27,11 +27,11 @@ async fn under_way() -> Operator {
 async fn a_breakdown_and_an_early_end_keep_the_passenger_on_board() {
     under_way().await.script(
         "trip show t | 0 | progress has left Birch
-        trip swap-vehicle t --layout ~/two-seats.txt --not-departed | 4 | does not fit
+        trip swap-vehicle t --layout ~/two-seats.txt --not-departed | 4 | do not fit 1
         trip swap-vehicle t --layout ~/two-seats.txt | 0 | cy 2A 1A | ann 1A its ride is over
         lookup t #1 | 0 | confirmed | seats 1A | places of an earlier vehicle
-        trip update t --stops Ash,Birch,Cedar | 4 | --shorten-rides keeps 1
-        trip update t --stops Ash,Birch,Cedar --shorten-rides | 0 | 1A (shortened to Cedar)
+        trip update t --stops Ash,Birch,Cedar | 4 | --shorten-rides is enough for 1
+        trip update t --stops Ash,Birch,Cedar --shorten-rides | 0 | 1A (shortened, booked to Dale)
         trip manifest t | 0 | bookings 3 | 1A Ash Cedar cy | shortened, booked to Dale
         trip manifest t --csv | 0 | class,note | shortened, booked to Dale
         hold t 1A --from Birch --after-departure -o json | 4 | SEAT_TAKEN",

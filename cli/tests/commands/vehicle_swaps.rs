@@ -18,17 +18,17 @@ async fn a_reseated_hold_is_confirmed_with_its_present_seats() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn named_seats_of_a_channel_are_carried_over_or_need_force() {
+async fn named_seats_of_a_channel_are_carried_over_or_need_consent() {
     let operator = Operator::start().await;
     operator.script(
         r##"trip open t --layout coach-50.json
         channel set t box 9A 9B 9C 9D 10A
-        trip swap-vehicle t --layout minibus.txt --dry-run | 0 | channel box 5 → 5 | !--force
+        trip swap-vehicle t --layout minibus.txt --dry-run | 0 | channel box 5 → 5 | !--displace
         trip swap-vehicle t --layout minibus.txt | 0 | channel box 5 → 5
         channel list t | 0 | box | !9A
-        trip swap-vehicle t --layout ~/renamed.txt | 4 | channel box 5 → 4 | --force
+        trip swap-vehicle t --layout ~/renamed.txt | 4 | channel box 5 → 4 | --displace
         trip swap-vehicle t --layout ~/renamed.txt -o json | 4 | "shrunk":1 | "new_places":4
-        trip swap-vehicle t --layout ~/renamed.txt --force | 0 | channel box 5 → 4
+        trip swap-vehicle t --layout ~/renamed.txt --displace | 0 | channel box 5 → 4
         hold t S1 | 4 | --channel"##,
     );
 }
@@ -42,7 +42,7 @@ async fn zones_are_matched_where_unambiguous_and_else_by_a_mapping() {
         confirm t #1
         trip swap-vehicle t --layout ~/lowercase.txt | 0 | Standard standard | !moved
         trip swap-vehicle t --layout ~/economy.txt | 0 | standard Economy | !moved
-        trip swap-vehicle t --layout ~/two-zones.txt | 4 | 1A does not fit
+        trip swap-vehicle t --layout ~/two-zones.txt | 4 | 1A no place
         trip swap-vehicle t --layout ~/two-zones.txt --map-zone Economy=Roof | 2 | no zone Roof
         trip swap-vehicle t --layout ~/two-zones.txt --map-zone Economy=Lower --id #2 | 0 | 1A L1
         trip swap-vehicle t --layout ~/two-zones.txt --map-zone Economy=Lower --id #2 | 0 | replayed
@@ -51,12 +51,12 @@ async fn zones_are_matched_where_unambiguous_and_else_by_a_mapping() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_plan_flags_the_loss_of_an_accessible_seat() {
+async fn a_plan_flags_the_loss_of_a_companion_seat() {
     let operator = Operator::start().await;
     operator.script(
         "trip open t --layout coach-50.json
-        hold t 2A
-        trip swap-vehicle t --layout ~/renamed.txt --dry-run | 0 | (no longer accessible)",
+        hold t 2B
+        trip swap-vehicle t --layout ~/renamed.txt --dry-run | 0 | (no longer companion)",
     );
 }
 
@@ -76,7 +76,7 @@ async fn a_plan_is_applied_only_while_it_lists_every_affected_booking() {
     operator.script(&format!(
         "{swap} --force --plan {outdated} | 4 | the trip has changed
         {swap} --force --plan 0 | 2
-        {swap} --plan {current} | 4 | ann 8A | bo 5A | --plan {current} --force
+        {swap} --plan {current} | 4 | ann 8A | bo 5A | --plan {current} --displace
         hold t 1A --buyer cy
         {swap} --force --plan {current} | 0 | ended 2 | ann 8A | bo 5A | !cy"
     ));
@@ -92,7 +92,7 @@ async fn a_plan_lists_zones_classes_and_waiting_parties() {
         trip swap-vehicle t --layout ~/rezoned.txt --keep-seats | 0 | 1A 1B (zone Standard → Premium)
         class set t Saver --zone Premium --limit 2
         waitlist join t --zone Premium
-        trip swap-vehicle t --layout minibus.txt --keep-seats | 4 | Saver Premium: limit 2 ends with its zone | dropped: the layout does not have its zone | --force
+        trip swap-vehicle t --layout minibus.txt --keep-seats | 4 | Saver Premium: limit 2 ends with its zone | dropped: the layout does not have its zone | --displace
         trip swap-vehicle t --layout minibus.txt --keep-seats --force -o json | 0 | "shrunk":1 | "new_class":null | "new_zones":["Standard"]"##,
     );
 }

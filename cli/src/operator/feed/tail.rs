@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use client_sdk::ids::ShardId;
-use client_sdk::{Client, Consumer, FeedBatch, FeedStart, GroupOptions, pb};
+use client_sdk::{Client, Consumer, FeedBatch, FeedStart, GroupOptions, pb, ride_note};
 use serde::Serialize;
 
 use crate::base::escape;
@@ -11,7 +11,7 @@ use crate::base::failure::Failure;
 use crate::base::output::{Output, Show, try_line};
 use crate::base::value::unix_ms_text;
 use crate::context::Context;
-use crate::seller::sales::holds::{Links, RideNote};
+use crate::seller::sales::hold_view::{Links, RideNote};
 use crate::seller::trips::definition::DefinitionView;
 use crate::seller::trips::watch::NamedChange;
 
@@ -186,12 +186,11 @@ struct Line {
 
 impl Line {
     fn new(shard: ShardId, record: pb::FeedChange) -> Self {
-        let change = record.change.unwrap_or_default().into();
         Self {
             shard: shard.get(),
             offset: record.offset,
             trip: record.trip_id,
-            change: NamedChange { change, names: record.seat_names },
+            change: NamedChange::new(record.change.unwrap_or_default(), record.seat_names, &[]),
             reference: record.reference,
             channel: record.channel,
             fare_class: record.fare_class,
@@ -212,9 +211,12 @@ impl Show for Line {
             if fare_class.is_empty() { String::new() } else { format!("class {fare_class}") };
         let mut line =
             format!("{shard}/{offset:<6} {} {}", escape::inline(trip), self.change.text());
-        for note in
-            [class, self.links.text(), self.ride.text()].iter().filter(|note| !note.is_empty())
-        {
+        // A change with a ride has said more than these two fields can.
+        let ride = match self.change.has_ride() {
+            true => String::new(),
+            false => ride_note(&self.ride.booked_to_stop, self.ride.former_places),
+        };
+        for note in [class, self.links.text(), ride].iter().filter(|note| !note.is_empty()) {
             line = format!("{line}  {}", escape::inline(note));
         }
         line

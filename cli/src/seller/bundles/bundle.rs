@@ -22,7 +22,7 @@ use crate::seller::options::names;
 use crate::seller::options::rules::Late;
 use crate::seller::outcome::{Key, send_checked};
 use crate::seller::sales::hold::Wanted;
-use crate::seller::sales::holds::HoldView;
+use crate::seller::sales::hold_view::HoldView;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum BundleCommand {

@@ -8,7 +8,7 @@ use crate::base::failure::{Exit, Failure};
 use crate::base::output::{Output, Show, table, table_text};
 use crate::changes::metadata_change::{Change, Wait};
 use crate::context::Context;
-use crate::seller::sales::holds::HoldView;
+use crate::seller::sales::hold_view::HoldView;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {

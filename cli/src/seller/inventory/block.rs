@@ -3,7 +3,8 @@
 use clap::ArgGroup;
 use clap::builder::NonEmptyStringValueParser;
 use client_sdk::ids::{CommandId, Legs, TripId};
-use client_sdk::{Block, Client, Unblock};
+use client_sdk::pb::{self, Code};
+use client_sdk::{Block, Client, TripView, Unblock};
 use serde::Serialize;
 
 use crate::base::failure::Failure;
@@ -12,6 +13,7 @@ use crate::base::value;
 use crate::context::Context;
 use crate::seller::options::names::Names;
 use crate::seller::outcome::{Key, Outcome, send};
+use crate::seller::trips::apply::{self, Planning};
 
 #[derive(Debug, clap::Args)]
 #[command(group = ArgGroup::new("what").required(true).args(["seats", "quantity"]))]
@@ -34,9 +36,7 @@ pub(crate) struct BlockArgs {
     #[arg(long, default_value = "")]
     reason: String,
     #[command(flatten)]
-    key: Key,
-    #[command(flatten)]
-    names: Names,
+    planning: Planning,
 }
 
 #[derive(Debug, clap::Args)]
@@ -57,15 +57,45 @@ pub(crate) struct UnblockArgs {
 }
 
 pub(crate) async fn block(context: &Context, args: BlockArgs) -> Result<(), Failure> {
+    if args.planning.is_requested() {
+        return block_with_plan(context, args).await;
+    }
     let request = match args.quantity {
         Some(quantity) => Block::quantity(&args.trip, args.zone.unwrap_or_default(), quantity),
         None => Block::seats(&args.trip, args.seats),
     };
-    let request = Block { id: args.key.or_new(), legs: args.legs, reason: args.reason, ..request };
+    let id = args.planning.key.or_new();
+    let request = Block { id, legs: args.legs, reason: args.reason, ..request };
+    let request = request.if_names(args.planning.names.id());
     let (blocked, status) =
-        send(&context.client().await?, Some(request.id), request.if_names(args.names.id())).await?;
+        send(&context.client().await?, Some(id), request).await.map_err(explain_taken)?;
     let id = Some(blocked.block.to_string());
     context.print(&Outcome { id, ..Outcome::new("blocked", blocked.position, status) })
+}
+
+/// Other free seats, which the refusal of a hold suggests, are of no use for a block.
+fn explain_taken(failure: Failure) -> Failure {
+    if !failure.has_code(Code::SeatTaken) && !failure.has_code(Code::InsufficientStock) {
+        return failure;
+    }
+    failure.hint(
+        "--displace also blocks sold places, and gives their owners others; --dry-run shows how",
+    )
+}
+
+/// Blocks places by an update, which can take them from their owners.
+async fn block_with_plan(context: &Context, args: BlockArgs) -> Result<(), Failure> {
+    let block = pb::NewBlock {
+        seats: args.seats,
+        zone: args.zone.unwrap_or_default(),
+        quantity: args.quantity.unwrap_or(0),
+        legs: args.legs.map(|legs| pb::Legs { from: legs.from().into(), to: legs.to().into() }),
+        reason: args.reason,
+    };
+    let client = context.client().await?;
+    let old = client.trip(&args.trip, TripView::default()).await?;
+    let update = pb::TripUpdate::default().with_block(block);
+    apply::run(context, &client, &old, args.planning, update, "blocked").await
 }
 
 pub(crate) async fn unblock(context: &Context, args: UnblockArgs) -> Result<(), Failure> {

@@ -1,7 +1,9 @@
 //! Command-line options for a trip's stops and times.
 
+use std::collections::BTreeMap;
+
 use clap::builder::NonEmptyStringValueParser;
-use client_sdk::pb::Stop;
+use client_sdk::pb::{Stop, StopPatch};
 use jiff::Timestamp;
 
 use crate::base::failure::Failure;
@@ -44,6 +46,12 @@ pub(crate) struct Stops {
     /// Platform at a stop. Repeatable.
     #[arg(long, value_name = "STOP=TEXT", value_parser = value::named_text)]
     platform: Vec<(String, String)>,
+    /// Whether passengers can board at a stop: Bonn=false. Repeatable.
+    #[arg(long, value_name = "STOP=BOOL", value_parser = value::named::<bool>)]
+    boarding: Vec<(String, bool)>,
+    /// Whether passengers can alight at a stop. Repeatable.
+    #[arg(long, value_name = "STOP=BOOL", value_parser = value::named::<bool>)]
+    alighting: Vec<(String, bool)>,
 }
 
 impl Stops {
@@ -70,31 +78,43 @@ impl Stops {
         }
         set(&mut stops, &self.stop_id, |stop, text| stop.id.clone_from(text))?;
         set(&mut stops, &self.station, |stop, text| stop.station.clone_from(text))?;
-        set(&mut stops, &self.platform, |stop, text| stop.platform.clone_from(text))?;
-        set(&mut stops, &self.departure, |stop, at| stop.departure_ms = value::unix_ms(*at))?;
-        set(&mut stops, &self.arrival, |stop, at| stop.arrival_ms = value::unix_ms(*at))?;
-        set(&mut stops, &self.expected_departure, |stop, at| {
-            stop.expected_departure_ms = value::unix_ms(*at)
-        })?;
-        set(&mut stops, &self.expected_arrival, |stop, at| {
-            stop.expected_arrival_ms = value::unix_ms(*at)
-        })?;
+        for (index, patch) in self.patches_by_index(&stops)? {
+            apply_patch(&mut stops[index], patch);
+        }
         Ok(stops)
     }
 
-    /// The first stop that `--expected-departure` gives a time after `now_ms`.
-    pub(crate) fn first_expected_after(&self, stops: &[Stop], now_ms: u64) -> Option<usize> {
-        let future = self.expected_departure.iter().filter(|(_, at)| value::unix_ms(*at) > now_ms);
-        future.filter_map(|(stop, _)| find(stops, stop).ok()).min()
+    /// Whether [`Self::patches`] has all that the options say.
+    pub(crate) fn are_patches(&self) -> bool {
+        self.stops.is_empty() && self.stop_id.is_empty() && self.station.is_empty()
     }
 
-    /// Probable mistakes in the options, given the stops that they led to.
-    pub(crate) fn warnings(&self, stops: &[Stop]) -> Vec<String> {
+    /// One patch for each of the trip's `stops` that the options name.
+    pub(crate) fn patches(&self, stops: &[Stop]) -> Result<Vec<StopPatch>, Failure> {
+        Ok(self.patches_by_index(stops)?.into_values().collect())
+    }
+
+    fn patches_by_index(&self, stops: &[Stop]) -> Result<BTreeMap<usize, StopPatch>, Failure> {
+        let mut patches = Patches { stops, by_index: BTreeMap::new() };
+        let ms = |at: &Timestamp| Some(value::unix_ms(*at));
+        patches.set(&self.platform, |it, text| it.platform = Some(text.clone()))?;
+        patches.set(&self.departure, |it, at| it.departure_ms = ms(at))?;
+        patches.set(&self.arrival, |it, at| it.arrival_ms = ms(at))?;
+        patches.set(&self.expected_departure, |it, at| it.expected_departure_ms = ms(at))?;
+        patches.set(&self.expected_arrival, |it, at| it.expected_arrival_ms = ms(at))?;
+        patches.set(&self.boarding, |it, can| it.no_boarding = Some(!can))?;
+        patches.set(&self.alighting, |it, can| it.no_alighting = Some(!can))?;
+        Ok(patches.by_index)
+    }
+
+    /// Warns of each option whose stop is also the id of another one.
+    pub(crate) fn ambiguities(&self, stops: &[Stop]) -> Vec<String> {
         let times =
             [&self.departure, &self.arrival, &self.expected_departure, &self.expected_arrival];
         let keys = times.into_iter().flatten().map(|(key, _)| key);
         let keys = keys.chain(self.station.iter().chain(&self.platform).map(|(key, _)| key));
-        let ambiguous = keys.filter_map(|key| {
+        let keys = keys.chain(self.boarding.iter().chain(&self.alighting).map(|(key, _)| key));
+        let warnings = keys.filter_map(|key| {
             let taken = Some(&stops[find(stops, key).ok()?]).filter(|stop| stop.id != *key)?;
             let other = stops.iter().find(|stop| stop.id == *key)?;
             Some(format!(
@@ -102,17 +122,7 @@ impl Stops {
                 taken.name, other.name
             ))
         });
-        let time = |expected, planned| value::non_zero(expected).or(value::non_zero(planned));
-        let backward = stops.windows(2).filter_map(|pair| {
-            let [from, to] = pair else { return None };
-            let left = time(from.expected_departure_ms, from.departure_ms)?;
-            let reached = time(to.expected_arrival_ms, to.arrival_ms)
-                .or(time(to.expected_departure_ms, to.departure_ms))?;
-            (reached < left).then(|| {
-                format!("warning: the trip reaches {} before it leaves {}", to.name, from.name)
-            })
-        });
-        ambiguous.chain(backward).collect()
+        warnings.collect()
     }
 
     /// The position among `old` of the stop that entry `index` of `--stops` continues.
@@ -133,6 +143,55 @@ impl Stops {
             || differs(&self.arrival, old[found].arrival_ms);
         (visits <= old_visits || !is_retimed).then_some(found)
     }
+}
+
+struct Patches<'a> {
+    stops: &'a [Stop],
+    by_index: BTreeMap<usize, StopPatch>,
+}
+
+impl Patches<'_> {
+    fn set<T>(
+        &mut self,
+        values: &[(String, T)],
+        assign: impl Fn(&mut StopPatch, &T),
+    ) -> Result<(), Failure> {
+        for (key, value) in values {
+            let index = find(self.stops, key)?;
+            // With both, the patch fails if another stop has that index by now.
+            let Stop { id, name, .. } = &self.stops[index];
+            let stop = if id.is_empty() { name } else { id };
+            let new = || StopPatch { index: Some(index as u32), ..StopPatch::of(stop) };
+            assign(self.by_index.entry(index).or_insert_with(new), value);
+        }
+        Ok(())
+    }
+}
+
+fn apply_patch(stop: &mut Stop, patch: StopPatch) {
+    stop.arrival_ms = patch.arrival_ms.unwrap_or(stop.arrival_ms);
+    stop.departure_ms = patch.departure_ms.unwrap_or(stop.departure_ms);
+    stop.expected_arrival_ms = patch.expected_arrival_ms.unwrap_or(stop.expected_arrival_ms);
+    stop.expected_departure_ms = patch.expected_departure_ms.unwrap_or(stop.expected_departure_ms);
+    stop.no_boarding = patch.no_boarding.unwrap_or(stop.no_boarding);
+    stop.no_alighting = patch.no_alighting.unwrap_or(stop.no_alighting);
+    if let Some(platform) = patch.platform {
+        stop.platform = platform;
+    }
+}
+
+/// Warns of each stop that the trip reaches before it leaves the previous one.
+pub(crate) fn backward_times(stops: &[Stop]) -> Vec<String> {
+    let time = |expected, planned| value::non_zero(expected).or(value::non_zero(planned));
+    let warnings = stops.array_windows().filter_map(|[from, to]| {
+        let left = time(from.expected_departure_ms, from.departure_ms)?;
+        let reached = time(to.expected_arrival_ms, to.arrival_ms)
+            .or(time(to.expected_departure_ms, to.departure_ms))?;
+        (reached < left).then(|| {
+            format!("warning: the trip reaches {} before it leaves {}", to.name, from.name)
+        })
+    });
+    warnings.collect()
 }
 
 fn set<T>(

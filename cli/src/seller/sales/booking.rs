@@ -2,16 +2,16 @@
 
 use std::time::Duration;
 
-use client_sdk::ids::{BuyerId, Fence, HoldId, TripId};
-use client_sdk::pb::LatePolicy;
-use client_sdk::{BeginPayment, Cancel, Confirm, Extend, Release, Swap, Transfer};
+use client_sdk::ids::{BuyerId, CommandId, Fence, HoldId, TripId};
+use client_sdk::pb::{Code, LatePolicy};
+use client_sdk::{BeginPayment, Cancel, Confirm, Extend, Operation, Release, Swap, Transfer};
 
 use crate::base::failure::Failure;
 use crate::base::value;
 use crate::context::Context;
 use crate::seller::options::names::Names;
 use crate::seller::options::rules::{Entitlement, Late};
-use crate::seller::outcome::{Key, Outcome, send};
+use crate::seller::outcome::{Key, Outcome, Status, send};
 
 /// A hold or booking of a trip.
 #[derive(Debug, clap::Args)]
@@ -20,6 +20,32 @@ struct Target {
     trip: TripId,
     /// Hold or booking id.
     hold: HoldId,
+    /// Fail if it has changed since `lookup` printed this revision.
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
+    if_revision: Option<u64>,
+}
+
+impl Target {
+    /// 0 if there is no check.
+    fn revision(&self) -> u64 {
+        self.if_revision.unwrap_or(0)
+    }
+
+    /// Sends a request that has the key `id`, or a derived key.
+    async fn send<R: Operation>(
+        &self,
+        context: &Context,
+        id: Option<CommandId>,
+        request: R,
+    ) -> Result<(R::Output, Status), Failure> {
+        let Self { trip, hold, if_revision } = self;
+        send(&context.client().await?, id, request).await.map_err(|failure| {
+            if if_revision.is_none() || !failure.has_code(Code::VersionMismatch) {
+                return failure;
+            }
+            failure.hint(format!("review it with `seatgrid lookup {trip} {hold}`, and try again"))
+        })
+    }
 }
 
 #[derive(Debug, clap::Args)]
@@ -70,7 +96,7 @@ pub(crate) struct CancelArgs {
     target: Target,
     /// Seats to cancel. Default: the whole booking.
     seats: Vec<String>,
-    /// Number of general-admission places to cancel.
+    /// Number of general-admission places to cancel. Of a displaced booking, first those it lacks.
     #[arg(long, conflicts_with = "seats", value_parser = clap::value_parser!(u32).range(1..))]
     quantity: Option<u32>,
     /// Require this fencing token, so that a booking that was transferred is not cancelled.
@@ -122,35 +148,41 @@ pub(crate) struct TransferArgs {
 }
 
 pub(crate) async fn extend(context: &Context, args: ExtendArgs) -> Result<(), Failure> {
-    let Target { trip, hold } = args.target;
-    let request =
-        Extend { id: args.key.or_new(), ttl: args.ttl, ..Extend::new(&trip, hold, Duration::ZERO) };
-    let (extended, status) = send(&context.client().await?, Some(request.id), request).await?;
+    let target = args.target;
+    let request = Extend {
+        id: args.key.or_new(),
+        ttl: args.ttl,
+        ..Extend::new(&target.trip, target.hold, Duration::ZERO)
+    };
+    let (extended, status) =
+        target.send(context, Some(request.id), request.if_revision(target.revision())).await?;
     let until_ms = Some(extended.expires_at.as_unix_ms());
     context.print(&Outcome { until_ms, ..Outcome::new("extended", extended.position, status) })
 }
 
 pub(crate) async fn pay(context: &Context, args: PayArgs) -> Result<(), Failure> {
-    let Target { trip, hold } = args.target;
+    let target = args.target;
     let request = BeginPayment {
         id: args.key.or_new(),
         window: args.window,
-        ..BeginPayment::new(&trip, hold)
+        ..BeginPayment::new(&target.trip, target.hold)
     };
-    let (begun, status) = send(&context.client().await?, Some(request.id), request).await?;
+    let (begun, status) =
+        target.send(context, Some(request.id), request.if_revision(target.revision())).await?;
     let until_ms = Some(begun.pinned_until.as_unix_ms());
     context.print(&Outcome { until_ms, ..Outcome::new("payment begun", begun.position, status) })
 }
 
 pub(crate) async fn confirm(context: &Context, args: ConfirmArgs) -> Result<(), Failure> {
-    let Target { trip, hold } = args.target;
+    let target = args.target;
     let request = Confirm {
         id: args.key.id,
         fence: args.fence.map(Fence::new),
         late: args.late.map_or(LatePolicy::Unspecified, LatePolicy::from),
-        ..Confirm::new(&trip, hold)
+        ..Confirm::new(&target.trip, target.hold)
     };
-    let (confirmed, status) = send(&context.client().await?, request.id, request).await?;
+    let (confirmed, status) =
+        target.send(context, request.id, request.if_revision(target.revision())).await?;
     context.print(&Outcome {
         fence: Some(confirmed.fence.get()),
         reacquired: Some(confirmed.reacquired),
@@ -159,45 +191,51 @@ pub(crate) async fn confirm(context: &Context, args: ConfirmArgs) -> Result<(), 
 }
 
 pub(crate) async fn release(context: &Context, args: ReleaseArgs) -> Result<(), Failure> {
-    let Target { trip, hold } = args.target;
-    let (released, status) =
-        send(&context.client().await?, None, Release::new(&trip, hold)).await?;
+    let target = args.target;
+    let (released, status) = target
+        .send(context, None, Release::new(&target.trip, target.hold).if_revision(target.revision()))
+        .await?;
     context.print(&Outcome::new("released", released.position, status))
 }
 
 pub(crate) async fn cancel(context: &Context, args: CancelArgs) -> Result<(), Failure> {
-    let Target { trip, hold } = args.target;
+    let target = args.target;
     let request = match args.quantity {
-        Some(quantity) => Cancel::quantity(&trip, hold, quantity),
-        None if args.seats.is_empty() => Cancel::all(&trip, hold),
-        None => Cancel::seats(&trip, hold, args.seats),
+        Some(quantity) => Cancel::quantity(&target.trip, target.hold, quantity),
+        None if args.seats.is_empty() => Cancel::all(&target.trip, target.hold),
+        None => Cancel::seats(&target.trip, target.hold, args.seats),
     };
     let id = args.key.id.or(request.id);
-    let mut request = Cancel { id, ..request }.if_names(args.names.id());
+    let mut request =
+        Cancel { id, ..request }.if_names(args.names.id()).if_revision(target.revision());
     request.fence = args.fence.map(Fence::new);
-    let (cancelled, status) = send(&context.client().await?, id, request).await?;
+    let (cancelled, status) = target.send(context, id, request).await?;
     let left = Some(cancelled.left);
     context.print(&Outcome { left, ..Outcome::new("cancelled", cancelled.position, status) })
 }
 
 pub(crate) async fn swap(context: &Context, args: SwapArgs) -> Result<(), Failure> {
-    let Target { trip, hold } = args.target;
-    let mut request = Swap::new(&trip, hold, args.give, args.take);
+    let target = args.target;
+    let mut request = Swap::new(&target.trip, target.hold, args.give, args.take);
     request.fence = args.fence.map(Fence::new);
     request.id = args.key.or_new();
-    let request = request.override_rules(args.override_rules).if_names(args.names.id());
-    let (swapped, status) = send(&context.client().await?, Some(request.swap.id), request).await?;
+    let request = request
+        .override_rules(args.override_rules)
+        .if_names(args.names.id())
+        .if_revision(target.revision());
+    let (swapped, status) = target.send(context, Some(request.swap.id), request).await?;
     let fence = Some(swapped.fence.get());
     context.print(&Outcome { fence, ..Outcome::new("swapped", swapped.position, status) })
 }
 
 pub(crate) async fn transfer(context: &Context, args: TransferArgs) -> Result<(), Failure> {
-    let Target { trip, hold } = args.target;
-    let mut request = Transfer::new(&trip, hold, args.to)
+    let target = args.target;
+    let mut request = Transfer::new(&target.trip, target.hold, args.to)
         .id(args.key.or_new())
         .entitlements(Entitlement::mask(&args.entitled));
     request.fence = args.fence.map(Fence::new);
-    let (done, status) = send(&context.client().await?, Some(request.id), request).await?;
+    let (done, status) =
+        target.send(context, Some(request.id), request.if_revision(target.revision())).await?;
     let fence = Some(done.fence.get());
     context.print(&Outcome {
         fence,

@@ -178,6 +178,13 @@ async fn load_trip<'a>(
         outcomes.push((entry, cancel(canceller, entry).await?));
         bar.inc(1);
     }
+    booked.retain(|&entry| {
+        let Some(obstacle) = entry.obstacle else { return true };
+        let refused = Outcome::Refused { code: Code::NotSupported, message: obstacle.to_owned() };
+        outcomes.push((entry, refused));
+        bar.inc(1);
+        false
+    });
     let mut rest = &booked[..];
     while let Some(first) = rest.first() {
         let (sent, later) = rest.split_at(request_length(rest));

@@ -9,7 +9,7 @@ use client_sdk::{Client, HoldBest, JoinWaitlist, LeaveWaitlist, WaitlistStatus, 
 use proto::limits::MAX_PAGE_SIZE;
 use serde::Serialize;
 
-use super::holds::HoldView;
+use super::hold_view::HoldView;
 use crate::base::failure::Failure;
 use crate::base::output::{Show, optional, pairs, table, table_text};
 use crate::base::value;

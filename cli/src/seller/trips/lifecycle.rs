@@ -1,23 +1,29 @@
 //! `seatgrid trip cancel`, `delete` and `archive`.
 
 use client_sdk::ids::TripId;
-use client_sdk::{CancelTrip, Client, DeleteTrip, TripView, pb};
+use client_sdk::pb::{self, Code};
+use client_sdk::{CancelTrip, Client, DeleteTrip, TripView};
 use futures::TryStreamExt as _;
 use proto::limits::MAX_PAGE_SIZE;
 use serde::Serialize;
 
+use super::consent::handles_disruptions;
 use crate::base::failure::Failure;
 use crate::base::output::Show;
 use crate::context::Context;
 use crate::seller::inventory::block;
 use crate::seller::outcome::{Key, Outcome, send};
-use crate::seller::sales::holds::{HoldView, holds_text};
+use crate::seller::sales::hold_view::HoldView;
+use crate::seller::sales::holds::holds_text;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct CancelArgs {
     /// Trip id.
     trip: TripId,
-    /// List the holds, bookings and blocks that would end, and change nothing.
+    /// Keep the bookings and the payments in progress, without places, until each is cancelled.
+    #[arg(long)]
+    displace: bool,
+    /// List the holds, bookings and blocks that would lose their places, and change nothing.
     #[arg(long, conflicts_with_all = ["if_version", "if_incarnation"])]
     dry_run: bool,
     /// Cancel only if the trip still has the version that --dry-run printed.
@@ -29,6 +35,9 @@ pub(crate) struct CancelArgs {
     /// The trip never left its first stop, whatever its times say. No ride then counts as over.
     #[arg(long)]
     not_departed: bool,
+    /// The trip has run as its times say. Once they have passed, this or --not-departed is needed.
+    #[arg(long, conflicts_with = "not_departed")]
+    ran: bool,
     #[command(flatten)]
     key: Key,
 }
@@ -93,8 +102,7 @@ impl RidesOver {
     fn among(holds: &[pb::GetHoldResponse], progress: &pb::TripProgress) -> Self {
         let is_over = |hold: &&pb::GetHoldResponse| {
             let is_booking = hold.state() == pb::HoldState::Confirmed && hold.split_of.is_empty();
-            let last_legs = hold.segments.last().map_or(hold.legs, |segment| segment.legs);
-            is_booking && last_legs.is_some_and(|legs| progress.is_over(legs))
+            is_booking && hold.ride_legs().is_some_and(|legs| progress.is_over(legs))
         };
         Self { bookings_over: holds.iter().filter(is_over).cloned().map(HoldView::from).collect() }
     }
@@ -109,6 +117,14 @@ impl RidesOver {
 }
 
 const NOT_DEPARTED_HINT: &str = "if the trip never left, cancel it with --not-departed";
+const DID_IT_RUN_HINT: &str =
+    "add --ran if its rides were taken, or --not-departed if the trip never left";
+
+/// Whether only the trip's times say that it has arrived.
+fn may_have_run(trip: &pb::GetTripResponse) -> bool {
+    let last = trip.stops.len().saturating_sub(1) as u32;
+    trip.progress.as_ref().is_some_and(|it| it.has_left(last) && !it.corrected)
+}
 
 async fn live_holds(client: &Client, trip: &TripId) -> Result<Vec<pb::GetHoldResponse>, Failure> {
     let request = pb::ListHoldsRequest {
@@ -122,32 +138,38 @@ async fn live_holds(client: &Client, trip: &TripId) -> Result<Vec<pb::GetHoldRes
 async fn preview_cancel(context: &Context, args: &CancelArgs) -> Result<(), Failure> {
     let client = context.client().await?;
     // The version is read first, so that its guard fails if the lists miss a change.
-    let pb::GetTripResponse { version, incarnation, progress, .. } =
-        client.trip(&args.trip, TripView::default()).await?;
+    let trip = client.trip(&args.trip, TripView::default()).await?;
+    let pb::GetTripResponse { version, incarnation, .. } = trip;
     let holds = live_holds(&client, &args.trip).await?;
-    let progress = if args.not_departed { None } else { progress };
-    let progress = progress.unwrap_or_default();
+    let has_bookings = holds.iter().any(|hold| hold.state() == pb::HoldState::Confirmed);
+    let progress = trip.progress.clone().filter(|_| !args.not_departed).unwrap_or_default();
     let over = RidesOver::among(&holds, &progress);
     let has_rides_over = !over.bookings_over.is_empty();
     let holds = holds.into_iter().map(HoldView::from).collect();
     let blocks = block::Listing::read(&client, &args.trip).await?;
     context.print(&CancelPlan { version, incarnation, holds, blocks, over })?;
-    if has_rides_over {
-        context.output.status(NOT_DEPARTED_HINT);
+
+    let needs_answer = has_rides_over && may_have_run(&trip) && handles_disruptions(&trip);
+    if has_rides_over && !args.ran {
+        context.output.status(if needs_answer { DID_IT_RUN_HINT } else { NOT_DEPARTED_HINT });
+    }
+    if has_bookings && !args.displace && handles_disruptions(&trip) {
+        context.output.status("--displace keeps the bookings, without places");
     }
     let guards = format!("--if-version {version} --if-incarnation {incarnation}");
-    context.output.status(&format!("nothing was changed; end exactly these with {guards}"));
+    let effect =
+        if args.displace { "take the places of exactly these" } else { "end exactly these" };
+    context.output.status(&format!("nothing was changed; {effect} with {guards}"));
     Ok(())
 }
 
 /// Reads the bookings whose ride is over, which the cancellation is about to end.
-async fn rides_over(client: &Client, trip: &TripId) -> Result<RidesOver, Failure> {
-    let progress = client.trip(trip, TripView::default()).await?.progress.unwrap_or_default();
+async fn rides_over(client: &Client, id: &TripId, trip: &pb::GetTripResponse) -> RidesOver {
     // No ride ends at the first stop.
-    if !progress.has_left(1) {
-        return Ok(RidesOver::default());
-    }
-    Ok(RidesOver::among(&live_holds(client, trip).await?, &progress))
+    let Some(progress) = trip.progress.as_ref().filter(|it| it.has_left(1)) else {
+        return RidesOver::default();
+    };
+    RidesOver::among(&live_holds(client, id).await.unwrap_or_default(), progress)
 }
 
 pub(crate) async fn cancel(context: &Context, args: CancelArgs) -> Result<(), Failure> {
@@ -158,17 +180,23 @@ pub(crate) async fn cancel(context: &Context, args: CancelArgs) -> Result<(), Fa
         .id(args.key.or_new())
         .if_version(args.if_version.unwrap_or(0))
         .if_incarnation(args.if_incarnation.unwrap_or(0))
-        .not_departed(args.not_departed);
+        .displace(args.displace)
+        .not_departed(args.not_departed)
+        .ran(args.ran);
     let client = context.client().await?;
-    let mut over = RidesOver::default();
-    if !args.not_departed {
-        // A failed read must not prevent the cancellation, whose receipt still has the count.
-        over = rides_over(&client, &args.trip).await.unwrap_or_default();
-    }
-    let result = send(&client, Some(request.id), request).await?;
+    // A failed read must not prevent the cancellation, whose receipt still has the count.
+    let trip = match args.not_departed {
+        true => pb::GetTripResponse::default(),
+        false => client.trip(&args.trip, TripView::default()).await.unwrap_or_default(),
+    };
+    let over = rides_over(&client, &args.trip, &trip).await;
+    let result = send(&client, Some(request.id), request).await.map_err(|failure| {
+        let is_asked = failure.has_code(Code::InvalidArgument) && may_have_run(&trip) && !args.ran;
+        if is_asked { failure.hint(DID_IT_RUN_HINT) } else { failure }
+    })?;
     let has_rides_over = result.0.rides_over > 0;
     context.print(&Cancelled { outcome: Outcome::managed("trip cancelled", result), over })?;
-    if has_rides_over {
+    if has_rides_over && !args.ran {
         context.output.status(NOT_DEPARTED_HINT);
     }
     Ok(())

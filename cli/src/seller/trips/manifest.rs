@@ -1,14 +1,15 @@
 //! `seatgrid trip manifest`.
 
 use client_sdk::ids::{Legs, TripId};
-use client_sdk::seat_changes;
+use client_sdk::{Manifest, pb};
 use serde::Serialize;
 
 use crate::base::failure::Failure;
 use crate::base::output::{Output, Show, line, pairs, table, table_text};
+use crate::base::ride::DisplacedView;
 use crate::base::{escape, value};
 use crate::context::Context;
-use crate::seller::sales::holds::HoldView;
+use crate::seller::sales::hold_view::HoldView;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
@@ -26,7 +27,9 @@ pub(crate) struct Args {
 struct ManifestView {
     trip: String,
     title: String,
-    places: usize,
+    /// Those that were sold, including the ones that displaced bookings lack.
+    places: u32,
+    displaced: DisplacedView,
     bookings: Vec<Entry>,
 }
 
@@ -49,6 +52,7 @@ impl Show for ManifestView {
             ("title", self.title.clone()),
             ("bookings", self.bookings.len().to_string()),
             ("places", self.places.to_string()),
+            ("displaced", self.displaced.text()),
         ]);
         let mut table = table([
             "PLACES",
@@ -83,21 +87,31 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
         return line(&escape::lines(manifest.to_csv().trim_end()));
     }
     let mut bookings = Vec::new();
-    let mut places = 0;
     for booking in &manifest.bookings {
         let [origin, destination] = manifest.stops_of(booking).map(str::to_owned);
-        places += booking.seats.len().max(booking.quantity as usize);
-        let mut view = HoldView::from(booking.clone());
-        view.changes = seat_changes(&booking.segments, &manifest.trip.stops);
+        let view = HoldView::with_stops(booking.clone(), &manifest.trip.stops);
         let seat_labels =
             if booking.former_places { None } else { manifest.seat_labels(&booking.seats) };
         let label_text = manifest.label_text(booking);
         bookings.push(Entry { booking: view, origin, destination, seat_labels, label_text });
     }
     context.print(&ManifestView {
+        places: manifest.bookings.iter().map(pb::GetHoldResponse::party_size).sum(),
+        displaced: count_displaced(&manifest),
         trip: manifest.trip.trip_id,
         title: manifest.trip.title,
-        places,
         bookings,
     })
+}
+
+/// The trip's own totals would include the bookings that `--legs` leaves out.
+fn count_displaced(manifest: &Manifest) -> DisplacedView {
+    let departed_stops = manifest.trip.progress.as_ref().map_or(0, |it| it.departed_stops);
+    let rides = manifest.bookings.iter().filter_map(|booking| booking.ride.as_deref());
+    let mut totals = DisplacedView::default();
+    for ride in rides.filter(|ride| ride.displaced) {
+        totals.bookings += 1;
+        totals.passengers += ride.missing_after(departed_stops);
+    }
+    totals
 }

@@ -1,5 +1,7 @@
 //! Opening, showing, changing and ending trips.
 
+pub(crate) mod apply;
+mod consent;
 pub(crate) mod definition;
 pub(crate) mod import;
 pub(crate) mod layout;
@@ -7,6 +9,8 @@ pub(crate) mod lifecycle;
 pub(crate) mod manifest;
 pub(crate) mod plan;
 pub(crate) mod plan_effects;
+mod plan_moves;
+mod plan_notes;
 mod progress;
 pub(crate) mod sale;
 pub(crate) mod sale_state;

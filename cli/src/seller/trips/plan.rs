@@ -5,14 +5,15 @@ use std::collections::BTreeMap;
 use client_sdk::pb;
 use serde::Serialize;
 
+use super::consent::Consent;
 use super::definition::zone_names;
 use super::plan_effects::{Effects, labels_or};
+use super::plan_moves::{self, Move};
 use super::progress::ProgressView;
 use crate::base::output::{Show, Table, optional, pairs, table, table_text};
 use crate::base::value;
 use crate::base::value::{non_zero, unix_ms_text};
-use crate::seller::options::rules::Entitlement;
-use crate::seller::sales::holds::HoldView;
+use crate::seller::sales::hold_view::HoldView;
 
 /// Parses a plan id. Refuses 0, which would skip the check.
 pub(crate) fn parse_id(text: &str) -> Result<u64, &'static str> {
@@ -39,6 +40,11 @@ pub(crate) struct UpdatePreview {
     waitlist_dropped: u32,
     shortened: u32,
     rides_over: u32,
+    /// The bookings that lack a place afterwards, unless `--force` ends them.
+    displaced: u32,
+    seated: u32,
+    ends_if_forced: u32,
+    only_shortened: u32,
     /// After the update.
     progress: Option<ProgressView>,
     kept_departures: u32,
@@ -49,29 +55,6 @@ pub(crate) struct UpdatePreview {
     zone_mapping: BTreeMap<String, String>,
     #[serde(flatten)]
     effects: Effects,
-}
-
-#[derive(Debug, Serialize)]
-struct Move {
-    #[serde(flatten)]
-    hold: HoldView,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    seat_labels: Vec<String>,
-    new_seats: Vec<String>,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    new_seat_labels: Vec<String>,
-    same_seats: bool,
-    unfit_reason: Option<String>,
-    lost_attributes: Vec<String>,
-    new_legs: Option<String>,
-    zones: Vec<String>,
-    new_zones: Vec<String>,
-    joined: bool,
-    shortened: bool,
-    /// The name of the stop at which a shortened ride ends.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    new_destination: Option<String>,
-    ride_over: bool,
 }
 
 #[derive(Debug, Serialize)]
@@ -96,82 +79,6 @@ struct Retiming {
     new_departure_ms: Option<u64>,
     arrival_ms: Option<u64>,
     new_arrival_ms: Option<u64>,
-}
-
-impl Move {
-    /// `stops` are those after the update.
-    fn new(one: pb::Move, stops: &[pb::Stop]) -> Self {
-        let end = match one.new_legs {
-            Some(legs) if one.shortened => stops.get(legs.to as usize),
-            _ => None,
-        };
-        let hold = one.hold.unwrap_or_default();
-        let is_block = hold.state() == pb::HoldState::Unspecified;
-        let mut hold = HoldView::from(hold);
-        if is_block {
-            hold.state = "blocked".to_owned();
-        }
-        Self {
-            hold,
-            seat_labels: one.seat_labels,
-            new_seats: one.new_seats,
-            new_seat_labels: one.new_seat_labels,
-            same_seats: one.same_seats,
-            unfit_reason: (!one.unfit_reason.is_empty()).then_some(one.unfit_reason),
-            lost_attributes: Entitlement::names(one.lost_attributes),
-            new_legs: one.new_legs.map(value::legs_text),
-            zones: one.zones,
-            new_zones: one.new_zones,
-            joined: one.joined,
-            shortened: one.shortened,
-            new_destination: end.map(|stop| stop.name.clone()),
-            ride_over: one.ride_over,
-        }
-    }
-
-    fn before(&self) -> String {
-        labels_or(&self.seat_labels, self.hold.places())
-    }
-
-    fn after(&self) -> String {
-        if let Some(reason) = &self.unfit_reason {
-            return format!("does not fit: {reason}");
-        }
-        if self.ride_over {
-            return "its ride is over; it stays on record".to_owned();
-        }
-        if self.joined && self.shortened {
-            return "its ride ends before this segment".to_owned();
-        }
-        if self.joined {
-            return "no seat change needed".to_owned();
-        }
-        let mut notes = Vec::new();
-        if let Some(stop) = &self.new_destination {
-            notes.push(format!("shortened to {stop}"));
-        }
-        if !self.lost_attributes.is_empty() {
-            notes.push(format!("no longer {}", self.lost_attributes.join(", ")));
-        }
-        if self.zones != self.new_zones {
-            notes.push(format!("zone {} → {}", self.zones.join(", "), self.new_zones.join(", ")));
-        }
-        if let (Some(old), Some(new)) = (&self.hold.legs, &self.new_legs)
-            && old != new
-        {
-            notes.push(format!("legs {old} → {new}"));
-        }
-        let seats =
-            if self.new_seats.is_empty() { self.hold.places() } else { self.new_seats.join(" ") };
-        if notes.is_empty() && seats == self.hold.places() && !self.same_seats {
-            notes.push("other stops or kind of seat".to_owned());
-        }
-        if self.same_seats && (notes.is_empty() || seats != self.hold.places()) {
-            notes.insert(0, "same seats".to_owned());
-        }
-        let seats = labels_or(&self.new_seat_labels, seats);
-        notes.iter().fold(seats, |text, note| format!("{text} ({note})"))
-    }
 }
 
 impl From<pb::AllocationChange> for Allocation {
@@ -201,8 +108,14 @@ impl From<pb::Retiming> for Retiming {
     }
 }
 
-impl From<pb::PreviewUpdateResponse> for UpdatePreview {
-    fn from(plan: pb::PreviewUpdateResponse) -> Self {
+impl UpdatePreview {
+    pub(super) fn new(
+        plan: pb::PreviewUpdateResponse,
+        old_stops: &[pb::Stop],
+        consent: Consent,
+    ) -> Self {
+        let moves = plan.moves.into_iter();
+        let moves = moves.map(|one| Move::new(one, old_stops, &plan.stops, consent)).collect();
         Self {
             version: plan.version,
             plan_id: non_zero(plan.plan_id).map(id_text),
@@ -215,31 +128,34 @@ impl From<pb::PreviewUpdateResponse> for UpdatePreview {
             waitlist_dropped: plan.waitlist_dropped,
             shortened: plan.shortened,
             rides_over: plan.rides_over,
+            displaced: plan.displaced,
+            seated: plan.seated,
+            ends_if_forced: plan.ends_if_forced,
+            only_shortened: plan.only_shortened,
             progress: plan.progress.map(|progress| ProgressView::new(&progress, &plan.stops)),
             kept_departures: plan.kept_departures,
             reopened_stops: plan.reopened_stops,
-            moves: plan.moves.into_iter().map(|one| Move::new(one, &plan.stops)).collect(),
+            moves,
             allocations: plan.allocations.into_iter().map(Into::into).collect(),
             retimings: plan.retimings.into_iter().map(Into::into).collect(),
             zone_mapping: zone_names(plan.zone_mapping),
             effects: Effects::new(plan.classes, plan.units, plan.waitlist),
         }
     }
-}
 
-impl UpdatePreview {
+    fn unfit_text(&self) -> String {
+        match self.moves.iter().filter(|one| one.is_block() && one.is_unfit()).count() {
+            0 => self.unfit.to_string(),
+            1 => format!("{} (1 is a block)", self.unfit),
+            blocks => format!("{} ({blocks} are blocks)", self.unfit),
+        }
+    }
+
     fn moved_text(&self) -> String {
         match self.same_seats {
             0 => self.moved.to_string(),
             same => format!("{} ({same} on the same seats)", self.moved),
         }
-    }
-
-    /// The options that apply exactly this plan.
-    pub(crate) fn options(&self) -> String {
-        let force = if self.unfit > 0 || self.shrunk > 0 { " --force" } else { "" };
-        let by_id = self.plan_id.as_ref().map(|id| format!("--plan {id}{force}, or "));
-        format!("{}--if-version {}{force}", optional(by_id), self.version)
     }
 
     /// Renders `head`, followed by the lists that are not empty.
@@ -248,7 +164,13 @@ impl UpdatePreview {
         for (old, new) in &self.zone_mapping {
             zones.add_row([old, new]);
         }
-        let tables = [zones, self.move_table(), self.allocation_table(), self.retiming_table()];
+        let tables = [
+            zones,
+            plan_moves::booking_table(&self.moves),
+            plan_moves::block_table(&self.moves),
+            self.allocation_table(),
+            self.retiming_table(),
+        ];
         let effects = self.effects.tables();
         let lists = tables.iter().chain(&effects).filter(|table| !table.is_empty()).map(table_text);
         let dropped = non_zero(self.waitlist_dropped.into())
@@ -258,16 +180,6 @@ impl UpdatePreview {
         let segments = (holds.any(HoldView::is_segment))
             .then(|| "each segment of a split booking is counted".to_owned());
         Vec::from_iter([head].into_iter().chain(lists).chain(segments).chain(dropped)).join("\n\n")
-    }
-
-    fn move_table(&self) -> Table {
-        let mut table = table(["HOLD", "STATE", "BUYER", "BEFORE", "AFTER"]);
-        for one in &self.moves {
-            let hold = &one.hold;
-            let after = one.after();
-            table.add_row([&hold.name(), &hold.state, &hold.buyer, &one.before(), &after]);
-        }
-        table
     }
 
     fn allocation_table(&self) -> Table {
@@ -321,7 +233,10 @@ impl Show for UpdatePreview {
             ("version", self.version.to_string()),
             ("kept", self.kept.to_string()),
             ("moved", self.moved_text()),
-            ("do not fit", self.unfit.to_string()),
+            ("do not fit", self.unfit_text()),
+            ("displaced", optional(non_zero(self.displaced.into()))),
+            ("end if forced", optional(non_zero(self.ends_if_forced.into()))),
+            ("seated", optional(non_zero(self.seated.into()))),
             ("shortened", optional(non_zero(self.shortened.into()))),
             ("rides over", optional(non_zero(self.rides_over.into()))),
             ("retimed", optional(non_zero(self.retimed.into()))),

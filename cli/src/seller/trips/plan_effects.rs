@@ -6,7 +6,7 @@ use serde::Serialize;
 use crate::base::output::{Table, table};
 use crate::base::value;
 use crate::seller::inventory::class::ClassView;
-use crate::seller::sales::holds::HoldView;
+use crate::seller::sales::hold_view::HoldView;
 
 #[derive(Debug, Serialize)]
 pub(crate) struct Effects {

@@ -19,10 +19,6 @@ pub(super) struct Correction {
 }
 
 impl Correction {
-    pub(super) fn names_stop(&self) -> bool {
-        self.last_stop_left.is_some()
-    }
-
     /// How many of these stops the trip has left, if the options say so.
     pub(super) fn departed_stops(&self, stops: &[pb::Stop]) -> Result<Option<u32>, Failure> {
         match &self.last_stop_left {
@@ -39,33 +35,25 @@ pub(super) fn is_under_way(trip: &pb::GetTripResponse) -> bool {
     progress.has_left(0) && !progress.has_left(last) && progress.left_at(last).is_some()
 }
 
-/// How many of the new `stops` the trip has left, if their times contradict its progress.
-/// `awaited` is the first stop for which the caller expects a departure after `now_ms`.
-pub(super) fn implied_correction(
+/// How many of the new `stops` the trip has left, if they take back an awaited departure.
+///
+/// A future expected departure from a stop that was left corrects the progress. If that departure
+/// is removed or moved into the past, the times must apply again. The correction would otherwise
+/// keep the stop on sale, because it overrides past times.
+pub(super) fn withdrawn_correction(
     trip: &pb::GetTripResponse,
     stops: &[pb::Stop],
-    awaited: Option<usize>,
     now_ms: u64,
 ) -> Option<u32> {
-    let progress = trip.progress.as_ref()?;
-    let (left, ahead) = trip.stops.split_at_checked(progress.departed_stops as usize)?;
-
-    // A future expected departure from a stop means that the trip has not left it.
-    if let Some(stop) = awaited
-        && left.iter().any(|old| is_same_stop(old, &stops[stop]))
-    {
-        return Some(stop as u32);
-    }
-
-    // If that departure is removed or moved into the past, the times apply again. The earlier
-    // correction would otherwise keep the stop on sale, because it overrides past times.
+    let progress = trip.progress.as_ref().filter(|it| it.corrected)?;
+    let ahead = trip.stops.get(progress.departed_stops as usize..)?;
     let has_passed = |stop: &pb::Stop| leaving_ms(stop).is_some_and(|time| time <= now_ms);
     let is_to_come = |stop: &pb::Stop| leaving_ms(stop).is_some_and(|time| time > now_ms);
     let was_awaited = |stop| {
         ahead.iter().any(|old| is_same_stop(old, stop) && old.expected_departure_ms > now_ms)
     };
     let behind = &stops[..stops.iter().position(is_to_come).unwrap_or(stops.len())];
-    let is_taken_back = progress.corrected && behind.iter().any(was_awaited);
+    let is_taken_back = behind.iter().any(was_awaited);
     let last_left = behind.iter().rposition(has_passed)?;
     is_taken_back.then_some(last_left as u32 + 1)
 }
@@ -78,34 +66,6 @@ fn leaving_ms(stop: &pb::Stop) -> Option<u64> {
     [stop.expected_departure_ms, stop.departure_ms, stop.expected_arrival_ms, stop.arrival_ms]
         .into_iter()
         .find(|&time| time != 0)
-}
-
-/// What an update does to the stops that were left, where the caller may not expect it.
-pub(super) fn warnings(update: &pb::TripUpdate, plan: &pb::PreviewUpdateResponse) -> Vec<String> {
-    let name = |index: u32| plan.stops.get(index as usize).map_or("", |stop| &stop.name);
-    let mut warnings = Vec::new();
-    if let Some(last) = plan.kept_departures.checked_sub(1) {
-        warnings.push(format!(
-            "the trip has left {}, so the times up to there stay; if it has not, add \
-             --not-departed or --last-stop-left",
-            name(last)
-        ));
-    }
-    // No ride starts at the last stop.
-    let reopened = plan.reopened_stops.iter().filter(|&&stop| stop as usize + 1 < plan.stops.len());
-    let reopened = Vec::from_iter(reopened.map(|&stop| name(stop))).join(", ");
-    if !reopened.is_empty() {
-        warnings.push(format!("warning: the trip no longer counts as having left {reopened}"));
-    }
-    if plan.rides_over > 0 && update.departed_stops.is_none() {
-        let last = plan.progress.as_ref().and_then(pb::TripProgress::last_stop_left);
-        warnings.push(format!(
-            "rides up to {} count as over; if the trip has not left there, add --last-stop-left \
-             or --not-departed",
-            name(last.unwrap_or(0))
-        ));
-    }
-    warnings
 }
 
 #[derive(Debug, Serialize)]

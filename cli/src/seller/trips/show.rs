@@ -12,6 +12,7 @@ use super::timetable;
 use super::timetable::StopView;
 use crate::base::failure::Failure;
 use crate::base::output::{Show, optional, pairs, table, table_text};
+use crate::base::ride::DisplacedView;
 use crate::base::value::unix_ms_text;
 use crate::base::{cluster_time, value};
 use crate::context::Context;
@@ -57,6 +58,9 @@ pub(crate) struct TripDetails {
     stops: Vec<String>,
     timetable: Vec<StopView>,
     totals: Counts,
+    /// Not known for an earlier time.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    displaced: Option<DisplacedView>,
     zones: Vec<Zone>,
     classes: Vec<CountedClass>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -116,6 +120,7 @@ impl TripDetails {
             live_holds: trip.live_holds,
             stops: trip.stops.into_iter().map(|stop| stop.name).collect(),
             totals: trip.totals.into(),
+            displaced: as_of_ms.is_none().then(|| trip.displaced.unwrap_or_default().into()),
             zones: zones.collect(),
             classes: trip.classes.into_iter().map(CountedClass::from).collect(),
             seats: trip.seats.into_iter().map(SeatView::from).collect(),
@@ -137,7 +142,8 @@ impl Show for TripDetails {
             ("version", self.version.to_string()),
             ("names id", self.names_id.clone().unwrap_or_default()),
             ("live holds", self.live_holds.to_string()),
-            ("stops", self.stops.join(" → ")),
+            ("displaced", optional(self.displaced.as_ref().map(DisplacedView::text))),
+            ("stops", timetable::route_text(&self.timetable)),
         ]);
         let mut table = table(["ZONE", "CAPACITY", "FREE", "HELD", "PAYING", "SOLD", "BLOCKED"]);
         let all = Zone { zone: "all".into(), general_admission: false, counts: self.totals };

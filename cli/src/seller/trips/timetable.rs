@@ -54,6 +54,22 @@ impl StopView {
     }
 }
 
+/// The names of the stops, with those marked that the trip does not serve in the usual way.
+pub(crate) fn route_text(stops: &[StopView]) -> String {
+    let names = stops.iter().enumerate().map(|(index, stop)| {
+        let lacks_boarding = stop.no_boarding && index + 1 < stops.len();
+        let lacks_alighting = stop.no_alighting && index > 0;
+        let note = match (lacks_boarding, lacks_alighting) {
+            (true, true) => " (closed)",
+            (true, false) => " (no boarding)",
+            (false, true) => " (no alighting)",
+            (false, false) => "",
+        };
+        format!("{}{note}", stop.stop)
+    });
+    Vec::from_iter(names).join(" → ")
+}
+
 /// Renders a table, unless the stops have only names.
 pub(crate) fn text(stops: &[StopView]) -> Option<String> {
     let has_details = stops.iter().flat_map(StopView::details).any(|text| !text.is_empty());

@@ -11,7 +11,7 @@ use crate::base::failure::Failure;
 use crate::base::output::{Show, table, table_text};
 use crate::context::Context;
 use crate::seller::options::rules::Rules;
-use crate::seller::options::stops::Stops;
+use crate::seller::options::stops::{Stops, backward_times};
 use crate::seller::outcome::{Status, send};
 
 #[derive(Debug, clap::Args)]
@@ -63,7 +63,8 @@ impl Show for OpenedView {
 
 pub(crate) async fn open(context: &Context, args: OpenArgs) -> Result<(), Failure> {
     let stops = args.stops.apply_to(&[], false)?;
-    args.stops.warnings(&stops).iter().for_each(|warning| context.output.status(warning));
+    let warnings = [args.stops.ambiguities(&stops), backward_times(&stops)].concat();
+    warnings.iter().for_each(|warning| context.output.status(warning));
     let layout = super::layout::load(context, &args.layout)?;
     let client = context.client().await?;
     let request = OpenTrip::from_document(&args.trip, &layout)

@@ -1,12 +1,13 @@
 //! `seatgrid trip watch`: prints changes to a trip, one per line.
 
 use client_sdk::ids::TripId;
-use client_sdk::{Event, SeatMapView, pb};
+use client_sdk::{Event, SeatMapView, pb, ride_text};
 use serde::Serialize;
 
 use super::show::TripDetails;
 use crate::base::failure::Failure;
 use crate::base::output::{Output, Show};
+use crate::base::ride::RideView;
 use crate::base::value::{
     id_text, legs_text, non_zero, places_text, seat_state_text, unix_ms_text, word,
 };
@@ -47,6 +48,8 @@ pub(crate) struct ChangeView {
     previous_buyer: String,
     #[serde(skip_serializing_if = "String::is_empty")]
     reason: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    ride: Option<RideView>,
 }
 
 impl From<pb::Change> for ChangeView {
@@ -67,6 +70,7 @@ impl From<pb::Change> for ChangeView {
             expires_at_ms: non_zero(change.expires_at_ms),
             previous_buyer: change.previous_buyer_id,
             reason: change.reason,
+            ride: change.ride.as_deref().map(RideView::from),
         }
     }
 }
@@ -75,8 +79,26 @@ impl From<pb::Change> for ChangeView {
 #[derive(Debug, Serialize)]
 pub(crate) struct NamedChange {
     #[serde(flatten)]
-    pub(crate) change: ChangeView,
-    pub(crate) names: Vec<String>,
+    change: ChangeView,
+    names: Vec<String>,
+    #[serde(skip)]
+    note: String,
+}
+
+impl NamedChange {
+    /// Stops that `stops` lacks are given by number.
+    pub(crate) fn new(change: pb::Change, names: Vec<String>, stops: &[pb::Stop]) -> Self {
+        // Places that are given up come with the ride as it was, in the old numbering of the stops.
+        let has_places = !change.seats.is_empty() || change.quantity > 0;
+        let is_outdated = change.kind() == pb::ChangeKind::SwappedOut && has_places;
+        let ride = change.ride.as_deref().filter(|_| !is_outdated);
+        let note = ride.map(|ride| ride_text(ride, stops)).unwrap_or_default();
+        Self { change: change.into(), names, note }
+    }
+
+    pub(crate) fn has_ride(&self) -> bool {
+        self.change.ride.is_some()
+    }
 }
 
 impl Show for NamedChange {
@@ -86,8 +108,9 @@ impl Show for NamedChange {
         let what = places_text(&self.names, zone, *quantity);
         let legs = legs.clone().unwrap_or_default();
         let line = format!(
-            "{version:>6}  {}  {kind:<13} {what}  {legs}  {hold}  {buyer}",
-            unix_ms_text(*at_ms)
+            "{version:>6}  {}  {kind:<13} {what}  {legs}  {hold}  {buyer}  {}",
+            unix_ms_text(*at_ms),
+            self.note
         );
         escape::inline(line.trim_end())
     }
@@ -154,19 +177,21 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
         watch = watch.with_owners();
     }
     let mut view = SeatMapView::default();
+    let mut stops = Vec::new();
     loop {
         let event = watch.next().await?;
         // Without a snapshot the view has no seat names, so seats are printed by number.
         let _ = view.apply(&event);
         match event {
             Event::Snapshot(mut trip) => {
+                stops.clone_from(&trip.stops);
                 let owners = trip.owners.drain(..).map(|one| OwnerView::new(one, &view)).collect();
                 let trip = TripDetails::new(*trip, None, cluster_time::now_ms(&client).await);
                 context.print(&Snapshot { trip, owners })?;
             }
             Event::Change(change) => {
                 let names = seat_names(&view, &change.seats);
-                context.print(&NamedChange { change: change.into(), names })?;
+                context.print(&NamedChange::new(change, names, &stops))?;
             }
         }
     }
@@ -186,7 +211,7 @@ mod tests {
             legs: Some(pb::Legs { from: 0, to: 2 }),
             ..Default::default()
         };
-        let named = NamedChange { change: change.into(), names: vec!["1A".into(), "1B".into()] };
+        let named = NamedChange::new(change, vec!["1A".into(), "1B".into()], &[]);
         assert_eq!(named.text(), "    12  1970-01-01T00:00:01Z  held          1A 1B  0..2    ann");
     }
 }

@@ -10,7 +10,7 @@ const NOON: &str = "u@2090-06-01";
 const LATE: &str = "v@2090-06-01";
 
 #[test]
-fn vanished_trips_with_bookings_or_allocations_are_untouched_without_force() {
+fn vanished_trips_with_bookings_or_allocations_are_untouched_without_consent() {
     let cluster = Cluster::start();
     cluster.sync(&timetable("t=8:00 u=12:00 v=16:00 w=20:00"), "", 0);
     let hold = cluster.book(FIRST, "1A");
@@ -28,6 +28,31 @@ fn vanished_trips_with_bookings_or_allocations_are_untouched_without_force() {
     assert_eq!(versions(), before);
     cluster.sync(&timetable("w=20:00"), "--force", 0);
     assert_eq!([FIRST, NOON, LATE].map(|id| cluster.trip(id).cancelled), [true; 3]);
+}
+
+#[test]
+fn a_vanished_trip_keeps_its_bookings_with_displace() {
+    let cluster = Cluster::start();
+    cluster.sync(&timetable("t=8:00 w=20:00"), "", 0);
+    let hold = cluster.book(FIRST, "1A 1B");
+    cluster.cli.json(&format!("hold {FIRST} 3A"), 0);
+    let files = timetable("w=20:00");
+    let refusal = cluster.text(&files, "--days 1 --feed-id rail --sync", 4);
+    assert!(refusal.contains("not cancelled; --displace keeps"), "{refusal}");
+    let preview = cluster.sync(&files, "--dry-run", 0);
+    let options = format!("--displace --plan {}", preview["plan_id"].as_str().unwrap());
+    let result = cluster.sync(&files, &options, 0);
+    let bookings = result["trips"][0]["bookings"].as_array().unwrap();
+    assert!(bookings.len() == 2 && bookings.iter().all(|it| it["ends"] == (it["hold"] != hold)));
+
+    let trip = cluster.trip(FIRST);
+    let totals = trip.totals.unwrap();
+    assert_eq!((trip.cancelled, totals.sold, totals.held), (true, 0, 0));
+    assert_eq!(trip.displaced, Some(pb::DisplacedTotals { bookings: 1, passengers: 2 }));
+    // A later feed must not replace the trip, and the bookings with it.
+    let again = cluster.sync(&timetable("t=8:00 w=20:00"), "--force", 0);
+    assert_eq!(statuses(&again), json!([[FIRST, "cancelled"]]));
+    assert_eq!(cluster.lookup(FIRST, &hold)["state"], "confirmed");
 }
 
 #[test]

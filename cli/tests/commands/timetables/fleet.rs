@@ -136,8 +136,8 @@ fn a_sync_reports_another_layout_and_swaps_the_vehicle_only_on_request() {
     assert_eq!(cluster.capacity(FIRST), 50);
 
     let swap = "--sync --swap-vehicles";
-    let ended = cluster.book(FIRST, "1A 1B 1C 1D 3A 3B 3C 3D 4A 4B 4C 4D 5A 5B 5C 5D");
-    assert!(cluster.with_fleet(&files, swap, 4).to_string().contains(&ended));
+    let party = cluster.book(FIRST, "1A 1B 1C 1D 3A 3B 3C 3D 4A 4B 4C 4D 5A 5B 5C 5D");
+    assert!(cluster.with_fleet(&files, swap, 4).to_string().contains(&party));
     assert_eq!(cluster.capacity(FIRST), 50);
     let plan = |options: &str| {
         let preview = cluster.with_fleet(&files, &format!("{options} --dry-run"), 0);
@@ -146,8 +146,10 @@ fn a_sync_reports_another_layout_and_swaps_the_vehicle_only_on_request() {
     cluster.with_fleet(&files, &plan("--sync"), 4);
     assert_eq!(cluster.with_fleet(&files, &plan(swap), 0)["changed"], 1);
     assert_eq!(cluster.capacity(FIRST), 15);
-    let states = [moved, ended].map(|hold| cluster.lookup(FIRST, &hold)["state"].clone());
-    assert_eq!(states, ["confirmed", "cancelled"]);
+    let states = [moved, party].map(|hold| cluster.lookup(FIRST, &hold)["state"].clone());
+    assert_eq!(states, ["confirmed"; 2]);
+    let trip = cluster.trip(FIRST);
+    assert_eq!((trip.totals.unwrap().sold, trip.displaced.unwrap().passengers), (15, 2));
     let again = cluster.with_fleet(&files, swap, 0);
     assert_eq!([&again["unchanged"], &again["other_layout"]], [&json!(3), &json!([])]);
 }

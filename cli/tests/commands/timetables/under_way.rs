@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::import::{Cluster, FIRST};
+use super::import::{Cluster, FIRST, feed, statuses};
 use super::network::network;
 
 const PLANNED: &str = "t R Ash@8:00 Birch@9:00 Cedar@10:00";
@@ -74,7 +74,7 @@ fn a_feed_that_ends_the_trip_early_can_shorten_the_rides() {
     let files = network(PLANNED);
     for (options, code) in [("--dry-run", 0), ("--sync", 4)] {
         let text = cluster.text(&files, &format!("--days 1 --feed-id rail {options}"), code);
-        assert!(text.contains("--shorten-rides keeps"), "{text}");
+        assert!(text.contains("--shorten-rides is enough"), "{text}");
     }
     let plan = |options: &str| {
         let preview = cluster.sync(&files, &format!("--dry-run {options}"), 0);
@@ -94,6 +94,44 @@ fn a_feed_that_ends_the_trip_early_can_shorten_the_rides() {
     let files = network("t R Ash@8:00 Birch@9:00");
     assert!(!cluster.sync(&files, "", 4).to_string().contains("--shorten-rides"));
     cluster.sync(&files, "--shorten-rides", 4);
+}
+
+#[test]
+fn a_feed_that_runs_the_whole_way_again_makes_the_rides_whole() {
+    let cluster = Cluster::start();
+    let whole = network(&format!("{PLANNED} Dale@11:00"));
+    cluster.sync(&whole, "", 0);
+    cluster.book(FIRST, "1A");
+    let stranded = cluster.book(FIRST, "1B --from Cedar");
+    let result = cluster.sync(&network(PLANNED), "--displace", 0);
+    assert_eq!(result["displaced"], 1);
+    assert_eq!(result["trips"][0]["bookings"][0]["hold"], stranded);
+    assert_eq!(cluster.trip(FIRST).totals.unwrap().sold, 1);
+    cluster.sync(&whole, "", 0);
+    let trip = cluster.trip(FIRST);
+    assert_eq!((trip.totals.unwrap().sold, trip.displaced), (2, None));
+    cluster.cli.error(&format!("hold {FIRST} 1A --from Cedar --to Dale"), 4);
+}
+
+#[test]
+fn a_sync_leaves_a_trip_alone_that_has_arrived() {
+    let cluster = Cluster::start();
+    let today = "t@2001-01-01";
+    let days = "--from 2001-01-01 --days 2 --feed-id rail";
+    cluster.import(&feed(), days, 0);
+    cluster.book(today, "1A --after-departure");
+    let version = cluster.trip(today).version;
+    let from_tomorrow = "service_id,date,exception_type\ndaily,20010101,2\n";
+    let removed = feed().with("calendar_dates.txt", from_tomorrow);
+    let ends_early = feed().edit("stop_times.txt", "t,10:00:00,10:00:00,c,3\n", "");
+    for files in [removed, ends_early] {
+        for consent in ["", "--displace", "--force"] {
+            let result = cluster.import(&files, &format!("{days} --sync {consent}"), 0);
+            assert_eq!(statuses(&result)[0], json!([today, "past"]));
+        }
+    }
+    let trip = cluster.trip(today);
+    assert_eq!((trip.version, trip.totals.unwrap().sold), (version, 1));
 }
 
 #[test]

@@ -79,8 +79,13 @@ pub(crate) struct GtfsArgs {
     /// Also update changed trips, and cancel trips that the feed no longer runs on these days.
     #[arg(long)]
     sync: bool,
-    /// End the bookings and allocations of vanished trips, and those that no longer fit.
+    /// Accept changes that take places. Bookings that do not fit, and those of vanished trips, are
+    /// kept. Such unpaid holds end, and allocations shrink.
     #[arg(long, requires = "sync")]
+    displace: bool,
+    /// Like --displace, but end the bookings of vanished trips, and those that get no place and are
+    /// not on board.
+    #[arg(long, requires = "sync", conflicts_with = "displace")]
     force: bool,
     /// Apply exactly the plan that --dry-run printed with this id, or change nothing.
     #[arg(long, value_name = "ID", requires = "sync", conflicts_with = "dry_run")]
@@ -92,7 +97,7 @@ pub(crate) struct GtfsArgs {
     /// Match stops by position instead of id or name, on trips that keep their number of stops.
     #[arg(long, requires = "sync")]
     rename_stops: bool,
-    /// If a trip now ends before their destination, shorten rides instead of ending them.
+    /// Accept shorter rides for those who lose a stop, but no other loss.
     #[arg(long, requires = "sync")]
     shorten_rides: bool,
     /// Give trips on sale their new layout and reseat their bookings, instead of listing them.
@@ -156,6 +161,7 @@ pub(crate) async fn run(context: &Context, command: ImportCommand) -> Result<(),
     import.previous = previous.as_ref();
     import.first_day = args.shift_to.unwrap_or(args.from);
     import.source = args.feed_id.as_deref().map_or(0, source_tag);
+    import.displace = args.displace;
     import.force = args.force;
     import.rename_stops = args.rename_stops;
     import.shorten_rides = args.shorten_rides;

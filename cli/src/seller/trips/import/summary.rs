@@ -14,16 +14,27 @@ use super::notes::{MAX_LISTED, Notes};
 use crate::base::escape;
 use crate::base::failure::Exit;
 use crate::base::output::{Show, pairs, table, table_text};
+use crate::base::places::NO_PLACE;
 
 /// Maximum number of failed trips in `examples`.
 const MAX_EXAMPLES: usize = 5;
 
-const SHORTENING_HINT: &str = "--shorten-rides keeps rides up to the trip's new end";
+const SHORTENING_HINT: &str = "--shorten-rides is enough for the shorter rides";
 
-fn booking_line(booking: &AffectedBooking) -> String {
+fn booking_line(booking: &AffectedBooking, is_applied: bool) -> String {
     let AffectedBooking { hold, state, buyer, seats, zone, quantity, reason, .. } = booking;
-    let places = if seats.is_empty() { format!("{quantity} in {zone}") } else { seats.join(" ") };
-    format!("{hold} ({state}, {places}, buyer {buyer:?}): {reason}")
+    let places = match (&seats[..], quantity) {
+        ([], 0) => NO_PLACE.to_owned(),
+        ([], _) => format!("{quantity} in {zone}"),
+        _ => seats.join(" "),
+    };
+    let fate = match booking {
+        AffectedBooking { ends_if_forced: false, .. } => "",
+        AffectedBooking { ends: true, .. } => "; it ends",
+        _ if is_applied => "; it is kept",
+        _ => "; --displace keeps it, and --force ends it",
+    };
+    format!("{hold} ({state}, {places}, buyer {buyer:?}): {reason}{fate}")
 }
 
 /// The message of a refusal, with the options that resolve it.
@@ -53,18 +64,24 @@ fn usual_refusal_text(refusal: Refusal, outcome: &Outcome) -> String {
             format!("{refusal}; see --sync and --match, or --id-prefix for another feed")
         }
         Refusal::BookingsAffected if status == Status::Vanished => {
-            "not cancelled; --force ends these bookings and allocations, and \
-             --match TRIP DEPARTURE keeps them if the trip runs under another id"
+            "not cancelled; --displace keeps the bookings without places, --force ends them, and \
+             --match TRIP DEPARTURE keeps everything if the trip runs under another id"
                 .into()
         }
         Refusal::BookingsAffected if may_be_renamed => {
-            "not updated; --force ends these bookings, and --rename-stops accepts new names".into()
-        }
-        Refusal::BookingsAffected if outcome.bookings.is_empty() => {
-            "not changed; --force accepts these losses, and --classes gives new trips classes"
+            "not updated; --displace accepts these losses, and --rename-stops accepts new names"
                 .into()
         }
-        Refusal::BookingsAffected => "not updated; --force ends these bookings".into(),
+        Refusal::BookingsAffected
+            if outcome.bookings.is_empty() && outcome.shortened.is_empty() =>
+        {
+            "not changed; --displace accepts these losses, and --classes gives new trips classes"
+                .into()
+        }
+        Refusal::BookingsAffected => {
+            "not updated; --displace keeps these bookings, and --force ends those without a place"
+                .into()
+        }
         _ => refusal.to_string(),
     }
 }
@@ -78,9 +95,10 @@ impl Show for Outcome {
             Status::Changed => "changed",
             Status::Vanished if self.applied => "vanished from the feed, cancelled",
             Status::Vanished if self.affects_sales() => {
-                "vanished from the feed; --sync --force cancels it, or see --match"
+                "vanished from the feed; --sync --displace cancels it, or see --match"
             }
             Status::Vanished => "vanished from the feed; --sync cancels it",
+            Status::Past => "left as it is",
             Status::Conflict => "conflict",
             Status::Cancelled => "cancelled earlier; delete the trip to import it again",
             Status::Unreadable => "left as it is: the feed is damaged",
@@ -94,7 +112,7 @@ impl Show for Outcome {
         lines.extend(self.details.iter().cloned());
         lines.extend((self.kept > 0).then(|| format!("holds and bookings kept: {}", self.kept)));
         let bookings = self.bookings.iter().chain(&self.retimed).chain(&self.renamed);
-        lines.extend(bookings.chain(&self.shortened).map(booking_line));
+        lines.extend(bookings.chain(&self.shortened).map(|it| booking_line(it, self.applied)));
         let is_preview = !self.applied && self.error.is_none();
         if is_preview && self.may_be_shortened {
             lines.push(SHORTENING_HINT.into());
@@ -154,12 +172,14 @@ pub(super) struct Summary {
     pub(super) vanished: u64,
     ambiguous: u64,
     uncovered: u64,
-    /// Departures that a sync did not open because they have already arrived.
+    /// Departures that a sync did not open, change or cancel because they have already arrived.
     past: u64,
     /// Departures that are not on sale because the fleet file skips them.
     skipped: u64,
     /// Holds and bookings that get other times.
     retimed: u64,
+    /// Bookings that are kept, but lack a place after their trip's change.
+    displaced: u64,
     /// Trips whose first departure is in the past.
     departed: u64,
     /// Rows of `trips.txt` that were not imported because of unreadable or missing data.
@@ -209,6 +229,8 @@ impl Summary {
         self.departed += u64::from(outcome.departed);
         if outcome.error.is_none() {
             self.retimed += outcome.retimed.len() as u64;
+            let displaced = outcome.bookings.iter().filter(|it| it.displaced && !it.ends);
+            self.displaced += displaced.count() as u64;
         }
         let refusal = outcome.error.as_ref().and_then(|error| error.refusal);
         let text = refusal.map(|refusal| refusal_text(refusal, &outcome));
@@ -224,7 +246,10 @@ impl Summary {
             Status::Uncovered => self.uncovered += 1,
             Status::Past => {
                 self.past += 1;
-                return;
+                // Only a trip that is on sale has details, and is worth a line.
+                if outcome.details.is_empty() {
+                    return;
+                }
             }
             Status::Ignored => return,
             _ => {}
@@ -306,8 +331,9 @@ impl Summary {
             ("other layout", if_any(self.notes.other_layout.len() as u64, "")),
             ("kept changes", if_any(self.notes.kept_changes.len() as u64, "")),
             ("uncovered", if_any(self.uncovered, " on days that the feed does not cover")),
-            ("past", if_any(self.past, " already arrived; only a plain import opens them")),
+            ("past", if_any(self.past, " already arrived; a sync leaves them alone")),
             ("retimed bookings", if_any(self.retimed, "")),
+            ("displaced bookings", if_any(self.displaced, "")),
             ("unreadable", if_any(self.unreadable as u64, " in the feed, left as they are")),
             (
                 "departed",
