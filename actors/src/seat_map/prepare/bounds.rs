@@ -6,14 +6,15 @@
 use proto::ids::CommandId;
 
 use crate::seat_map::model::limits::{
-    MAX_BATCH, MAX_CHANNEL_NAME_BYTES, MAX_CHANNELS, MAX_CLASSES, MAX_RECORDS, MAX_RESTORE_BATCH,
-    MAX_SEAT_NAME_BYTES, MAX_SEATS_PER_COMMAND, MAX_SOURCE_KEY_BYTES, MAX_STOP_NAME_BYTES,
-    MAX_ZONE_NAME_BYTES, MAX_ZONES,
+    MAX_BATCH, MAX_CHANNEL_NAME_BYTES, MAX_CHANNELS, MAX_CLASSES, MAX_LEGS, MAX_NOTE_BYTES,
+    MAX_OTHER_ZONES, MAX_RECORDS, MAX_RESTORE_BATCH, MAX_SEAT_NAME_BYTES, MAX_SEATS_PER_COMMAND,
+    MAX_SOURCE_KEY_BYTES, MAX_STOP_NAME_BYTES, MAX_ZONE_NAME_BYTES, MAX_ZONES,
 };
 use crate::seat_map::model::{
-    BatchFault, BodyRef, Cause, Channel, Claim, Command, CommandRef, Manage, OpRef, Opening, Part,
-    Rearrangement, Refusal, RestoreAction, RestoreStep, SeatRef, SeatsRef, Stock, StopDetails,
-    TripDetails, Update, ZoneRef, check_stops, check_title, stored_wording,
+    BatchFault, BodyRef, Cause, Channel, Claim, Command, CommandRef, InvalidOption, Manage,
+    NewBlock, OpRef, Opening, OtherZone, Part, PatchFault, PatchFaultKind, Rearrangement, Refusal,
+    RestoreAction, RestoreStep, SeatRef, SeatsRef, Stock, StopDetails, TripDetails, Update,
+    ZoneRef, check_stops, check_title, stored_wording,
 };
 
 impl Command {
@@ -90,6 +91,7 @@ impl Manage {
             Self::CancelTrip
             | Self::CancelTripIf(_)
             | Self::CancelNotDeparted(_)
+            | Self::CancelTripWith(_)
             | Self::Delete { .. }
             | Self::ArchiveIfDue
             | Self::Transfer(_)
@@ -164,7 +166,7 @@ fn check_update(update: &Update) -> Result<(), Refusal> {
     check_update_details(update)
 }
 
-/// Checks the fields that need cluster version 4.
+/// Checks the fields that need cluster version 4 or later.
 pub(crate) fn check_update_details(update: &Update) -> Result<(), Refusal> {
     let Update { stops, stop_details, source_key, zone_mapping, layout, .. } = update;
     let stop_count = stops.as_ref().map_or(0, |stops| stops.len());
@@ -172,10 +174,58 @@ pub(crate) fn check_update_details(update: &Update) -> Result<(), Refusal> {
     if zone_mapping.len() > layout.as_ref().map_or(0, |_| MAX_ZONES) {
         return Err(stored_wording::zone_mapping_too_large());
     }
-    let mut names = zone_mapping.keys().chain(zone_mapping.values());
-    names
-        .find(|name| name.len() > MAX_ZONE_NAME_BYTES)
-        .map_or(Ok(()), |name| Err(unknown_zone(name)))
+    zone_mapping.keys().chain(zone_mapping.values()).try_for_each(|it| check_zone_name(it))?;
+    check_patches(update)?;
+    update.block.as_ref().map_or(Ok(()), check_new_block)?;
+    check_length("unblock", update.unblock.len(), MAX_RECORDS, "ids")?;
+    check_other_zones(&update.other_zones)
+}
+
+fn check_patches(update: &Update) -> Result<(), Refusal> {
+    for (place, patch) in update.stop_patches.iter().enumerate() {
+        if update.stops.is_some() {
+            return Err(invalid_patch(place, PatchFaultKind::WithStops));
+        }
+        // No trip has a stop for each of so many patches.
+        if place > MAX_LEGS {
+            return Err(invalid_patch(place, PatchFaultKind::Repeated));
+        }
+        if patch.stop.len() > MAX_STOP_NAME_BYTES {
+            return Err(invalid_patch(place, PatchFaultKind::UnknownStop));
+        }
+        let platform_bytes = patch.platform.as_ref().map_or(0, String::len);
+        check_length("stop_patches.platform", platform_bytes, MAX_STOP_NAME_BYTES, "bytes")?;
+    }
+    Ok(())
+}
+
+fn check_new_block(block: &NewBlock) -> Result<(), Refusal> {
+    check_count_of_seats(block.seats.len())?;
+    if let Some(name) = block.seats.iter().find(|name| name.len() > MAX_SEAT_NAME_BYTES) {
+        return Err(unknown_seat(name));
+    }
+    check_zone_name(&block.zone)?;
+    check_length("block.reason", block.note.len(), MAX_NOTE_BYTES, "bytes")
+}
+
+fn check_other_zones(zones: &[OtherZone]) -> Result<(), Refusal> {
+    if zones.len() > MAX_OTHER_ZONES {
+        return Err(Cause::TooManyOtherZones(()).into());
+    }
+    zones.iter().flat_map(|zone| [&zone.sold, &zone.allowed]).try_for_each(|it| check_zone_name(it))
+}
+
+fn check_length(field: &'static str, length: usize, max: usize, unit: &str) -> Result<(), Refusal> {
+    if length <= max {
+        return Ok(());
+    }
+    let reason = format!("must have at most {max} {unit}");
+    Err(stored_wording::invalid_option(InvalidOption { field, reason }))
+}
+
+/// The refusal of the patch at this place of an update.
+pub(crate) fn invalid_patch(place: usize, kind: PatchFaultKind) -> Refusal {
+    Cause::InvalidPatch(PatchFault { place: place as u32, kind: kind.into() }).into()
 }
 
 pub(crate) fn check_channel(channel: &Channel) -> Result<(), Refusal> {
@@ -218,9 +268,13 @@ fn check_seats(seats: &SeatsRef<'_>) -> Result<(), Refusal> {
 
 fn check_zone(zone: &ZoneRef) -> Result<(), Refusal> {
     match zone {
-        ZoneRef::Name(name) if name.len() > MAX_ZONE_NAME_BYTES => Err(unknown_zone(name)),
-        ZoneRef::Name(_) | ZoneRef::Number(_) => Ok(()),
+        ZoneRef::Name(name) => check_zone_name(name),
+        ZoneRef::Number(_) => Ok(()),
     }
+}
+
+fn check_zone_name(name: &str) -> Result<(), Refusal> {
+    if name.len() > MAX_ZONE_NAME_BYTES { Err(unknown_zone(name)) } else { Ok(()) }
 }
 
 /// Checks a batch's size, command kinds and ids. The commands depend on each other, so their own
@@ -250,10 +304,13 @@ pub(crate) fn check_batch_shape(id: CommandId, commands: &[CommandRef<'_>]) -> R
 
 /// Refuses more seats than a command may name.
 pub(crate) fn check_seat_count(seats: &SeatsRef<'_>) -> Result<(), Refusal> {
-    let count = match seats {
+    check_count_of_seats(match seats {
         SeatsRef::Numbers(numbers) => numbers.len(),
         SeatsRef::Names(names) => names.len(),
-    };
+    })
+}
+
+fn check_count_of_seats(count: usize) -> Result<(), Refusal> {
     if count <= MAX_SEATS_PER_COMMAND {
         return Ok(());
     }

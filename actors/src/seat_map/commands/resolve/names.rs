@@ -10,7 +10,8 @@
 use proto::ids::ZoneNo;
 
 use crate::seat_map::model::{
-    BodyRef, Cause, ClassUpdate, Conditions, Manage, OpRef, Refusal, Span, ZoneMapping, gate,
+    BodyRef, Cause, ClassUpdate, Conditions, Manage, OpRef, Refusal, Span, Update, ZoneMapping,
+    gate,
 };
 use crate::seat_map::state::SeatMap;
 
@@ -108,7 +109,18 @@ fn has_bare_legs(body: &BodyRef<'_>) -> bool {
             Some(Manage::JoinWaitlist(join)) => is_bare(join.request.legs, &join.conditions),
             Some(Manage::SetClass(update)) => update.names_legs(),
             Some(Manage::SetClasses(all)) => all.changes.iter().any(ClassUpdate::names_legs),
+            Some(Manage::Update(update)) => update_has_bare_legs(update),
             _ => false,
         },
     }
+}
+
+/// Whether an update selects a stop or the legs of its block by index alone.
+fn update_has_bare_legs(update: &Update) -> bool {
+    let has_bare_patch =
+        update.stop_patches.iter().any(|it| it.stop.is_empty() && it.index.is_some());
+    // The indexes of a block refer to the stops that the update itself lists, if it has any.
+    let has_bare_block =
+        update.stops.is_none() && update.block.as_ref().is_some_and(|it| it.to != 0);
+    has_bare_patch || has_bare_block
 }

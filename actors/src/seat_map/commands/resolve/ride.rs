@@ -160,7 +160,7 @@ fn first_rides(starts: &[u16], ends: &[u16]) -> SmallVec<Legs, 2> {
 }
 
 /// The indexes of the stops with this id, else of this station, else with this name.
-fn visits(route: impl StopNames, stop: &str) -> Visits {
+pub(crate) fn visits(route: impl StopNames, stop: &str) -> Visits {
     let tests: [&dyn Fn(usize) -> bool; 4] = [
         &|index| route.id(index) == stop,
         &|index| route.station(index) == stop,

@@ -51,7 +51,7 @@ pub(crate) fn check(
 
 /// Selects the seats, whatever the state of the sale and the limits on the buyer.
 #[inline]
-pub(super) fn search(
+pub(crate) fn search(
     map: &SeatMap,
     at: Timestamp,
     asked: BestRequest<'_>,

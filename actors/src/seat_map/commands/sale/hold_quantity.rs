@@ -22,6 +22,19 @@ pub(crate) fn check(
     check_kind(map, zone)?;
     grant::check_quantity(request.quantity, MAX_SEATS_PER_HOLD)?;
     grant::check(map, at, &request)?;
+    check_stock(map, at, hold, options)
+}
+
+/// Checks the availability, whatever the state of the sale and the limits on the buyer.
+#[inline]
+pub(crate) fn check_stock(
+    map: &SeatMap,
+    at: Timestamp,
+    hold: &HoldQuantity,
+    options: &OptionsRef<'_>,
+) -> Result<CheckedPlaces, Refusal> {
+    let zone = hold.zone.number();
+    let request = request(hold, options);
     let access = Access::new(map, at, options.channel)?;
     let fares = Fares::of(map, at, options, request.legs)?;
     access.check_quantity(zone, request.legs, request.quantity)?;

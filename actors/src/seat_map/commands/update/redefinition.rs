@@ -15,11 +15,11 @@ use std::sync::Arc;
 
 use proto::ids::SeatNo;
 
-use super::{match_seats, match_stops, match_zones};
+use super::{match_seats, match_stops, match_zones, stop_patches};
 use crate::seat_map::matching::{LayoutMatch, SeatMatch};
 use crate::seat_map::model::limits::MAX_REVISIONS;
 use crate::seat_map::model::{
-    Correction, Layout, Open, Refusal, Renaming, Replaced, Route, StopDetails, TripDetails,
+    Correction, Layout, Open, Refusal, Renaming, Replaced, Route, Stop, StopDetails, TripDetails,
     TripPolicy, Update, ZoneKind, ZoneMapping, gate, stored_wording,
 };
 use crate::seat_map::prepare::bounds::{check_update_details, unknown_zone};
@@ -31,6 +31,8 @@ pub(crate) struct Redefinition {
     pub(crate) policy: TripPolicy,
     pub(crate) details: Arc<TripDetails>,
     pub(crate) replaced: Replaced,
+    /// The index of the stop of each patch.
+    pub(super) patched: Vec<usize>,
     seats: SeatMatch,
     /// Whether the old definition must be kept.
     pub(crate) is_revision: bool,
@@ -51,9 +53,12 @@ impl Redefinition {
         let old = &map.open;
         let (rules, policy) = update.rules_after(&old.rules, map.policy)?;
         let policy = TripPolicy { source: update.source.unwrap_or(map.policy.source), ..policy };
+        let patches = &update.stop_patches;
+        let patched = stop_patches::find_stops(map.route(), patches)?;
+        let patched_stops = || stop_patches::patch_stops(&old.stops, patches, &patched);
         let open = Arc::new(Open {
             title: update.title.as_ref().unwrap_or(&old.title).clone(),
-            stops: update.stops.as_ref().unwrap_or(&old.stops).clone(),
+            stops: update.stops.clone().unwrap_or_else(patched_stops),
             layout: resize(update.layout.as_ref().unwrap_or(&old.layout), &update.capacities)?,
             rules,
         });
@@ -90,7 +95,13 @@ impl Redefinition {
             |seat| SeatMatch::BY_NAME.find(&old.layout, &open.layout, seat).is_some();
         let reuses_seat_names = seats.renamed.keys().copied().any(name_remains);
         let correction = map.trip_details.correction.map(|old| carry_over(old, &stops));
-        let details = Arc::new(TripDetails { correction, ..new_details(map, update, &stops) });
+        let stop_details = match &update.stops {
+            Some(listed) => listed_details(map, listed, &update.stop_details, &stops),
+            None => stop_patches::patch_details(map.route(), &open.stops, patches, &patched),
+        };
+        let source_key = update.source_key.as_ref().unwrap_or(&map.trip_details.source_key);
+        let details = TripDetails::new(stop_details, source_key.clone());
+        let details = Arc::new(TripDetails { correction, ..details });
         let replaced = Replaced {
             open: Arc::clone(old),
             policy: map.policy,
@@ -99,7 +110,7 @@ impl Redefinition {
             zones,
             reuses_seat_names,
         };
-        Ok(Self { open, policy, details, replaced, seats, is_revision })
+        Ok(Self { open, policy, details, replaced, patched, seats, is_revision })
     }
 
     /// Replaces the seats that were matched by their labels. This is for planning only, because the
@@ -140,12 +151,15 @@ fn match_all_stops(map: &SeatMap, update: &Update) -> Result<Vec<Option<u16>>, R
     Ok(match_stops::by_identity(old, Route { stops, details }))
 }
 
-/// The details of the update, corrected by those of the matching old stops.
-fn new_details(map: &SeatMap, update: &Update, matched: &[Option<u16>]) -> TripDetails {
+/// The details of a full list of stops, corrected by those of the matching old stops.
+fn listed_details(
+    map: &SeatMap,
+    stops: &[Stop],
+    given: &[StopDetails],
+    matched: &[Option<u16>],
+) -> Vec<StopDetails> {
     let old = &map.trip_details;
-    let source_key = update.source_key.as_ref().unwrap_or(&old.source_key).clone();
-    let Some(stops) = &update.stops else { return TripDetails::new(old.stops.clone(), source_key) };
-    let mut details = update.stop_details.clone();
+    let mut details = given.to_vec();
     details.resize(stops.len(), StopDetails::default());
     for ((old, old_stop), index) in old.stops.iter().zip(&map.open.stops).zip(matched) {
         let Some(index) = index.map(usize::from) else { continue };
@@ -174,7 +188,7 @@ fn new_details(map: &SeatMap, update: &Update, matched: &[Option<u16>]) -> TripD
             }
         }
     }
-    TripDetails::new(details, source_key)
+    details
 }
 
 /// The same correction for the new stops: it counts them up to the last one that was left.

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use proto::ids::{CommandId, HoldId, Timestamp, ZoneNo};
 
-use super::offer;
+use super::offer::{self, Applicant};
 use super::shortage::Availability;
 use crate::seat_map::commands::fares::class_room::ClassRoom;
 use crate::seat_map::commands::resolve::ride;
@@ -55,7 +55,7 @@ pub(crate) fn check_join(
     join.conditions.unavailable.clear();
     ride::resolve(map.route(), map.served_stops(), &mut join.conditions, &mut join.request.legs)?;
     map.canonical_best(&mut join.request)?;
-    match offer::find_places(map, at, &join) {
+    match offer::find_places(map, at, &join, Applicant::New) {
         // A closed cluster makes no offer.
         Ok(_) if map.settings.is_closed => {}
         Ok(places) => return Ok(Admission::Offer(join, places)),

@@ -19,7 +19,7 @@ use crate::seat_map::commands::sale::hold_best::BestRequest;
 use crate::seat_map::commands::sale::{grant, hold_best, hold_quantity};
 use crate::seat_map::commands::selection::entitlement;
 use crate::seat_map::model::{
-    ChangeKind, Conditions, HoldQuantity, Join, Places, Refusal, WaitlistEntry, ZoneKind,
+    ChangeKind, Conditions, HoldQuantity, Join, Places, Refusal, WaitlistEntry, ZoneKind, gate,
 };
 use crate::seat_map::state::demand::{Demand, Shortage};
 use crate::seat_map::state::steps::step;
@@ -90,7 +90,7 @@ fn index(map: &SeatMap, at: Timestamp, waitlist: &Waitlist, queue: &mut Queue) -
             Ok(()) => false,
             // A party whose ride is over keeps its position, because the trip may only be late.
             Err(Refusal::SaleClosed) => grant::is_closed_by_seller(map, at, request.legs, &options),
-            Err(refusal) => !may_pass(&refusal),
+            Err(refusal) => !may_pass(&refusal) && !Applicant::Waiting.is_exempt(map, &refusal),
         };
         if is_excluded {
             group.ready.remove(&entry.position);
@@ -137,7 +137,8 @@ impl Scan {
             let options = entry.join.options.borrowed();
             let is_over = grant::is_over(map, ctx.at, request.legs.legs(), &options);
             if shortage.is_none() && !is_over {
-                if grant::check_buyer(map, request.buyer.borrowed(), request.quantity).is_err() {
+                let limit = grant::check_buyer(map, request.buyer.borrowed(), request.quantity);
+                if limit.is_err_and(|refusal| !Applicant::Waiting.is_exempt(map, &refusal)) {
                     demand.suspend(key, entry);
                 } else if self.offer(map, ctx, key, entry) {
                     ended.push(index);
@@ -185,7 +186,7 @@ impl Scan {
         if self.failed.contains(&key) && !self.has_accessible_seat(map, &request.buyer) {
             return false;
         }
-        let Ok(places) = find_places(map, ctx.at, &entry.join) else {
+        let Ok(places) = find_places(map, ctx.at, &entry.join, Applicant::Waiting) else {
             if !self.has_accessible_seat(map, &request.buyer) {
                 self.failed.insert(key);
             }
@@ -226,8 +227,34 @@ fn may_pass(refusal: &Refusal) -> bool {
     )
 }
 
+/// The party for which places are sought.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Applicant {
+    /// It asks to join.
+    New,
+    /// It is on the waitlist.
+    Waiting,
+}
+
+impl Applicant {
+    /// A party that joined without a buyer id keeps its turn when a limit per buyer is set later.
+    fn is_exempt(self, map: &SeatMap, refusal: &Refusal) -> bool {
+        self == Self::Waiting && *refusal == Refusal::BuyerRequired && map.has(gate::DISPLACEMENT)
+    }
+}
+
 /// The places that a hold with this canonical request would get.
-pub(crate) fn find_places(map: &SeatMap, at: Timestamp, join: &Join) -> Result<Places, Refusal> {
+pub(crate) fn find_places(
+    map: &SeatMap,
+    at: Timestamp,
+    join: &Join,
+    applicant: Applicant,
+) -> Result<Places, Refusal> {
+    // Of the common rules of a hold, only the limit on records is checked after the buyer.
+    let waive = |refusal: Refusal| match applicant.is_exempt(map, &refusal) {
+        true => grant::check_records(map),
+        false => Err(refusal),
+    };
     let Join { request, options, .. } = join;
     let general_admission = request.zone.as_ref().filter(|zone| {
         map.layout().zone(zone.number()).is_some_and(|zone| zone.kind != ZoneKind::Numbered)
@@ -235,7 +262,8 @@ pub(crate) fn find_places(map: &SeatMap, at: Timestamp, join: &Join) -> Result<P
     let options = &options.borrowed();
     let Some(zone) = general_admission else {
         let request = BestRequest { best: request, options, conditions: Conditions::NONE };
-        let mut choice = hold_best::check(map, at, request)?;
+        let mut choice = hold_best::check(map, at, request)
+            .or_else(|refusal| waive(refusal).and_then(|()| hold_best::search(map, at, request)))?;
         return Ok(Places::Seats(choice.remove(0).1));
     };
     let hold = HoldQuantity {
@@ -245,7 +273,10 @@ pub(crate) fn find_places(map: &SeatMap, at: Timestamp, join: &Join) -> Result<P
         legs: request.legs,
         ttl_ms: request.ttl_ms,
     };
-    hold_quantity::check(map, at, &hold, options).map(|checked| checked.places)
+    let checked = hold_quantity::check(map, at, &hold, options).or_else(|refusal| {
+        waive(refusal).and_then(|()| hold_quantity::check_stock(map, at, &hold, options))
+    })?;
+    Ok(checked.places)
 }
 
 /// Holds places from [`find_places`] for an entry that is not, or no longer, on the waitlist.
