@@ -8,6 +8,7 @@ import sys
 import traceback
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import asdict
 from datetime import UTC, datetime
 from itertools import zip_longest
 from typing import Any
@@ -36,6 +37,7 @@ KEYWORDS = (
     *("reference", "give", "take", "stops", "hold_id", "block_id", "command_id", "fence"),
     *("fare_class", "cheapest_class", "override_rules", "split_seats"),
     *("name", "limit", "rank", "nested", "final_refusal", "not_departed"),
+    *("ran", "displace", "force", "if_revision"),
 )
 ON_A_HOLD = ("extend", "begin_payment", "confirm", "cancel", "swap", "transfer", "leave_waitlist")
 
@@ -79,8 +81,31 @@ def held_json(held: seatgrid.Held) -> Json:
 
 
 def product_json(hold: seatgrid.Held | seatgrid.HoldInfo) -> Json:
-    segments = [{"seats": it.seats, "legs": it.legs} for it in hold.segments]
-    return {"fare_class": hold.fare_class, "segments": segments}
+    return {"fare_class": hold.fare_class, "segments": list(map(segment_json, hold.segments))}
+
+
+def segment_json(it: seatgrid.Segment) -> Json:
+    standing = {"zone": it.zone, "quantity": it.quantity} if it.quantity else {}
+    return {"seats": it.seats, "legs": it.legs} | standing
+
+
+def ride_json(ride: seatgrid.Ride | None) -> Json | None:
+    if ride is None:
+        return None
+    groups = [(it.zone, it.quantity) for it in ride.groups]
+    missing = [(it.legs, it.quantity) for it in ride.missing]
+    return asdict(ride) | {"groups": groups, "missing": missing}
+
+
+def plan_json(plan: seatgrid.UpdatePlan) -> Json:
+    moves = [
+        {"hold_id": str(it.hold.id), "is_kept": it.is_kept, "ends_if_forced": it.ends_if_forced}
+        | {"new_ride": ride_json(it.new_ride)}
+        | {"new_segments": list(map(segment_json, it.new_segments))}
+        for it in plan.moves
+    ]
+    counts = ("displaced", "seated", "ends_if_forced", "only_shortened")
+    return {name: getattr(plan, name) for name in counts} | {"moves": moves}
 
 
 def layout(request: Json) -> seatgrid.Layout:
@@ -100,13 +125,27 @@ def layout_json(read: seatgrid.Layout) -> Json:
     return {"name": read.name, "zones": zones, "rows": rows, "warnings": read.warnings}
 
 
+def stop_patch(patch: Json) -> seatgrid.StopPatch:
+    times = pick(patch, "departure_ms", "expected_departure_ms")
+    return seatgrid.StopPatch(
+        **pick(patch, "stop", "index", "platform", "no_boarding"),
+        **{name: time and datetime.fromtimestamp(time, UTC) for name, time in times.items()},
+    )
+
+
 def update(request: Json) -> seatgrid.TripUpdate:
     times = (datetime.fromtimestamp(it / 1000, UTC) for it in request.get("departures_ms", ()))
     stops = zip_longest(request.get("stops", ()), times)
+    other_zones: dict[str, list[str]] = {}
+    for sold, allowed in request.get("other_zones", ()):
+        other_zones.setdefault(sold, []).append(allowed)
     return seatgrid.TripUpdate(
         layout=layout(request) if request.keys() & {"rows", "layout_file"} else None,
         stops=[seatgrid.Stop(name, departure=time) for name, time in stops],
-        **pick(request, "departed_stops", "keep_past_departures", "shorten_rides"),
+        stop_patches=[stop_patch(it) for it in request.get("stop_patches", ())],
+        block=seatgrid.NewBlock(**request["block"]) if "block" in request else None,
+        other_zones=other_zones,
+        **pick(request, "departed_stops", "keep_past_departures", "shorten_rides", "unblock"),
     )
 
 
@@ -137,11 +176,11 @@ def arguments(request: Json) -> tuple[list[object], Json]:
     if op in ON_A_HOLD:
         fence = fields.pop("fence", 0)
         return [seatgrid.HoldRef(trip, UUID(fields.pop("hold_id")), fence)], fields
-    if op == "update_trip":
+    if op in ("update_trip", "preview_update"):
         fields.pop("stops", None)
         return [trip, update(request)], fields
     if op == "release":
-        return [seatgrid.HoldRef(trip, UUID(request["hold_id"]))], {}
+        return [seatgrid.HoldRef(trip, UUID(request["hold_id"]))], pick(request, "if_revision")
     if op == "block":
         fields["block_id"] = fields.pop("command_id", None)
     if rules := pick(request, "whole_units", "no_single_gaps"):
@@ -174,23 +213,19 @@ def result_json(result: object) -> Json:
             return {"pinned_until_ms": unix_ms(time)}
         case seatgrid.Confirmed(fence=fence, position=position, places=it):
             places = it and {"places": {"seats": it.seats, "legs": it.legs, "moved": it.moved}}
-            return {"fence": fence, "position": position} | (places or {})
+            ride = ride_json(it and it.sold_ride)
+            return {"fence": fence, "position": position, "ride": ride} | (places or {})
+        case seatgrid.Receipt(block_id=block_id):
+            counts = ("moved", "ended", "shortened", "rides_over", "displaced", "seated")
+            block = {"block_id": str(block_id or "")}
+            return {name: getattr(result, name) for name in counts} | block
         case seatgrid.Opened(places=places, legs=legs):
             return {"places": places, "legs": legs}
         case seatgrid.Blocked(block_id=block_id):
             return {"block_id": str(block_id)}
         case seatgrid.Batched(results=results):
             return {"fences": [held.fence for held in results]}
-    names = (
-        "fence",
-        "left",
-        "moved",
-        "ended",
-        "shortened",
-        "rides_over",
-        "queue_position",
-        "offset",
-    )
+    names = ("fence", "left", "queue_position", "offset")
     return {name: getattr(result, name) for name in names if hasattr(result, name)}
 
 
@@ -198,6 +233,7 @@ def batch_json(batch: seatgrid.FeedBatch | seatgrid.Delivery) -> Json:
     changes = [
         {"offset": it.offset, "trip": it.trip, "seats": it.seats}
         | {"kind": it.change.kind.name, "version": it.change.version}
+        | {"ride": ride_json(it.change.sold_ride)}
         for it in batch.changes
     ]
     return {"shard": batch.shard, "changes": changes}
@@ -263,7 +299,8 @@ class Driver:
                 return {"loaded": False, "fence": 0, "existed": False}
             return {"loaded": True, "fence": result.fence, "existed": result.existed}
         args, kwargs = arguments(request)
-        return result_json(await call(getattr(client, request["op"]), *args, **kwargs))
+        result = await call(getattr(client, request["op"]), *args, **kwargs)
+        return plan_json(result) if request["op"] == "preview_update" else result_json(result)
 
     async def connect(self, request: Json) -> Json:
         times = pick(request, "deadline_ms", "attempt_timeout_ms", "close_timeout_ms")
@@ -297,11 +334,13 @@ class Driver:
                 classes = {it.name: it.available for it in trip.classes}
                 read = {"version": trip.version, "seats": seats, "classes": classes}
                 read["departed_stops"] = trip.progress and trip.progress.departed_stops
+                read["displaced"] = trip.displaced.bookings, trip.displaced.passengers
                 return read | totals | names_json(trip)
             case "get_hold":
                 hold = await call(client.get_hold, request["trip"], request["hold_id"], after=after)
                 names = ("seats", "buyer", "reference", "fence", "booked_to_stop", "former_places")
                 fields = {name: getattr(hold, name) for name in names}
+                fields |= {"ride": ride_json(hold.sold_ride), "revision": hold.revision}
                 return {"state": hold.state.name} | fields | product_json(hold)
             case "get_bundle":
                 bundle = await call(client.get_bundle, request["trip"], request["bundle_id"])
@@ -321,7 +360,9 @@ class Driver:
                     "trips": [it.id for it in await collect(client.list_trips(request["prefix"]))]
                 }
             case _:
-                holds = await collect(client.list_holds(request["trip"]))
+                holds = await collect(
+                    client.list_holds(request["trip"], **pick(request, "displaced"))
+                )
                 return {"hold_ids": [str(hold.id) for hold in holds]}
 
     async def open(self, kind: str, name: str, request: Json) -> Json | None:
@@ -359,10 +400,10 @@ class Driver:
     def item_json(self, name: str, item: Any) -> Json:
         source = self.objects[name]
         if isinstance(item, seatgrid.Trip | seatgrid.Change):
-            kind = "SNAPSHOT" if isinstance(item, seatgrid.Trip) else item.kind.name
-            names = names_json(item) if isinstance(item, seatgrid.Trip) else {}
             position = {"version": item.version, "incarnation": source.incarnation}
-            return {"kind": kind} | position | names
+            if isinstance(item, seatgrid.Trip):
+                return {"kind": "SNAPSHOT"} | position | names_json(item)
+            return {"kind": item.kind.name, "ride": ride_json(item.sold_ride)} | position
         if isinstance(item, seatgrid.FeedBatch):
             return batch_json(item) | {"offsets": list(source.offsets.items())}
         self.objects[name, item.shard] = item

@@ -189,6 +189,14 @@ CASES = {
         result={"ended": 1},
     ),
     "Management/DeleteTrip": Case("delete_trip", ["DELETED"], OPEN, undo=steps.open_trip),
+    "Management/DisplaceTrip": Case(
+        "cancel_trip",
+        ["CLOSED", "TRIP_CANCELLED", "SWAPPED_OUT", "SWAPPED_OUT"],
+        BOOKED,
+        refused=OPEN,
+        fields={"displace": True},
+        result={"displaced": 1, "ended": 0},
+    ),
     # Its refusals are results of single bookings, so no state refuses the request.
     "Management/LoadBookings": on_hold(
         "load_bookings",

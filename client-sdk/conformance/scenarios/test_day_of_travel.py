@@ -72,5 +72,37 @@ def test_a_trip_that_never_departed_has_no_ride_that_is_over(client, coach):
     assert client.get_trip(trip=coach).departed_stops == 0
 
 
+@pytest.mark.parametrize(("ran", "rides_over"), [({"ran": True}, 1), ({"not_departed": True}, 0)])
+def test_a_cancel_after_the_arrival_must_say_whether_the_trip_ran(client, unique, ran, rides_over):
+    client.open_trip(trip=unique, rows=[["1A"]], stops=STOPS)
+    client.confirm(trip=unique, hold_id=client.hold(trip=unique, seats=["1A"]).hold_id)
+    client.update_trip(trip=unique, stops=STOPS, departures_ms=departures(-4, -3, -2, -1))
+    assert client.error("cancel_trip", trip=unique).code == "INVALID_ARGUMENT"
+    assert client.cancel_trip(trip=unique, **ran).rides_over == rides_over
+
+
+def test_a_patch_changes_only_what_it_names(client, observer, coach):
+    def patch(**fields):
+        client.update_trip(trip=coach, stop_patches=[fields])
+        return observer.trip(coach)
+
+    before = observer.trip(coach)
+    late = before.stops[2].departure_ms + 600_000
+    delayed = patch(stop="Cedar", expected_departure_ms=late, no_boarding=True).stops
+    assert (delayed[2].expected_departure_ms, delayed[2].no_boarding) == (late, True)
+    assert delayed[3].expected_departure_ms == before.stops[3].departure_ms + 600_000
+
+    delayed[2].platform = "4"
+    after = patch(index=2, platform="4")
+    assert (after.stops, after.rules) == (delayed, before.rules)
+
+    # Zero values are changes too.
+    cleared = patch(stop="Cedar", expected_departure_ms=0, platform="", no_boarding=False)
+    assert cleared.stops[2] == before.stops[2]
+    assert patch(index=0, platform="1").stops[0].platform == "1"
+    unknown = [{"stop": "Elm", "platform": "1"}]
+    assert client.error("update_trip", trip=coach, stop_patches=unknown).kind == "invalid"
+
+
 def test_a_missing_trip_is_refused_as_without_the_option(client, unique):
     assert client.error("cancel_trip", trip=unique, not_departed=True).code == "TRIP_NOT_FOUND"

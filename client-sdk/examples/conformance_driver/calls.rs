@@ -12,8 +12,9 @@ use seatgrid_client_sdk::{
 use serde_json::{Value, json};
 
 use crate::protocol::{
-    Request, Result, held_json, names_json, position_json, segments_json, with_id,
+    Request, Result, held_json, legs_json, names_json, position_json, segments_json, with_id,
 };
+use crate::rides::ride_json;
 use crate::{layouts, manage};
 
 pub(crate) async fn connect(request: &Request) -> Result<Client> {
@@ -94,29 +95,37 @@ pub(crate) async fn create(client: &Client, request: &Request) -> Result<Value> 
 pub(crate) async fn change(client: &Client, request: &Request) -> Result<Value> {
     let trip = request.trip()?;
     let hold = request.hold_id()?;
+    let revision = request.if_revision;
     Ok(match request.op.as_str() {
         "extend" => {
             let extend =
                 with_id!(request, Extend::new(&trip, hold, request.ttl().unwrap_or_default()));
-            json!({ "expires_at_ms": client.extend(extend).await?.expires_at.as_unix_ms() })
+            let extended = client.extend_if(extend.if_revision(revision)).await?;
+            json!({ "expires_at_ms": extended.expires_at.as_unix_ms() })
         }
         "begin_payment" => {
-            let payment =
-                client.begin_payment(with_id!(request, BeginPayment::new(&trip, hold))).await?;
+            let begin = with_id!(request, BeginPayment::new(&trip, hold));
+            let payment = client.begin_payment_if(begin.if_revision(revision)).await?;
             json!({ "pinned_until_ms": payment.pinned_until.as_unix_ms() })
         }
         "confirm" => {
             let confirm =
                 Confirm { fence: request.fence.map(Fence::new), ..Confirm::new(&trip, hold) };
-            let outcome = client.send(with_id!(request, confirm)).await?.check()?;
+            let outcome =
+                client.send(with_id!(request, confirm).if_revision(revision)).await?.check()?;
+            let ride = ride_json(outcome.ride());
             let places = outcome.places.map(|places| {
-                let legs = places.legs.map(|legs| [legs.from, legs.to]);
+                let legs = legs_json(places.legs);
                 json!({ "seats": places.seats, "legs": legs, "moved": places.moved })
             });
             let position = position_json(outcome.value.position);
-            json!({ "fence": outcome.value.fence.get(), "places": places, "position": position })
+            let fence = outcome.value.fence.get();
+            json!({ "fence": fence, "places": places, "ride": ride, "position": position })
         }
-        "release" => client.release(Release::new(&trip, hold)).await.map(|_| json!({}))?,
+        "release" => {
+            client.release_if(Release::new(&trip, hold).if_revision(revision)).await?;
+            json!({})
+        }
         "cancel" => {
             let cancel = match (request.seats.is_empty(), request.quantity) {
                 (true, 0) => Cancel::all(&trip, hold),
@@ -125,11 +134,12 @@ pub(crate) async fn change(client: &Client, request: &Request) -> Result<Value> 
             };
             let mut cancel = CancelWith::from(with_id!(request, cancel)).if_names(request.if_names);
             cancel.fence = request.fence.map(Fence::new);
-            json!({ "left": client.cancel(cancel).await?.left })
+            json!({ "left": client.cancel(cancel.if_revision(revision)).await?.left })
         }
         "swap" => {
             let swap = with_id!(request, Swap::new(&trip, hold, &request.give, &request.take));
-            json!({ "fence": client.swap_with(swap.if_names(request.if_names)).await?.fence.get() })
+            let swap = swap.if_names(request.if_names).if_revision(revision);
+            json!({ "fence": client.swap_with(swap).await?.fence.get() })
         }
         _ => manage::run(client, request).await?,
     })
@@ -151,10 +161,12 @@ pub(crate) async fn query(client: &Client, request: &Request) -> Result<Value> {
             }));
             let classes =
                 BTreeMap::from_iter(trip.classes.iter().map(|it| (&it.name, it.available)));
+            let displaced = trip.displaced.unwrap_or_default();
             json!({
                 "version": trip.version, "free": free, "held": held, "sold": sold, "seats": seats,
                 "classes": classes, "names_id": names_json(trip.names_id),
                 "departed_stops": trip.progress.as_ref().map(|it| it.departed_stops),
+                "displaced": [displaced.bookings, displaced.passengers],
             })
         }
         "get_hold" => {
@@ -174,6 +186,8 @@ pub(crate) async fn query(client: &Client, request: &Request) -> Result<Value> {
                 "segments": segments_json(&hold.segments),
                 "booked_to_stop": hold.booked_to_stop,
                 "former_places": hold.former_places,
+                "ride": ride_json(hold.ride.as_deref()),
+                "revision": hold.revision,
             })
         }
         "map_names" => {
@@ -190,8 +204,12 @@ pub(crate) async fn query(client: &Client, request: &Request) -> Result<Value> {
         }
         "list_holds" => {
             let trip_id = request.trip()?.as_str().to_owned();
-            let mut holds =
-                client.list_holds(pb::ListHoldsRequest { trip_id, ..Default::default() });
+            let filter = pb::ListHoldsRequest {
+                trip_id,
+                displaced: request.displaced,
+                ..Default::default()
+            };
+            let mut holds = client.list_holds(filter);
             let mut ids = Vec::new();
             while let Some(hold) = holds.try_next().await? {
                 ids.push(HoldId::from_slice(&hold.hold_id)?.to_string());

@@ -5,6 +5,7 @@ mod calls;
 mod layouts;
 mod manage;
 mod protocol;
+mod rides;
 mod streams;
 
 use std::collections::HashMap;

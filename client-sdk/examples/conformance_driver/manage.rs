@@ -9,7 +9,7 @@ use seatgrid_client_sdk::{
 use serde_json::{Value, json};
 
 use crate::protocol::{Request, Result, with_id};
-use crate::{layouts, streams};
+use crate::{layouts, rides, streams};
 
 pub(crate) async fn run(client: &Client, request: &Request) -> Result<Value> {
     let trip = request.trip()?;
@@ -35,6 +35,7 @@ pub(crate) async fn run(client: &Client, request: &Request) -> Result<Value> {
         }
         "transfer" => {
             let transfer = Transfer::new(&trip, hold, BuyerId::new(&request.buyer)?);
+            let transfer = transfer.if_revision(request.if_revision);
             json!({ "fence": client.transfer(with_id!(request, transfer)).await?.fence.get() })
         }
         "load_bookings" => {
@@ -59,6 +60,9 @@ pub(crate) async fn run(client: &Client, request: &Request) -> Result<Value> {
             let joined = client.join_waitlist(join.final_refusal(request.final_refusal)).await?;
             json!({ "queue_position": joined.queue_position })
         }
+        "preview_update" => {
+            rides::plan_json(&client.preview_update(&trip, &update(request)?).await?)?
+        }
         "reset_group" => {
             let shard = ShardId::new(request.shard);
             let to = streams::start(request);
@@ -69,6 +73,8 @@ pub(crate) async fn run(client: &Client, request: &Request) -> Result<Value> {
             json!({
                 "moved": receipt.moved, "ended": receipt.ended,
                 "shortened": receipt.shortened, "rides_over": receipt.rides_over,
+                "displaced": receipt.displaced, "seated": receipt.seated,
+                "block_id": receipt.block_id.map(|id| id.to_string()).unwrap_or_default(),
             })
         }
     })
@@ -81,14 +87,23 @@ fn update(request: &Request) -> Result<pb::TripUpdate> {
         ..Default::default()
     };
     let has_layout = !request.rows.is_empty() || request.layout_file.is_some();
-    Ok(pb::TripUpdate {
+    let mut update = pb::TripUpdate {
         layout: has_layout.then(|| layouts::of(request)).transpose()?,
         stops: request.stops.iter().enumerate().map(stop).collect(),
         departed_stops: request.departed_stops,
         keep_past_departures: request.keep_past_departures,
         shorten_rides: request.shorten_rides,
+        stop_patches: request.stop_patches.iter().cloned().map(Into::into).collect(),
+        block: request.block.clone().map(Into::into),
         ..Default::default()
-    })
+    };
+    for block in &request.unblock {
+        update = update.with_unblock(block.parse()?);
+    }
+    for (sold, allowed) in &request.other_zones {
+        update = update.with_other_zone(sold, allowed);
+    }
+    Ok(update)
 }
 
 async fn receipt(client: &Client, request: &Request) -> Result<pb::Receipt> {
@@ -96,13 +111,13 @@ async fn receipt(client: &Client, request: &Request) -> Result<pb::Receipt> {
     let names = request.if_names;
     Ok(match request.op.as_str() {
         "update_trip" => {
-            let update = update(request)?;
-            client
-                .update_trip(with_id!(request, UpdateTrip::new(&trip, update).if_names(names)))
-                .await?
+            let mut update = with_id!(request, UpdateTrip::new(&trip, update(request)?));
+            update.force = request.force;
+            client.update_trip(update.displace(request.displace).if_names(names)).await?
         }
         "cancel_trip" => {
             let cancel = CancelTrip::new(&trip).not_departed(request.not_departed);
+            let cancel = cancel.ran(request.ran).displace(request.displace);
             client.cancel_trip(with_id!(request, cancel)).await?
         }
         "delete_trip" => client.delete_trip(with_id!(request, DeleteTrip::new(&trip))).await?,

@@ -8,6 +8,8 @@ use seatgrid_client_sdk::{Error, Held, Position, code, new_hold_id, pb};
 use serde::{Deserialize, Deserializer};
 use serde_json::{Value, json};
 
+use crate::rides::{NewBlock, StopPatch};
+
 pub(crate) type Result<T> = std::result::Result<T, OperationError>;
 
 /// The fields of all operations.
@@ -78,6 +80,16 @@ pub(crate) struct Request {
     pub(crate) keep_past_departures: bool,
     pub(crate) shorten_rides: bool,
     pub(crate) not_departed: bool,
+    pub(crate) ran: bool,
+
+    pub(crate) displace: bool,
+    pub(crate) force: bool,
+    pub(crate) displaced: bool,
+    pub(crate) stop_patches: Vec<StopPatch>,
+    pub(crate) block: Option<NewBlock>,
+    pub(crate) unblock: Vec<String>,
+    pub(crate) other_zones: Vec<(String, String)>,
+    pub(crate) if_revision: u64,
 
     pub(crate) holds: Vec<Vec<String>>,
     pub(crate) block_id: String,
@@ -236,7 +248,18 @@ pub(crate) fn position_json(position: Position) -> Value {
     json!([position.shard.get(), position.log.packed()])
 }
 
+pub(crate) fn legs_json(legs: Option<pb::Legs>) -> Value {
+    json!(legs.map(|legs| [legs.from, legs.to]))
+}
+
 pub(crate) fn segments_json(segments: &[pb::SeatSegment]) -> Value {
-    let segment = |it: &pb::SeatSegment| json!({ "seats": it.seats, "legs": it.legs.map(|legs| [legs.from, legs.to]) });
+    let segment = |it: &pb::SeatSegment| {
+        let mut fields = json!({ "seats": it.seats, "legs": legs_json(it.legs) });
+        if it.quantity > 0 {
+            fields["zone"] = it.zone.as_str().into();
+            fields["quantity"] = it.quantity.into();
+        }
+        fields
+    };
     segments.iter().map(segment).collect()
 }

@@ -8,6 +8,7 @@ use seatgrid_client_sdk::{Event, FeedBatch, FeedStart, GroupOptions, pb};
 use serde_json::{Value, json};
 
 use crate::protocol::{Request, Result, held_json, names_json};
+use crate::rides::ride_json;
 use crate::{Driver, calls};
 
 impl Driver {
@@ -59,13 +60,13 @@ impl Driver {
             }
             "next" => {
                 let mut watch = self.watches.get(name)?.lock_owned().await;
-                let (kind, version, names_id) = match watch.next().await? {
-                    Event::Snapshot(trip) => ("SNAPSHOT", trip.version, Some(trip.names_id)),
-                    Event::Change(change) => (kind(&change), change.version, None),
+                let (kind, version, names_id, ride) = match watch.next().await? {
+                    Event::Snapshot(trip) => ("SNAPSHOT", trip.version, Some(trip.names_id), None),
+                    Event::Change(change) => (kind(&change), change.version, None, change.ride),
                 };
                 Ok(json!({
                     "kind": kind, "version": version, "incarnation": watch.incarnation(),
-                    "names_id": names_id.map(names_json),
+                    "names_id": names_id.map(names_json), "ride": ride_json(ride.as_deref()),
                 }))
             }
             "close" => self.watches.take(name).map(|_| json!({})),
@@ -147,6 +148,7 @@ fn batch_json(batch: &FeedBatch) -> Value {
             "kind": it.change.as_ref().map(kind),
             "version": it.change.as_ref().map(|change| change.version),
             "seats": it.seat_names,
+            "ride": ride_json(it.change.as_ref().and_then(|change| change.ride.as_deref())),
         })
     });
     json!({ "shard": batch.shard.get(), "changes": Vec::from_iter(changes) })

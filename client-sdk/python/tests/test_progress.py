@@ -25,7 +25,8 @@ def test_a_plan_has_the_departures_that_it_keeps_or_reopens(client, trip):
     assert (progress.has_left(2), progress.at(TIMES[2]).has_left(2)) == (False, True)
     assert progress.at(TIMES[0] - HOUR).last_stop_left is None
 
-    late = [replace(it, expected_departure=it.departure + 3 * HOUR) for it in STOPS]
+    times = zip(STOPS, (time + 3 * HOUR for time in TIMES), strict=True)
+    late = [replace(it, expected_arrival=time, expected_departure=time) for it, time in times]
     plan = client.preview_update(trip, TripUpdate(stops=late))
     assert (plan.kept_departures, plan.stops) == (2, (*STOPS[:2], *late[2:]))
     plan = client.preview_update(trip, TripUpdate(stops=late, departed_stops=0))

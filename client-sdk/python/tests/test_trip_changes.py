@@ -82,7 +82,7 @@ def test_a_guard_follows_swaps_of_seats_and_of_the_vehicle(client, trip):
 
 
 def test_a_plan_is_applied_only_while_it_lists_every_affected_booking(client, trip):
-    late = TripUpdate(stops=[replace(STOPS[0], expected_departure=AT + HOUR / 2), *STOPS[1:]])
+    late = TripUpdate(stops=[replace(STOPS[0], departure=AT + HOUR / 2), *STOPS[1:]])
     booking = client.confirm(client.hold(trip, "1A"))
     plan = client.preview_update(trip, late)
     (retiming,) = plan.retimings

@@ -114,17 +114,37 @@ test("views of a watch and of the feed equal the node on every leg after every s
   const watched = follow(tripId, client.watch({ tripId, withOwners: true }));
   const random = seeded();
   const compare = () => assertEqualsNode([fed, watched], tripId);
-  for (let step = 0; step < 400; step++) {
+  const kinds = ["UPDATED", "SWAPPED_IN", "TRANSFERRED", "UNBLOCKED", "PAYMENT_BEGUN"];
+  const unseen = () => kinds.filter((kind) => !fed.events.some((event) => event.kind === kind));
+  for (let step = 0; step < 400 || (step < 2_000 && unseen().length > 0); step++) {
     const [method, request] = randomCommand(random, await compare());
     await client[method](request).catch((error) => assert.match(error.kind, /refused|invalid/));
   }
   for (const action of ["FREEZE", "THAW"]) await client.setSale({ tripId, action }).then(compare);
   await client.cancelTrip({ tripId, displace: true }).then(compare);
-  assert.ok(fed.events.some(({ kind, ride }) => kind === "SWAPPED_IN" && ride?.displaced));
-  const kinds = new Set(fed.events.map(({ kind }) => kind));
-  for (const kind of ["UPDATED", "SWAPPED_IN", "TRANSFERRED", "UNBLOCKED", "PAYMENT_BEGUN"]) {
-    assert.ok(kinds.has(kind), kind);
-  }
+  assert.deepEqual(unseen(), []);
+});
+
+test("views follow a party through a gap, another zone and a cancel", async () => {
+  const tripId = "displaced";
+  const fed = follow(tripId, await client.tailFeed("end"));
+  const layout = { ...COACH, rows: [{ places: ["1A", "1B"] }] };
+  await openTrip({ tripId, layout, stops: ROUTES[0] });
+  const followers = [fed, follow(tripId, client.watch({ tripId, withOwners: true }))];
+  const held = await book({ tripId, seats: ["1A", "1B"] });
+  const update = async (fields) => {
+    const receipt = await client.updateTrip({ tripId, displace: true, ...fields });
+    await assertEqualsNode(followers, tripId);
+    return receipt;
+  };
+  const legs = { from: 1, to: 2 };
+  const { blockId } = await update({ block: { seats: ["1A", "1B"], legs } });
+  assert.deepEqual([fed.view.totals(legs).sold, fed.view.totals({ from: 2, to: 3 }).sold], [0, 2]);
+  await update({ otherZones: [{ newZone: "Standing" }] });
+  assert.equal(fed.view.zones(legs)[1].totals.sold, 2);
+  await client.cancel({ tripId, holdId: held.holdId, quantity: 1 });
+  await update({ unblock: [blockId] });
+  assert.equal(fed.view.totals(legs).sold, 1);
 });
 
 test("a view follows a reopened trip, skips repeated changes and refuses a gap", async () => {

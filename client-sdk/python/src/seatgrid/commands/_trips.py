@@ -243,7 +243,7 @@ def update_trip(
         update=definition.to_update(update),
         displace=displace,
         # A node of 0.5.0 would ignore `displace`, and end the bookings.
-        force=force and not displace,
+        force=wire.to_flag("force", force) and not displace,
         if_version=wire.to_uint("if_version", if_version, 64),
         if_plan=wire.to_uint("if_plan", if_plan, 64),
         if_names=wire.to_uint("if_names", if_names, 64),
