@@ -68,16 +68,17 @@ def check(binary: str, feed: Path, day: str) -> None:
     edit_feed(feed, *(unquote(trip[len(name) + 1 :].rsplit("@", 1)[0]) for trip in trips[:3]))
     subprocess.run([binary, *command, "--dry-run"], check=True)
     plan = seatgrid(*command, "--dry-run")["plan_id"]
-    result = seatgrid(*command, "--sync", "--force", f"--plan={plan}")
+    result = seatgrid(*command, "--sync", "--displace", f"--plan={plan}")
     assert (result["changed"], result["vanished"]) == (2, 1), result
     reported = [booking["hold"] for trip in result["trips"] for booking in trip["bookings"]]
     assert reported == [bookings[trips[1]]], result
     for trip, hold in bookings.items():
         booking = seatgrid("lookup", trip, hold)
-        kept = (booking["state"], booking["seats"]) == ("confirmed", ["1A"])
-        assert kept != (hold in reported), booking
+        # The booking on the vanished trip stays valid, without its seat.
+        seats = [] if hold in reported else ["1A"]
+        assert (booking["state"], booking["seats"]) == ("confirmed", seats), booking
     assert seatgrid(*command, "--dry-run")["trips"] == []
-    print(f"{len(trips)} bookings: {len(trips) - len(reported)} kept, {len(reported)} reported")
+    print(f"{len(trips)} bookings: {len(trips) - len(reported)} seated, {len(reported)} displaced")
 
 
 def main() -> None:

@@ -12,8 +12,8 @@ import (
 
 const feedGroup = "go-booking"
 
-// followFeed issues a ticket again when its booking is reseated, and refunds it when the booking is
-// cancelled. A change may be delivered twice, which has no further effect.
+// followFeed issues a ticket again when its booking is reseated or displaced, and refunds it when the
+// booking is cancelled. A change may be delivered twice, which has no further effect.
 func (s *service) followFeed(ctx context.Context) {
 	for ctx.Err() == nil {
 		err := s.consume(ctx)
@@ -41,6 +41,11 @@ func (s *service) consume(ctx context.Context) error {
 			switch change.GetChange().GetKind() {
 			case pb.ChangeKind_CHANGE_KIND_SWAPPED_IN:
 				err = s.continueWith(ctx, change.Reference, issuing)
+			case pb.ChangeKind_CHANGE_KIND_SWAPPED_OUT:
+				// The booking stays valid without a seat, so no SWAPPED_IN follows yet.
+				if change.FormerPlaces {
+					err = s.continueWith(ctx, change.Reference, issuing)
+				}
 			case pb.ChangeKind_CHANGE_KIND_CANCELLED:
 				// Reading the booking would not do: a deleted trip looks like an archived one.
 				err = s.continueWith(ctx, change.Reference, cancelling)

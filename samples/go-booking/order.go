@@ -35,6 +35,7 @@ type order struct {
 	Card string
 	// HoldID is stored before the first call, and every retry sends it again.
 	HoldID []byte
-	Seats  []string
-	Step   step
+	// Seats is empty while the booking is displaced.
+	Seats []string
+	Step  step
 }

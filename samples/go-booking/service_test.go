@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
@@ -86,4 +87,39 @@ func TestADelayedHoldCannotTakeASeatForARefusedOrder(t *testing.T) {
 	if _, err := client.HoldBest(t.Context(), delayed); !errors.As(err, &refused) {
 		t.Errorf("the delayed hold got %v", err)
 	}
+}
+
+func TestADisplacedOrderStaysPaidAndGetsItsSeatBack(t *testing.T) {
+	cluster := seatgridtest.Start(t, seatgridtest.Options{})
+	cluster.OpenTrip(t, "coach", "1A")
+	client := cluster.Client(t)
+	orders, err := openStore(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := &service{cluster: client, orders: orders, payments: &testProvider{onCharge: func() error { return nil }}}
+	if err := s.create("order", "coach", "buyer", "card"); err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	s.finish(ctx, "order")
+	go s.followFeed(ctx)
+	update := func(update *pb.TripUpdate, wantSeats ...string) *pb.Receipt {
+		reply, err := client.UpdateTrip(ctx, &pb.UpdateTripRequest{TripId: "coach", Update: update, Displace: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for ; ; time.Sleep(10 * time.Millisecond) {
+			o, _ := orders.get("order")
+			if o.Step == paid && slices.Equal(o.Seats, wantSeats) {
+				return reply.Receipt
+			} else if ctx.Err() != nil {
+				t.Fatalf("the order is %s with %v, want %v", o.Step, o.Seats, wantSeats)
+			}
+		}
+	}
+
+	block := update(&pb.TripUpdate{Block: &pb.NewBlock{Seats: []string{"1A"}}}).BlockId
+	update(&pb.TripUpdate{Unblock: [][]byte{block}}, "1A")
 }
