@@ -51,7 +51,7 @@ pub fn get_hold(
     request: &pb::GetHoldRequest,
     map: &SeatMap,
 ) -> Result<pb::GetHoldResponse, Problem> {
-    query::get_hold(request).and_then(|Query { read, .. }| read(map, ShardId::new(0)))
+    query::get_hold(request, map.clock()).and_then(|Query { read, .. }| read(map, ShardId::new(0)))
 }
 
 /// Runs `ExplainSeat` against `map`.

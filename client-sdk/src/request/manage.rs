@@ -385,3 +385,15 @@ impl Transfer {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_update_that_keeps_bookings_never_lets_an_older_node_end_them() {
+        let update = UpdateTrip::new(&TripId::new("trip").unwrap(), pb::TripUpdate::default());
+        let request = update.force(true).displace(true).into_request();
+        assert_eq!((request.displace, request.force), (true, false));
+    }
+}

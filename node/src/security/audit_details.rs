@@ -42,11 +42,24 @@ fn transfer_leader(request: pb::TransferLeaderRequest) -> String {
 }
 
 fn update_trip(request: pb::UpdateTripRequest) -> String {
-    request.trip_id
+    let update = request.update.unwrap_or_default();
+    let flags = [
+        ("force", request.force),
+        ("displace", request.displace),
+        ("shorten rides", update.shorten_rides),
+        ("block", update.block.is_some()),
+        ("unblock", !update.unblock.is_empty()),
+        ("other zones", !update.other_zones.is_empty()),
+    ];
+    with_flags(request.trip_id, flags)
 }
 
 fn cancel_trip(request: pb::CancelTripRequest) -> String {
-    request.trip_id
+    with_flags(request.trip_id, [("ran", request.ran), ("not departed", request.not_departed)])
+}
+
+fn displace_trip(request: pb::CancelTripRequest) -> String {
+    cancel_trip(request)
 }
 
 fn delete_trip(request: pb::DeleteTripRequest) -> String {
@@ -182,6 +195,12 @@ fn delete_tenant(request: pb::DeleteTenantRequest) -> String {
 fn changes<const N: usize>(subject: String, fields: [(&str, Option<String>); N]) -> String {
     let set = fields.into_iter().filter_map(|(name, value)| Some(format!(", {name} {}", value?)));
     set.fold(subject, |text, field| text + &field)
+}
+
+/// Lists the flags that are set.
+fn with_flags<const N: usize>(subject: String, flags: [(&str, bool); N]) -> String {
+    let set = flags.into_iter().filter(|(_, is_set)| *is_set);
+    set.fold(subject, |text, (name, _)| text + ", " + name)
 }
 
 fn text(value: Option<impl ToString>) -> Option<String> {

@@ -198,7 +198,7 @@ impl Inventory for InventoryService {
         let body = request.get_ref();
         let freshness = Freshness::of(body.mode(), body.min_position);
         let call = self.forwarder.call(freshness.into(), &body.trip_id, &request)?;
-        let local = |body| self.node.run_query(query::get_hold(&body));
+        let local = |body| self.node.run_query(query::get_hold(&body, self.node.now()));
         let remote = |to: Client, request| async move { to.inventory().get_hold(request).await };
         let mut hold = self.forwarder.run(call, request.into_inner(), local, remote).await;
         scope::reach().hide_lead_trips(&mut hold);

@@ -104,7 +104,7 @@ impl Backend {
         if !wants_ended && local.handle.may_have_holds(trip).await == Ok(false) {
             return Ok(Default::default());
         }
-        match self.run_query(holds::list(request)).await {
+        match self.run_query(holds::list(request, self.now())).await {
             Err(problem) if problem.code() == Code::TripNotFound => Ok(Default::default()),
             result => result,
         }

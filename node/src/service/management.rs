@@ -110,6 +110,7 @@ impl Management for ManagementService {
     proto::receipt_commands!(handler);
     // Their options have no `receipt`, because the SDK does more than send them.
     handler! { CancelTrip: cancel_trip(CancelTripRequest) -> CancelTripResponse }
+    handler! { DisplaceTrip: displace_trip(CancelTripRequest) -> CancelTripResponse }
     handler! { SetClass: set_class(SetClassRequest) -> SetClassResponse }
 
     async fn update_trip(
@@ -204,7 +205,7 @@ impl Management for ManagementService {
             return respond(pages.and_then(|pages| merge_holds(pages, size)).map(within_reach));
         }
         let call = self.forwarder.call(body.mode().into(), &body.trip_id, &request)?;
-        let local = |body| self.node.run_query(holds::list(&body));
+        let local = |body| self.node.run_query(holds::list(&body, self.node.now()));
         let page = self.forwarder.run(call, request.into_inner(), local, remote).await;
         respond(page.map(within_reach))
     }

@@ -166,9 +166,10 @@ impl Backend {
         executed: Option<pb::RunPartResponse>,
     ) -> Result<pb::RunPartResponse, Problem> {
         let name = trip.clone();
+        let now = self.now();
         let freshness = if executed.is_some() { Freshness::Stale } else { Freshness::Linearizable };
         let read = move |map: &SeatMap, shard| {
-            bundle::read_part(map, &name, shard, id, executed.unwrap_or_default())
+            bundle::read_part(map, &name, shard, id, now, executed.unwrap_or_default())
                 .map(|part| bundle::dry_run_response(map, &call, part))
         };
         self.run_sale_query(Query { trip, freshness, read }).await

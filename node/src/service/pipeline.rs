@@ -267,8 +267,9 @@ impl Reader {
         let writer = self.refusals.clone();
         let in_flight = Arc::clone(&self.in_flight);
         let reach = self.guard.as_ref().map_or(Reach::All, |guard| guard.caller.reach());
+        let now = shards.now(&*self.clock);
         tokio::spawn(async move {
-            let replies = pipeline_reads::replies(&shards, &reach, reads);
+            let replies = pipeline_reads::replies(&shards, &reach, reads, now);
             let mut replies = std::pin::pin!(replies.take_until(writer.closed()));
             while let Some(replies) = replies.next().await
                 && let Ok(room) = writer.reserve().await

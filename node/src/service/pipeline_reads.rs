@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use actors::ids::Timestamp;
 use futures::stream::FuturesUnordered;
 use futures::{Stream, StreamExt as _};
 use proto::pb::{self, Code, Problem, pipeline_reply::Reply};
@@ -27,8 +28,9 @@ pub(super) fn replies<'a>(
     shards: &'a ShardTable,
     reach: &'a Reach,
     reads: Vec<Read>,
+    now: Timestamp,
 ) -> impl Stream<Item = Vec<pb::PipelineReply>> {
-    let replies = reads.into_iter().map(|read| read.answer(shards, reach));
+    let replies = reads.into_iter().map(|read| read.answer(shards, reach, now));
     let replies = FuturesUnordered::from_iter(replies);
     replies.ready_chunks(MAX_REPLIES_PER_MESSAGE)
 }
@@ -42,8 +44,8 @@ pub(super) fn refusal(mut problem: Problem) -> Box<Problem> {
 }
 
 impl Read {
-    async fn answer(self, shards: &ShardTable, reach: &Reach) -> pb::PipelineReply {
-        let mut hold = self.run(shards).await;
+    async fn answer(self, shards: &ShardTable, reach: &Reach, now: Timestamp) -> pb::PipelineReply {
+        let mut hold = self.run(shards, now).await;
         reach.hide_lead_trips(&mut hold);
         match hold {
             Ok(hold) => tagged(self.tag, Reply::Hold(hold.into())),
@@ -51,8 +53,12 @@ impl Read {
         }
     }
 
-    async fn run(&self, shards: &ShardTable) -> Result<pb::GetHoldResponse, Problem> {
-        let read = run_query(shards, query::get_hold(&self.request)?);
+    async fn run(
+        &self,
+        shards: &ShardTable,
+        now: Timestamp,
+    ) -> Result<pb::GetHoldResponse, Problem> {
+        let read = run_query(shards, query::get_hold(&self.request, now)?);
         if self.timeout_ms == 0 {
             return read.await;
         }

@@ -61,7 +61,7 @@ impl Waitlist for WaitlistService {
     ) -> Result<Response<pb::GetWaitlistEntryResponse>, Status> {
         let body = request.get_ref();
         let call = self.forwarder.call(body.mode().into(), &body.trip_id, &request)?;
-        let local = |body| self.node.run_query(waitlist::get(&body));
+        let local = |body| self.node.run_query(waitlist::get(&body, self.node.now()));
         let remote =
             |to: Client, request| async move { to.waitlist().get_waitlist_entry(request).await };
         let mut found = self.forwarder.run(call, request.into_inner(), local, remote).await;

@@ -1,6 +1,6 @@
 //! Converts the messages of the `Bundles` and `Parts` services.
 
-use actors::ids::{HoldId, ShardId, TripId};
+use actors::ids::{HoldId, ShardId, Timestamp, TripId};
 use actors::request::Answer;
 use actors::seat_map::codec::{Layouts, decode_command, encode_command};
 use actors::seat_map::{
@@ -218,9 +218,10 @@ pub(crate) fn read_part(
     trip: &TripId,
     shard: ShardId,
     bundle: HoldId,
+    now: Timestamp,
     mut response: pb::RunPartResponse,
 ) -> Result<pb::RunPartResponse, Problem> {
-    let hold = Some(holds::get(map, trip, shard, bundle)?);
+    let hold = Some(holds::get(map, trip, shard, bundle, now)?);
     let details = map.hold_details(bundle);
     // The places of a part whose ride is over can be those of an earlier vehicle.
     let own_layout = details.as_ref().map_or(map.layout(), |found| found.layout);
@@ -280,5 +281,5 @@ pub fn part_response(
     answered: Option<(&Answer, Option<&ReplyStatus>)>,
 ) -> Result<pb::RunPartResponse, Problem> {
     let response = answered.map(|(answer, status)| executed(shard, answer, status)).transpose()?;
-    read_part(map, trip, shard, bundle, response.unwrap_or_default())
+    read_part(map, trip, shard, bundle, map.clock(), response.unwrap_or_default())
 }

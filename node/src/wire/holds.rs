@@ -1,8 +1,8 @@
 //! Reads and lists of holds.
 
-use actors::ids::{HoldId, ShardId, TripId};
+use actors::ids::{HoldId, ShardId, Timestamp, TripId};
 use actors::seat_map::{
-    HoldDetails, HoldFilter, HoldState, Layout, Places, ReplyStatus, SeatMap, SeatSegment, Span,
+    HoldDetails, HoldFilter, HoldState, Layout, Places, ReplyStatus, SeatMap, Span,
 };
 use prost::Message;
 use proto::pb::{self, Code, Problem};
@@ -10,7 +10,7 @@ use proto::pb::{self, Code, Problem};
 use super::problem::{legs_out, seat_name};
 use super::query::{Query, ReadFn, page_size};
 use super::view::{id, origin, quantity};
-use super::{buyer_id, legs, trip_id};
+use super::{buyer_id, legs, ride, trip_id};
 
 /// Size after which a page ends, so that it fits the 4 MiB that clients accept by default.
 pub(crate) const PAGE_BYTES: usize = 1 << 20;
@@ -37,8 +37,9 @@ pub(super) fn get(
     trip: &TripId,
     shard: ShardId,
     hold: HoldId,
+    now: Timestamp,
 ) -> Result<pb::GetHoldResponse, Problem> {
-    let found = map.hold_details(hold).map(|found| describe(map, trip, shard, found));
+    let found = map.hold_details(hold).map(|found| describe(map, trip, shard, found, now));
     found.filter(|hold| hold.state() != pb::HoldState::Unspecified).ok_or_else(|| {
         Problem::new(Code::UnknownHold, "the hold does not exist or is no longer retained")
     })
@@ -48,9 +49,14 @@ pub(super) fn describe(
     map: &SeatMap,
     trip: &TripId,
     shard: ShardId,
-    HoldDetails { hold, options, layout, segments, .. }: HoldDetails<'_>,
+    HoldDetails { hold, options, layout, segments, ride, revision, .. }: HoldDetails<'_>,
+    now: Timestamp,
 ) -> pb::GetHoldResponse {
     let (zone, quantity) = quantity(&hold.places, layout);
+    let is_live = hold.state.class().is_some();
+    let ride = ride.map(|it| if is_live { ride::live(&it, map, now) } else { ride::stored(&it) });
+    let is_displaced = ride.as_ref().is_some_and(|ride| ride.displaced);
+    let lists_places = quantity > 0 || !hold.places.seats().is_empty();
     pb::GetHoldResponse {
         trip_id: trip.to_string(),
         hold_id: id(hold.id),
@@ -61,10 +67,12 @@ pub(super) fn describe(
         quantity,
         legs: Some(legs_out(hold.legs)),
         fence: hold.fence.get(),
-        segments: segments.iter().map(|one| segment(one, layout)).collect(),
+        segments: ride::segments(&segments, layout),
         split_of: options.split_of().map(id).unwrap_or_default(),
         booked_to_stop: options.booked_to().unwrap_or_default().to_owned(),
-        former_places: options.is_unseated(),
+        former_places: options.is_unseated() && lists_places && !is_displaced,
+        ride,
+        revision,
         bundle_trip_id: options.bundle.map(|mark| mark.lead_trip).unwrap_or_default(),
         fare_class: options.fare_class,
         reference: options.reference,
@@ -82,17 +90,11 @@ pub(super) fn places(status: &ReplyStatus) -> Option<Box<pb::HoldPlaces>> {
     let (zone, quantity) = quantity(&now.places, &now.layout);
     let seats = seat_names(&now.places, &now.layout);
     let legs = Some(legs_out(now.legs));
-    let segments = now.segments.iter().map(|one| segment(one, &now.layout)).collect();
-    Some(Box::new(pb::HoldPlaces { seats, zone, quantity, legs, moved: now.moved, segments }))
-}
-
-fn segment(segment: &SeatSegment, layout: &Layout) -> pb::SeatSegment {
-    let layout = segment.other_layout.as_deref().unwrap_or(layout);
-    pb::SeatSegment {
-        hold_id: id(segment.hold),
-        seats: segment.seats.iter().map(|&seat| seat_name(Some(layout), seat).into()).collect(),
-        legs: Some(legs_out(segment.legs)),
-    }
+    let segments = ride::segments(&now.segments, &now.layout);
+    let ride = now.ride.as_deref().map(ride::stored);
+    // A caller that checks only this must also notice a booking that has got no other place.
+    let moved = now.moved || (seats.is_empty() && quantity == 0);
+    Some(Box::new(pb::HoldPlaces { seats, zone, quantity, legs, moved, segments, ride }))
 }
 
 pub(super) fn seat_names(places: &Places, layout: &Layout) -> Vec<String> {
@@ -135,15 +137,18 @@ pub(crate) fn invalid_page_token() -> Problem {
 /// Queries a page of one trip's holds.
 pub(crate) fn list(
     request: &pb::ListHoldsRequest,
+    now: Timestamp,
 ) -> Result<Query<impl ReadFn<pb::ListHoldsResponse> + use<>>, Problem> {
     let trip = trip_id(&request.trip_id)?;
-    let filter = filter(request)?;
+    let mut filter = filter(request)?;
+    let only_displaced = request.displaced;
     let size = page_size(request.page_size);
     let id = trip.clone();
     let read = move |map: &SeatMap, shard| {
+        filter.displaced_at = only_displaced.then(|| now.max(map.clock()));
         let found = map.list_holds(&filter, size + 1);
-        let holds =
-            fill_page(found.iter().take(size).map(|hold| describe(map, &id, shard, hold.clone())));
+        let page = found.iter().take(size);
+        let holds = fill_page(page.map(|hold| describe(map, &id, shard, hold.clone(), now)));
         let next_page_token = if holds.len() < found.len() {
             format!("{}/{id}", found[holds.len() - 1].hold.id)
         } else {

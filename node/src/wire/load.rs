@@ -17,6 +17,9 @@ pub(crate) fn command(booking: pb::BookingToLoad, if_names: u64) -> Result<Comma
         return Err(Problem::invalid("segments", "cannot be combined with seats or legs"));
     }
     for segment in booking.segments {
+        if !segment.zone.is_empty() || segment.quantity > 0 {
+            return Err(Problem::invalid("segments", "must have seats, not general admission"));
+        }
         load.segments.push(LoadSegment::new(segment.seats, legs(segment.legs)?));
     }
     load.buyer = booking.buyer_id;

@@ -1,15 +1,15 @@
 //! Converts the messages of the `Management` service.
 
 use actors::seat_map::{
-    Attributes, Channel, ClassChanges, ClassUpdate, Manage, Receipt, ReplyStatus, RuleScope,
-    RuleSet, Transfer, TripGuard, Update,
+    Attributes, Cancellation, Channel, ClassChanges, ClassUpdate, Manage, Receipt, ReplyStatus,
+    RuleScope, RuleSet, Transfer, TripGuard, Update,
 };
 use proto::pb::{self, Problem};
 
 use super::bundle::within;
 use super::request::{fence, invalid_option, named_command};
 use super::text::check_text;
-use super::{Origin, Routed, buyer_id, hold_id, holds, layout, legs, trip_id};
+use super::{Origin, Routed, buyer_id, hold_id, holds, layout, legs, patches, revision, trip_id};
 
 pub(super) fn route(trip: &str, id: &[u8], manage: Manage) -> Result<Routed, Problem> {
     route_named(trip, id, manage, 0)
@@ -22,17 +22,36 @@ fn route_named(trip: &str, id: &[u8], manage: Manage, if_names: u64) -> Result<R
 pub(crate) fn update_trip(r: pb::UpdateTripRequest) -> Result<Routed, Problem> {
     let mut update = update(r.update)?;
     update.force = r.force;
+    update.displace = r.displace;
     update.if_version = (r.if_version > 0).then_some(r.if_version);
     update.if_plan = (r.if_plan > 0).then_some(r.if_plan);
     route_named(&r.trip_id, &r.command_id, Manage::Update(Box::new(update)), r.if_names)
 }
 
 pub(crate) fn cancel_trip(r: pb::CancelTripRequest) -> Result<Routed, Problem> {
+    cancellation(r, false)
+}
+
+pub(crate) fn displace_trip(r: pb::CancelTripRequest) -> Result<Routed, Problem> {
+    cancellation(r, true)
+}
+
+fn cancellation(r: pb::CancelTripRequest, displace: bool) -> Result<Routed, Problem> {
+    if r.ran && r.not_departed {
+        return Err(Problem::invalid("ran", "cannot be combined with not_departed"));
+    }
     let mut guard = TripGuard::default();
     guard.version = (r.if_version > 0).then_some(r.if_version);
     guard.incarnation = (r.if_incarnation > 0).then_some(r.if_incarnation);
     let is_guarded = guard != TripGuard::default();
-    let cancel = if r.not_departed {
+    // The other forms need no newer cluster version.
+    let cancel = if r.ran || displace {
+        let mut cancellation = Cancellation::default();
+        cancellation.guard = guard;
+        cancellation.ran = (r.ran || r.not_departed).then_some(r.ran);
+        cancellation.displace = displace;
+        Manage::CancelTripWith(cancellation)
+    } else if r.not_departed {
         Manage::CancelNotDeparted(guard)
     } else if is_guarded {
         Manage::CancelTripIf(guard)
@@ -113,7 +132,8 @@ pub(crate) fn transfer(r: pb::TransferRequest) -> Result<Routed, Problem> {
     let mut transfer = Transfer::new(hold_id(&r.hold_id)?, buyer_id(&r.buyer_id)?);
     transfer.fence = fence(r.fence);
     transfer.entitlements = Attributes::from_bits(r.entitlements);
-    route(&r.trip_id, &r.command_id, Manage::Transfer(transfer))
+    let Routed { trip, command } = route(&r.trip_id, &r.command_id, Manage::Transfer(transfer))?;
+    Ok(Routed { trip, command: revision::require(command, r.if_revision)? })
 }
 
 pub(super) fn update(wire: Option<pb::TripUpdate>) -> Result<Update, Problem> {
@@ -140,6 +160,10 @@ pub(super) fn update(wire: Option<pb::TripUpdate>) -> Result<Update, Problem> {
     update.departed_stops = wire.departed_stops;
     update.keep_past_departures = wire.keep_past_departures;
     update.shorten_rides = wire.shorten_rides;
+    update.stop_patches = patches::stop_patches(wire.stop_patches)?;
+    update.block = wire.block.map(patches::block).transpose()?;
+    update.unblock = patches::unblock(&wire.unblock)?;
+    update.other_zones = patches::other_zones(wire.other_zones)?;
     for pb::ZoneMapping { old_zone, new_zone } in wire.zone_mapping {
         [&old_zone, &new_zone]
             .iter()
@@ -154,7 +178,7 @@ pub(super) fn update(wire: Option<pb::TripUpdate>) -> Result<Update, Problem> {
 /// The rules of an update, and which of them apply.
 fn rules_of(wire: &pb::TripUpdate) -> Result<Option<(pb::SaleRules, RuleScope)>, Problem> {
     if wire.rule_fields.is_empty() {
-        let Some(rules) = wire.rules else { return Ok(None) };
+        let Some(rules) = wire.given_rules() else { return Ok(None) };
         // The caller has read the trip's rules, so it means those that it has switched off.
         if rules.is_complete() {
             return Ok(Some((rules, RuleScope::All)));
@@ -171,11 +195,8 @@ fn rules_of(wire: &pb::TripUpdate) -> Result<Option<(pb::SaleRules, RuleScope)>,
     Ok(Some((wire.named_rules(), scope)))
 }
 
-pub(crate) fn receipt(
-    Receipt { version, moved, ended, shortened, rides_over, .. }: Receipt,
-    origin: Origin,
-    status: &ReplyStatus,
-) -> pb::Receipt {
+pub(crate) fn receipt(done: Receipt, origin: Origin, status: &ReplyStatus) -> pb::Receipt {
+    let Receipt { version, moved, ended, shortened, rides_over, displaced, seated, .. } = done;
     pb::Receipt {
         position: Some(origin.wire()),
         replayed: status.replayed,
@@ -184,6 +205,9 @@ pub(crate) fn receipt(
         ended,
         shortened,
         rides_over,
+        displaced,
+        seated,
+        block_id: done.block().map(Into::into),
     }
 }
 

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use actors::ids::{HoldId, ShardId, Timestamp, TripId};
 use actors::request::Failure;
 use actors::seat_map::{
-    AllocationChange, ClusterVersion, Layout, Move, Places, Retiming, SeatMap, UnitChange,
-    UpdatePreview,
+    AllocationChange, ClusterVersion, KeptBooking, Layout, Move, Places, Retiming, SeatMap,
+    UnitChange, UpdatePreview,
 };
 use prost::Message;
 use proto::pb::{self, Problem};
@@ -16,7 +16,7 @@ use super::problem::legs_out;
 use super::query::{Freshness, Query, ReadFn};
 use super::seat_labels::SeatLabels;
 use super::view::id;
-use super::{definition, failure_problem, manage, refusal_problem, trip_id};
+use super::{definition, failure_problem, manage, refusal_problem, ride, trip_id};
 
 /// Queries a dry run. A page token is the number of items to skip, over all lists.
 pub(crate) fn query(
@@ -40,7 +40,7 @@ pub(crate) fn query(
         raft::runtime::long_running(|| {
             let plan =
                 map.preview_at(now, &update).map_err(|it| refusal_problem(&it, None, true))?;
-            Ok(page(map, &id, shard, plan, Pager { next: skip, total: 0, bytes: 0 }))
+            Ok(page(map, &id, shard, now, plan, Pager { next: skip, total: 0, bytes: 0 }))
         })
     };
     Ok(Query { trip, freshness: Freshness::Linearizable, read })
@@ -50,6 +50,7 @@ fn page(
     map: &SeatMap,
     trip: &TripId,
     shard: ShardId,
+    now: Timestamp,
     plan: UpdatePreview<'_>,
     mut pager: Pager,
 ) -> pb::PreviewUpdateResponse {
@@ -57,17 +58,25 @@ fn page(
     let new_layout = &*plan.trip.layout;
     let labels = SeatLabels::new(map.layout());
     let new_labels = SeatLabels::new(new_layout);
-    let lists = Lists { map, trip, shard, new_layout, labels, new_labels };
+    let lists = Lists { map, trip, shard, now, new_layout, labels, new_labels };
     let departures = plan.departures.as_ref();
     let stops = departures.map(|_| definition::stops(&plan.trip.stops, &plan.details));
     let reopened = departures.iter().flat_map(|it| &it.reopened);
+    let count_kept = |is_counted: fn(&KeptBooking) -> bool| {
+        plan.moves[..unfit].iter().filter(|one| one.kept.as_ref().is_some_and(is_counted)).count()
+            as u32
+    };
     pb::PreviewUpdateResponse {
+        displaced: plan.displaced as u32,
+        seated: plan.seated as u32,
+        ends_if_forced: count_kept(|kept| kept.ends_if_forced),
+        only_shortened: count_kept(|kept| kept.is_only_shortened),
         progress: departures.map(|it| definition::progress(&it.progress)),
         stops: stops.unwrap_or_default(),
         kept_departures: departures.map_or(0, |it| it.kept.into()),
         reopened_stops: reopened.map(|&stop| stop.into()).collect(),
         shortened: plan.shortened as u32,
-        rides_over: plan.moves.iter().filter(|one| one.ride_over).count() as u32,
+        rides_over: plan.moves[unfit..].iter().filter(|one| one.ride_over).count() as u32,
         version: map.version(),
         plan_id: plan.plan_id.unwrap_or(0),
         kept: plan.kept as u32,
@@ -76,7 +85,7 @@ fn page(
         retimed: plan.retimings.len() as u32,
         shrunk: plan.shrunk() as u32,
         waitlist_dropped: plan.waitlist_dropped as u32,
-        same_seats: plan.moves.iter().filter(|one| one.same_seats).count() as u32,
+        same_seats: plan.moves[unfit..].iter().filter(|one| one.same_seats).count() as u32,
         zone_mapping: definition::zone_mapping(plan.zone_mapping),
         moves: pager.take(plan.moves, |one| lists.moved(one)),
         allocations: pager.take(plan.allocations, |one| lists.allocation(one)),
@@ -107,6 +116,7 @@ struct Lists<'a> {
     map: &'a SeatMap,
     trip: &'a TripId,
     shard: ShardId,
+    now: Timestamp,
     new_layout: &'a Layout,
     labels: SeatLabels<'a>,
     new_labels: SeatLabels<'a>,
@@ -114,7 +124,17 @@ struct Lists<'a> {
 
 impl Lists<'_> {
     fn moved(&self, one: Move<'_>) -> pb::Move {
-        let to = one.to.as_ref().ok();
+        let kept = one.kept.as_ref();
+        let new_places = match kept {
+            Some(kept) => kept.segments.iter().map(ride::places_of).collect(),
+            None => Vec::from_iter(one.to.clone()),
+        };
+        let to = new_places.first();
+        let mut old_places = vec![one.from.hold.places.clone()];
+        // The move of a kept booking stands for all its segments.
+        let others =
+            one.from.segments.iter().filter(|it| kept.is_some() && it.other_layout.is_none());
+        old_places.extend(others.map(ride::places_of));
         let seats = one.from.hold.places.seats();
         let seat_labels = if one.from.options.is_unseated() {
             SeatLabels::new(one.from.layout).of(seats)
@@ -122,15 +142,20 @@ impl Lists<'_> {
             self.labels.of(seats)
         };
         pb::Move {
-            zones: zone_names(&one.from.hold.places, one.from.layout),
-            new_zones: to.map(|to| zone_names(to, self.new_layout)).unwrap_or_default(),
+            zones: zone_names(&old_places, one.from.layout),
+            new_zones: zone_names(&new_places, self.new_layout),
             new_legs: one.legs.map(legs_out),
             joined: one.joined,
             same_seats: one.same_seats,
             shortened: one.shortened,
             ride_over: one.ride_over,
             seat_labels,
-            hold: Some(holds::describe(self.map, self.trip, self.shard, one.from)),
+            is_kept: kept.is_some(),
+            new_ride: kept.and_then(|kept| kept.ride.as_ref()).map(ride::stored),
+            new_segments: kept
+                .map_or_else(Vec::new, |it| ride::segments(&it.segments, self.new_layout)),
+            ends_if_forced: kept.is_some_and(|kept| kept.ends_if_forced),
+            hold: Some(holds::describe(self.map, self.trip, self.shard, one.from, self.now)),
             new_seats: to.map(|to| holds::seat_names(to, self.new_layout)).unwrap_or_default(),
             new_seat_labels: to.map(|to| self.new_labels.of(to.seats())).unwrap_or_default(),
             unfit_reason: one.to.err().unwrap_or_default().to_owned(),
@@ -177,20 +202,20 @@ impl Lists<'_> {
 
     /// A hold as it is now, and the labels of its seats.
     fn hold(&self, id: HoldId) -> (Option<pb::GetHoldResponse>, Vec<String>) {
-        let hold = holds::get(self.map, self.trip, self.shard, id).ok();
+        let hold = holds::get(self.map, self.trip, self.shard, id, self.now).ok();
         let labels = hold.as_ref().map(|hold| self.labels.of_names(&hold.seats));
         (hold, labels.unwrap_or_default())
     }
 }
 
-fn zone_names(places: &Places, layout: &Layout) -> Vec<String> {
-    let zones = match places {
+fn zone_names(all: &[Places], layout: &Layout) -> Vec<String> {
+    let zones = all.iter().flat_map(|places| match places {
         Places::Seats(seats) => {
             seats.iter().map(|seat| layout.seats()[seat.index()].zone).collect()
         }
         Places::Quantity { zone, .. } => vec![*zone],
-    };
-    let names = BTreeSet::from_iter(zones.iter().map(|zone| &*layout.zones()[zone.index()].name));
+    });
+    let names = BTreeSet::from_iter(zones.map(|zone| &*layout.zones()[zone.index()].name));
     names.into_iter().map(String::from).collect()
 }
 

@@ -10,7 +10,7 @@ use proto::pb::{self, Code, Problem, ReadMode};
 
 use super::definition::{progress, zone_mapping};
 use super::view::seat_states;
-use super::{availability, explain, geometry, hold_id, holds, legs, trip_id, trip_view};
+use super::{availability, explain, geometry, hold_id, holds, legs, ride, trip_id, trip_view};
 
 const DEFAULT_PAGE_SIZE: u32 = 100;
 
@@ -88,6 +88,7 @@ pub(crate) fn get_trip(
             trip.layout_id = map.layout().digest().to_string();
         }
         if let Some(options) = &seller {
+            trip.displaced = ride::totals(map, now);
             availability::add_to_trip(&mut trip, map, now.max(map.clock()), span, options)?;
         }
         Ok(pb::GetTripResponse { geometry, cluster_version: map.cluster_version().get(), ..trip })
@@ -111,11 +112,12 @@ fn seat_page(request: &pb::GetTripRequest) -> Result<Range<u32>, Problem> {
 /// Queries a hold or booking.
 pub(crate) fn get_hold(
     request: &pb::GetHoldRequest,
+    now: Timestamp,
 ) -> Result<Query<impl ReadFn<pb::GetHoldResponse> + use<>>, Problem> {
     let trip = trip_id(&request.trip_id)?;
     let hold = hold_id(&request.hold_id)?;
     let id = trip.clone();
-    let read = move |map: &SeatMap, shard| holds::get(map, &id, shard, hold);
+    let read = move |map: &SeatMap, shard| holds::get(map, &id, shard, hold, now);
     Ok(Query { trip, freshness: Freshness::of(request.mode(), request.min_position), read })
 }
 

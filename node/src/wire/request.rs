@@ -18,7 +18,7 @@ use unicode_normalization::UnicodeNormalization as _;
 
 use super::problem::invalid_id;
 use super::text::check_text;
-use super::{layout, layout_file};
+use super::{layout, layout_file, revision};
 
 const _: () = {
     let command = size_of::<pb::PipelineCommand>() + MAX_SEATS_PER_COMMAND * size_of::<String>();
@@ -69,8 +69,13 @@ pub(crate) fn hold_id(bytes: &[u8]) -> Result<HoldId, Problem> {
     HoldId::from_slice(bytes).map_err(|e| invalid_id(&e))
 }
 
+fn command(mut wire: Wire) -> Result<Command, Problem> {
+    let if_revision = revision::take_from(&mut wire);
+    revision::require(convert(wire)?, if_revision)
+}
+
 /// Dispatches to the converter for the command type.
-fn command(wire: Wire) -> Result<Command, Problem> {
+fn convert(wire: Wire) -> Result<Command, Problem> {
     match wire {
         Wire::Hold(mut r) => {
             let id = take(&mut r.hold_id);
@@ -420,7 +425,7 @@ fn names(names: Vec<String>) -> Seats {
 }
 
 /// The decomposed form of a valid seat name can exceed the length limit.
-fn shorten(name: String) -> Box<str> {
+pub(super) fn shorten(name: String) -> Box<str> {
     if name.len() > MAX_SEAT_NAME_BYTES { name.nfc().collect() } else { name.into_boxed_str() }
 }
 

@@ -15,6 +15,7 @@ use proto::pb::{self, Code, Problem};
 use super::definition::{channel, fare_class, progress, rules, stops};
 use super::problem::legs_out;
 use super::reply::Origin;
+use super::ride;
 
 /// Recent changes in a seat's history. Those of its present owners come on top.
 const MAX_STORY_CHANGES: usize = 1_000;
@@ -39,8 +40,8 @@ pub(super) fn resolve(map: &SeatMap, span: Span) -> Result<Legs, Problem> {
     }
 }
 
-/// A trip with its totals, and the seats whose numbers are in `page`. Its fare classes are those
-/// at `now`, and are left out without it.
+/// A trip with its totals, and the seats whose numbers are in `page`. Its fare classes and displaced
+/// bookings are those at `now`, and are left out without it.
 pub(crate) fn trip_view(
     map: &SeatMap,
     trip: &TripId,
@@ -85,6 +86,7 @@ pub(crate) fn trip_view(
         seat_states: Bytes::new(),
         layout_id: String::new(),
         progress: map.progress(now.unwrap_or_default().max(map.clock())).as_ref().map(progress),
+        displaced: now.and_then(|now| ride::totals(map, now)),
         names_id: map.names_id().unwrap_or(0),
         restore: map.restore_status().map(|status| pb::TripRestoreStatus {
             running: status.running,
@@ -157,7 +159,7 @@ fn zone_totals(map: &SeatMap, legs: Legs) -> Vec<pb::ZoneTotals> {
     totals.collect()
 }
 
-/// Every live hold, booking and block, as a watch's snapshot lists them.
+/// Every hold, booking and block that has places, as a watch's snapshot lists them.
 #[must_use]
 pub fn owners(map: &SeatMap) -> Vec<pb::Owner> {
     let owner = |hold: HoldView| {
@@ -325,6 +327,7 @@ pub(crate) fn with_owner(change: pb::Change, owner: Option<OwnerState>) -> pb::C
             .map(|id| id.as_str().to_owned())
             .unwrap_or_default(),
         reason: owner.note.map(|note| note.as_str().to_owned()).unwrap_or_default(),
+        ride: owner.ride.as_deref().map(ride::stored),
         ..change
     }
 }

@@ -1,6 +1,6 @@
 //! Converts the messages of the `Waitlist` service.
 
-use actors::ids::LogPosition;
+use actors::ids::{LogPosition, Timestamp};
 use actors::seat_map::{
     Adjacent, Attributes, HoldBest, Join, Layout, Manage, Receipt, ReplyStatus, SeatMap, Span,
     WaitlistEntry, ZoneRef, derived_id,
@@ -62,6 +62,7 @@ pub(crate) fn leave(r: &pb::LeaveWaitlistRequest) -> Result<Routed, Problem> {
 /// Queries a waiting entry or its offer.
 pub(crate) fn get(
     request: &pb::GetWaitlistEntryRequest,
+    now: Timestamp,
 ) -> Result<Query<impl ReadFn<pb::GetWaitlistEntryResponse> + use<>>, Problem> {
     let trip = trip_id(&request.trip_id)?;
     let hold = hold_id(&request.hold_id)?;
@@ -69,7 +70,7 @@ pub(crate) fn get(
     let read = move |map: &SeatMap, shard| {
         let status = match map.waitlist_entry(hold) {
             Some((index, entry)) => Status::Waiting(describe(map.layout(), index, entry)),
-            None => Status::Offer(holds::get(map, &id, shard, hold).map_err(|_| {
+            None => Status::Offer(holds::get(map, &id, shard, hold, now).map_err(|_| {
                 Problem::new(Code::UnknownHold, "the entry is not on the waitlist and has no offer")
             })?),
         };

@@ -24,6 +24,7 @@ mod control_links;
 mod corruption;
 mod cut_off;
 mod decode_limits;
+mod displacement;
 mod enquiries;
 mod exactly_once;
 mod examples;

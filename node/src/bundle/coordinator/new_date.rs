@@ -164,7 +164,10 @@ fn deciding_dates(dates: &[TicketDate]) -> Vec<&TicketDate> {
 }
 
 fn has_cancelled_date_after_last_booking(dates: &[TicketDate]) -> bool {
-    let mut after_last_booking = dates.iter().rev().take_while(|it| it.booking == Booking::Ended);
+    // A cancelled date can keep its bookings, as displaced ones.
+    let is_lost =
+        |it: &&TicketDate| it.booking == Booking::Ended || it.state == DateState::Cancelled;
+    let mut after_last_booking = dates.iter().rev().take_while(is_lost);
     after_last_booking.any(|date| date.state == DateState::Cancelled)
 }
 

@@ -1,7 +1,8 @@
 //! Finds the places of a season ticket in the layout of a new date.
 //!
 //! Only an update maps one layout to another. The names are therefore taken from a part that has,
-//! or was granted in, the new date's layout.
+//! or was granted in, the new date's layout. The places that a disruption has left on one date say
+//! nothing about the others.
 
 use proto::pb::{self, Code, LayoutHashes, Problem};
 
@@ -25,13 +26,25 @@ pub(super) fn on_date(view: &View, date: &NewDate) -> Result<pb::GetHoldResponse
                    date the layout of another, add it again, and then update it";
         Problem::new(Code::NamesChanged, why)
     };
-    let model = most_usual(&all).ok_or_else(unknown)?.hold.clone();
-    if model.seats.is_empty() {
-        let source = &most_usual(&alike).ok_or_else(unknown)?.hold;
-        return Ok(pb::GetHoldResponse { zone: source.zone.clone(), ..model });
+    let model = most_usual(&all).ok_or_else(unknown)?;
+    let without_places = pb::GetHoldResponse {
+        seats: Vec::new(),
+        zone: String::new(),
+        quantity: 0,
+        segments: Vec::new(),
+        ride: None,
+        ..model.hold.clone()
+    };
+    if model.is_standing() {
+        let zone = most_usual(&alike).ok_or_else(unknown)?.sold_zone().to_owned();
+        return Ok(pb::GetHoldResponse {
+            zone,
+            quantity: model.hold.party_size(),
+            ..without_places
+        });
     }
     let seats = moved_to(&all, date, wanted).or_else(|| sold(&all, &alike, wanted));
-    Ok(pb::GetHoldResponse { seats: seats.ok_or_else(unknown)?.to_vec(), ..model })
+    Ok(pb::GetHoldResponse { seats: seats.ok_or_else(unknown)?.to_vec(), ..without_places })
 }
 
 /// The seats to which the holder has moved on most remaining dates, and on at least two dates. A
@@ -41,6 +54,7 @@ fn moved_to<'a>(
     date: &NewDate,
     wanted: Option<LayoutHashes>,
 ) -> Option<&'a [String]> {
+    let all = &select(all, Part::shows_party);
     let has_remaining = all.iter().any(|part| !date.is_played(part));
     let is_comparable = |part: &Part| is_alike(part.reply.layout, wanted);
     // A swap in another layout says nothing about these seats.
@@ -63,8 +77,8 @@ fn sold<'a>(
     let granted = select(all, |Part { reply, .. }| {
         !reply.granted_seats.is_empty() && is_alike(reply.granted_layout, wanted)
     });
-    let untouched = select(alike, |Part { hold, reply, .. }| {
-        !reply.swapped && hold.seats.len() >= reply.granted_seats.len()
+    let untouched = select(alike, |part @ Part { hold, reply, .. }| {
+        part.shows_party() && !reply.swapped && hold.seats.len() >= reply.granted_seats.len()
     });
     let as_granted = most_usual(&granted).map(|part| &part.reply.granted_seats[..]);
     as_granted.or_else(|| Some(&most_usual(&untouched)?.hold.seats))
@@ -84,10 +98,12 @@ fn select<'a>(parts: &[&'a Part], is_wanted: impl Fn(&Part) -> bool) -> Vec<&'a 
     parts.iter().copied().filter(|part| is_wanted(part)).collect()
 }
 
-/// The last of the holder's own parts with the most frequent seats.
+/// The last of the holder's own parts with the most frequent seats, if possible an undisrupted one.
 fn most_usual<'a>(parts: &[&'a Part]) -> Option<&'a Part> {
     let rank = |part: &&Part| {
-        (!part.reply.transferred, dates_with(parts, &part.hold.seats), part.hold.quantity)
+        let dates = dates_with(parts, &part.hold.seats);
+        let standing = if part.is_standing() { part.hold.party_size() } else { 0 };
+        (!part.reply.transferred, part.shows_party(), dates, standing)
     };
     parts.iter().copied().max_by_key(rank)
 }

@@ -53,8 +53,29 @@ impl Part {
         self.is_booked() && !self.reply.transferred
     }
 
+    /// A displaced part counts too: it has a right to places.
     pub(super) fn has_places(&self) -> bool {
         self.is_held() || self.is_booked()
+    }
+
+    /// Whether `hold` lists one place for each of its party, in the zones that were sold. After a
+    /// disruption it can list none, or only the first of several segments.
+    pub(super) fn shows_party(&self) -> bool {
+        let listed = self.hold.seats.len() as u32 + self.hold.quantity;
+        let is_whole = |ride: &pb::Ride| ride.other_zones.is_empty() && ride.quantity == listed;
+        self.hold.segments.is_empty() && self.hold.ride.as_deref().is_none_or(is_whole)
+    }
+
+    /// Whether it was sold general admission.
+    pub(super) fn is_standing(&self) -> bool {
+        let seats = if self.shows_party() { &self.hold.seats } else { &self.reply.granted_seats };
+        seats.is_empty()
+    }
+
+    /// The zone of general admission that it was sold.
+    pub(super) fn sold_zone(&self) -> &str {
+        let group = self.hold.ride.as_ref().and_then(|ride| ride.groups.first());
+        group.map_or(&self.hold.zone, |group| &group.zone)
     }
 
     pub(super) fn was_confirmed(&self) -> bool {

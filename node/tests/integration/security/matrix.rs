@@ -37,7 +37,7 @@ const EXPECTED: &str = "
     it     Inventory.SetSale Management.UpdateTrip Management.PreviewUpdate Management.CancelTrip
     it     Management.DeleteTrip Management.SetChannel Management.SetClass Management.SetClasses
     it     Seasons.SetSeason Seasons.AddSeasonTrip Seasons.DeleteSeason Management.ReadLayout
-    it     Management.LoadBookings
+    it     Management.LoadBookings Management.DisplaceTrip
     i      Cluster.ReportEdge
     romk   Cluster.GetStatus Cluster.GetAudit Monitoring.GetActivity
     romk   Membership.ListMembers Membership.GetRebalance Membership.PreviewMembership

@@ -31,6 +31,10 @@ enum Event {
     Fence,
     /// A forced update ends the part.
     Update,
+    /// A block takes all seats. A part that is booked or being paid stays, without a place.
+    Displace,
+    /// Likewise, by a cancellation of the trip.
+    DisplaceTrip,
     /// The part is released or cancelled on its own trip.
     GiveBack,
     Expire,
@@ -90,6 +94,19 @@ fn strike(world: &mut World, Case { event, victim, .. }: Case) -> bool {
             update.force = true;
             Manage::Update(Box::new(update)).into()
         }
+        Event::Displace => {
+            let mut block = map::NewBlock::default();
+            block.seats = vec!["1".into(), "2".into()];
+            let mut update = map::Update::default();
+            update.block = Some(block);
+            update.displace = true;
+            Manage::Update(Box::new(update)).into()
+        }
+        Event::DisplaceTrip => {
+            let mut cancellation = map::Cancellation::default();
+            cancellation.displace = true;
+            Manage::CancelTripWith(cancellation).into()
+        }
         Event::GiveBack if world.state(victim) == Some(Sold) => {
             CommandBody::Cancel(map::Cancel { hold: id(), part: map::Part::All })
         }
@@ -111,6 +128,9 @@ fn strike(world: &mut World, Case { event, victim, .. }: Case) -> bool {
     };
     let has_left = world.apply(victim, body).is_ok();
     let has_places = matches!(world.state(victim), Some(Held | Paying | Sold));
+    if has_places && matches!(event, Event::Displace | Event::DisplaceTrip) {
+        return false;
+    }
     assert!(!has_left || !has_places || event == Event::Transfer, "{event:?} ends the part");
     if has_left && event == Event::Reopen {
         world.open(victim);
@@ -210,8 +230,19 @@ fn interrupt(command: Command) {
     use Event::*;
     let mut cases = Vec::new();
     for event in [
-        CancelTrip, Delete, Archive, Reopen, Fence, Update, GiveBack, Expire, Transfer, Restrict,
+        CancelTrip,
+        Delete,
+        Archive,
+        Reopen,
+        Fence,
+        Update,
+        GiveBack,
+        Expire,
+        Transfer,
+        Restrict,
         Outage,
+        Displace,
+        DisplaceTrip,
     ] {
         for victim in DATES.into_iter().chain((command == Command::Join).then_some(NEW_DATE)) {
             let all = [Then::Crash, Then::Continue, Then::ContinueAfterRecovery];

@@ -180,3 +180,48 @@ fn swaps_on_played_dates_count_only_if_none_remains() {
     assert_eq!(added_seat(&world, [Played, Played, Remaining]), seat(SOLD));
     assert_eq!(added_seat(&world, [Played; 3]), seat("S2-A-2"));
 }
+
+/// Blocks seats on these dates, and keeps the ticket if it has one of them.
+fn block(world: &mut World, dates: &[&str], seats: &[&str]) {
+    for date in dates {
+        let mut block = NewBlock::default();
+        block.seats = seats.iter().map(|&seat| seat.to_owned()).collect();
+        let mut update = Update::default();
+        update.block = Some(block);
+        update.displace = true;
+        world.apply(date, Manage::Update(Box::new(update))).unwrap();
+    }
+}
+
+const ALL_SEATS: &[&str] = &["S1-A-1", "S1-A-2", "S2-A-1", "S2-A-2"];
+
+#[test]
+fn a_ticket_that_is_displaced_gets_its_own_seat_on_a_new_date() {
+    let mut world = sold_ticket();
+    for date in DATES.into_iter().rev() {
+        block(&mut world, &[date], ALL_SEATS);
+        assert!(world.maps[date].hold_details(id()).unwrap().ride.unwrap().is_displaced);
+        assert_eq!(added_seat(&world, [Remaining; 3]), seat(SOLD));
+    }
+}
+
+#[test]
+fn a_cancel_of_the_ticket_ends_its_displaced_dates() {
+    let mut world = sold_ticket();
+    block(&mut world, &DATES[..2], ALL_SEATS);
+    world.run(DATES[0], Goal::Cancel).unwrap();
+    for date in DATES {
+        assert_eq!(world.part(date).unwrap().state, HoldState::Cancelled);
+    }
+}
+
+#[test]
+fn a_date_that_was_cancelled_with_displace_does_not_count_as_given_back() {
+    let mut world = sold_ticket();
+    let mut cancellation = Cancellation::default();
+    cancellation.displace = true;
+    world.apply(DATES[1], Manage::CancelTripWith(cancellation)).unwrap();
+    assert_eq!(added_seat(&world, [Played, Cancelled, Remaining]), seat(SOLD));
+    give_back(&mut world, &DATES[2..]);
+    assert_eq!(added_seat(&world, [Played, Cancelled, Remaining]), Err(Code::HoldCancelled));
+}
