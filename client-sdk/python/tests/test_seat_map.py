@@ -26,26 +26,28 @@ class Sales:
     def stops(self):
         return sorted(self.rng.sample("abcde", self.rng.choice((4, 5))))
 
-    def update(self, **fields):
+    def update(self, if_names=0, **fields):
         consent = {self.rng.choice(("force", "displace")): True}
-        self.client.update_trip(self.trip, TripUpdate(**fields), **consent)
+        self.client.update_trip(self.trip, TripUpdate(**fields), if_names=if_names, **consent)
 
     def step(self):
         client, trip, pick = self.client, self.trip, self.rng.choice
         state = client.get_trip(trip, seats=True)
         legs = sorted(self.rng.sample(range(len(state.stops)), 2))
+        # Without the names id, legs are refused once an update has changed what they mean.
+        ride = {"legs": legs, "if_names": state.names_id}
         seat, (deck,) = pick(state.seats).name, state.general_admission
         steps = [
-            lambda: client.hold_best(trip, pick((1, 2)), legs=legs, buyer="ada"),
-            lambda: client.confirm(client.hold_best(trip, 2, legs=legs)),
-            lambda: client.confirm(client.hold_quantity(trip, deck, 2, legs=legs)),
-            lambda: client.join_waitlist(trip, 3, legs=legs),
-            lambda: client.block(trip, {seat, pick(state.seats).name}, legs=legs, reason="wet"),
-            lambda: client.block(trip, zone=deck, quantity=2, legs=legs),
+            lambda: client.hold_best(trip, pick((1, 2)), buyer="ada", **ride),
+            lambda: client.confirm(client.hold_best(trip, 2, **ride)),
+            lambda: client.confirm(client.hold_quantity(trip, deck, 2, **ride)),
+            lambda: client.join_waitlist(trip, 3, **ride),
+            lambda: client.block(trip, {seat, pick(state.seats).name}, reason="wet", **ride),
+            lambda: client.block(trip, zone=deck, quantity=2, **ride),
             lambda: self.update(layout=self.layout()),
             lambda: self.update(stops=self.stops()),
             lambda: self.update(capacities={deck: 6}),
-            lambda: self.update(block=NewBlock(seat, legs=legs)),
+            lambda: self.update(block=NewBlock(seat, legs=legs), if_names=state.names_id),
             lambda: self.update(other_zones={"": deck}),
         ]
         if holds := sorted(client.list_holds(trip), key=lambda it: (it.fence, it.seats)):

@@ -42,7 +42,9 @@ async function snapshotOf(query) {
 function randomCommand({ below, pick }, trip) {
   const { tripId, seats, stops, zones, owners } = trip;
   const from = below(stops.length - 1);
-  const ride = { tripId, legs: { from, to: from + 1 + below(stops.length - 1 - from) } };
+  const legs = { from, to: from + 1 + below(stops.length - 1 - from) };
+  // Without the names id, legs are refused once an update has changed what they mean.
+  const ride = { tripId, legs, ifNames: trip.namesId };
   const party = { ...ride, quantity: 1 + below(3), buyerId: pick(["ada", "grace"]) };
   const standing = { ...party, zone: zones[1].zone };
   const { holdId, seatNumbers = [], state } = pick(owners) ?? {};
@@ -67,7 +69,7 @@ function randomCommand({ below, pick }, trip) {
     { stops: pick(ROUTES) },
     { layout, stops: pick(ROUTES) },
     { capacities: [{ zone: standing.zone, capacity: 4 + below(8) }] },
-    { block: { seats: [pick(seats).name], legs: ride.legs } },
+    { block: { seats: [pick(seats).name], legs }, ifNames: trip.namesId },
     { otherZones: [{ newZone: standing.zone }] },
   ]);
   return pick([
