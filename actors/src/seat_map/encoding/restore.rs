@@ -11,12 +11,14 @@ use super::open::{self, Layouts, Resolver};
 use super::tags::{CLASSES, restore as tag};
 use super::wire::{Reader, invalid, put_legs, put_message, put_number, put_places, put_text};
 use crate::seat_map::model::limits::{
-    MAX_CHANNELS, MAX_CLASSES, MAX_NOTE_BYTES, MAX_RECORDS, MAX_RESTORE_BATCH,
-    MAX_RESTORED_COMMANDS, MAX_SEATS_PER_COMMAND, MAX_TITLE_BYTES, MAX_ZONE_NAME_BYTES,
+    MAX_CHANNELS, MAX_CLASSES, MAX_DISPLACED_SEGMENTS, MAX_NOTE_BYTES, MAX_RECORDS,
+    MAX_RESTORE_BATCH, MAX_RESTORED_COMMANDS, MAX_SEATS_PER_COMMAND, MAX_TITLE_BYTES,
+    MAX_ZONE_NAME_BYTES,
 };
 use crate::seat_map::model::{
     Change, ChangeKind, Claim, HistorySummary, NewDefinition, Note, Places, Rearrangement,
-    Renaming, RestoreAction, RestoreStep, Seating, Source, TripChange, WaitlistEntry, ZoneMapping,
+    Rebooking, Renaming, RestoreAction, RestoreStep, Seating, Source, TripChange, WaitlistEntry,
+    ZoneMapping,
 };
 
 pub(super) fn put(out: &mut Vec<u8>, step: &RestoreStep, layouts: Layouts) {
@@ -34,8 +36,11 @@ pub(super) fn put(out: &mut Vec<u8>, step: &RestoreStep, layouts: Layouts) {
             put_number(out, *previous_run);
         }
         RestoreAction::Rearrange(rearrangement) => {
-            let has_mapping = rearrangement.mapping.is_some();
-            out.push(if has_mapping { tag::REARRANGE_WITH_MAPPING } else { tag::REARRANGE });
+            out.push(match (&rearrangement.mapping, &rearrangement.rides[..]) {
+                (None, []) => tag::REARRANGE,
+                (Some(_), []) => tag::REARRANGE_WITH_MAPPING,
+                _ => tag::REARRANGE_WITH_RIDES,
+            });
             put_rearrangement(out, rearrangement, layouts);
         }
         RestoreAction::Return(claims) => {
@@ -69,6 +74,12 @@ pub(super) fn get(
         tag::REARRANGE_WITH_MAPPING => {
             let mut rearrangement = get_rearrangement(reader, resolver)?;
             rearrangement.mapping = Some(get_renaming(reader)?);
+            RestoreAction::Rearrange(rearrangement)
+        }
+        tag::REARRANGE_WITH_RIDES => {
+            let mut rearrangement = get_rearrangement(reader, resolver)?;
+            rearrangement.rides = get_list(reader, MAX_RECORDS, get_rebooking)?;
+            rearrangement.mapping = get_list(reader, 1, get_renaming)?.pop();
             RestoreAction::Rearrange(rearrangement)
         }
         tag::RETURN => RestoreAction::Return(get_list(reader, MAX_RESTORE_BATCH, get_claim)?),
@@ -111,9 +122,26 @@ pub(crate) fn put_rearrangement(out: &mut Vec<u8>, all: &Rearrangement, layouts:
         out.extend_from_slice(id.as_bytes());
         out.push(*class as u8);
     });
-    if let Some(mapping) = &all.mapping {
+    if !all.rides.is_empty() {
+        put_list(out, &all.rides, put_rebooking);
+        put_list(out, all.mapping.as_slice(), put_renaming);
+    } else if let Some(mapping) = &all.mapping {
         put_renaming(out, mapping);
     }
+}
+
+fn put_rebooking(out: &mut Vec<u8>, one: &Rebooking) {
+    out.extend_from_slice(one.id.as_bytes());
+    put_message(out, &one.ride);
+    put_list(out, &one.segments, put_seating);
+}
+
+fn get_rebooking(reader: &mut Reader<'_>) -> Result<Rebooking, DecodeError> {
+    let id = reader.hold()?;
+    let ride = reader.message()?;
+    let segments = get_list(reader, MAX_DISPLACED_SEGMENTS, get_seating)?;
+    let one = Rebooking { id, ride, segments };
+    if one.is_valid() { Ok(one) } else { invalid("ride") }
 }
 
 fn get_rearrangement(
@@ -131,6 +159,7 @@ fn get_rearrangement(
         classes: get_list(reader, MAX_CLASSES, |reader| reader.message())?,
         moves: get_list(reader, MAX_RECORDS, |reader| Ok((reader.hold()?, get_seating(reader)?)))?,
         ends: get_list(reader, MAX_RECORDS, get_end)?,
+        rides: Vec::new(),
         mapping: None,
     })
 }

@@ -10,14 +10,18 @@ use super::change::Change;
 use super::channel::Channel;
 use super::details::TripDetails;
 use super::fare_class::FareClass;
+use super::gate;
 use super::hold_state::HoldState;
 use super::layout::Layout;
+use super::limits::MAX_DISPLACED_SEGMENTS;
 use super::open::{Open, Rules, Stop};
 use super::options::HoldOptions;
 use super::policy::TripPolicy;
 use super::record::Record;
 use super::refusal::Class;
 use super::reply::Places;
+use super::ride::Ride;
+use super::version::ClusterVersion;
 use super::waitlist::WaitlistEntry;
 
 /// The latest restore of a trip.
@@ -95,11 +99,21 @@ pub(crate) struct Rearrangement {
     pub(crate) channels: Vec<Channel>,
     pub(crate) classes: Vec<FareClass>,
     pub(crate) moves: Vec<(HoldId, Seating)>,
+    /// The bookings that get a ride and segments as a whole. Needs cluster version 8.
+    pub(crate) rides: Vec<Rebooking>,
     /// Consent to ending a hold does not cover the booking that it has become.
     pub(crate) ends: Vec<(HoldId, Class)>,
     /// Leads from the present definition to that of the backup. Without
     /// it, the stops and zones are matched as in an update.
     pub(crate) mapping: Option<Renaming>,
+}
+
+/// The ride that a live booking is to have, and its places. It is displaced where these lack.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Rebooking {
+    pub(crate) id: HoldId,
+    pub(crate) ride: Ride,
+    pub(crate) segments: Vec<Seating>,
 }
 
 /// What the stops and zones of one definition become in the next.
@@ -185,6 +199,27 @@ impl RestoreStep {
             _ => None,
         }
     }
+
+    /// The lowest cluster version at which it may be logged.
+    pub(crate) fn min_version(&self) -> ClusterVersion {
+        if self.has_rides() { gate::DISPLACEMENT } else { ClusterVersion::OLDEST_LIVE }
+    }
+
+    pub(crate) fn has_rides(&self) -> bool {
+        match &self.action {
+            RestoreAction::Rearrange(rearrangement) => !rearrangement.rides.is_empty(),
+            RestoreAction::Return(claims) => {
+                claims.iter().any(|it| it.options.sold_ride().is_some())
+            }
+            _ => false,
+        }
+    }
+}
+
+impl Rebooking {
+    pub(crate) fn is_valid(&self) -> bool {
+        self.ride.is_valid() && self.segments.len() <= MAX_DISPLACED_SEGMENTS
+    }
 }
 
 impl Seating {
@@ -201,11 +236,11 @@ impl Claim {
             mark.intents = Vec::new();
             mark.check_at_ms = 0;
         }
-        // A claim asks for places.
-        if let Some(note) = &mut options.ride {
-            note.is_unseated = false;
+        // A claim asks for places, and the plan decides its ride.
+        let booked_to = options.ride.take().and_then(|note| note.booked_to);
+        if booked_to.is_some() {
+            options.ride.get_or_insert_default().booked_to = booked_to;
         }
-        options.ride.take_if(|note| note.booked_to.is_none());
         Self {
             id: record.id,
             buyer: record.buyer.clone(),

@@ -132,17 +132,19 @@ impl TripImport {
         import.finish()
     }
 
-    /// The copy. It lacks the records that were sold after the first page was read.
+    /// The copy. It lacks the records that were sold after the first page was read, and the
+    /// bookings whose segments have changed between two pages.
     pub fn finish(mut self) -> SeatMap {
         let map = self.build();
         let records = map.registry.records().map(|(_, record)| record);
         let torn = records.filter(|record| !is_in_step_with_segments(&map, record));
-        let torn = BTreeSet::from_iter(torn.map(|record| record.id));
+        let torn = BTreeSet::from_iter(torn.map(Record::booking));
         if torn.is_empty() {
             return map;
         }
-        let is_whole = |id| map.registry.live_slot(id).is_some() && !torn.contains(&id);
-        self.records.retain(|record| is_whole(record.id));
+        self.records.retain(|record| {
+            map.registry.live_slot(record.id).is_some() && !torn.contains(&record.booking())
+        });
         self.build()
     }
 

@@ -16,14 +16,15 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use proto::ids::{HoldId, Timestamp};
 
-use super::rearrange;
+use super::itinerary::Itinerary;
 use super::room::{has_zone_and_legs, is_free, outdated};
+use super::{rearrange, ride_step};
 use crate::seat_map::commands::sale::{grant, sales};
 use crate::seat_map::commands::waitlist;
 use crate::seat_map::encoding::history;
 use crate::seat_map::model::{
-    BodyRef, BundleAction, ChangeKind, Claim, HoldBest, Manage, OpRef, Receipt, Refusal,
-    RestoreAction, RestoreStatus, RestoreStep, WaitlistEntry,
+    BodyRef, BundleAction, Cause, ChangeKind, Claim, HoldBest, HoldState, Manage, OpRef, Receipt,
+    Refusal, RestoreAction, RestoreStatus, RestoreStep, Ride, WaitlistEntry, gate,
 };
 use crate::seat_map::state::invariants::is_in_step_with_segments;
 use crate::seat_map::state::{ApplyContext, SeatMap};
@@ -95,6 +96,9 @@ pub(crate) fn apply(
     step: &RestoreStep,
 ) -> Result<Receipt, Refusal> {
     step.check()?;
+    if step.has_rides() && !map.has(gate::DISPLACEMENT) {
+        return Err(Cause::RestoreMalformed(()).into());
+    }
     let mut status = map.restore_status().unwrap_or_default();
     let is_own_run = map.restore.is_some() && status.run == step.run;
     let is_repeated = is_own_run && step.number <= status.last_step;
@@ -133,7 +137,8 @@ pub(crate) fn apply(
         RestoreAction::Finish { thaw } => {
             status.running = false;
             status.plan_id = 0;
-            // It makes watchers and feed readers read the trip, and so its status, again.
+            // It makes watchers and feed readers read the trip, and so its status, again. It also
+            // gives the displaced bookings the places that are left.
             map.record_update(ctx, None, Vec::new());
             if *thaw && !status.was_frozen {
                 sales::thaw(map, ctx)?;
@@ -169,8 +174,21 @@ fn return_all(map: &mut SeatMap, ctx: ApplyContext, claims: &[Claim]) -> Result<
 
 fn return_each(map: &mut SeatMap, ctx: ApplyContext, claims: &[Claim]) -> Result<(), Refusal> {
     let mut slots = Vec::new();
-    for claim in claims {
-        slots.push(return_one(map, ctx, claim)?);
+    let continues_ride = |one: &Claim, next: &Claim| {
+        one.options.sold_ride().is_some() && next.options.split_of().is_some()
+    };
+    for segments in claims.chunk_by(continues_ride) {
+        let first = slots.len();
+        for claim in segments {
+            slots.push(insert(map, ctx, claim)?);
+        }
+        if let Some(ride) = segments[0].options.sold_ride() {
+            settle_ride(map, ctx, ride, &slots[first..]).ok_or_else(outdated)?;
+        }
+        for (claim, &slot) in segments.iter().zip(&slots[first..]) {
+            let kind = if claim.is_block { ChangeKind::Blocked } else { ChangeKind::Reacquired };
+            map.record_change(ctx.at, ctx.pos, kind, slot, claim.seating.places.clone());
+        }
     }
     // A split booking returns with all its segments in one step.
     let is_whole = |&slot: &u32| is_in_step_with_segments(map, map.registry.record(slot));
@@ -178,7 +196,7 @@ fn return_each(map: &mut SeatMap, ctx: ApplyContext, claims: &[Claim]) -> Result
 }
 
 /// The sale rules do not apply, because the places were sold under them before.
-fn return_one(map: &mut SeatMap, ctx: ApplyContext, claim: &Claim) -> Result<u32, Refusal> {
+fn insert(map: &mut SeatMap, ctx: ApplyContext, claim: &Claim) -> Result<u32, Refusal> {
     grant::check_records(map)?;
     let is_in_use = map.registry.live_slot(claim.id).is_some()
         || map.waitlist_entry(claim.id).is_some()
@@ -206,9 +224,25 @@ fn return_one(map: &mut SeatMap, ctx: ApplyContext, claim: &Claim) -> Result<u32
     }
     let slot = map.registry.revive(record);
     map.take_places(slot, &claim.seating.places);
-    let kind = if claim.is_block { ChangeKind::Blocked } else { ChangeKind::Reacquired };
-    map.record_change(ctx.at, ctx.pos, kind, slot, claim.seating.places.clone());
     Ok(slot)
+}
+
+/// Stores what the ride of a booking says about the segments with which it has returned. `None` if
+/// they are not all its segments, or do not suit the ride.
+fn settle_ride(map: &mut SeatMap, ctx: ApplyContext, ride: &Ride, slots: &[u32]) -> Option<()> {
+    let is_booking = |&slot: &u32| map.registry.record(slot).state == HoldState::Sold;
+    if map.segment_slots(slots[0]) != slots || !slots.iter().all(is_booking) {
+        return None;
+    }
+    let itinerary = Itinerary { ride: ride.clone(), ..Itinerary::of(map, slots[0]) };
+    let settled =
+        ride_step::settle(map, slots[0], &itinerary, &map.open, map.departed_stops(ctx.at));
+    let ride = settled.filter(|it| it.segments == itinerary.segments)?.ride;
+    for &slot in slots {
+        map.registry.record_mut(slot).edit_ride_note(|note| note.sold.clone_from(&ride));
+    }
+    map.note_ride(slots[0]);
+    Some(())
 }
 
 /// Skips the entries that cannot wait any more. The plan has tried this step, and lists them.

@@ -71,7 +71,8 @@ impl Chosen {
     }
 }
 
-/// The live records, oldest first. `present` relates the present trip to the backup.
+/// The live records without an itinerary, oldest first.
+/// `present` relates the present trip to the backup.
 pub(super) fn live_groups<'a>(
     ledger: &Ledger<'a>,
     bases: &'a Bases,
@@ -79,7 +80,7 @@ pub(super) fn live_groups<'a>(
 ) -> Vec<Group<'a>> {
     let Some(map) = ledger.present else { return Vec::new() };
     let mut firsts = Vec::from_iter(map.registry.records().map(|(_, record)| record));
-    firsts.retain(|record| !record.is_continuation());
+    firsts.retain(|record| !record.is_continuation() && !ledger.is_planned_whole(record));
     firsts.sort_unstable_by_key(|record| (record.granted_at, record.id));
     let groups = firsts.into_iter().map(|first| live_group(ledger, map, first, bases, present));
     groups.filter(|group| !group.segments.is_empty()).collect()
@@ -98,9 +99,8 @@ fn live_group<'a>(
     let live = |claims: Vec<Claim>, records: &[&'a Record], basis, is_later| {
         let pairs = claims.into_iter().zip(records);
         let segments = pairs.map(|(claim, &it)| Segment { claim, present: Some(it) }).collect();
-        let is_unpaid = first.state.can_expire();
-        let presence = Presence::Live { is_unpaid, is_settled: ledger.is_settled() };
-        Group { segments, basis, is_later, presence }
+        let presence = Presence::Live { state: first.state, is_settled: ledger.is_settled() };
+        Group { segments, basis, is_later, presence, ride: None }
     };
 
     let seated = Vec::from_iter(records.iter().copied().filter(|record| !record.is_unseated()));
@@ -121,7 +121,13 @@ fn live_group<'a>(
         if was_joined && first.state == HoldState::Sold {
             chosen.claims[0].history = history::summarize(first);
             let segments = chosen.claims.into_iter().map(Segment::returning).collect();
-            return Group { segments, basis, is_later: false, presence: Presence::Joined(records) };
+            return Group {
+                segments,
+                basis,
+                is_later: false,
+                presence: Presence::Joined(records),
+                ride: None,
+            };
         }
         if chosen.suits(&records) {
             return live(chosen.claims, &records, basis, false);

@@ -12,6 +12,7 @@
 
 use proto::ids::{Legs, Timestamp};
 
+use super::itinerary::Itinerary;
 use super::report::NamedPlaces;
 use super::timeline::Timeline;
 use crate::seat_map::model::{Claim, Layout, Places, Record, Seating, TripChange};
@@ -21,6 +22,9 @@ use crate::seat_map::model::{Claim, Layout, Places, Record, Seating, TripChange}
 pub(super) struct Entry {
     /// With the places that its buyer chose last, less those given back.
     pub(super) claim: Claim,
+    /// Replaces the places of `claim`, once those of its booking have differed from what was sold.
+    /// The later segments then have no entries.
+    pub(super) itinerary: Option<Box<Itinerary>>,
     /// The layout and stops of the [`Timeline`] that those places refer to; `None` if unknown.
     pub(super) basis: Option<usize>,
     /// The places that it had last, wherever updates have moved it.
@@ -76,6 +80,7 @@ impl Entry {
         let places = if is_seated { record.places.clone() } else { Places::none() };
         Self {
             claim: Claim::of(record),
+            itinerary: None,
             basis: is_seated.then_some(0),
             last: NamedPlaces::of(layout, &places),
             state: if record.state.can_expire() { State::Held } else { State::Booked },

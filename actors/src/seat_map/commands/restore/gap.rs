@@ -12,6 +12,7 @@
 
 use super::changes::TripChanges;
 use super::entry::State;
+use super::itinerary::booking_of;
 use super::ledger::{Ledger, Waiting, by_command, check_source, is_by_operator};
 use super::report::PlanError;
 use super::settings::Settings;
@@ -33,7 +34,11 @@ impl<'a> Ledger<'a> {
         let since = before.last().map_or(backup.clock, |last| last.change.at);
         ledger.unknown_since = Some(since);
         for command in by_command(after).filter(|command| !is_by_operator(command)) {
-            command.iter().for_each(|one| ledger.follow_buyer(one));
+            let whole = ledger.itinerary_changes(command);
+            let is_of_record =
+                |one: &&TripChange| booking_of(one).is_none_or(|id| !whole.contains_key(&id));
+            command.iter().filter(is_of_record).for_each(|one| ledger.follow_buyer(one));
+            whole.iter().for_each(|(&id, changes)| ledger.follow_party(id, changes));
         }
 
         for entry in ledger.entries.values_mut().filter(|entry| entry.state.is_live()) {
@@ -77,7 +82,13 @@ impl<'a> Ledger<'a> {
             let Some(entry) = self.entries.get_mut(&record.id) else { continue };
             entry.state = if record.state.can_expire() { State::Held } else { State::Booked };
             // Without a swap, other seats are its buyer's choice, or that of an earlier restore.
-            if !is_swapped && !record.is_unseated() {
+            if is_swapped {
+                continue;
+            }
+            if entry.itinerary.is_some() || record.sold_ride().is_some() {
+                // It then asks for the ride and places that it has.
+                entry.basis = None;
+            } else if !record.is_unseated() {
                 entry.claim.seating = Seating::of(record);
                 entry.claim.options.split = Claim::of(record).options.split;
                 entry.basis = Some(self.timeline.basis());

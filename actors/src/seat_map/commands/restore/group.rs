@@ -3,7 +3,7 @@
 use proto::ids::{LogPosition, Timestamp};
 
 use crate::seat_map::commands::update::redefinition::Redefinition;
-use crate::seat_map::model::{Claim, Record, Seating};
+use crate::seat_map::model::{Claim, HoldState, Record, Ride, Seating};
 
 /// A hold, block or booking with all its segments.
 pub(super) struct Group<'a> {
@@ -13,13 +13,16 @@ pub(super) struct Group<'a> {
     /// Whether it chose its places after the mistake.
     pub(super) is_later: bool,
     pub(super) presence: Presence<'a>,
+    /// Its ride in the numbering of the backup, if it is planned as a whole. Without places it is
+    /// then displaced, and does not end.
+    pub(super) ride: Option<&'a Ride>,
 }
 
 /// What the present trip has of a [`Group`].
 pub(super) enum Presence<'a> {
-    /// A record for each segment.
+    /// A record for each segment, unless the group has a ride.
     Live {
-        is_unpaid: bool,
+        state: HoldState,
         /// Whether an earlier restore has placed it, so that it keeps its places in any case.
         is_settled: bool,
     },
@@ -32,7 +35,7 @@ pub(super) enum Presence<'a> {
 
 pub(super) struct Segment<'a> {
     pub(super) claim: Claim,
-    /// Its live record; `None` if it is to return.
+    /// Its live record; `None` if it is to return, or its booking has other segments now.
     pub(super) present: Option<&'a Record>,
 }
 
@@ -44,7 +47,7 @@ impl Segment<'_> {
 
 impl Group<'_> {
     pub(super) fn is_unpaid(&self) -> bool {
-        matches!(self.presence, Presence::Live { is_unpaid: true, .. })
+        matches!(self.presence, Presence::Live { state, .. } if state.can_expire())
     }
 
     pub(super) fn is_settled(&self) -> bool {

@@ -8,6 +8,7 @@
 //!    *disruption*. Places that are chosen after it are *later* ones.
 //! 4. A restore from before the disruption ends it. The places that it has assigned count as chosen
 //!    by their buyers.
+//! 5. A booking that has had a ride is followed as a whole (`itinerary.rs`).
 //!
 //! # Example
 //! The backup has Ann on 1A and Carl on 2A. Carl cancels. The trip is deleted and opened again, and
@@ -19,6 +20,7 @@ use proto::ids::{BuyerId, HoldId, Legs, LogPosition, Timestamp, TripId};
 
 use super::changes::TripChanges;
 use super::entry::{Entry, State};
+use super::itinerary::booking_of;
 use super::report::{NamedPlaces, PlanError};
 use super::timeline::Timeline;
 use crate::seat_map::model::{Change, ChangeKind, Claim, Seating, TripChange, WaitlistEntry};
@@ -85,7 +87,7 @@ pub struct Ledger<'a> {
     pub(super) timeline: Timeline,
     /// Where an operator first ended or moved anything, or changed the places. A restore from
     /// before that position clears it.
-    disrupted_at: Option<LogPosition>,
+    pub(super) disrupted_at: Option<LogPosition>,
     /// Whether any restore has put the settings of the backup in place.
     was_restored: bool,
     /// Whether the last update was that of a restore. The next one then marks its end.
@@ -158,7 +160,11 @@ impl<'a> Ledger<'a> {
 
     pub(super) fn of_backup(backup: &'a SeatMap, present: Option<&'a SeatMap>) -> Self {
         let records = backup.registry.records();
-        let entries = records.map(|(_, record)| Entry::of_backup(backup.layout(), record));
+        let entries = records.filter_map(|(slot, record)| match record.sold_ride() {
+            None => Some(Entry::of_backup(backup.layout(), record)),
+            Some(_) if record.is_continuation() => None,
+            Some(_) => Some(Entry::with_ride(backup, slot)),
+        });
         let waiting = backup.waitlist().iter().map(|entry| {
             let join = &entry.join;
             let buyer = join.request.buyer.clone();
@@ -202,20 +208,32 @@ impl<'a> Ledger<'a> {
         let has = |kinds: &[ChangeKind]| changes.iter().any(|one| kinds.contains(&one.change.kind));
         let by_operator = is_by_operator(changes);
         self.position = changes[0].change.pos;
-        let ends_or_moves =
-            has(&[Deleted, Archived, TripCancelled, Cancelled, Unblocked, SwappedOut]);
+        let mut definitions = changes.iter().filter_map(|one| one.definition.as_ref());
+        let ends_restore = self.is_restoring && definitions.any(|new| new.restored_from.is_none());
+        // The end of a restore seats the displaced bookings, which is no new mistake.
+        let ends_or_moves = !ends_restore
+            && has(&[
+                Deleted,
+                Archived,
+                TripCancelled,
+                Cancelled,
+                Unblocked,
+                SwappedOut,
+                SwappedIn,
+            ]);
         if by_operator && ends_or_moves {
             self.disrupted_at.get_or_insert(self.position);
         }
-        let mut definitions = changes.iter().filter_map(|one| one.definition.as_ref());
-        let ends_restore = self.is_restoring && definitions.any(|new| new.restored_from.is_none());
         let opens = has(&[Opened]);
         if opens {
             // Only a restore opens a trip frozen.
             self.is_replacement = !has(&[Frozen]);
             self.sale = if self.is_replacement { Sale::default() } else { self.deleted_sale };
         }
-        for one in changes {
+        let whole = self.itinerary_changes(changes);
+        for one in
+            changes.iter().filter(|one| booking_of(one).is_none_or(|id| !whole.contains_key(&id)))
+        {
             let record = one.change.hold.zip(one.change.legs);
             match (one.change.kind, record) {
                 (Opened | Updated, _) => self.redefine(one, ends_or_moves),
@@ -249,6 +267,9 @@ impl<'a> Ledger<'a> {
                     self.change(id, (legs, self.timeline.basis()), one, by_operator);
                 }
             }
+        }
+        for (id, changes) in whole {
+            self.follow_itinerary(id, &changes, by_operator);
         }
     }
 
@@ -315,7 +336,7 @@ impl<'a> Ledger<'a> {
     }
 
     /// Follows a new hold or block, a late confirm, or a return by an earlier restore.
-    fn grant(&mut self, id: HoldId, legs: Legs, one: &TripChange) {
+    pub(super) fn grant(&mut self, id: HoldId, legs: Legs, one: &TripChange) {
         let Change { kind, buyer, places, .. } = &one.change;
         let seating = Seating { places: places.clone(), legs };
         let is_hold = *kind == ChangeKind::Held;
@@ -351,6 +372,7 @@ impl<'a> Ledger<'a> {
         };
         let entry = Entry {
             claim,
+            itinerary: None,
             // One that a restore brings back unseated has chosen no places that are known.
             basis: (!one.options.is_unseated()).then(|| self.timeline.basis()),
             last: NamedPlaces::of_change(one),

@@ -82,7 +82,11 @@ pub(super) fn mark_uncertain(items: &mut [PlanItem], ledger: &Ledger<'_>, choice
 
 fn losses(ledger: &Ledger<'_>, restored: &SeatMap) -> Vec<String> {
     let records = restored.registry.seated_records().map(|(_, record)| record);
-    let is_later = |record: &&Record| ledger.entries.get(&record.id).is_none_or(|it| it.is_later);
+    let is_later = |record: &&Record| {
+        let entry =
+            ledger.entries.get(&record.id).or_else(|| ledger.entries.get(&record.booking()));
+        entry.is_none_or(|it| it.is_later)
+    };
     let later = Vec::from_iter(records.filter(is_later));
     let was_off_sale = ledger.deleted_sale.closed || ledger.deleted_sale.frozen;
     let is_on_sale = !restored.closed && !restored.restore_status().is_some_and(|it| it.was_frozen);

@@ -50,8 +50,8 @@ impl RestorePlan {
 
     /// Whether it leaves the live records alone, as what remains of a partly applied plan does.
     pub fn only_returns(&self) -> bool {
-        let Rearrangement { moves, ends, .. } = &self.rearrangement;
-        moves.is_empty() && ends.len() <= self.cancelled_parts().len()
+        let Rearrangement { moves, rides, ends, .. } = &self.rearrangement;
+        moves.is_empty() && rides.is_empty() && ends.len() <= self.cancelled_parts().len()
     }
 
     /// Whether a part of a bundle returns. Its bundle can be cancelled until it has.

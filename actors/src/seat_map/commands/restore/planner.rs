@@ -5,26 +5,30 @@
 //! 3. Each ended record asks for its places too, unless [`verdict`] rules its return out.
 //! 4. Their zones and stops go back through the updates (`reversal.rs`), and all are seated in the
 //!    layout of the backup (`seating.rs`). Rides that are over can do without (`unseated.rs`).
-//! 5. The steps are tried on a copy, which shows the effects on the waitlist and the whole trip.
+//! 5. A booking that has had a ride is planned as a whole, and can be displaced (`ride_plan.rs`).
+//! 6. The steps are tried on a copy, which shows the effects on the waitlist and the whole trip.
 //!
 //! # Example
 //! When the trip was deleted, Ann had booked 1A, Bob held 2A, and Carl had cancelled 3A. Ann
 //! returns to 1A. Bob's hold is listed as lost, but needs no consent. Carl stays cancelled.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use proto::ids::{Timestamp, TripId};
+use proto::ids::{HoldId, Timestamp, TripId};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::choices::Choices;
 use super::claims::{Chosen, is_later, live_groups};
 use super::entry::{Entry, State};
 use super::group::{Conflict, Group, Presence, Seated, Segment};
+use super::itinerary::Itinerary;
 use super::ledger::{Ledger, Sale};
 use super::plan::{BUNDLE_CANCELLED, RestorePlan};
 use super::rearrange::unmoved;
 use super::report::{ItemAction, ItemKind, NamedPlaces, PlanError, PlanItem};
 use super::reversal::{Bases, Reversal, zones_of};
+use super::ride_plan::Traveller;
 use super::seating::seat_all;
 use super::settings::{Settings, ride_times};
 use super::unseated::{self, Returning};
@@ -42,8 +46,8 @@ use crate::seat_map::state::SeatMap;
 const UNPAID: &str = "an unconfirmed hold does not return";
 const NEW_PART: &str = "it is a part of a bundle that was sold after the backup";
 const UNTRACEABLE: &str = "its seats cannot be traced through the updates";
-const RETIMED: &str = "it was sold for other times than the backup has";
-const OTHER_ZONE: &str = "its seats are in another zone than it was sold in";
+pub(super) const RETIMED: &str = "it was sold for other times than the backup has";
+pub(super) const OTHER_ZONE: &str = "its seats are in another zone than it was sold in";
 const OTHER_WISH: &str = "it waits for another zone than it asked for";
 const ID_REUSED: &str = "its id was used for another hold";
 const NEW_PARTY: &str = "it joined the waitlist after the backup";
@@ -65,24 +69,24 @@ impl RestorePlan {
         plan.rearrangement.mapping = reversal.for_step(&plan.rearrangement.source)?;
         let Reversal { present, step, bases, .. } = &reversal;
 
-        let mut groups = Vec::new();
-        for group in live_groups(ledger, bases, present) {
-            let id = group.segments[0].claim.id;
-            // An earlier run has brought it back, after the cancellation of its bundle missed it.
-            if choices.cancelled_bundles.contains(&id) {
-                plan.rearrangement.ends.push((id, Class::Sold));
-                let item = |entry| ended_item(entry, ItemAction::Ends, BUNDLE_CANCELLED);
-                plan.items.extend(ledger.entries.get(&id).map(item));
-            } else {
-                groups.push(group);
-            }
-        }
         let progress = unseated::restored_progress(ledger, &plan.rearrangement.source, step, now);
-        let (ended, without_places) = plan.sort_ended(ledger, bases, choices, &progress);
-        groups.extend(ended);
-        plan.unmapped_zones = reversal.unmapped_zones(&groups)?;
+        let departed_stops = progress.departed_stops;
+        let mut groups = live_groups(ledger, bases, present);
+        groups.retain(|group| plan.keeps_part(ledger, choices, group.segments[0].claim.id));
+        let mut travellers = Traveller::all_live(ledger, &reversal, departed_stops);
+        travellers.retain(|it| plan.keeps_part(ledger, choices, it.claim.id));
+        let ended = plan.sort_ended(ledger, bases, choices, &progress);
+        travellers.extend(ended.travellers);
+        groups.extend(travellers.iter().filter_map(Traveller::group));
+        groups.extend(ended.groups);
+        plan.unmapped_zones = reversal.unmapped_zones(&groups, &travellers)?;
         let seated = seat_all(backup, present, &groups, choices.prefer);
+        let mut places_of_rides = BTreeMap::new();
         for (group, to) in groups.iter().zip(&seated) {
+            if group.ride.is_some() {
+                places_of_rides.insert(group.segments[0].claim.id, to);
+                continue;
+            }
             // Whether it needs room is decided below.
             let stays_unseated = to.seatings.is_none() && group.is_unseated();
             if !stays_unseated {
@@ -90,12 +94,17 @@ impl RestorePlan {
             }
         }
         plan.end_unseated(ledger, step, &progress);
-        plan.return_unseated(without_places);
+        plan.return_unseated(ended.without_places);
+        for traveller in &travellers {
+            let to = places_of_rides.get(&traveller.claim.id).copied();
+            plan.add_traveller(ledger, step, traveller, to, departed_stops);
+        }
 
         let revoked = ledger.waiting.values().filter(|party| party.is_revoked);
         plan.rejoining = revoked.filter_map(|party| party.entry.cloned()).collect();
         plan.rejoining.sort_by_key(|entry| entry.position);
         let restored = run::try_out(&plan, ledger, now)?;
+        plan.report_rides(&travellers, &restored);
         plan.add_waitlist(ledger, &restored);
         notes::mark_rebooked(&mut plan.items);
         notes::mark_uncertain(&mut plan.items, ledger, choices);
@@ -142,6 +151,7 @@ impl RestorePlan {
                 channels: backup.channel_specs(),
                 classes: backup.class_specs(),
                 moves: Vec::new(),
+                rides: Vec::new(),
                 ends: Vec::new(),
                 mapping: None,
             },
@@ -150,20 +160,32 @@ impl RestorePlan {
         }
     }
 
-    /// Lists the ended records that do not return, and returns the segments of the others: those
-    /// that need places, and those that do not.
+    /// Ends a live booking if it is a part of a cancelled bundle. An earlier run has then brought it
+    /// back, after the cancellation missed it.
+    fn keeps_part(&mut self, ledger: &Ledger<'_>, choices: &Choices, id: HoldId) -> bool {
+        let is_cancelled = choices.cancelled_bundles.contains(&id);
+        if is_cancelled {
+            self.rearrangement.ends.push((id, Class::Sold));
+            let item = |entry| ended_item(entry, ItemAction::Ends, BUNDLE_CANCELLED);
+            self.items.extend(ledger.entries.get(&id).map(item));
+        }
+        !is_cancelled
+    }
+
+    /// Lists the ended records that do not return, and returns the others.
     fn sort_ended<'a>(
         &mut self,
         ledger: &Ledger<'_>,
         bases: &'a Bases,
         choices: &Choices,
         progress: &Progress,
-    ) -> (Vec<Group<'a>>, Vec<Returning>) {
+    ) -> Ended<'a> {
         for entry in &ledger.superseded {
             self.items.push(ended_item(entry, ItemAction::Lost, ID_REUSED));
         }
         let mut groups = Vec::new();
         let mut without_places = Vec::new();
+        let mut travellers = Vec::new();
         for first in ledger.entries.values().filter(|entry| !entry.state.is_live()) {
             // These are none for a later segment, which is decided with the first.
             let ids = first.claim.segment_ids();
@@ -181,8 +203,18 @@ impl RestorePlan {
                             basis: &bases[&basis],
                             is_later: is_later(ledger, &ids),
                             presence: Presence::Ended,
+                            ride: None,
                         });
                     }
+                }
+                Verdict::Rides(chosen, basis) => {
+                    let basis = &bases[&basis];
+                    travellers.push(Traveller::returning(
+                        first,
+                        chosen,
+                        basis,
+                        progress.departed_stops,
+                    ));
                 }
                 Verdict::StaysEnded(action, reason) => {
                     let entries = ids.iter().filter_map(|id| ledger.entries.get(id));
@@ -191,7 +223,7 @@ impl RestorePlan {
                 }
             }
         }
-        (groups, without_places)
+        Ended { groups, without_places, travellers }
     }
 
     /// Adds the steps and items for a group that has been seated.
@@ -323,10 +355,20 @@ fn check_restorable(ledger: &Ledger<'_>, now: Timestamp) -> Result<(), PlanError
     Ok(())
 }
 
+/// The ended records that are to return.
+struct Ended<'a> {
+    groups: Vec<Group<'a>>,
+    /// The segments that need no places.
+    without_places: Vec<Returning>,
+    travellers: Vec<Traveller<'a>>,
+}
+
 /// What becomes of a record that has ended.
 enum Verdict {
     /// It returns if there is room.
     Asks(Chosen),
+    /// It returns in any case, and asks for this itinerary of this basis.
+    Rides(Itinerary, usize),
     /// With the action and reason that the plan lists.
     StaysEnded(ItemAction, &'static str),
 }
@@ -354,6 +396,9 @@ fn verdict(ledger: &Ledger<'_>, first: &Entry, choices: &Choices, progress: &Pro
     let is_id_reserved = ledger.present.is_some_and(|map| map.waitlist_entry(*id).is_some());
     if is_id_reserved {
         return Verdict::StaysEnded(ItemAction::Lost, ID_REUSED);
+    }
+    if let Some((itinerary, basis)) = first.itinerary.as_deref().zip(first.basis) {
+        return Verdict::Rides(itinerary.clone(), basis);
     }
     let trace = |entry: &Entry| match entry.basis {
         Some(basis) => Some((entry.claim.clone(), basis)),

@@ -5,7 +5,9 @@
 //! 2. A record that it ends must be unpinned, and in the state that the plan saw.
 //! 3. A record that it moves must have as many places as planned. All others stay by their names.
 //!    An unseated one stays so, unless it is moved.
-//! 4. No two records may share a place, and split bookings must remain whole.
+//! 4. A booking with a ride gets the listed one if its party has the planned size. If none is
+//!    listed, it must be able to keep its ride and places (`ride_step.rs`).
+//! 5. No two records may share a place, and split bookings must remain whole.
 //!
 //! # Example
 //! The plan moves Ann from 3C and 3D to 12A and 12B. If she gives 3D back before the step, it is
@@ -16,18 +18,23 @@ use std::sync::Arc;
 
 use proto::ids::{HoldId, Legs};
 
+use super::itinerary::Itinerary;
 use super::origins::same_kind;
+use super::ride_step;
 use super::room::{is_free, occupy, outdated};
 use crate::seat_map::commands::parts::pins;
+use crate::seat_map::commands::reseat::carried::Reseated;
 use crate::seat_map::commands::reseat::placement::{Movement, Placed, Placement};
+use crate::seat_map::commands::reseat::with_rides::Arrangement;
 use crate::seat_map::commands::update::plan::UpdatePlan;
 use crate::seat_map::commands::update::redefinition::Redefinition;
 use crate::seat_map::commands::update::{self, Departures};
 use crate::seat_map::matching::{LayoutMatch, SeatMatch};
 use crate::seat_map::model::{
-    Cause, Channel, Class, Open, Places, Rearrangement, Receipt, Record, Refusal, Renaming,
-    Seating, Source, TripDetails, TripPolicy, Update,
+    Cause, Channel, Class, Open, Places, Rearrangement, Rebooking, Receipt, Record, Refusal,
+    Renaming, Seating, Source, TripDetails, TripPolicy, Update, gate,
 };
+use crate::seat_map::progress::Progress;
 use crate::seat_map::state::revisions::map_legs;
 use crate::seat_map::state::{ApplyContext, SeatMap, classes};
 
@@ -36,12 +43,15 @@ pub(super) fn apply(
     ctx: ApplyContext,
     all: &Rearrangement,
 ) -> Result<Receipt, Refusal> {
-    if !classes::are_valid(&all.classes, &all.source.open) {
+    if !classes::are_valid(&all.classes, &all.source.open)
+        || !all.rides.iter().all(Rebooking::is_valid)
+    {
         return Err(Cause::RestoreMalformed(()).into());
     }
     let new = redefinition(map, &all.source, all.mapping.as_ref())?;
-    let placements = place_all(map, &new, all)?;
     let details = Arc::new(restored_details(&all.source, &new));
+    let departed_stops = Progress::of(&new.open, &details, ctx.at.max(map.clock)).departed_stops;
+    let Arrangement { placements, bookings } = place_all(map, &new, all, departed_stops)?;
     check_segments(map, &placements)?;
     if let Some(status) = &mut map.restore {
         let Source { incarnation, position, plan_id, .. } = all.source;
@@ -59,6 +69,9 @@ pub(super) fn apply(
         is_revision: new.is_revision,
         keeps_all: false,
         placements,
+        bookings,
+        lifted: Vec::new(),
+        block: None,
         channels,
         classes: all.classes.clone(),
         class_changes: Vec::new(),
@@ -148,7 +161,9 @@ fn place_all(
     map: &SeatMap,
     new: &Redefinition,
     all: &Rearrangement,
-) -> Result<Vec<Placed>, Refusal> {
+    departed_stops: u16,
+) -> Result<Arrangement, Refusal> {
+    let rides = BTreeMap::from_iter(all.rides.iter().map(|one| (one.id, one)));
     let moves = BTreeMap::from_iter(all.moves.iter().map(|(id, seating)| (*id, seating)));
     let ends = BTreeMap::from_iter(all.ends.iter().copied());
     for (&id, &class) in &ends {
@@ -161,15 +176,30 @@ fn place_all(
 
     let mut room = SeatMap::empty(Arc::clone(&new.open), map.opened_by);
     let mut placements = Vec::new();
+    let mut bookings = Vec::new();
     for slot in map.live_slots() {
         let record = map.registry.record(slot);
-        if let Some(&planned_class) = ends.get(&record.id) {
+        // The segments of a booking can have changed since the plan.
+        let ends_whole = ends.get(&record.booking()).filter(|_| map.has(gate::DISPLACEMENT));
+        if let Some(&planned_class) = ends.get(&record.id).or(ends_whole) {
             pins::check_unpinned(record)?;
             // Consent to ending a hold does not cover the payment or booking that it has become.
             if record.state.class() != Some(planned_class) {
                 return Err(outdated());
             }
             placements.push((slot, Err("a restore ends it")));
+            continue;
+        }
+        let given = rides.get(&record.booking()).copied();
+        if given.is_some() || record.sold_ride().is_some() {
+            let is_moved_alone = moves.contains_key(&record.id);
+            if is_moved_alone || record.state.is_block() || has_ending_segment(record, &ends) {
+                return Err(outdated());
+            }
+            if !record.is_continuation() {
+                let booking = place_booking(map, slot, new, given, &mut room, departed_stops);
+                bookings.push(booking.ok_or_else(outdated)?);
+            }
             continue;
         }
         if record.is_unseated() && !moves.contains_key(&record.id) {
@@ -189,7 +219,39 @@ fn place_all(
         let Seating { places, legs } = seating;
         placements.push((slot, Ok(Placement { places, legs, movement })));
     }
-    Ok(placements)
+    Ok(Arrangement { placements, bookings })
+}
+
+fn has_ending_segment(record: &Record, ends: &BTreeMap<HoldId, Class>) -> bool {
+    let first = record.split().filter(|split| split.index == 0);
+    first.is_some_and(|split| split.ids().any(|id| ends.contains_key(&id)))
+}
+
+/// Takes the places of the booking whose first segment is in `slot`.
+fn place_booking(
+    map: &SeatMap,
+    slot: u32,
+    new: &Redefinition,
+    given: Option<&Rebooking>,
+    room: &mut SeatMap,
+    departed_stops: u16,
+) -> Option<Reseated> {
+    let has_room = |segments: &[Seating]| segments.iter().all(|one| is_free(room, one));
+    let settled = match given {
+        Some(Rebooking { ride, segments, .. }) => {
+            let is_same_party =
+                ride.quantity() == map.ride_of(map.registry.record(slot)).quantity();
+            if !is_same_party || !has_room(segments) {
+                return None;
+            }
+            let itinerary = Itinerary { ride: ride.clone(), segments: segments.clone() };
+            ride_step::settle(map, slot, &itinerary, &new.open, departed_stops)?
+        }
+        None => ride_step::unchanged(map, slot, new, departed_stops)
+            .filter(|it| has_room(&it.segments))?,
+    };
+    settled.segments.iter().for_each(|one| occupy(room, one));
+    Some(Reseated::restored(slot, settled, given.is_some()))
 }
 
 fn is_same_size(record: &Record, places: &Places) -> bool {
@@ -203,7 +265,8 @@ fn is_same_size(record: &Record, places: &Places) -> bool {
     record.state.is_block() || record.places.count() == places.count()
 }
 
-/// The segments of a split booking must all end, or all remain consecutive.
+/// The segments of a split booking must all end, or all remain consecutive. Those of a booking with
+/// a ride are listed only if all end.
 fn check_segments(map: &SeatMap, placements: &[Placed]) -> Result<(), Refusal> {
     let mut splits = Vec::new();
     // `None` for a segment that ends.

@@ -10,10 +10,10 @@ use std::fmt;
 
 use proto::ids::{BuyerId, HoldId, Timestamp};
 
-use crate::seat_map::model::{Claim, Layout, Places, Refusal, TripChange};
+use crate::seat_map::model::{Claim, Layout, Places, Refusal, Seating, TripChange};
 
 /// A hold, booking, block or waiting party that has changed since the backup, or that the restore
-/// changes. A split booking has one for each segment.
+/// changes. A split booking has one for each segment, unless it has had a ride.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct PlanItem {
@@ -31,7 +31,8 @@ pub struct PlanItem {
     pub is_later: bool,
     /// Whether it cannot have the places that it chose.
     pub is_conflict: bool,
-    /// Whether it ends, shrinks, gets other times or stays ended against its owner's will.
+    /// Whether it ends, shrinks, is displaced, gets other times or stays ended against its owner's
+    /// will.
     pub is_loss: bool,
     /// The places that it has, or had last.
     pub from: Vec<String>,
@@ -241,6 +242,13 @@ impl NamedPlaces {
         Self { seats: seats.collect(), zone, count: places.count() }
     }
 
+    /// The sum of several segments.
+    pub(super) fn of_all(layout: &Layout, segments: &[Seating]) -> Self {
+        let mut all = Self::default();
+        segments.iter().for_each(|one| all.add(Self::of(layout, &one.places)));
+        all
+    }
+
     pub(super) fn of_change(one: &TripChange) -> Self {
         let names = one.names.iter().cloned();
         let count = one.change.places.count();
@@ -257,6 +265,10 @@ impl NamedPlaces {
     }
 
     pub(super) fn remove(&mut self, freed: &Self) {
+        // An update can have renamed its zone.
+        if !freed.zone.is_empty() {
+            self.zone.clone_from(&freed.zone);
+        }
         self.seats.retain(|seat| !freed.seats.contains(seat));
         self.count = self.count.saturating_sub(freed.count);
     }

@@ -18,6 +18,7 @@ use super::ledger::Ledger;
 use super::origins::same_kind;
 use super::rearrange::redefinition;
 use super::report::PlanError;
+use super::ride_plan::Traveller;
 use super::timeline::Timeline;
 use crate::seat_map::commands::update::redefinition::Redefinition;
 use crate::seat_map::model::{Claim, Layout, Places, Renaming, Source, ZoneMapping};
@@ -60,7 +61,7 @@ impl<'a> Reversal<'a> {
         let present = relate(map, basis)?;
         let mut bases = Bases::new();
         for basis in BTreeSet::from_iter(ledger.entries.values().filter_map(|entry| entry.basis)) {
-            bases.insert(basis, relate(&timeline.get(basis).to_map(backup), basis)?);
+            bases.insert(basis, relate(timeline.map(basis, backup), basis)?);
         }
         Ok(Self { ledger, chosen, present, step, bases })
     }
@@ -74,8 +75,12 @@ impl<'a> Reversal<'a> {
         Ok(if mapping == matched { None } else { Some(mapping) })
     }
 
-    /// The added zones that the groups or waiting parties are in. Fails for a merged one.
-    pub(super) fn unmapped_zones(&self, groups: &[Group<'_>]) -> Result<Vec<String>, PlanError> {
+    /// The added zones that the groups, rides or waiting parties are in. Fails for a merged one.
+    pub(super) fn unmapped_zones(
+        &self,
+        groups: &[Group<'_>],
+        travellers: &[Traveller<'_>],
+    ) -> Result<Vec<String>, PlanError> {
         let timeline = &self.ledger.timeline;
         let mut unmapped = BTreeSet::new();
         let mut check = |basis: usize, relation: &Redefinition, zone: ZoneNo| {
@@ -90,14 +95,23 @@ impl<'a> Reversal<'a> {
             }
             Ok(())
         };
+        let number_of = |relation: &Redefinition| {
+            let earlier = self.bases.iter().find(|(_, it)| std::ptr::eq(*it, relation));
+            earlier.map_or(timeline.basis(), |(&basis, _)| basis)
+        };
         // An earlier restore has already given the settled ones their zones.
-        for group in groups.iter().filter(|group| !group.is_settled()) {
-            let earlier = self.bases.iter().find(|(_, it)| std::ptr::eq(*it, group.basis));
-            let basis = earlier.map_or(timeline.basis(), |(&basis, _)| basis);
+        for group in groups.iter().filter(|group| !group.is_settled() && group.ride.is_none()) {
+            let basis = number_of(group.basis);
             for segment in &group.segments {
                 for zone in zones_of(&group.basis.replaced.open.layout, &segment.claim) {
                     check(basis, group.basis, zone)?;
                 }
+            }
+        }
+        for traveller in travellers.iter().filter(|it| !it.is_settled) {
+            let layout = &traveller.basis.replaced.open.layout;
+            for zone in traveller.chosen.ride.groups.iter().filter_map(|it| it.zone_in(layout)) {
+                check(number_of(traveller.basis), traveller.basis, zone)?;
             }
         }
         for party in self.ledger.present.iter().flat_map(|map| map.waitlist()) {

@@ -4,7 +4,7 @@
 //! 1. `Rearrange` sets the definition, and moves or ends live records. It cannot be divided.
 //! 2. Each `Return` brings back a batch of bookings, every one with all its segments.
 //! 3. Each `Rejoin` brings back a batch of waiting parties.
-//! 4. `Finish` resumes the sale, unless the plan leaves the trip frozen.
+//! 4. `Finish` seats the displaced bookings. It resumes the sale, unless the plan leaves the trip frozen.
 //!
 //! # Example
 //! Ann is to return to 1A, which Bob has bought since. `Rearrange` moves Bob to 1B, so that the
@@ -18,6 +18,7 @@ use proto::limits::MAX_REQUEST_BYTES;
 use super::ledger::Ledger;
 use super::plan::RestorePlan;
 use super::report::PlanError;
+use crate::seat_map::commands::displaced::upkeep;
 use crate::seat_map::encoding::open::Layouts;
 use crate::seat_map::encoding::restore::{put_claim, put_rearrangement};
 use crate::seat_map::encoding::wire::to_bytes;
@@ -26,7 +27,7 @@ use crate::seat_map::model::limits::MAX_RESTORE_BATCH;
 use crate::seat_map::model::{
     Claim, Class, ClusterVersion, Command, Manage, Rearrangement, RestoreAction, RestoreStep,
 };
-use crate::seat_map::state::SeatMap;
+use crate::seat_map::state::{ApplyContext, SeatMap};
 
 /// The claims of one step take about this many bytes, which also bounds their seats.
 const RETURN_BYTES: usize = 128 << 10;
@@ -73,7 +74,12 @@ impl RestoreRun {
     /// The trip must already have the definition of the backup.
     pub fn end_parts(self, present: &SeatMap, plan: &RestorePlan) -> [Command; 3] {
         let ends = plan.cancelled_parts().into_iter().map(|id| (id, Class::Sold)).collect();
-        let mut step = Rearrangement { moves: Vec::new(), ends, ..plan.rearrangement.clone() };
+        let mut step = Rearrangement {
+            moves: Vec::new(),
+            rides: Vec::new(),
+            ends,
+            ..plan.rearrangement.clone()
+        };
         // A repeated command must still find its consent.
         step.source.plan_id = present.restore_status().map_or(0, |status| status.plan_id);
         let finish = self.command(2, RestoreAction::Finish { thaw: !plan.leaves_frozen });
@@ -102,7 +108,8 @@ pub(super) fn try_out(
     let rearrangement = &plan.rearrangement;
     let bytes = to_bytes(|out| put_rearrangement(out, rearrangement, Layouts::ByDigest));
     if bytes.len() > MAX_STEP_BYTES {
-        return Err(PlanError::TooManyMoves(rearrangement.moves.len() + rearrangement.ends.len()));
+        let Rearrangement { moves, rides, ends, .. } = rearrangement;
+        return Err(PlanError::TooManyMoves(moves.len() + rides.len() + ends.len()));
     }
     let last_run = ledger.present.and_then(SeatMap::restore_status).map_or(0, |it| it.run);
     // 1 or 2, whichever differs from the last run. Its steps would otherwise count as repeated.
@@ -124,6 +131,16 @@ pub(super) fn try_out(
         map.apply(map.clock, next(map.position), step)?;
     }
     Ok(map)
+}
+
+/// The result of [`try_out`] once the displaced bookings are seated, as the last step does.
+pub(super) fn finished(tried: &SeatMap) -> SeatMap {
+    let mut map = tried.clone();
+    map.restore = None;
+    let ctx = ApplyContext { at: map.clock, pos: map.position, fingerprint: 0 };
+    map.schedule_seating();
+    upkeep::seat_if_due(&mut map, ctx);
+    map
 }
 
 /// Divides the bookings into steps, without separating the segments of one.

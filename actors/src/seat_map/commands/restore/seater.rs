@@ -15,6 +15,7 @@ use proto::ids::Legs;
 
 use super::chosen_units::ChosenUnits;
 use super::group::{Conflict, Group, Seated, Segment, record_of};
+use super::ride_step::lie_on_ride;
 use super::room::{is_free, occupy};
 use crate::seat_map::commands::reseat::companions;
 use crate::seat_map::commands::reseat::party::Party;
@@ -149,11 +150,11 @@ impl<'a> Seater<'a> {
         self.take(group, present)
     }
 
-    /// Takes all the places if they are free. Segments share no leg, so they cannot compete with
-    /// each other.
+    /// Takes all the places if they are free. Only the segments of a ride can share a leg, and so
+    /// compete with each other.
     fn take(&mut self, group: &Group<'a>, seatings: Vec<Seating>) -> Option<Vec<Seating>> {
         let fits = |one: &Seating| one.places.count() > 0 && is_free(&self.room, one);
-        if !seatings.iter().all(fits) {
+        if !seatings.iter().all(fits) || group.ride.is_some_and(|it| !lie_on_ride(it, &seatings)) {
             return None;
         }
         self.relate_units_to(group);

@@ -44,7 +44,7 @@ impl Rank {
                 Presence::Ended => Self::Returning,
             };
         }
-        let is_paying = group.segments[0].present.is_some_and(|it| it.state == HoldState::Paying);
+        let is_paying = matches!(group.presence, Presence::Live { state: HoldState::Paying, .. });
         if is_paying { Self::Paying } else { Self::Other }
     }
 }

@@ -12,6 +12,8 @@
 //! The title is corrected, and then a wrong coach is assigned, in which Bob buys 3C. His seat has
 //! basis 1. The restore undoes both updates, so it needs consent.
 
+use std::sync::OnceLock;
+
 use proto::ids::Timestamp;
 
 use super::origins::{Origins, Transition};
@@ -38,6 +40,8 @@ pub(super) struct Timeline {
 struct Basis {
     settings: Settings,
     origins: Origins,
+    /// A trip with these settings, once one is needed.
+    map: OnceLock<SeatMap>,
 }
 
 /// A command of an operator that the restore undoes.
@@ -51,10 +55,16 @@ enum Undone {
     Update(Vec<&'static str>),
 }
 
+impl Basis {
+    fn new(settings: Settings, origins: Origins) -> Self {
+        Self { settings, origins, map: OnceLock::new() }
+    }
+}
+
 impl Timeline {
     pub(super) fn new(backup: &SeatMap) -> Self {
         let current = Settings::of(backup);
-        let first = Basis { settings: current.clone(), origins: Origins::of_backup(&backup.open) };
+        let first = Basis::new(current.clone(), Origins::of_backup(&backup.open));
         Self { bases: vec![first], basis: 0, current, undone: Vec::new() }
     }
 
@@ -66,6 +76,11 @@ impl Timeline {
     /// Basis 0 is the backup.
     pub(super) fn get(&self, basis: usize) -> &Settings {
         &self.bases[basis].settings
+    }
+
+    /// A trip with the definition of a basis, and nothing else.
+    pub(super) fn map(&self, basis: usize, backup: &SeatMap) -> &SeatMap {
+        self.bases[basis].map.get_or_init(|| self.get(basis).to_map(backup))
     }
 
     pub(super) fn origins(&self, basis: usize) -> &Origins {
@@ -162,7 +177,7 @@ impl Timeline {
             self.basis = known;
         } else {
             self.basis = self.bases.len();
-            self.bases.push(Basis { settings: next.clone(), origins });
+            self.bases.push(Basis::new(next.clone(), origins));
         }
         self.current = next;
     }

@@ -1,4 +1,5 @@
-//! Decides what a restore does with the records that have no places because their ride was over.
+//! Decides what a restore does with the records that have no places because their ride was over,
+//! as cluster version 7 has stored them. `ride_plan.rs` decides for those with a ride.
 //!
 //! 1. A live one that gets no places stays unseated, if its ride is over in the restored trip too.
 //!    Otherwise it ends.
@@ -105,7 +106,10 @@ impl RestorePlan {
         let moved = BTreeSet::from_iter(self.rearrangement.moves.iter().map(|(id, _)| *id));
         for slot in map.live_slots() {
             let record = map.registry.record(slot);
-            if !record.is_unseated() || moved.contains(&record.id) {
+            if !record.is_unseated()
+                || moved.contains(&record.id)
+                || ledger.is_planned_whole(record)
+            {
                 continue;
             }
             let ids = record.split().map_or_else(|| vec![record.id], |it| it.ids().collect());
