@@ -54,6 +54,13 @@ fn waived_savings(order: &Value, id: &str) -> i64 {
     own + exchange["from_booking_id"].as_str().map_or(0, |from| waived_savings(order, from))
 }
 
+/// By how much the booking's tickets have become cheaper, because of a disruption.
+pub fn compensation(order: &Value, booking: &str) -> i64 {
+    let is_own = |it: &&Value| it["booking_id"] == booking && it["kind"] == "compensation";
+    let own = || rows(&order["refunds"]).filter(is_own);
+    sum(own(), "amount") + sum(own(), "goodwill_offset")
+}
+
 /// An exchange has replaced all of its tickets or none, and no ticket is replaced twice.
 fn exchanges_are_whole(order: &Value, bookings: &[Booking]) -> Result<()> {
     let mut replaced = BTreeSet::new();
@@ -67,7 +74,8 @@ fn exchanges_are_whole(order: &Value, bookings: &[Booking]) -> Result<()> {
             old_total += sum(void(), "price");
             [issued, void().count()] == [exchange.tickets.len(); 2]
                 && exchange.tickets.iter().all(|id| replaced.insert(id))
-                && sum(tickets_of(order, booking), "price") == exchange.credit + exchange.amount_due
+                && sum(tickets_of(order, booking), "price") + compensation(order, &booking.id)
+                    == exchange.credit + exchange.amount_due
         } else {
             issued == 0 && !(booking.awaits_payment() && void().count() > 0)
         };

@@ -22,6 +22,7 @@ pub struct Booking {
     pub destination: String,
     /// Present if the ride was shortened.
     pub booked_to_stop: Option<String>,
+    pub disruption: Option<Disruption>,
     /// In Unix milliseconds, like the other times.
     #[serde(deserialize_with = "unix_ms")]
     pub departs_at: i64,
@@ -35,7 +36,7 @@ pub struct Booking {
     pub amount: i64,
     pub payment_id: Option<String>,
     pub payment_method: Option<String>,
-    end_reason: Option<String>,
+    pub end_reason: Option<String>,
     pub refund_policy: Option<serde_json::Value>,
     pub exchange: Option<Exchange>,
 }
@@ -44,6 +45,31 @@ pub struct Booking {
 pub struct SeatChange {
     pub stop_name: String,
     pub seats: Vec<String>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+pub struct Disruption {
+    pub displaced: bool,
+    pub served: bool,
+    pub booked_from_stop: Option<String>,
+    pub booked_zones: Vec<String>,
+    pub full_refund: bool,
+    pub refund_due: i64,
+    pub tickets: Vec<TicketPlaces>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+pub struct TicketPlaces {
+    pub numbers: Vec<u32>,
+    pub places: Vec<Stretch>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+pub struct Stretch {
+    pub from_stop: u32,
+    pub to_stop: u32,
+    pub seat: Option<String>,
+    pub zone: Option<String>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
@@ -78,6 +104,11 @@ impl Booking {
 
     pub fn paid_places(&self) -> u32 {
         if self.is_confirmed() { self.quantity } else { 0 }
+    }
+
+    /// What it will get back once its ride is over.
+    pub fn refund_due(&self) -> i64 {
+        self.disruption.as_ref().map_or(0, |it| it.refund_due)
     }
 
     pub fn awaits_payment(&self) -> bool {

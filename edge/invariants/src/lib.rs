@@ -8,6 +8,6 @@ mod booking;
 pub mod money;
 pub mod places;
 
-pub use booking::{Booking, Exchange, Fare, SeatChange, Ticket};
+pub use booking::{Booking, Disruption, Exchange, Fare, SeatChange, Ticket};
 pub use money::Ledger;
 pub use places::{Hold, Ride};

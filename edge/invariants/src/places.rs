@@ -17,52 +17,109 @@ pub struct Hold {
     pub buyer_id: String,
     pub confirmed: bool,
     pub fare_class: String,
+    /// False if the trip serves no part of its ride.
+    pub has_legs: bool,
     pub ride: Ride,
 }
 
 impl Hold {
     pub fn new(trip_id: &str, stops: &[pb::Stop], hold: pb::GetHoldResponse) -> Result<Self> {
-        let legs = hold.legs.context("a hold has no legs")?;
+        let legs = hold.ride_legs().or(hold.legs).context("a hold has no legs")?;
         let stop = |index: u32| stops.get(index as usize).context("a hold has an unknown stop");
-        let last = hold.segments.last().and_then(|segment| segment.legs).unwrap_or(legs);
         let from = stop(legs.from)?;
-        let to = stop(last.to)?;
+        let to = stop(legs.to)?;
+        let mut seats = hold.seats.clone();
         let mut changes = Vec::new();
-        for segment in hold.segments.iter().skip(1) {
-            let stop_name = stop(segment.legs.unwrap_or_default().from)?.name.clone();
-            changes.push(SeatChange { stop_name, seats: segment.seats.clone() });
+        let mut uneven = None;
+        if hold.has_plain_places() {
+            for segment in hold.segments.iter().skip(1) {
+                let stop_name = stop(segment.legs.unwrap_or_default().from)?.name.clone();
+                changes.push(SeatChange { stop_name, seats: segment.seats.clone() });
+            }
+        } else {
+            let taken = places_by_leg(&hold);
+            let gaps = hold.ride.iter().flat_map(|ride| &ride.missing).filter_map(|gap| gap.legs);
+            let first = taken.iter().map(|it| it.0).chain(gaps.map(|legs| legs.from)).min();
+            let at_start = taken.iter().filter(|it| Some(it.0) == first);
+            seats = at_start.filter_map(|it| it.1.clone()).collect();
+            uneven = Some(taken);
         }
+        let time = |expected: u64, planned| if expected == 0 { planned } else { expected };
+        let departure = time(from.expected_departure_ms, from.departure_ms);
+        let arrival = time(to.expected_arrival_ms, to.arrival_ms);
         Ok(Self {
             id: HoldId::from_slice(&hold.hold_id)?.to_string(),
             trip_id: trip_id.to_owned(),
             confirmed: hold.state() == pb::HoldState::Confirmed,
+            has_legs: hold.ride_legs().is_some(),
             ride: Ride {
-                places: places(&hold.seats, hold.quantity),
+                places: places(&seats, hold.party_size()),
                 changes,
+                uneven,
                 stops: [from.name.clone(), to.name.clone()],
-                times_ms: [from.departure_ms, to.arrival_ms].map(u64::cast_signed),
+                times_ms: [departure, arrival].map(u64::cast_signed),
             },
             buyer_id: hold.buyer_id,
             fare_class: hold.fare_class,
         })
     }
+
+    /// A booking whose ride is not served keeps its stops and times, which the trip may lack.
+    pub fn has_ride_of(&self, booking: &Booking) -> bool {
+        let own = Ride::of(booking);
+        if self.has_legs {
+            return self.ride == own;
+        }
+        let is_unserved = booking.disruption.as_ref().is_some_and(|it| !it.served);
+        is_unserved
+            && (own.places, own.uneven) == (self.ride.places.clone(), self.ride.uneven.clone())
+    }
+}
+
+/// A leg, and a seat or else general admission on it.
+pub type TakenPlace = (u32, Option<String>);
+
+fn places_by_leg(hold: &pb::GetHoldResponse) -> Vec<TakenPlace> {
+    let mut taken = Vec::new();
+    for segment in hold.place_segments() {
+        let legs = segment.legs.unwrap_or_default();
+        let places = places(&segment.seats, segment.quantity);
+        taken.extend(
+            (legs.from..legs.to).flat_map(|leg| places.iter().map(move |it| (leg, it.clone()))),
+        );
+    }
+    taken.sort();
+    taken
 }
 
 /// What the shop and the cluster must agree on.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Ride {
-    /// Sorted. A standing place has no name.
+    /// At the start, sorted. A standing or missing place has no name.
     pub places: Vec<Option<String>>,
     pub changes: Vec<SeatChange>,
+    /// All places, sorted, if they have gaps or differ.
+    pub uneven: Option<Vec<TakenPlace>>,
     stops: [String; 2],
     pub times_ms: [i64; 2],
 }
 
 impl Ride {
     pub fn of(booking: &Booking) -> Self {
+        let groups = booking.disruption.as_ref().map_or(&[][..], |it| &it.tickets);
+        let mut taken = Vec::new();
+        for group in groups {
+            for stretch in group.places.iter().filter(|it| it.zone.is_some()) {
+                let own =
+                    (stretch.from_stop..stretch.to_stop).map(|leg| (leg, stretch.seat.clone()));
+                taken.extend(group.numbers.iter().flat_map(|_| own.clone()));
+            }
+        }
+        taken.sort();
         Self {
             places: places(&booking.seats, booking.quantity),
             changes: booking.seat_changes.clone(),
+            uneven: (!groups.is_empty()).then_some(taken),
             stops: [booking.origin.clone(), booking.destination.clone()],
             times_ms: [booking.departs_at, booking.arrives_at],
         }
@@ -76,7 +133,8 @@ fn places(seats: &[String], quantity: u32) -> Vec<Option<String>> {
     places
 }
 
-/// A confirmed booking is its buyer's in the cluster, and has one ticket per place.
+/// A confirmed booking is its buyer's in the cluster, and has one ticket per passenger. Its tickets
+/// show exactly the places that it has there, so no place has two.
 pub fn tickets_match_the_cluster(
     booking: &Booking,
     tickets: &[Ticket],
@@ -85,7 +143,7 @@ pub fn tickets_match_the_cluster(
 ) -> Result<()> {
     let hold = hold.with_context(|| format!("the cluster lacks {booking:?}"))?;
     let is_owned = hold.confirmed && hold.buyer_id == buyer_id;
-    ensure!(is_owned && hold.ride == Ride::of(booking), "{booking:?} differs from {hold:?}");
+    ensure!(is_owned && hold.has_ride_of(booking), "{booking:?} differs from {hold:?}");
     let mut places = Vec::from_iter(tickets.iter().map(|ticket| ticket.seat.clone()));
     places.sort();
     ensure!(places == hold.ride.places, "tickets for {places:?} differ from {hold:?}");

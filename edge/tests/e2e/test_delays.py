@@ -108,7 +108,7 @@ def test_upload_shortens_the_rides_of_a_trip_that_ends_earlier(sqlite_shop, flee
     upload = ok(fleet.upload(archive(feed({"t": calls[:2]}))), 201)
     ending = fleet.preview(upload, **settings)
     assert ending["bookings"] == 1
-    assert "rides can be shortened instead of ended" in ending["trips"][0]["details"]
+    assert "rides can be shortened" in ending["trips"][0]["details"]
     assert fleet.preview(upload, shorten_rides=True, **settings)["bookings"] == 0
     applied = fleet.apply(upload)
     assert applied["errors"] == 0

@@ -41,7 +41,7 @@ def test_new_version_is_previewed_and_then_applied(shop, fleet):
     assert by_name(fleet) == before
 
     assert fleet.apply(upload, force=True) == preview
-    dropped.assert_refunded()
+    dropped.assert_kept(displaced=True, served=False)
     assert "08:20" in shop.mail.wait(retimed.user.email, 2).get_body(("plain",)).get_content()
     states = {name: trip["state"] for name, trip in by_name(fleet).items()}
     assert (states[f"noon@{day(3)}"], states[f"extra@{day(3)}"]) == ("cancelled", "on_sale")
@@ -57,7 +57,7 @@ def test_booking_at_a_removed_stop_needs_force(shop, fleet):
     order.assert_booked()
     fleet.preview(upload, days=1)
     assert fleet.apply(upload, force=True)["errors"] == 0
-    order.assert_refunded()
+    order.assert_kept(displaced=False)
 
 
 def uploaded(fleet, trips):
@@ -86,7 +86,7 @@ def test_matches_accept_short_and_full_trip_ids(fleet):
         assert fleet.preview(upload, days=1, matches=matches)["counts"] == {"changed": 1}
 
 
-def test_only_previewed_bookings_end_and_only_with_force(shop, fleet):
+def test_only_previewed_bookings_are_displaced_and_only_with_force(shop, fleet):
     fleet.import_feed(FILES, days=1)
     trip = by_name(fleet)[f"noon@{day(2)}"]
     orders = [Order(shop, trip).buy()]
@@ -103,7 +103,7 @@ def test_only_previewed_bookings_end_and_only_with_force(shop, fleet):
     refused(fleet.staff.post(path, force=True, plan_id=old["plan_id"]), 409, "CONFLICT")
     assert fleet.apply(upload, force=True, plan_id=new["plan_id"])["bookings"] == 2
     for order in orders:
-        order.assert_refunded()
+        order.assert_kept(displaced=True, served=False)
 
 
 def test_good_feed_puts_withdrawn_trips_on_sale_again(shop, fleet):

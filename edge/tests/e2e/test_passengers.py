@@ -83,7 +83,7 @@ def test_vehicle_swap_is_announced_once(shop, fleet, place, layout):
     assert f"Seats: {seat}" in mail_text(shop, order, "New vehicle")
 
 
-def test_forced_swap_refunds_only_those_without_a_seat(shop, fleet):
+def test_forced_swap_keeps_and_tells_those_without_a_seat(shop, fleet):
     trip = fleet.trip()
     kept, first_class = (Order(shop, trip, seat=seat).buy() for seat in ("1A", "9A"))
     path, body = f"catalog/trips/{trip['id']}/vehicle", {"bus_id": fleet.bus(REPLACEMENT)["id"]}
@@ -91,10 +91,12 @@ def test_forced_swap_refunds_only_those_without_a_seat(shop, fleet):
     assert (plan["moved"], plan["unfit"], plan["moves"][0]["seats"]) == (1, 1, ["9A"])
     refused(fleet.staff.post(path, **body), 409, "BOOKINGS_AFFECTED")
     ok(fleet.staff.post(path, **body, force=True))
-    first_class.await_payment("refunded")
     settle(shop, trip)
-    assert subjects(shop, first_class) == ["Booking confirmed", "Cancelled", "Payment refunded"]
+    assert subjects(shop, first_class) == ["Booking confirmed", "No seat yet"]
+    first_class.assert_kept(displaced=True)
     assert ok(kept.user.get(kept.path))["status"] == "confirmed"
+    ok(first_class.cancel())
+    first_class.await_payment("refunded")
 
 
 @pytest.mark.parametrize("seated", [False, True])

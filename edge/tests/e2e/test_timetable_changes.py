@@ -146,17 +146,17 @@ def test_sale_after_the_announcement_is_announced_before_it_ends(shop, line, sen
     until_equal(line.tickets, [0, 1, 1])
 
 
-def test_forced_route_change_ends_the_previewed_bookings(shop, line):
+def test_forced_route_change_shortens_the_previewed_bookings(shop, line):
     order = Order(shop, line.first).buy()
     plan = ok(line.staff.post(f"{line.route_path}/preview", name="Coast express", stops=STOPS[:2]))
     assert plan["bookings"] == 1
     shop.inventory(line.first).book("1B", from_stop=0, to_stop=1)
-    assert line.reroute(STOPS[:2], force=True, plan_id=plan["plan_id"])["tickets"] == 1
-    order.assert_refunded()
+    assert line.reroute(STOPS[:2], force=True, plan_id=plan["plan_id"])["tickets"] == 2
+    order.assert_kept(displaced=False)
 
 
 @pytest.mark.parametrize("edited", ["route", "schedule"])
-def test_sale_between_the_request_and_the_job_does_not_end(new_shop, edited):
+def test_sale_between_the_request_and_the_job_is_left_alone(new_shop, edited):
     def force():
         if edited == "route":
             return line.put_route(STOPS[:2], force=True)
@@ -175,9 +175,15 @@ def test_sale_between_the_request_and_the_job_does_not_end(new_shop, edited):
     # Ends the lease of the crashed process.
     shop.db.query("UPDATE jobs SET run_at = 0")
     assert day(2) in line.problem()
-    assert line.tickets() == [2, 0, 0]
-    ok(force())
-    until_equal(line.tickets, [0, 0, 0])
+    if edited == "route":
+        assert [len(trip["stops"]) for trip in line.trips()] == [3, 2, 2]
+        ok(force())
+        until_equal(lambda: [len(trip["stops"]) for trip in line.trips()], [2, 2, 2])
+        assert line.tickets() == [2, 1, 1]
+    else:
+        assert line.tickets() == [2, 0, 0]
+        ok(force())
+        until_equal(line.tickets, [0, 0, 0])
 
 
 def test_trip_with_its_own_price_moves_with_its_schedule(line):

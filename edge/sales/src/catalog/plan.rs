@@ -56,7 +56,7 @@ pub struct ChangePlan {
     retimings: Vec<ChangedTimes>,
     /// The parties that leave the waitlist.
     waitlist: Vec<ChangedWaiting>,
-    /// For a new vehicle or hall: the present blocks. They carry over unless they are lifted.
+    /// The present blocks, except in the plan of a delay. They carry over unless they are lifted.
     blocks: Vec<PresentBlock>,
     /// The new name of each renamed zone.
     zone_mapping: BTreeMap<String, String>,
@@ -291,8 +291,7 @@ impl From<pb::PreviewUpdateResponse> for ChangePlan {
 }
 
 impl ChangePlan {
-    #[base::boxed]
-    pub async fn with_blocks(self, app: &App, show: &Show) -> Result<Self> {
+    async fn with_blocks(self, app: &App, show: &Show) -> Result<Self> {
         let trip = &show.trip_id;
         let blocks = app.cluster.call(trip, |client| client.list_blocks(trip)).await?;
         let blocks = blocks.into_iter().map(|block| PresentBlock {
@@ -305,7 +304,8 @@ impl ChangePlan {
         Ok(Self { blocks: blocks.collect(), ..self })
     }
 
-    /// Adds the labels of the seats that move, and those that change. `layout` is the new one.
+    /// Adds the blocks, the labels of the seats that move, and the labels that change. `layout` is
+    /// the new one.
     #[base::boxed]
     pub async fn labelled(
         self,
@@ -313,7 +313,7 @@ impl ChangePlan {
         show: &Show,
         layout: Option<pb::Layout>,
     ) -> Result<Self> {
-        let mut plan = self;
+        let mut plan = self.with_blocks(app, show).await?;
         if plan.moves.is_empty() && plan.units.is_empty() && (layout.is_none() || plan.kept == 0) {
             return Ok(plan);
         }

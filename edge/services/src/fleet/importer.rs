@@ -122,7 +122,7 @@ async fn execute(app: &App, import: &Import) -> Result<Difference> {
             on_sale_by_rule[rule].extend(trip.clone());
         }
         changed.extend(trip.filter(|_| outcome.status == Status::Changed));
-        difference.record(outcome, &prefix);
+        difference.record(outcome, &prefix, settings.shorten_rides);
     };
     let missing = preview.counts.get("new").map_or(0, |&new| new as usize);
     let apply = async { Ok(job.run(&client, record).await?) };
@@ -152,7 +152,7 @@ async fn preview(
         if outcome.departed && !outcome.retimed.is_empty() {
             past.push(outcome.trip.clone());
         }
-        difference.record(outcome, prefix);
+        difference.record(outcome, prefix, job.shorten_rides);
     };
     job.run(client, record).await?;
     difference.finish();

@@ -152,7 +152,8 @@ stored_as!(ImportSettings, String, to_json, from_json);
 pub(super) struct Difference {
     /// Trips by status: `new`, `unchanged`, `changed`, `vanished` and others.
     pub(super) counts: BTreeMap<String, u64>,
-    /// Holds and bookings that lose their places or get others.
+    /// Holds and bookings that lose their places or get others, and without `shorten_rides` those
+    /// whose ride gets shorter.
     bookings: u64,
     /// Holds and bookings that get other times.
     #[serde(default)]
@@ -250,7 +251,8 @@ impl Difference {
         stored.to_string()
     }
 
-    pub(super) fn record(&mut self, mut outcome: Outcome, prefix: &str) {
+    /// `may_shorten` if the settings consent to shorter rides.
+    pub(super) fn record(&mut self, mut outcome: Outcome, prefix: &str, may_shorten: bool) {
         if outcome.status == Status::Ignored {
             return;
         }
@@ -258,7 +260,8 @@ impl Difference {
         let status = to_json(&outcome.status).replace('"', "");
         let count = self.counts.entry(status.clone()).or_default();
         *count += 1;
-        let bookings = outcome.bookings.len() as u64;
+        let shortened = if may_shorten { 0 } else { outcome.shortened.len() };
+        let bookings = (outcome.bookings.len() + shortened) as u64;
         self.bookings += bookings;
         self.retimed += outcome.retimed.len() as u64;
         self.shrunk += outcome.allocations.len() as u64;
@@ -283,7 +286,7 @@ impl Difference {
         let matters = outcome.affects_sales() || outcome.error.is_some();
         if is_early || matters && self.trips.len() < MAX_LISTED_WITH_BOOKINGS {
             outcome.details.truncate(MAX_DETAILS);
-            if outcome.may_be_shortened {
+            if outcome.may_be_shortened && !may_shorten {
                 outcome.details.push("rides can be shortened".into());
             }
             outcome.details.append(&mut outcome.allocations);

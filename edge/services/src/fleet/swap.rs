@@ -89,7 +89,7 @@ impl Swap {
         if let Some(layout) = &self.change.layout {
             plan.paused_seasons = paused_seasons(app, show, layout).await?;
         }
-        plan.with_blocks(app, show).await?.labelled(app, show, self.change.layout).await
+        plan.labelled(app, show, self.change.layout).await
     }
 
     pub(super) async fn apply(

@@ -84,6 +84,12 @@ class Order:
         assert [owner["state"] for owner in self.owners()] == ["sold"]
         assert len(self.message_ids()) == 1 + refunds
 
+    def assert_kept(self, *, displaced: bool, served: bool = True) -> None:
+        """The booking has lost a place or a part of its ride, and no money has moved."""
+        disruption = until(lambda: ok(self.user.get(self.path)).get("disruption"))
+        assert (disruption["displaced"], disruption["served"]) == (displaced, served)
+        assert (self._audit(), disruption["full_refund"]) == (["success"], True)
+
     def assert_refunded(self, status="cancelled"):
         self.await_payment("refunded")
         assert self._audit() == ["refunded"]

@@ -58,6 +58,17 @@ impl Database {
         Ok(update.bind(show.to_owned()).bind(terms).execute(&self.pool).await.map(drop)?)
     }
 
+    /// Leaves a booking's ride as a release without this field has stored it.
+    pub(crate) async fn drop_from_ride(&self, booking: &str, field: &str) -> Result<()> {
+        let select = sqlx::query_scalar("SELECT ride FROM bookings WHERE id = $1");
+        let ride: String = select.bind(booking.to_owned()).fetch_one(&self.pool).await?;
+        let mut ride: serde_json::Map<_, _> = serde_json::from_str(&ride)?;
+        ensure!(ride.remove(field).is_some(), "the ride has no {field}");
+        let update = sqlx::query("UPDATE bookings SET ride = $2 WHERE id = $1");
+        let update = update.bind(booking.to_owned()).bind(serde_json::to_string(&ride)?);
+        Ok(update.execute(&self.pool).await.map(drop)?)
+    }
+
     /// Makes a queued reservation that has failed wait for the queue's next run.
     pub(crate) async fn queue_again(&self, request: &str) -> Result<()> {
         let update = "UPDATE reservation_requests SET status = 'queued', error = NULL, run_at = 0

@@ -53,6 +53,56 @@ fn a_trip_that_never_came_is_refunded_once() -> Result<()> {
 }
 
 #[test]
+fn a_cancellation_after_the_arrival_must_say_whether_the_trip_ran() -> Result<()> {
+    run(async |app| {
+        let (org, show) = morning_trip(app).await?;
+        let sold = Purchase::new(app, show.seats(&["1A"])).await?;
+        app.advance_to(at(1, "10:30")).await?;
+        for body in [json!({"reason": "Storm"}), json!({"ran": true, "not_departed": true})] {
+            let refused = org.staff.post(&show.console("/cancel"), body).await?;
+            assert_eq!(refused.error["details"]["field"], "ran");
+        }
+        let trip = org.staff.get(&show.console("")).await?.ok()?;
+        assert_eq!((&trip["state"], &trip["cancel_reason"]), (&json!("departed"), &Value::Null));
+
+        let trip = staff(app, &org, show.console("/cancel"), json!({"ran": true})).await?;
+        assert_eq!((&trip["unrefunded"]["count"], sold.refunded().await?), (&json!(1), 0));
+        Ok(())
+    })
+}
+
+#[test]
+fn changing_a_platform_keeps_a_delay() -> Result<()> {
+    run(async |app| {
+        let (org, show) = morning_trip(app).await?;
+        let sold = Purchase::new(app, show.seats(&["1A"])).await?;
+        let shown = async || -> Result<Value> {
+            Ok(org.staff.get(&show.console("")).await?.ok()?["stops"].take())
+        };
+        let before = shown().await?;
+        staff(app, &org, show.console("/delay"), json!({"minutes": 30})).await?;
+        let after = shown().await?;
+        let edited = |mut stops: Value, platform: &str| {
+            stops[1]["platform"] = json!(platform);
+            json!({"stops": stops})
+        };
+        let patch = json!({"stop_patches": [{"stop": "Riverside", "platform": "4"}]});
+        for (edit, platform) in
+            [(edited(before, "2"), "2"), (edited(after, "3"), "3"), (patch, "4")]
+        {
+            org.staff.put(&show.console(""), edit).await?.ok()?;
+            app.settle().await?;
+            let stop = stops(app, &show).await?.remove(1);
+            assert_eq!(stop["platform"], platform);
+            assert_ne!(stop["departure"], stop["expected_departure"]);
+            assert_eq!(sold.current().await?.arrives_at, at(1, "10:30").as_millisecond());
+        }
+        assert_eq!(sold.new_mail()?.matches("Subject: ").count(), 1);
+        Ok(())
+    })
+}
+
+#[test]
 fn a_cancellation_names_the_bookings_without_a_refund_and_can_be_corrected() -> Result<()> {
     run(async |app| {
         let (org, show) = morning_trip(app).await?;
@@ -269,7 +319,7 @@ fn a_ticket_of_a_finished_ride_without_a_place_can_be_returned() -> Result<()> {
 }
 
 #[test]
-fn an_early_end_keeps_a_checked_in_ticket_tells_the_buyer_and_lists_the_order() -> Result<()> {
+fn an_early_end_keeps_a_checked_in_ticket_tells_the_buyer_and_refunds_the_rest() -> Result<()> {
     run(async |app| {
         let (org, show) = morning_trip(app).await?;
         let scanned = Purchase::new(app, show.seats(&["1A"])).await?;
@@ -280,14 +330,13 @@ fn an_early_end_keeps_a_checked_in_ticket_tells_the_buyer_and_lists_the_order() 
         let path = show.console("/end");
         let end = json!({"last_stop": 1});
         let plan = org.staff.post(&format!("{path}/preview"), end.clone()).await?.ok()?;
-        assert_eq!((&plan["shortened"], &plan["unfit"]), (&json!(2), &json!(1)));
+        assert_eq!((&plan["shortened"], &plan["unfit_bookings"]), (&json!(2), &json!(1)));
         assert_eq!(org.staff.post(&path, end).await?.code(), "BOOKINGS_AFFECTED");
         staff(app, &org, path, json!({"last_stop": 1, "force": true, "plan_id": plan["plan_id"]}))
             .await?;
 
-        assert_eq!(waiting.refunded().await?, LEG_FARE);
-        let open = issues(&org).await?;
-        assert_eq!(open.len(), 2);
+        assert!(waiting.current().await?.is_confirmed());
+        assert!(waiting.new_mail()?.contains("no longer runs between Riverside and Coast"));
         for (sold, scan) in [(&scanned, "TICKET_USED"), (&unscanned, "OK")] {
             let booking = sold.current().await?;
             assert_eq!(booking.destination, "Riverside");
@@ -297,8 +346,15 @@ fn an_early_end_keeps_a_checked_in_ticket_tells_the_buyer_and_lists_the_order() 
             let mail = sold.new_mail()?;
             assert_eq!(mail.matches("Subject: Trip ends early").count(), 1, "{mail}");
             assert!(mail.contains("ends at Riverside, and does not go on to Coast"), "{mail}");
-            assert!(open.contains(&json!(["shortened_ride", FARE, booking.id])), "{open:?}");
+            assert!(mail.contains("we refund 7.50 EUR once the ride is over"), "{mail}");
         }
+
+        // The line could still reopen until the arrival that was booked.
+        app.advance_to(at(1, "09:30")).await?;
+        assert_eq!((scanned.refunded().await?, waiting.refunded().await?), (0, 0));
+        app.advance_to(at(1, "10:05")).await?;
+        assert_eq!((scanned.refunded().await?, unscanned.refunded().await?), (FARE / 2, FARE / 2));
+        assert_eq!((waiting.refunded().await?, issues(&org).await?), (LEG_FARE, vec![]));
         Ok(())
     })
 }
@@ -311,8 +367,7 @@ fn an_end_that_is_reported_after_the_planned_arrival_still_shortens_the_ride() -
         let waiting = Purchase::new(app, leg(&show, &["2A"], 1)).await?;
         app.advance_to(at(1, "10:30")).await?;
         staff(app, &org, show.console("/end"), json!({"last_stop": 1, "force": true})).await?;
-        assert_eq!(issues(&org).await?, [json!(["shortened_ride", FARE, sold.booking.id])]);
-        assert_eq!((sold.refunded().await?, waiting.refunded().await?), (0, LEG_FARE));
+        assert_eq!((sold.refunded().await?, waiting.refunded().await?), (FARE / 2, LEG_FARE));
         assert!(sold.new_mail()?.contains("Subject: Trip ends early"));
         Ok(())
     })
@@ -325,8 +380,8 @@ fn a_trip_that_is_stuck_at_a_stop_past_its_departure_can_end_there() -> Result<(
         let sold = Purchase::new(app, show.seats(&["1A"])).await?;
         app.advance_to(at(1, "09:10")).await?;
         staff(app, &org, show.console("/end"), json!({"last_stop": 1})).await?;
-        assert_eq!(issues(&org).await?, [json!(["shortened_ride", FARE, sold.booking.id])]);
-        assert_eq!(sold.current().await?.destination, "Riverside");
+        let booking = sold.current().await?;
+        assert_eq!((&*booking.destination, booking.refund_due()), ("Riverside", FARE / 2));
         Ok(())
     })
 }
@@ -347,14 +402,15 @@ fn an_early_end_cannot_move_to_a_later_stop() -> Result<()> {
 }
 
 #[test]
-fn the_issue_of_a_shortened_ride_leaves_out_a_returned_ticket() -> Result<()> {
+fn the_refund_for_a_shortened_ride_leaves_out_a_returned_ticket() -> Result<()> {
     run(async |app| {
         let (org, show) = morning_trip(app).await?;
         let sold = Purchase::new(app, show.seats(&["1A", "1B"])).await?;
         staff(app, &org, show.console("/end"), json!({"last_stop": 1})).await?;
         let path = format!("operator/bookings/{}/returns", sold.booking.id);
         staff(app, &org, path, json!({"tickets": [sold.tickets[0].id]})).await?;
-        assert_eq!(issues(&org).await?, [json!(["shortened_ride", FARE, sold.booking.id])]);
+        app.advance_to(at(1, "10:05")).await?;
+        assert_eq!(sold.refunded().await?, FARE + FARE / 2);
         Ok(())
     })
 }
@@ -367,15 +423,16 @@ fn a_partial_refund_for_a_shortened_ride_counts_towards_a_later_cancellation() -
         staff(app, &org, show.console("/end"), json!({"last_stop": 1})).await?;
         let path = format!("operator/bookings/{}/refunds", sold.booking.id);
         staff(app, &org, path, json!({"amount": 250})).await?;
-        assert_eq!((sold.refunded().await?, issues(&org).await?.len()), (250, 1));
+        assert_eq!(sold.refunded().await?, 250);
         staff(app, &org, show.console("/cancel"), json!({})).await?;
+        app.advance_to(at(1, "10:05")).await?;
         assert_eq!((sold.refunded().await?, issues(&org).await?), (FARE, vec![]));
         Ok(())
     })
 }
 
 #[test]
-fn a_reservation_that_is_paid_after_its_ride_was_shortened_is_listed() -> Result<()> {
+fn a_reservation_that_is_paid_after_its_ride_was_shortened_is_refunded_in_part() -> Result<()> {
     run(async |app| {
         let (org, show) = morning_trip(app).await?;
         let buyer = app.buyer().await?;
@@ -386,19 +443,19 @@ fn a_reservation_that_is_paid_after_its_ride_was_shortened_is_listed() -> Result
         let edit = json!({"stops": stops, "shorten_rides": true});
         org.staff.put(&show.console(""), edit).await?.ok()?;
         app.settle().await?;
-        assert_eq!(issues(&org).await?.len(), 0);
         buyer.finish_payment(&payment, "succeed").await?;
         app.settle().await?;
         assert!(buyer.booking(&booking.id).await?.is_confirmed());
         let mail = app.mail(&buyer)?.concat();
         assert!(mail.contains("ends at Riverside, and does not go on to Coast"), "{mail}");
-        assert_eq!(issues(&org).await?, [json!(["shortened_ride", FARE, booking.id])]);
+        app.advance_to(at(1, "10:05")).await?;
+        assert_eq!(app.database.ledger(&[payment]).await?.refunded, FARE / 2);
         Ok(())
     })
 }
 
 #[test]
-fn an_early_end_breaks_the_connection_of_a_journey_and_is_listed_for_its_seller() -> Result<()> {
+fn an_early_end_breaks_the_connection_of_a_journey_and_only_that_ride_is_refunded() -> Result<()> {
     run(async |app| {
         let (org, first) = morning_trip(app).await?;
         let other = Org::create(app).await?;
@@ -406,27 +463,32 @@ fn an_early_end_breaks_the_connection_of_a_journey_and_is_listed_for_its_seller(
         let journey = Purchase::through(app, "journeys", json!({"trips": trips})).await?;
         staff(app, &org, first.console("/end"), json!({"last_stop": 1})).await?;
         assert!(journey.new_mail()?.contains("You will miss your connection"));
-        assert_eq!(issues(&org).await?, [json!(["shortened_ride", FARE, journey.booking.id])]);
-        assert_eq!(issues(&other).await?.len(), 0);
+        app.advance_to(at(1, "17:00")).await?;
+        assert_eq!(
+            (journey.refunded().await?, journey.current().await?.amount),
+            (FARE / 2, FARE / 2)
+        );
         Ok(())
     })
 }
 
 #[test]
-fn a_restore_undoes_an_early_end_and_closes_its_issue() -> Result<()> {
+fn a_restore_undoes_an_early_end_and_its_refund() -> Result<()> {
     run(async |app| {
         let (org, show) = morning_trip(app).await?;
         let sold = Purchase::new(app, show.seats(&["1A"])).await?;
         let backup = TripBackup::take(app, &show.trip_id).await?;
         for round in 1..=2 {
             staff(app, &org, show.console("/end"), json!({"last_stop": 1})).await?;
-            assert_eq!(issues(&org).await?, [json!(["shortened_ride", FARE, sold.booking.id])]);
+            assert_eq!(sold.current().await?.refund_due(), FARE / 2);
             backup.restore().await?;
             app.settle().await?;
             assert_eq!(sold.current().await?, sold.booking);
             assert_eq!((sold.refunded().await?, issues(&org).await?), (0, vec![]));
             assert_eq!(sold.new_mail()?.matches("Subject: Full route again").count(), round);
         }
+        app.advance_to(at(1, "10:05")).await?;
+        assert_eq!(sold.refunded().await?, 0);
         Ok(())
     })
 }

@@ -7,6 +7,7 @@ mod check_in;
 mod classes;
 mod day_of_travel;
 mod default_policy;
+mod disruptions;
 mod duplicate_payments;
 mod finished_rides;
 mod guest_links;

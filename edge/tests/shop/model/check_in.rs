@@ -86,7 +86,7 @@ pub(super) async fn valid_tickets_are_admitted(world: &mut World<'_>) -> Result<
     for sale in world.sales.clone() {
         let hold = world.before.holds.get(&sale.hold_key());
         let owner = &world.buyers[sale.buyer].id;
-        if !hold.is_some_and(|hold| hold.ride == sale.ride() && hold.buyer_id == *owner) {
+        if !hold.is_some_and(|hold| hold.has_ride_of(&sale.booking) && hold.buyer_id == *owner) {
             continue;
         }
         for ticket in &sale.tickets {

@@ -36,7 +36,7 @@ pub(super) enum GatewayAction {
     Transfer {
         nth: usize,
     },
-    /// Renumbers the later stops, and ends the bookings that use this one.
+    /// Renumbers the later stops, and shortens or ends the bookings that use this one.
     RemoveStop {
         trip: usize,
         stop: usize,
@@ -164,7 +164,8 @@ async fn remove_stop(world: &mut World<'_>, trip: usize, stop: usize) -> Result<
         gateway.post(&show.inventory("/update/preview"), json!({"stops": stops})).await?.ok()?;
     let update = json!({"stops": stops, "force": true, "if_plan": plan["plan_id"]});
     gateway.post(&show.inventory("/update"), update).await?.ok()?;
-    world.announced.end(trip, plan["unfit"].as_u64().context("no unfit count")?);
+    world.announced.end(trip, plan["ends_if_forced"].as_u64().context("no count")?);
+    world.announced.disrupted.insert(trip);
     Ok(())
 }
 

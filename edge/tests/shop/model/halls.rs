@@ -162,6 +162,6 @@ async fn apply_plan(world: &mut World<'_>) -> Result<()> {
     let change = json!({"hall_id": hall.id, "force": force, "plan_id": preview["plan_id"]});
     let show = staff.post(&path, change).await?.ok()?;
     ensure!(show["capacity"] == 3 * hall.plan.rows, "{show} lacks {:?}", hall.plan);
-    world.announced.end(IN_HALL, unfit);
+    world.announced.disrupted.insert(IN_HALL);
     Ok(())
 }

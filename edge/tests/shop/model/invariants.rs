@@ -6,7 +6,7 @@ use shop_invariants::places;
 use super::observation::{Observation, Sale};
 use super::suspension::Suspension;
 use super::world::{LIMITS, World};
-use super::{check_in, counter, money, prices, seller, suspension, travel};
+use super::{check_in, counter, disruptions, money, prices, seller, suspension, travel};
 
 /// Hold expiry and abandoned requests are not jobs, so this one can take longer. The others get no
 /// second attempt: reading a booking updates it, which would hide a missing job.
@@ -22,7 +22,7 @@ pub(super) async fn check_round(world: &World<'_>, now: &Observation) -> Result<
     limits_hold(world, now).context("buyer limits hold")?;
     buyers_were_told(world, now).context("each affected buyer is told")?;
     travel::cancelled_trips_are_refunded(world, now).context(travel::NEVER_CAME)?;
-    travel::shortened_rides_are_listed(world, now).await.context(travel::LISTED)?;
+    disruptions::are_compensated(world, now).await.context(disruptions::INVARIANT)?;
     check_in::void_tickets_are_refused(world, now).await.context("void tickets are refused")?;
     let suspension = suspension::takes_nothing(world, now).await.context(suspension::INVARIANT)?;
     holds_have_bookings(world, now, suspension.as_ref()).context(EVENTUAL)
@@ -44,7 +44,7 @@ fn tickets_match_the_cluster(world: &World<'_>, now: &Observation) -> Result<()>
         let booking = &sale.booking;
         let hold = now.holds.get(&sale.hold_key());
         let is_over = booking.arrives_at <= now.time_ms
-            && hold.is_none_or(|hold| hold.ride.times_ms[1] <= now.time_ms);
+            && hold.is_none_or(|hold| !hold.has_legs || hold.ride.times_ms[1] <= now.time_ms);
         let was_removed = hold.is_none() && world.removed.contains(&sale.trip);
         if is_over || was_removed && booking.departs_at <= now.time_ms {
             continue;
@@ -84,7 +84,9 @@ fn finished_rides_stay(world: &World<'_>, now: &Observation) -> Result<()> {
         let Some(old) = world.before.sale(&sale.booking.id) else { continue };
         let was = &old.booking;
         let is = &sale.booking;
-        if was.arrives_at <= now.time_ms && !world.announced.charged_back.contains(&is.id) {
+        let may_end = world.announced.charged_back.contains(&is.id)
+            || disruptions::was_left_behind(world, now, sale);
+        if was.arrives_at <= now.time_ms && !may_end {
             ensure!(old.paid_places() == sale.paid_places(), "{was:?} became {is:?}");
         }
     }
@@ -109,9 +111,13 @@ fn changes_were_announced(world: &World<'_>, now: &Observation) -> Result<()> {
         // A delay can resume a finished ride, which then follows earlier changes in the cluster.
         let is_retimed = announced.retimed.contains(&old.trip);
         let is_resumed = is_retimed && was.arrives_at <= now.time_ms;
-        let is_covered = is_resumed || new.paid_places() + may_lose >= old.paid_places();
+        let is_covered = is_resumed
+            || disruptions::was_left_behind(world, now, new)
+            || new.paid_places() + may_lose >= old.paid_places();
         ensure!(is_covered || take_ending(old.trip), "{was:?} became {is:?}");
-        let keeps_times = is_retimed || old.ride().times_ms == new.ride().times_ms;
+        let is_rerouted = announced.disrupted.contains(&old.trip)
+            && (&was.origin, &was.destination) != (&is.origin, &is.destination);
+        let keeps_times = is_retimed || is_rerouted || old.ride().times_ms == new.ride().times_ms;
         ensure!(keeps_times && was.title == is.title, "{was:?} moved to {is:?}");
     }
     for key @ (trip, id) in &world.foreign_holds {
@@ -134,7 +140,7 @@ fn buyers_were_told(world: &World<'_>, now: &Observation) -> Result<()> {
         |sale: &Sale| sale.messages > before.sale(&sale.booking.id).map_or(0, |old| old.messages);
     let paid_ride = |sale: &Sale| {
         let ride = sale.booking.is_confirmed().then(|| sale.ride());
-        ride.map(|ride| (ride.places, ride.changes, ride.times_ms))
+        ride.map(|ride| (ride.places, ride.changes, ride.uneven.map(|it| it.len()), ride.times_ms))
     };
     for sale in now.sales.iter().filter(|sale| sale.booking.arrives_at > now.time_ms) {
         let booking = &sale.booking;

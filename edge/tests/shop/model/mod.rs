@@ -10,6 +10,7 @@ mod carts;
 mod changes;
 mod check_in;
 mod counter;
+mod disruptions;
 mod gateway;
 mod halls;
 mod invariants;

@@ -21,7 +21,10 @@ pub(super) fn tickets_keep_their_price(world: &World<'_>, now: &Observation) -> 
     for sale in now.confirmed().filter(|sale| !sale.tickets.is_empty()) {
         let booking = &sale.booking;
         let old = world.sales.iter().find(|old| old.booking.id == booking.id).unwrap_or(sale);
-        money::tickets_keep_their_price(booking, &sale.tickets, &old.booking.fares)?;
+        let before = world.before.sale(&booking.id).map_or(0, |old| old.compensation);
+        let mut priced = booking.clone();
+        priced.amount += sale.compensation - before;
+        money::tickets_keep_their_price(&priced, &sale.tickets, &old.booking.fares)?;
     }
     Ok(())
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use anyhow::{Context as _, Result};
 use client_sdk::ids::TripId;
 use client_sdk::{TripView, pb};
-use shop_invariants::{Hold, Ride};
+use shop_invariants::{Hold, Ride, after_sale};
 
 use super::counter;
 use super::world::World;
@@ -39,6 +39,10 @@ pub(super) struct Sale {
     pub(super) tickets: Vec<Ticket>,
     /// The number of messages to the buyer that name the booking.
     pub(super) messages: usize,
+    /// By how much its tickets have become cheaper, because of a disruption.
+    pub(super) compensation: i64,
+    /// The latest arrival that it has ever shown.
+    pub(super) latest_arrival: i64,
 }
 
 impl Sale {
@@ -124,7 +128,21 @@ impl Observation {
                 self.first_codes.entry(ticket.id.clone()).or_insert_with(|| ticket.code.clone());
             }
             let messages = mail.iter().filter(|text| text.contains(&booking.id)).count();
-            self.sales.push(Sale { tickets, messages, ..world.sale(index, booking)? });
+            let mut compensation = world.before.sale(&booking.id).map_or(0, |it| it.compensation);
+            if booking.is_confirmed() && booking.disruption.is_some() {
+                let order = world.app.admin.get(&format!("orders/{}", booking.order_id())).await?;
+                compensation = after_sale::compensation(&order.ok()?, &booking.id);
+            }
+            let known = world.sales.iter().filter(|it| it.booking.id == booking.id);
+            let latest_arrival =
+                known.map(|it| it.latest_arrival).fold(booking.arrives_at, i64::max);
+            self.sales.push(Sale {
+                tickets,
+                messages,
+                compensation,
+                latest_arrival,
+                ..world.sale(index, booking)?
+            });
         }
         Ok(())
     }

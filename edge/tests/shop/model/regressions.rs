@@ -54,7 +54,7 @@ fn excluding_a_day_announces_the_bookings_of_gateways_too() -> Result<()> {
 }
 
 #[test]
-fn a_new_plan_of_a_hall_moves_bookings_and_ends_only_those_that_do_not_fit() -> Result<()> {
+fn a_new_plan_of_a_hall_moves_bookings_and_keeps_those_that_do_not_fit() -> Result<()> {
     let plan = |first_row, rows| HallShape { first_row, rows, has_table: false };
     let pair = Party { buyer: 1, size: 2, ..FAMILY };
     check(&[

@@ -87,11 +87,11 @@ impl StaffAction {
                     staff.post(&format!("{path}/preview"), json!({"bus_id": bus})).await?.ok()?;
                 let swap = json!({"bus_id": bus, "force": true, "plan_id": plan["plan_id"]});
                 staff.post(&path, swap).await?.ok()?;
-                world.announced.end(trip, plan["unfit"].as_u64().context("no unfit count")?);
+                world.announced.disrupted.insert(trip);
             }
             Self::CancelTrip { trip } => {
                 let path = world.shows[trip].console("/cancel");
-                staff.post(&path, json!({"reason": "Storm"})).await?.ok()?;
+                staff.post(&path, json!({"reason": "Storm", "ran": true})).await?.ok()?;
                 world.announced.end(trip, u64::MAX);
             }
             Self::MoveSchedule { hour } => {
@@ -152,7 +152,7 @@ impl Timetable {
     }
 }
 
-async fn add_bus(app: &TestApp, org: &Org, layout: Value) -> Result<String> {
+pub(super) async fn add_bus(app: &TestApp, org: &Org, layout: Value) -> Result<String> {
     let bus = json!({"plate": app.unique("B"), "layout": layout});
     org.staff.post("operator/buses", bus).await?.text("id")
 }
@@ -169,6 +169,7 @@ async fn edit_schedule(world: &mut World<'_>, field: &str, value: Value) -> Resu
         forced["force"] = json!(true);
         reply = staff.put(path, forced).await?;
         world.announced.endings.push((SCHEDULED, bookings));
+        world.announced.disrupted.extend(SCHEDULED);
     }
     reply.ok()?;
     world.timetable.schedule = schedule;

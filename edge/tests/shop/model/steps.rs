@@ -10,6 +10,7 @@ use super::bank::{self, BankAction};
 use super::buyers::{self, BuyerAction, Payment};
 use super::changes::{self, ChangeAction};
 use super::counter::{self, CounterAction};
+use super::disruptions::{self, DisruptionAction};
 use super::gateway::{self, GatewayAction};
 use super::halls::{self, HallAction};
 use super::seller::{self, SellerAction};
@@ -52,6 +53,7 @@ pub(super) enum Action {
     Change(ChangeAction),
     Suspension(SuspensionAction),
     Travel(TravelAction),
+    Disruption(DisruptionAction),
 }
 
 impl Action {
@@ -130,6 +132,9 @@ pub(super) fn generate(seed: u64) -> Vec<Step> {
     }
     if seed % 4 >= 2 {
         steps.extend(travel::steps(seed));
+    }
+    if seed % 4 != 2 {
+        steps.extend(disruptions::scenario().new_tree(&mut runner).expect("no filters").current());
     }
     steps.extend(rounds.into_iter().cycle().zip(actions));
     steps.sort_by_key(|step| step.0);

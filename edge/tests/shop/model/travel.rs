@@ -1,14 +1,13 @@
 //! What staff report on the day of travel: a trip is overdue, ends early, or never came.
 
-use anyhow::{Context as _, Result, ensure};
-use serde_json::{Value, json};
+use anyhow::{Result, ensure};
+use serde_json::json;
 
 use super::observation::Observation;
 use super::steps::{Action, ROUNDS, Step};
 use super::world::{CONNECTING, World};
 
 pub(super) const NEVER_CAME: &str = "a trip that never came keeps no money";
-pub(super) const LISTED: &str = "each shortened ride is listed for staff";
 
 #[derive(Clone, Copy, Debug)]
 pub(super) enum TravelAction {
@@ -56,7 +55,7 @@ impl TravelAction {
                 let plan = preview.ok()?;
                 let end = json!({"last_stop": 1, "force": true, "plan_id": plan["plan_id"]});
                 staff.post(&path, end).await?.ok()?;
-                world.announced.end(trip, plan["unfit"].as_u64().context("no unfit count")?);
+                world.announced.disrupted.insert(trip);
                 world.announced.retimed.insert(trip);
             }
             Self::CancelAsNeverLeft { trip } => {
@@ -76,30 +75,6 @@ pub(super) fn cancelled_trips_are_refunded(world: &World<'_>, now: &Observation)
     for sale in now.confirmed() {
         let trip = (sale.trip, sale.booking.title.clone());
         ensure!(!world.never_came.contains(&trip), "{:?} is still confirmed", sale.booking);
-    }
-    Ok(())
-}
-
-pub(super) async fn shortened_rides_are_listed(world: &World<'_>, now: &Observation) -> Result<()> {
-    let shortened =
-        Vec::from_iter(now.confirmed().filter(|it| it.booking.booked_to_stop.is_some()));
-    if shortened.is_empty() {
-        return Ok(());
-    }
-    let mut issues = Vec::<Value>::new();
-    for closed in [false, true] {
-        let path = format!("operator/payment-issues?per_page=100&closed={closed}");
-        issues.extend(world.org.staff.get(&path).await?.parse::<Vec<Value>>()?);
-    }
-    // Only staff may close the issue of a ride that is still short.
-    issues.retain(|it| it["closed_at"].is_null() || it["resolution"] == "dismiss");
-    for sale in shortened {
-        let id = &sale.booking.id;
-        let is_own = |issue: &&Value| {
-            issue["kind"] == "shortened_ride" && issue["detail"].to_string().contains(id)
-        };
-        let count = issues.iter().filter(is_own).count();
-        ensure!(count == 1, "{:?} has {count} issues", sale.booking);
     }
     Ok(())
 }

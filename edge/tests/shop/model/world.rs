@@ -75,6 +75,8 @@ pub(super) struct Announced {
     /// How many further bookings may end on some trips.
     pub(super) endings: Vec<(Range<usize>, u64)>,
     pub(super) retimed: BTreeSet<usize>,
+    /// Trips whose bookings may have lost places or stops, and must have been kept.
+    pub(super) disrupted: BTreeSet<usize>,
     /// These bookings may end even after their ride.
     pub(super) charged_back: BTreeSet<String>,
 }
@@ -146,6 +148,7 @@ impl<'a> World<'a> {
             Action::Change(action) => Box::pin(action.apply(self)).await,
             Action::Suspension(action) => Box::pin(action.apply(self)).await,
             Action::Travel(action) => Box::pin(action.apply(self)).await,
+            Action::Disruption(action) => Box::pin(action.apply(self)).await,
             Action::Bank(action) => Box::pin(action.apply(self)).await,
             Action::Gateway(action) => Box::pin(action.apply(self)).await,
         };
@@ -180,7 +183,16 @@ impl<'a> World<'a> {
     pub(super) fn sale(&self, buyer: usize, booking: Booking) -> Result<Sale> {
         let trip = self.shows.iter().position(|show| show.trip_id == booking.trip_id);
         let trip = trip.with_context(|| format!("unknown trip in {booking:?}"))?;
-        Ok(Sale { buyer, trip, booking, tickets: Vec::new(), messages: 0 })
+        let latest_arrival = booking.arrives_at;
+        Ok(Sale {
+            buyer,
+            trip,
+            booking,
+            latest_arrival,
+            tickets: Vec::new(),
+            messages: 0,
+            compensation: 0,
+        })
     }
 
     /// Makes a booking from a response available to the round's later actions.

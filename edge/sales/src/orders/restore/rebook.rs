@@ -116,7 +116,8 @@ impl Rebooking<'_> {
                 continue;
             };
             let is_lost = trip.hold(booking.hold()).await?.is_none();
-            if let Some(hold) = any_places(trip, booking, legs, &present.trip)?.filter(|_| is_lost)
+            if let Some(hold) =
+                any_places(trip, booking, legs, &present.layout)?.filter(|_| is_lost)
             {
                 self.grant_between(booking, hold, [origin, destination]).await?;
             }
@@ -217,7 +218,7 @@ impl Rebooking<'_> {
     async fn reseat(&self, booking: &Booking, places: &Places) -> Result<()> {
         let hold = match booking.has_plain_places() {
             true => other_seats(self.trip, booking, places.legs)?,
-            false => any_places(self.trip, booking, places.legs, &self.target.definition.trip)?,
+            false => any_places(self.trip, booking, places.legs, &self.target.definition.layout)?,
         };
         if let Some(hold) = hold {
             self.grant(booking, hold).await?;
@@ -354,17 +355,17 @@ fn any_places(
     trip: Trip<'_>,
     booking: &Booking,
     legs: Legs,
-    read: &pb::GetTripResponse,
+    layout: &pb::Layout,
 ) -> Result<Option<HoldWith>> {
     let dearest = tickets::issue(booking).into_iter().max_by_key(|ticket| ticket.price);
     let Some(ticket) = dearest.filter(|_| booking.status != BookingStatus::Confirming) else {
         return Ok(None);
     };
     let name = booking.ride.booked_zone(ticket.id.number).unwrap_or(&ticket.zone);
-    let Some(zone) = read.zones.iter().find(|zone| zone.zone == *name) else { return Ok(None) };
+    let Some(zone) = layout.zones.iter().find(|zone| zone.name == *name) else { return Ok(None) };
     let id = booking.hold();
     let buyer = booking.user_id.parse()?;
-    Ok(Some(if zone.general_admission {
+    Ok(Some(if zone.general_admission_capacity.is_some() {
         let hold = HoldQuantity::new(trip.id, name, booking.quantity);
         HoldQuantity { id, buyer, legs: Some(legs), ..hold }.into()
     } else {

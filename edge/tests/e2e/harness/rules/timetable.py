@@ -17,5 +17,7 @@ RULES = [
     Rule("POST catalog/trips/{own_trip}/progress", OWN, {"departed_stops": 0}),
     Rule("POST catalog/trips/{own_trip}/end", OWN, {"last_stop": 1, "force": True}),
     Rule("POST catalog/trips/{own_trip}/end/preview", OWN, {"last_stop": 1}),
+    Rule("POST catalog/trips/{own_trip}/reseat", OWN, {"block": {"seats": ["1A"]}}),
+    Rule("POST catalog/trips/{own_trip}/reseat/preview", OWN, {"block": {"seats": ["1A"]}}),
     Rule("POST catalog/trips/{scheduled_trip}/follow", OWN, {"aspects": ["times"]}),
 ]

@@ -26,6 +26,8 @@ pub(super) enum Action {
     GrantGoodwill,
     CancelAsSeller,
     LosePlace,
+    /// Some passengers lose their places, and are refunded once the ride is over.
+    Displace,
     CheckIn,
     Wait,
     ChargeBack,
@@ -70,6 +72,7 @@ impl World {
             FinishExchanges => self.finish_exchanges(),
             PayOut => self.pay_out(),
             GrantGoodwill | CancelAsSeller | LosePlace | CheckIn => _ = self.act_as_seller(action),
+            Displace => _ = self.displace(),
             Wait => self.now.0 += HOUR_MS,
             ChargeBack | RefundOutside | FailRefund => _ = self.act_as_bank(action),
             Resolve => {
@@ -175,13 +178,28 @@ impl World {
             CancelAsSeller => self.change(|change| change.cancel(Some(booking.id), "test")),
             LosePlace => {
                 let left = booking.quantity as usize - 1;
-                self.change(|change| testing::follow_places(change, &booking, left));
+                self.change(|change| testing::follow_places(change, &booking, left, 0));
             }
             _ => {
                 self.order.tickets.iter_mut().find(|it| it.id == tickets[0].id)?.state =
                     TicketState::Used
             }
         }
+        Some(())
+    }
+
+    fn displace(&mut self) -> Option<()> {
+        let (booking, tickets) = self.some_tickets()?;
+        let party = booking.quantity as usize;
+        self.change(|change| testing::follow_places(change, &booking, party, tickets.len()));
+        let followed = self.order.booking(booking.id).unwrap();
+        assert_eq!((followed.quantity, followed.amount), (booking.quantity, booking.amount));
+        let now = std::mem::replace(&mut self.now, followed.ride.ends_at?);
+        self.change(|change| testing::compensate(change, booking.id));
+        let refunds = self.order.refunds.len();
+        self.change(|change| testing::compensate(change, booking.id));
+        assert_eq!(self.order.refunds.len(), refunds, "it was compensated twice");
+        self.now = now;
         Some(())
     }
 

@@ -81,6 +81,40 @@ fn money_adds_up_under_any_mix_of_actions() {
 }
 
 #[test]
+fn money_adds_up_with_compensations() {
+    let mut compensated = 0;
+    for seed in seeds() {
+        let mut world = World::buy(seed, true);
+        for _ in 0..STEPS {
+            let action = if world.below(4) == 0 { Action::Displace } else { world.choose(&ALL) };
+            world.act(action);
+            check_ledger(&world);
+            check_refunds(&world);
+            assert!(world.has_all_decisions(), "a journal is applied without a restore");
+        }
+        let refunds = world.order.refunds.iter();
+        compensated += refunds.filter(|refund| refund.kind == RefundKind::Compensation).count();
+        world.refund_everything();
+        check_ledger(&world);
+    }
+    assert!(compensated > 0);
+}
+
+#[test]
+fn a_restored_order_is_not_compensated_again() {
+    for seed in seeds() {
+        let mut world = World::buy(seed, true);
+        let backup = world.back_up();
+        world.act(Action::Displace);
+        let expected = (cost(&world), world.order.amount());
+        world.restore(backup);
+        assert_eq!((cost(&world), world.order.amount()), expected);
+        assert!(issues(&world.order).iter().all(|issue| !issue.is_open()));
+        check_ledger(&world);
+    }
+}
+
+#[test]
 fn a_buyer_gets_everything_back_if_there_are_no_fees() {
     for seed in seeds() {
         let mut world = World::buy(seed, false);

@@ -377,6 +377,7 @@ fn reservation(
         ends_at: Some(Time(100 * HOUR_MS)),
         corrected: None,
         booked_to: None,
+        disruption: None,
         vehicle: None,
         seat_labels: Default::default(),
     };
