@@ -42,15 +42,15 @@ async function correctPosition(owner, position) {
   await owner.press("Save position");
 }
 
-test("an early end shows its plan, and reaches the buyer and the list for staff", async (t) => {
+test("an early end shows its plan, and promises the buyer a refund for the rest", async (t) => {
   const { owner, trip, account, booking } = await soldTrip(t);
   await shop.hold(trip, { seats: ["1B"], from_stop: 2, to_stop: 3 });
   await correctPosition(owner, "Has left Ash");
   await owner.page.getByRole("cell", { name: "Left", exact: true }).waitFor();
   await owner.press("End early");
   await owner.page.getByLabel("Last stop").selectOption("Cedar");
-  await owner.assertSees("The trip ends early for 1 booking.");
-  await owner.page.getByLabel("Yes, end and refund 1 booking").check();
+  await owner.assertSees("The ride is shorter for 1 booking.");
+  await owner.page.getByLabel("Yes, end 1 unpaid reservation").check();
   await owner.audit("trip-early-end");
   await owner.press("End and notify");
   await owner.assertSees("Not served");
@@ -61,10 +61,10 @@ test("an early end shows its plan, and reaches the buyer and the list for staff"
   const buyer = await visit(t, `/bookings/${booking}`, { session: account });
   await buyer.assertSees("At Cedar, not at Dale");
   assert.equal(await buyer.page.getByRole("button", { name: "Return tickets" }).count(), 0);
+  await buyer.assertSees("we refund €3.00 afterwards");
   await buyer.audit("booking-shortened");
   await owner.page.goto("/#/console/payments");
-  await owner.assertSees("ends at Cedar instead of Dale");
-  await owner.audit("payment-issue-shortened");
+  await owner.assertSees("No payment needs attention.");
 });
 
 test("a cancellation lists the bookings without a refund, and staff refund them", async (t) => {
@@ -72,7 +72,7 @@ test("a cancellation lists the bookings without a refund, and staff refund them"
   await correctPosition(owner, "Has arrived at Dale");
   await owner.page.getByRole("cell", { name: "Arrived" }).waitFor();
   await owner.press("Cancel trip");
-  await owner.assertSees("The vehicle never left: refund every ticket");
+  await owner.page.getByLabel("Did the trip run?").selectOption("yes");
   await owner.audit("trip-cancel-departed");
   await owner.press("Yes, cancel trip");
   await owner.assertSees("No refund for 1 booking");

@@ -48,10 +48,10 @@ test("buyers keep a row that changes its zone, and the dialog lists each change"
 
   const owner = await visit(t, `/console/halls/${hall.id}`, { session });
   await owner.page.getByText("Apply new plan").click();
-  await owner.assertSees("2 with the same seats, 1 reseated");
+  await owner.assertSees("2 bookings: 1 with the same seats, 1 reseated");
   assert.deepEqual(await owner.page.getByRole("dialog").getByRole("cell").allTextContents(), [
+    ...["Block of 2D", "Same places (Premium instead of Stalls)"],
     ...["2B, 2C", "Same places (Premium instead of Stalls)"],
-    ...["2D (blocked)", "Same places (Premium instead of Stalls)"],
     ...["4A, 4B", "3B, 3C"],
   ]);
   await owner.assertSees("Fare class Early in Gallery ends");

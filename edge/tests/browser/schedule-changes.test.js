@@ -53,12 +53,12 @@ test("removing a stop asks again after another sale", async (t) => {
   await owner.page.goto(`/#/console/routes/${schedule.route_id}`);
   await owner.press("Remove no. 3");
   await owner.press("Save route");
-  await owner.assertSees("This ends 1 booking.");
+  await owner.assertSees("This takes seats or stops from 1 booking.");
   await shop.hold(trip, { seats: ["1B"] });
-  await owner.press("Yes, refund them");
-  await owner.assertSees("This ends 2 bookings.");
+  await owner.press("Yes, change them");
+  await owner.assertSees("This takes seats or stops from 2 bookings.");
   await owner.audit("route-endings");
-  await owner.press("Yes, refund them");
+  await owner.press("Yes, change them");
   await owner.page.getByRole("dialog").waitFor({ state: "detached" });
   assert.equal((await api(`/operator/routes/${schedule.route_id}`)).stops.length, 2);
 });
@@ -70,7 +70,7 @@ test("deleting a schedule asks about its bookings", async (t) => {
   await owner.follow("Coast line");
   await owner.press("Delete schedule");
   await owner.press("Yes, delete schedule");
-  await owner.press("Yes, refund them");
+  await owner.press("Yes, change them");
   await owner.assertSees("No schedules yet.");
 });
 

@@ -62,7 +62,7 @@ test("a schedule is published, and one of its trips is delayed, swapped and canc
   await staff.submit("Notify passengers", { Minutes: "25" });
   await staff.assertSees("10:55");
   await staff.press("Swap vehicle");
-  await staff.assertSees("0 without a place");
+  await staff.assertSees("0 not as sold");
   await staff.press("Swap and notify");
   await page.getByRole("definition").getByText("B-SG 48").waitFor();
   await staff.audit("fleet-trip");

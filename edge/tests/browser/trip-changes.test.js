@@ -24,7 +24,7 @@ async function operator(t) {
     name: "Van",
     zones: [{ name: "Standard" }],
     rows,
-    marks: { accessible: ["1A"] },
+    marks: { women_only: ["1A"] },
   };
   return { owner, api, bus: await api("/operator/buses", { plate: "B-SG 1", layout }) };
 }
@@ -48,7 +48,7 @@ test("a swap shows its losses, and again if the bookings change", async (t) => {
 
   await owner.page.goto(`/#/console/trips/${trip.id}`);
   await owner.press("Swap vehicle");
-  await owner.assertSees("no accessible seat");
+  await owner.assertSees("no women-only seat");
   await owner.assertSees("Channel kiosk keeps 1 of 3 places");
   await owner.page.getByLabel("Yes, shrink 1 allocation").check();
   await shop.hold(trip, { seats: ["1B"] });
@@ -96,7 +96,7 @@ test("an upload asks about ambiguous trips and bookings that end", async (t) => 
   await owner.page.getByLabel("Departure of f1-gedser").selectOption(`ferry-b@${DAY}`);
   await owner.press("Preview changes");
   await owner.assertSees("id in the feed: ferry-b");
-  await owner.page.getByLabel("End these bookings").check();
+  await owner.page.getByLabel("Change these bookings").check();
   await owner.press("Apply changes");
   await owner.assertSees("See the trips");
   const ids = (await api("/catalog/trips")).map((trip) => trip.trip_id).join();

@@ -67,8 +67,10 @@ export interface Place {
   trip_id: string;
   hold_id: string;
   state: Hold["state"];
-  /** Null for a standing place. */
+  /** Null for a standing place, and while it has no place. */
   seat: string | null;
+  /** An update has left it without a place on a remaining leg. It stays paid for or sold. */
+  displaced?: boolean;
   label: string;
   zone: string;
   from_stop: number;

@@ -84,7 +84,7 @@ export function heldLines(model, session) {
   const groups = new Map();
   for (const place of model.places) {
     const { id, seat, zone, price, state } = place;
-    const single = seat !== null || session.ticketTypes(zone).length > 1;
+    const single = seat !== null || place.displaced || session.ticketTypes(zone).length > 1;
     const key = single ? id : `${state} ${price} ${zone}`;
     groups.set(key, [...(groups.get(key) ?? []), place]);
   }
@@ -97,7 +97,8 @@ export function heldLines(model, session) {
       ...type,
       price: session.price(zone, fare_class, to_stop - from_stop, type.name),
     }));
-    const text = place.seat ? model.placeText(place) : model.texts.get("quantity", { count, zone });
+    const isNamed = place.seat || place.displaced;
+    const text = isNamed ? model.placeText(place) : model.texts.get("quantity", { count, zone });
     return {
       key,
       place,

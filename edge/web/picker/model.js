@@ -212,8 +212,16 @@ export class Model {
     return this.plan && seat ? this.texts.seat(this.plan, seat) : name;
   }
 
+  /** @param {Place} place */
+  placeText(place) {
+    const { seat, zone, displaced } = place;
+    if (!displaced) return this.#placeName(place);
+    if (seat === null) return this.texts.get("displaced", { zone });
+    return this.texts.get("partly_displaced", { place: this.#placeName(place) });
+  }
+
   /** The cart can be ahead of the plan after a layout update. @param {Place} place */
-  placeText({ seat, label }) {
+  #placeName({ seat, label }) {
     if (seat === null) return label;
     if (this.plan?.seat(seat)) return this.seatText(seat);
     return label === seat ? this.texts.get("unnamed_seat", { name: seat }) : label;

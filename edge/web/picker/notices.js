@@ -26,6 +26,8 @@ export function changeNotice(model, before, ended, expected) {
   const ride = (/** @type {Place | undefined} */ it) => [it?.origin, it?.destination];
   if (places.some((it) => earlier(it) && !isEqual(ride(earlier(it)), ride(it))))
     notices.push(texts.get("ride_changed"));
+  if (places.some((it) => it.displaced && earlier(it) && !earlier(it)?.displaced))
+    notices.push(texts.get("seat_lost"));
   if (reseated) {
     const seats = model.seatsText(places.flatMap(({ seat }) => seat ?? []));
     notices.push(texts.get("reseated", { seats }));

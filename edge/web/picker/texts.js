@@ -50,6 +50,8 @@ export const DEFAULT_TEXTS = {
   selection: "Your selection",
   nothing_selected: "Nothing selected yet.",
   quantity: "{count} × {zone}",
+  displaced: "{zone}, no seat yet",
+  partly_displaced: "{place}, for a part of the ride",
   held_repriced: "Price change of your reserved places",
   total: "Total",
   hold: "Reserve",
@@ -78,6 +80,7 @@ export const DEFAULT_TEXTS = {
   remove_refused:
     "Single places cannot be removed now. You can keep your reservation or release all of it.",
   reseated: "Your seats have changed. You now have: {seats}.",
+  seat_lost: "A seat is no longer available. Your booking stays valid, and waits for another.",
   repriced: "The price has changed. Your reservation costs {total} instead of {previous}.",
   error: "The request failed. Please try again.",
   error_NETWORK: "There is no connection. Please try again.",

@@ -33,6 +33,7 @@ export function changeButtons(agent, booking, reload) {
   return [
     booking.seats.length > 0 &&
       booking.seat_changes.length === 0 &&
+      !booking.disruption?.tickets.length &&
       (isStaff || !hasPassed(booking.begins_at)) &&
       changeButton(agent, booking, "Change seat", (it) => openSeatChange(it, reload)),
     (isStaff || policyAllows(booking, "exchangeable")) &&

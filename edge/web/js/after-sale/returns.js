@@ -15,7 +15,8 @@ import { termsText } from "./ticket-terms.js";
 /** @import { Subject, TicketOptions } from "./agent.js" */
 
 /** @param {Booking} booking @param {"refundable" | "exchangeable"} right */
-export function policyAllows({ begins_at, refund_policy: policy }, right) {
+export function policyAllows({ begins_at, refund_policy: policy, disruption }, right) {
+  if (right === "refundable" && disruption?.full_refund) return true;
   const leadMs = 60_000 * (policy?.deadline_minutes ?? 0);
   const deadline = begins_at && new Date(Date.parse(begins_at) - leadMs).toJSON();
   return (policy?.[right] ?? true) && !hasPassed(deadline);

@@ -1,12 +1,12 @@
 // What staff can do with the tickets on the console's order page.
 
+import { seatSummary } from "../checkout/ticket.js";
 import { staffCommand, staffRequest } from "../console/api.js";
 import { openDialog, panel } from "../console/ui.js";
 import { amountField, readAmount } from "../ui/amount.js";
 import { h } from "../ui/dom.js";
 import { form, submitButton } from "../ui/form.js";
 import { count, dateAndTime, joined, money, timeOfDay } from "../ui/format.js";
-import { seatList } from "../ui/seats.js";
 import { STAFF, keysByBody } from "./agent.js";
 import { changeButton, changeButtons } from "./buttons.js";
 import { addedTerms, isUnpaid, openExchangeOf, settlementLines } from "./exchange-card.js";
@@ -39,11 +39,12 @@ export function staffActions({ bookings, tickets }, reload) {
 }
 
 /** @param {Booking} booking */
-function describe({ title, departs_at, time_zones, seats, seat_labels, quantity }) {
+function describe(booking) {
+  const { title, departs_at, time_zones, quantity } = booking;
   return joined(
     title,
     dateAndTime(departs_at, time_zones[0]),
-    seatList({ seats, seat_labels }) || count(quantity, "ticket"),
+    seatSummary(booking) || count(quantity, "ticket"),
   );
 }
 

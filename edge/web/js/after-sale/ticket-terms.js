@@ -7,12 +7,15 @@ import { policyText } from "./policy.js";
 /** @import { Booking } from "../api/types.js" */
 /** @import { Agent, Subject } from "./agent.js" */
 
+const FULL_REFUND = "Full refund until you board, because the trip has changed.";
+
 /**
  * Tickets from an exchange can have fees that their policy lacks, so those are read first.
  * @param {Agent} agent
  * @param {Booking} booking
  */
 export function ticketTerms(agent, booking) {
+  if (booking.disruption?.full_refund) return h("span", {}, FULL_REFUND);
   if (!booking.exchange) return h("span", {}, policyText(booking));
   const element = h("span");
   loadSubject(agent, booking).then(
@@ -24,6 +27,7 @@ export function ticketTerms(agent, booking) {
 
 /** @param {Subject} subject */
 export function termsText({ booking, options }) {
+  if (booking.disruption?.full_refund) return FULL_REFUND;
   const { fee = 0, fee_percent = 0 } = booking.refund_policy ?? {};
   const extras = options.tickets.map(({ ticket, return_fee }) =>
     Math.max(0, return_fee - fee - Math.floor((ticket.price * fee_percent) / 100)),

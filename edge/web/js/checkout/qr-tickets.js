@@ -4,8 +4,7 @@ import { userRequest } from "../api/session.js";
 import { fill, h, svg } from "../ui/dom.js";
 import { alertBox, describeError } from "../ui/errors.js";
 import { count, dateAndTime, joined } from "../ui/format.js";
-import { seatTitle } from "../ui/seats.js";
-import { changeTexts } from "./seat-changes.js";
+import { onTheWay, placeTitle } from "./stretches.js";
 
 /** The light margin that scanners need, in modules. */
 const MARGIN = 4;
@@ -15,10 +14,9 @@ export function qrTickets({ id, title, departs_at, time_zones, quantity }) {
   const area = h("div", {}, h("p", "card muted centered", "Loading your tickets…"));
   userRequest("GET", `/bookings/${id}/qr-codes`).then(
     ({ data }) => {
-      const cards = data.map(({ holder, seat, seat_label, seat_changes, zone, size, path }) => {
+      const cards = data.map(({ holder, size, path, ...ticket }) => {
         const place = joined(
-          seatTitle({ seat, seat_label }),
-          zone,
+          placeTitle(ticket),
           data.length < quantity && count(quantity, "place"),
         );
         const width = size + 2 * MARGIN;
@@ -29,7 +27,7 @@ export function qrTickets({ id, title, departs_at, time_zones, quantity }) {
           svg("path", { d: path, fill: "black", transform: `translate(${MARGIN} ${MARGIN})` }),
         );
         const ride = h("small", {}, joined(title, dateAndTime(departs_at, time_zones[0])));
-        const changes = changeTexts(seat_changes).map((text) => h("p", {}, h("strong", {}, text)));
+        const changes = onTheWay(ticket).map((text) => h("p", {}, h("strong", {}, text)));
         const heading = [h("h2", {}, place), ...changes, h("p", {}, holder)];
         return h("li", "card centered", ...heading, code, ride);
       });

@@ -3,7 +3,9 @@
 import { h } from "../ui/dom.js";
 import { count, dateAndTime, joined, money } from "../ui/format.js";
 import { seatList } from "../ui/seats.js";
+import { disruptedSeatLines } from "./disruption.js";
 import { PASSENGER_LABELS } from "./passengers.js";
+import { NO_SEAT } from "./stretches.js";
 
 /** @import { Booking, Payment } from "../api/types.js" */
 
@@ -41,6 +43,13 @@ export function placeOf({ event_id, venue, origin, destination }) {
   return event_id ? venue : `${origin} → ${destination}`;
 }
 
+/** Its seats in one line. Empty for general admission. @param {Booking} booking */
+export function seatSummary(booking) {
+  const seats = seatList(booking);
+  if (!booking.disruption?.displaced) return seats;
+  return seats ? `${seats}, a seat is missing` : NO_SEAT;
+}
+
 /** @param {Booking[]} bookings */
 export function totalOf(bookings) {
   return bookings.reduce((sum, { amount }) => sum + amount, 0);
@@ -73,7 +82,8 @@ function changeLine(change) {
 }
 
 /** A label has commas, and so gets a line of its own. @param {Booking} booking */
-function seatLines({ seats, seat_labels }) {
+function seatLines({ seats, seat_labels, disruption }) {
+  if (disruption?.displaced && seats.length === 0) return [NO_SEAT];
   return seat_labels?.map((label) => h("span", {}, label)) ?? [seats.join(", ")];
 }
 
@@ -84,19 +94,26 @@ function seatLines({ seats, seat_labels }) {
  * @param {...import("../ui/dom.js").Child} actions
  */
 export function ticket(booking, payment, part, ...actions) {
-  const { event_id, departs_at, arrives_at, time_zones } = booking;
+  const { event_id, departs_at, arrives_at, time_zones, disruption } = booking;
+  const stretches = disruptedSeatLines(booking);
+  const hasStretches = stretches.length > 0;
   /** @type {[string, ...import("../ui/dom.js").Child[]][]} */
   const facts = [
     [event_id ? "Starts" : "Departs", dateAndTime(departs_at, time_zones[0])],
     ["Arrives", !event_id && dateAndTime(arrives_at, time_zones[1])],
+    [
+      "Begins later",
+      disruption?.booked_from_stop && `At ${booking.origin}, not at ${disruption.booked_from_stop}`,
+    ],
     [
       "Ends early",
       booking.booked_to_stop && `At ${booking.destination}, not at ${booking.booked_to_stop}`,
     ],
     ["Season ticket", booking.season_title],
     ["Tickets", ...fareLines(booking)],
-    ["Seats", ...seatLines(booking)],
-    ["Change seats", ...booking.seat_changes.map(changeLine)],
+    ["Booked zone", disruption?.booked_zones.join(", ")],
+    ["Seats", ...(hasStretches ? stretches : seatLines(booking))],
+    ["Change seats", ...(hasStretches ? [] : booking.seat_changes.map(changeLine))],
     ["Cancelled", part && endReason(booking)],
     [
       "Payment",

@@ -2,6 +2,7 @@
 
 import { hasPassed } from "../api/clock.js";
 import { hasCode, request } from "../api/http.js";
+import { seatSummary } from "../checkout/ticket.js";
 import { staffRequest } from "../console/api.js";
 import { consolePage, panel, select } from "../console/ui.js";
 import { announcePage, reloadPage } from "../router.js";
@@ -19,7 +20,6 @@ import { assign, fill, h, setText } from "../ui/dom.js";
 import { button, field, form, linkButton, submitButton } from "../ui/form.js";
 import { count, joined, money } from "../ui/format.js";
 import { statusCard } from "../ui/layout.js";
-import { seatList } from "../ui/seats.js";
 
 /** @import { Availability } from "../show/availability.js" */
 /** @typedef {import("#api").Schema<"CounterSale">} Sale */
@@ -184,7 +184,7 @@ function outcome({ booking, pdf_url }) {
   return statusCard(
     "check",
     "Tickets issued",
-    joined(`Order ${order_reference}`, seatList(booking) || `${quantity} × ${zone}`),
+    joined(`Order ${order_reference}`, seatSummary(booking) || `${quantity} × ${zone}`),
     h(
       "p",
       "total",

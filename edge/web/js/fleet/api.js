@@ -17,6 +17,11 @@ import { count } from "../ui/format.js";
 /** @typedef {Schema<"Route">} Route */
 /** @typedef {Schema<"CatalogTrip">} Trip */
 
+/** What the consent to a new timetable means for the bookings that do not fit. */
+export const CONSEQUENCES =
+  "Paid bookings stay, and their buyers are told and can take a full refund. " +
+  "Unpaid reservations end.";
+
 /**
  * @template {string} P
  * @param {Path<"GET", P>} path
@@ -53,7 +58,7 @@ export async function write(method, path, body) {
 }
 
 /**
- * Runs a change. If its preview or its refusal says that bookings would end, asks first.
+ * Runs a change. If its preview or its refusal says that bookings would lose places, asks first.
  * @param {(consent: {force: boolean, plan_id?: string}) => Promise<unknown>} change
  * @param {Schema<"TimetablePlan">} [preview]
  */
@@ -70,7 +75,7 @@ export async function askingToForce(change, preview) {
     text.textContent = describePlan(plan);
     throw new Error("The bookings have changed. Check the new number, then confirm again.");
   };
-  openDialog("End bookings?", submitButton("Yes, refund them", "destructive"), submit, [text]);
+  openDialog("Change bookings?", submitButton("Yes, change them", "destructive"), submit, [text]);
 }
 
 /** @param {unknown} error */
@@ -82,7 +87,7 @@ function refusedPlan(error) {
 /** @param {Schema<"TimetablePlan">} plan */
 function describePlan({ bookings, shrunk }) {
   const allocations = shrunk > 0 ? ` and shrinks ${count(shrunk, "allocation")}` : "";
-  return `This ends ${count(bookings, "booking")}${allocations}. The shop notifies the buyers and refunds them in full.`;
+  return `This takes seats or stops from ${count(bookings, "booking")}${allocations}. ${CONSEQUENCES} If a whole day is withdrawn, its bookings end and are refunded.`;
 }
 
 /** @param {string} path Below #/console. */

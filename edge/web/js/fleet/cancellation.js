@@ -1,6 +1,6 @@
 // Cancelling a trip or show, and the bookings that get no refund for it.
 
-import { checkbox, confirmAction, panel, table } from "../console/ui.js";
+import { checkbox, confirmAction, panel, select, table } from "../console/ui.js";
 import { reloadPage } from "../router.js";
 import { holderLabel } from "../ui/audience.js";
 import { h } from "../ui/dom.js";
@@ -13,7 +13,7 @@ import { write } from "./api.js";
 /** @param {Trip} trip */
 const neverLeft = (trip) => (trip.event_id ? "The show never began" : "The vehicle never left");
 
-/** @param {Trip} trip @param {{reason?: string, not_departed: boolean}} body */
+/** @param {Trip} trip @param {{reason?: string, not_departed: boolean, ran?: boolean}} body */
 const cancel = (trip, body) =>
   write("POST", `/catalog/trips/${trip.id}/cancel`, body).then(reloadPage);
 
@@ -27,15 +27,31 @@ export function cancelButton(trip) {
   return confirmAction(
     trip.event_id ? "Cancel show" : "Cancel trip",
     `This cannot be undone. The shop's tickets (${trip.shop_tickets}) are refunded unless the ride or show is over, and their holders are notified.${others}`,
-    ({ reason, not_departed }) => cancel(trip, { reason, not_departed: Boolean(not_departed) }),
+    ({ reason, not_departed, answer }) =>
+      cancel(trip, {
+        reason,
+        not_departed: Boolean(not_departed) || answer === "no",
+        ran: answer === "yes",
+      }),
     field(
       "Reason (optional)",
       { name: "reason", maxlength: 200 },
       `${holderLabel(trip)}s see this.`,
     ),
-    trip.departed_stops > 0 &&
-      checkbox(`${neverLeft(trip)}: refund every ticket`, { name: "not_departed" }),
+    trip.departed_stops > 0 && progressQuestion(trip),
   );
+}
+
+/** Once all its times have passed, they do not tell whether the trip ran. @param {Trip} trip */
+function progressQuestion(trip) {
+  const never = `${neverLeft(trip)}: refund every ticket`;
+  if (trip.departed_stops < trip.stops.length) return checkbox(never, { name: "not_departed" });
+  const question = trip.event_id ? "Did the show take place?" : "Did the trip run?";
+  return select(question, { name: "answer", required: "" }, [
+    { value: "", label: "Choose" },
+    { value: "yes", label: "Yes: refund no ticket" },
+    { value: "no", label: never },
+  ]);
 }
 
 /** Nothing if every booking is refunded. @param {Trip} trip @param {boolean} mayCancel */

@@ -16,7 +16,7 @@ import { h } from "../ui/dom.js";
 import { field, form, linkButton, submitButton } from "../ui/form.js";
 import { count, dateAndTime, dayText } from "../ui/format.js";
 import { polledView } from "../ui/polled-view.js";
-import { go, read, readAll, write } from "./api.js";
+import { CONSEQUENCES, go, read, readAll, write } from "./api.js";
 import { PriceFields, busField, prerequisite, timetablePage, today } from "./fields.js";
 import { RuleFields, ruleMatches } from "./import-rules.js";
 
@@ -216,7 +216,7 @@ function settingsForm({ id, feed, settings, difference }, buses, org, reload) {
     h("small", {}, "The first rule that matches a trip replaces the vehicle and prices above."),
     checkbox("Stops were renamed: match them by position", rename),
     checkbox("Undo changes by staff, such as closed stops and other platforms", discard),
-    checkbox("If a trip now ends earlier, shorten rides instead of ending them", shorten),
+    checkbox("If a trip loses stops, shorten its rides without asking", shorten),
     ...choices,
     submitButton("Preview changes", settings ? "secondary" : "primary"),
   );
@@ -240,7 +240,7 @@ function differencePanel({ id, state }, difference, reload) {
       { label: "Trip", cell: (it) => it.trip },
       { label: "Status", cell: (it) => STATUSES[it.status] ?? it.status },
       { label: "Changes", cell: (it) => [...it.details, it.error].filter(Boolean).join("; ") },
-      { label: "Bookings ending", cell: (it) => `${it.bookings}`, numeric: true },
+      { label: "Bookings affected", cell: (it) => `${it.bookings}`, numeric: true },
       { label: "Retimed", cell: (it) => `${it.retimed}`, numeric: true },
     ],
     listed,
@@ -252,11 +252,10 @@ function differencePanel({ id, state }, difference, reload) {
         force: Boolean(values.force),
         plan_id,
       }).then(reload),
-    needsForce &&
-      checkbox("End these bookings and allocations, and refund the passengers", { name: "force" }),
+    needsForce && checkbox("Change these bookings and allocations", { name: "force" }),
     submitButton("Apply changes"),
   );
-  const warning = `${count(bookings, "booking")} and ${count(shrunk, "allocation")} would end. Their trips stay as they are unless you agree below.`;
+  const warning = `${count(bookings, "booking")} and ${count(shrunk, "allocation")} would lose seats or stops. Their trips stay as they are unless you agree below. ${CONSEQUENCES}`;
   return panel(
     isApplied ? "Applied" : "Preview",
     stats(figures),

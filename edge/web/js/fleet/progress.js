@@ -1,14 +1,11 @@
 // The dialogs that correct how far a trip has come, and that end it early.
 
-import { hasCode } from "../api/http.js";
 import { staffRequest } from "../console/api.js";
 import { openDialog, select } from "../console/ui.js";
 import { reloadPage } from "../router.js";
-import { fill, h } from "../ui/dom.js";
-import { describeError } from "../ui/errors.js";
 import { button, submitButton } from "../ui/form.js";
 import { write } from "./api.js";
-import { planView } from "./swap-plan.js";
+import { openPlannedChange } from "./planned-change.js";
 
 /** @import { Trip } from "./api.js" */
 
@@ -40,50 +37,19 @@ export function earlyEndButton(trip) {
   return ends.length > 0 && button("End early", () => openEarlyEnd(trip, ends));
 }
 
-/** It applies only the plan that it shows. @param {Trip} trip @param {number[]} ends */
+/** @param {Trip} trip @param {number[]} ends */
 function openEarlyEnd(trip, ends) {
   const path = /** @type {const} */ (`/catalog/trips/${trip.id}/end`);
   const options = ends.map((index) => ({ value: `${index}`, label: trip.stops[index].name }));
   const next = ends.find((index) => index >= trip.departed_stops) ?? ends.at(-1);
   const hint =
     "Passengers for later stops keep their seat and ticket up to here. " +
-    "Their orders are listed under Payments, where you decide on a refund. " +
-    "This cannot be undone here.";
-  const field = select("Last stop", { name: "last_stop", value: `${next}` }, options, hint);
-  const choice = field.getElementsByTagName("select")[0];
-  const outcome = h("div", { class: "stack", role: "status" });
-  const confirm = submitButton("End and notify");
-  const request = () => ({ last_stop: Number(choice.value), if_names: trip.names_id });
-  /** @type {string | null | undefined} */
-  let planId;
-  let previews = 0;
-  const preview = async () => {
-    const own = ++previews;
-    confirm.disabled = true;
-    try {
-      const { data } = await staffRequest("POST", `${path}/preview`, { body: request() });
-      if (own !== previews) return;
-      planId = data.plan_id;
-      fill(outcome, ...planView(data));
-      confirm.disabled = false;
-    } catch (error) {
-      if (own === previews) fill(outcome, h("p", "notice danger", describeError(error)));
-    }
-  };
+    "The shop refunds the rest of their ride afterwards. This cannot be undone here.";
   /** @param {Record<string, string>} values */
-  const submit = async ({ force }) => {
-    try {
-      await write("POST", path, { ...request(), force: Boolean(force), plan_id: planId });
-    } catch (error) {
-      if (!hasCode(error, "VERSION_MISMATCH") && !hasCode(error, "BOOKINGS_AFFECTED")) throw error;
-      await preview();
-      throw new Error("The bookings have changed. Check the new plan, then confirm again.", {
-        cause: error,
-      });
-    }
-    reloadPage();
-  };
-  choice.addEventListener("change", preview);
-  openDialog("End early", confirm, submit, [field, outcome]);
-  preview();
+  const request = ({ last_stop }) => ({ last_stop: Number(last_stop), if_names: trip.names_id });
+  openPlannedChange("End early", "End and notify", {
+    fields: [select("Last stop", { name: "last_stop", value: `${next}` }, options, hint)],
+    preview: (values) => staffRequest("POST", `${path}/preview`, { body: request(values) }),
+    apply: (values, consent) => write("POST", path, { ...request(values), ...consent }),
+  });
 }

@@ -1,5 +1,6 @@
-// Everything that a change of vehicle or hall would do, and the consent to its losses.
+// Everything that a change of a trip would do, and the consent to its losses.
 
+import { NO_SEAT } from "../checkout/stretches.js";
 import { checkbox, table } from "../console/ui.js";
 import { h } from "../ui/dom.js";
 import { count } from "../ui/format.js";
@@ -10,19 +11,9 @@ import { seatList } from "../ui/seats.js";
 /** @typedef {Schema<"SwapPlan">} SwapPlan */
 /** @typedef {SwapPlan["moves"][number]} Move */
 
-/** @param {SwapPlan} plan */
-export function planView(plan) {
-  const { kept, moved, unfit, shrunk, moves } = plan;
-  const staying =
-    plan.same_seats + moves.filter((move) => !move.same_seats && looksUnchanged(move)).length;
-  const reseated = moved - staying - plan.rides_over;
-  const text = [
-    `${count(kept + moved + unfit, "booking")}: ${kept + staying} with the same seats, ${reseated} reseated, ${unfit} without a place.`,
-    plan.shortened > 0 && `The trip ends early for ${count(plan.shortened, "booking")}.`,
-    plan.rides_over > 0 && `The ride is over for ${count(plan.rides_over, "booking")}.`,
-  ]
-    .filter(Boolean)
-    .join(" ");
+/** @param {SwapPlan} plan @param {string[]} lifted The blocks that the change lifts. */
+export function planView(plan, lifted = []) {
+  const { moved, unfit, shrunk, moves } = plan;
   const hasLoss = unfit + shrunk > 0 || moves.some((move) => move.lost_attributes.length > 0);
   const columns = [
     { label: "Now", cell: before },
@@ -34,7 +25,7 @@ export function planView(plan) {
     moved + unfit - moves.length,
   ];
   return [
-    h("p", `notice ${hasLoss ? "warning" : "info"}`, text),
+    h("p", `notice ${hasLoss ? "warning" : "info"}`, summary(plan, lifted)),
     moves.length > 0 && table("Changed bookings and blocks", columns, moves),
     unlisted > 0 && h("p", "muted", `The list leaves out ${count(unlisted, "further booking")}.`),
     ...relabelledSeats(plan),
@@ -45,6 +36,33 @@ export function planView(plan) {
     consent.length > 0 &&
       checkbox(`Yes, ${consent.join(" and ")}`, { name: "force", required: "" }),
   ];
+}
+
+/** @param {SwapPlan} plan @param {string[]} lifted */
+function summary(plan, lifted) {
+  const { kept, moved, moves, shortened, rides_over, displaced, seated } = plan;
+  const fitting = moves.filter((move) => !move.unfit_reason);
+  const blocks = fitting.filter((move) => move.is_block);
+  /** @param {Move} move */
+  const stays = (move) => move.same_seats || looksUnchanged(move);
+  const staying = plan.same_seats + fitting.filter((it) => !it.same_seats && stays(it)).length;
+  const reseated = moved - staying - rides_over - blocks.filter((it) => !stays(it)).length;
+  // The plan counts a block that stays as it is like a booking.
+  const blockIds = new Set([...lifted, ...moves.map((move) => move.block_id)]);
+  const keptBlocks = plan.blocks.filter((it) => !blockIds.has(it.block_id)).length;
+  const same = kept + staying - keptBlocks - blocks.filter(stays).length;
+  const unfit = plan.unfit_bookings + plan.unfit_holds;
+  const inOtherZone = moves.filter((move) => move.other_zones.length > 0).length;
+  return [
+    `${count(same + reseated + rides_over + unfit, "booking")}: ${same} with the same seats, ${reseated} reseated, ${unfit} not as sold.`,
+    displaced > 0 && `Afterwards a seat is missing for ${count(displaced, "booking")}.`,
+    seated > 0 && `The missing seats are found for ${count(seated, "booking")}.`,
+    inOtherZone > 0 && `Another zone is used for ${count(inOtherZone, "booking")}.`,
+    shortened > 0 && `The ride is shorter for ${count(shortened, "booking")}.`,
+    rides_over > 0 && `The ride is over for ${count(rides_over, "booking")}.`,
+  ]
+    .filter(Boolean)
+    .join(" ");
 }
 
 /** @param {SwapPlan} plan */
@@ -75,24 +93,29 @@ function looksUnchanged(move) {
 
 /** @param {Move} move */
 function before(move) {
-  const places = seatList(move) || `Unnumbered places in ${move.zones.join(", ")}`;
-  return move.is_block ? `${places} (blocked)` : places;
+  const zones = move.zones.join(", ");
+  const places = seatList(move) || (zones ? `Unnumbered places in ${zones}` : NO_SEAT);
+  return move.is_block ? `Block of ${places}` : places;
 }
 
 /** @param {Move} move */
 function after(move) {
-  if (move.unfit_reason) return `Ends: ${move.unfit_reason}`;
+  if (move.unfit_reason && !move.is_kept)
+    return `The ${move.is_block ? "block" : "reservation"} ends: ${move.unfit_reason}`;
   if (move.ride_over) return "Has arrived, and needs no place";
   if (move.joined) return "No seat change needed";
   const [zones, newZones] = [move.zones.join(", "), move.new_zones.join(", ")];
+  if (move.is_kept && !newZones) return `${NO_SEAT}. The booking stays.`;
   const kinds = move.lost_attributes.join(" or ").replaceAll("_", "-");
   const notes = [
-    zones !== newZones && `${newZones} instead of ${zones}`,
+    move.missing > 0 && `no seat yet for ${move.missing} on all or a part of the ride`,
+    zones && zones !== newZones && `${newZones} instead of ${zones}`,
     kinds && `no ${kinds} seat`,
-    move.shortened && "the ride ends early",
+    move.shortened && "a shorter ride",
   ].filter(Boolean);
-  const label = move.same_seats ? `Same places, now ${newSeats(move)}` : newSeats(move);
-  const places = looksUnchanged(move) ? "Same places" : label;
+  const label =
+    move.same_seats && !move.unfit_reason ? `Same places, now ${newSeats(move)}` : newSeats(move);
+  const places = looksUnchanged(move) ? "Same places" : label || `Places in ${newZones}`;
   return notes.length > 0 ? `${places} (${notes.join("; ")})` : places;
 }
 
@@ -131,13 +154,16 @@ function classLine({ name, zone, ends, new_zone, new_limit, needs_force }) {
 }
 
 /** @param {SwapPlan} plan */
-function losses({ unfit, shrunk, classes, units, waitlist }) {
+function losses(plan) {
+  const { unfit_bookings, unfit_holds, unfit_blocks, shrunk, classes, units, waitlist } = plan;
   const [limits, tables, requests] = [classes, units, waitlist].map(
     (list) => list.filter((it) => it.needs_force).length,
   );
   const allocations = shrunk - limits - tables - requests;
   return [
-    unfit > 0 && `end and refund ${count(unfit, "booking")}`,
+    unfit_bookings > 0 && `change ${count(unfit_bookings, "booking")} as listed`,
+    unfit_holds > 0 && `end ${count(unfit_holds, "unpaid reservation")}`,
+    unfit_blocks > 0 && `lift ${count(unfit_blocks, "block")}`,
     allocations > 0 && `shrink ${count(allocations, "allocation")}`,
     limits > 0 && `drop ${count(limits, "class limit")}`,
     tables > 0 && `leave ${count(tables, "booking")} without a table or compartment`,

@@ -7,6 +7,7 @@ import { fill, h } from "../ui/dom.js";
 import { describeError } from "../ui/errors.js";
 import { button, submitButton } from "../ui/form.js";
 import { write } from "./api.js";
+import { BlockChoices } from "./block-choices.js";
 import { PriceFields, busField, hallOptions } from "./fields.js";
 import { OverlapConsent } from "./overlap.js";
 import { planView } from "./swap-plan.js";
@@ -23,6 +24,7 @@ import { planView } from "./swap-plan.js";
  * @property {{zones: string[]}[]} choices
  * @property {HTMLElement} field Selects one of the choices, and shows the prices of its zones.
  * @property {HTMLElement} [consent]
+ * @property {BlockChoices} [blocks]
  * @property {(id: string, body: Change) => Promise<{data: SwapPlan}>} preview
  * @property {(id: string, body: Change) => Promise<{warning?: string | null}>} apply
  */
@@ -37,18 +39,25 @@ function openSwap(trip, buses) {
   const path = /** @type {const} */ (`/catalog/trips/${trip.id}/vehicle`);
   const prices = new PriceFields(trip.currency, trip.prices);
   const overlap = new OverlapConsent();
+  const blocks = new BlockChoices();
   openLayoutChange(trip, prices, {
     title: "Swap vehicle",
     verb: "Swap",
     choices: buses,
     field: busField(buses, null, prices),
     consent: overlap.element,
+    blocks,
     preview: (bus_id, body) =>
-      staffRequest("POST", `${path}/preview`, { body: { ...body, bus_id } }),
+      staffRequest("POST", `${path}/preview`, {
+        body: { ...body, bus_id, unblock: blocks.lifted },
+      }),
     apply: (bus_id, body) =>
-      write("POST", path, { ...body, bus_id, if_vehicle_free: overlap.isMissing }).catch(
-        overlap.ask,
-      ),
+      write("POST", path, {
+        ...body,
+        bus_id,
+        unblock: blocks.lifted,
+        if_vehicle_free: overlap.isMissing,
+      }).catch(overlap.ask),
   });
 }
 
@@ -95,7 +104,8 @@ function openLayoutChange(trip, prices, source) {
       if (own !== previews) return;
       shown = data;
       prices.follow(data.zone_mapping);
-      fill(outcome, ...planView(data));
+      source.blocks?.show(data.blocks);
+      fill(outcome, ...planView(data, source.blocks?.lifted));
       confirm.disabled = false;
     } catch (error) {
       if (own === previews) fill(outcome, h("p", "notice danger", describeError(error)));
@@ -107,6 +117,7 @@ function openLayoutChange(trip, prices, source) {
   };
   choice.addEventListener("change", showChoice);
   zones.addEventListener("change", preview);
+  source.blocks?.element.addEventListener("change", preview);
   showChoice();
   /** @param {Record<string, string>} values */
   const submit = async (values) => {
@@ -127,7 +138,15 @@ function openLayoutChange(trip, prices, source) {
     trip.route_id &&
     trip.use_fare_table &&
     h("small", {}, "Changing a price takes this trip off its route’s fare table, if there is one.");
-  const fields = [source.field, zones, outcome, prices.element, hint, source.consent];
+  const fields = [
+    source.field,
+    zones,
+    source.blocks?.element,
+    outcome,
+    prices.element,
+    hint,
+    source.consent,
+  ];
   openDialog(source.title, confirm, submit, fields);
 }
 

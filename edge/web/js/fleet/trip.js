@@ -9,6 +9,7 @@ import { button, form, linkButton, submitButton } from "../ui/form.js";
 import { dateAndTime, joined, money, timeOfDay } from "../ui/format.js";
 import { read, readAll, write } from "./api.js";
 import { cancelButton, unrefundedPanel } from "./cancellation.js";
+import { displacedPanel } from "./displaced.js";
 import { fareTableNotice } from "./fares.js";
 import { PriceFields, crewFields, priceOf, readCrew } from "./fields.js";
 import { earlyEndButton, progressButton } from "./progress.js";
@@ -46,10 +47,21 @@ export async function tripPage({ id, org, signal }) {
   const elsewhere = trip.tickets - trip.shop_tickets;
   const intro = joined(dateAndTime(trip.starts_at, trip.time_zones[0]), trip.venue);
   const status = h("p", "toolbar", ...statusOf(trip));
+  const displaced = h("div");
+  /** @param {Trip} now */
+  const showDisplaced = async (now) => {
+    const list =
+      isLive && org.permissions.includes("check_in") && (await displacedPanel(now, mayEdit));
+    fill(displaced, list).hidden = !list;
+  };
+  await showDisplaced(trip);
   // A failure leaves the old state. The seat map then says that it is reconnecting.
   const showSale = () =>
     read(`/catalog/trips/${id}`).then(
-      (now) => fill(status, ...statusOf(now)),
+      (now) => {
+        fill(status, ...statusOf(now));
+        return showDisplaced(now);
+      },
       () => {},
     );
   const back =
@@ -69,6 +81,7 @@ export async function tripPage({ id, org, signal }) {
     ]),
     shortcuts(trip, org),
     unrefundedPanel(trip, org.permissions.includes("catalog")),
+    displaced,
     isLive && (await seatControl(trip, mayEdit, signal, showSale)),
     !trip.event_id && panel("Stops", stopTable(trip)),
     await pricePanel(trip, mayEdit),

@@ -16,6 +16,7 @@ const EVENTS = {
   expired: "Seats lost before the payment",
   exchanged: "Credit moved by an exchange",
   repriced: "Price moved between the dates of a season ticket",
+  compensated: "Price lowered for a ride that was not as sold",
   other_return: "Goodwill or chargeback",
 };
 

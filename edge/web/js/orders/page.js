@@ -2,6 +2,7 @@
 
 import { staffActions } from "../after-sale/staff.js";
 import { PASSENGER_LABELS } from "../checkout/passengers.js";
+import { stretchTexts } from "../checkout/stretches.js";
 import { endReason, placeOf, statusBadge } from "../checkout/ticket.js";
 import { staffCommand, staffRequest } from "../console/api.js";
 import { badge, consolePage, openDialog, panel, table, withNote } from "../console/ui.js";
@@ -98,7 +99,10 @@ function bookingPanel(order, booking) {
     table(
       joined(`Tickets of booking ${order.bookings.indexOf(booking) + 1}`, booking.title),
       [
-        { label: "Place", cell: (ticket) => withNote(placeName(ticket), ticket.zone) },
+        {
+          label: "Place",
+          cell: (ticket) => withNote(placeName(ticket), ticket.zone, ...stretchNotes(ticket)),
+        },
         { label: "Name", cell: (it) => withNote(it.name, PASSENGER_LABELS[it.passenger]) },
         { label: "State", cell: ({ state }) => badge(...STATES[state]) },
         { label: "Price", cell: ({ price }) => money(price, booking.currency), numeric: true },
@@ -108,6 +112,11 @@ function bookingPanel(order, booking) {
       "No tickets have been issued.",
     ),
   );
+}
+
+/** @param {Ticket} ticket */
+function stretchNotes({ places, displaced }) {
+  return places && (displaced || places.length > 1) ? stretchTexts(places) : [];
 }
 
 /** @param {Order} order @param {Ticket} ticket */

@@ -6,6 +6,7 @@ import { exchangeCard, isUnpaid, openExchangeOf } from "../after-sale/exchange-c
 import { cancelButton } from "../after-sale/returns.js";
 import { ticketTerms } from "../after-sale/ticket-terms.js";
 import { userRequest } from "../api/session.js";
+import { disruptionNotice } from "../checkout/disruption.js";
 import { returnFromPayment } from "../checkout/external.js";
 import { outcomeCard } from "../checkout/outcome.js";
 import { paymentCard } from "../checkout/payment.js";
@@ -90,6 +91,7 @@ function render(order, purchase, context) {
       "div",
       "stack",
       ...(exchange ? [] : exchangeNotices(order)),
+      ...bookings.map(disruptionNotice),
       card,
       ...confirmed.map(qrTickets),
     ),

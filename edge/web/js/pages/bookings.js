@@ -1,11 +1,10 @@
 // The user's bookings, newest first.
 
 import { userRequest } from "../api/session.js";
-import { placeOf, statusBadge } from "../checkout/ticket.js";
+import { placeOf, seatSummary, statusBadge } from "../checkout/ticket.js";
 import { h } from "../ui/dom.js";
 import { count, joined, money, timeOfDay } from "../ui/format.js";
 import { dateTile, emptyList, pager } from "../ui/layout.js";
-import { seatList } from "../ui/seats.js";
 import { waitlistsLink } from "../waitlist/links.js";
 
 /** @import { Booking } from "../api/types.js" */
@@ -33,7 +32,7 @@ function listing(booking) {
   const details = joined(
     timeOfDay(booking.departs_at, booking.time_zones[0]),
     count(booking.quantity, "ticket"),
-    seatList(booking) || booking.zone,
+    seatSummary(booking) || booking.zone,
     booking.exchange
       ? "exchange"
       : (booking.season_title ?? (booking.journey_id && `part of ${order}`)),

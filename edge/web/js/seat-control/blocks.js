@@ -1,7 +1,9 @@
 // Places that staff have taken off sale.
 
-import { openDialog, panel, table } from "../console/ui.js";
+import { staffRequest } from "../console/api.js";
+import { openDialog, panel, select, table } from "../console/ui.js";
 import { read, write } from "../fleet/api.js";
+import { openPlannedChange } from "../fleet/planned-change.js";
 import { fill, h } from "../ui/dom.js";
 import { alertBox, describeError } from "../ui/errors.js";
 import { button, field, form, submitButton } from "../ui/form.js";
@@ -28,10 +30,41 @@ export function blockButton(selection) {
     openDialog("Block places", submitButton("Take off sale"), submit, [
       placeFields(availability, seats, standing),
       !show.event_id && h("p", "muted", stretch(availability, legs)),
-      field("Reason (optional)", { name: "reason", maxlength: 80 }, "Buyers do not see this."),
+      reasonField(),
     ]);
   });
   selection.subscribe(() => (element.disabled = selection.size === 0 && standing.length === 0));
+  return element;
+}
+
+function reasonField() {
+  return field("Reason (optional)", { name: "reason", maxlength: 80 }, "Buyers do not see this.");
+}
+
+/** For a broken seat, whose passengers must get another. @param {Availability} availability */
+export function soldSeatButton(availability) {
+  const taken = () =>
+    availability.map.seats.filter(({ state }) => ["held", "paying", "sold"].includes(state));
+  const element = button("Block a sold seat", () => {
+    const { show, legs, namesId } = availability;
+    const path = /** @type {const} */ (`/catalog/trips/${show.id}/reseat`);
+    const seats = taken().map(({ name }) => ({ value: name, label: availability.seatText(name) }));
+    /** @param {Record<string, string>} values */
+    const request = ({ seat, reason }) => ({
+      block: { seats: [seat], ...legs, reason },
+      if_names: namesId,
+    });
+    openPlannedChange("Block a sold seat", "Block and notify", {
+      fields: [
+        select("Seat", { name: "seat", required: "" }, [{ value: "", label: "Choose" }, ...seats]),
+        !show.event_id && h("p", "muted", stretch(availability, legs)),
+        reasonField(),
+      ],
+      preview: (values) => staffRequest("POST", `${path}/preview`, { body: request(values) }),
+      apply: (values, consent) => write("POST", path, { ...request(values), ...consent }),
+    });
+  });
+  availability.subscribe(() => (element.disabled = taken().length === 0));
   return element;
 }
 

@@ -13,7 +13,7 @@ import { fill, h, setText } from "../ui/dom.js";
 import { describeError } from "../ui/errors.js";
 import { form, submitButton } from "../ui/form.js";
 import { count, joined } from "../ui/format.js";
-import { blockButton, blockList } from "./blocks.js";
+import { blockButton, blockList, soldSeatButton } from "./blocks.js";
 import { channelButton, channelList } from "./channels.js";
 import { classPanel } from "./classes.js";
 import { ALL_SEATS, staffMap } from "./source.js";
@@ -82,15 +82,16 @@ async function poll(availability, connection, signal, onPoll) {
 }
 
 /**
- * Returns a function that reports a change of the sale's state, which time alone can bring.
+ * Returns a function that reports a change of the sale's state, which time alone can bring, or of
+ * the number of passengers without a seat.
  * @param {Availability} availability
  * @param {() => void} onChange
  */
 function saleCheck(availability, onChange) {
   const read = () => {
-    const { frozen, closed, rules } = staffMap(availability);
+    const { frozen, closed, rules, displaced } = staffMap(availability);
     const passed = [rules.sale_opens_at, rules.sale_closes_at].map((it) => hasPassed(it ?? null));
-    return JSON.stringify([frozen, closed, rules, passed]);
+    return JSON.stringify([frozen, closed, rules, passed, displaced]);
   };
   let known = read();
   return () => {
@@ -158,6 +159,7 @@ function controls(selection) {
   const hasPlaces = seats.some((seat) => seat.attributes.includes("accessible"));
   const buttons = [
     blockButton(selection),
+    seats.length > 0 && soldSeatButton(availability),
     channelButton(selection),
     !closed && pause,
     hasPlaces && keep,

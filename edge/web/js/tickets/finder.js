@@ -5,7 +5,7 @@ import { read } from "../fleet/api.js";
 import { fill, h } from "../ui/dom.js";
 import { field, form, submitButton } from "../ui/form.js";
 import { dateAndTime, joined } from "../ui/format.js";
-import { checkInButton, checkedIn } from "./passenger-list.js";
+import { checkInButton, checkedIn, listedPlace } from "./passenger-list.js";
 
 /**
  * @param {() => string | undefined} selectedShow
@@ -21,7 +21,7 @@ export function passengerFinder(selectedShow, admit, onUndone) {
       "Tickets found",
       [
         { label: "Name", cell: (it) => h("strong", {}, h("bdi", {}, it.name || "No name")) },
-        { label: "Place", cell: (it) => joined(it.seat_label ?? it.seat, it.zone) },
+        { label: "Place", cell: listedPlace },
         { label: "For", cell: (it) => joined(it.title, dateAndTime(it.departs_at, it.time_zone)) },
         { label: "Order", cell: (it) => it.reference && h("span", "reference", it.reference) },
         {

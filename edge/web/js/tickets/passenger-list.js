@@ -2,7 +2,7 @@
 
 import { ApiError } from "../api/http.js";
 import { PASSENGER_LABELS } from "../checkout/passengers.js";
-import { changeTexts } from "../checkout/seat-changes.js";
+import { onTheWay, placeTitle } from "../checkout/stretches.js";
 import { staffCommand } from "../console/api.js";
 import { badge, consolePage, table } from "../console/ui.js";
 import { read } from "../fleet/api.js";
@@ -85,7 +85,7 @@ function passengerTable(label, show, rows, cells) {
       },
       {
         label: "Place",
-        cell: (it) => joined(it.seat_label ?? it.seat, it.zone, ...changeTexts(it.seat_changes)),
+        cell: (it) => joined(listedPlace(it), ...onTheWay(it)),
       },
       ...(show.event_id ? [] : [{ label: "To", cell: destination }]),
       {
@@ -164,6 +164,11 @@ class CheckInCells {
       if (time !== undefined && time !== shown && it.checked_in_at === shown) this.#set(it, time);
     }
   }
+}
+
+/** In a column of places, a seat needs no word before its name. @param {Passenger} it */
+export function listedPlace(it) {
+  return placeTitle({ ...it, seat_label: it.seat_label ?? it.seat });
 }
 
 /** @param {Passenger} passenger */

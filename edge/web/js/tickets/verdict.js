@@ -1,7 +1,7 @@
 // The result of one scan.
 
 import { ApiError } from "../api/http.js";
-import { changeTexts } from "../checkout/seat-changes.js";
+import { onTheWay, placeTitle } from "../checkout/stretches.js";
 import { h } from "../ui/dom.js";
 import { describeError } from "../ui/errors.js";
 import { count, dateAndTime, joined } from "../ui/format.js";
@@ -34,6 +34,7 @@ export function admitted({ ticket, holder, outdated, ...ride }, onUndone) {
   const early = ticket.departs_at && Date.parse(ticket.departs_at) - Date.now() > EARLY_MS;
   const notes = [
     outdated && "The seat or the times have changed since this ticket was printed.",
+    ride.displaced && "The ticket is valid, but a seat is missing on all or a part of the ride.",
     early && "The start is in more than 12 hours. Check the date.",
   ];
   return verdict(
@@ -90,15 +91,16 @@ export function verdict(tone, title, text, ...children) {
 }
 
 /** @param {Ticket} ticket @param {Partial<Admission>} ride */
-function facts(ticket, { title, venue, time_zone, seat_changes = [] }) {
+function facts(ticket, { title, venue, time_zone, seat_changes, places, displaced }) {
+  const placed = { ...ticket, seat_changes, places, displaced };
   const isShow = typeof venue === "string";
   const fare = ticket.passenger?.replace(/^./, (first) => first.toUpperCase());
   const rows = [
     [isShow ? "Show" : "Trip", title],
     isShow ? ["Venue", venue] : ["Journey", `${ticket.origin} → ${ticket.destination}`],
     [isShow ? "Starts" : "Departs", dateAndTime(ticket.departs_at, time_zone)],
-    ["Place", joined(seatTitle(ticket), ticket.zone)],
-    ["On the way", changeTexts(seat_changes).join(". ")],
+    ["Place", placeTitle(placed)],
+    ["On the way", onTheWay(placed).join(". ")],
     [isShow ? "Ticket" : "Fare", fare ?? count(ticket.admits, "person")],
   ];
   const shown = rows.filter(([, value]) => value);
