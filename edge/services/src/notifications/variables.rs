@@ -58,6 +58,8 @@ pub(super) async fn of(
         variables["goodwill"] = json!(false);
         variables["currency"] = json!(view.currency);
         variables["seats"] = json!(booking.ride.seat_labels.texts(&booking.seats));
+        variables["other_zones"] = json!(booking.ride.other_zones());
+        variables["trip_cancelled"] = json!(booking.ride.is_on_cancelled_trip());
         variables["booking"] = json!(view);
         variables["seller_lines"] = json!(details.seller_lines(app).await?);
     }

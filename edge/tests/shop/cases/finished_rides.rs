@@ -55,7 +55,7 @@ fn cancelling_a_trip_after_its_arrival_refunds_nothing() -> Result<()> {
         let (_, show) = morning_trip(app).await?;
         let sold = Purchase::new(app, show.seats(&["1A"])).await?;
         app.advance_to(at(1, "10:30")).await?;
-        app.gateway.post(&show.inventory("/cancel"), json!({})).await?.ok()?;
+        app.gateway.post(&show.inventory("/cancel"), json!({"ran": true})).await?.ok()?;
         app.settle().await?;
 
         assert_eq!(sold.refunded().await?, 0);

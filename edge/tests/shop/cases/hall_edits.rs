@@ -212,7 +212,9 @@ fn zones_that_are_renamed_with_other_edits_keep_their_terms_and_buyers() -> Resu
         assert_eq!(theatre.apply(false).await?.code(), "BOOKINGS_AFFECTED");
         theatre.apply(true).await?.ok()?;
         app.settle().await?;
-        assert_eq!([kept.refunded().await?, moved.refunded().await?], [0, 5000]);
+        assert_eq!([kept.refunded().await?, moved.refunded().await?], [0, 0]);
+        let displaced = moved.current().await?;
+        assert_eq!((displaced.seats.len(), displaced.refund_due()), (0, 5000));
         assert_eq!(theatre.shown_place(&kept).await?, json!(["Row AA, seat 1", "Box"]));
         Ok(())
     })

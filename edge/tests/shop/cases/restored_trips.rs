@@ -176,9 +176,12 @@ fn an_undone_swap_moves_tickets_back_and_lists_those_that_it_refunded() -> Resul
     run(async |app| {
         let (org, show) = morning_trip(app).await?;
         let moved = Purchase::new(app, show.seats(&["2A"])).await?;
-        let unfit = Purchase::new(app, show.seats(&["1A", "1B", "3A"])).await?;
+        let standing = json!({"show_id": show.id, "zone": "Floor", "quantity": 3});
+        let unfit = Purchase::new(app, standing).await?;
         let backup = TripBackup::take(app, &show.trip_id).await?;
-        update(app, &show, json!({"layout": layout(7..=7, 3), "force": true})).await?;
+        let mut seats_only = layout(7..=7, 3);
+        seats_only["zones"] = json!([{"name": "Standard"}]);
+        update(app, &show, json!({"layout": seats_only, "force": true})).await?;
         assert!(moved.current().await?.seats[0].starts_with('7'));
         backup.restore().await?;
         app.settle().await?;

@@ -159,7 +159,7 @@ fn split_tickets_follow_a_vehicle_swap_and_outlast_the_stop_of_their_change() ->
 }
 
 #[test]
-fn the_refund_of_a_transfer_for_a_delayed_split_ride_names_the_seat_changes() -> Result<()> {
+fn the_refund_of_a_transfer_for_a_retimed_split_ride_names_the_seat_changes() -> Result<()> {
     run(async |app| {
         let (org, show) = fragmented_trip(app).await?;
         let buyer = app.buyer().await?;
@@ -167,7 +167,12 @@ fn the_refund_of_a_transfer_for_a_delayed_split_ride_names_the_seat_changes() ->
         let payment = buyer.start_payment(&order).await?;
         buyer.finish_payment(&payment, "delay").await?;
         app.advance_to(at(0, "00:50")).await?;
-        org.staff.post(&show.console("/delay"), json!({"minutes": 10})).await?.ok()?;
+        let stops = json!([
+            {"name": "Central", "departure": at(1, "08:10").to_string()},
+            {"name": "Riverside", "arrival": at(1, "09:10").to_string(), "departure": at(1, "09:10").to_string()},
+            {"name": "Coast", "arrival": at(1, "10:10").to_string()},
+        ]);
+        org.staff.put(&show.console(""), json!({"stops": stops})).await?.ok()?;
         buyer.finish_payment(&payment, "succeed").await?;
         app.settle().await?;
 

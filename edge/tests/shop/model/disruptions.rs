@@ -12,7 +12,8 @@ use super::world::{Skipped, World};
 use crate::app::org::layout;
 
 pub(super) const INVARIANT: &str = "a disrupted ride is refunded once it is over";
-const NO_PLACE: &str = "we had no place for you";
+const LEFT_BEHIND: [&str; 2] =
+    ["we had no place for you", "the trip did not take you to your destination"];
 
 #[derive(Clone, Copy, Debug)]
 pub(super) enum DisruptionAction {
@@ -110,7 +111,7 @@ async fn last_leg_of(world: &World<'_>, trip: usize) -> Result<([usize; 2], Valu
 pub(super) fn was_left_behind(world: &World<'_>, now: &Observation, sale: &Sale) -> bool {
     let old = world.before.sale(&sale.booking.id).map(|old| &old.booking);
     let had_no_place = old.is_some_and(|it| it.seats.is_empty() && it.refund_due() == it.amount);
-    sale.booking.end_reason.as_deref() == Some(NO_PLACE)
+    sale.booking.end_reason.as_deref().is_some_and(|reason| LEFT_BEHIND.contains(&reason))
         && (had_no_place || world.announced.disrupted.contains(&sale.trip))
         && sale.booking.arrives_at <= now.time_ms
 }

@@ -254,6 +254,15 @@ pub async fn update_alone(
     sync::run(app, &show.trip_id, offer).await
 }
 
+/// The cluster's hint names its own kinds of consent. The shop has one, which keeps bookings.
+fn with_own_hint(mut error: Error) -> Error {
+    if let Some((cause, _)) = error.message.split_once(" Set displace") {
+        error.message =
+            format!("{cause} Where a change has force, it consents to that and keeps the bookings");
+    }
+    error
+}
+
 /// Updates the trip in the cluster, unless the change is empty.
 pub async fn send(app: &App, request: UpdateTrip) -> Result<()> {
     let trip = &request.trip.clone();
@@ -261,6 +270,7 @@ pub async fn send(app: &App, request: UpdateTrip) -> Result<()> {
         match app.cluster.call(trip, |client| client.update_trip(request)).await {
             // An earlier attempt was applied, so this one was computed from its result.
             Err(error) if error.is(pb::Code::IdReused) => {}
+            Err(error) if error.is(pb::Code::BookingsAffected) => return Err(with_own_hint(error)),
             result => drop(result?),
         }
         app.trips.record_update(trip).await;

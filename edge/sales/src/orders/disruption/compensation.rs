@@ -29,6 +29,7 @@ use crate::orders::{Order, payment_sync, sync};
 use crate::payments::amounts::Chargeable;
 
 const NO_PLACE: &str = "we had no place for you";
+const NOT_RUN: &str = "the trip did not take you to your destination";
 const NOT_SERVED: &str = "a part of the ride was not served, or had no place for you";
 const DOWNGRADED: &str = "your places were in a cheaper class than you had booked";
 /// The fractions of all legs are added in these units, and rounded once.
@@ -107,7 +108,8 @@ impl Change {
         let has_boarded = self.order.tickets_of(id).any(|it| it.state == TicketState::Used);
         // Otherwise a late correction of the trip's progress could seat it for nothing.
         if booking.ride.has_no_place() && !has_boarded {
-            return self.cancel(Some(id), NO_PLACE);
+            let reason = if booking.ride.is_served() { NO_PLACE } else { NOT_RUN };
+            return self.cancel(Some(id), reason);
         }
         let losses = self.order.losses(&booking).into_iter();
         let cuts = losses.map(|(it, loss)| (it.id, chargeable.round(loss).min(it.price)));
@@ -136,7 +138,12 @@ impl Change {
             .is_some_and(|it| it.lost_legs == 0 && it.services().all(|it| *it != Service::NoPlace));
         let part = Booking { quantity: 0, amount: cuts.values().sum(), ..booking.clone() };
         self.log(EventKind::Compensated, &part);
-        self.repay_parts(&part, &cuts, if is_downgrade { DOWNGRADED } else { NOT_SERVED });
+        let reason = match is_downgrade {
+            true => DOWNGRADED,
+            false if booking.ride.is_served() => NOT_SERVED,
+            false => NOT_RUN,
+        };
+        self.repay_parts(&part, &cuts, reason);
         for ticket in &mut self.order.tickets {
             ticket.price -= cuts.get(&ticket.id).unwrap_or(&0);
         }

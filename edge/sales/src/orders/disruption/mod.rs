@@ -9,6 +9,8 @@ pub(crate) mod places;
 pub(super) mod record;
 mod view;
 
+use std::collections::BTreeSet;
+
 use base::time::Time;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -141,8 +143,19 @@ impl Ride {
     }
 
     /// Whether the booking has outlived the cancellation of its trip.
-    pub(crate) fn is_on_cancelled_trip(&self) -> bool {
+    pub fn is_on_cancelled_trip(&self) -> bool {
         self.disruption.as_ref().is_some_and(|it| it.is_trip_cancelled)
+    }
+
+    /// The zones at another fare in which passengers travel some or all legs.
+    pub fn other_zones(&self) -> BTreeSet<&String> {
+        let mut zones = BTreeSet::new();
+        for service in self.disruption.iter().flat_map(|it| it.services()) {
+            if let Service::OtherZone { zone, .. } = service {
+                zones.insert(zone);
+            }
+        }
+        zones
     }
 
     pub(crate) fn booked_from(&self) -> Option<&String> {

@@ -67,6 +67,23 @@ fn a_downgrade_under_way_is_refunded_for_the_remaining_legs() -> Result<()> {
 }
 
 #[test]
+fn a_downgrade_on_a_later_leg_is_named_too() -> Result<()> {
+    run(async |app| {
+        let coach = Coach::open(app, vehicle(1, 1, 0)).await?;
+        let sold = coach.sell(&["1A"]).await?;
+        let block = json!({"seats": ["1A", "1B"], "from_stop": 1, "to_stop": 3});
+        let body = json!({"block": block, "other_zones": [{"to": "Standard"}], "force": true});
+        coach.staff("/reseat", body).await?;
+        coach.check(&[&sold]).await?;
+        let mail = sold.new_mail()?;
+        assert!(mail.contains("part of the way in Standard instead of First"), "{mail}");
+        coach.arrive().await?;
+        assert_eq!(sold.refunded().await?, 1000);
+        Ok(())
+    })
+}
+
+#[test]
 fn staff_seat_displaced_passengers_in_other_zones() -> Result<()> {
     run(async |app| {
         let coach = Coach::open(app, vehicle(2, 1, 2)).await?;

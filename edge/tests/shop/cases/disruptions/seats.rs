@@ -22,6 +22,7 @@ fn a_passenger_without_a_seat_keeps_the_ticket_and_gets_the_next_free_seat() -> 
         );
         let refused = coach.org.staff.post(&coach.show.console("/vehicle"), swap).await?;
         assert_eq!(refused.code(), "BOOKINGS_AFFECTED");
+        assert!(!refused.error["message"].to_string().contains("Set displace"), "{refused:?}");
 
         assert_eq!(coach.swap(vehicle(0, 1, 0)).await?["displaced"], 1);
         coach.check(&[&pair, &single]).await?;
@@ -233,7 +234,8 @@ fn the_bookings_of_a_cancelled_trip_can_stand() -> Result<()> {
         coach.outside("/cancel", json!({"displace": true})).await?;
         for sold in [&aboard, &waiting] {
             assert!(!sold.disruption().await?.served && sold.refunded().await? == 0);
-            assert!(sold.new_mail()?.contains("Subject: Ride does not run"));
+            let mail = sold.new_mail()?;
+            assert!(mail.contains("The trip is cancelled.") && !mail.contains("Seats:"), "{mail}");
         }
         assert_eq!(coach.displaced_passengers().await?.len(), 2);
         assert_eq!(aboard.scan(&coach.org, &coach.show).await?, ["OK"]);
