@@ -50,8 +50,7 @@ export async function tripPage({ id, org, signal }) {
   const displaced = h("div");
   /** @param {Trip} now */
   const showDisplaced = async (now) => {
-    const list =
-      isLive && org.permissions.includes("check_in") && (await displacedPanel(now, mayEdit));
+    const list = org.permissions.includes("check_in") && (await displacedPanel(now, mayEdit));
     fill(displaced, list).hidden = !list;
   };
   await showDisplaced(trip);
