@@ -78,6 +78,8 @@ pub enum JobKind {
     LeaveWaitlist,
     /// Hands a push message to the push service.
     SendPush,
+    /// Refunds what a disrupted booking did not get, once its ride is over.
+    CompensateRide,
 }
 text_enum!(JobKind);
 
