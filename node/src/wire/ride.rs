@@ -35,9 +35,7 @@ pub(super) fn stored(ride: &Ride) -> Box<pb::Ride> {
 /// The ride of a live booking. Its gaps pass with the trip's progress, which needs no command.
 pub(super) fn live(ride: &Ride, map: &SeatMap, now: Timestamp) -> Box<pb::Ride> {
     let mut wire = stored(ride);
-    if let Some(progress) = map.progress(now.max(map.clock())) {
-        wire.displaced = ride.is_displaced_after(progress.departed_stops);
-    }
+    wire.displaced = ride.is_displaced_after(map.departed_stops(now));
     wire
 }
 
