@@ -48,6 +48,10 @@ pub(super) fn cancel(
         map.refresh_route();
         map.record_update(ctx, None, Vec::new());
     }
+    if !map.cancelled {
+        // An earlier cancellation was undone by a restore.
+        map.stranded_after = None;
+    }
     let rides_over = count_rides_over(map, ctx);
     if !std::mem::replace(&mut map.closed, true) {
         map.record_trip_change(ctx.at, ctx.pos, ChangeKind::SalesClosed);
@@ -77,7 +81,7 @@ fn count_rides_over(map: &SeatMap, ctx: ApplyContext) -> u32 {
     let is_over = |record: &Record| {
         let ends_ride = record.split().is_none_or(|split| split.index + 1 == split.count);
         let is_over = match record.sold_ride() {
-            Some(ride) => ride.is_over_after(progress.departed_stops),
+            Some(ride) => ride.is_over_after(map.unless_stranded(progress.departed_stops)),
             None => progress.is_over(map.legs_of(record)),
         };
         record.state == HoldState::Sold && ends_ride && is_over
@@ -88,6 +92,7 @@ fn count_rides_over(map: &SeatMap, ctx: ApplyContext) -> u32 {
 /// Takes the places on the remaining legs from all bookings and payments, and ends the rest.
 fn displace_all(map: &mut SeatMap, ctx: ApplyContext) -> Receipt {
     let departed_stops = map.departed_stops(ctx.at);
+    map.stranded_after = Some(departed_stops);
     let mut receipt = Receipt::default();
     let is_paid = |slot: &u32| {
         matches!(map.registry.record(*slot).state, HoldState::Sold | HoldState::Paying)

@@ -102,6 +102,8 @@ pub struct SeatMap {
     pub(in crate::seat_map) first_definition: Option<u64>,
     /// Its latest restore from a backup.
     pub(in crate::seat_map) restore: Option<Box<RestoreStatus>>,
+    /// If it was cancelled and has kept its bookings, how many stops it had left by then.
+    pub(in crate::seat_map) stranded_after: Option<u16>,
     /// The rare findings of the last command. Not replicated.
     pub(in crate::seat_map) report: Report,
 }
@@ -157,6 +159,7 @@ impl SeatMap {
             revisions: Box::default(),
             first_definition: None,
             restore: None,
+            stranded_after: None,
             report: Report::default(),
             journal: Journal::default(),
             terms: Terms::of(&open),

@@ -79,7 +79,16 @@ fn body(map: &SeatMap, index: u64, kind: u8, n: u32) -> CommandBody {
             let title = Some(title);
             let stops = Some(stops);
             let layout = Some(layout);
-            let update = Update { title, stops, layout, force: true, ..Update::default() };
+            let mut update = Update { title, stops, layout, force: true, ..Update::default() };
+            if map.has(gate::DISPLACEMENT) {
+                update.displace = n % 5 < 3;
+                update.shorten_rides = n % 7 < 3;
+                let broken =
+                    NewBlock { seats: vec![format!("S{}", n % 10)], ..NewBlock::default() };
+                update.block = (n % 13 < 4).then_some(broken);
+                let standing = OtherZone { sold: String::new(), allowed: "floor".into() };
+                update.other_zones.extend((n % 17 < 4).then_some(standing));
+            }
             Manage::Update(Box::new(update)).into()
         }
         15 => {
@@ -88,6 +97,10 @@ fn body(map: &SeatMap, index: u64, kind: u8, n: u32) -> CommandBody {
                 body: body(map, index, (n / k % 13) as u8, n + k),
             };
             CommandBody::Batch(vec![part(1), part(13)])
+        }
+        _ if n < 25 && map.has(gate::DISPLACEMENT) => {
+            Manage::CancelTripWith(Cancellation { displace: true, ..Cancellation::default() })
+                .into()
         }
         _ if n < 50 => Manage::CancelTrip.into(),
         _ if n < 200 => CommandBody::Freeze,
@@ -112,6 +125,7 @@ proptest! {
     ) {
         check(&steps, ClusterVersion::V3);
         check(&steps, ClusterVersion::V4);
+ check(&steps, ClusterVersion::V8);
     }
 }
 
@@ -124,7 +138,9 @@ fn check(steps: &[(u8, u32)], version: ClusterVersion) {
     for (index, &(kind, n)) in (2..).zip(steps) {
         layouts.push(Arc::clone(&map.open.layout));
         states.push((map.version, shown(&map)));
-        let command = Command { id: id(index).into(), body: body(&map, index, kind, n) };
+        let body = body(&map, index, kind, n);
+        let guarded = map.names_id().and_then(|names| body.clone().if_names(names).ok());
+        let command = Command { id: id(index).into(), body: guarded.unwrap_or(body) };
         let at = Timestamp::from_unix_ms(index * 1000);
         let _ = map.apply(at, LogPosition::new(LogIndex::new(index), 0), &command);
     }

@@ -53,9 +53,19 @@ impl SeatMap {
         totals
     }
 
-    /// How many stops the trip has left at `at`, or at its own clock if that is later.
-    pub(in crate::seat_map) fn departed_stops(&self, at: Timestamp) -> u16 {
-        self.progress(at.max(self.clock)).map_or(0, |progress| progress.departed_stops)
+    /// How many stops the trip has left at `at`, or at its own clock if that is later. A cancelled
+    /// trip takes its displaced bookings no further, whatever its times say.
+    pub fn departed_stops(&self, at: Timestamp) -> u16 {
+        let by_times = self.progress(at.max(self.clock)).map_or(0, |it| it.departed_stops);
+        self.unless_stranded(by_times)
+    }
+
+    /// Limits a number of stops that the trip has left to that at its cancellation.
+    pub(in crate::seat_map) fn unless_stranded(&self, departed_stops: u16) -> u16 {
+        match self.stranded_after {
+            Some(at_cancellation) if self.cancelled => departed_stops.min(at_cancellation),
+            _ => departed_stops,
+        }
     }
 
     /// The first segment of each displaced booking, by id.
@@ -78,8 +88,10 @@ impl SeatMap {
 
     #[inline]
     pub(super) fn forget_displaced(&mut self, id: HoldId) {
-        if let Some(displaced) = &mut self.displaced {
-            displaced.bookings.remove(&id);
+        // While a snapshot is loaded, an index that is still empty has `is_due`.
+        if let Some(displaced) = &mut self.displaced
+            && displaced.bookings.remove(&id)
+        {
             self.displaced.take_if(|displaced| displaced.bookings.is_empty());
         }
     }

@@ -59,6 +59,8 @@ impl SeatMap {
             waitlist: _,
             // Left out: a displaced booking has taken every free place that it can use.
             displaced: _,
+            // Left out: it concerns only the bookings of a cancelled trip.
+            stranded_after: _,
             // Left out: an enquiry reads no changes.
             journal: _,
             last_change: _,

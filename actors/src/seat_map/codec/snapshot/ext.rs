@@ -52,6 +52,8 @@ pub(super) struct StateExt {
     is_waitlist_paused: bool,
     #[prost(bool, tag = "21")]
     is_seating_due: bool,
+    #[prost(uint32, optional, tag = "22")]
+    stranded_after: Option<u32>,
 }
 
 #[derive(PartialEq, prost::Message)]
@@ -133,6 +135,7 @@ impl StateExt {
             classes: map.class_specs(),
             is_waitlist_paused: map.waitlist.as_ref().is_some_and(|list| list.is_paused),
             is_seating_due: map.displaced.as_ref().is_some_and(|displaced| displaced.is_due),
+            stranded_after: map.stranded_after.map(u32::from),
             has_splits: map.has_splits,
             restore: map.restore.clone(),
         };
@@ -166,6 +169,8 @@ impl StateExt {
         map.cancelled = self.cancelled;
         map.first_definition = self.first_definition;
         map.has_splits = self.has_splits;
+        let stranded_after = self.stranded_after.map(u16::try_from).transpose();
+        map.stranded_after = stranded_after.or(invalid("number of stops"))?;
         map.restore = self.restore;
         map.set_channels(self.channels);
         map.set_classes(self.classes);

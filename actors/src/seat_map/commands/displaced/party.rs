@@ -25,8 +25,15 @@ pub(crate) struct Held {
 #[derive(Clone, Copy)]
 enum Fit {
     Exact,
+    /// The restricted kind of seat that it was sold, in a zone that staff have allowed.
+    KindElsewhere,
+    /// In its zone, with all the restrictions that it was sold. A spare seat thus goes to a member
+    /// who can use it, and not to one who needs another kind.
+    Spare,
     /// In its zone, and accessible if the group needs that.
     Zone,
+    /// In a zone that staff have allowed, with all the restrictions that it was sold.
+    AllowedZone,
     /// In another zone, and accessible if the group needs that.
     Need,
     /// An edited hall can take the mark from a seat whose owner stays.
@@ -34,14 +41,36 @@ enum Fit {
 }
 
 impl Fit {
-    const ALL: [Self; 4] = [Self::Exact, Self::Zone, Self::Need, Self::Any];
+    const ALL: [Self; 7] = [
+        Self::Exact,
+        Self::KindElsewhere,
+        Self::Spare,
+        Self::Zone,
+        Self::AllowedZone,
+        Self::Need,
+        Self::Any,
+    ];
 
-    fn applies(self, group: &RideGroup, sold_zone: Option<ZoneNo>, held: &Held) -> bool {
+    fn applies(
+        self,
+        layout: &Layout,
+        group: &RideGroup,
+        sold_zone: Option<ZoneNo>,
+        held: &Held,
+    ) -> bool {
         let is_in_zone = sold_zone == Some(held.zone);
         let need = group.attributes().shared_with(Attributes::ACCESSIBLE);
         let meets_need = held.restrictions.contains(need);
+        let has_all = held.restrictions.contains(group.attributes());
+        let is_allowed = || {
+            let zone = &*layout.zones()[held.zone.index()].name;
+            group.allowed_zones.iter().any(|name| name == zone)
+        };
         match self {
             Self::Exact => is_in_zone && held.restrictions == group.attributes(),
+            Self::KindElsewhere => group.needs != 0 && has_all && is_allowed(),
+            Self::Spare => is_in_zone && has_all,
+            Self::AllowedZone => has_all && is_allowed(),
             Self::Zone => is_in_zone && meets_need,
             Self::Need => meets_need,
             Self::Any => true,
@@ -84,7 +113,7 @@ pub(crate) fn assign(layout: &Layout, groups: &[RideGroup], mut held: Vec<Held>)
         }
         for (index, group) in groups.iter().enumerate() {
             let sold_zone = group.zone_in(layout);
-            for one in held.iter_mut().filter(|one| fit.applies(group, sold_zone, one)) {
+            for one in held.iter_mut().filter(|one| fit.applies(layout, group, sold_zone, one)) {
                 let count = one.count.min(lacking[index]);
                 if count > 0 {
                     used.push((Held { count, ..*one }, index));

@@ -66,7 +66,10 @@ impl<'a> RouteChange<'a> {
         ride.other_zones.clone_from(&old.other_zones);
         old.groups.iter().for_each(|group| ride.add_members(self.renamed(group)));
         let stops = Vec::from_iter(self.all_stops(old).map(|stop| self.follow_stop(stop)));
-        let is_over = old.is_over_after(self.old_departed);
+        // A ride that lost its stops when it was over is not over if the trip has yet to begin it.
+        let origin = stops.first().and_then(SoldStop::index);
+        let is_ahead = old.was_over && origin.is_some_and(|stop| stop >= self.new_departed);
+        let is_over = old.is_over_after(self.old_departed) && !is_ahead;
         let legs = if is_over {
             old.legs().and_then(|legs| between(self.mapped(legs.from())?, self.mapped(legs.to())?))
         } else {

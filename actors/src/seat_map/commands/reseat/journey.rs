@@ -27,7 +27,7 @@ pub(crate) struct Journey<'a> {
     /// The new index of each old stop.
     pub(super) stops: &'a [Option<u16>],
     /// In the new numbering.
-    pub(super) progress: &'a Progress,
+    pub(crate) progress: &'a Progress,
     /// The old index of the stop to which longer rides are shortened.
     early_end: Option<u16>,
 }

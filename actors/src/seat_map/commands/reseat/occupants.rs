@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 
 use proto::ids::{Legs, SeatNo};
 
-use crate::seat_map::model::{Layout, Record};
+use crate::seat_map::model::{Layout, Record, Seating};
 use crate::seat_map::state::{Occupancy, SeatMap};
 
 /// The taken seats in the units of a layout.
@@ -48,6 +48,12 @@ impl<'a> Occupants<'a> {
         let taken = if record.state.is_block() { &mut self.blocks } else { &mut self.parties };
         let in_units = seats.iter().filter(|&&seat| self.layout.unit_of(seat).is_some());
         in_units.for_each(|&seat| taken.mark_taken(seat, legs));
+    }
+
+    /// Adds the block of an update, which has no record yet.
+    pub(crate) fn add_block(&mut self, Seating { places, legs }: &Seating) {
+        let in_units = places.seats().iter().filter(|&&seat| self.layout.unit_of(seat).is_some());
+        in_units.for_each(|&seat| self.blocks.mark_taken(seat, *legs));
     }
 
     /// Reverses [`Occupants::add`].

@@ -34,7 +34,8 @@ use crate::seat_map::matching::{LayoutMatch, SeatMatch};
 use crate::seat_map::model::limits::MAX_RESEAT_WORK;
 use crate::seat_map::model::stored_wording::{NO_BLOCKED_SEAT, NO_ROOM, NO_STOP, NO_ZONE};
 use crate::seat_map::model::{
-    Attributes, Channel, Layout, Open, Places, Record, Refusal, TripPolicy, gate, stored_wording,
+    Attributes, Channel, Layout, Open, Places, Record, Refusal, Seating, TripPolicy, gate,
+    stored_wording,
 };
 use crate::seat_map::state::SeatMap;
 use crate::seat_map::state::revisions::map_legs;
@@ -110,6 +111,37 @@ impl<'a> Planner<'a> {
 
     pub(super) fn finish(self) -> Vec<Placed> {
         self.placed
+    }
+
+    /// Takes the places of the update's own block, which must be free.
+    pub(super) fn block(&mut self, block: &Seating) {
+        self.new.reserve("", &block.places, block.legs);
+        if let Some(units) = &mut self.units {
+            units.assign_block(block);
+        }
+    }
+
+    /// Like [`Planner::place`], beside places that were reserved without the planner. Those are
+    /// each given with the slot of their booking.
+    pub(super) fn place_beside(
+        &mut self,
+        slots: &[u32],
+        others: &[(u32, &Seating)],
+    ) -> Result<(), Refusal> {
+        let old = self.old;
+        if let Some(units) = &mut self.units {
+            for &(slot, Seating { places, legs }) in others {
+                units.assign(old.registry.record(slot), places.seats(), *legs);
+            }
+        }
+        self.place(slots)?;
+        // The seater can still exchange them.
+        if let Some(units) = &mut self.units {
+            for &(slot, Seating { places, legs }) in others {
+                units.withdraw(old.registry.record(slot), places.seats(), *legs);
+            }
+        }
+        Ok(())
     }
 
     /// Places the records on what is still free. Refuses to search for too many seats.

@@ -16,7 +16,7 @@ use proto::ids::{Legs, SeatNo, ZoneNo};
 
 use super::occupants::{Occupants, seat_count, units_of};
 use crate::seat_map::commands::selection::units;
-use crate::seat_map::model::{Attributes, Layout, Open, Record, rank_cost};
+use crate::seat_map::model::{Attributes, Layout, Open, Record, Seating, rank_cost};
 
 pub(crate) struct UnitSeating<'a> {
     pub(crate) old: &'a Occupants<'a>,
@@ -49,6 +49,10 @@ impl<'a> UnitSeating<'a> {
                 self.is_private[seat.index()] = true;
             }
         }
+    }
+
+    pub(crate) fn assign_block(&mut self, block: &Seating) {
+        self.new.add_block(block);
     }
 
     /// Frees assigned seats. Their units stay private.

@@ -25,7 +25,7 @@ use super::carried::{Carried, Loss, Passage, Reseated};
 use super::companions;
 use super::journey::Journey;
 use super::occupants::Occupants;
-use super::placement::{Movement, Placed};
+use super::placement::{Movement, Placed, Placement};
 use super::planner::{Planner, Task};
 use crate::seat_map::commands::displaced::booking::{self, Booking};
 use crate::seat_map::commands::displaced::ride::RouteChange;
@@ -227,7 +227,7 @@ impl<'a> Records<'a> {
             taken_over: BTreeSet::new(),
         };
         attempt.planner.place(&self.blocked_seats)?;
-        block.map_or(Ok(()), |block| reserve_block(&mut attempt.planner.new, block))?;
+        block.map_or(Ok(()), |block| reserve_block(&mut attempt.planner, block))?;
         let last_paid =
             groups.iter().rposition(|group| group.iter().any(|&(tier, _)| tier != Tier::Other));
         for (index, group) in groups.iter().enumerate() {
@@ -260,7 +260,10 @@ impl Attempt<'_> {
         let mut carried =
             Vec::from_iter(with_ride.into_iter().map(|slot| self.carry(slot, NO_ROOM)));
         let first_placed = self.planner.placed.len();
-        self.planner.place(&whole)?;
+        let others = self.carried.iter().chain(&carried).flat_map(|Carried { booking, .. }| {
+            booking.places.0.iter().map(|stretch| (booking.slot, stretch))
+        });
+        self.planner.place_beside(&whole, &Vec::from_iter(others))?;
         carried.extend(self.take_over(first_placed));
         let departed_stops = self.passage.route.new_departed;
         if !old.cancelled {
@@ -315,13 +318,7 @@ impl Attempt<'_> {
                     NO_STOP
                 }
                 Err(reason) if is_paid(record) => reason,
-                Ok(to)
-                    if to.movement == Movement::Reseated
-                        && is_paid(record)
-                        && self.gains_need(record, &to.places) =>
-                {
-                    NO_ROOM
-                }
+                Ok(to) if is_paid(record) && self.gains_need(record, to) => NO_ROOM,
                 _ => continue,
             };
             reasons.entry(record.booking()).or_insert(reason);
@@ -349,13 +346,20 @@ impl Attempt<'_> {
 
     /// Whether a party gets spare accessible seats. Without a stored ride, it would need them from
     /// then on.
-    fn gains_need(&self, record: &Record, new: &Places) -> bool {
+    fn gains_need(&self, record: &Record, to: &Placement) -> bool {
+        // In an edited hall, a seat that gets the mark is the one that was sold.
+        let seats = self.passage.layouts.seats;
+        let is_same_hall = seats.keeps_each_seat || seats.across_zones;
+        let has_other_seats = to.movement == Movement::Reseated || (to.is_move() && !is_same_hall);
+        if !has_other_seats {
+            return false;
+        }
         let accessible = |layout: &Layout, places: &Places| {
             let is_accessible =
                 |&&seat: &&_| layout.restrictions(seat).contains(Attributes::ACCESSIBLE);
             places.seats().iter().filter(is_accessible).count()
         };
-        accessible(self.passage.layouts.new, new)
+        accessible(self.passage.layouts.new, &to.places)
             > accessible(&self.passage.old.definition_of(record).layout, &record.places)
     }
 
@@ -400,7 +404,9 @@ fn waiting<'a>(passage: Passage<'_>, carried: &'a mut [Carried]) -> Vec<&'a mut 
 }
 
 /// Takes the places of the update's block. Only other blocks of seats have theirs by now.
-fn reserve_block(new: &mut SeatMap, Seating { places, legs }: &Seating) -> Result<(), Refusal> {
+fn reserve_block(planner: &mut Planner<'_>, block: &Seating) -> Result<(), Refusal> {
+    let Seating { places, legs } = block;
+    let new = &planner.new;
     if let Some(&seat) = places.seats().iter().find(|&&seat| !new.occupancy.is_free(seat, *legs)) {
         let blocking = [Blocking { seat, legs: *legs, state: Class::Blocked }][..].into();
         return Err(Refusal::SeatsTaken(Taken {
@@ -409,6 +415,6 @@ fn reserve_block(new: &mut SeatMap, Seating { places, legs }: &Seating) -> Resul
             alternatives: Default::default(),
         }));
     }
-    new.reserve("", places, *legs);
+    planner.block(block);
     Ok(())
 }

@@ -64,7 +64,8 @@ pub(super) fn settle(
             departed_stops: update.departed_stops,
             is_certain: update.keep_past_departures,
         };
-        keep_past_times(map, delay, new, &left)
+        let to_keep = stops_to_keep(map, delay, new, &left);
+        keep_times(map, new, to_keep)
     };
 
     let progress = new.route().progress(at);
@@ -110,11 +111,14 @@ fn settle_times(
     let still_left = departed_stops.map_or(left_before, |count| left_before.min(count as usize));
     // A trip that should have arrived can still be late.
     reports.carry_on(new, still_left.min(new.open.leg_count().into()), at);
-    reports.put_in_order(new);
-
     let is_certain = update.keep_past_departures || is_under_way(map, at);
-    let kept = keep_past_times(map, Delay { at, departed_stops, is_certain }, new, left);
-    // The times that were kept can be later than the new ones of the next stop.
+    // A raised departure can reopen a stop too. But a time that is then undone must raise no other.
+    let unordered = Arc::clone(&new.details);
+    reports.put_in_order(new);
+    let to_keep = stops_to_keep(map, Delay { at, departed_stops, is_certain }, new, left);
+    new.details = unordered;
+    let kept = keep_times(map, new, to_keep);
+
     reports.put_in_order(new);
     reports.check_order(new.route())?;
     Ok(kept)
@@ -130,14 +134,15 @@ fn is_under_way(map: &SeatMap, at: Timestamp) -> bool {
     has_left(0) && !has_left(last) && !is_open_ended_event
 }
 
-/// Undoes the new times of the stops that were left, as far as needed. Returns
-/// [`Departures::kept`].
-fn keep_past_times(map: &SeatMap, delay: Delay, new: &mut Redefinition, left: &[Pair]) -> u16 {
-    let Some(last) = left.iter().rposition(|stop| must_keep_times(map, delay, new, *stop)) else {
-        return 0;
-    };
-    keep_times(map, new, &left[..=last]);
-    left[last].new as u16 + 1
+/// The stops that were left, up to the last one that must keep its times.
+fn stops_to_keep<'a>(
+    map: &SeatMap,
+    delay: Delay,
+    new: &Redefinition,
+    left: &'a [Pair],
+) -> &'a [Pair] {
+    let last = left.iter().rposition(|stop| must_keep_times(map, delay, new, *stop));
+    last.map_or(&[], |last| &left[..=last])
 }
 
 /// Whether a delay would move the departure from a stop that was left into the future.
@@ -158,8 +163,9 @@ fn must_keep_times(map: &SeatMap, delay: Delay, new: &Redefinition, stop: Pair) 
     is_delay && is_moved && departure.is_some_and(|time| time > delay.at)
 }
 
-/// Gives the stops their old planned and expected times.
-fn keep_times(map: &SeatMap, new: &mut Redefinition, stops: &[Pair]) {
+/// Gives the stops their old planned and expected times. Returns [`Departures::kept`].
+fn keep_times(map: &SeatMap, new: &mut Redefinition, stops: &[Pair]) -> u16 {
+    let Some(last) = stops.last() else { return 0 };
     let open = Arc::make_mut(&mut new.open);
     let mut details = new.details.stops.clone();
     details.resize(open.stops.len(), StopDetails::default());
@@ -175,4 +181,5 @@ fn keep_times(map: &SeatMap, new: &mut Redefinition, stops: &[Pair]) {
         correction: new.details.correction,
         ..TripDetails::new(details, new.details.source_key.clone())
     });
+    last.new as u16 + 1
 }

@@ -90,7 +90,7 @@ impl Scope {
             && map.registry.records().any(|(_, record)| record.is_unseated());
         if map.has(gate::UPDATE_PLANS) && archives_early(map, new) {
             Self::Ends
-        } else if update.changes_occupants() || may_change_rides(map, &new.open, departures) {
+        } else if update.changes_occupants() || may_change_rides(map, new, departures) {
             Self::Places
         } else if !new.is_revision && !may_seat_again && keeps_records(map, &new.open) {
             Self::Keeps
@@ -162,8 +162,10 @@ impl UpdatePlan {
         let mut unit_changes = Vec::new();
         let mut displaced = BTreeSet::new();
         if map.has(gate::RESEAT_UNITS) {
-            let occupants = Occupants::none(&open.layout, open.leg_count());
-            unit_changes = unit_changes::find(map, occupants, new.policy, journey, &placements);
+            let mut occupants = Occupants::none(&open.layout, open.leg_count());
+            block.iter().for_each(|block| occupants.add_block(&block.seating));
+            unit_changes =
+                unit_changes::find(map, occupants, new.policy, journey, &placements, &bookings);
             displaced = waitlist::displaced(map, open, replaced);
         }
 
@@ -323,8 +325,9 @@ pub(crate) fn route_change<'a>(
     if !is_corrected && departures.reopened.is_empty() {
         old_departed = old_departed.max(map.departed_stops(at));
     }
+    let departed = [old_departed, progress.departed_stops].map(|it| map.unless_stranded(it));
     let stops = [&*map.open.stops, &*new.open.stops];
-    RouteChange::new(stops, mapping, new.layouts(), [old_departed, progress.departed_stops])
+    RouteChange::new(stops, mapping, new.layouts(), departed)
 }
 
 /// The places that are taken after the update, each with its channel and legs.
@@ -355,18 +358,21 @@ fn taken_places<'a>(
 }
 
 /// Whether an update that moves nobody else can lengthen a ride, or give a booking a place.
-fn may_change_rides(map: &SeatMap, new: &Open, departures: &Departures) -> bool {
+fn may_change_rides(map: &SeatMap, new: &Redefinition, departures: &Departures) -> bool {
     if !map.has(gate::DISPLACEMENT) {
         return false;
     }
-    if map.displaced.is_some() && map.open.layout != new.layout {
+    let seat_rules = |policy: TripPolicy| (policy.entitlements, policy.companion_needs_accessible);
+    let may_free_places =
+        map.open.layout != new.open.layout || seat_rules(map.policy) != seat_rules(new.policy);
+    if map.displaced.is_some() && may_free_places {
         return true;
     }
     let opens = |(was, is): (&Stop, &Stop)| {
         (!was.boarding && is.boarding) || (!was.alighting && is.alighting)
     };
     let adds_legs =
-        map.open.stops.iter().zip(&new.stops).any(opens) || !departures.reopened.is_empty();
+        map.open.stops.iter().zip(&new.open.stops).any(opens) || !departures.reopened.is_empty();
     adds_legs && map.registry.records().any(|(_, record)| record.differs_from_sale())
 }
 

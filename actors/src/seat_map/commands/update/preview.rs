@@ -135,7 +135,7 @@ impl SeatMap {
         let is_displaced =
             |it: &&Reseated| it.new.ride.as_ref().is_some_and(|ride| ride.is_displaced);
         let displaced = if plan.keeps_all {
-            let departed_stops = plan.departures.progress.departed_stops;
+            let departed_stops = self.unless_stranded(plan.departures.progress.departed_stops);
             let rides =
                 self.displaced_slots().filter_map(|it| self.registry.record(it).sold_ride());
             rides.filter(|ride| ride.is_displaced_after(departed_stops)).count()
@@ -220,7 +220,7 @@ impl SeatMap {
             legs: *legs,
             other_layout: None,
         };
-        let departed_stops = plan.departures.progress.departed_stops;
+        let departed_stops = self.unless_stranded(plan.departures.progress.departed_stops);
         let is_over = new.ride.as_ref().is_some_and(|ride| ride.is_over_after(departed_stops));
         let kept = KeptBooking {
             ride: new.ride.clone(),
