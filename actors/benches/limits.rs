@@ -29,7 +29,7 @@ const ROUNDS: usize = 7;
 const ENOUGH: Duration = Duration::from_millis(200);
 
 fn main() {
-    let sections: [(&str, fn()); 13] = [
+    let sections: [(&str, fn()); 14] = [
         ("release", releases),
         ("waitlist", waitlist),
         ("search", searches),
@@ -41,6 +41,7 @@ fn main() {
         ("history", history),
         ("companions", companions),
         ("swap", vehicle_swaps),
+        ("displaced", displaced),
         ("stadium", || whole_trip(stadium(), (0..SEATS).map(|seat| hold(&names([seat]))))),
         ("festival", || {
             let festival = Venue::new(with_floor(hall(1, 1, 1), MAX_ZONE_CAPACITY), 1);
@@ -405,6 +406,34 @@ fn vehicle_swaps() {
         "250 parties of 4, 1000 seats in rows of 2",
         &train,
         vehicle(renamed(hall(1000, 2, 1))),
+    );
+}
+
+/// A full train of 15 stops loses 30 % of its seats, and gets them back.
+fn displaced() {
+    const SEATS: u32 = 1000;
+    const LEGS: u16 = 14;
+    let mut train = Venue::new(hall(SEATS, 4, 1), LEGS);
+    let mut bookings = Vec::new();
+    for seat in 0..SEATS {
+        let change_at = 1 + (seat % 13) as u16;
+        for (from, to) in [(0, change_at), (change_at, LEGS)] {
+            let booking = train.ok(hold_on(&names([seat]), from, to));
+            train.ok(confirm(booking));
+            bookings.push(booking);
+        }
+    }
+    let smaller = displacing(&vehicle(hall(SEATS / 10 * 7, 4, 1)));
+    command("2,000 bookings on 1,000 seats: swap to 700", &train, smaller.clone());
+    train.ok(smaller);
+    command("cancel one, whose seat goes to another", &train, cancel(bookings[0], ""));
+    command("refuse a hold", &train, best(1, Attributes::NONE));
+    read("count the displaced", || train.map.displaced_totals(train.now));
+    command("swap back", &train, vehicle(hall(SEATS, 4, 1)));
+    command(
+        "cancel the trip, and keep the bookings",
+        &train,
+        cancel_trip_with(|it| it.displace = true),
     );
 }
 

@@ -97,7 +97,12 @@ pub(crate) fn as_seen(map: &SeatMap, body: CommandBody) -> CommandBody {
         | CommandBody::Block(_) => true,
         _ => matches!(
             body.manage(),
-            Some(Manage::JoinWaitlist(_) | Manage::SetClass(_) | Manage::SetClasses(_))
+            Some(
+                Manage::JoinWaitlist(_)
+                    | Manage::SetClass(_)
+                    | Manage::SetClasses(_)
+                    | Manage::Update(_)
+            )
         ),
     };
     if can_have_legs { body.if_names(map.trip().names_id()).unwrap() } else { body }
@@ -163,6 +168,47 @@ pub(crate) fn update(set: impl FnOnce(&mut Update)) -> CommandBody {
 
 pub(crate) fn forced(body: &CommandBody) -> CommandBody {
     edited(body, |update| update.force = true)
+}
+
+pub(crate) fn displacing(body: &CommandBody) -> CommandBody {
+    edited(body, |update| update.displace = true)
+}
+
+pub(crate) fn stop_patch(stop: &str, set: impl FnOnce(&mut StopPatch)) -> StopPatch {
+    let mut patch = StopPatch::default();
+    patch.stop = stop.into();
+    set(&mut patch);
+    patch
+}
+
+pub(crate) fn patch(stop: &str, set: impl FnOnce(&mut StopPatch)) -> CommandBody {
+    update(|update| update.stop_patches = vec![stop_patch(stop, set)])
+}
+
+/// A block for an update, on the whole trip.
+pub(crate) fn new_block(places: &str) -> NewBlock {
+    let mut block = NewBlock::default();
+    match places.parse() {
+        Ok(quantity) => {
+            block.zone = "floor".into();
+            block.quantity = quantity;
+        }
+        Err(_) => block.seats = places.split_whitespace().map(String::from).collect(),
+    }
+    block
+}
+
+pub(crate) fn other_zone(sold: &str, allowed: &str) -> OtherZone {
+    let mut zone = OtherZone::default();
+    zone.sold = sold.into();
+    zone.allowed = allowed.into();
+    zone
+}
+
+pub(crate) fn cancel_trip_with(set: impl FnOnce(&mut Cancellation)) -> CommandBody {
+    let mut cancellation = Cancellation::default();
+    set(&mut cancellation);
+    Manage::CancelTripWith(cancellation).into()
 }
 
 pub(crate) fn edited(body: &CommandBody, set: impl FnOnce(&mut Update)) -> CommandBody {

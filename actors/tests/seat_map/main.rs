@@ -2,14 +2,17 @@
 
 #![allow(clippy::unwrap_used)]
 
+mod bookings;
 mod cases;
 mod codec;
+mod disruption;
 mod inventory;
 mod layers;
 mod layouts;
 mod limits;
 mod pages;
 mod plan_check;
+mod promises;
 mod reference;
 mod replay;
 mod scripts;

@@ -5,18 +5,56 @@ use std::collections::BTreeSet;
 use proto::ids::{HoldId, Legs, SeatNo};
 use seatgrid_actors::seat_map::*;
 
-pub(crate) fn needs_force(plan: &UpdatePreview<'_>) -> bool {
-    plan.moves.iter().any(|one| one.to.is_err()) || plan.shrunk() > 0
+use crate::bookings::{self, Booking};
+
+/// Whether the update lacks a consent that its plan needs.
+pub(crate) fn is_refused(plan: &UpdatePreview<'_>, update: &Update) -> bool {
+    let has_losses = plan.moves.iter().any(|one| one.to.is_err()) || plan.shrunk() > 0;
+    has_losses && !update.force && !update.displace
 }
 
-pub(crate) fn assert_follows(plan: &UpdatePreview<'_>, before: &SeatMap, after: &SeatMap) {
+pub(crate) fn assert_follows(
+    plan: &UpdatePreview<'_>,
+    update: &Update,
+    [before, after]: [&SeatMap; 2],
+) {
     assert_eq!(*after.trip(), plan.trip);
-    for old in before.view().live() {
-        check_record(plan, &old, [before, after]);
+    let [old, new] = [before, after].map(bookings::of);
+    let mut kept_records = BTreeSet::new();
+    for one in &plan.moves {
+        let Some(kept) = &one.kept else { continue };
+        let id = one.from.hold.id;
+        check_kept(kept, &old[&id], new.get(&id));
+        kept_records.extend(
+            old[&id].records.iter().chain(new.get(&id).into_iter().flat_map(|it| &it.records)),
+        );
     }
+    let mut lifted = 0;
+    for old in before.view().live().iter().filter(|old| !kept_records.contains(&old.id)) {
+        let is_listed = plan.moves.iter().any(|one| one.from.hold.id == old.id);
+        if !is_listed && after.view().hold(old.id).unwrap().state == HoldState::Unblocked {
+            lifted += 1;
+        } else {
+            check_record(plan, old, [before, after]);
+        }
+    }
+    assert_eq!(lifted, update.unblock.len());
     check_channels(plan, before, after);
     check_classes(plan, before, after);
     check_waitlist(plan, before, after);
+    check_new_records(plan, update, [before, after], &kept_records);
+}
+
+/// A booking that the plan lists as a whole has exactly the ride and places that are listed.
+fn check_kept(kept: &KeptBooking, old: &Booking, new: Option<&Booking>) {
+    let Some(new) = new else { return assert!(kept.ends_if_forced, "{old:?} has ended") };
+    assert_eq!((new.state, &new.buyer, new.fence), (old.state, &old.buyer, old.fence));
+    assert_eq!(new.ride.as_ref(), kept.ride.as_ref());
+    let places = |one: &SeatSegment| match one.standing {
+        Some((zone, count)) => Places::Quantity { zone, count },
+        None => Places::Seats(one.seats.clone()),
+    };
+    assert_eq!(new.segments, Vec::from_iter(kept.segments.iter().map(|it| (it.legs, places(it)))));
 }
 
 fn check_record(plan: &UpdatePreview<'_>, old: &HoldView, [before, after]: [&SeatMap; 2]) {
@@ -138,7 +176,7 @@ pub(crate) fn classes(map: &SeatMap) -> Vec<FareClass> {
     statuses.iter().map(|status| status.class.clone()).collect()
 }
 
-/// The parties keep their order, and offers are the only new records.
+/// The parties keep their order.
 fn check_waitlist(plan: &UpdatePreview<'_>, before: &SeatMap, after: &SeatMap) {
     let party = |it: &WaitlistEntry| (it.join.hold, it.position, it.join.request.quantity);
     let stays = |entry: &&WaitlistEntry| plan.waitlist.iter().all(|one| one.entry != *entry);
@@ -146,12 +184,25 @@ fn check_waitlist(plan: &UpdatePreview<'_>, before: &SeatMap, after: &SeatMap) {
         Vec::from_iter(after.waitlist().iter().map(party)),
         Vec::from_iter(before.waitlist().iter().filter(stays).map(party))
     );
+}
+
+/// Offers and the update's own block are the only new records.
+fn check_new_records(
+    plan: &UpdatePreview<'_>,
+    update: &Update,
+    [before, after]: [&SeatMap; 2],
+    kept_records: &BTreeSet<HoldId>,
+) {
     let [old, new] =
         [before, after].map(|map| BTreeSet::from_iter(map.view().live().iter().map(|it| it.id)));
     // An unseated record that gets places again is not new.
     let old = &old | &plan.moves.iter().map(|one| one.from.hold.id).collect();
+    let old = &old | kept_records;
     let offers = plan.waitlist.iter().filter(|one| one.drop_reason.is_none());
-    assert_eq!(&new - &old, offers.map(|one| one.entry.join.hold).collect());
+    let is_block = |id: &HoldId| after.view().hold(*id).unwrap().state == HoldState::Blocked;
+    let (blocks, holds): (BTreeSet<_>, BTreeSet<_>) = (&new - &old).into_iter().partition(is_block);
+    assert_eq!(holds, offers.map(|one| one.entry.join.hold).collect());
+    assert_eq!(blocks.len(), usize::from(update.block.is_some()));
 }
 
 /// The zone, name and restrictions of each seat, or the zone of general admission.
@@ -176,13 +227,14 @@ fn places(
 
 /// The times at both ends of the whole ride. Generated stops have only departure times.
 fn times(map: &SeatMap, hold: HoldId) -> [Option<u64>; 2] {
-    let HoldDetails { hold, segments, .. } = map.hold_details(hold).unwrap();
+    let HoldDetails { hold, segments, ride, .. } = map.hold_details(hold).unwrap();
     let [first, last]: [Legs; 2] =
         [segments.first(), segments.last()].map(|it| it.map_or(hold.legs, |it| it.legs));
-    [first.from(), last.to()].map(usize::from).map(|stop| {
-        match map.trip_details().stop(stop).expected_departure_ms {
+    let served = ride.and_then(|ride| ride.legs());
+    served.map_or([first.from(), last.to()], |legs| [legs.from(), legs.to()]).map(usize::from).map(
+        |stop| match map.trip_details().stop(stop).expected_departure_ms {
             0 => map.trip().stops[stop].departs_at.map(|at| at.as_unix_ms()),
             expected => Some(expected),
-        }
-    })
+        },
+    )
 }

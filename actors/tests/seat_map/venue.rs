@@ -129,8 +129,13 @@ impl Venue {
     }
 
     pub(crate) fn apply(&mut self, command: &Command) -> Outcome {
+        let position = self.next_position();
+        self.map.apply(self.now, position, command)
+    }
+
+    pub(crate) fn next_position(&mut self) -> LogPosition {
         self.counter += 1;
-        self.map.apply(self.now, position(self.counter), command)
+        position(self.counter)
     }
 
     pub(crate) fn run(&mut self, body: CommandBody) -> Outcome {

@@ -117,6 +117,51 @@ fn v4_fixture() -> (Trip, Vec<(&'static str, Command)>) {
     (trip, commands)
 }
 
+/// A trip with a booking in another zone, a shortened one and one that lacks a place, and the
+/// commands of cluster version 8.
+fn v8_fixture() -> (Trip, Vec<(&'static str, Command)>) {
+    let mut trip = Trip::new(rows(["A/a B C"]));
+    trip.settings.version = ClusterVersion::V8;
+    let party = trip.book(hold("A B"));
+    trip.book(hold_on("C", 0, 1));
+    let old_block = trip.ok(block("1"));
+    let every_field = patch("B", |patch| {
+        patch.index = Some(1);
+        patch.arrival_ms = Some(2 * HOUR_MS - 1);
+        patch.departure_ms = Some(2 * HOUR_MS + 1);
+        patch.expected_arrival_ms = Some(2 * HOUR_MS + 2);
+        patch.expected_departure_ms = Some(2 * HOUR_MS + 3);
+        patch.platform = Some("4".into());
+        patch.boarding = Some(false);
+        patch.alighting = Some(true);
+    });
+    let broken_seats = update(|update| {
+        let block = update.block.insert(new_block("A C"));
+        block.to = 1;
+        block.note = "broken".into();
+        update.unblock = vec![old_block];
+        update.other_zones = vec![other_zone("main", "floor")];
+    });
+    let last_stop_closed = patch("C", |patch| patch.alighting = Some(false));
+    let displace_trip = cancel_trip_with(|cancellation| {
+        cancellation.guard.incarnation = Some(3);
+        cancellation.ran = Some(true);
+        cancellation.displace = true;
+    });
+    let commands = [
+        ("update-patch", every_field),
+        ("update-block", displacing(&broken_seats)),
+        ("update-block-standing", update(|update| update.block = Some(new_block("2")))),
+        ("update-displace", displacing(&last_stop_closed)),
+        ("cancel-if-revision", cancel(party, "1").if_revision(9).unwrap()),
+        ("transfer-if-revision", transfer(party, "bob").if_revision(9).unwrap()),
+        ("displace-trip", displace_trip),
+    ];
+    let commands = commands.map(|(name, body)| (name, trip.command(body))).to_vec();
+    commands[..4].iter().for_each(|(_, command)| drop(trip.send(command).unwrap()));
+    (trip, commands)
+}
+
 /// `UPDATE_GOLDEN=1` rewrites the file.
 #[test]
 fn encodings_and_derived_ids_are_stable() {
@@ -176,6 +221,11 @@ fn encodings_and_derived_ids_are_stable() {
         line(name, &codec::encode_command(&command, codec::Layouts::Inline));
     }
     line("closed-state", &codec::encode_state(&trip.map));
+    let (trip, commands) = v8_fixture();
+    for (name, command) in commands {
+        line(name, &codec::encode_command(&command, codec::Layouts::Inline));
+    }
+    line("displaced-state", &codec::encode_state(&trip.map));
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/seat_map/cases/golden.txt");
     if std::env::var_os("UPDATE_GOLDEN").is_some() {
         std::fs::write(path, &text).unwrap();
@@ -201,6 +251,7 @@ fn damaged_input_is_rejected_or_keeps_the_invariants() {
         super::travel::fixture(),
         super::layout_files::fixture(),
         super::load::fixture(),
+        v8_fixture(),
     ] {
         damage(trip, commands);
     }

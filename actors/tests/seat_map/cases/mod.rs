@@ -1,9 +1,10 @@
-//! Scenarios for the rules of cluster versions 3 to 7.
+//! Scenarios for the rules of cluster versions 3 to 8.
 
 mod after_close;
 mod availability;
 mod channels;
 mod closed;
+mod displacement;
 mod encodings;
 mod enquiries;
 mod guards;
@@ -17,6 +18,7 @@ mod retries;
 mod sale_rules;
 mod seating;
 mod selection;
+mod stop_patches;
 mod stops;
 mod travel;
 mod trip;

@@ -11,7 +11,7 @@ use seatgrid_actors::seat_map::*;
 use super::trip::Trip;
 use super::vehicle_swaps::mapped;
 use crate::layouts::rows;
-use crate::plan_check::{assert_follows, classes, needs_force};
+use crate::plan_check::{assert_follows, classes, is_refused};
 use crate::venue::commands::*;
 
 const V4: ClusterVersion = ClusterVersion::V4;
@@ -50,7 +50,7 @@ pub(crate) fn apply(trip: &mut Trip, body: &CommandBody) -> bool {
     let mut before = trip.map.clone();
     before.configure(trip.settings);
     let plan = before.preview(update).unwrap();
-    let force = needs_force(&plan);
+    let force = is_refused(&plan, update);
     if force {
         trip.refuses(body.clone(), "BOOKINGS_AFFECTED");
     }
@@ -59,7 +59,7 @@ pub(crate) fn apply(trip: &mut Trip, body: &CommandBody) -> bool {
         it.if_plan = plan.plan_id;
     }));
     assert_eq!((moved + ended) as usize, plan.moves.len());
-    assert_follows(&plan, &before, &trip.map);
+    assert_follows(&plan, update, [&before, &trip.map]);
     force
 }
 

@@ -36,23 +36,23 @@ fn expected_late(minutes: u64) -> CommandBody {
     })
 }
 
-fn corrected(departed_stops: u32) -> CommandBody {
+pub(super) fn corrected(departed_stops: u32) -> CommandBody {
     update(|update| update.departed_stops = Some(departed_stops))
 }
 
 impl Trip {
-    fn set_clock(&mut self, hour: u64, minute: u64) {
+    pub(super) fn set_clock(&mut self, hour: u64, minute: u64) {
         self.now_ms = hour * HOUR_MS + minute * MINUTE_MS;
         self.ok(CommandBody::Expire);
     }
 
-    fn departed_stops(&mut self) -> u16 {
+    pub(super) fn departed_stops(&mut self) -> u16 {
         self.map.configure(self.settings);
         self.map.progress(Timestamp::from_unix_ms(self.now_ms)).unwrap().departed_stops
     }
 
     #[track_caller]
-    fn receipt(&mut self, body: CommandBody) -> Receipt {
+    pub(super) fn receipt(&mut self, body: CommandBody) -> Receipt {
         let Reply::Managed(receipt) = self.run(body).unwrap() else { panic!("no receipt") };
         receipt
     }

@@ -289,3 +289,33 @@ fn the_length_is_bounded_and_shorter_for_a_large_layout() {
     trip.ok(vehicle(large));
     assert_eq!(trip.map.waitlist().len(), large_limit);
 }
+
+#[test]
+fn a_limit_per_buyer_keeps_the_parties_that_joined_without_a_buyer_id() {
+    let anonymous = |number: u64, zone: &str| {
+        join(number, |join| {
+            join.request.buyer = buyer("");
+            join.request.zone = Some(ZoneRef::Name(zone.into()));
+        })
+    };
+    let limited = |version: ClusterVersion| {
+        let mut trip = Trip::new(rows(["A"]));
+        trip.settings.version = version;
+        let bookings = [hold("A"), hold("10")].map(|it| trip.book(it));
+        trip.ok(anonymous(0, "main"));
+        trip.ok(anonymous(1, "floor"));
+        trip.ok(rules(|rules, _| rules.max_seats_per_buyer = 4));
+        (trip, bookings)
+    };
+    assert!(limited(ClusterVersion::V7).0.map.waitlist().is_empty());
+
+    let (mut trip, bookings) = limited(ClusterVersion::V8);
+    assert_eq!(trip.map.waitlist().len(), 2);
+    trip.refuses(anonymous(2, "main"), "BUYER_REQUIRED");
+    for (number, (booking, places)) in (0..).zip(bookings.into_iter().zip(["A", "1"])) {
+        trip.ok(cancel(booking, ""));
+        trip.ok(confirm(entry_id(number)));
+        assert_eq!(trip.places(entry_id(number)), places);
+    }
+    trip.refuses(anonymous(3, "floor"), "BUYER_REQUIRED");
+}

@@ -293,7 +293,8 @@ impl World {
         let old = &self.scene.open.layout;
         update(|update| {
             update.force = !dice.one_in(4);
-            match dice.below(5) {
+            update.displace = dice.one_in(3);
+            match dice.below(6) {
                 0 => {
                     let mut new = stops("ABCDEFG").into_vec();
                     new[3].boarding = !dice.one_in(3);
@@ -309,6 +310,7 @@ impl World {
                     }
                     update.layout = Some(new);
                 }
+                2 => update.block = Some(new_block(&dice.pick(old.seats()).unwrap().name)),
                 _ => {
                     let (rules, policy) = update.rules.insert(Default::default());
                     rules.max_seats_per_buyer = dice.below(2) * 1000;

@@ -15,6 +15,7 @@ mod world;
 
 use std::collections::BTreeMap;
 
+pub(crate) use generate::Dice;
 use world::World;
 
 const SEEDS: u64 = 60;

@@ -80,10 +80,12 @@ impl World {
 
     /// A sweep reports exactly the parts that are due and pinned, or that outlast an intent's timer.
     pub(crate) fn check_stalled(&self, swept: &SeatMap) {
-        let holds = self.scene.records.values().map(|record| &record.hold);
+        // A payment that is displaced occupies nothing, so the scene does not have it.
+        let records = self.venue.map.list_holds(&HoldFilter::default(), usize::MAX);
+        let holds = records.iter().map(|record| &record.hold);
         let due = holds.filter(|hold| {
             let is_over = hold.state.can_expire() && hold.expires_at <= swept.clock();
-            let mark = self.scene.records[&hold.id].options.bundle.as_ref();
+            let mark = self.venue.map.view().hold_options(hold.id).bundle;
             let asks =
                 mark.is_some_and(|it| (1..=swept.clock().as_unix_ms()).contains(&it.check_at_ms));
             if is_over { self.is_pinned(hold.id) } else { asks }

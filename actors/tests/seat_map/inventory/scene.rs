@@ -1,6 +1,6 @@
 //! The live records of a trip, and brute-force answers about its seats.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -8,6 +8,7 @@ use proto::ids::{HoldId, Legs, SeatNo, ZoneNo};
 use seatgrid_actors::seat_map::*;
 
 use super::classes::Classes;
+use crate::bookings;
 use crate::venue::legs;
 
 /// Numbers of places, by the name of their zone.
@@ -23,6 +24,8 @@ pub(crate) struct Record {
     pub(crate) options: HoldOptions,
     pub(crate) zones: ZoneCounts,
     pub(crate) segments: Vec<SeatSegment>,
+    /// Whether its places differ from what was sold.
+    pub(crate) has_ride: bool,
 }
 
 pub(crate) struct Scene {
@@ -31,6 +34,8 @@ pub(crate) struct Scene {
     pub(crate) now_ms: u64,
     pub(crate) classes: Classes,
     pub(crate) records: BTreeMap<HoldId, Record>,
+    /// All live holds and bookings, including those without a place.
+    pub(crate) bookings: BTreeSet<HoldId>,
     pub(crate) waitlist: Vec<Join>,
     /// The legs and state of each seat's owners.
     owners: Vec<Vec<(Legs, HoldState)>>,
@@ -59,17 +64,20 @@ impl Scene {
             now_ms,
             classes: classes.clone(),
             records: BTreeMap::new(),
+            bookings: bookings::of(map).into_keys().collect(),
             owners: vec![Vec::new(); map.layout().seats().len()],
             waitlist: map.waitlist().iter().map(|entry| entry.join.clone()).collect(),
             channel: channels.find(|channel| now_ms < channel.release_at_ms).cloned(),
         };
         for HoldView { id, .. } in map.view().live() {
-            let HoldDetails { hold, options, segments, .. } = map.hold_details(id).unwrap();
+            let HoldDetails { hold, options, segments, ride, .. } = map.hold_details(id).unwrap();
             for seat in hold.places.seats() {
                 scene.owners[seat.index()].push((hold.legs, hold.state));
             }
             let zones = scene.zones_of(&hold.places);
-            scene.records.insert(id, Record { hold, options, zones, segments });
+            scene
+                .records
+                .insert(id, Record { hold, options, zones, segments, has_ride: ride.is_some() });
         }
         scene
     }

@@ -11,7 +11,8 @@ use super::classes::{Classes, Entry};
 use super::generate::{self, Dice};
 use super::parts::Stage;
 use super::scene::{Record, Scene, each_leg};
-use crate::plan_check::{assert_follows, needs_force};
+use crate::plan_check::{assert_follows, is_refused};
+use crate::promises;
 use crate::store::Store;
 use crate::venue::*;
 
@@ -107,6 +108,7 @@ impl World {
         }
         let after = Scene::of(&self.venue.map, &classes);
         self.check_retry(&command, &outcome, &after);
+        promises::assert_kept(&swept.map, &command.body, &self.venue.map);
         if is_new {
             self.judge(&command, &outcome, [&before, &after]);
             self.check_plan(&swept.map, &command.body, &outcome);
@@ -205,9 +207,9 @@ impl World {
     fn check_plan(&self, before: &SeatMap, body: &CommandBody, outcome: &Outcome) {
         let Some(Manage::Update(update)) = body.manage() else { return };
         let Ok(plan) = before.preview(update) else { return assert!(outcome.is_err()) };
-        assert_eq!(code(outcome) == "BOOKINGS_AFFECTED", needs_force(&plan) && !update.force);
+        assert_eq!(code(outcome) == "BOOKINGS_AFFECTED", is_refused(&plan, update));
         if outcome.is_ok() {
-            assert_follows(&plan, before, &self.venue.map);
+            assert_follows(&plan, update, [before, &self.venue.map]);
             self.note("plan: class", !plan.classes.is_empty());
             self.note("plan: unit", !plan.units.is_empty());
             self.note("plan: dropped party", plan.waitlist_dropped > 0);
@@ -245,8 +247,11 @@ impl World {
         self.check_enquiry(map, self.trace.len(), rides[self.trace.len() * 7 % rides.len()]);
         self.check_waitlist(after);
         self.check_segments(map, before, after);
-        for (id, record) in after.records.iter().filter(|(id, _)| !before.records.contains_key(id))
-        {
+        // Class limits do not apply to the places that a displaced booking gets.
+        let is_new = |one: &Record| {
+            !before.bookings.contains(&one.options.split_of().unwrap_or(one.hold.id))
+        };
+        for (id, record) in after.records.iter().filter(|(_, one)| is_new(one)) {
             for entry in after.entries(&record.options.fare_class) {
                 let is_within = after.admits(entry, record.hold.legs, 0);
                 assert!(is_within || is_override || entry.share(&record.zones) == 0, "{record:?}");
@@ -299,7 +304,12 @@ impl World {
     }
 
     fn check_segments(&self, map: &SeatMap, before: &Scene, after: &Scene) {
-        for (id, was) in before.records.iter().filter(|(_, one)| !one.segments.is_empty()) {
+        // The segments of a booking with a ride can have any form. `crate::promises` judges them.
+        let has_ride = |one: &Record| {
+            one.has_ride || map.hold_details(one.segments[0].hold).unwrap().ride.is_some()
+        };
+        let splits = before.records.iter().filter(|(_, one)| !one.segments.is_empty());
+        for (id, was) in splits.filter(|(_, one)| !has_ride(one)) {
             let state = |id| map.view().hold(id).unwrap().state;
             let first = &was.segments[0];
             let last = was.segments.last().unwrap();
@@ -316,7 +326,7 @@ impl World {
             }
             self.note(&format!("split: {:?}", state(*id)), state(*id) != was.hold.state);
         }
-        for record in after.records.values() {
+        for record in after.records.values().filter(|record| !record.has_ride) {
             let shared = |Record { hold, options, zones, .. }: &Record| {
                 let class = options.fare_class.clone();
                 (hold.state, hold.expires_at, hold.buyer.clone(), class, zones.clone())

@@ -47,8 +47,11 @@ impl Consumer {
             WaitlistOffered | WaitlistLeft | WaitlistDropped => {
                 self.waiting.retain(|&other| Some(other) != hold);
             }
-            // Only an unseated record has changes without places.
-            _ if one.change.places.count() == 0 => assert!(one.options.is_unseated()),
+            // Such a change has no effect on the occupancy. It is that of an unseated record, or the
+            // cancel of some of a party whose swaps have reported the places.
+            _ if one.change.places.count() == 0 => {
+                assert!(one.options.is_unseated() || kind == Cancelled)
+            }
             _ => self.change_owner(one),
         }
     }

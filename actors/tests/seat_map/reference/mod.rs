@@ -5,7 +5,7 @@ mod access;
 mod canonical;
 mod choice;
 mod commands;
-mod consumer;
+pub(crate) mod consumer;
 mod dedup;
 mod fit;
 mod item;
@@ -17,7 +17,9 @@ mod names;
 mod plans;
 mod restore;
 mod restore_cases;
+mod restore_events;
 mod restore_reversal;
+mod restore_rides;
 mod restore_rig;
 mod restore_rights;
 mod rules;
@@ -208,7 +210,16 @@ fn run(
         twin.configure(settings);
         let command = &step.command(index, &map, &sent, settings.version);
         if let Some(Manage::Update(update)) = command.body.manage() {
-            model.expect(expired(&map, at, pos).preview(update).unwrap());
+            let before = expired(&map, at, pos);
+            let plan = before.preview(update).unwrap();
+            // The model has neither rides nor past legs. `crate::disruption` and `travel.rs` do.
+            let has_left = |map: &SeatMap| map.progress(at).is_some_and(|it| it.departed_stops > 0);
+            let is_under_way = has_left(&before)
+                || plan.departures.as_ref().is_some_and(|it| it.progress.departed_stops > 0);
+            if is_under_way || plan.moves.iter().any(|one| one.kept.is_some()) {
+                break;
+            }
+            model.expect(plan);
         }
         if command.body.manage().is_some() || !map.waitlist().is_empty() {
             model.offers = grants(&map, at, pos, command);
@@ -301,6 +312,14 @@ proptest! {
     }
 
     #[test]
+    fn version_8_matches_the_model_while_every_booking_has_its_places(
+        setting in setting(),
+        steps in prop::collection::vec(prop_oneof![3 => step(), 1 => waitlist_step()], 1..60),
+    ) {
+        run(&setting, &steps, 0, 0, ClusterVersion::V8);
+    }
+
+    #[test]
     fn an_update_does_only_what_its_plan_and_the_feed_say(
         setting in setting(),
         steps in prop::collection::vec(
@@ -339,6 +358,14 @@ proptest! {
         story in restore::story(),
     ) {
         restore::run(&setting, &steps, &story);
+    }
+
+    #[test]
+    fn a_restore_keeps_and_seats_the_bookings_that_were_displaced(
+        events in prop::collection::vec(restore_events::event(), 15..45),
+        story in restore::story(),
+    ) {
+        restore::run_disruptions(&events, &story);
     }
 
     #[test]

@@ -27,6 +27,8 @@ pub(crate) struct Model {
     pub(crate) v4: bool,
     pub(crate) v5: bool,
     pub(crate) v8: bool,
+    /// Whether the hold that is being decided needs no buyer id, because its party is waiting.
+    pub(crate) waives_buyer_id: bool,
     /// The name of the first stop that had each index.
     pub(crate) first_stops: Vec<Box<str>>,
     /// Whether an index has since passed to another stop, or has come back after it was removed.
@@ -64,6 +66,7 @@ impl Model {
             v4: false,
             v5: false,
             v8: false,
+            waives_buyer_id: false,
             allocations: Vec::new(),
             policy: TripPolicy::default(),
             channels: Vec::new(),

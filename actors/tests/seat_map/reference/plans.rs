@@ -9,8 +9,11 @@ use seatgrid_actors::seat_map::*;
 use super::commands::{START_MS, Setting, Step, command_id};
 use super::consumer::Consumer;
 use super::{consume, expired, replay};
-use crate::plan_check::{assert_follows, needs_force};
+use crate::bookings;
+use crate::plan_check::{assert_follows, is_refused};
+use crate::promises;
 use crate::store::Store;
+use crate::venue::commands::{new_block, other_zone, stop_patch};
 
 pub(crate) fn run(setting: &Setting, steps: &[(Step, u64)], version: ClusterVersion) {
     let mut at = Timestamp::from_unix_ms(START_MS);
@@ -43,9 +46,13 @@ pub(crate) fn run(setting: &Setting, steps: &[(Step, u64)], version: ClusterVers
             if version >= gate::LAYOUT_FILES && bits >> 47 & 1 == 1 {
                 update.layout_file = update.layout.as_ref().map(|it| FileHash::of(&it.digest().0));
             }
-            plan = before.preview(update).ok().map(|plan| (plan, update.force));
-            update.if_plan = plan.as_ref().and_then(|(plan, _)| plan.plan_id);
+            if version >= gate::DISPLACEMENT {
+                vary_occupants(update, &before, bits.reverse_bits().rotate_right(17));
+            }
+            plan = before.preview(update).ok();
+            update.if_plan = plan.as_ref().and_then(|plan| plan.plan_id);
         }
+        let _report = bookings::Report { before: &before, command: &command };
         let mut twin = store.restored(&map);
         twin.configure(version.into());
         let outcome = consume(&mut consumer, &mut map, |map| map.apply(at, pos, &command));
@@ -58,13 +65,16 @@ pub(crate) fn run(setting: &Setting, steps: &[(Step, u64)], version: ClusterVers
             break;
         }
         consumer.assert_equals(&map);
-        if let Some((plan, force)) = plan {
-            assert_eq!(outcome.is_ok(), force || !needs_force(&plan), "{outcome:?}");
+        if version >= gate::DISPLACEMENT {
+            promises::assert_kept(&before, &command.body, &map);
+        }
+        if let (Some(plan), Some(Manage::Update(update))) = (plan, command.body.manage()) {
+            assert_eq!(outcome.is_err(), is_refused(&plan, update), "{outcome:?}");
             if outcome.is_ok() {
-                assert_follows(&plan, &before, &map);
+                assert_follows(&plan, update, [&before, &map]);
             }
         }
-        sent.push(command);
+        sent.push(command.clone());
     }
 }
 
@@ -104,6 +114,27 @@ pub(crate) fn vary(update: &mut Update, old: &Layout, mut bits: u64) {
             _ => {}
         }
         update.stop_details.push(details);
+    }
+}
+
+/// Adds the consent and the changes of cluster version 8.
+fn vary_occupants(update: &mut Update, map: &SeatMap, bits: u64) {
+    let field = |index: u32| (bits >> (4 * index) & 15) as usize;
+    update.displace = field(0) < 8;
+    if field(1) < 3 {
+        update.block = Some(new_block(&format!("S{}", field(2) % 10)));
+    }
+    let blocks = map.view().live().into_iter().filter(|it| it.state == HoldState::Blocked);
+    update.unblock.extend(blocks.map(|it| it.id).nth(field(3)));
+    let zone = ["main", "floor", "first"].get(field(4));
+    update.other_zones.extend(zone.map(|zone| other_zone("", zone)));
+    if update.stops.is_none() && field(5) < 4 {
+        let name = &map.trip().stops[field(5) % 2].name;
+        update.stop_patches.push(stop_patch(name, |patch| match field(6) % 3 {
+            0 => patch.boarding = Some(false),
+            1 => patch.alighting = Some(false),
+            _ => patch.expected_departure_ms = Some(START_MS + field(7) as u64 * 10_000),
+        }));
     }
 }
 

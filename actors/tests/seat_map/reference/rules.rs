@@ -111,7 +111,7 @@ impl Model {
             return Ok(());
         }
         if buyer.is_anonymous() {
-            return Err(Refusal::BuyerRequired);
+            return if self.waives_buyer_id { Ok(()) } else { Err(Refusal::BuyerRequired) };
         }
         let theirs = self.live().filter(|item| item.buyer == *buyer);
         let has = theirs.map(|item| item.places.count()).sum::<u32>();

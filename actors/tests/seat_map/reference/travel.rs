@@ -15,6 +15,7 @@ use super::restore_rig::Rig;
 use crate::layouts::rows;
 use crate::plan_check::assert_follows;
 use crate::venue::commands::*;
+use crate::{bookings, promises};
 
 const STOPS: &str = "ABCDE";
 const SEATS: u8 = 6;
@@ -92,6 +93,15 @@ struct Booking {
     seats: Vec<String>,
     /// Whether its last segment is.
     is_unseated: bool,
+    is_standing: bool,
+    /// Whether its places differ from what was sold.
+    has_ride: bool,
+}
+
+impl Booking {
+    fn is_served(&self) -> bool {
+        self.from < self.to
+    }
 }
 
 struct Model {
@@ -114,6 +124,7 @@ pub(crate) fn run(events: &[Event]) {
     for event in events {
         model.apply(event);
         model.check_progress();
+        promises::assert_no_usable_place(model.rig.map(), model.rig.now, &|_, _| Vec::new());
     }
     model.check_deletion_is_undone();
 }
@@ -255,38 +266,58 @@ impl Model {
         let map = self.rig.map().clone();
         let before = self.bookings();
         let plan = map.preview_at(self.rig.now, given).unwrap();
-        self.rig.ok(edited(&forced(body), |update| update.if_plan = plan.plan_id));
-        assert_follows(&plan, &map, self.rig.map());
+        // Some updates keep the bookings that get no place.
+        let displace = self.rig.index % 4 < 2;
+        let body = edited(&forced(body), |update| {
+            update.if_plan = plan.plan_id;
+            update.displace = displace;
+        });
+        self.rig.ok(body.clone());
+        promises::assert_step(&map, &body, self.rig.map());
+        assert_follows(&plan, given, [&map, self.rig.map()]);
 
         let after = self.bookings();
         let departed = self.departed_stops();
         let last = self.times.len() - 1;
         let mut on_board = Vec::new();
-        for (id, was) in &before {
+        for (id, was) in before.iter().filter(|(_, was)| was.is_served()) {
             let is = after.get(id);
             let to = was.to.min(last);
+            let has_arrived = was.to < usize::from(map.departed_stops(self.rig.now));
+            if has_arrived && was.to > last {
+                // It has lost its destination afterwards, and is not shortened for that.
+                assert!(is.is_some(), "a ride that is over stays");
+                continue;
+            }
             if was.to < departed {
                 let is = is.expect("a ride that is over stays");
-                assert_eq!((is.from, is.to, &is.seats), (was.from, was.to, &was.seats));
+                assert_eq!((is.from, is.to), (was.from, was.to));
+                assert!(is.seats == was.seats || was.has_ride, "{was:?} is {is:?}");
             } else if was.from < departed && to >= departed {
-                on_board.push((was, is));
+                assert!(is.is_some(), "{was:?} is on board");
+                on_board.push((*id, was.is_standing));
             }
-            if let Some(is) = is {
-                assert!(!is.is_unseated || is.to < departed, "{is:?} needs a place");
+            if let Some(is) = is.filter(|_| was.from < to) {
+                assert!(!is.is_unseated || is.to < departed || is.has_ride, "{is:?} needs a place");
                 assert_eq!((is.from, is.to), (was.from, to));
             }
         }
-        self.check_on_board(&on_board);
+        self.check_on_board(&on_board, departed as u16);
     }
 
-    /// No passenger on board loses a place while the vehicle has one for each of them.
-    fn check_on_board(&self, on_board: &[(&Booking, Option<&Booking>)]) {
-        let layout = self.rig.map().layout();
+    /// No passenger on board lacks a place while the vehicle has one for each of them.
+    fn check_on_board(&self, on_board: &[(HoldId, bool)], departed_stops: u16) {
+        let Some(leg) = departed_stops.checked_sub(1).filter(|_| !on_board.is_empty()) else {
+            return;
+        };
+        let map = self.rig.map();
+        let all = bookings::of(map);
         for (zone, is_standing) in [("main", false), ("floor", true)] {
-            let own = on_board.iter().filter(|(was, _)| was.seats.is_empty() == is_standing);
-            let capacity = layout.capacity(layout.zone_named(zone).unwrap()) as usize;
-            let remaining = own.clone().filter(|(_, is)| is.is_some()).count();
-            assert_eq!(remaining, own.count().min(capacity), "{on_board:?}");
+            let own = on_board.iter().filter(|booking| booking.1 == is_standing);
+            let counts = map.view().zone(map.layout().zone_named(zone).unwrap(), leg);
+            let seated = own.clone().filter(|(id, _)| all[id].lacking_on(leg) == 0).count();
+            let capacity = (counts.capacity - counts.blocked) as usize;
+            assert_eq!(seated, own.count().min(capacity), "{}", bookings::describe(map));
         }
     }
 
@@ -323,15 +354,34 @@ impl Model {
         let mut bookings = BTreeMap::<HoldId, Booking>::new();
         let mut records = self.rig.map().list_holds(&filter, usize::MAX);
         records.sort_by_key(|record| record.hold.legs.from());
-        for HoldDetails { hold, options, layout, .. } in records {
+        for HoldDetails { hold, options, layout, ride, .. } in records {
             let from = usize::from(hold.legs.from());
-            let empty = Booking { from, to: from, seats: Vec::new(), is_unseated: false };
+            let is_standing = match (&ride, &hold.places) {
+                (Some(ride), _) => ride.groups[0].zone == "floor",
+                (None, Places::Quantity { zone, .. }) => {
+                    *layout.zones()[zone.index()].name == *"floor"
+                }
+                (None, Places::Seats(_)) => false,
+            };
+            let has_ride = ride.is_some();
+            let empty = Booking {
+                from,
+                to: from,
+                seats: Vec::new(),
+                is_unseated: false,
+                is_standing,
+                has_ride,
+            };
             let booking = bookings.entry(options.split_of().unwrap_or(hold.id)).or_insert(empty);
             let names =
                 hold.places.seats().iter().map(|it| layout.seat(*it).unwrap().name.to_string());
             booking.to = hold.legs.to().into();
             booking.seats.extend(names);
             booking.is_unseated = options.is_unseated();
+            if let Some(ride) = ride {
+                booking.from = ride.legs().map_or(0, |legs| legs.from().into());
+                booking.to = ride.legs().map_or(0, |legs| legs.to().into());
+            }
         }
         bookings
     }

@@ -66,7 +66,10 @@ impl Model {
             if self.channels.iter().all(|channel| channel.name != entry.options.channel) {
                 entry.options.channel.clear();
             }
-            let stays = match self.offer(&entry) {
+            self.waives_buyer_id = self.v8;
+            let offer = self.offer(&entry);
+            self.waives_buyer_id = false;
+            let stays = match offer {
                 Ok(_) => false,
                 // A party whose ride is over keeps its position.
                 Err(Refusal::SaleClosed) => !self.is_closed_by_seller(resolved(entry.request.legs)),

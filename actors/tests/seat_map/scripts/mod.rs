@@ -3,6 +3,7 @@
 //! The scripts also document the seat map. `UPDATE_SCRIPTS=1` regenerates the output; review the
 //! diff before committing it.
 
+mod disruption;
 mod parse;
 mod print;
 mod world;
@@ -114,6 +115,8 @@ fn every_refusal_has_a_script() {
         "SEAT_TAKEN",
         "INSUFFICIENT_STOCK",
         "NOT_ADJACENT",
+        "BOOKINGS_AFFECTED",
+        "VERSION_MISMATCH",
     ] {
         assert!(text.contains(&format!(": {code}")), "no script shows {code}");
     }

@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 use proto::ids::{BuyerId, CommandId, Fence, HoldId, LogIndex, LogPosition, Timestamp};
 use seatgrid_actors::seat_map::*;
 
+use crate::venue::commands::cancel_trip_with;
+
 /// One command line.
 pub(crate) struct Line<'a> {
     /// What to do.
@@ -158,6 +160,7 @@ impl<'a> Line<'a> {
             "unblock" => {
                 CommandBody::Unblock(Unblock { block: id(self.need("block")), part: self.part() })
             }
+            "displace-trip" => cancel_trip_with(|cancellation| cancellation.displace = true),
             "freeze" => CommandBody::Freeze,
             "thaw" => CommandBody::Thaw,
             "close-sales" => CommandBody::CloseSales,
@@ -169,6 +172,7 @@ impl<'a> Line<'a> {
             "expire-now" => CommandBody::ExpireNow(ExpireNow { hold: self.take("hold").map(id) }),
             verb => panic!("unknown verb {verb}"),
         };
+        let body = body.if_revision(self.number("revision").unwrap_or(0)).unwrap();
         self.end();
         let joins = self.verb == "join-waitlist";
         Command { id: if joins { derived_id::of_join(own) } else { CommandId::from(own) }, body }

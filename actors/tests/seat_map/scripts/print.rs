@@ -36,7 +36,7 @@ impl Printer {
         seats.iter().map(|seat| self.seat(*seat)).collect::<Vec<_>>().join(" ")
     }
 
-    fn places(&self, places: &Places) -> String {
+    pub(super) fn places(&self, places: &Places) -> String {
         match places {
             Places::Seats(seats) => self.seats(seats),
             Places::Quantity { zone, count } => {

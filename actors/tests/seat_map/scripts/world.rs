@@ -6,8 +6,10 @@ use std::sync::Arc;
 use proto::ids::{HoldId, LogIndex, LogPosition, SeatNo, Timestamp, ZoneNo};
 use seatgrid_actors::seat_map::*;
 
+use super::disruption::parse_update;
 use super::parse::{Line, parse_attributes, parse_late, parse_legs, parse_ms};
 use super::print::Printer;
+use crate::store::Store;
 
 /// A trip being described, then a trip on sale.
 #[derive(Default)]
@@ -16,6 +18,11 @@ pub(crate) struct World {
     stops: Vec<Stop>,
     rules: Rules,
     map: Option<SeatMap>,
+    /// The definition that the trip was opened with.
+    opened: Option<Arc<Open>>,
+    /// The cluster version, if the script sets one.
+    version: Option<ClusterVersion>,
+    store: Arc<Store>,
     printer: Printer,
     now: u64,
     index: u64,
@@ -33,14 +40,24 @@ impl World {
                 self.describe(line);
                 String::new()
             }
+            "version" => {
+                self.version = Some(ClusterVersion::new(line.word().parse().unwrap()).unwrap());
+                String::new()
+            }
             "open" => self.open(line),
+            "update" => {
+                let id = self.printer.id(line.word()).into();
+                let opened = self.opened.as_ref().expect("the trip is open");
+                let update = parse_update(&mut line, opened, &mut self.printer);
+                line.end();
+                self.apply(&Command { id, body: Manage::Update(Box::new(update)).into() })
+            }
             "check" => {
                 let command = self.parse(text.split_once("check ").unwrap().1);
                 self.check(&command)
             }
-            "seats" | "counts" | "holds" | "story" | "changes" | "deadline" | "waitlist" => {
-                self.read(line)
-            }
+            "seats" | "counts" | "holds" | "story" | "changes" | "deadline" | "waitlist"
+            | "rides" => self.read(line),
             "" => String::new(),
             _ => {
                 let command = self.parse(text);
@@ -135,7 +152,9 @@ impl World {
             Ok(map) => {
                 self.printer.layout = Some(Arc::clone(&open.layout));
                 let outcome = Ok(map.opened());
+                self.store.restored(&map);
                 self.map = Some(map);
+                self.opened = Some(open);
                 self.printer.outcome(&name, &outcome)
             }
             Err(refusal) => self.printer.refusal(&name, &refusal),
@@ -177,7 +196,9 @@ impl World {
         let (at, pos) = self.next();
         let map = self.map.as_mut().expect("the trip is open");
         // Scripts run under the rules of version 1 until they use the waitlist.
-        if command.body.manage().is_some() {
+        if let Some(version) = self.version {
+            map.configure(version.into());
+        } else if command.body.manage().is_some() {
             map.configure(ClusterVersion::V3.into());
         }
         let checked = map.check(at, command);
@@ -190,16 +211,19 @@ impl World {
             Check::Propose => {}
         }
         invariants::check(map).unwrap();
-        let layout = Arc::clone(&map.trip().layout);
-        let restored = codec::decode_state(&codec::encode_state(map), &|digest| {
-            (digest == layout.digest()).then(|| Arc::clone(&layout))
-        });
-        assert_eq!(restored.unwrap().digest(), map.digest());
+        self.store.restored(map);
+        self.printer.layout = Some(Arc::clone(&map.trip().layout));
         let id = match command.body.manage() {
             Some(Manage::JoinWaitlist(join)) => join.hold,
             _ => command.id.into(),
         };
-        self.printer.outcome(&self.printer.name(id), &outcome)
+        let name = self.printer.name(id);
+        match (command.body.manage(), &outcome) {
+            (Some(Manage::Update(_) | Manage::CancelTripWith(_)), Ok(Reply::Managed(receipt))) => {
+                self.printer.receipt(&name, receipt)
+            }
+            _ => self.printer.outcome(&name, &outcome),
+        }
     }
 
     fn read(&mut self, mut line: Line<'_>) -> String {
@@ -218,6 +242,7 @@ impl World {
                     .map(|(sign, seats)| format!("{sign}: {}\n", seats.join(" ")))
                     .collect()
             }
+            "rides" => self.printer.rides(map),
             "counts" => self.printer.counts(map),
             "holds" => map.view().live().iter().map(|hold| self.printer.hold(hold)).collect(),
             "waitlist" => {

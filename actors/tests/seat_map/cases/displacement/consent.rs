@@ -107,7 +107,11 @@ fn a_cancelled_trip_can_keep_its_bookings() {
     assert!(!trip.changes.contains(&ChangeKind::Cancelled));
     trip.ok(seats("1A 1B 1C"));
     assert_eq!(trip.displaced(), (2, 2));
-    assert_eq!(trip.manage(Manage::CancelTrip.into()), (0, 3));
+    trip.set_clock(9, 0);
+    trip.ok(seats("1A 1B"));
+    assert_eq!(trip.displaced(), (2, 2), "they are still waiting after the planned arrival");
+    let receipt = trip.receipt(Manage::CancelTrip.into());
+    assert_eq!((receipt.ended, receipt.rides_over), (3, 1));
 }
 
 #[test]
