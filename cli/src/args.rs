@@ -7,10 +7,10 @@ use crate::developer::{completions, dev, fault, load};
 use crate::operator::cluster::{member, node, subcommands as cluster};
 use crate::operator::{check, feed};
 use crate::seller::bundles::{bundle, season};
-use crate::seller::inventory::{availability, block, channel, class, enquire};
+use crate::seller::inventory::{availability, channel, class, enquire};
 use crate::seller::sales::{booking, hold, holds};
 use crate::seller::trips::{
-    import, layout, lifecycle, manifest, sale, seat, show, trip, update, watch,
+    block, import, layout, lifecycle, manifest, sale, seat, show, trip, update, watch,
 };
 
 const EXIT_CODES: &str = "Exit codes: 0 success, 1 failure, 2 invalid usage, 3 not found, \

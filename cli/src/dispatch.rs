@@ -11,10 +11,10 @@ use crate::operator::cluster::{member, node, subcommands as cluster};
 use crate::operator::security::{audit_log, certs, tenant, token};
 use crate::operator::{data, debug, feed};
 use crate::seller::bundles::{bundle, season};
-use crate::seller::inventory::{availability, block, channel, class, enquire};
+use crate::seller::inventory::{availability, channel, class, enquire};
 use crate::seller::sales::{booking, hold, holds, waitlist};
 use crate::seller::trips::{
-    import, layout, lifecycle, manifest, sale, seat, show, trip, update, watch,
+    block, import, layout, lifecycle, manifest, sale, seat, show, trip, update, watch,
 };
 
 /// Runs a subcommand to completion.

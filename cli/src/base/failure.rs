@@ -83,6 +83,12 @@ impl Failure {
         if is_named { self } else { self.within(subject) }
     }
 
+    /// Replaces the name of a request's field in the message with one that the user knows.
+    pub(crate) fn renaming(mut self, field: &str, name: &str) -> Self {
+        self.message = self.message.replace(field, &escape::inline(name));
+        self
+    }
+
     /// Replaces a placeholder in the commands that the hint suggests.
     pub(crate) fn fill_hint(mut self, placeholder: &str, value: &str) -> Self {
         if let Some(hint) = &mut self.hint {

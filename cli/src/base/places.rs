@@ -23,6 +23,8 @@ pub(crate) struct PlacesView {
     ride: Option<RideView>,
     #[serde(skip)]
     note: String,
+    #[serde(skip)]
+    wire_ride: Option<Box<pb::Ride>>,
 }
 
 impl From<&pb::HoldPlaces> for PlacesView {
@@ -37,11 +39,19 @@ impl From<&pb::HoldPlaces> for PlacesView {
             segments: segments.into_iter().map(SegmentView::from).collect(),
             note: ride.as_ref().map(|ride| ride_text(ride, &[])).unwrap_or_default(),
             ride: ride.as_deref().map(RideView::from),
+            wire_ride: ride,
         }
     }
 }
 
 impl PlacesView {
+    /// Replaces the numbers of the stops in its note with their names.
+    pub(crate) async fn name_stops(&mut self, client: &Client, trip: &TripId) {
+        if let Some(ride) = &self.wire_ride {
+            self.note = ride_text(ride, &stops_for_names(client, trip).await);
+        }
+    }
+
     pub(crate) fn lines(&self) -> [(&str, String); 3] {
         let moved = if self.moved { " (moved since the hold was granted)" } else { "" };
         let places = places_text(&self.seats, &self.zone, self.quantity);

@@ -57,6 +57,10 @@ impl From<&pb::Ride> for RideView {
 }
 
 impl RideView {
+    pub(crate) fn is_served(&self) -> bool {
+        self.legs.is_some()
+    }
+
     /// The party and its stops, as in `2 × First, 1 × First (accessible) from Ash to Dale`.
     pub(crate) fn sold_text(&self) -> String {
         let groups = self.groups.iter().map(|Group { zone, quantity, needs }| match &needs[..] {

@@ -58,7 +58,7 @@ pub(crate) struct Status {
     state: Option<String>,
     superseded: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
-    places: Option<PlacesView>,
+    pub(crate) places: Option<PlacesView>,
     #[serde(skip_serializing_if = "Option::is_none")]
     fare_class: Option<String>,
 }

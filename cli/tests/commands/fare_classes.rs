@@ -88,7 +88,8 @@ async fn selection_rules_outlast_updates_and_a_split_booking_is_one_passenger() 
         trip manifest s | 0 | bookings 1 | places 1 | 4A Ulm Kiel | change to 4B at Bonn
         trip manifest s --legs 1..2 | 0 | bookings 1 | 4A Ulm Kiel | change to 4B at Bonn
         trip manifest s --csv | 0 | 4A; change to 4B at Bonn | hold_id,class | ,\"Saver\"
-        trip swap-vehicle s --layout coach-50.json --dry-run | 0 | (segment of | each segment
+        trip swap-vehicle s --layout coach-50.json --dry-run | 0 | 4A from Ulm to Bonn; 4B from Bonn to Kiel no place
+        trip swap-vehicle s --layout ~/renamed.txt --map-zone Compartment=Standard --dry-run | 0 | (segment of | each segment
         swap s #1 --give 4A --take 5A | 4
         cancel s #1
         trip manifest s | 0 | bookings 0",

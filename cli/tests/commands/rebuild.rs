@@ -28,8 +28,7 @@ const LATER_CHANGES: &str = "cancel t #2
     trip swap-vehicle t --layout minibus.txt
     channel remove t box
     trip swap-vehicle t --layout ~/two-seats.txt --displace
-    block t 1A --legs 1..2 --displace --if-names NAMES --id #6
-    unblock t #6
+    block t 1A --legs 1..2 --displace --if-names NAMES
     trip swap-vehicle t --layout minibus.txt
     trip swap-vehicle t --layout hall-1000.json --force
     hold t --zone Standing --quantity 4 --to A --id #5

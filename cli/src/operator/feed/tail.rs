@@ -13,7 +13,7 @@ use crate::base::value::unix_ms_text;
 use crate::context::Context;
 use crate::seller::sales::hold_view::{Links, RideNote};
 use crate::seller::trips::definition::DefinitionView;
-use crate::seller::trips::watch::NamedChange;
+use crate::seller::trips::watch::{ChangeView, NamedChange};
 
 /// How often `--no-follow` checks the progress of the group's other members.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(500);
@@ -211,10 +211,15 @@ impl Show for Line {
             if fare_class.is_empty() { String::new() } else { format!("class {fare_class}") };
         let mut line =
             format!("{shard}/{offset:<6} {} {}", escape::inline(trip), self.change.text());
-        // A change with a ride has said more than these two fields can.
-        let ride = match self.change.has_ride() {
-            true => String::new(),
-            false => ride_note(&self.ride.booked_to_stop, self.ride.former_places),
+        let RideNote { booked_to_stop, former_places } = &self.ride;
+        let ride = match &self.change.change {
+            // Such a change has said more than the two fields can.
+            ChangeView { ride: Some(_), .. } => String::new(),
+            // Its ride may be over, or it may be displaced.
+            ChangeView { kind, .. } if *former_places && kind == "swapped-out" => {
+                "gets no other place".to_owned()
+            }
+            _ => ride_note(booked_to_stop, *former_places),
         };
         for note in [class, self.links.text(), ride].iter().filter(|note| !note.is_empty()) {
             line = format!("{line}  {}", escape::inline(note));

@@ -1,7 +1,6 @@
-//! Who may buy which places: fare classes, channels and blocks.
+//! Who may buy which places: fare classes and channels.
 
 pub(crate) mod availability;
-pub(crate) mod block;
 pub(crate) mod channel;
 pub(crate) mod class;
 pub(crate) mod class_file;

@@ -39,12 +39,17 @@ impl Target {
         request: R,
     ) -> Result<(R::Output, Status), Failure> {
         let Self { trip, hold, if_revision } = self;
-        send(&context.client().await?, id, request).await.map_err(|failure| {
+        let client = context.client().await?;
+        let (output, mut status) = send(&client, id, request).await.map_err(|failure| {
             if if_revision.is_none() || !failure.has_code(Code::VersionMismatch) {
                 return failure;
             }
             failure.hint(format!("review it with `seatgrid lookup {trip} {hold}`, and try again"))
-        })
+        })?;
+        if let Some(places) = &mut status.places {
+            places.name_stops(&client, trip).await;
+        }
+        Ok((output, status))
     }
 }
 

@@ -94,7 +94,7 @@ impl Show for HoldView {
             ("seats", self.seats.join(" ")),
             ("zone", self.zone.clone()),
             ("quantity", optional(non_zero(self.quantity.into()))),
-            ("legs", self.legs.clone().unwrap_or_default()),
+            ("legs", self.legs()),
             ("segments", segments_text(&self.segments)),
             ("changes", self.changes.join("; ")),
             ("sold", optional(self.ride.as_ref().map(RideView::sold_text))),
@@ -172,7 +172,10 @@ impl HoldView {
     }
 
     pub(crate) fn legs(&self) -> String {
-        optional(self.legs.as_ref())
+        match &self.ride {
+            Some(ride) if !ride.is_served() => "none".to_owned(),
+            _ => optional(self.legs.as_ref()),
+        }
     }
 
     /// Where to change seats, or else what the hold belongs to, and what has become of its ride.

@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use super::consent::Consent;
 use super::plan::UpdatePreview;
-use super::{plan, plan_notes};
+use super::{plan_id, plan_notes};
 use crate::base::failure::Failure;
 use crate::base::output::{Output, Show};
 use crate::context::Context;
@@ -30,7 +30,7 @@ pub(crate) struct Planning {
     #[arg(long, value_name = "[SOLD=]ZONE", value_parser = other_zone)]
     other_zone: Vec<pb::ZoneMapping>,
     /// Apply exactly the plan that --dry-run printed, or fail. Unaffected sales may continue.
-    #[arg(long, value_name = "ID", conflicts_with = "dry_run", value_parser = plan::parse_id)]
+    #[arg(long, value_name = "ID", conflicts_with = "dry_run", value_parser = plan_id::parse_id)]
     plan: Option<u64>,
     /// Apply only if the trip still has the version that --dry-run printed.
     #[arg(long, value_name = "VERSION", conflicts_with = "dry_run")]
@@ -73,7 +73,9 @@ pub(crate) async fn run(
     }
     let trip = TripId::new(&old.trip_id).map_err(client_sdk::Error::from)?;
     let request = Request { context, client, trip, old, options, update };
-    if request.options.dry_run { request.preview().await } else { request.apply(done).await }
+    let result =
+        if request.options.dry_run { request.preview().await } else { request.apply(done).await };
+    result.map_err(|failure| request.name_patched_stops(failure))
 }
 
 struct Request<'a> {
@@ -136,7 +138,7 @@ impl Request<'_> {
                     attempt += 1
                 }
                 Err(failure) if if_plan != 0 && failure.has_code(Code::UnknownOutcome) => {
-                    let plan = plan::id_text(if_plan);
+                    let plan = plan_id::id_text(if_plan);
                     return Err(failure.hint(format!("retry with --id {id} --plan {plan}")));
                 }
                 Err(failure) => return Err(self.explain(failure, plan)?),
@@ -203,6 +205,16 @@ impl Request<'_> {
         let moves: usize = plan.moves.iter().map(|one| change_count(one, consent)).sum();
         let blocks = usize::from(self.update.block.is_some()) + self.update.unblock.len();
         receipt.version == plan.version + (1 + moves + blocks) as u64
+    }
+
+    /// The cluster numbers the patches, of which the user knows nothing.
+    fn name_patched_stops(&self, mut failure: Failure) -> Failure {
+        for (number, patch) in self.update.stop_patches.iter().enumerate() {
+            if let Some(stop) = patch.index.and_then(|index| self.old.stops.get(index as usize)) {
+                failure = failure.renaming(&format!("stop_patches[{number}]"), &stop.name);
+            }
+        }
+        failure
     }
 
     /// Adds a hint to a refusal, and shows the plan if the update needs consent.

@@ -2,7 +2,7 @@
 
 use client_sdk::pb::{self, HoldState};
 
-use super::plan::id_text;
+use super::plan_id::id_text;
 
 /// The first cluster version that keeps displaced bookings and patches single stops.
 const DISRUPTIONS_VERSION: u32 = 8;

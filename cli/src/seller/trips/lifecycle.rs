@@ -7,11 +7,11 @@ use futures::TryStreamExt as _;
 use proto::limits::MAX_PAGE_SIZE;
 use serde::Serialize;
 
+use super::block;
 use super::consent::handles_disruptions;
 use crate::base::failure::Failure;
 use crate::base::output::Show;
 use crate::context::Context;
-use crate::seller::inventory::block;
 use crate::seller::outcome::{Key, Outcome, send};
 use crate::seller::sales::hold_view::HoldView;
 use crate::seller::sales::holds::holds_text;

@@ -106,7 +106,9 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
 
 /// The trip's own totals would include the bookings that `--legs` leaves out.
 fn count_displaced(manifest: &Manifest) -> DisplacedView {
-    let departed_stops = manifest.trip.progress.as_ref().map_or(0, |it| it.departed_stops);
+    // The bookings of a cancelled trip stay displaced when its times pass.
+    let progress = manifest.trip.progress.as_ref().filter(|_| !manifest.trip.cancelled);
+    let departed_stops = progress.map_or(0, |it| it.departed_stops);
     let rides = manifest.bookings.iter().filter_map(|booking| booking.ride.as_deref());
     let mut totals = DisplacedView::default();
     for ride in rides.filter(|ride| ride.displaced) {

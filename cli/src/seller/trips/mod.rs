@@ -1,14 +1,16 @@
-//! Opening, showing, changing and ending trips.
+//! Opening, showing, changing and ending trips, and blocking their seats.
 
-pub(crate) mod apply;
+mod apply;
+pub(crate) mod block;
 mod consent;
 pub(crate) mod definition;
 pub(crate) mod import;
 pub(crate) mod layout;
 pub(crate) mod lifecycle;
 pub(crate) mod manifest;
-pub(crate) mod plan;
+mod plan;
 pub(crate) mod plan_effects;
+pub(crate) mod plan_id;
 mod plan_moves;
 mod plan_notes;
 mod progress;

@@ -8,24 +8,13 @@ use serde::Serialize;
 use super::consent::Consent;
 use super::definition::zone_names;
 use super::plan_effects::{Effects, labels_or};
+use super::plan_id::id_text;
 use super::plan_moves::{self, Move};
 use super::progress::ProgressView;
 use crate::base::output::{Show, Table, optional, pairs, table, table_text};
 use crate::base::value;
 use crate::base::value::{non_zero, unix_ms_text};
 use crate::seller::sales::hold_view::HoldView;
-
-/// Parses a plan id. Refuses 0, which would skip the check.
-pub(crate) fn parse_id(text: &str) -> Result<u64, &'static str> {
-    u64::from_str_radix(text, 16)
-        .ok()
-        .and_then(non_zero)
-        .ok_or("expected the id that --dry-run printed")
-}
-
-pub(crate) fn id_text(id: u64) -> String {
-    format!("{id:016x}")
-}
 
 #[derive(Debug, Serialize)]
 pub(crate) struct UpdatePreview {

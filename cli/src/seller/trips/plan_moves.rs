@@ -130,11 +130,11 @@ fn old_places(one: &pb::Move) -> String {
 
 fn before(one: &pb::Move, stops: &[pb::Stop]) -> String {
     match &one.hold {
-        // Any other move stands for one segment.
-        Some(hold) if one.is_kept && hold.segments.len() > 1 => {
-            client_sdk::segments_text(&hold.segments, stops)
-        }
         _ if old_places(one).is_empty() => NO_PLACE.to_owned(),
+        // Any other move stands for one segment.
+        Some(hold) if one.is_kept && (hold.segments.len() > 1 || hold.is_displaced()) => {
+            client_sdk::segments_text(&hold.place_segments(), stops)
+        }
         _ => labels_or(&one.seat_labels, old_places(one)),
     }
 }
@@ -167,7 +167,7 @@ fn kept(one: &pb::Move, stops: &[pb::Stop], consent: Consent) -> (String, Vec<St
     let had_ride = one.hold.as_ref().is_some_and(|hold| hold.ride.is_some());
     let mut notes = vec![match &one.new_ride {
         Some(ride) => ride_text(ride, stops),
-        None if had_ride => "as it was sold".to_owned(),
+        None if had_ride => "whole again".to_owned(),
         None => String::new(),
     }];
     notes.push(lost_attributes(one).unwrap_or_default());

@@ -50,6 +50,8 @@ pub(crate) struct TripDetails {
     #[serde(flatten)]
     sale: Sale,
     progress: Option<ProgressView>,
+    #[serde(skip)]
+    progress_text: String,
     live_holds: u32,
     rules: RulesView,
     channels: Vec<String>,
@@ -103,9 +105,13 @@ impl TripDetails {
             general_admission: zone.general_admission,
             counts: zone.totals.into(),
         });
+        // The times of a cancelled trip go on passing, but it does not run.
+        let is_telling = !trip.cancelled || trip.progress.as_ref().is_some_and(|it| it.corrected);
+        let progress = trip.progress.map(|progress| ProgressView::new(&progress, &trip.stops));
         Self {
             sale,
-            progress: trip.progress.map(|progress| ProgressView::new(&progress, &trip.stops)),
+            progress_text: optional(progress.as_ref().filter(|_| is_telling).map(Show::text)),
+            progress,
             trip: trip.trip_id,
             title: trip.title,
             version: trip.version,
@@ -136,7 +142,7 @@ impl Show for TripDetails {
             ("title", self.title.clone()),
             ("as of", optional(self.as_of_ms.map(unix_ms_text))),
             ("sale", self.sale.text()),
-            ("progress", optional(self.progress.as_ref().map(Show::text))),
+            ("progress", self.progress_text.clone()),
             ("rules", self.rules.text()),
             ("channels", self.channels.join(", ")),
             ("version", self.version.to_string()),

@@ -49,7 +49,7 @@ pub(crate) struct ChangeView {
     #[serde(skip_serializing_if = "String::is_empty")]
     reason: String,
     #[serde(skip_serializing_if = "Option::is_none")]
-    ride: Option<RideView>,
+    pub(crate) ride: Option<RideView>,
 }
 
 impl From<pb::Change> for ChangeView {
@@ -79,7 +79,7 @@ impl From<pb::Change> for ChangeView {
 #[derive(Debug, Serialize)]
 pub(crate) struct NamedChange {
     #[serde(flatten)]
-    change: ChangeView,
+    pub(crate) change: ChangeView,
     names: Vec<String>,
     #[serde(skip)]
     note: String,
@@ -94,10 +94,6 @@ impl NamedChange {
         let ride = change.ride.as_deref().filter(|_| !is_outdated);
         let note = ride.map(|ride| ride_text(ride, stops)).unwrap_or_default();
         Self { change: change.into(), names, note }
-    }
-
-    pub(crate) fn has_ride(&self) -> bool {
-        self.change.ride.is_some()
     }
 }
 

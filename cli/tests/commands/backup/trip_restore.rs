@@ -214,6 +214,8 @@ fn an_interrupted_restore_survives_the_loss_of_any_node_and_undoes_a_swap_from_t
     site.run("backup create copy");
     site.run("trip update a --title Express");
     let moved = site.booking("a", "12A 12B");
+    // This party and the pair fill the minibus, so the next one gets no place at all.
+    site.booking("a", "--best 13");
     let ended = site.booking("a", "--best 20");
     let seats = site.seats_of("a", &ended);
     let before = jiff::Timestamp::now();

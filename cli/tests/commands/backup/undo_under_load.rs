@@ -124,7 +124,9 @@ fn swap_and_sell_on(site: &Site, seller: &mut Seller<'_>) {
     seller.book_pairs(6);
     let swap = "--layout samples/layouts/minibus.txt --force";
     site.run(&format!("trip swap-vehicle {} {swap}", seller.trip));
-    assert!(seller.sold().len() <= 7);
+    // Seven pairs fit, and an eighth is kept with the last seat.
+    let sold = seller.sold();
+    assert_eq!((sold.len(), sold.values().flatten().count()), (8, 15));
     seller.cancel_one();
     seller.cancel_one();
     seller.book(2);

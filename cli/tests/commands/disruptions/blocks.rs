@@ -33,15 +33,16 @@ async fn a_block_displaces_its_seats_owner_only_on_its_legs() {
     operator.script(
         "waitlist join t --from Birch --to Cedar --buyer eve
         block t 1A --legs 1..2 --dry-run | 0 | displaced 1 | --displace, or
-        block t 1A --legs 1..2 --displace --id #3 | 0 | done blocked | displaced 1
+        block t 1A --legs 1..2 --displace | 0 | done blocked | displaced 1
         lookup t #1 | 0 | 1A on 0..1, 1A on 2..3 | no place for 1 from Birch to Cedar",
     );
     operator.assert_sold(&[4, 3, 4], 1);
-    operator.script(
-        "unblock t #3
+    operator.script(&format!(
+        "unblock t {}
         lookup t #1 | 0 | seats 1A legs 0..3 | !displaced
         waitlist list t | 0 | eve",
-    );
+        operator.block_id()
+    ));
     operator.assert_sold(&[4, 4, 4], 0);
 }
 

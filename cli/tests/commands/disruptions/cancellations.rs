@@ -17,7 +17,7 @@ async fn a_cancelled_trip_keeps_its_bookings_and_payments_with_displace() {
         holds t --displaced | 0 | ann | bob | !cy",
     );
     operator.assert_sold(&[0, 0, 0], 3);
-    operator.script("cancel t #1 --quantity 1 | 0 | left 1\ncancel t #2");
+    operator.script("cancel t #1 --quantity 1 | 0 | left 1 | from Ash to Dale\ncancel t #2");
     operator.assert_sold(&[0, 0, 0], 1);
 }
 
@@ -38,5 +38,6 @@ async fn after_the_planned_arrival_a_cancellation_must_say_whether_the_trip_ran(
         operator.assert_sold(&[1], 0);
         operator.script(&format!("trip cancel t {answer} | 0 | ended 1 | {result} | !never left"));
         operator.assert_sold(&[0], 0);
+        operator.script("trip show t | 0 | !has arrived");
     }
 }

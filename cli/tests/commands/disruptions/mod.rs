@@ -28,6 +28,11 @@ impl Operator {
         self.json(line).remove(0)
     }
 
+    /// The id of the only block of `t`.
+    fn block_id(&self) -> String {
+        self.one_json("blocks t")["blocks"][0]["id"].as_str().unwrap().to_owned()
+    }
+
     /// Checks the sold places on each leg of `t`, and the passengers who lack one.
     #[track_caller]
     fn assert_sold(&self, sold: &[u32], displaced_passengers: u32) {

@@ -42,7 +42,7 @@ async fn an_expected_departure_carries_on_to_the_later_stops() {
     operator.script(
         "trip update t --expected-departure Birch=2080-01-01T09:00Z | 0 | !before it leaves
         trip show t | 0 | Cedar 2020-01-01T10:00:00Z (expected 2080-01-01T10:00:00Z)
-        trip update t --expected-departure Cedar=2079-01-01T10:00Z | 2 | before an earlier time",
+        trip update t --expected-departure Cedar=2079-01-01T10:00Z | 2 | Cedar: its times are before",
     );
     operator.book(2, "1B --from Cedar");
     operator.assert_sold(&[1, 1, 2], 0);

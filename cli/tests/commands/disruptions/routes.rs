@@ -38,11 +38,11 @@ async fn a_line_that_reopens_makes_the_rides_whole_again() {
         "trip update t --last-stop-left Ash
         trip update t --stops Ash,Birch --shorten-rides | 4 | --force would end the 1
         trip update t --stops Ash,Birch --displace | 0 | displaced 1 | shortened 1
-        holds t --displaced | 0 | no place | bob | not served, booked from Cedar to Dale | !ann",
+        holds t --displaced | 0 | no place none bob | not served, booked from Cedar to Dale | !ann",
     );
     operator.assert_sold(&[1], 1);
     operator.script(
-        "trip update t --stops Ash,Birch,Cedar,Dale | 0 | seated 1 | as it was sold
+        "trip update t --stops Ash,Birch,Cedar,Dale | 0 | seated 1 | whole again
         lookup t #1 | 0 | seats 1A | legs 0..3 | !shortened
         lookup t #2 | 0 | legs 2..3 | !displaced
         hold t 1A --from Birch --to Dale -o json | 4 | SEAT_TAKEN",

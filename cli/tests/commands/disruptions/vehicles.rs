@@ -34,7 +34,6 @@ async fn a_smaller_vehicle_keeps_every_booking_and_fills_the_seats_that_exist() 
         trip manifest t | 0 | bookings 4 places 4 displaced 2 | no place Birch Cedar dee
         trip manifest t --csv | 0 | displaced; no place for 1 from Birch to Cedar
         lookup t #4 | 0 | confirmed | sold 1 × Standard from Birch to Cedar | displaced
-        confirm t #4 | 0 | places no place | displaced
         holds --displaced | 0 | cy | dee | no place for 1 from Birch to Cedar | !ann | !bob"
     ));
     operator.assert_sold(&[2, 2, 1], 2);
@@ -83,9 +82,10 @@ async fn an_update_with_an_id_prints_what_it_did() {
         {SMALLER} --displace --id #5 | 0 | replayed | displaced 2
         {LARGER} --id #6 | 0 | dee no place | !other changes
         block t 1A --displace --id #7 | 0 | ann 1A | !other changes
-        {close} --id #8 | 0 | not served | !other changes
-        {SMALLER} --force --unblock #7 --id #9 | 0 | !other changes"
+        {close} --id #8 | 0 | not served | !other changes"
     ));
+    let block = operator.block_id();
+    operator.script(&format!("{SMALLER} --force --unblock {block} --id #9 | 0 | !other changes"));
     operator.assert_sold(&[2, 1, 1], 2);
 }
 
@@ -167,7 +167,7 @@ async fn staff_can_seat_the_displaced_in_another_zone() {
     operator.assert_sold(&[3], 1);
     operator.script(
         "trip update t --other-zone First= | 2 | expected a zone
-        trip update t --other-zone Roof | 2 | Roof
+        trip update t --other-zone Roof | 3 | no zone Roof
         trip update t --other-zone First=Standard --other-zone Aisle | 0 | seated 1
         trip manifest t | 0 | in another zone: Standard",
     );

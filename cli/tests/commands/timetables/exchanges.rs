@@ -39,7 +39,8 @@ fn an_exchange_keeps_the_bookings_that_fit_and_needs_consent_for_the_others() {
     let preview = cluster.sync(&network(AFTER), &format!("{matches} --dry-run"), 0);
     let options = format!("{matches} --force --plan {}", preview["plan_id"].as_str().unwrap());
     let result = cluster.sync(&network(AFTER), &options, 0);
-    assert_eq!(result["trips"][1]["bookings"][0]["hold"], through);
+    assert_eq!(result["trips"][1]["shortened"][0]["hold"], through);
+    assert_eq!(cluster.lookup(OTHER, &through)["legs"], "0..2");
     assert_eq!(cluster.sync(&network(AFTER), "", 0)["unchanged"], 2);
     for (trip, hold) in kept {
         assert_eq!(cluster.lookup(trip, &hold)["legs"], "0..2");

@@ -80,7 +80,10 @@ fn a_feed_that_ends_the_trip_early_can_shorten_the_rides() {
         let preview = cluster.sync(&files, &format!("--dry-run {options}"), 0);
         format!("--shorten-rides --plan {}", preview["plan_id"].as_str().unwrap())
     };
+    // Without the option, an unpaid hold would end.
+    let unpaid = cluster.cli.json(&format!("hold {FIRST} 3A --from Birch"), 0);
     cluster.sync(&files, &plan(""), 4);
+    cluster.cli.json(&format!("release {FIRST} {}", unpaid["hold"].as_str().unwrap()), 0);
     let trip = &cluster.sync(&files, &plan("--shorten-rides"), 0)["trips"][0];
     assert_eq!(trip["bookings"], json!([]));
     assert_eq!(trip["shortened"][0]["reason"], "shortened to Cedar");

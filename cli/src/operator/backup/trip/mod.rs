@@ -25,7 +25,7 @@ use crate::base::failure::{Exit, Failure};
 use crate::base::output::{Output, progress};
 use crate::base::value;
 use crate::context::Context;
-use crate::seller::trips::plan::{id_text, parse_id};
+use crate::seller::trips::plan_id::{id_text, parse_id};
 
 const STEPS_BAR: &str = "restoring {bar:30} step {pos} of {len}";
 const UNFINISHED: &str = "the trip may be off sale until you repeat the command, or end the \

@@ -9,7 +9,7 @@ use super::{Args, Side};
 use crate::base::escape;
 use crate::base::output::{Show, pairs, table, table_text};
 use crate::operator::backup::time_text;
-use crate::seller::trips::plan::id_text;
+use crate::seller::trips::plan_id::id_text;
 
 const CHOOSE: &str = "see each choice with --dry-run and --prefer earlier or --prefer later; a \
                       running shop has refunded the earlier buyers, so it needs later";

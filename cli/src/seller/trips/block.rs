@@ -7,13 +7,13 @@ use client_sdk::pb::{self, Code};
 use client_sdk::{Block, Client, TripView, Unblock};
 use serde::Serialize;
 
+use super::apply::{self, Planning};
 use crate::base::failure::Failure;
 use crate::base::output::{Show, optional, table, table_text};
 use crate::base::value;
 use crate::context::Context;
 use crate::seller::options::names::Names;
 use crate::seller::outcome::{Key, Outcome, send};
-use crate::seller::trips::apply::{self, Planning};
 
 #[derive(Debug, clap::Args)]
 #[command(group = ArgGroup::new("what").required(true).args(["seats", "quantity"]))]
