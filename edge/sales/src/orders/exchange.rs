@@ -30,6 +30,7 @@ const EXCHANGED: &str = "the tickets were exchanged";
 pub(super) const STALE: &str = "the tickets to be exchanged were used or are no longer valid";
 const SUPERSEDED: &str = "another exchange was started for these tickets";
 const REPRICED: &str = "another date of the season ticket was given up, which changes the price";
+const COMPENSATED: &str = "a part of the old tickets' price was refunded";
 const OVERDUE: &str = "the deadline for this exchange has passed";
 
 /// Amounts are in minor units.
@@ -251,6 +252,13 @@ impl Change {
             Vec::from_iter(earlier.filter(|it| it.is_unpaid() && it.id != kept).map(|it| it.id));
         ids.iter().for_each(|&id| self.cancel(Some(id), SUPERSEDED));
         ids
+    }
+
+    /// Ends the exchanges under way that count on the present price of these tickets.
+    pub(super) fn end_exchanges_of(&mut self, tickets: &[Ticket]) {
+        for booking in self.order.exchanges_of(tickets) {
+            self.end_booking(booking, BookingStatus::Cancelled, Retained::default(), COMPENSATED);
+        }
     }
 
     /// Frees an unpaid exchange's places at its deadline, if their hold lasts longer.

@@ -133,7 +133,7 @@ static UPSERT: Write = Write::new(
     "tickets",
     "{insert} ON CONFLICT (id) DO UPDATE SET seat = excluded.seat, zone = excluded.zone,
         price = excluded.price, state = excluded.state, checked_in_at = excluded.checked_in_at,
-        scan = excluded.scan",
+        scan = excluded.scan, single_price = excluded.single_price",
 );
 
 pub(super) fn save(writes: &mut Writes, booking: &Booking, ticket: &Ticket) {

@@ -136,6 +136,9 @@ impl Change {
         let disruption = booking.ride.disruption.as_ref();
         let is_downgrade = disruption
             .is_some_and(|it| it.lost_legs == 0 && it.services().all(|it| *it != Service::NoPlace));
+        let mut cheaper = self.order.live_tickets(&booking);
+        cheaper.retain(|ticket| cuts.contains_key(&ticket.id));
+        self.end_exchanges_of(&cheaper);
         let part = Booking { quantity: 0, amount: cuts.values().sum(), ..booking.clone() };
         self.log(EventKind::Compensated, &part);
         let reason = match is_downgrade {
@@ -145,12 +148,16 @@ impl Change {
         };
         self.repay_parts(&part, &cuts, reason);
         for ticket in &mut self.order.tickets {
-            ticket.price -= cuts.get(&ticket.id).unwrap_or(&0);
+            let cut = cuts.get(&ticket.id).unwrap_or(&0);
+            ticket.price -= cut;
+            // A season's surcharge would otherwise take the refund back.
+            ticket.single_price = ticket.single_price.map(|single| single - cut);
         }
         let live = self.order.live_tickets(&booking);
         tickets::summarize(&mut booking, &live);
         self.effects.push(Effect::RenderTickets(booking.id));
         self.replace(booking);
+        self.end_stale_exchanges();
     }
 }
 

@@ -102,16 +102,24 @@ fn money_adds_up_with_compensations() {
 
 #[test]
 fn a_restored_order_is_not_compensated_again() {
+    let mut replayed = 0;
     for seed in seeds() {
         let mut world = World::buy(seed, true);
         let backup = world.back_up();
+        let before = cost(&world);
         world.act(Action::Displace);
         let expected = (cost(&world), world.order.amount());
+        // Only a refund that was sent has a journal.
+        if expected.0 == before {
+            continue;
+        }
+        replayed += 1;
         world.restore(backup);
         assert_eq!((cost(&world), world.order.amount()), expected);
         assert!(issues(&world.order).iter().all(|issue| !issue.is_open()));
         check_ledger(&world);
     }
+    assert!(replayed > 0);
 }
 
 #[test]
