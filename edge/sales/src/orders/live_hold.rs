@@ -28,7 +28,7 @@ pub(super) struct LiveHold<'a> {
 }
 
 impl LiveHold<'_> {
-    /// The first and the last stop. If the trip serves no part of the ride, the booking keeps its own.
+    /// The first and the last stop. A booking whose ride is not served keeps its own.
     pub(super) fn legs(&self) -> [u16; 2] {
         let own = [self.booking.from_stop, self.booking.to_stop];
         self.hold.ride_legs().map_or(own, |legs| [legs.from as u16, legs.to as u16])

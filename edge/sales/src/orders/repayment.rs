@@ -107,7 +107,7 @@ impl Change {
         self.repay_from(self.order.funds(&accounts), places, tickets, retained, reason)
     }
 
-    /// Refunds a part of the price of each of these tickets, which stay valid. `part` has the total.
+    /// Refunds a part of the price of these tickets, which stay valid. `part` has the total.
     pub(super) fn repay_parts(
         &mut self,
         part: &Booking,

@@ -1,4 +1,4 @@
-//! The bookings that lose places in a change of a route or schedule, and the staff's consent to that.
+//! The bookings that lose places in a change of a route or schedule, and the consent to that.
 //!
 //! They are displaced if their trip changes, and end if it is withdrawn.
 

@@ -100,7 +100,7 @@ impl Rebooking<'_> {
     }
 
     /// No command makes a displaced booking. If the cluster has also lost the update that displaced
-    /// it, the lost bookings therefore get any places of the older trip, and the update is repeated.
+    /// it, the lost bookings get any places of the older trip, and the update is repeated.
     async fn book_as_sold(&self, paid: &[&Booking]) -> Result<()> {
         let trip = self.trip;
         let present = trip.definition().await?;
