@@ -25,7 +25,7 @@ pub(crate) fn note_time(map: &mut SeatMap, at: Timestamp) {
 /// Whether displaced bookings can be given places at present.
 pub(crate) fn may_seat(map: &SeatMap) -> bool {
     // While the cluster is closed, a place that looks free may belong to a booking that was lost.
-    !map.cancelled && !map.settings.is_closed && !map.is_restoring()
+    !map.cancelled && !map.removed && !map.settings.is_closed && !map.is_restoring()
 }
 
 #[inline]
