@@ -13,8 +13,10 @@ use seatgrid_actors::seat_map::*;
 use super::commands::{START_MS, Setting, Step};
 use super::manage_commands::{after_departure, options_of};
 use super::plans::{vary, vary_progress};
+use super::restore_events::{Event, train};
 use super::restore_rig::{Rig, preferring};
 use crate::venue::commands::{as_seen, confirm, with};
+use crate::{bookings, promises};
 
 /// The steps whose changes a second, incomplete feed lacks.
 const GAP: std::ops::Range<usize> = 8..16;
@@ -52,13 +54,21 @@ struct Booking {
     options: HoldOptions,
 }
 
+/// A command of the seat map's general strategy with random bits, or one that disrupts a train.
+enum Action<'a> {
+    Step(&'a Step, u64),
+    Event(&'a Event),
+}
+
 struct World {
     rig: Rig,
     sent: Vec<Command>,
     /// The bookings that a command for the whole trip has ended since the backup.
     revoked: BTreeMap<HoldId, Booking>,
-    /// The places of the bookings just before the first such command, until a buyer acts after it.
-    undisturbed: Option<BTreeMap<HoldId, HoldView>>,
+    /// Those of them that had a ride when they ended.
+    revoked_rides: BTreeSet<HoldId>,
+    /// The bookings just before the first such command, until a buyer acts after it.
+    undisturbed: Option<bookings::Bookings>,
     is_disrupted: bool,
 }
 
@@ -67,11 +77,22 @@ pub(crate) fn run(setting: &Setting, steps: &[(Step, u64)], story: &Story) {
     for stop in open.stops.iter_mut().filter(|_| !story.has_arrived) {
         stop.departs_at = stop.departs_at.map(|at| at.plus_ms(2 * START_MS));
     }
+    play(&open, &Vec::from_iter(steps.iter().map(|(step, bits)| Action::Step(step, *bits))), story);
+}
+
+pub(crate) fn run_disruptions(events: &[Event], story: &Story) {
+    // The train is filled first, so that the backup can have displaced bookings.
+    let story = Story { backup_at: 2 * story.backup_at, ..story.clone() };
+    play(&train(), &Vec::from_iter(events.iter().map(Action::Event)), &story);
+}
+
+fn play(open: &Open, steps: &[Action<'_>], story: &Story) {
     let rig = Rig::new(open.clone(), Timestamp::from_unix_ms(START_MS));
     let mut world = World {
         rig,
         sent: Default::default(),
         revoked: Default::default(),
+        revoked_rides: Default::default(),
         undisturbed: None,
         is_disrupted: false,
     };
@@ -81,6 +102,7 @@ pub(crate) fn run(setting: &Setting, steps: &[(Step, u64)], story: &Story) {
         if index == story.backup_at && world.rig.map.is_some() {
             backup = world.rig.backup();
             world.revoked = Default::default();
+            world.revoked_rides = Default::default();
             world.undisturbed = Default::default();
             world.is_disrupted = Default::default();
         }
@@ -91,10 +113,13 @@ pub(crate) fn run(setting: &Setting, steps: &[(Step, u64)], story: &Story) {
         if world.rig.map.is_none() && story.reopens {
             world.rig.ok(CommandBody::Open(open.clone().into()));
         }
-        world.step(step);
+        match *step {
+            Action::Step(step, bits) => world.step(step, bits),
+            Action::Event(event) => world.disrupt(event),
+        }
     }
     if world.rig.map.as_ref().is_some_and(SeatMap::is_cancelled) {
-        world.rig.delete();
+        world.send(Manage::Delete { archive: false, force: true }.into());
     }
     if !backup.is_cancelled() {
         world.check_plan_across_gap(&backup);
@@ -103,14 +128,23 @@ pub(crate) fn run(setting: &Setting, steps: &[(Step, u64)], story: &Story) {
 }
 
 impl World {
-    fn step(&mut self, (step, bits): &(Step, u64)) {
+    fn disrupt(&mut self, event: &Event) {
+        let Some(body) = self.rig.map.as_ref().map(|map| event.body(map)) else { return };
+        let command = self.rig.command(body);
+        if let Ok(Reply::Held(grant)) = self.apply(&command) {
+            event.checkout(grant.hold).into_iter().for_each(|body| self.send(body));
+        }
+    }
+
+    fn step(&mut self, step: &Step, bits: u64) {
         let Some(map) = &self.rig.map else { return };
         let mut command = step.command(self.rig.index + 1, map, &self.sent, ClusterVersion::V6);
         let is_new = self.sent.iter().all(|earlier| earlier.id != command.id);
         match &mut command.body {
             CommandBody::Manage(manage) if is_new => {
                 if let Manage::Update(update) = &mut **manage {
-                    update.force = true;
+                    update.displace = bits & 8 == 8;
+                    update.force = !update.displace;
                     if bits & 1 == 0 {
                         vary(update, map.layout(), bits >> 8);
                         vary_progress(update, bits >> 56);
@@ -149,13 +183,18 @@ impl World {
     }
 
     fn apply(&mut self, command: &Command) -> Outcome {
-        use Manage::{CancelTrip, CancelTripIf, Delete, Update};
+        use Manage::{CancelTrip, CancelTripIf, CancelTripWith, Delete, Update};
         let before = self.bookings();
         let places = self.sold();
         let outcome = self.rig.send(command);
         let after = self.bookings();
         let manage = command.body.manage();
-        if matches!(manage, Some(Update(_) | Delete { .. } | CancelTrip | CancelTripIf(_))) {
+        if matches!(
+            manage,
+            Some(Update(_) | Delete { .. } | CancelTrip | CancelTripIf(_) | CancelTripWith(_))
+        ) {
+            let ended = places.iter().filter(|(id, _)| !after.contains_key(id));
+            self.revoked_rides.extend(ended.filter(|(_, it)| it.ride.is_some()).map(|(id, _)| id));
             if !std::mem::replace(&mut self.is_disrupted, true) {
                 self.undisturbed = Some(places);
             }
@@ -166,26 +205,31 @@ impl World {
         outcome
     }
 
-    fn sold(&self) -> BTreeMap<HoldId, HoldView> {
-        let live =
-            self.rig.map.iter().flat_map(|map| map.list_holds(&HoldFilter::default(), usize::MAX));
-        let live = live.map(|details| details.hold);
-        live.filter(|hold| hold.state == HoldState::Sold).map(|hold| (hold.id, hold)).collect()
+    fn sold(&self) -> bookings::Bookings {
+        let mut live = self.rig.map.as_ref().map(bookings::of).unwrap_or_default();
+        live.retain(|_, booking| booking.state == HoldState::Sold);
+        live
     }
 
-    /// A split booking counts once.
+    /// Whether each booking lacks a place on a remaining leg.
+    fn displaced(&self) -> BTreeMap<HoldId, bool> {
+        let is_displaced = |(id, booking): (HoldId, bookings::Booking)| {
+            let departed_stops = promises::departed_stops(self.rig.map(), self.rig.now);
+            (id, booking.ride.is_some_and(|ride| ride.is_displaced_after(departed_stops)))
+        };
+        self.sold().into_iter().map(is_displaced).collect()
+    }
+
     fn bookings(&self) -> BTreeMap<HoldId, Booking> {
-        let booking = |(id, hold): (HoldId, HoldView)| {
-            let own = self.rig.map().hold_details(id).unwrap().options;
+        let booking = |(id, one): (HoldId, bookings::Booking)| {
+            let own = self.rig.map().view().hold_options(id);
             let mut options = HoldOptions::default();
             options.channel = own.channel.clone();
             options.entitlements = own.entitlements;
             let is_transferred = self.rig.map().is_transferred(id);
-            let count = hold.places.count();
-            let booking = Booking { buyer: hold.buyer, is_transferred, count, options };
-            own.split_of().is_none().then_some((id, booking))
+            (id, Booking { buyer: one.buyer, is_transferred, count: one.size, options })
         };
-        self.sold().into_iter().filter_map(booking).collect()
+        self.sold().into_iter().map(booking).collect()
     }
 
     /// Planning has tried the steps on a copy. Each booking of the backup is live or listed.
@@ -193,18 +237,18 @@ impl World {
         let plan = self.rig.plan_across_gap(backup);
         assert!(plan.leaves_frozen && plan.notes.iter().any(|note| note.is_loss));
         let live = self.sold();
-        for hold in backup.view().live().iter().filter(|hold| hold.state == HoldState::Sold) {
-            let is_segment = backup.hold_details(hold.id).unwrap().options.split_of().is_some();
-            let is_listed = plan.items.iter().any(|item| item.id == hold.id);
-            assert!(is_segment || is_listed || live.contains_key(&hold.id), "{hold:?}");
+        for (id, was) in bookings::of(backup).iter().filter(|(_, it)| it.state == HoldState::Sold) {
+            let is_listed = plan.items.iter().any(|item| item.id == *id);
+            assert!(is_listed || live.contains_key(id), "{was:?}");
         }
     }
 
-    fn restore(&mut self, backup: &SeatMap, during: &[(Step, u64)], story: &Story) {
+    fn restore(&mut self, backup: &SeatMap, during: &[Action<'_>], story: &Story) {
         let choices = preferring(if story.prefers_later { Prefer::Later } else { Prefer::Earlier });
         let mut during = during.iter();
         let mut losses = BTreeSet::new();
         let mut delayed = Vec::<Command>::new();
+        let was_displaced = self.displaced();
         let first_plan = self.rig.plan_with_mapping(backup, &choices);
         for limit in story.crashes.iter().copied().chain([usize::MAX; 20]) {
             let (plan, steps) = self.rig.begin(backup, &choices);
@@ -227,6 +271,9 @@ impl World {
                 }
             }
             if applied == steps.len() {
+                for (id, _) in self.displaced().into_iter().filter(|(_, is)| *is) {
+                    assert!(was_displaced.get(&id) != Some(&false) || losses.contains(&id), "{id}");
+                }
                 return self.check_result(backup, &choices, &first_plan, &losses);
             }
         }
@@ -236,6 +283,7 @@ impl World {
     /// Returns false if the step has become outdated.
     fn apply_step(&mut self, step: &Command, announced: &BTreeSet<HoldId>) -> bool {
         let before = self.bookings();
+        let had = self.sold();
         let floor = self.rig.map.as_ref().map(SeatMap::position);
         if let Err(refusal) = self.rig.send(step) {
             assert_eq!((refusal.code(), self.bookings()), ("VERSION_MISMATCH", before));
@@ -248,12 +296,14 @@ impl World {
                 Some(kept) => assert_eq!(kept, booking),
                 None => {
                     assert!(announced.contains(&id), "{id} has ended unannounced");
+                    assert_eq!(had[&id].ride, None, "{id} has ended instead of being displaced");
                     self.revoked.insert(id, booking);
                 }
             }
         }
         for (id, returned) in after {
             assert_eq!(self.revoked.remove(&id), Some(returned), "{id}");
+            self.revoked_rides.remove(&id);
             assert!(Some(sold[&id].fence) > floor.map(Fence::from));
         }
         true
@@ -269,22 +319,32 @@ impl World {
     }
 
     /// No command takes a place or resumes the sale while the restore runs.
-    fn interfere(&mut self, step: &(Step, u64)) {
+    fn interfere(&mut self, action: &Action<'_>) {
         let map = self.rig.map();
-        let command = step.0.command(self.rig.index + 1, map, &self.sent, ClusterVersion::V6);
+        let before = bookings::of(map);
+        let had_blocks = blocks(map);
+        let (command, after_ms) = match *action {
+            Action::Step(step, _) => {
+                let command = step.command(self.rig.index + 1, map, &self.sent, ClusterVersion::V6);
+                (command, step.after_ms % 30_000)
+            }
+            Action::Event(event) => {
+                let body = event.body(map);
+                (self.rig.command(body), 0)
+            }
+        };
         if matches!(command.body.manage(), Some(Manage::Delete { .. })) {
             return;
         }
-        let before = BTreeMap::from_iter(map.view().live().into_iter().map(|it| (it.id, it)));
-        self.rig.now = self.rig.now.plus_ms(step.0.after_ms % 30_000);
+        self.rig.now = self.rig.now.plus_ms(after_ms);
         if self.rig.send(&command).is_ok() {
             self.undisturbed = None;
         }
-        assert!(self.rig.map().view().is_frozen());
-        for HoldView { id, places, .. } in self.rig.map().view().live() {
-            let had = &before[&id].places;
-            assert!(places.seats().iter().all(|seat| had.seats().contains(seat)));
-            assert!(places.count() <= had.count());
+        let map = self.rig.map();
+        assert!(map.view().is_frozen());
+        assert_eq!(blocks(map), had_blocks);
+        for (id, is) in bookings::of(map) {
+            assert!((0..map.trip().leg_count()).all(|leg| has_all_on(&before[&id], &is, leg)));
         }
     }
 
@@ -302,16 +362,24 @@ impl World {
         assert!(!status.running && status.source_incarnation == backup.opened_at().packed());
         for id in self.revoked.keys() {
             assert!(losses.contains(id), "{id} is missing, and no plan has listed it");
+            let lacked_room = first_plan.items.iter().any(|it| it.id == *id && it.is_conflict);
+            assert!(!lacked_room || !self.revoked_rides.contains(id), "{id} could be displaced");
         }
+        promises::assert_no_usable_place(map, map.clock(), &|_, _| Vec::new());
         let sold = self.sold();
         for (id, was) in self.undisturbed.iter().flatten() {
-            let is_listed = first_plan.items.iter().any(|it| it.id == *id && it.is_conflict);
-            let is = sold.get(id).map(|is| (&is.places, is.legs));
-            // The backup has only the size of an unseated booking.
+            // The backup has no places for an unseated booking. If a correction has reopened its
+            // ride, it gets any, or the plan lists that it finds none.
             let was_unseated = backup.hold_details(*id).is_some_and(|it| it.options.is_unseated());
-            let is_same = is.is_some_and(|(places, legs)| {
-                let is_same_size = places.count() == was.places.count();
-                legs == was.legs && (*places == was.places || was_unseated && is_same_size)
+            let is_listed = first_plan
+                .items
+                .iter()
+                .any(|it| it.id == *id && (it.is_conflict || was_unseated && it.is_loss));
+            let is = sold.get(id);
+            // One that was displaced can get the places of the holds that do not return.
+            let is_same = is.is_some_and(|is| {
+                let has_places = (0..map.trip().leg_count()).all(|leg| has_all_on(is, was, leg));
+                (is.legs, is.size) == (was.legs, was.size) && (has_places || was_unseated)
             });
             assert!(is_listed || is_same, "{was:?} is now {is:?}");
         }
@@ -321,4 +389,22 @@ impl World {
             assert!(again.is_empty(), "{:?}", again.items);
         }
     }
+}
+
+/// Whether a booking has all the places on a leg that it has in another state.
+fn has_all_on(booking: &bookings::Booking, other: &bookings::Booking, leg: u16) -> bool {
+    other.places_on(leg).all(|places| {
+        match *places {
+        Places::Seats(ref seats) => {
+            seats.iter().all(|seat| booking.places_on(leg).any(|own| own.seats().contains(seat)))
+        }
+        Places::Quantity { zone, count } => booking.places_on(leg).any(|own| {
+            matches!(*own, Places::Quantity { zone: is, count: has } if is == zone && has >= count)
+        }),
+    }
+    })
+}
+
+fn blocks(map: &SeatMap) -> Vec<HoldView> {
+    map.view().live().into_iter().filter(|it| it.state == HoldState::Blocked).collect()
 }

@@ -393,8 +393,15 @@ fn a_damaged_step_is_undecodable_or_leaves_a_sound_trip() {
     let backup = rig.backup();
     rig.reopen(rows(["1A 1B", "2A 2B"]));
     rig.book(hold("2A"));
-    let layout = |_| Some(backup.trip().layout.clone());
-    for step in rig.begin(&backup, &preferring(Prefer::Later)).1 {
+    assert_damage_is_harmless(&mut rig, &backup);
+}
+
+/// Restores the trip, and tries each step with every single bit flipped.
+pub(super) fn assert_damage_is_harmless(rig: &mut Rig, backup: &SeatMap) {
+    let present = rig.map().trip().layout.clone();
+    let layouts = [&backup.trip().layout, &present];
+    let layout = |digest| layouts.into_iter().find(|it| it.digest() == digest).cloned();
+    for step in rig.begin(backup, &preferring(Prefer::Later)).1 {
         let bytes = codec::encode_command(&step, codec::Layouts::ByDigest);
         for bit in 0..bytes.len() * 8 {
             let mut damaged = bytes.clone();

@@ -23,6 +23,7 @@ pub(crate) struct Rig {
     pub(crate) is_dropping: bool,
     /// Whether each command is compared with a restarted replica and with a reader of the feed.
     pub(crate) checks: bool,
+    pub(crate) version: ClusterVersion,
     /// The last log index, which also numbers ids and runs.
     pub(crate) index: u64,
     retired: Option<RetiredIds>,
@@ -39,6 +40,7 @@ impl Rig {
             with_gap: Default::default(),
             is_dropping: false,
             checks: true,
+            version: ClusterVersion::LATEST,
             index: 1,
             retired: Default::default(),
             store: Default::default(),
@@ -61,10 +63,11 @@ impl Rig {
         let at = self.now;
         let pos = LogPosition::new(LogIndex::new(self.index), 0);
         let Some(mut map) = self.map.take() else { return self.open(pos, command) };
+        map.configure(settings(self.version));
         let twin = self.checks.then(|| self.store.restored(&map));
         let outcome = self.record(&mut map, |map| map.apply(at, pos, command));
         if let Some(mut twin) = twin {
-            twin.configure(settings());
+            twin.configure(settings(self.version));
             assert_eq!(replay(&mut twin, at, pos, command), outcome);
             assert_eq!(twin.digest(), map.digest());
         }
@@ -155,7 +158,7 @@ impl Rig {
 
     fn open(&mut self, pos: LogPosition, command: &Command) -> Outcome {
         let mut map = SeatMap::open_by(self.now, pos, command)?;
-        map.configure(settings());
+        map.configure(settings(self.version));
         self.retired.into_iter().for_each(|ids| map.inherit(ids));
         map.spill_to(self.store.clone());
         self.consumer = Consumer::default();
@@ -210,8 +213,8 @@ fn trip() -> TripId {
     TripId::new("trip").unwrap()
 }
 
-fn settings() -> EntrySettings {
-    let mut settings = EntrySettings::from(ClusterVersion::LATEST);
+fn settings(version: ClusterVersion) -> EntrySettings {
+    let mut settings = EntrySettings::from(version);
     settings.idempotency_window_ms = HOUR_MS;
     settings
 }

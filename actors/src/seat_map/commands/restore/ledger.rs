@@ -8,7 +8,7 @@
 //!    *disruption*. Places that are chosen after it are *later* ones.
 //! 4. A restore from before the disruption ends it. The places that it has assigned count as chosen
 //!    by their buyers.
-//! 5. A booking that has had a ride is followed as a whole (`itinerary.rs`).
+//! 5. A booking that has had a ride is followed as a whole (`ride_ledger.rs`).
 //!
 //! # Example
 //! The backup has Ann on 1A and Carl on 2A. Carl cancels. The trip is deleted and opened again, and

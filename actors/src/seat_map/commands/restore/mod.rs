@@ -19,6 +19,7 @@ mod planner;
 mod rearrange;
 mod report;
 mod reversal;
+mod ride_ledger;
 mod ride_plan;
 mod ride_step;
 mod room;

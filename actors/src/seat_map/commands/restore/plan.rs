@@ -6,6 +6,8 @@ use super::report::{ItemAction, PlanItem, PlanNote};
 use crate::seat_map::model::{Claim, Rearrangement, RestoreAction, WaitlistEntry};
 
 pub(super) const BUNDLE_CANCELLED: &str = "its bundle was cancelled since";
+pub(super) const RETIMED: &str = "it was sold for other times than the backup has";
+pub(super) const OTHER_ZONE: &str = "its seats are in another zone than it was sold in";
 
 /// What a restore does to a trip as it is now.
 #[derive(Debug)]

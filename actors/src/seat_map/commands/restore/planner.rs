@@ -24,11 +24,11 @@ use super::entry::{Entry, State};
 use super::group::{Conflict, Group, Presence, Seated, Segment};
 use super::itinerary::Itinerary;
 use super::ledger::{Ledger, Sale};
-use super::plan::{BUNDLE_CANCELLED, RestorePlan};
-use super::rearrange::unmoved;
+use super::plan::{BUNDLE_CANCELLED, OTHER_ZONE, RETIMED, RestorePlan};
 use super::report::{ItemAction, ItemKind, NamedPlaces, PlanError, PlanItem};
 use super::reversal::{Bases, Reversal, zones_of};
 use super::ride_plan::Traveller;
+use super::room::unmoved;
 use super::seating::seat_all;
 use super::settings::{Settings, ride_times};
 use super::unseated::{self, Returning};
@@ -46,8 +46,6 @@ use crate::seat_map::state::SeatMap;
 const UNPAID: &str = "an unconfirmed hold does not return";
 const NEW_PART: &str = "it is a part of a bundle that was sold after the backup";
 const UNTRACEABLE: &str = "its seats cannot be traced through the updates";
-pub(super) const RETIMED: &str = "it was sold for other times than the backup has";
-pub(super) const OTHER_ZONE: &str = "its seats are in another zone than it was sold in";
 const OTHER_WISH: &str = "it waits for another zone than it asked for";
 const ID_REUSED: &str = "its id was used for another hold";
 const NEW_PARTY: &str = "it joined the waitlist after the backup";
@@ -79,7 +77,9 @@ impl RestorePlan {
         travellers.extend(ended.travellers);
         groups.extend(travellers.iter().filter_map(Traveller::group));
         groups.extend(ended.groups);
-        plan.unmapped_zones = reversal.unmapped_zones(&groups, &travellers)?;
+        let rides =
+            travellers.iter().filter(|it| !it.is_settled).map(|it| (it.basis, &it.chosen.ride));
+        plan.unmapped_zones = reversal.unmapped_zones(&groups, &Vec::from_iter(rides))?;
         let seated = seat_all(backup, present, &groups, choices.prefer);
         let mut places_of_rides = BTreeMap::new();
         for (group, to) in groups.iter().zip(&seated) {

@@ -21,7 +21,7 @@ use proto::ids::{HoldId, Legs};
 use super::itinerary::Itinerary;
 use super::origins::same_kind;
 use super::ride_step;
-use super::room::{is_free, occupy, outdated};
+use super::room::{is_free, occupy, outdated, unmoved};
 use crate::seat_map::commands::parts::pins;
 use crate::seat_map::commands::reseat::carried::Reseated;
 use crate::seat_map::commands::reseat::placement::{Movement, Placed, Placement};
@@ -29,7 +29,6 @@ use crate::seat_map::commands::reseat::with_rides::Arrangement;
 use crate::seat_map::commands::update::plan::UpdatePlan;
 use crate::seat_map::commands::update::redefinition::Redefinition;
 use crate::seat_map::commands::update::{self, Departures};
-use crate::seat_map::matching::{LayoutMatch, SeatMatch};
 use crate::seat_map::model::{
     Cause, Channel, Class, Open, Places, Rearrangement, Rebooking, Receipt, Record, Refusal,
     Renaming, Seating, Source, TripDetails, TripPolicy, Update, gate,
@@ -140,20 +139,6 @@ fn is_valid(mapping: &Renaming, old: &Open, new: &Open) -> bool {
 pub(super) fn restored_details(source: &Source, new: &Redefinition) -> TripDetails {
     let correction = new.details.correction.or(source.details.correction);
     TripDetails { correction, ..TripDetails::clone(&source.details) }
-}
-
-/// Where a record is in the new numbering if nothing moves it. Feed readers follow its names.
-pub(super) fn unmoved(new: &Redefinition, record: &Record) -> Option<Seating> {
-    if record.is_unseated() {
-        return None;
-    }
-    let layouts = new.layouts();
-    let places = LayoutMatch { seats: SeatMatch::BY_NAME, ..layouts }.places(&record.places)?;
-    let legs = map_legs(&new.replaced.stops, record.legs)?;
-    if !layouts.is_traceable(&record.places, &places) {
-        return None;
-    }
-    Some(Seating { places, legs })
 }
 
 /// The placement of every live record.

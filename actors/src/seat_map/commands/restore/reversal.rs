@@ -18,10 +18,9 @@ use super::ledger::Ledger;
 use super::origins::same_kind;
 use super::rearrange::redefinition;
 use super::report::PlanError;
-use super::ride_plan::Traveller;
 use super::timeline::Timeline;
 use crate::seat_map::commands::update::redefinition::Redefinition;
-use crate::seat_map::model::{Claim, Layout, Places, Renaming, Source, ZoneMapping};
+use crate::seat_map::model::{Claim, Layout, Places, Renaming, Ride, Source, ZoneMapping};
 use crate::seat_map::state::SeatMap;
 
 /// How each layout and list of stops that an entry refers to relates to those of the backup.
@@ -79,7 +78,7 @@ impl<'a> Reversal<'a> {
     pub(super) fn unmapped_zones(
         &self,
         groups: &[Group<'_>],
-        travellers: &[Traveller<'_>],
+        rides: &[(&Redefinition, &Ride)],
     ) -> Result<Vec<String>, PlanError> {
         let timeline = &self.ledger.timeline;
         let mut unmapped = BTreeSet::new();
@@ -108,10 +107,10 @@ impl<'a> Reversal<'a> {
                 }
             }
         }
-        for traveller in travellers.iter().filter(|it| !it.is_settled) {
-            let layout = &traveller.basis.replaced.open.layout;
-            for zone in traveller.chosen.ride.groups.iter().filter_map(|it| it.zone_in(layout)) {
-                check(number_of(traveller.basis), traveller.basis, zone)?;
+        for &(relation, ride) in rides {
+            let layout = &relation.replaced.open.layout;
+            for zone in ride.groups.iter().filter_map(|group| group.zone_in(layout)) {
+                check(number_of(relation), relation, zone)?;
             }
         }
         for party in self.ledger.present.iter().flat_map(|map| map.waitlist()) {

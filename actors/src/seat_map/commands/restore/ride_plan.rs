@@ -20,8 +20,7 @@ use super::entry::Entry;
 use super::group::{Conflict, Group, Presence, Seated, Segment};
 use super::itinerary::Itinerary;
 use super::ledger::Ledger;
-use super::plan::RestorePlan;
-use super::planner::{OTHER_ZONE, RETIMED};
+use super::plan::{OTHER_ZONE, RETIMED, RestorePlan};
 use super::report::{ItemAction, ItemKind, NamedPlaces, PlanItem};
 use super::reversal::Reversal;
 use super::ride_step::{follow, settle, unchanged};
@@ -79,7 +78,7 @@ impl<'a> Traveller<'a> {
         let traveller = |(slot, record): (u32, &Record)| {
             let now = Itinerary::of(map, slot);
             let entry = ledger.entries.get(&record.id).filter(|_| !is_settled);
-            let earlier = entry.and_then(|entry| Itinerary::of_chosen(ledger, entry));
+            let earlier = entry.and_then(|entry| ledger.chosen_itinerary(entry));
             let earlier = earlier.filter(|(it, _)| it.ride.quantity() == now.ride.quantity());
             let (chosen, basis, is_later) = match earlier {
                 Some((it, basis)) => {

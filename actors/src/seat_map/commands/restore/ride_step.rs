@@ -8,7 +8,7 @@
 //! of them lacks a place from Birch to Cedar, whatever the step says about that.
 
 use super::itinerary::Itinerary;
-use super::rearrange::unmoved;
+use super::room::unmoved;
 use crate::seat_map::commands::displaced::booking::{Booking, Settled};
 use crate::seat_map::commands::displaced::ride::RouteChange;
 use crate::seat_map::commands::displaced::stretches::Stretches;
@@ -23,7 +23,15 @@ pub(super) fn follow(new: &Redefinition, ride: &Ride, departed_stops: u16) -> Ri
     let last_left = mapping.iter().rposition(|stop| stop.is_some_and(|it| it < departed_stops));
     let departed = [last_left.map_or(0, |stop| stop as u16 + 1), departed_stops];
     let stops = [&*new.replaced.open.stops, &*new.open.stops];
-    RouteChange::new(stops, mapping, new.layouts(), departed).follow(ride).ride
+    let followed = RouteChange::new(stops, mapping, new.layouts(), departed).follow(ride).ride;
+    let keeps_indexes = (0..).zip(mapping).all(|(index, stop)| *stop == Some(index));
+    if !keeps_indexes || stops[0] != stops[1] {
+        return followed;
+    }
+    // On the same route, the part that is served is not decided again.
+    let mut same = ride.clone();
+    same.groups = followed.groups;
+    same
 }
 
 /// What a live booking has in the new numbering, if it can keep its ride and all its places.

@@ -6,9 +6,12 @@
 //! # Example
 //! Bob has 1A from stop 0 to 1. Ann can return to 1A from stop 1 to 2, but not from 0 to 2.
 
-use crate::seat_map::model::{Cause, Class, Places, Refusal, Seating};
+use crate::seat_map::commands::update::redefinition::Redefinition;
+use crate::seat_map::matching::{LayoutMatch, SeatMatch};
+use crate::seat_map::model::{Cause, Class, Places, Record, Refusal, Seating};
 use crate::seat_map::state::SeatMap;
 use crate::seat_map::state::channels::by_zone;
+use crate::seat_map::state::revisions::map_legs;
 
 pub(super) fn outdated() -> Refusal {
     Cause::RestoreOutdated(()).into()
@@ -44,4 +47,18 @@ pub(super) fn occupy(room: &mut SeatMap, Seating { places, legs }: &Seating) {
     places.seats().iter().for_each(|&seat| room.occupancy.mark_taken(seat, *legs));
     by_zone(&room.open.layout, places)
         .for_each(|(zone, count)| room.counters.add(zone, *legs, Class::Sold, count));
+}
+
+/// Where a record is in the new numbering if nothing moves it. Feed readers follow its names.
+pub(super) fn unmoved(new: &Redefinition, record: &Record) -> Option<Seating> {
+    if record.is_unseated() {
+        return None;
+    }
+    let layouts = new.layouts();
+    let places = LayoutMatch { seats: SeatMatch::BY_NAME, ..layouts }.places(&record.places)?;
+    let legs = map_legs(&new.replaced.stops, record.legs)?;
+    if !layouts.is_traceable(&record.places, &places) {
+        return None;
+    }
+    Some(Seating { places, legs })
 }
