@@ -103,6 +103,9 @@ pub(crate) const MANAGED_PREFIX: &str = "managed-";
 /// Begins the id of every trip of the dispatcher. They count as managed ones.
 pub(crate) const RIDE_PREFIX: &str = "managed-ride-";
 
+/// Begins the id of every trip of the disruptor. They count as managed ones.
+pub(crate) const DISRUPTED_PREFIX: &str = "managed-disrupted-";
+
 /// Whether a trip belongs to the manager.
 pub(crate) fn is_managed(trip: &TripId) -> bool {
     trip.as_str().starts_with(MANAGED_PREFIX)

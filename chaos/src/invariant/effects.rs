@@ -1,11 +1,8 @@
-//! Restates what a command did as one reply for each record.
+//! Restates what a command did as one reply for each hold or booking.
 //!
-//! The reply for a split booking names only its first segment, and that of a bundle's step names
-//! nothing.
+//! The reply of a bundle's or a restore's step names none.
 
-use std::collections::{BTreeMap, BTreeSet};
-
-use actors::ids::{HoldId, Timestamp};
+use actors::ids::Timestamp;
 use actors::seat_map::{Change, ChangeKind, Command, Grant, Lateness, Manage, Reply};
 
 use super::Observation;
@@ -15,79 +12,36 @@ const NEVER: Timestamp = Timestamp::from_unix_ms(u64::MAX);
 
 #[derive(Default)]
 pub(super) struct Effects {
-    /// The changes of the apply that is being decided.
+    /// The changes of the apply that is being decided, without those of later segments.
     changes: Vec<Change>,
-    /// The later segments of each split booking.
-    segments: BTreeMap<HoldId, Vec<HoldId>>,
-    /// Segments that were swapped out and not in again, because an update has joined them.
-    joined: BTreeSet<HoldId>,
+    /// The same for the next apply, while it emits them.
+    emitted: Vec<Change>,
 }
 
 impl Effects {
     pub(super) fn observe(&mut self, observation: &Observation<'_>) {
         match *observation {
-            Observation::Deciding { changes, .. } => changes.clone_into(&mut self.changes),
-            Observation::Emitted { change, .. } if change.change.kind == ChangeKind::Held => {
-                if let Some(booking) = change.options.split_of() {
-                    self.segments.entry(booking).or_default().extend(change.change.hold);
-                }
+            Observation::Emitted { change, .. } if change.options.split_of().is_none() => {
+                self.emitted.push(change.change.clone());
             }
-            Observation::Emitted { change, .. } if change.options.split_of().is_some() => {
-                match (change.change.kind, change.change.hold) {
-                    (ChangeKind::SwappedOut, Some(hold)) => _ = self.joined.insert(hold),
-                    (ChangeKind::SwappedIn, Some(hold)) => _ = self.joined.remove(&hold),
-                    _ => {}
-                }
-            }
+            Observation::Deciding { .. } => self.changes = std::mem::take(&mut self.emitted),
             _ => {}
         }
     }
 
     /// The replies for a command that was executed.
     pub(super) fn of(&self, command: &Command, reply: &Reply) -> Vec<Reply> {
-        if let Some(Manage::Bundle(step)) = command.body.manage() {
-            return self.changes_of(step.bundle).filter_map(of_step).collect();
-        }
-        if let Some(Manage::Restore(_)) = command.body.manage() {
-            let returned = self.changes.iter().filter_map(of_returned).flatten();
-            return [reply.clone()].into_iter().chain(returned).collect();
-        }
-        let later = hold_of(reply).and_then(|hold| self.segments.get(&hold)).into_iter().flatten();
-        let later = later.filter(|segment| !self.joined.contains(segment));
-        let later = later.filter_map(|&segment| self.for_segment(reply, segment));
-        let changed = self.changes.iter().filter_map(|change| change.hold);
-        let joined = changed.filter(|hold| self.joined.contains(hold));
-        joined.map(|hold| Reply::Released { hold }).chain([reply.clone()]).chain(later).collect()
-    }
-
-    fn changes_of(&self, hold: HoldId) -> impl Iterator<Item = &Change> {
-        self.changes.iter().filter(move |change| change.hold == Some(hold))
-    }
-
-    fn for_segment(&self, reply: &Reply, hold: HoldId) -> Option<Reply> {
-        Some(match *reply {
-            Reply::Held(Grant { expires_at, .. }) => {
-                Reply::Held(grant(self.changes_of(hold).next()?, expires_at)?)
+        match command.body.manage() {
+            Some(Manage::Bundle(step)) => {
+                let own = self.changes.iter().filter(|change| change.hold == Some(step.bundle));
+                own.filter_map(of_step).collect()
             }
-            Reply::Extended { expires_at, .. } => Reply::Extended { hold, expires_at },
-            Reply::Paying { expires_at, .. } => Reply::Paying { hold, expires_at },
-            Reply::Confirmed { fence, late, .. } => Reply::Confirmed { hold, fence, late },
-            Reply::Released { .. } => Reply::Released { hold },
-            Reply::Cancelled { left, .. } => Reply::Cancelled { hold, left },
-            _ => return None,
-        })
-    }
-}
-
-fn hold_of(reply: &Reply) -> Option<HoldId> {
-    match *reply {
-        Reply::Held(Grant { hold, .. })
-        | Reply::Extended { hold, .. }
-        | Reply::Paying { hold, .. }
-        | Reply::Confirmed { hold, .. }
-        | Reply::Released { hold }
-        | Reply::Cancelled { hold, .. } => Some(hold),
-        _ => None,
+            Some(Manage::Restore(_)) => {
+                let returned = self.changes.iter().filter_map(of_returned).flatten();
+                [reply.clone()].into_iter().chain(returned).collect()
+            }
+            _ => vec![reply.clone()],
+        }
     }
 }
 

@@ -2,7 +2,7 @@
 
 use actors::feed::FeedChange;
 use actors::ids::TripId;
-use actors::seat_map::{ChangeKind, Command, Manage, Outcome, SeatMap};
+use actors::seat_map::{ChangeKind, Command, CommandBody, Manage, Outcome, SeatMap};
 
 use super::{Event, Invariant, Observation, Subject};
 use crate::trips::OVERRIDE;
@@ -58,6 +58,15 @@ impl<R: GrantRule> Invariant for Checked<R> {
         // The rules applied when the bookings that a restore brings back were sold.
         let is_restore = matches!(command.body.manage(), Some(Manage::Restore(_)));
         grants.retain(|it| !is_restore || it.change.kind != ChangeKind::Reacquired);
+        // The rules do not apply to the seats that displaced bookings get.
+        let swapped = match command.body.base() {
+            CommandBody::Swap(swap) => Some(swap.hold),
+            _ => None,
+        };
+        grants.retain(|it| {
+            let is_move = matches!(it.change.kind, ChangeKind::SwappedOut | ChangeKind::SwappedIn);
+            !is_move || it.change.hold == swapped && it.options.sold_ride().is_none()
+        });
         let decision = Decision { trip, command, outcome, map, grants };
         self.rule.check(&decision).map_err(|what| format!("trip {trip} at {position}: {what}"))
     }
@@ -66,16 +75,13 @@ impl<R: GrantRule> Invariant for Checked<R> {
 #[derive(Default)]
 struct Grants {
     changes: Vec<FeedChange>,
-    /// Whether the apply has updated the trip, so that later swaps are reseatings.
-    is_updated: bool,
 }
 
 impl Grants {
     fn observe(&mut self, observation: &Observation<'_>) {
         let Observation::Emitted { change, .. } = *observation else { return };
         match change.change.kind {
-            ChangeKind::Updated => *self = Self { changes: Vec::new(), is_updated: true },
-            ChangeKind::SwappedIn if self.is_updated => {}
+            ChangeKind::Updated => self.changes.clear(),
             ChangeKind::Held
             | ChangeKind::Reacquired
             | ChangeKind::SwappedOut

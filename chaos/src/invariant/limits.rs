@@ -3,9 +3,10 @@
 
 use std::collections::BTreeMap;
 
-use actors::ids::BuyerId;
-use actors::seat_map::{HoldState, HoldView, Rules, SeatMap};
+use actors::ids::{BuyerId, HoldId};
+use actors::seat_map::{Rules, SeatMap};
 
+use super::bookings::{Booking, live_bookings};
 use super::{Event, Invariant, Subject};
 
 pub(super) struct Limits;
@@ -25,9 +26,9 @@ impl Invariant for Limits {
 
     fn look(&mut self, event: &Event<'_>) -> Result<(), String> {
         let check = |map: &SeatMap| {
-            // The party of a split booking counts once.
-            let mut live = map.view().live();
-            live.retain(|hold| map.view().hold_options(hold.id).split_of().is_none());
+            // A booking without places does not count.
+            let mut live = live_bookings(map);
+            live.retain(|_, booking| !booking.seated.is_empty());
             check(&map.trip().rules, &live)
         };
         match event {
@@ -43,17 +44,15 @@ impl Invariant for Limits {
 }
 
 /// Checks live holds and bookings against the trip's limits.
-fn check(rules: &Rules, live: &[HoldView]) -> Result<(), String> {
+fn check(rules: &Rules, live: &BTreeMap<HoldId, Booking>) -> Result<(), String> {
     let mut buyers: BTreeMap<&BuyerId, u32> = BTreeMap::new();
-    // Blocked seats have no buyer.
-    for hold in live.iter().filter(|hold| hold.state != HoldState::Blocked) {
-        let id = hold.id;
-        let places = hold.places.count();
+    for (id, booking) in live {
+        let places = booking.quantity();
         if places > rules.max_seats_per_hold {
             let most = rules.max_seats_per_hold;
             return Err(format!("hold {id} has {places} places; the limit is {most}"));
         }
-        *buyers.entry(&hold.buyer).or_default() += places;
+        *buyers.entry(&booking.records[0].buyer).or_default() += places;
     }
     // 0 is no limit.
     let most = rules.max_seats_per_buyer;
@@ -76,7 +75,7 @@ mod tests {
     use crate::trips::{TTL_DEFAULT_MS, coach};
 
     /// One buyer's holds of the given sizes, on a trip without a per-buyer limit.
-    fn buy(quantities: &[u32]) -> Vec<HoldView> {
+    fn buy(quantities: &[u32]) -> BTreeMap<HoldId, Booking> {
         let mut map = SeatMap::open(at(0), position(1), id(1), &Arc::new(coach(1))).unwrap();
         for (number, quantity) in (2..).zip(quantities) {
             let body = CommandBody::HoldQuantity(HoldQuantity {
@@ -89,7 +88,7 @@ mod tests {
             let command = Command { id: id(number.into()), body };
             map.apply(at(number), position(number), &command).unwrap();
         }
-        map.view().live()
+        live_bookings(&map)
     }
 
     #[test]

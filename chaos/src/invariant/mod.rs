@@ -1,6 +1,7 @@
 //! Invariants checked during simulation, one per file.
 
 mod acked_confirms;
+mod bookings;
 mod bundle_answers;
 mod bundle_atomicity;
 mod bundle_cancels;
@@ -10,6 +11,7 @@ mod class_limits;
 mod conservation;
 mod consumer_groups;
 mod deleted_trips;
+mod displaced_first;
 mod effects;
 mod equal_digests;
 mod exactly_once;
@@ -23,6 +25,7 @@ mod grants;
 mod hold_life;
 mod honest_errors;
 mod idempotency;
+mod kept_bookings;
 mod limits;
 mod linearizable;
 mod liveness;
@@ -340,6 +343,8 @@ impl Default for InvariantChecker {
                 Box::<grants::Checked<whole_units::WholeUnits>>::default(),
                 Box::<split_segments::SplitSegments>::default(),
                 Box::<on_board::OnBoard>::default(),
+                Box::<kept_bookings::KeptBookings>::default(),
+                Box::<displaced_first::DisplacedFirst>::default(),
                 Box::new(typed_answers::TypedAnswers),
                 Box::new(liveness::Liveness),
             ],

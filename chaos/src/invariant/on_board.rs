@@ -6,8 +6,9 @@
 use std::collections::BTreeMap;
 
 use actors::ids::{HoldId, Legs, TripId, ZoneNo};
-use actors::seat_map::{HoldFilter, HoldState, Manage, Places, Progress, SeatMap};
+use actors::seat_map::{HoldState, Manage, Places, Progress, SeatMap};
 
+use super::bookings::live_bookings;
 use super::{Event, Invariant, Subject};
 use crate::trips::RIDE_PREFIX;
 
@@ -44,7 +45,7 @@ impl Invariant for OnBoard {
         let before = self.trips.insert(trip.clone(), bookings(map)).unwrap_or_default();
         let Some(Manage::Update(_)) = command.body.manage() else { return Ok(()) };
         let Some(progress) = map.progress(map.clock()) else { return Ok(()) };
-        let after = &self.trips[trip];
+        let after = live_bookings(map);
         for (id, lost) in before.iter().filter(|(id, _)| !after.contains_key(id)) {
             if let Some(why) = must_stay(map, &progress, lost, &before) {
                 return Err(format!("trip {trip} at {position}: booking {id} has ended, {why}"));
@@ -73,15 +74,18 @@ fn must_stay(
     (is_on_board(lost) && has_room).then_some("but its party is on board and the vehicle has room")
 }
 
+/// The bookings whose ride is served.
 fn bookings(map: &SeatMap) -> BTreeMap<HoldId, Booking> {
-    let mut filter = HoldFilter::default();
-    filter.states = vec![HoldState::Sold];
-    let bookings = map.list_holds(&filter, usize::MAX).into_iter().map(|one| {
-        let zone = match &one.hold.places {
-            Places::Seats(seats) => one.layout.seats()[seats[0].index()].zone,
-            Places::Quantity { zone, .. } => *zone,
+    let sold = live_bookings(map).into_iter().filter(|(_, it)| it.state() == HoldState::Sold);
+    let bookings = sold.filter_map(|(id, booking)| {
+        let zone = match (&booking.ride, &booking.records[0].places) {
+            (Some(ride), _) => map.layout().find_zone(&ride.groups[0].zone)?,
+            (None, Places::Quantity { zone, .. }) => *zone,
+            (None, Places::Seats(seats)) => {
+                map.hold_details(id)?.layout.seats()[seats[0].index()].zone
+            }
         };
-        (one.hold.id, Booking { legs: one.hold.legs, zone, count: one.hold.places.count() })
+        Some((id, Booking { legs: booking.legs()?, zone, count: booking.quantity() }))
     });
     bookings.collect()
 }

@@ -2,14 +2,16 @@
 //! grant were free.
 //!
 //! Ownership is tracked from the replies and the waitlist's offers, in a ledger that is independent
-//! of the seat map. Replies do not say where an update moves a hold, so the ledger looks that up
-//! and checks the new places.
+//! of the seat map. Replies do not say where an update moves a hold, or where a displaced booking
+//! is seated, so the ledger looks that up and checks the new places.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use actors::feed::FeedChange;
 use actors::ids::{HoldId, Legs, Timestamp, TripId};
-use actors::seat_map::{Grant, Lateness, Places, Receipt, Reply, SeatMap};
+use actors::seat_map::{ChangeKind, Grant, Lateness, Places, Receipt, Reply, SeatMap};
 
+use super::bookings::{booking_of, live_bookings};
 use super::effects::Effects;
 use super::offers::Offers;
 use super::{Event, Invariant, Observation, Subject};
@@ -19,27 +21,38 @@ pub(super) struct OneOwner {
     trips: BTreeMap<TripId, Ledger>,
     offers: Offers,
     effects: Effects,
+    moves: Moves,
+}
+
+/// The bookings whose places the apply being decided has changed.
+#[derive(Default)]
+struct Moves {
+    /// Those that have left places or got others.
+    moved: BTreeSet<HoldId>,
+    /// Those with several segments or a ride, whose places no reply gives in full.
+    composite: BTreeSet<HoldId>,
+    /// The size of each party that has got its places again.
+    returned: BTreeMap<HoldId, u32>,
 }
 
 #[derive(Default)]
 struct Ledger {
     /// Owner by seat and leg.
     owners: BTreeMap<(u32, u16), HoldId>,
+    /// By the id of the booking.
     holds: BTreeMap<HoldId, Held>,
     /// Whether an update may have renumbered the places of expired holds.
     is_updated: bool,
 }
 
-#[derive(Clone)]
 struct Held {
-    places: Places,
-    legs: Legs,
+    /// The places that it occupies while it is live.
+    segments: Vec<(Places, Legs)>,
+    /// The size of its party.
+    quantity: u32,
     deadline: Timestamp,
     sold: bool,
-    /// Whether the hold currently owns its places.
-    owns: bool,
-    /// Whether they are those of an earlier vehicle, so that it occupies none.
-    is_unseated: bool,
+    is_live: bool,
 }
 
 impl Invariant for OneOwner {
@@ -58,10 +71,14 @@ impl Invariant for OneOwner {
     fn observe(&mut self, observation: &Observation<'_>) -> Result<(), String> {
         self.offers.observe(observation);
         self.effects.observe(observation);
-        if let Observation::Deciding { trip, credit_ms: credit_ms @ 1.., .. } = *observation {
-            for held in self.trips.entry(trip.clone()).or_default().holds.values_mut() {
-                held.deadline = held.deadline.plus_ms(credit_ms);
+        match *observation {
+            Observation::Deciding { trip, credit_ms: credit_ms @ 1.., .. } => {
+                for held in self.trips.entry(trip.clone()).or_default().holds.values_mut() {
+                    held.deadline = held.deadline.plus_ms(credit_ms);
+                }
             }
+            Observation::Emitted { change, .. } => self.moves.add(change),
+            _ => {}
         }
         Ok(())
     }
@@ -70,6 +87,7 @@ impl Invariant for OneOwner {
         let Event::Decided { trip, position, command, outcome, map, .. } = event else {
             return Ok(());
         };
+        let moves = std::mem::take(&mut self.moves);
         let ledger = self.trips.entry((*trip).clone()).or_default();
         ledger.expire(map.view().clock());
         if map.is_removed() {
@@ -77,153 +95,184 @@ impl Invariant for OneOwner {
         }
         let reply = outcome.as_ref().ok().filter(|_| !map.was_replayed());
         let replies = reply.map(|reply| self.effects.of(command, reply)).unwrap_or_default();
-        let done = ledger.follow(&self.offers, &replies, map);
+        let done = ledger.follow(&self.offers, &replies, &moves, map);
         done.map_err(|what| format!("trip {} at {position}: {what}", trip.as_str()))
+    }
+}
+
+impl Moves {
+    fn add(&mut self, change: &FeedChange) {
+        let Some(booking) = booking_of(change) else { return };
+        let ride = change.options.sold_ride();
+        if ride.is_some() || change.options.split_of().is_some() {
+            self.composite.insert(booking);
+        }
+        match change.change.kind {
+            ChangeKind::SwappedOut | ChangeKind::SwappedIn => _ = self.moved.insert(booking),
+            ChangeKind::Reacquired => self.returned.extend(ride.map(|it| (booking, it.quantity()))),
+            _ => {}
+        }
     }
 }
 
 impl Ledger {
     fn expire(&mut self, at: Timestamp) {
-        let due = |held: &Held| held.owns && !held.sold && held.deadline <= at;
+        let due = |held: &Held| held.is_live && !held.sold && held.deadline <= at;
         let due: Vec<_> = self.holds.iter().filter(|(_, h)| due(h)).map(|(id, _)| *id).collect();
-        due.into_iter().for_each(|id| self.give_back(id));
+        due.into_iter().for_each(|id| self.end(id));
     }
 
     /// Enters one apply. There are no `replies` if the command changed nothing.
-    fn follow(&mut self, offers: &Offers, replies: &[Reply], map: &SeatMap) -> Result<(), String> {
+    fn follow(
+        &mut self,
+        offers: &Offers,
+        replies: &[Reply],
+        moves: &Moves,
+        map: &SeatMap,
+    ) -> Result<(), String> {
+        // They can move before or after the command, so they take their places last.
+        moves.moved.iter().for_each(|&hold| self.vacate(hold));
+        let mut unknown = &moves.moved | &moves.composite;
         offers.before.iter().try_for_each(|offer| self.grant(offer, false))?;
-        replies.iter().try_for_each(|reply| self.book(reply, map))?;
+        for reply in replies {
+            match reply {
+                Reply::Swapped(grant) if !moves.composite.contains(&grant.hold) => {
+                    unknown.remove(&grant.hold);
+                }
+                Reply::Cancelled { hold, left: 1.. } => _ = unknown.insert(*hold),
+                _ => {}
+            }
+            self.book(reply, moves, map)?;
+        }
         offers.after.iter().try_for_each(|offer| self.grant(offer, false))?;
+        self.look_up(unknown, map)?;
         self.fits(map)
     }
 
-    fn book(&mut self, reply: &Reply, map: &SeatMap) -> Result<(), String> {
+    fn book(&mut self, reply: &Reply, moves: &Moves, map: &SeatMap) -> Result<(), String> {
         match reply {
-            Reply::Held(grant) => self.grant(grant, false),
+            // A booking that returns with a ride may have no places.
+            Reply::Held(grant) if let Some(&quantity) = moves.returned.get(&grant.hold) => {
+                let deadline = grant.expires_at;
+                let held = Held { segments: vec![], quantity, deadline, sold: true, is_live: true };
+                self.holds.insert(grant.hold, held);
+            }
+            Reply::Held(grant) => self.grant(grant, false)?,
+            Reply::Swapped(grant) if moves.composite.contains(&grant.hold) => {
+                self.live(grant.hold)?;
+            }
             Reply::Swapped(grant) => {
-                let sold = self.owning(grant.hold)?.sold;
-                self.give_back(grant.hold);
-                self.grant(grant, sold)
+                let sold = self.live(grant.hold)?.sold;
+                self.end(grant.hold);
+                self.grant(grant, sold)?;
             }
             Reply::Extended { hold, expires_at } | Reply::Paying { hold, expires_at } => {
-                self.owning(*hold)?.deadline = *expires_at;
-                Ok(())
+                self.live(*hold)?.deadline = *expires_at;
             }
             Reply::Confirmed { hold, late, .. } => {
                 if *late == Lateness::Reacquired {
-                    if self.is_updated {
-                        self.look_up(*hold, map)?;
-                    }
-                    self.take_again(*hold)?;
+                    self.reacquire(*hold, map)?;
                 }
-                self.owning(*hold)?.sold = true;
-                Ok(())
+                self.live(*hold)?.sold = true;
             }
             Reply::Released { hold } | Reply::Cancelled { hold, left: 0 } => {
-                self.owning(*hold)?;
-                self.give_back(*hold);
-                Ok(())
+                self.live(*hold)?;
+                self.end(*hold);
             }
             Reply::Cancelled { hold, left } => {
-                if let Places::Quantity { count, .. } = &mut self.owning(*hold)?.places {
-                    *count = *left;
-                }
-                Ok(())
+                self.live(*hold)?.quantity = *left;
+                self.vacate(*hold);
             }
-            Reply::Managed(receipt) => self.reseat(receipt, map),
-            _ => Ok(()),
+            Reply::Managed(receipt) => self.reseat(receipt, map)?,
+            _ => {}
         }
+        Ok(())
     }
 
     /// Follows a management command, which may end only as many holds as it reports.
     fn reseat(&mut self, receipt: &Receipt, map: &SeatMap) -> Result<(), String> {
         self.is_updated = true;
-        let mut owners: Vec<_> =
-            self.holds.iter().filter(|(_, held)| held.owns).map(|(id, _)| *id).collect();
-        owners.iter().for_each(|&hold| self.give_back(hold));
+        let live = self.holds.iter().filter(|(_, held)| held.is_live).map(|(id, _)| *id);
         let class = |id| map.view().hold(id).and_then(|hold| hold.state.class());
-        let ended = owners.extract_if(.., |id| class(*id).is_none()).count();
-        if ended != receipt.ended as usize {
-            return Err(format!("{ended} holds ended, but the reply is {receipt:?}"));
+        let (kept, ended): (BTreeSet<_>, BTreeSet<_>) = live.partition(|&id| class(id).is_some());
+        // The reply also counts blocks and later segments.
+        if ended.len() > receipt.ended as usize {
+            return Err(format!("{} holds ended, but the reply is {receipt:?}", ended.len()));
         }
-        owners.into_iter().try_for_each(|hold| {
-            self.look_up(hold, map)?;
-            self.take_again(hold)
-        })
+        ended.into_iter().for_each(|hold| self.end(hold));
+        self.look_up(kept, map)
     }
 
-    /// Adopts a hold's places in the current definition.
-    fn look_up(&mut self, hold: HoldId, map: &SeatMap) -> Result<(), String> {
-        match self.holds.get_mut(&hold).zip(map.view().hold(hold)) {
-            Some((held, now)) if held.places.count() == now.places.count() => {
-                held.places = now.places;
-                held.legs = now.legs;
-                held.is_unseated = map.view().hold_options(hold).is_unseated();
-                Ok(())
-            }
-            _ => Err(format!("an update changed the size of hold {hold}")),
+    /// Adopts the places that the live ones among these holds have in the seat map.
+    fn look_up(&mut self, mut holds: BTreeSet<HoldId>, map: &SeatMap) -> Result<(), String> {
+        holds.retain(|id| self.holds.get(id).is_some_and(|held| held.is_live));
+        if holds.is_empty() {
+            return Ok(());
         }
+        holds.iter().for_each(|&hold| self.vacate(hold));
+        let mut bookings = live_bookings(map);
+        for hold in holds {
+            let held = self.live(hold)?;
+            let Some(now) = bookings.remove(&hold).filter(|it| it.quantity() == held.quantity)
+            else {
+                return Err(format!("hold {hold} no longer has a party of {}", held.quantity));
+            };
+            held.segments = now.seated.into_iter().map(|it| (it.places, it.legs)).collect();
+            self.occupy(hold)?;
+        }
+        Ok(())
     }
 
-    fn owning(&mut self, hold: HoldId) -> Result<&mut Held, String> {
-        let held = self.holds.get_mut(&hold).filter(|held| held.owns);
-        held.ok_or_else(|| {
-            format!("a command on hold {hold} succeeded, but the hold owns no seats")
-        })
+    fn live(&mut self, hold: HoldId) -> Result<&mut Held, String> {
+        let held = self.holds.get_mut(&hold).filter(|held| held.is_live);
+        held.ok_or_else(|| format!("a command on hold {hold} succeeded, but the hold has ended"))
     }
 
     fn grant(&mut self, grant: &Grant, sold: bool) -> Result<(), String> {
-        let places = grant.places.clone();
-        let legs = grant.legs;
+        let segments = vec![(grant.places.clone(), grant.legs)];
+        let quantity = grant.places.count();
         let deadline = grant.expires_at;
-        self.holds.insert(
-            grant.hold,
-            Held { places, legs, deadline, sold, owns: false, is_unseated: false },
-        );
-        self.take_again(grant.hold)
+        self.holds.insert(grant.hold, Held { segments, quantity, deadline, sold, is_live: true });
+        self.occupy(grant.hold)
     }
 
-    fn take_again(&mut self, hold: HoldId) -> Result<(), String> {
+    fn reacquire(&mut self, hold: HoldId, map: &SeatMap) -> Result<(), String> {
         let unknown = || format!("hold {hold} was never granted");
-        let held = self.holds.get_mut(&hold).ok_or_else(unknown)?;
-        held.owns = true;
-        if held.is_unseated {
-            return Ok(());
-        }
-        let places = held.places.clone();
-        let legs = held.legs;
-        for seat in places.seats() {
-            for leg in legs.from()..legs.to() {
-                if let Some(other) = self.owners.insert((seat.get(), leg), hold) {
-                    return Err(format!(
-                        "seat {seat} on leg {leg} is owned by both {other} and {hold}"
-                    ));
-                }
+        self.holds.get_mut(&hold).ok_or_else(unknown)?.is_live = true;
+        if self.is_updated { self.look_up([hold].into(), map) } else { self.occupy(hold) }
+    }
+
+    fn occupy(&mut self, hold: HoldId) -> Result<(), String> {
+        for (seat, leg) in self.holds[&hold].seats() {
+            if let Some(other) = self.owners.insert((seat, leg), hold) {
+                return Err(format!(
+                    "seat {seat} on leg {leg} is owned by both {other} and {hold}"
+                ));
             }
         }
         Ok(())
     }
 
-    fn give_back(&mut self, hold: HoldId) {
-        let Some(held) = self.holds.get_mut(&hold) else { return };
-        held.owns = false;
-        let places = held.places.clone();
-        let legs = held.legs;
-        for seat in places.seats() {
-            for leg in legs.from()..legs.to() {
-                if self.owners.get(&(seat.get(), leg)) == Some(&hold) {
-                    self.owners.remove(&(seat.get(), leg));
-                }
+    fn vacate(&mut self, hold: HoldId) {
+        for key in self.holds.get(&hold).into_iter().flat_map(Held::seats) {
+            if self.owners.get(&key) == Some(&hold) {
+                self.owners.remove(&key);
             }
         }
+    }
+
+    fn end(&mut self, hold: HoldId) {
+        self.vacate(hold);
+        self.holds.entry(hold).and_modify(|held| held.is_live = false);
     }
 
     /// Checks the capacity of general admission zones.
     fn fits(&self, map: &SeatMap) -> Result<(), String> {
         let mut taken: BTreeMap<_, u32> = BTreeMap::new();
-        for held in self.holds.values().filter(|held| held.owns && !held.is_unseated) {
-            if let Places::Quantity { zone, count } = held.places {
-                for leg in held.legs.from()..held.legs.to() {
+        let live = self.holds.values().filter(|held| held.is_live);
+        for (places, legs) in live.flat_map(|held| &held.segments) {
+            if let Places::Quantity { zone, count } = *places {
+                for leg in legs.from()..legs.to() {
                     *taken.entry((zone, leg)).or_default() += count;
                 }
             }
@@ -235,5 +284,15 @@ impl Ledger {
             }
             None => Ok(()),
         }
+    }
+}
+
+impl Held {
+    /// Each seat on each of its legs.
+    fn seats(&self) -> impl Iterator<Item = (u32, u16)> {
+        self.segments.iter().flat_map(|(places, legs)| {
+            let on_legs = move |seat| (legs.from()..legs.to()).map(move |leg| (seat, leg));
+            places.seats().iter().map(|seat| seat.get()).flat_map(on_legs)
+        })
     }
 }

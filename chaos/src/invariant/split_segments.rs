@@ -1,21 +1,21 @@
-//! The segments of a split booking are all live or all ended. Live ones cover one ride without
-//! gaps, and agree in everything but their seats and legs. An update can join segments.
+//! The segments of a booking are all live or all ended, and agree in everything but their places
+//! and legs. Those of a plain split booking cover one ride without gaps. Those of a booking with a
+//! stored ride lie on that ride, which lists exactly the places missing on its remaining legs.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use actors::ids::HoldId;
-use actors::seat_map::{ChangeKind, HoldView};
+use actors::ids::{HoldId, TripId};
+use actors::seat_map::{ChangeKind, HoldView, Ride};
 
+use super::bookings::{Booking, booking_of, covers, live_bookings};
 use super::{Event, Invariant, Observation, Subject};
 
 #[derive(Default)]
 pub(super) struct SplitSegments {
-    /// The segments of each split booking, in travel order.
-    bookings: BTreeMap<HoldId, Vec<HoldId>>,
-    /// The holds and bookings that the apply being decided has changed.
+    /// The later segments to which the feed has given places, by booking.
+    later: BTreeMap<(TripId, HoldId), BTreeSet<HoldId>>,
+    /// The bookings with segments or a ride that the apply being decided has changed.
     changed: BTreeSet<HoldId>,
-    /// The later segments that it has left without seats.
-    joined: BTreeSet<HoldId>,
 }
 
 impl Invariant for SplitSegments {
@@ -24,7 +24,7 @@ impl Invariant for SplitSegments {
     }
 
     fn demands(&self) -> &'static str {
-        "the segments of a split booking are always in step"
+        "the segments of a booking are always in step with each other and with its ride"
     }
 
     fn subject(&self) -> Subject {
@@ -32,41 +32,69 @@ impl Invariant for SplitSegments {
     }
 
     fn observe(&mut self, observation: &Observation<'_>) -> Result<(), String> {
-        let Observation::Emitted { change, .. } = *observation else { return Ok(()) };
-        let booking = change.options.split_of();
-        // A segment that is swapped out and not in again has been joined to the earlier ones.
-        match (change.change.kind, booking.and(change.change.hold)) {
-            (ChangeKind::SwappedOut, Some(segment)) => _ = self.joined.insert(segment),
-            (ChangeKind::SwappedIn, Some(segment)) => _ = self.joined.remove(&segment),
-            _ => {}
+        use ChangeKind::{Held, Reacquired, SwappedIn, SwappedOut};
+        let Observation::Emitted { trip, change } = *observation else { return Ok(()) };
+        let Some((booking, record)) = booking_of(change).zip(change.change.hold) else {
+            return Ok(());
+        };
+        let key = (trip.clone(), booking);
+        if record != booking {
+            let later = self.later.entry(key.clone()).or_default();
+            match change.change.kind {
+                Held | Reacquired | SwappedIn => _ = later.insert(record),
+                SwappedOut => _ = later.remove(&record),
+                _ => {}
+            }
         }
-        if let Some(booking) = booking.filter(|_| change.change.kind == ChangeKind::Held) {
-            let segments = self.bookings.entry(booking).or_insert_with(|| vec![booking]);
-            segments.extend(change.change.hold);
+        if self.later.contains_key(&key) || change.options.sold_ride().is_some() {
+            self.changed.insert(booking);
         }
-        self.changed.extend(booking.or(change.change.hold));
         Ok(())
     }
 
     fn look(&mut self, event: &Event<'_>) -> Result<(), String> {
         let Event::Decided { trip, position, map, .. } = *event else { return Ok(()) };
-        for booking in std::mem::take(&mut self.changed) {
-            let Some(ids) = self.bookings.get_mut(&booking) else { continue };
-            ids.retain(|id| !self.joined.remove(id));
-            let holds = ids.iter().filter_map(|id| map.view().hold(*id));
-            let live = Vec::from_iter(holds.filter(|hold| hold.state.class().is_some()));
-            if !live.is_empty() && (live.len() < ids.len() || !live.is_sorted_by(is_continued_by)) {
-                let count = ids.len();
-                return Err(format!("trip {trip} at {position}: {count} segments, live: {live:?}"));
+        if self.changed.is_empty() {
+            return Ok(());
+        }
+        let live = live_bookings(map);
+        let departed_stops = map.progress(map.clock()).map_or(0, |it| it.departed_stops);
+        for id in std::mem::take(&mut self.changed) {
+            let key = (trip.clone(), id);
+            let Some(booking) = live.get(&id) else {
+                self.later.remove(&key);
+                continue;
+            };
+            let mut expected = self.later.get(&key).into_iter().flatten().chain([&id]);
+            let has_all = expected.all(|id| booking.records.iter().any(|it| it.id == *id));
+            if !has_all || !is_in_step(booking, departed_stops) {
+                let Booking { records, ride, .. } = booking;
+                return Err(format!("trip {trip} at {position}: {id} has {records:?} on {ride:?}"));
             }
         }
         Ok(())
     }
 }
 
-fn is_continued_by(first: &HoldView, next: &HoldView) -> bool {
-    let shared = |it: &HoldView| (it.state, it.fence, it.expires_at, it.places.count());
-    first.legs.to() == next.legs.from()
-        && first.buyer == next.buyer
-        && shared(first) == shared(next)
+fn is_in_step(booking: &Booking, departed_stops: u16) -> bool {
+    let shared = |it: &HoldView| (it.state, it.fence, it.expires_at, it.buyer.clone());
+    let continues = |first: &HoldView, next: &HoldView| {
+        first.legs.to() == next.legs.from() && first.places.count() == next.places.count()
+    };
+    booking.records.is_sorted_by(|first, next| shared(first) == shared(next))
+        && match &booking.ride {
+            Some(ride) => matches_ride(booking, ride, departed_stops),
+            None => booking.records.is_sorted_by(continues),
+        }
+}
+
+fn matches_ride(booking: &Booking, ride: &Ride, departed_stops: u16) -> bool {
+    let Some(legs) = ride.legs() else { return booking.seated.is_empty() };
+    let is_on_ride = |it: &HoldView| legs.from() <= it.legs.from() && it.legs.to() <= legs.to();
+    let is_accounted_for = |leg: u16| {
+        let gaps = ride.missing.iter().filter(|gap| covers(gap.legs(), leg));
+        booking.places_on(leg) + gaps.map(|gap| gap.count).sum::<u32>() == ride.quantity()
+    };
+    let mut remaining = legs.from().max(departed_stops.saturating_sub(1))..legs.to();
+    booking.seated.iter().all(is_on_ride) && remaining.all(is_accounted_for)
 }

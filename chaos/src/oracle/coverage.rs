@@ -1,9 +1,11 @@
 //! Counts of situations that simulations must reach to be meaningful.
 
+use std::collections::BTreeSet;
 use std::ops::AddAssign;
 
-use actors::ids::Timestamp;
-use actors::seat_map::{Command, CommandBody, HoldState, SeatMap};
+use actors::feed::FeedChange;
+use actors::ids::{HoldId, Timestamp};
+use actors::seat_map::{ChangeKind, Command, CommandBody, HoldState, SeatMap};
 use serde::Serialize;
 
 /// A confirm within this interval of the deadline counts as racing the expiry.
@@ -24,12 +26,16 @@ pub struct Coverage {
     pub expiry_races: u64,
     /// Events delivered to watchers.
     pub changes_watched: u64,
+    /// How often a booking that had all its places was displaced.
+    pub bookings_displaced: u64,
+    /// How often a displaced booking got all its places.
+    pub bookings_seated: u64,
 }
 
 impl Coverage {
     /// All counters with their labels.
     #[must_use]
-    pub fn parts(&self) -> [(&'static str, u64); 6] {
+    pub fn parts(&self) -> [(&'static str, u64); 8] {
         [
             ("elections", self.elections),
             ("leaders cut off with a majority", self.leaders_with_majority),
@@ -37,6 +43,8 @@ impl Coverage {
             ("snapshots installed from a peer", self.snapshots_installed),
             ("confirms that raced an expiry", self.expiry_races),
             ("changes watched", self.changes_watched),
+            ("bookings displaced", self.bookings_displaced),
+            ("displaced bookings seated", self.bookings_seated),
         ]
     }
 }
@@ -49,6 +57,25 @@ pub(super) fn races(at: Timestamp, command: &Command, map: &SeatMap) -> bool {
     hold.is_some_and(|hold| apart(hold.expires_at) <= RACE_MS)
 }
 
+/// Counts the bookings that are displaced and seated again.
+#[derive(Default)]
+pub(super) struct Displacements {
+    waiting: BTreeSet<HoldId>,
+    pub(super) displaced: u64,
+    pub(super) seated: u64,
+}
+
+impl Displacements {
+    pub(super) fn add(&mut self, FeedChange { change, options, .. }: &FeedChange) {
+        let Some(booking) = options.split_of().or(change.hold) else { return };
+        if options.sold_ride().is_some_and(|ride| ride.is_displaced) {
+            self.displaced += u64::from(self.waiting.insert(booking));
+        } else if change.kind == ChangeKind::SwappedIn {
+            self.seated += u64::from(self.waiting.remove(&booking));
+        }
+    }
+}
+
 impl AddAssign for Coverage {
     fn add_assign(&mut self, other: Self) {
         self.elections += other.elections;
@@ -57,5 +84,7 @@ impl AddAssign for Coverage {
         self.snapshots_installed += other.snapshots_installed;
         self.expiry_races += other.expiry_races;
         self.changes_watched += other.changes_watched;
+        self.bookings_displaced += other.bookings_displaced;
+        self.bookings_seated += other.bookings_seated;
     }
 }

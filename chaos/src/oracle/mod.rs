@@ -386,8 +386,7 @@ impl Oracle {
     #[must_use]
     pub fn coverage(&self) -> Coverage {
         let shared = self.shared.lock();
-        let expiry_races = shared.replays.values().map(|replay| replay.races).sum();
-        Coverage { expiry_races, ..shared.coverage }
+        shared.replays.values().fold(shared.coverage, |all, replay| replay.add_to(all))
     }
 
     /// Records that a liveness condition was met.

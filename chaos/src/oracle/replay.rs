@@ -13,7 +13,7 @@ use actors::seat_map::{
 
 use raft::mutant::honest;
 
-use super::coverage::races;
+use super::coverage::{Coverage, Displacements, races};
 use super::spill::MemorySpill;
 use crate::invariant::{Event, LoggedChange, Observation};
 
@@ -34,6 +34,7 @@ pub(super) struct Replay {
     trips: BTreeMap<TripId, Trip>,
     /// Confirms that raced their hold's expiry.
     pub(super) races: u64,
+    pub(super) displacements: Displacements,
     /// The last deadline that an outage gave each hold.
     pub(super) postponed: BTreeMap<HoldId, Timestamp>,
     /// The changes by offset, as far as all trips are replayed.
@@ -194,6 +195,14 @@ impl Replay {
         Ok(())
     }
 
+    /// Adds what it has counted.
+    pub(super) fn add_to(&self, mut coverage: Coverage) -> Coverage {
+        coverage.expiry_races += self.races;
+        coverage.bookings_displaced += self.displacements.displaced;
+        coverage.bookings_seated += self.displacements.seated;
+        coverage
+    }
+
     pub(super) fn trip(&self, trip: &TripId) -> Option<&Trip> {
         self.trips.get(trip)
     }
@@ -229,6 +238,7 @@ impl Replay {
             let known = trip.changes.len();
             let Some((outcome, emitted)) = honest(|| trip.step(id, &logged)) else { continue };
             let Some(map) = &trip.map else { continue };
+            emitted.iter().for_each(|change| self.displacements.add(change));
             let name = &trip.name_at(id, position);
             let changes = &trip.changes[known..];
             let deciding = Observation::Deciding { trip: name, settings, credit_ms, changes };

@@ -26,8 +26,8 @@ use crate::invariant::Observation;
 use crate::oracle::{Called, Explained, Oracle, Recording};
 use crate::trips::{HOLD_CAP_MS, coach, trip_id};
 use crate::workload::{
-    Buyer, Client, Consumer, Dispatcher, Manager, Restorer, SessionReader, Tally, inventory,
-    start_service,
+    Buyer, Client, Consumer, Dispatcher, Disruptor, Manager, Restorer, SessionReader, Tally,
+    inventory, start_service,
 };
 use crate::world::placement::{keep_moving, keep_splitting};
 use crate::world::transport::Network;
@@ -322,7 +322,7 @@ impl Simulation {
             }
         }
         if world.variant.has_restores {
-            self.buyers.spawn(Restorer(client()).run(open.clone()));
+            self.buyers.spawn(Restorer::for_manager(client()).run(open.clone()));
         }
         if world.variant.has_dispatcher {
             self.buyers.spawn(Dispatcher::new(client()).run(open.clone()));
@@ -331,7 +331,14 @@ impl Simulation {
             self.buyers.spawn(inventory::run(client(), open.clone()));
         }
         if world.variant.has_shared_log {
-            self.buyers.spawn(SessionReader::new(client()).run(open));
+            self.buyers.spawn(SessionReader::new(client()).run(open.clone()));
+        }
+        // These come last, so that the other clients keep their random numbers.
+        if world.variant.has_disruptor {
+            self.buyers.spawn(Disruptor::new(client()).run(open.clone()));
+        }
+        if world.variant.has_disruptor && world.variant.has_restores {
+            self.buyers.spawn(Restorer::for_disruptor(client()).run(open));
         }
     }
 

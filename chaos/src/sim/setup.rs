@@ -84,6 +84,7 @@ impl Variant {
             has_restores: RESTORE_SEEDS.contains(&plan.seed),
             has_inventory: INVENTORY_SEEDS.contains(&plan.seed),
             has_dispatcher: TRAVEL_SEEDS.contains(&plan.seed),
+            has_disruptor: TRAVEL_SEEDS.contains(&plan.seed) || RESTORE_SEEDS.contains(&plan.seed),
             has_short_feed: rng.per_mille(300),
             snapshot_pause_ms: if rng.per_mille(300) {
                 (0, 1_500)

@@ -19,10 +19,10 @@ pub(crate) const MOVING_NODES: u64 = 5;
 /// The seeds that also sell fare classes, bundles, seasons, units and split seats.
 pub const INVENTORY_SEEDS: Range<u64> = 1_000_000..2_000_000;
 
-/// The seeds that also change trips at any point of their ride.
+/// The seeds that also change trips at any point of their ride, and displace their passengers.
 pub const TRAVEL_SEEDS: Range<u64> = 1_000_000_000..2_000_000_000;
 
-/// The seeds that also restore the manager's trips from copies.
+/// The seeds that also displace passengers, and restore trips from copies.
 pub const RESTORE_SEEDS: Range<u64> = 1 << 60..1 << 61;
 
 /// Whether a seed has membership changes. They end with scenarios of their own, so these seeds have
@@ -55,6 +55,8 @@ pub(crate) struct Variant {
     pub(crate) has_inventory: bool,
     /// Whether the seed is one of [`TRAVEL_SEEDS`].
     pub(crate) has_dispatcher: bool,
+    /// Whether the seed is one of [`TRAVEL_SEEDS`] or [`RESTORE_SEEDS`].
+    pub(crate) has_disruptor: bool,
     /// Whether changes leave the feed during the run.
     pub(crate) has_short_feed: bool,
     /// The memory budget of each node's trips, if it has one.

@@ -168,6 +168,19 @@ fn trips_are_changed_during_their_ride_under_faults() {
     assert!(refused_for_losses > 0, "no vehicle was too small");
 }
 
+/// The seeds have a plain cluster, an upgrade from the previous version, a split of groups, and
+/// restores of single trips.
+#[test]
+fn displaced_bookings_are_kept_and_seated_first_under_faults() {
+    let travel = TRAVEL_SEEDS.start.next_multiple_of(120);
+    for seed in [travel + 2, travel + 5, travel + 14, RESTORE_SEEDS.start + 3] {
+        let plan = Plan::lasting(seed, 20_000);
+        let coverage = assert_passes(&Plan { buyers: plan.buyers[..1].to_vec(), ..plan }).coverage;
+        let is_reached = coverage.bookings_displaced > 0 && coverage.bookings_seated > 0;
+        assert!(is_reached, "seed {seed}: {coverage:?}");
+    }
+}
+
 #[test]
 fn bundles_are_atomic_wherever_their_coordinator_stops() {
     let plan = Plan { nodes: 3, shards: 2, ..Plan::lasting(INVENTORY_SEEDS.start + 1, 0) };

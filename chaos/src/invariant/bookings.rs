@@ -1,0 +1,67 @@
+//! The live holds and bookings of a trip, each with all its segments.
+
+use std::collections::BTreeMap;
+
+use actors::feed::FeedChange;
+use actors::ids::{HoldId, Legs};
+use actors::seat_map::{HoldDetails, HoldFilter, HoldState, HoldView, Ride, SeatMap};
+
+/// A live hold or booking.
+pub(super) struct Booking {
+    /// Its records in travel order, including those that occupy nothing.
+    pub(super) records: Vec<HoldView>,
+    /// The records that occupy places, in travel order.
+    pub(super) seated: Vec<HoldView>,
+    /// What was sold, if its places differ from that.
+    pub(super) ride: Option<Ride>,
+}
+
+impl Booking {
+    pub(super) fn state(&self) -> HoldState {
+        self.records[0].state
+    }
+
+    /// The size of its party.
+    pub(super) fn quantity(&self) -> u32 {
+        self.ride.as_ref().map_or(self.records[0].places.count(), Ride::quantity)
+    }
+
+    /// The part of its ride that the trip serves.
+    pub(super) fn legs(&self) -> Option<Legs> {
+        match &self.ride {
+            Some(ride) => ride.legs(),
+            None => Legs::new(self.records[0].legs.from(), self.records.last()?.legs.to()).ok(),
+        }
+    }
+
+    /// How many places it has on a leg.
+    pub(super) fn places_on(&self, leg: u16) -> u32 {
+        self.seated.iter().filter(|it| covers(it.legs, leg)).map(|it| it.places.count()).sum()
+    }
+}
+
+/// By the id of the booking. Blocks are left out.
+pub(super) fn live_bookings(map: &SeatMap) -> BTreeMap<HoldId, Booking> {
+    let mut bookings = BTreeMap::<HoldId, Booking>::new();
+    let mut live = map.list_holds(&HoldFilter::default(), usize::MAX);
+    live.sort_by_key(|one| one.hold.legs.from());
+    for HoldDetails { hold, options, .. } in live {
+        let booking = bookings.entry(options.split_of().unwrap_or(hold.id)).or_insert_with(|| {
+            Booking { records: Vec::new(), seated: Vec::new(), ride: options.sold_ride().cloned() }
+        });
+        if !options.is_unseated() {
+            booking.seated.push(hold.clone());
+        }
+        booking.records.push(hold);
+    }
+    bookings
+}
+
+/// The hold, booking or block that a change belongs to. It can name a later segment.
+pub(super) fn booking_of(change: &FeedChange) -> Option<HoldId> {
+    change.options.split_of().or(change.change.hold)
+}
+
+pub(super) fn covers(legs: Legs, leg: u16) -> bool {
+    (legs.from()..legs.to()).contains(&leg)
+}
