@@ -8,6 +8,7 @@
 pub mod booking_file;
 pub mod cluster_toml;
 pub mod command;
+mod displacement;
 #[cfg(feature = "edge")]
 pub mod edge_text;
 pub mod entry;

@@ -7,7 +7,7 @@ use actors::ids::Timestamp;
 use actors::seat_map::codec::{decode_state, encode_state, layout_of_state};
 use actors::seat_map::{CommandBody, SeatMap, invariants};
 
-use crate::{Seed, inventory, managed, travel, world};
+use crate::{Seed, displacement, inventory, managed, travel, world};
 
 /// Decodes a state, checks it, re-encodes it and expires its holds.
 pub fn run(bytes: &[u8]) {
@@ -35,13 +35,14 @@ pub(crate) fn is_sound(map: &SeatMap) {
     }
 }
 
-/// A busy trip before and after management commands, one with fare classes and parts, and one with
-/// an unseated booking.
+/// A busy trip before and after management commands, one with fare classes and parts, one with an
+/// unseated booking, and one with displaced bookings.
 pub fn seeds() -> Vec<Seed> {
     vec![
         ("busy", encode_state(&world::busy())),
         ("managed", encode_state(&managed::trip())),
         ("inventory", encode_state(&inventory::trip())),
         ("travel", encode_state(&travel::trip())),
+        ("displaced", encode_state(&displacement::trip())),
     ]
 }
