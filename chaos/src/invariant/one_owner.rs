@@ -33,6 +33,9 @@ struct Moves {
     composite: BTreeSet<HoldId>,
     /// The size of each party that has got its places again.
     returned: BTreeMap<HoldId, u32>,
+    /// The later segments and the blocks that have ended. A receipt counts them too.
+    ended_segments: usize,
+    ended_blocks: usize,
 }
 
 #[derive(Default)]
@@ -110,6 +113,10 @@ impl Moves {
         match change.change.kind {
             ChangeKind::SwappedOut | ChangeKind::SwappedIn => _ = self.moved.insert(booking),
             ChangeKind::Reacquired => self.returned.extend(ride.map(|it| (booking, it.quantity()))),
+            ChangeKind::Released | ChangeKind::Cancelled | ChangeKind::Archived => {
+                self.ended_segments += usize::from(change.options.split_of().is_some());
+            }
+            ChangeKind::Unblocked => self.ended_blocks += 1,
             _ => {}
         }
     }
@@ -183,20 +190,21 @@ impl Ledger {
                 self.live(*hold)?.quantity = *left;
                 self.vacate(*hold);
             }
-            Reply::Managed(receipt) => self.reseat(receipt, map)?,
+            Reply::Managed(receipt) => self.reseat(receipt, moves, map)?,
             _ => {}
         }
         Ok(())
     }
 
-    /// Follows a management command, which may end only as many holds as it reports.
-    fn reseat(&mut self, receipt: &Receipt, map: &SeatMap) -> Result<(), String> {
+    /// Follows a management command, which must end as many holds as it reports.
+    fn reseat(&mut self, receipt: &Receipt, moves: &Moves, map: &SeatMap) -> Result<(), String> {
         self.is_updated = true;
         let live = self.holds.iter().filter(|(_, held)| held.is_live).map(|(id, _)| *id);
         let class = |id| map.view().hold(id).and_then(|hold| hold.state.class());
         let (kept, ended): (BTreeSet<_>, BTreeSet<_>) = live.partition(|&id| class(id).is_some());
-        // The reply also counts blocks and later segments.
-        if ended.len() > receipt.ended as usize {
+        let records = ended.len() + moves.ended_segments;
+        // It does not count the blocks that an update was asked to lift.
+        if !(records..=records + moves.ended_blocks).contains(&(receipt.ended as usize)) {
             return Err(format!("{} holds ended, but the reply is {receipt:?}", ended.len()));
         }
         ended.into_iter().for_each(|hold| self.end(hold));
