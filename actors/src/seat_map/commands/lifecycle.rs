@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::displaced::booking::Booking;
-use super::displaced::rewrite;
+use super::displaced::{rewrite, ride};
 use super::parts::pins;
 use super::waitlist;
 use crate::seat_map::model::{
@@ -105,10 +105,19 @@ fn displace_all(map: &mut SeatMap, ctx: ApplyContext) -> Receipt {
     }
     for slot in paid {
         let mut booking = Booking::of(map, slot);
-        let Some(legs) = booking.remaining_legs(departed_stops) else { continue };
-        let lost = booking.places.split_off(legs.from());
+        let old_ride = booking.ride.clone();
+        // The cancellation can say that the trip never left, so that no ride is over.
+        if old_ride.was_over {
+            booking.ride = ride::reopened(&map.open, &old_ride, departed_stops);
+        }
+        let remaining = booking.remaining_legs(departed_stops);
+        if remaining.is_none() && booking.ride == old_ride {
+            continue;
+        }
+        let lost = remaining.map(|legs| booking.places.split_off(legs.from()));
         let settled = booking.settle(map, map.layout(), departed_stops);
-        let is_unchanged = lost.0.is_empty() && settled.ride.as_ref() == Some(&booking.ride);
+        let keeps_places = lost.is_none_or(|lost| lost.0.is_empty());
+        let is_unchanged = keeps_places && settled.ride == Some(old_ride);
         if !is_unchanged {
             rewrite::replace(map, ctx, slot, settled);
             receipt.moved += 1;

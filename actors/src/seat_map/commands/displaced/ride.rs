@@ -17,9 +17,9 @@ use proto::ids::Legs;
 use unicode_normalization::UnicodeNormalization as _;
 
 use super::stretches::between;
-use crate::seat_map::matching::LayoutMatch;
+use crate::seat_map::matching::{LayoutMatch, SeatMatch};
 use crate::seat_map::model::limits::MAX_RIDE_STOPS;
-use crate::seat_map::model::{MissingPlaces, Ride, RideGroup, RideStop, Stop};
+use crate::seat_map::model::{MissingPlaces, Open, Ride, RideGroup, RideStop, Stop, ZoneMapping};
 
 /// How the stops and zones of a trip change with an update.
 pub(crate) struct RouteChange<'a> {
@@ -66,12 +66,14 @@ impl<'a> RouteChange<'a> {
         ride.other_zones.clone_from(&old.other_zones);
         old.groups.iter().for_each(|group| ride.add_members(self.renamed(group)));
         let stops = Vec::from_iter(self.all_stops(old).map(|stop| self.follow_stop(stop)));
-        // A ride that lost its stops when it was over is not over if the trip has yet to begin it.
+        let past_legs =
+            old.legs().and_then(|legs| between(self.mapped(legs.from())?, self.mapped(legs.to())?));
+        // A ride that loses its stops when it is over is not over if the trip has yet to begin it.
         let origin = stops.first().and_then(SoldStop::index);
-        let is_ahead = old.was_over && origin.is_some_and(|stop| stop >= self.new_departed);
+        let is_ahead = past_legs.is_none() && origin.is_some_and(|stop| stop >= self.new_departed);
         let is_over = old.is_over_after(self.old_departed) && !is_ahead;
         let legs = if is_over {
-            old.legs().and_then(|legs| between(self.mapped(legs.from())?, self.mapped(legs.to())?))
+            past_legs
         } else {
             let is_on_board = old.legs().is_some_and(|legs| legs.from() < self.old_departed);
             self.served(&stops, is_on_board)
@@ -189,6 +191,15 @@ impl<'a> RouteChange<'a> {
             self.mapped(was.to()).is_some_and(|to| to < is.to()) && !old.ends_elsewhere();
         new.is_shortened() && (begins_later || ends_earlier || ends_further)
     }
+}
+
+/// A ride that lost its stops when it was over, once the trip is back at `departed_stops`.
+pub(crate) fn reopened(open: &Open, ride: &Ride, departed_stops: u16) -> Ride {
+    let same_stops = Vec::from_iter((0..open.stops.len() as u16).map(Some));
+    let zones = &ZoneMapping::default();
+    let layouts =
+        LayoutMatch { old: &open.layout, new: &open.layout, zones, seats: SeatMatch::BY_NAME };
+    RouteChange::new([&open.stops; 2], &same_stops, layouts, [departed_stops; 2]).follow(ride).ride
 }
 
 /// A stop of a ride.

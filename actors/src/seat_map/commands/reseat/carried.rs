@@ -232,7 +232,12 @@ impl Carried {
             return was_served
                 .map_or(0, |legs| u64::from(legs.count()) * u64::from(new.quantity()));
         }
-        let (Some(kept), Some(remaining)) = (self.kept_legs, remaining) else { return 0 };
+        let Some(remaining) = remaining else { return 0 };
+        // A passenger who cannot get off at their stop rides on, and needs the place for that too.
+        let rides_on = self.is_shorter && remaining.from() < route.new_departed;
+        let Some(kept) = (if rides_on { Some(remaining) } else { self.kept_legs }) else {
+            return 0;
+        };
         let missing = |ride: &Ride, leg| {
             ride.missing
                 .iter()

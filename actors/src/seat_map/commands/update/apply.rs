@@ -155,6 +155,8 @@ pub(crate) fn execute(map: &mut SeatMap, ctx: ApplyContext, plan: UpdatePlan) ->
         receipt.set_block(block.id);
         make_block(map, ctx, block);
     }
+    // The update may have displaced the trip's first booking, while the cluster is closed.
+    map.schedule_seating();
     // The receipt counts those who remain displaced after this.
     upkeep::seat_if_due(map, ctx);
     Receipt { displaced: map.displaced_totals(ctx.at).bookings, ..receipt }

@@ -33,8 +33,8 @@ use crate::seat_map::commands::reseat::with_rides::{self, Arrangement, Target};
 use crate::seat_map::commands::{reseat, waitlist};
 use crate::seat_map::model::stored_wording::ARCHIVED;
 use crate::seat_map::model::{
-    Channel, FareClass, HoldState, Open, Record, Refusal, Replaced, Route, Stop, TripDetails,
-    TripPolicy, Update, gate,
+    Cause, Channel, FareClass, HoldState, Open, Record, Refusal, Replaced, Route, Stop,
+    TripDetails, TripPolicy, Update, gate,
 };
 use crate::seat_map::state::SeatMap;
 use crate::seat_map::state::revisions::map_legs;
@@ -102,6 +102,10 @@ impl Scope {
 
 impl UpdatePlan {
     pub(super) fn new(map: &SeatMap, at: Timestamp, update: &Update) -> Result<Self, Refusal> {
+        // Admission refuses this earlier. The older planner would leave the block's places sold.
+        if update.block.is_some() && !map.has(gate::DISPLACEMENT) {
+            return Err(Cause::InvalidBlock(()).into());
+        }
         let mut new = Redefinition::new(map, update)?;
         let departures = departures::settle(map, at, update, &mut new)?;
         let Redefinition { open, replaced, .. } = &new;
@@ -122,7 +126,10 @@ impl UpdatePlan {
             Scope::Keeps => Default::default(),
             Scope::Ends | Scope::Places => carry_classes::carry_over(map, replaced, open)?,
         };
-        let mut journey = Journey::new(map, &replaced.stops, &departures.progress);
+        // No further ride ends on a cancelled trip, whatever its times say.
+        let mut progress = departures.progress.clone();
+        progress.departed_stops = map.unless_stranded(departed_stops);
+        let mut journey = Journey::new(map, &replaced.stops, &progress);
         let whole = |placements| Arrangement { placements, bookings: Vec::new() };
         let Arrangement { mut placements, bookings } = match scope {
             Scope::Ends => {
@@ -322,8 +329,11 @@ pub(crate) fn route_change<'a>(
     let last_left = mapping.iter().rposition(|stop| stop.is_some_and(|it| progress.has_left(it)));
     let mut old_departed = last_left.map_or(0, |stop| stop as u16 + 1);
     // A stop that is removed stays left, unless the update says that the trip is not that far.
-    if !is_corrected && departures.reopened.is_empty() {
-        old_departed = old_departed.max(map.departed_stops(at));
+    // Removing the last stop that was left can reopen the others, but does not say that.
+    let before = map.departed_stops(at);
+    let removes_last_left = before > 0 && mapping[usize::from(before) - 1].is_none();
+    if !is_corrected && (departures.reopened.is_empty() || removes_last_left) {
+        old_departed = old_departed.max(before);
     }
     let departed = [old_departed, progress.departed_stops].map(|it| map.unless_stranded(it));
     let stops = [&*map.open.stops, &*new.open.stops];
