@@ -163,7 +163,9 @@ impl World {
             self.note("update: displaces", is_displaced_now);
             self.note("update: shortens", is_short && !was_short);
             self.note("update: blocks a sold place", is_displaced_now && update.block.is_some());
-            if !update.other_zones.is_empty() {
+            // Other zones are allowed only to those who lack a place.
+            let lacks_place = is.ride.as_ref().is_some_and(|ride| ride.is_displaced);
+            if lacks_place && !update.other_zones.is_empty() {
                 self.ledger.allow(*id, &update.other_zones);
             }
         }

@@ -58,8 +58,13 @@ impl Ledger {
         self.0.get_mut(&id).unwrap().party = party(map, booking);
     }
 
+    /// It applies to the party as it is, and not to a zone into which a member swaps later.
     pub(super) fn allow(&mut self, id: HoldId, zones: &[OtherZone]) {
-        self.0.get_mut(&id).unwrap().other_zones = zones.to_vec();
+        let ticket = self.0.get_mut(&id).unwrap();
+        let applies = |zone: &&OtherZone| {
+            zone.sold.is_empty() || ticket.party.contains_key(zone.sold.as_str())
+        };
+        ticket.other_zones = zones.iter().filter(applies).cloned().collect();
     }
 
     pub(super) fn allowed(&self, id: HoldId, sold: &str) -> Vec<String> {
