@@ -34,7 +34,10 @@ impl Model {
             Manage::Transfer(transfer) => next.transfer(transfer)?,
             Manage::JoinWaitlist(join) => receipt.queue_position = next.join(join)?,
             Manage::LeaveWaitlist(hold) => next.leave(*hold)?,
-            Manage::CancelTrip => next.cancel_trip(),
+            Manage::CancelTrip => {
+                require(!self.may_have_run(), RejectionCode::InvalidArgument)?;
+                next.cancel_trip();
+            }
             Manage::Delete { force, .. } => {
                 let unsold = self.live().all(|item| item.state == HoldState::Blocked);
                 require(unsold || *force, RejectionCode::BookingsAffected)?;
@@ -46,6 +49,14 @@ impl Model {
         receipt.ended = self.live().count().saturating_sub(next.live().count()) as u32;
         *self = next;
         Ok(Reply::Managed(receipt))
+    }
+
+    /// Whether only the timetable says that the bookings were used, so that a caller must decide.
+    fn may_have_run(&self) -> bool {
+        let last_departure = self.open.stops.last().and_then(|stop| stop.departs_at);
+        let has_arrived = last_departure.is_some_and(|time| time <= self.at);
+        let has_bookings = self.live().any(|item| item.state == HoldState::Sold);
+        self.v8 && !self.cancelled && has_arrived && has_bookings
     }
 
     fn cancel_trip(&mut self) {
