@@ -71,15 +71,21 @@ fn check(cluster: &Cluster, mut tables: Tables, seed: usize) {
         "{}",
         result["examples"]
     );
-    let ended = listed(&result, "bookings");
-    let retimed = listed(&result, "retimed");
-    assert!(ended.is_empty() || removes && force, "{ended:?}");
+    let affected = listed(&result, "bookings", |_| true);
+    let ended = listed(&result, "bookings", |booking| booking["ends"] == true);
+    let shortened = listed(&result, "shortened", |_| true);
+    let retimed = listed(&result, "retimed", |_| true);
+    let has_losses = !affected.is_empty() || !shortened.is_empty();
+    assert!(!has_losses || removes && force, "{affected:?} {shortened:?}");
     assert!(retimed.is_empty() || has(Mutation::Retime), "{retimed:?}");
     for (hold, old) in &before.rides {
         let new = after.rides.get(hold);
         assert_eq!(new.is_none(), ended.contains(&**hold), "{old:?}");
-        if let Some(new) = new {
-            assert_eq!((&new.train, &new.stations), (&old.train, &old.stations));
+        let Some(new) = new else { continue };
+        assert_eq!((&new.train, &new.sold), (&old.train, &old.stations));
+        assert_eq!(new.stations != old.stations, shortened.contains(&**hold), "{old:?} {new:?}");
+        if new.stations == old.stations {
+            assert!(!affected.contains(&**hold), "{old:?}");
             assert_eq!(new.times != old.times, retimed.contains(&**hold), "{old:?} {new:?}");
         }
     }
@@ -121,11 +127,11 @@ fn choose_mutations(seed: usize, rng: &mut StdRng) -> Vec<Mutation> {
     chosen
 }
 
-/// The holds in one list of the trips that a sync changed.
-fn listed<'a>(result: &'a Value, list: &str) -> BTreeSet<&'a str> {
+/// The wanted holds in one list of the trips that a sync changed. An empty list can be absent.
+fn listed<'a>(result: &'a Value, list: &str, is_wanted: fn(&&Value) -> bool) -> BTreeSet<&'a str> {
     let applied = result["trips"].as_array().unwrap().iter().filter(|trip| trip["applied"] == true);
-    let bookings = applied.flat_map(|trip| trip[list].as_array().unwrap());
-    bookings.map(|booking| booking["hold"].as_str().unwrap()).collect()
+    let bookings = applied.flat_map(|trip| trip[list].as_array().into_iter().flatten());
+    bookings.filter(is_wanted).map(|booking| booking["hold"].as_str().unwrap()).collect()
 }
 
 pub(crate) async fn trips(client: &Client, prefix: &str) -> Vec<pb::GetTripResponse> {
@@ -183,7 +189,10 @@ struct State {
 #[derive(Debug)]
 struct Ride {
     train: String,
+    /// The ends of the part that the trip serves.
     stations: [String; 2],
+    /// The stations that were sold.
+    sold: [String; 2],
     times: [u64; 2],
 }
 
@@ -201,9 +210,14 @@ impl State {
             for hold in client.list_holds(request).try_collect::<Vec<_>>().await.unwrap() {
                 let legs = hold.legs.unwrap();
                 let [from, to] = [legs.from, legs.to].map(|at| &trip.stops[at as usize]);
+                let sold = match &hold.ride {
+                    Some(ride) => [&ride.from_stop, &ride.to_stop],
+                    None => [&from.name, &to.name],
+                };
                 let ride = Ride {
                     train: trip.title.clone(),
                     stations: [from, to].map(|stop| original_name(&stop.name)),
+                    sold: sold.map(|name| original_name(name)),
                     times: [from.departure_ms, to.arrival_ms],
                 };
                 rides.insert(HoldId::from_slice(&hold.hold_id).unwrap().to_string(), ride);
