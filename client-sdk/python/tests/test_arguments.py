@@ -18,6 +18,7 @@ from seatgrid import (
     Layout,
     Options,
     Place,
+    ReplacedBooking,
     Row,
     SaleAction,
     SaleRules,
@@ -29,6 +30,7 @@ from seatgrid import (
 )
 
 BOOKING = HoldRef("trip", new_id())
+PARTS = [commands.hold("trip", "1A")]
 NAIVE = datetime.fromisoformat("2030-01-01")
 
 
@@ -44,6 +46,10 @@ NAIVE = datetime.fromisoformat("2030-01-01")
         ("quantity", lambda: commands.cancel(BOOKING, quantity=0)),
         ("seats", lambda: commands.unblock("trip", new_id(), seats=iter([]))),
         ("block_id", lambda: commands.unblock("trip", "")),
+        ("replaces", lambda: commands.exchange(PARTS, [])),
+        ("seats", lambda: commands.exchange(PARTS, ReplacedBooking(BOOKING, seats=[]))),
+        ("hold_ids", lambda: commands.rebook("trip", "later", hold_ids=iter([]))),
+        ("after", lambda: AsyncClient("127.0.0.1").list_departures("Bonn", after=NAIVE)),
         ("commands", lambda: commands.batch([])),
         ("commands", lambda: commands.batch([commands.cancel_trip("trip")])),
         ("layout", lambda: commands.open_trip("trip", Layout([Row([Place("1A", "First")])]))),
@@ -111,6 +117,7 @@ def test_the_readme_shows_the_example():
         ("hold", lambda: commands.confirm(BOOKING.id)),
         ("hold.trip", lambda: commands.confirm(HoldRef(17, BOOKING.id))),
         ("quantity", lambda: commands.cancel(BOOKING, quantity="")),
+        ("replaces[0]", lambda: commands.exchange(PARTS, [BOOKING.id])),
         ("block_id", lambda: commands.unblock("trip", None)),
         ("stops", lambda: commands.open_trip("trip", Layout(), stops="AB")),
         ("stops[1].id", lambda: commands.open_trip("t", Layout(), stops=["a", Stop("b", id=8)])),
@@ -130,7 +137,7 @@ def test_an_argument_of_the_wrong_type_is_named(field, build):
 
 @pytest.mark.parametrize("command", commands.__all__)
 def test_every_parameter_of_a_command_is_named_if_its_type_is_wrong(command):
-    valid = dict.fromkeys(("hold", "booking", "entry"), BOOKING) | {
+    valid = dict.fromkeys(("hold", "booking", "entry", "replaces"), BOOKING) | {
         "quantity": 1,
         "block_id": new_id(),
         "layout": Layout(),
@@ -139,7 +146,7 @@ def test_every_parameter_of_a_command_is_named_if_its_type_is_wrong(command):
         "action": SaleAction.CLOSE,
         "commands": [commands.release(BOOKING)],
         "bundle": BundleRef("trip", new_id()),
-        "parts": [commands.hold("trip", "1A")],
+        "parts": PARTS,
         "places": commands.hold("season", "1A"),
         "trips": ["trip"],
     }

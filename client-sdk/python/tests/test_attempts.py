@@ -104,6 +104,17 @@ async def test_a_call_without_an_id_is_not_repeated_while_its_attempt_is_open(wo
     assert second.connection is not first.connection
 
 
+@pytest.mark.parametrize(
+    ("of_client", "of_call", "seconds"), [(5, None, 60), (90, None, 90), (5, 2, 2)]
+)
+@story
+async def test_a_rebooking_is_sent_once_and_has_a_minute(world, of_client, of_call, seconds):
+    cluster, client = world.cluster(), await world.connect(deadline=of_client)
+    with sg.call_deadline(of_call):
+        await failure(client.rebook("trip", "later"), sg.UnknownOutcomeError)
+    assert (round(now(), 2), len(cluster.seen)) == (seconds, 1)
+
+
 async def keep_refreshing(client):
     while True:
         await client.history()

@@ -14,9 +14,13 @@ from seatgrid._failure import AttemptError, failed, to_error
 from seatgrid._retry import RetryBudget, Unanswered
 from seatgrid._topology import shard_of
 from seatgrid._transport import Method
-from seatgrid.v1 import inventory_pb2, types_pb2
+from seatgrid.v1 import bundles_pb2, inventory_pb2, types_pb2
 
-ENUMS = {**types_pb2.DESCRIPTOR.enum_types_by_name, **inventory_pb2.DESCRIPTOR.enum_types_by_name}
+ENUMS = {
+    name: enum
+    for module in (bundles_pb2, inventory_pb2, types_pb2)
+    for name, enum in module.DESCRIPTOR.enum_types_by_name.items()
+}
 CODE_TABLE = Path(__file__).resolve().parents[3] / "proto" / "src" / "code.rs"
 
 
@@ -56,6 +60,7 @@ def test_the_calls_without_an_id_or_a_precondition_are_sent_once():
     methods = [it for module in modules for it in vars(module).values() if isinstance(it, Method)]
     once = {it.name for it in methods if it.is_once}
     assert once == {
+        "Bundles/Rebook",
         "Seasons/SetSeason",
         "Seasons/AddSeasonTrip",
         "Seasons/DeleteSeason",

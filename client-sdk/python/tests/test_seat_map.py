@@ -8,7 +8,16 @@ from itertools import pairwise
 import pytest
 
 import seatgrid as sg
-from seatgrid import ChangeKind, Layout, NewBlock, SeatMapView, SeatState, TripUpdate, Zone
+from seatgrid import (
+    ChangeKind,
+    Layout,
+    NewBlock,
+    SeatMapView,
+    SeatState,
+    TripUpdate,
+    Zone,
+    commands,
+)
 
 
 class Sales:
@@ -105,6 +114,34 @@ def test_both_views_are_exact_after_every_random_command(client, name, seed):
             assert_equal(client, name, views)
         client.cancel_trip(name, displace=seed == 0)
         assert_equal(client, name, views)
+
+
+def test_both_views_are_exact_through_exchanges_that_share_places(client, name):
+    with client.tail_feed() as tail:
+        layout = replace(Layout.grid(1), zones=[Zone("Standard"), Zone("Deck", 3)])
+        client.open_trip(name, layout, stops=list("abcd"))
+        watch = client.watch(name, owners=True)
+        views = {SeatMapView(): changes_of(tail, name), SeatMapView(): watch}
+
+        def checked(result):
+            assert_equal(client, name, views)
+            return result
+
+        for build, old, new in [
+            (commands.hold, [["1A", "1B"]], [["1B", "1C"]]),
+            (commands.hold_quantity, ["Deck", 2], ["Deck", 3]),
+        ]:
+            booking = checked(client.confirm(client.send(build(name, *old, legs=(1, 2)))))
+            longer = [build(name, *new, legs=(0, 3))]
+            checked(client.release_bundle(checked(client.hold_exchange(longer, booking))))
+            held = checked(client.hold_exchange(longer, booking))
+            checked(client.confirm_bundle(checked(client.begin_bundle_payment(held))))
+
+        pair = next(it for it in client.list_holds(name) if it.seats)
+        single = client.confirm(client.hold(name, "1A"))
+        pair = checked(client.swap(pair, ["1B", "1C"], ["1C", "1D"]))
+        checked(client.batch([commands.swap(pair, "1C", "1A"), commands.swap(single, "1A", "1C")]))
+        assert all(view.owners[single.id].seats == ("1C",) for view in views)
 
 
 def test_redelivered_changes_of_a_reopened_trip_are_ignored(client, name):

@@ -29,6 +29,7 @@ from seatgrid._definition import (
     TripDefinition,
     TripUpdate,
 )
+from seatgrid._departures import Departure
 from seatgrid._enquiries import ClassPlaces, Enquiry, EnquiryAnswer, ZonePlaces
 from seatgrid._enums import (
     Attribute,
@@ -36,6 +37,7 @@ from seatgrid._enums import (
     Code,
     HoldState,
     LatePolicy,
+    LeftReason,
     SaleAction,
     SaleStatus,
     SeatState,
@@ -74,6 +76,7 @@ from seatgrid._plan import (
     WaitlistChange,
 )
 from seatgrid._progress import TripProgress
+from seatgrid._rebooking import NewRide, Rebooked, Rebooking
 from seatgrid._results import (
     Batched,
     Blocked,
@@ -81,6 +84,7 @@ from seatgrid._results import (
     Changed,
     Confirmed,
     Done,
+    ExchangeLinks,
     Extended,
     Held,
     HoldPlaces,
@@ -114,6 +118,7 @@ from seatgrid._views import (
     WaitlistEntry,
 )
 from seatgrid._watch import AsyncWatch
+from seatgrid.commands._exchanges import ReplacedBooking
 
 __all__ = [
     "AddedSeasonTrip",
@@ -148,10 +153,12 @@ __all__ = [
     "Credentials",
     "CursorExpiredError",
     "Delivery",
+    "Departure",
     "DisplacedTotals",
     "Done",
     "Enquiry",
     "EnquiryAnswer",
+    "ExchangeLinks",
     "Extended",
     "FareClass",
     "FeedBatch",
@@ -171,6 +178,7 @@ __all__ = [
     "LatePolicy",
     "Layout",
     "LayoutError",
+    "LeftReason",
     "Legs",
     "Loaded",
     "Manifest",
@@ -178,6 +186,7 @@ __all__ = [
     "Move",
     "NameMapping",
     "NewBlock",
+    "NewRide",
     "Opened",
     "Options",
     "OverloadedError",
@@ -185,9 +194,12 @@ __all__ = [
     "PaymentBegun",
     "Place",
     "Position",
+    "Rebooked",
+    "Rebooking",
     "Receipt",
     "Reduced",
     "RefusedError",
+    "ReplacedBooking",
     "Retiming",
     "Ride",
     "RideGroup",

@@ -8,6 +8,7 @@ from uuid import UUID
 from seatgrid import _wire as wire
 from seatgrid._enums import Code, HoldState
 from seatgrid._ids import Id, parse_id
+from seatgrid._results import HoldRef
 from seatgrid._views import HoldInfo, from_hold
 from seatgrid.v1 import bundles_pb2, seasons_pb2
 
@@ -38,6 +39,8 @@ class Bundle(BundleRef):
     expires_at: datetime | None
     #: For a hold: whether an earlier attempt or call with the same id executed it.
     replayed: bool = False
+    #: For an exchange: the bookings that its confirm cancels. `parts` has only the new places.
+    replaces: tuple[HoldRef, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -108,6 +111,7 @@ def from_bundle(it: bundles_pb2.Bundle, *, replayed: bool = False) -> Bundle:
         parts=tuple(map(from_hold, it.parts)),
         expires_at=wire.from_optional_unix_ms(it.expires_at_ms),
         replayed=replayed,
+        replaces=wire.from_links(it.replaces),
     )
 
 

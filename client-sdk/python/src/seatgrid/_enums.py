@@ -155,6 +155,20 @@ class LatePolicy(_WireEnum):
     REACQUIRE = 2
 
 
+class LeftReason(_WireEnum):
+    """Why `rebook` has left a booking on its trip."""
+
+    UNSPECIFIED = 0
+    #: No target serves its ride, or those that do leave before the party can board.
+    NOT_SERVED = 1
+    #: No target has places for the whole party and its needs.
+    NO_ROOM = 2
+    #: Its payment is in progress. Call again once it is confirmed.
+    NOT_CONFIRMED = 3
+    #: It kept changing during the call, or a trip was unavailable. Call again.
+    TRY_AGAIN = 4
+
+
 class SaleAction(_WireEnum):
     """Pauses, resumes or permanently closes the sale of a trip."""
 

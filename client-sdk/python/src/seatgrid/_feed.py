@@ -15,6 +15,7 @@ from seatgrid._enums import Code
 from seatgrid._errors import CursorExpiredError, RefusedError, SeatgridError, invalid
 from seatgrid._failure import AttemptError
 from seatgrid._node import Node
+from seatgrid._results import ExchangeLinks
 from seatgrid._routing import Router
 from seatgrid._session import Session
 from seatgrid._subscription import AsyncSubscription
@@ -60,6 +61,9 @@ class FeedChange:
     #: The booking has no place, because its ride is over or it is displaced. No SWAPPED_IN follows
     #: its SWAPPED_OUT, although it has not ended.
     former_places: bool = False
+    #: See `HoldInfo`. Only the CANCELLED that an exchange has made has `replaced_by`: its buyer has
+    #: other places, and is owed no refund. The new booking's changes can come earlier or later.
+    exchange: ExchangeLinks | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -125,6 +129,7 @@ def _from_batch(shard: int, batch: pb.ReadFeedResponse) -> FeedBatch:
             bundle_trip=it.bundle_trip_id,
             booked_to_stop=it.booked_to_stop,
             former_places=it.former_places,
+            exchange=wire.from_exchange(it.exchange) if it.HasField("exchange") else None,
         )
 
     return FeedBatch(shard, tuple(map(convert, batch.changes)), batch.next_offset, batch.end_offset)

@@ -13,7 +13,7 @@ from seatgrid._errors import RefusedError
 from seatgrid._views import HoldInfo, Trip
 
 if TYPE_CHECKING:
-    from seatgrid._async_client import AsyncClient
+    from seatgrid._async_queries import AsyncQueries
 
 # Excel needs the byte order mark to read UTF-8.
 _HEADER = "\ufeffseats,zone,quantity,origin,destination,buyer_id,reference,channel,hold_id,class"
@@ -86,7 +86,9 @@ def _text_cell(text: str) -> str:
     return f"'{text}" if is_value or lower.startswith(_FORMULA_STARTS) else text
 
 
-async def read_manifest(client: "AsyncClient", trip: str, legs: tuple[int, int] | None) -> Manifest:
+async def read_manifest(
+    client: "AsyncQueries", trip: str, legs: tuple[int, int] | None
+) -> Manifest:
     # The read refuses legs that the trip does not have.
     before = await client.get_trip(trip, legs=legs)
     listed = client.list_holds(trip, states=[HoldState.CONFIRMED])

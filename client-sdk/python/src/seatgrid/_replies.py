@@ -7,6 +7,7 @@ from seatgrid._bundles import Bundle, from_bundle
 from seatgrid._command import Command
 from seatgrid._enums import Code, HoldState
 from seatgrid._errors import InternalError, RefusedError
+from seatgrid._rebooking import Rebooked, from_rebooked
 from seatgrid._results import (
     Batched,
     Blocked,
@@ -23,11 +24,9 @@ from seatgrid._results import (
     Reduced,
 )
 from seatgrid._wire import (
-    from_legs,
     from_optional_id,
+    from_places,
     from_position,
-    from_ride,
-    from_segment,
     from_unix_ms,
 )
 from seatgrid.v1 import bundles_pb2, management_pb2, seasons_pb2, waitlist_pb2
@@ -85,15 +84,7 @@ def _places(response: _Promise) -> HoldPlaces | None:
     it = response.places
     if not it.HasField("legs") and not it.HasField("ride"):
         return None
-    return HoldPlaces(
-        seats=tuple(it.seats),
-        zone=it.zone,
-        quantity=it.quantity,
-        legs=from_legs(it.legs),
-        moved=it.moved,
-        segments=tuple(map(from_segment, it.segments)),
-        sold_ride=from_ride(it.ride) if it.HasField("ride") else None,
-    )
+    return from_places(it)
 
 
 def _expect(reply: pb.PipelineReply, kind: str) -> pb.PipelineReply:
@@ -268,6 +259,16 @@ def bundle_held(_: Command[Any], it: bundles_pb2.HoldBundleResponse) -> Bundle:
     return from_bundle(it.bundle, replayed=it.replayed)
 
 
+def exchange_held(command: Command[Any], it: bundles_pb2.HoldExchangeResponse) -> Bundle:
+    request = command.messages[0]
+    assert isinstance(request, bundles_pb2.HoldExchangeRequest)
+    if it.superseded:
+        # As for any confirm, HOLD_CONFIRMED tells the caller that the new booking stands.
+        if_live = Code.HOLD_CONFIRMED if request.confirm else Code.HOLD_FENCED
+        raise _superseded_hold(HoldState(it.bundle.state), if_live)
+    return from_bundle(it.bundle, replayed=it.replayed)
+
+
 def season_held(command: Command[Any], it: seasons_pb2.HoldSeasonResponse) -> Bundle:
     return bundle_held(command, it.held)
 
@@ -281,6 +282,10 @@ def bundle_kept(_: Command[Any], it: _HasBundle) -> Bundle:
 
 def bundle_ended(_: Command[Any], it: _HasBundle) -> Bundle:
     return from_bundle(it.bundle)
+
+
+def rebooked(command: Command[Any], it: bundles_pb2.RebookResponse) -> Rebooked:
+    return from_rebooked(command.trip, it)
 
 
 def nothing(_: Command[Any], __: object) -> None:

@@ -122,6 +122,18 @@ class HoldRef:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class ExchangeLinks:
+    """How an exchange relates a booking to others."""
+
+    #: The bookings that this one replaces, or will replace once it is confirmed.
+    replaces: tuple[HoldRef, ...]
+    #: The new bookings of the last exchange that has replaced this one or some of its places.
+    replaced_by: tuple[HoldRef, ...]
+    #: Whether `rebook` made the exchange of `replaced_by`, or without those the one of `replaces`.
+    rebooked: bool
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class Held(HoldRef):
     """A granted hold. It expires unless it is confirmed or released."""
 

@@ -176,7 +176,7 @@ class Session:
         request.has_layout_file = command.has_layout_file
         request.follows_lost_call = command in self._unanswered
         if method is not None and method.slow_share is not None:
-            request.slow_timeout = self.deadline * method.slow_share
+            request.slow_timeout = self._deadline_of(method) * method.slow_share
         paid = add_payments(self.guarded, command) if self.guarded else ()
         try:
             topology = self._own_topology()
@@ -268,9 +268,14 @@ class Session:
 
     def _prepare(self, topology: Topology, request: Request) -> bool:
         """Starts the request's deadline, and returns whether the client is connected."""
-        request.deadline = topology.loop.time() + self.deadline
+        request.deadline = topology.loop.time() + self._deadline_of(request.method)
         request.traceparent = current_traceparent()
         return bool(topology.shards) and not topology.is_closed
+
+    def _deadline_of(self, method: Method[Any] | None) -> float:
+        if method is None:
+            return self.deadline
+        return current_deadline(max(self.options.deadline, method.min_deadline))
 
     def _admit(
         self, topology: Topology, command: Command[Any] | None, even_if_closing: bool

@@ -71,6 +71,8 @@ class Method(Generic[R]):
     slow_share: float | None = 0.5
     #: Whether the client's requests have a precondition, although the RPC does not demand one.
     has_precondition: bool = False
+    #: In seconds. It replaces a shorter deadline of the client, but not that of `call_deadline`.
+    min_deadline: float = 0.0
     #: Whether a late copy would execute again, because the call has neither an id nor a condition.
     is_once: bool = field(init=False)
     cardinality: Cardinality = field(init=False)

@@ -19,7 +19,7 @@ from seatgrid._definition import (
 from seatgrid._enums import Attribute, ChangeKind, HoldState, SeatState
 from seatgrid._geometry import Geometry, from_geometry
 from seatgrid._progress import TripProgress, from_progress
-from seatgrid._results import HoldRef, Legs, Position, Ride, Segment
+from seatgrid._results import ExchangeLinks, HoldRef, Legs, Position, Ride, Segment
 from seatgrid.v1 import inventory_pb2 as pb
 from seatgrid.v1 import management_pb2, waitlist_pb2
 
@@ -160,6 +160,8 @@ class HoldInfo(HoldRef):
     sold_ride: Ride | None = None
     #: Rises with each change of its state, buyer, places or ride. Pass it as `if_revision`.
     revision: int = 0
+    #: Set if it comes from an exchange, or an exchange has replaced any of its places.
+    exchange: ExchangeLinks | None = None
 
     @property
     def ride(self) -> Legs:
@@ -345,6 +347,7 @@ def from_hold(hold: pb.GetHoldResponse) -> HoldInfo:
         former_places=hold.former_places,
         sold_ride=wire.from_ride(hold.ride) if hold.HasField("ride") else None,
         revision=hold.revision,
+        exchange=wire.from_exchange(hold.exchange) if hold.HasField("exchange") else None,
     )
 
 

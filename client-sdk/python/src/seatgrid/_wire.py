@@ -8,7 +8,17 @@ from uuid import UUID
 
 from seatgrid._enums import Attribute
 from seatgrid._errors import invalid
-from seatgrid._results import Legs, MissingPlaces, Position, Ride, RideGroup, Segment
+from seatgrid._results import (
+    ExchangeLinks,
+    HoldPlaces,
+    HoldRef,
+    Legs,
+    MissingPlaces,
+    Position,
+    Ride,
+    RideGroup,
+    Segment,
+)
 from seatgrid.v1 import inventory_pb2, types_pb2
 
 #: A number is in seconds.
@@ -116,6 +126,30 @@ def from_ride(it: inventory_pb2.Ride) -> Ride:
         missing=tuple(MissingPlaces(from_legs(gap.legs), gap.quantity) for gap in it.missing),
         displaced=it.displaced,
         other_zones=tuple(it.other_zones),
+    )
+
+
+def from_places(it: inventory_pb2.HoldPlaces) -> HoldPlaces:
+    return HoldPlaces(
+        seats=tuple(it.seats),
+        zone=it.zone,
+        quantity=it.quantity,
+        legs=from_legs(it.legs),
+        moved=it.moved,
+        segments=tuple(map(from_segment, it.segments)),
+        sold_ride=from_ride(it.ride) if it.HasField("ride") else None,
+    )
+
+
+def from_links(links: Iterable[inventory_pb2.BookingLink]) -> tuple[HoldRef, ...]:
+    return tuple(HoldRef(it.trip_id, UUID(bytes=it.hold_id)) for it in links)
+
+
+def from_exchange(it: inventory_pb2.ExchangeLinks) -> ExchangeLinks:
+    return ExchangeLinks(
+        replaces=from_links(it.replaces),
+        replaced_by=from_links(it.replaced_by),
+        rebooked=it.rebooked,
     )
 
 

@@ -15,6 +15,7 @@ from seatgrid.commands._bundles import (
     release_bundle,
     set_season,
 )
+from seatgrid.commands._exchanges import exchange, hold_exchange, rebook
 from seatgrid.commands._holds import (
     begin_payment,
     cancel,
@@ -54,16 +55,19 @@ __all__ = [
     "confirm_bundle",
     "delete_season",
     "delete_trip",
+    "exchange",
     "extend",
     "extend_bundle",
     "hold",
     "hold_best",
     "hold_bundle",
+    "hold_exchange",
     "hold_quantity",
     "hold_season",
     "join_waitlist",
     "leave_waitlist",
     "open_trip",
+    "rebook",
     "release",
     "release_bundle",
     "set_channel",

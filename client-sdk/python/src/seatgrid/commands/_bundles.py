@@ -41,14 +41,24 @@ def hold_bundle(
     not used, so building the bundle again with the same `bundle_id` is a retry. `hold` explains
     `final_refusal`.
     """
-    key, holds = id_or_new("bundle_id", bundle_id), tuple(parts)
-    if not holds:
-        raise invalid("parts", "a bundle needs at least one part")
-    listed = [_to_part(f"parts[{at}]", hold) for at, hold in enumerate(holds)]
-    request = pb.HoldBundleRequest(bundle_id=key.bytes, parts=listed)
-    lead_trip = max(hold.trip for hold in holds)
-    is_final = wire.to_flag("final_refusal", final_refusal) or any(it.final_refusal for it in holds)
-    return Command(lead_trip, key, (request,), replies.bundle_held, _HOLD, final_refusal=is_final)
+    key, new = id_or_new("bundle_id", bundle_id), BundleParts(parts, final_refusal)
+    request = pb.HoldBundleRequest(bundle_id=key.bytes, parts=new.messages)
+    return Command(
+        new.lead_trip, key, (request,), replies.bundle_held, _HOLD, final_refusal=new.final_refusal
+    )
+
+
+class BundleParts:
+    """The holds of a new bundle or exchange."""
+
+    def __init__(self, parts: Iterable[Command[Held]], final_refusal: bool) -> None:
+        holds = tuple(parts)
+        if not holds:
+            raise invalid("parts", "a bundle needs at least one part")
+        self.messages = [_to_part(f"parts[{at}]", hold) for at, hold in enumerate(holds)]
+        self.lead_trip = max(hold.trip for hold in holds)
+        is_asked_by_part = any(hold.final_refusal for hold in holds)
+        self.final_refusal = wire.to_flag("final_refusal", final_refusal) or is_asked_by_part
 
 
 def _to_part(field: str, hold: Command[Held]) -> pb.BundlePart:

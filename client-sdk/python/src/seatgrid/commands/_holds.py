@@ -375,6 +375,7 @@ def swap(
 ) -> Command[Changed]:
     """Exchanges seats of a hold or booking. The result has the new fencing token.
 
+    A seat in both lists stays. Consecutive swaps of a `batch` can take each other's seats.
     `override_rules` skips the selection rules and the class's limit.
     """
     key = id_or_new("command_id", command_id)
