@@ -6,6 +6,20 @@ import { runInNewContext } from "node:vm";
 
 import { Client, isSeatgridError, readLayout } from "seatgrid";
 
+import {
+  batch,
+  bundle,
+  departure,
+  exchangeLinks,
+  formatNames,
+  legsPair,
+  move,
+  rebooking,
+  ride,
+  segments,
+  snakeCaseKeys,
+} from "./results.mjs";
+
 setFlagsFromString("--expose-gc");
 const collectGarbage = runInNewContext("gc");
 
@@ -18,10 +32,8 @@ const deliveries = new Map();
 
 const big = (number) => (number === undefined ? undefined : BigInt(number));
 const parseNames = (hex) => hex && BigInt(`0x${hex}`);
-const formatNames = (id) => id?.toString(16).padStart(16, "0");
 
 const legsOf = (pair) => pair && { from: pair[0], to: pair[1] };
-const legsPair = (legs) => (legs ? [legs.from, legs.to] : null);
 const pair = ({ shard, index }) => [shard, index];
 const callOptions = ({ after, deadline_ms, final_refusal }) => ({
   deadlineMs: deadline_ms,
@@ -95,25 +107,6 @@ const newHold = (method) => async (request, client) => {
   };
 };
 
-function segments({ segments = [] } = {}) {
-  return segments.map(({ seats, legs, zone, quantity }) => ({
-    seats,
-    legs: legsPair(legs),
-    zone,
-    quantity,
-  }));
-}
-
-function ride(sold) {
-  if (sold === undefined) return null;
-  return snakeCaseKeys({
-    ...sold,
-    legs: legsPair(sold.legs),
-    groups: sold.groups.map(({ zone, quantity }) => [zone, quantity]),
-    missing: sold.missing.map(({ legs, quantity }) => [legsPair(legs), quantity]),
-  });
-}
-
 function update(request) {
   return {
     stops: request.stops?.map((name, at) => ({ name, departureMs: request.departures_ms?.[at] })),
@@ -136,19 +129,16 @@ function update(request) {
   };
 }
 
-function move({ hold, isKept = false, endsIfForced = false, newRide, newSegments }) {
-  const places = { newRide: ride(newRide), newSegments: segments({ segments: newSegments }) };
-  return snakeCaseKeys({ holdId: hold.holdId, isKept, endsIfForced, ...places });
-}
-
-function bundle({ bundleId, state, expiresAtMs = 0, parts }) {
-  const seats = Object.fromEntries(parts.map((part) => [part.tripId, part.seats]));
-  return { bundleId, state, expiresAtMs, parts: seats };
-}
-
 const onBundle = (method) => (request, client) => {
   const { tripId, commandId, ttlMs } = command(request);
   return client[method]({ tripId, commandId, ttlMs, bundleId: request.bundle_id }).then(bundle);
+};
+
+const onExchange = (method) => (request, client) => {
+  const parts = request.trips.map((tripId) => ({ type: "hold", tripId, seats: request.seats }));
+  const { bundle_id: bundleId, take_blocked: takeBlocked } = request;
+  const exchange = { bundleId, parts, replaces: request.replaces.map(command), takeBlocked };
+  return client[method](exchange, callOptions(request)).then(bundle);
 };
 
 async function collect(items, pick) {
@@ -161,11 +151,6 @@ async function next(subscription) {
   const { done, value } = await subscription.next();
   if (done) throw new Error("the subscription is closed");
   return value;
-}
-
-function batch({ shard, changes }) {
-  const convert = (change) => ({ ...change, trip: change.tripId, ride: ride(change.ride) });
-  return { shard, changes: changes.map(convert) };
 }
 
 const operations = {
@@ -213,7 +198,11 @@ const operations = {
   join_waitlist: call("joinWaitlist"),
   leave_waitlist: call("leaveWaitlist"),
   async batch(request, client) {
-    const commands = request.holds.map((seats) => ({ type: "hold", seats }));
+    const { holds = [], swaps = [] } = request;
+    const commands = [
+      ...holds.map((seats) => ({ type: "hold", seats })),
+      ...swaps.map(({ hold_id: holdId, give, take }) => ({ type: "swap", holdId, give, take })),
+    ];
     const { results } = await client.batch({ ...command(request), commands });
     return { fences: results.map(({ fence }) => fence) };
   },
@@ -229,6 +218,28 @@ const operations = {
   release_bundle: onBundle("releaseBundle"),
   cancel_bundle: onBundle("cancelBundle"),
   get_bundle: onBundle("getBundle"),
+
+  hold_exchange: onExchange("holdExchange"),
+  exchange: onExchange("exchange"),
+  async rebook({ trip: tripId, to_trips, all, hold_ids, dry_run }, client) {
+    const request = { tripId, toTripIds: to_trips, all, holdIds: hold_ids, dryRun: dry_run };
+    const { bookings, suggestions, remaining } = await client.rebook(request);
+    return {
+      bookings: bookings.map(rebooking),
+      suggestions: suggestions.map(departure),
+      remaining,
+    };
+  },
+  async list_departures({ from_stop, to_stop, after_ms, before_ms, prefix }, client) {
+    const stops = { fromStop: from_stop, toStop: to_stop };
+    const found = client.listDepartures({
+      ...stops,
+      afterMs: after_ms,
+      beforeMs: before_ms,
+      prefix,
+    });
+    return { departures: await collect(found, departure) };
+  },
 
   set_season: ({ season, trips }, client) => client.setSeason({ name: season, tripIds: trips }),
   async extend_season({ season, trip }, client) {
@@ -314,6 +325,7 @@ const operations = {
       buyer: hold.buyerId,
       segments: segments(hold),
       ride: ride(hold.ride),
+      exchange: exchangeLinks(hold.exchange),
     };
   },
   async map_names(request, client) {
@@ -387,11 +399,6 @@ const operations = {
   consumer_abandon: ({ consumer, shard }) => deliveries.get(`${consumer}/${shard}`).abandon(),
   consumer_close: ({ consumer }) => consumers.get(consumer).close(),
 };
-
-function snakeCaseKeys(result = {}) {
-  const rename = (key) => key.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
-  return Object.fromEntries(Object.entries(result).map(([key, value]) => [rename(key), value]));
-}
 
 function describe(error) {
   if (!isSeatgridError(error)) return { kind: "driver", code: "", message: String(error?.stack) };

@@ -2,8 +2,8 @@
 
 import { builders } from "./commands/build.js";
 import { supersededHold } from "./commands/superseded.js";
-import type { Commands } from "./commands/types.js";
-import type { Dispatcher } from "./dispatcher.js";
+import type { Commands, HoldRef } from "./commands/types.js";
+import type { Dispatcher, Rpc } from "./dispatcher.js";
 import { invalid } from "./errors.js";
 import * as pb from "./generated/seatgrid/v1/bundles.js";
 import { formatId, newId, parseId } from "./ids.js";
@@ -13,9 +13,11 @@ import {
   required,
   wireLate,
   wirePositiveMs,
+  type ErrorCode,
   type HoldState,
   type LatePolicy,
 } from "./model/basics.js";
+import { bookingLink } from "./model/links.js";
 import { hold, type Hold } from "./model/state.js";
 import type { CallOptions } from "./options.js";
 import { methods, type Method } from "./transport/methods.js";
@@ -68,6 +70,8 @@ export interface Bundle extends BundleRef {
   parts: Hold[];
   /** The first deadline of any part, while the bundle is held or paying. */
   expiresAtMs: number | undefined;
+  /** For an exchange: the bookings that its confirm cancels. `parts` has only the new places. */
+  replaces?: HoldRef[];
 }
 
 export interface HeldBundle extends Bundle {
@@ -82,12 +86,16 @@ export async function holdBundle(
   { bundleId: id = newId(), parts }: HoldBundleRequest,
   options?: CallOptions,
 ): Promise<HeldBundle> {
-  if (parts.length === 0) throw invalid("parts", "must have at least one part");
   const request = { bundleId: parseId("bundleId", id), parts: parts.map(wirePart) };
-  const leadTrip = parts.map(({ tripId }) => tripId).reduce((a, b) => (a > b ? a : b));
-  const shard = dispatcher.shardOf(leadTrip);
-  const rpc = { shard, id, timeoutMs: dispatcher.longTimeoutMs };
+  const rpc = toLeadTrip(dispatcher, id, parts);
   return heldBundle(id, await dispatcher.call(methods.holdBundle, request, rpc, options));
+}
+
+/** The route of a new bundle. The trip with the greatest id leads it. */
+export function toLeadTrip(dispatcher: Dispatcher, id: string, parts: readonly BundlePart[]): Rpc {
+  if (parts.length === 0) throw invalid("parts", "must have at least one part");
+  const leadTrip = parts.map(({ tripId }) => tripId).reduce((a, b) => (a > b ? a : b));
+  return { shard: dispatcher.shardOf(leadTrip), id, timeoutMs: dispatcher.longTimeoutMs };
 }
 
 export async function extendBundle(
@@ -165,9 +173,14 @@ export function wirePart(part: BundlePart): pb.BundlePart {
   }
 }
 
-export function heldBundle(id: string, response: pb.HoldBundleResponse): HeldBundle {
+/** `ifLive` is the code for a replay whose places have changed since. */
+export function heldBundle(
+  id: string,
+  response: pb.HoldBundleResponse,
+  ifLive?: ErrorCode,
+): HeldBundle {
   const wire = required("bundle", response.bundle);
-  checkCurrent(id, wire, response.superseded);
+  checkCurrent(id, wire, response.superseded, ifLive);
   return { ...bundle(wire), replayed: response.replayed };
 }
 
@@ -177,8 +190,13 @@ function live(id: string, wire: pb.Bundle): Bundle {
   return bundle(wire);
 }
 
-function checkCurrent(id: string, { state }: pb.Bundle, superseded: boolean): void {
-  const refusal = supersededHold({ state, superseded }, "HOLD_FENCED");
+function checkCurrent(
+  id: string,
+  { state }: pb.Bundle,
+  superseded: boolean,
+  ifLive: ErrorCode = "HOLD_FENCED",
+): void {
+  const refusal = supersededHold({ state, superseded }, ifLive);
   if (refusal === undefined) return;
   refusal.id = id;
   throw refusal;
@@ -207,5 +225,6 @@ function bundle(wire: pb.Bundle): Bundle {
     state: holdState(wire.state),
     parts: wire.parts.map(hold),
     expiresAtMs: optionalMs(wire.expiresAtMs),
+    ...(wire.replaces.length > 0 && { replaces: wire.replaces.map(bookingLink) }),
   };
 }

@@ -23,6 +23,7 @@ export type {
 } from "./bundles.js";
 export { Client } from "./client.js";
 export type * from "./commands/types.js";
+export type { Departure, DepartureFilter } from "./departures.js";
 export {
   CursorExpiredError,
   DeadlineExceededError,
@@ -37,6 +38,7 @@ export {
   type AnyError,
   type BlockingSeat,
 } from "./errors.js";
+export type { ExchangeRequest, ReplacedBooking } from "./exchanges.js";
 export type { Consumer, GroupOptions } from "./feed/consumer.js";
 export type { GroupState, ResetGroupRequest, ShardFeed } from "./feed/groups.js";
 export type { Delivery } from "./feed/lease.js";
@@ -90,6 +92,7 @@ export type {
   ZoneMapping,
 } from "./model/definition.js";
 export type { Geometry, Section, Shape, ShapeKind } from "./model/geometry.js";
+export type { ExchangeLinks } from "./model/links.js";
 export type { NewBlock, StopPatch } from "./model/patches.js";
 export type { HoldPlaces, ListsPlaces, Part, Segment } from "./model/places.js";
 export type { TripProgress } from "./model/progress.js";
@@ -123,6 +126,7 @@ export type {
   WaitlistChange,
 } from "./plan.js";
 export type { HoldFilter, ReadOptions, SeatQuery, TripQuery } from "./queries.js";
+export type { LeftReason, NewRide, Rebooked, Rebooking, RebookRequest } from "./rebooking.js";
 export type {
   AddedSeasonTrip,
   HoldSeasonRequest,

@@ -349,3 +349,14 @@ for (const closeTimeoutMs of [undefined, 200]) {
     await assert.rejects(guard.confirm(), { message: "the client is closed" });
   });
 }
+
+test("a rebooking is sent once, and has a minute unless the call says otherwise", async (t) => {
+  const { client, sent, advance } = await scripted(t);
+  const request = { tripId: "trip", toTripIds: ["later"] };
+  const calls = [client.rebook(request, { deadlineMs: 2_000 }), client.rebook(request)];
+  const [short, long] = calls.map(observe);
+  await advance(59_000);
+  assert.deepEqual([short.error.kind, long.isDone], ["unknown", false]);
+  await advance(1_000);
+  assert.deepEqual([long.error.kind, sent.length], ["unknown", 2]);
+});

@@ -149,6 +149,35 @@ test("views follow a party through a gap, another zone and a cancel", async () =
   assert.equal(fed.view.totals(legs).sold, 1);
 });
 
+test("views follow exchanges that share places, and a trade", async () => {
+  const tripId = "exchanged";
+  const fed = follow(tripId, await client.tailFeed("end"));
+  await openTrip({ tripId, stops: ROUTES[0] });
+  const followers = [fed, follow(tripId, client.watch({ tripId, withOwners: true }))];
+  const checked = async (call) => {
+    const result = await call;
+    await assertEqualsNode(followers, tripId);
+    return result;
+  };
+  const extendRide = async (places, part) => {
+    const old = await checked(book({ tripId, ...places, legs: { from: 1, to: 2 } }));
+    const request = { parts: [{ tripId, ...part }], replaces: [old] };
+    await checked(client.releaseBundle(await checked(client.holdExchange(request))));
+    const held = await checked(client.holdExchange(request));
+    await checked(client.beginBundlePayment(held));
+    return (await checked(client.confirmBundle(held))).parts[0];
+  };
+  const zone = "Standing";
+  await extendRide({ zone, quantity: 8 }, { type: "holdQuantity", zone, quantity: 10 });
+  const pair = await extendRide({ seats: ["1A", "1B"] }, { type: "hold", seats: ["1B", "1C"] });
+  const single = await book({ tripId, seats: ["1A"] });
+  const swap = ({ holdId }, give, take) => ({ type: "swap", tripId, holdId, give, take });
+  await checked(client.swap(swap(pair, ["1B", "1C"], ["1C", "1D"])));
+  const commands = [swap(pair, ["1C"], ["1A"]), swap(single, ["1A"], ["1C"])];
+  await checked(client.batch({ tripId, commands }));
+  assert.equal(fed.view.ownersOf("1C")[0].holdId, single.holdId);
+});
+
 test("a view follows a reopened trip, skips repeated changes and refuses a gap", async () => {
   const tripId = "reopened";
   const fed = follow(tripId, await client.tailFeed("end"));

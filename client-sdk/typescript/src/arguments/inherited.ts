@@ -6,11 +6,12 @@ import type { Given, Rules } from "./checks.js";
 const words = (list: string): Set<string> => new Set(list.split(/\s+/));
 
 const PLACES = "tripId holdId buyerId seats zone quantity legs allPlaces";
-const LINKS = "fareClass splitOf bundleTripId bookedToStop formerPlaces ride";
+const LINKS = "fareClass splitOf bundleTripId bookedToStop formerPlaces ride exchange";
 const OUTCOME = `tripId holdId blockId seats allPlaces places position replayed state fence left
   expiresAtMs pinnedUntilMs reacquired results version moved ended queuePosition fareClass
   shortened ridesOver displaced seated`;
 const OWNER = words(`${PLACES} seatNumbers state fence expiresAtMs reason`);
+const DEPARTURE = words("title departureMs arrivalMs namesId");
 
 /** The fields of each kind of result, and of `openTrip`, by a field that identifies the kind. */
 const RESULTS = Object.entries({
@@ -63,6 +64,7 @@ export function inherits(related: string, mistakable: Record<string, string[]> =
     ignores: (key, given) =>
       isRelated(key, given) ||
       isOwnerField(key, given) ||
+      isDepartureField(key, given) ||
       RESULTS.some(({ kind, fields }) => given[kind] !== undefined && fields.has(key)),
   };
 }
@@ -70,4 +72,9 @@ export function inherits(related: string, mistakable: Record<string, string[]> =
 /** The owners of a seat and of a snapshot have no field that other results lack. */
 function isOwnerField(key: string, { state, reason }: Given): boolean {
   return state !== undefined && reason !== undefined && OWNER.has(key);
+}
+
+/** Without `namesId`, a `departureMs` is more likely a mistaken option than part of a `Departure`. */
+function isDepartureField(key: string, { departureMs, namesId }: Given): boolean {
+  return departureMs !== undefined && namesId !== undefined && DEPARTURE.has(key);
 }

@@ -3,7 +3,9 @@
 import type { AvailabilityQuery } from "../availability.js";
 import type * as bundles from "../bundles.js";
 import type * as api from "../commands/types.js";
+import type { DepartureFilter } from "../departures.js";
 import type { Enquiry, EnquiryQuery } from "../enquiries.js";
+import type { ExchangeRequest, ReplacedBooking } from "../exchanges.js";
 import type { GroupOptions } from "../feed/consumer.js";
 import type { ResetGroupRequest } from "../feed/groups.js";
 import type { FeedQuery } from "../feed/read.js";
@@ -20,6 +22,7 @@ import type { NewBlock, StopPatch } from "../model/patches.js";
 import type { NamesQuery } from "../names.js";
 import type { CallOptions, ClientOptions, TlsOptions } from "../options.js";
 import type { HoldFilter, ReadOptions, SeatQuery, TripQuery } from "../queries.js";
+import type { RebookRequest } from "../rebooking.js";
 import type * as seasons from "../seasons.js";
 import type { WaitlistFilter } from "../waitlist.js";
 import type { WatchOptions, WatchQuery } from "../watch.js";
@@ -250,8 +253,22 @@ const batchCommand = typed(commands);
 const { hold, holdBest, holdQuantity } = commands;
 const bundlePart = typed({ hold, holdBest, holdQuantity });
 const bundle = named("tripId", "bundleId");
-const ofBundle = ignoring("state", "parts", "expiresAtMs", "replayed");
+const ofBundle = ignoring("state", "parts", "expiresAtMs", "replayed", "replaces");
 const bundleRef = object<bundles.BundleRef>(bundle, ofBundle);
+const replaced = object<ReplacedBooking>(
+  {
+    ...named("holdId", "seats", "quantity"),
+    tripId: text,
+    fence: storedFence,
+    ifFence: uint64,
+    ifRevision: uint64,
+  },
+  { ...reducing, required: ["tripId", "holdId"] },
+);
+const exchange = object<ExchangeRequest>(
+  { bundleId: converted, parts: list(bundlePart), replaces: list(replaced), takeBlocked: flag },
+  { required: ["parts", "replaces"] },
+);
 const ofSeason = {
   ...ignoring("tripIds", "countedTripIds", "zones", "freeSeats", "namesId", "served", "unserved"),
   required: ["name"],
@@ -351,6 +368,12 @@ const schemas = {
   releaseBundle: bundleRef,
   cancelBundle: bundleRef,
   getBundle: bundleRef,
+  holdExchange: exchange,
+  exchange,
+  rebook: object<RebookRequest>(
+    { ...named("toTripIds", "holdIds"), tripId: text, all: flag, dryRun: flag },
+    { ...inherits(TRIP), required: ["tripId"] },
+  ),
   setSeason: object<seasons.Season>({ name: text, tripIds: converted }, ofSeason),
   addSeasonTrip: object({ name: text, tripId: text }, { ...ofSeason, required: [] }),
   deleteSeason: object({ name: text }, ofSeason),
@@ -385,6 +408,10 @@ const schemas = {
   explainSeat: object<SeatQuery>({ ...named("tripId", "seat"), legs }, read),
   mapNames: object<NamesQuery>({ ...trip, namesId: uint64 }, read),
   listTrips: object(named("prefix")),
+  listDepartures: object<DepartureFilter>(
+    { ...named("afterMs", "beforeMs"), fromStop: text, toStop: text, prefix: text },
+    { required: ["fromStop"] },
+  ),
   listHolds: object<HoldFilter>(
     {
       ...named("tripId", "tripPrefix", "buyerId", "reference"),

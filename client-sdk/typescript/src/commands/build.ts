@@ -101,7 +101,7 @@ export const builders: Builders = {
   },
 
   cancel(request, generateId) {
-    const selected = part(request.holdId, request);
+    const selected = wireSelection(request.holdId, request);
     // A whole booking is cancelled only once, so that needs no id.
     const isWhole = selected.seats.length + selected.quantity === 0;
     const id = request.commandId ?? (isWhole ? undefined : generateId());
@@ -155,7 +155,7 @@ export const builders: Builders = {
       tripId: request.tripId,
       blockId: parseId("blockId", request.blockId),
       commandId: parseId("commandId", id),
-      ...part(request.blockId, request),
+      ...wireSelection(request.blockId, request),
       ifNames: ifNamesOf(request),
     });
     return command(id, { $case: "unblock", value }, "unblocked", reduced);
@@ -300,7 +300,7 @@ function target(request: api.ChangesHold, id: string | undefined): Partial<pb.Re
 }
 
 /** On the wire an empty part means everything, which a computed empty selection never intends. */
-function part(id: string, request: Part): { seats: string[]; quantity: number } {
+export function wireSelection(id: string, request: Part): { seats: string[]; quantity: number } {
   const { seats, quantity } = AllPlaces.selection(id, request);
   const wire = { seats: wireNames("seats", seats), quantity: wireCount("quantity", quantity) };
   const isEmpty = wire.seats.length === 0 && wire.quantity === 0;

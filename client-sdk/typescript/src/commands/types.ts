@@ -136,7 +136,10 @@ export interface CancelRequest extends ChangesHold, Part, NamesPlaces {
 
 export interface SwapRequest extends ChangesHold, NamesPlaces {
   give: readonly string[];
-  /** As many seats as in `give`. */
+  /**
+   * As many seats as in `give`. A seat in both lists stays. Consecutive swaps of a batch can take
+   * each other's seats.
+   */
   take: readonly string[];
   /** Skips the selection rules and the limit of the fare class. */
   overrideRules?: boolean;

@@ -108,10 +108,11 @@ export class AllPlaces {
 
 /** Returns the `places` property of a result, or no property if the reply has none. */
 export function presentPlaces({ places }: { places?: pb.HoldPlaces }): { places?: HoldPlaces } {
-  if (places === undefined) return {};
-  const { segments, ride, ...first } = places;
-  const optional = { ...presentSegments(segments), ...presentRide(ride) };
-  return { places: { ...first, legs: legs(first.legs), ...optional } };
+  return places === undefined ? {} : { places: holdPlaces(places) };
+}
+
+export function holdPlaces({ segments, ride, ...first }: pb.HoldPlaces): HoldPlaces {
+  return { ...first, legs: legs(first.legs), ...presentSegments(segments), ...presentRide(ride) };
 }
 
 /** Returns the `segments` property of a result, or no property if the hold is not split. */

@@ -29,6 +29,7 @@ import {
   type Stop,
 } from "./definition.js";
 import { geometry, type Geometry } from "./geometry.js";
+import { exchangeLinks, type ExchangeLinks } from "./links.js";
 import { AllPlaces, presentSegments, type ListsPlaces, type Segment } from "./places.js";
 import { presentProgress, type TripProgress } from "./progress.js";
 import { presentRide, type Ride } from "./ride.js";
@@ -126,6 +127,11 @@ export interface HoldLinks {
   splitOf?: string;
   /** For a part of a bundle: the bundle's lead trip. The bundle has the same id as the hold. */
   bundleTripId?: string;
+  /**
+   * If it comes from an exchange, or an exchange has replaced any of its places. In the feed, only
+   * the `CANCELLED` that an exchange has made has `replacedBy`: its buyer is owed no refund.
+   */
+  exchange?: ExchangeLinks;
 }
 
 /** What updates on the day of travel have done to a hold. Each field is set only if it applies. */
@@ -279,7 +285,7 @@ export function trip(wire: pb.GetTripResponse): Trip {
 }
 
 export function hold(response: pb.GetHoldResponse): Hold {
-  const { fareClass, splitOf, bundleTripId, segments, ...unlinked } = response;
+  const { fareClass, splitOf, bundleTripId, exchange, segments, ...unlinked } = response;
   const { bookedToStop, formerPlaces, ride, revision, ...wire } = unlinked;
   const holdId = formatId(wire.holdId);
   return AllPlaces.bind({
@@ -292,7 +298,7 @@ export function hold(response: pb.GetHoldResponse): Hold {
     expiresAtMs: Number(wire.expiresAtMs),
     position: position(wire.position),
     entitlements: attributeNames(wire.entitlements),
-    ...holdLinks({ fareClass, splitOf, bundleTripId }),
+    ...holdLinks({ fareClass, splitOf, bundleTripId, exchange }),
     ...presentSegments(segments),
     ...rideChanges({ bookedToStop, formerPlaces }),
     ...presentRide(ride),
@@ -304,11 +310,13 @@ export function holdLinks({
   fareClass,
   splitOf,
   bundleTripId,
+  exchange,
 }: Pick<pb.GetHoldResponse, keyof HoldLinks>): HoldLinks {
   return {
     ...(fareClass && { fareClass }),
     ...(splitOf.length > 0 && { splitOf: formatId(splitOf) }),
     ...(bundleTripId && { bundleTripId }),
+    ...(exchange && { exchange: exchangeLinks(exchange) }),
   };
 }
 
