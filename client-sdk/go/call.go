@@ -81,7 +81,7 @@ func (s *session) invoke(
 func (s *session) newCall(
 	ctx context.Context, method string, request, response proto.Message, options []grpc.CallOption,
 ) (*call, *failure) {
-	settings, f := s.options.forCall(options)
+	settings, f := s.options.forCall(request, options)
 	if f != nil {
 		return nil, f
 	}

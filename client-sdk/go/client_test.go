@@ -26,6 +26,8 @@ func TestClient(t *testing.T) {
 		"batch":         aBatchMayEndItsOwnHold,
 		"final-refusal": aFinalRefusalOutlastsItsCause,
 		"names":         aRefusedRideIsTranslated,
+		"exchange":      anExchangeChecksTheBookingThatWasRead,
+		"selections":    anEmptySelectionIsNotEverything,
 		"enquiry":       anItemOfAnEnquiryFailsOnItsOwn,
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -49,6 +49,23 @@ func ExampleClient_bundle() {
 	}
 }
 
+func ExampleReplacing() {
+	booking, err := client.GetHold(ctx, &pb.GetHoldRequest{TripId: "coach-101", HoldId: seatgrid.DeriveID("order-17")})
+	if err != nil {
+		log.Fatal(err)
+	}
+	later := &pb.HoldBestRequest{TripId: "coach-102", Quantity: 2}
+	booked, err := client.HoldExchange(ctx, &pb.HoldExchangeRequest{
+		Parts:    []*pb.BundlePart{{Hold: &pb.BundlePart_Best{Best: later}}},
+		Replaces: []*pb.ReplacedBooking{seatgrid.Replacing(booking)},
+		Confirm:  true,
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println(booked.Bundle.Parts[0].Seats)
+}
+
 func ExampleClient_Watch() {
 	watch := client.Watch(&pb.WatchRequest{TripId: "coach-101"})
 	defer watch.Close()

@@ -5,6 +5,9 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
+
+	pb "seatgrid/seatgridpb"
 )
 
 const maxWindow = 8192
@@ -71,8 +74,12 @@ type callOptions struct {
 }
 
 // forCall ignores gRPC's own options.
-func (o Options) forCall(options []grpc.CallOption) (callOptions, *failure) {
-	settings := callOptions{timeout: o.Timeout}
+func (o Options) forCall(request proto.Message, options []grpc.CallOption) (callOptions, *failure) {
+	defaultTimeout := o.Timeout
+	if _, isRebook := request.(*pb.RebookRequest); isRebook {
+		defaultTimeout = max(defaultTimeout, minRebookTimeout)
+	}
+	settings := callOptions{timeout: defaultTimeout}
 	for _, option := range options {
 		switch option := option.(type) {
 		case finalRefusal:
@@ -81,7 +88,7 @@ func (o Options) forCall(options []grpc.CallOption) (callOptions, *failure) {
 			if option.timeout < 0 {
 				return settings, invalid("CallTimeout", "must not be negative")
 			}
-			settings.timeout = cmp.Or(option.timeout, o.Timeout)
+			settings.timeout = cmp.Or(option.timeout, defaultTimeout)
 		}
 	}
 	return settings, nil

@@ -231,6 +231,7 @@ func forEachOnce(t *testing.T, test func(*testing.T, *script)) {
 		method  string
 		request proto.Message
 	}{
+		{pb.Bundles_Rebook_FullMethodName, &pb.RebookRequest{TripId: "coach"}},
 		{pb.Seasons_SetSeason_FullMethodName, &pb.SetSeasonRequest{}},
 		{pb.Seasons_AddSeasonTrip_FullMethodName, &pb.AddSeasonTripRequest{TripId: "coach"}},
 		{pb.Seasons_DeleteSeason_FullMethodName, &pb.DeleteSeasonRequest{}},
@@ -275,6 +276,17 @@ func TestACommandWithoutProtectionIsRepeatedIfItHasNotExecuted(t *testing.T) {
 		s.finish(2, nil)
 		s.expectEnded(3, isSuccess)
 	})
+}
+
+func TestARebookingHasAMinuteUnlessTheCallSaysOtherwise(t *testing.T) {
+	for timeout, want := range map[time.Duration]time.Duration{0: time.Minute, time.Second: time.Second} {
+		s := newScript(t).prepare(pb.Bundles_Rebook_FullMethodName, &pb.RebookRequest{TripId: "coach"}, CallTimeout(timeout))
+		s.begin().sleep(time.Hour)
+		s.expectEnded(1, isUnknown)
+		if s.elapsed != want {
+			t.Errorf("the call ended after %v, want %v", s.elapsed, want)
+		}
+	}
 }
 
 func TestACommitIsRepeatedAfterALostAttempt(t *testing.T) {

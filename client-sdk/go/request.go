@@ -18,6 +18,7 @@ type (
 	onTrip     interface{ GetTripId() string }
 	onShard    interface{ GetShard() uint32 }
 	withUpdate interface{ GetUpdate() *pb.TripUpdate }
+	withParts  interface{ GetParts() []*pb.BundlePart }
 )
 
 var (
@@ -47,9 +48,9 @@ func routingKey(request proto.Message) (trip string) {
 		if len(r.Items) > 0 {
 			return r.Items[0].GetTripId()
 		}
-	case *pb.HoldBundleRequest:
+	case withParts:
 		// The trip with the greatest id leads the bundle.
-		for _, part := range r.Parts {
+		for _, part := range r.GetParts() {
 			trip = max(trip, part.GetSeats().GetTripId(), part.GetBest().GetTripId(), part.GetQuantity().GetTripId())
 		}
 	}
@@ -62,7 +63,7 @@ func idField(request proto.Message) protoreflect.FieldDescriptor {
 	switch request.(type) {
 	case *pb.HoldRequest, *pb.HoldBestRequest, *pb.HoldQuantityRequest, *pb.JoinWaitlistRequest:
 		name = "hold_id"
-	case *pb.HoldBundleRequest, *pb.HoldSeasonRequest:
+	case *pb.HoldBundleRequest, *pb.HoldExchangeRequest, *pb.HoldSeasonRequest:
 		name = "bundle_id"
 	}
 	return request.ProtoReflect().Descriptor().Fields().ByName(name)
@@ -92,6 +93,16 @@ func checkSelection(request proto.Message) *failure {
 	case *pb.UnblockRequest:
 		if isEmpty(r.Seats) && r.Quantity == 0 {
 			return invalid("seats", "is empty; leave it nil to remove the whole block")
+		}
+	case *pb.HoldExchangeRequest:
+		for _, booking := range r.Replaces {
+			if isEmpty(booking.GetSeats()) && booking.Quantity == 0 {
+				return invalid("seats", "is empty; leave it nil to replace the whole booking")
+			}
+		}
+	case *pb.RebookRequest:
+		if r.HoldIds != nil && len(r.HoldIds) == 0 {
+			return invalid("hold_ids", "is empty; leave it nil to select the displaced bookings")
 		}
 	case *pb.HoldSeasonRequest:
 		if isEmpty(r.TripIds) {

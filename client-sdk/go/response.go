@@ -91,6 +91,15 @@ func checkResponse(request, response proto.Message) error {
 		if r.GetSuperseded() {
 			return supersededHold(r.Bundle.GetState(), nil, pb.Code_CODE_HOLD_FENCED)
 		}
+	case *pb.HoldExchangeResponse:
+		ifLive := pb.Code_CODE_HOLD_FENCED
+		if request.(*pb.HoldExchangeRequest).Confirm {
+			// As for any confirm, this code tells the caller that the new booking stands.
+			ifLive = pb.Code_CODE_HOLD_CONFIRMED
+		}
+		if r.Superseded {
+			return supersededHold(r.Bundle.GetState(), nil, ifLive)
+		}
 	case interface{ GetBundle() *pb.Bundle }:
 		if ending, ok := endings[r.GetBundle().GetState()]; ok {
 			return supersededHold(r.GetBundle().GetState(), nil, ending.code)

@@ -1,4 +1,4 @@
-// Bundles: places on several trips, all or nothing.
+// Bundles: places on several trips, all or nothing. Exchanges: bundles that replace bookings.
 //
 // Each part is an ordinary hold whose id is the id of the bundle. A part can be read, extended and
 // released through `Inventory`, and once confirmed also swapped, transferred and cancelled. Only
@@ -36,6 +36,8 @@ const (
 	Bundles_ReleaseBundle_FullMethodName      = "/seatgrid.v1.Bundles/ReleaseBundle"
 	Bundles_CancelBundle_FullMethodName       = "/seatgrid.v1.Bundles/CancelBundle"
 	Bundles_GetBundle_FullMethodName          = "/seatgrid.v1.Bundles/GetBundle"
+	Bundles_HoldExchange_FullMethodName       = "/seatgrid.v1.Bundles/HoldExchange"
+	Bundles_Rebook_FullMethodName             = "/seatgrid.v1.Bundles/Rebook"
 )
 
 // BundlesClient is the client API for Bundles service.
@@ -58,6 +60,13 @@ type BundlesClient interface {
 	CancelBundle(ctx context.Context, in *CancelBundleRequest, opts ...grpc.CallOption) (*CancelBundleResponse, error)
 	// Returns a bundle and its parts.
 	GetBundle(ctx context.Context, in *GetBundleRequest, opts ...grpc.CallOption) (*GetBundleResponse, error)
+	// Holds a bundle of one or more parts that replaces bookings. Its confirm books the new places
+	// and cancels the old ones, or does neither. Until then the old ones stay valid. The other calls
+	// of this service apply to it as to any bundle. Needs cluster version 8.
+	HoldExchange(ctx context.Context, in *HoldExchangeRequest, opts ...grpc.CallOption) (*HoldExchangeResponse, error)
+	// Exchanges the bookings of a trip for places on other trips. After any failure, call it again:
+	// each booking has then moved completely or not at all. Needs cluster version 8.
+	Rebook(ctx context.Context, in *RebookRequest, opts ...grpc.CallOption) (*RebookResponse, error)
 }
 
 type bundlesClient struct {
@@ -138,6 +147,26 @@ func (c *bundlesClient) GetBundle(ctx context.Context, in *GetBundleRequest, opt
 	return out, nil
 }
 
+func (c *bundlesClient) HoldExchange(ctx context.Context, in *HoldExchangeRequest, opts ...grpc.CallOption) (*HoldExchangeResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(HoldExchangeResponse)
+	err := c.cc.Invoke(ctx, Bundles_HoldExchange_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *bundlesClient) Rebook(ctx context.Context, in *RebookRequest, opts ...grpc.CallOption) (*RebookResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RebookResponse)
+	err := c.cc.Invoke(ctx, Bundles_Rebook_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // BundlesServer is the server API for Bundles service.
 // All implementations must embed UnimplementedBundlesServer
 // for forward compatibility
@@ -158,6 +187,13 @@ type BundlesServer interface {
 	CancelBundle(context.Context, *CancelBundleRequest) (*CancelBundleResponse, error)
 	// Returns a bundle and its parts.
 	GetBundle(context.Context, *GetBundleRequest) (*GetBundleResponse, error)
+	// Holds a bundle of one or more parts that replaces bookings. Its confirm books the new places
+	// and cancels the old ones, or does neither. Until then the old ones stay valid. The other calls
+	// of this service apply to it as to any bundle. Needs cluster version 8.
+	HoldExchange(context.Context, *HoldExchangeRequest) (*HoldExchangeResponse, error)
+	// Exchanges the bookings of a trip for places on other trips. After any failure, call it again:
+	// each booking has then moved completely or not at all. Needs cluster version 8.
+	Rebook(context.Context, *RebookRequest) (*RebookResponse, error)
 	mustEmbedUnimplementedBundlesServer()
 }
 
@@ -185,6 +221,12 @@ func (UnimplementedBundlesServer) CancelBundle(context.Context, *CancelBundleReq
 }
 func (UnimplementedBundlesServer) GetBundle(context.Context, *GetBundleRequest) (*GetBundleResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method GetBundle not implemented")
+}
+func (UnimplementedBundlesServer) HoldExchange(context.Context, *HoldExchangeRequest) (*HoldExchangeResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method HoldExchange not implemented")
+}
+func (UnimplementedBundlesServer) Rebook(context.Context, *RebookRequest) (*RebookResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method Rebook not implemented")
 }
 func (UnimplementedBundlesServer) mustEmbedUnimplementedBundlesServer() {}
 
@@ -325,6 +367,42 @@ func _Bundles_GetBundle_Handler(srv interface{}, ctx context.Context, dec func(i
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Bundles_HoldExchange_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(HoldExchangeRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(BundlesServer).HoldExchange(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Bundles_HoldExchange_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(BundlesServer).HoldExchange(ctx, req.(*HoldExchangeRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Bundles_Rebook_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RebookRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(BundlesServer).Rebook(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Bundles_Rebook_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(BundlesServer).Rebook(ctx, req.(*RebookRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Bundles_ServiceDesc is the grpc.ServiceDesc for Bundles service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -359,6 +437,14 @@ var Bundles_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "GetBundle",
 			Handler:    _Bundles_GetBundle_Handler,
+		},
+		{
+			MethodName: "HoldExchange",
+			Handler:    _Bundles_HoldExchange_Handler,
+		},
+		{
+			MethodName: "Rebook",
+			Handler:    _Bundles_Rebook_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -60,6 +60,7 @@ const (
 	Inventory_Enquire_FullMethodName        = "/seatgrid.v1.Inventory/Enquire"
 	Inventory_GetHold_FullMethodName        = "/seatgrid.v1.Inventory/GetHold"
 	Inventory_ListTrips_FullMethodName      = "/seatgrid.v1.Inventory/ListTrips"
+	Inventory_ListDepartures_FullMethodName = "/seatgrid.v1.Inventory/ListDepartures"
 	Inventory_ExplainSeat_FullMethodName    = "/seatgrid.v1.Inventory/ExplainSeat"
 	Inventory_MapNames_FullMethodName       = "/seatgrid.v1.Inventory/MapNames"
 )
@@ -111,6 +112,9 @@ type InventoryClient interface {
 	// Lists the trips of all shards, with pagination. A page includes every change that was
 	// acknowledged before the call. Fails with UNAVAILABLE if a shard has no reachable leader.
 	ListTrips(ctx context.Context, in *ListTripsRequest, opts ...grpc.CallOption) (*ListTripsResponse, error)
+	// Lists the trips that can be boarded at a stop, by their departure there. It loads no bookings.
+	// Fails with UNAVAILABLE if a shard has no reachable leader.
+	ListDepartures(ctx context.Context, in *ListDeparturesRequest, opts ...grpc.CallOption) (*ListDeparturesResponse, error)
 	// Returns a seat's current owners and recent history.
 	ExplainSeat(ctx context.Context, in *ExplainSeatRequest, opts ...grpc.CallOption) (*ExplainSeatResponse, error)
 	// Translates the stops and zones of an earlier definition of a trip, as its updates mapped them.
@@ -373,6 +377,16 @@ func (c *inventoryClient) ListTrips(ctx context.Context, in *ListTripsRequest, o
 	return out, nil
 }
 
+func (c *inventoryClient) ListDepartures(ctx context.Context, in *ListDeparturesRequest, opts ...grpc.CallOption) (*ListDeparturesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListDeparturesResponse)
+	err := c.cc.Invoke(ctx, Inventory_ListDepartures_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *inventoryClient) ExplainSeat(ctx context.Context, in *ExplainSeatRequest, opts ...grpc.CallOption) (*ExplainSeatResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ExplainSeatResponse)
@@ -440,6 +454,9 @@ type InventoryServer interface {
 	// Lists the trips of all shards, with pagination. A page includes every change that was
 	// acknowledged before the call. Fails with UNAVAILABLE if a shard has no reachable leader.
 	ListTrips(context.Context, *ListTripsRequest) (*ListTripsResponse, error)
+	// Lists the trips that can be boarded at a stop, by their departure there. It loads no bookings.
+	// Fails with UNAVAILABLE if a shard has no reachable leader.
+	ListDepartures(context.Context, *ListDeparturesRequest) (*ListDeparturesResponse, error)
 	// Returns a seat's current owners and recent history.
 	ExplainSeat(context.Context, *ExplainSeatRequest) (*ExplainSeatResponse, error)
 	// Translates the stops and zones of an earlier definition of a trip, as its updates mapped them.
@@ -511,6 +528,9 @@ func (UnimplementedInventoryServer) GetHold(context.Context, *GetHoldRequest) (*
 }
 func (UnimplementedInventoryServer) ListTrips(context.Context, *ListTripsRequest) (*ListTripsResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method ListTrips not implemented")
+}
+func (UnimplementedInventoryServer) ListDepartures(context.Context, *ListDeparturesRequest) (*ListDeparturesResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method ListDepartures not implemented")
 }
 func (UnimplementedInventoryServer) ExplainSeat(context.Context, *ExplainSeatRequest) (*ExplainSeatResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method ExplainSeat not implemented")
@@ -907,6 +927,24 @@ func _Inventory_ListTrips_Handler(srv interface{}, ctx context.Context, dec func
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Inventory_ListDepartures_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListDeparturesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(InventoryServer).ListDepartures(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Inventory_ListDepartures_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(InventoryServer).ListDepartures(ctx, req.(*ListDeparturesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Inventory_ExplainSeat_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(ExplainSeatRequest)
 	if err := dec(in); err != nil {
@@ -1021,6 +1059,10 @@ var Inventory_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ListTrips",
 			Handler:    _Inventory_ListTrips_Handler,
+		},
+		{
+			MethodName: "ListDepartures",
+			Handler:    _Inventory_ListDepartures_Handler,
 		},
 		{
 			MethodName: "ExplainSeat",

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
@@ -40,8 +41,13 @@ func holds(c *seatgrid.Client, r *request) (object, error) {
 		commands := each(r.Holds, func(seats []string) *pb.PipelineCommand {
 			return &pb.PipelineCommand{Command: &pb.PipelineCommand_Hold{Hold: &pb.HoldRequest{TripId: r.Trip, Seats: seats}}}
 		})
+		for _, it := range r.Swaps {
+			swap := &pb.SwapRequest{TripId: r.Trip, HoldId: it.HoldID, Give: it.Give, Take: it.Take}
+			commands = append(commands, &pb.PipelineCommand{Command: &pb.PipelineCommand_Swap{Swap: swap}})
+		}
 		it, err := c.Batch(ctx, &pb.BatchRequest{TripId: r.Trip, CommandId: r.CommandID, Commands: commands})
-		return object{"fences": each(it.GetReplies(), func(it *pb.PipelineReply) uint64 { return it.GetHeld().GetFence() })}, err
+		fence := func(it *pb.PipelineReply) uint64 { return cmp.Or(it.GetHeld().GetFence(), it.GetSwapped().GetFence()) }
+		return object{"fences": each(it.GetReplies(), fence)}, err
 	case "join_waitlist":
 		it, err := c.JoinWaitlist(ctx, &pb.JoinWaitlistRequest{
 			TripId: r.Trip, HoldId: r.HoldID, Quantity: r.Quantity, IfNames: uint64(r.IfNames),
@@ -321,6 +327,6 @@ func bundleJSON(it interface{ GetBundle() *pb.Bundle }, err error) (object, erro
 	}
 	return object{
 		"bundle_id": seatgrid.FormatID(bundle.GetBundleId()), "state": name(bundle.GetState(), "HOLD_STATE_"),
-		"expires_at_ms": bundle.GetExpiresAtMs(), "parts": parts,
+		"expires_at_ms": bundle.GetExpiresAtMs(), "parts": parts, "replaces": each(bundle.GetReplaces(), linkJSON),
 	}, err
 }

@@ -56,6 +56,11 @@ type newBlock struct {
 	Reason string
 }
 
+type swap struct {
+	HoldID     id `json:"hold_id"`
+	Give, Take []string
+}
+
 // A request has the fields of all operations.
 type request struct {
 	ID                                            int
@@ -112,6 +117,16 @@ type request struct {
 	StopPatches []*pb.StopPatch `json:"stop_patches"`
 	OtherZones  [][2]string     `json:"other_zones"`
 	IfRevision  uint64          `json:"if_revision"`
+
+	Replaces    []replacedBooking
+	Swaps       []swap
+	All         bool
+	TakeBlocked bool     `json:"take_blocked"`
+	ToTrips     []string `json:"to_trips"`
+	HoldIDs     []id     `json:"hold_ids"`
+	DryRun      bool     `json:"dry_run"`
+	AfterMs     uint64   `json:"after_ms"`
+	BeforeMs    uint64   `json:"before_ms"`
 
 	IfNames namesID `json:"if_names"`
 	NamesID namesID `json:"names_id"`
@@ -179,7 +194,7 @@ func run(r *request) (object, error) {
 		return nil, client.Close()
 	}
 	for _, family := range []func(*seatgrid.Client, *request) (object, error){
-		holds, trips, bundles, seasons, queries, watches, feeds,
+		holds, trips, bundles, exchanges, seasons, queries, watches, feeds,
 	} {
 		if result, err := family(client, r); err != errUnknownOp {
 			return result, err

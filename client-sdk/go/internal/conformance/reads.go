@@ -35,6 +35,7 @@ func queries(c *seatgrid.Client, r *request) (object, error) {
 			"reference": it.GetReference(), "fence": it.GetFence(), "fare_class": it.GetFareClass(),
 			"segments": each(it.GetSegments(), segmentJSON), "booked_to_stop": it.GetBookedToStop(),
 			"former_places": it.GetFormerPlaces(), "ride": rideJSON(it.GetRide()), "revision": it.GetRevision(),
+			"exchange": exchangeJSON(it.GetExchange()),
 		}, err
 	case "map_names":
 		it, err := c.MapNames(ctx, &pb.MapNamesRequest{TripId: r.Trip, NamesId: uint64(r.NamesID)})
@@ -191,6 +192,6 @@ func changeJSON(it *pb.FeedChange) object {
 	return object{
 		"offset": it.Offset, "trip": it.TripId, "seats": list(it.SeatNames),
 		"kind": name(it.Change.Kind, "CHANGE_KIND_"), "version": it.Change.Version,
-		"ride": rideJSON(it.Change.Ride),
+		"ride": rideJSON(it.Change.Ride), "exchange": exchangeJSON(it.Exchange),
 	}
 }
