@@ -5,6 +5,7 @@
 //! into one lease renewal per peer.
 
 pub mod grpc;
+mod inbound_session;
 pub mod peer;
 #[cfg(feature = "mutants")]
 mod planted;
