@@ -12,6 +12,7 @@ const WITHOUT_RPC: &str = r#"
     Forget "forget" [] Tenant Never;
     ArchiveIfDue "delete_trip" [InventoryAdmin] Tenant Never;
     BundleStep "bundle_step" [InventoryAdmin] Tenant Rerun;
+    PauseSales "pause_sales" [InventoryAdmin] Tenant Rerun;
 "#;
 
 pub(crate) fn table(specs: &[Spec], pool: &DescriptorPool) -> String {

@@ -40,6 +40,8 @@ const LARGE: &[&str] = &[
     ".seatgrid.v1.PipelineReply.reply.hold",
     ".seatgrid.v1.EnquiryResult.result.problem",
     ".seatgrid.v1.FeedChange.definition",
+    ".seatgrid.v1.FeedChange.exchange",
+    ".seatgrid.v1.GetHoldResponse.exchange",
     ".seatgrid.v1.Layout.geometry",
     ".seatgrid.v1.Layout.file",
     ".seatgrid.v1.Problem.layout_file",

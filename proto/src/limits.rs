@@ -39,6 +39,9 @@ pub const MAX_BATCH_COMMANDS: usize = 64;
 /// Maximum trips in a bundle or season.
 pub const MAX_BUNDLE_TRIPS: usize = 64;
 
+/// Maximum bookings that one exchange replaces. Each of its new bookings lists them all.
+pub const MAX_REPLACED_BOOKINGS: usize = 16;
+
 /// Maximum trips per page of `ListTrips`.
 pub const MAX_PAGE_SIZE: u32 = 1_000;
 
