@@ -49,6 +49,8 @@ pub use commands::{
 pub use commands::{Availability, Availability as WholeTripAvailability, ClassStatus};
 #[doc(hidden)]
 pub use commands::{ClassPlaces, Enquiry, EnquiryAnswer, SaleStatus, Summary, ZonePlaces};
+#[doc(hidden)]
+pub use commands::{Departure, DepartureQuery, rebook};
 pub use hashes::derived_id;
 pub use model::*;
 pub use progress::Progress;

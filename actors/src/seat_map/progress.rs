@@ -119,6 +119,11 @@ impl Route<'_> {
         (stop..self.stops.len()).find_map(|stop| self.leaving_time(stop))
     }
 
+    /// The arrival at a stop, unless a correction has shown that its times are wrong.
+    pub(crate) fn reaching_time(self, stop: usize) -> Option<Timestamp> {
+        self.leaving_time(stop).and(self.arrival(stop))
+    }
+
     /// The time of one stop after the correction, without regard to the other stops.
     pub(crate) fn leaving_time(self, stop: usize) -> Option<Timestamp> {
         let departure = self.departure(stop);

@@ -16,6 +16,7 @@ mod closed;
 mod cpu_budget;
 mod damage;
 mod deletion;
+mod departures;
 mod enquiries;
 mod eviction;
 mod expire;
@@ -62,6 +63,8 @@ use raft::snapshot::ShardSnapshots;
 use raft::{Leadership, MachineFailed};
 
 pub use batch::CommandBatch;
+#[doc(hidden)]
+pub use departures::DepartureSearch;
 #[doc(hidden)]
 pub use enquiries::{EnquiryFailure, EnquiryItem, EnquiryOutcome, EnquirySink, Recency};
 pub use handle::{ShardHandle, ShardSettings};

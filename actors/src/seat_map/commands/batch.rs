@@ -1,11 +1,12 @@
 //! Batch: applies several commands atomically.
 
 use mutants::{Mutant, planted};
-use proto::ids::{CommandId, HoldId};
+use proto::ids::{CommandId, HoldId, LogPosition};
 
 use super::displaced::upkeep;
 use super::sale::segments;
 use super::selection;
+use super::trade::{self, Refused};
 use crate::seat_map::model::limits::MAX_SEARCH_WORK;
 use crate::seat_map::model::{
     BatchFault, Cause, Check, CommandRef, Lateness, OpRef, Outcome, Refusal, Reply, gate, hold_of,
@@ -28,47 +29,78 @@ pub(super) fn apply(
     if let Some(place) = commands.iter().position(|part| map.variant_id(part) == Some(id)) {
         return Err(Refusal::BatchInvalid(BatchFault::DuplicateId { place: place as u16 }));
     }
-    if let Check::Refuse(refusal) = map.check_ref(ctx.at, &commands[0]) {
+    let begins_with_trade = trade::find(map, ctx.at, commands).is_some();
+    if !begins_with_trade && let Check::Refuse(refusal) = map.check_ref(ctx.at, &commands[0]) {
         return Err(Refusal::InBatch { place: 0, refusal: Box::new(refusal) });
     }
     let savepoint = map.savepoint(affected(map, commands));
-    let mut replayed = Vec::new();
-    let mut rule_work = 0;
-    let mut replies = Vec::with_capacity(commands.len());
-    for (place, command) in (0..).zip(commands) {
-        // Displaced bookings are seated after the batch, because that cannot be rolled back.
-        let takes_places = command.body.buyer().is_some()
-            || matches!(command.body.op, OpRef::Swap(_) | OpRef::Confirm(_));
-        let is_too_early = takes_places && upkeep::has_place_to_give(map, ctx.at);
-        let mut outcome = map.run(ctx.at, ctx.pos, command);
-        if std::mem::take(&mut map.replayed) {
-            replayed.push((usize::from(place), map.decided_at));
-        } else if is_too_early && outcome.as_ref().is_ok_and(has_taken_places) {
-            outcome = Err(Cause::DisplacedFirst(()).into());
-        } else if let Ok(reply) = &outcome
-            && map.policy.has_selection_rules()
-        {
-            rule_work += selection::search_work(map, &command.body, reply);
-            if rule_work > MAX_SEARCH_WORK {
-                outcome = Err(stored_wording::too_many_searches());
+    let mut run = Run { replies: Vec::with_capacity(commands.len()), ..Run::default() };
+    while run.replies.len() < commands.len() {
+        let first = run.replies.len();
+        if let Err((offset, refusal)) = run.next(map, ctx, &commands[first..]) {
+            if !planted(Mutant::KeepsHalfABatch) {
+                map.roll_back(savepoint);
             }
-        }
-        match outcome {
-            Ok(reply) => replies.push(reply),
-            Err(refusal) => {
-                if !planted(Mutant::KeepsHalfABatch) {
-                    map.roll_back(savepoint);
-                }
-                return Err(Refusal::InBatch { place, refusal: Box::new(refusal) });
-            }
+            let place = (first + offset) as u16;
+            return Err(Refusal::InBatch { place, refusal: Box::new(refusal) });
         }
     }
+    let Run { replies, replayed, .. } = run;
     map.commit(savepoint);
     map.report.set_replayed_parts(replayed);
     if map.has(gate::BATCH_POSITION) {
         map.decided_at = ctx.pos;
     }
     Ok(Reply::Batch(replies))
+}
+
+/// What the commands of a batch have done so far.
+#[derive(Default)]
+struct Run {
+    replies: Vec<Reply>,
+    /// The place and the original position of each retry.
+    replayed: Vec<(usize, LogPosition)>,
+    rule_work: u32,
+}
+
+impl Run {
+    /// Runs the first of the remaining commands, or the trade that they begin with.
+    fn next(
+        &mut self,
+        map: &mut SeatMap,
+        ctx: ApplyContext,
+        commands: &[CommandRef<'_>],
+    ) -> Result<(), Refused> {
+        let command = &commands[0];
+        // Displaced bookings are seated after the batch, because that cannot be rolled back.
+        let takes_places = command.body.buyer().is_some()
+            || matches!(command.body.op, OpRef::Swap(_) | OpRef::Confirm(_));
+        let is_too_early = takes_places && upkeep::has_place_to_give(map, ctx.at);
+        let first = self.replies.len();
+        if let Some(trade) = trade::find(map, ctx.at, commands) {
+            self.replies.extend(trade::apply(map, ctx, &trade, commands)?);
+        } else {
+            let outcome = map.run(ctx.at, ctx.pos, command);
+            let is_retry = std::mem::take(&mut map.replayed);
+            self.replies.push(outcome.map_err(|refusal| (0, refusal))?);
+            if is_retry {
+                self.replayed.push((first, map.decided_at));
+                return Ok(());
+            }
+        }
+        for (offset, (command, reply)) in commands.iter().zip(&self.replies[first..]).enumerate() {
+            if is_too_early && has_taken_places(reply) {
+                return Err((offset, Cause::DisplacedFirst(()).into()));
+            }
+            if map.policy.has_selection_rules() {
+                self.rule_work += selection::search_work(map, &command.body, reply);
+                if self.rule_work > MAX_SEARCH_WORK {
+                    return Err((offset, stored_wording::too_many_searches()));
+                }
+            }
+        }
+        Ok(())
+    }
 }
 
 fn has_taken_places(reply: &Reply) -> bool {

@@ -27,7 +27,7 @@ use super::sale::{
     release, sales, segments, swap, transfer,
 };
 use super::waitlist::offer;
-use super::{batch, bundles, lifecycle, load, restore, update, waitlist};
+use super::{batch, bundles, exchange, lifecycle, load, restore, update, waitlist};
 use crate::seat_map::encoding::fingerprint;
 use crate::seat_map::model::{
     BodyRef, Cancellation, Check, Command, CommandRef, Manage, OpRef, Outcome, Receipt, Refusal,
@@ -126,6 +126,7 @@ impl SeatMap {
         self.decided_at = pos;
         self.replayed = false;
         self.has_stalled = false;
+        self.end_pauses(at);
         expire::credit_outage(self);
         self.swept = expire::sweep(self, at, pos);
         let ctx = ApplyContext { at, pos, fingerprint: 0 };
@@ -180,6 +181,8 @@ impl SeatMap {
     fn refuse_one(&self, at: Timestamp, id: CommandId, body: &BodyRef<'_>) -> Result<(), Refusal> {
         let options = &body.options;
         match &body.op {
+            // Its check frees the old places for a moment, which only apply can do.
+            _ if options.exchange.is_some() => Ok(()),
             OpRef::Open(_) => Err(Refusal::TripExists),
             OpRef::Hold(hold) => {
                 hold::check(self, at, hold.seats.numbers(), &hold::request(hold, options)).map(drop)
@@ -265,6 +268,7 @@ impl SeatMap {
     fn decide_one(&mut self, ctx: ApplyContext, id: HoldId, body: &BodyRef<'_>) -> Outcome {
         let options = &body.options;
         match &body.op {
+            _ if options.exchange.is_some() => exchange::hold(self, ctx, id, body),
             OpRef::Open(_) => Err(Refusal::TripExists),
             OpRef::Hold(hold) => hold::apply(self, ctx, id, hold, options),
             OpRef::HoldBest(best) => {
@@ -324,6 +328,7 @@ impl SeatMap {
             Manage::Bundle(step) => bundles::apply(self, ctx, step),
             Manage::Restore(step) => restore::apply(self, ctx, step),
             Manage::Load(booking) => load::apply(self, ctx, id.into(), booking),
+            &Manage::PauseSales(pause) => Ok(sales::pause(self, ctx, pause)),
             Manage::Transfer(transfer) => transfer::apply(self, ctx, transfer),
             Manage::JoinWaitlist(join) => waitlist::join(self, ctx, id, join),
             Manage::LeaveWaitlist(hold) => waitlist::leave(self, ctx, *hold),

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use super::displaced::booking::Booking;
 use super::displaced::{rewrite, ride};
 use super::parts::pins;
-use super::waitlist;
+use super::{exchange, waitlist};
 use crate::seat_map::model::{
-    Cancellation, Cause, ChangeKind, Correction, HoldState, Receipt, Record, Refusal, TripGuard,
-    gate, stored_wording,
+    Cancellation, Cause, ChangeKind, Correction, HoldState, PartForm, Receipt, Record, Refusal,
+    TripGuard, gate, stored_wording,
 };
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
@@ -42,6 +42,7 @@ pub(super) fn cancel(
     if !how.displace {
         check_unpinned(map)?;
     }
+    exchange::check_none_pinned(map)?;
     // Feed readers learn that the trip never left before any booking ends.
     if how.ran == Some(false) && map.trip_details.correction != Some(Correction::NEVER_DEPARTED) {
         Arc::make_mut(&mut map.trip_details).correction = Some(Correction::NEVER_DEPARTED);
@@ -59,8 +60,10 @@ pub(super) fn cancel(
     if !std::mem::replace(&mut map.cancelled, true) {
         map.record_trip_change(ctx.at, ctx.pos, ChangeKind::TripCancelled);
     }
+    // An exchange that is being paid is not displaced, because its buyer still has a booking.
+    let exchanges = exchange::release_all(map, ctx);
     let receipt = if how.displace { displace_all(map, ctx) } else { end_all(map, ctx, false) };
-    Ok(Receipt { rides_over, ..receipt })
+    Ok(Receipt { rides_over, ended: receipt.ended + exchanges, ..receipt })
 }
 
 /// Whether only the timetable says that the trip's bookings were used. A shop would keep their
@@ -134,7 +137,8 @@ pub(super) fn delete(
     archive: bool,
     force: bool,
 ) -> Result<Receipt, Refusal> {
-    let standing = map.registry.records().filter(|(_, record)| !record.state.is_block()).count();
+    let has_buyer = |record: &Record| !record.state.is_block() && record.form() != PartForm::Ending;
+    let standing = map.registry.records().filter(|(_, record)| has_buyer(record)).count();
     if standing > 0 && !force {
         return Err(stored_wording::trip_in_use(standing));
     }

@@ -15,7 +15,6 @@
 
 use proto::ids::{HoldId, Timestamp};
 
-use super::fares::channel::Access;
 use super::sale::confirm::{self, Confirmable};
 use super::sale::grant::{self, CheckedPlaces, GrantRequest};
 use super::sale::{hold, hold_quantity, lookup, segments};
@@ -137,25 +136,9 @@ fn has_seating(map: &SeatMap, record: &Record, wanted: &[Seating]) -> bool {
     segments.len() == wanted.len() && segments.iter().zip(wanted).all(is_wanted)
 }
 
-/// Refuses places that a hold, booking or block has. A channel's allocation takes no place.
 fn check_room(map: &SeatMap, at: Timestamp, wanted: &[Seating]) -> Result<(), Refusal> {
     grant::check_records(map)?;
-    for Seating { places, legs } in wanted {
-        match *places {
-            Places::Seats(ref seats) => {
-                conflicts::check_free(map, Access::or_general(map, at, ""), seats, *legs)?;
-            }
-            Places::Quantity { zone, count: requested } => {
-                let taken = map.counters.most_taken(zone, *legs);
-                let available = map.layout().capacity(zone).saturating_sub(taken);
-                if requested > available {
-                    let zone = Some(zone);
-                    return Err(Refusal::InsufficientStock { zone, requested, available });
-                }
-            }
-        }
-    }
-    Ok(())
+    wanted.iter().try_for_each(|one| conflicts::check_unoccupied(map, at, &one.places, one.legs))
 }
 
 /// Holds the places under an id that no record has.

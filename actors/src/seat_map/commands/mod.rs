@@ -7,6 +7,7 @@ mod bundles;
 mod dedup;
 mod dispatch;
 mod displaced;
+mod exchange;
 mod fares;
 mod lifecycle;
 mod load;
@@ -14,12 +15,14 @@ mod open;
 mod parts;
 #[cfg(feature = "mutants")]
 mod planted;
+pub mod rebook;
 mod reseat;
 pub(super) mod resolve;
 mod restore;
 mod sale;
 mod selection;
 mod status;
+mod trade;
 mod update;
 mod waitlist;
 
@@ -31,6 +34,7 @@ pub use restore::{
 pub use sale::{
     Availability, ClassPlaces, ClassStatus, Enquiry, EnquiryAnswer, SaleStatus, Summary, ZonePlaces,
 };
+pub use sale::{Departure, DepartureQuery};
 pub use update::{
     AllocationChange, ClassChange, Departures, KeptBooking, Move, Retiming, UnitChange,
     UpdatePreview, WaitlistChange,

@@ -145,7 +145,8 @@ impl Fingerprinter {
         if let Some(mark) = options.bundle.as_deref().filter(|mark| mark.links.is_some()) {
             // A retry must match a hold from before cluster version 5, which had no links.
             let bundle = Some(BundleMark { links: None, ..mark.clone() }.into());
-            return self.options(base, &OptionsRef { bundle, ..options.clone() });
+            let exchange = options.exchange.as_ref().map(|it| it.without_guards().into());
+            return self.options(base, &OptionsRef { bundle, exchange, ..options.clone() });
         }
         let mut bytes = Vec::with_capacity(fields::ROOM_BYTES);
         fields::append(&mut bytes, |out| options::write(out, options));

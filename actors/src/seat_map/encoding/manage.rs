@@ -294,6 +294,10 @@ pub(crate) fn put(out: &mut Vec<u8>, manage: &Manage, layouts: Layouts) {
             out.push(tag::LOAD);
             put_message(out, &**load);
         }
+        Manage::PauseSales(pause) => {
+            out.push(tag::PAUSE_SALES);
+            put_message(out, pause);
+        }
     }
 }
 
@@ -363,6 +367,7 @@ pub(crate) fn get(reader: &mut Reader<'_>, resolver: Resolver<'_>) -> Result<Man
         tag::BUNDLE => Manage::Bundle(reader.message::<StoredStep>()?.load()?),
         tag::RESTORE => Manage::Restore(Box::new(restore::get(reader, resolver)?)),
         tag::SET_CLASSES => Manage::SetClasses(reader.message()?),
+        tag::PAUSE_SALES => Manage::PauseSales(reader.message()?),
         tag::LOAD => Manage::Load(Box::new(reader.message()?)),
         _ => return invalid("command"),
     })

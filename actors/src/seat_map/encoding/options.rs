@@ -40,6 +40,7 @@ pub(crate) fn write(out: &mut Writer<'_>, options: &OptionsRef<'_>) {
         after_close,
         override_buyer_limit,
         ride,
+        exchange,
     } = options;
     out.bytes(delimited(option::REFERENCE), reference.as_bytes());
     out.bytes(delimited(option::CHANNEL), channel.as_bytes());
@@ -59,6 +60,9 @@ pub(crate) fn write(out: &mut Writer<'_>, options: &OptionsRef<'_>) {
     out.number(varint(option::OVERRIDE_BUYER_LIMIT), (*override_buyer_limit).into());
     if let Some(ride) = ride {
         out.element(delimited(option::RIDE), &ride.encode_to_vec());
+    }
+    if let Some(exchange) = exchange {
+        out.element(delimited(option::EXCHANGE), &exchange.encode_to_vec());
     }
 }
 
@@ -90,7 +94,7 @@ fn merge<'a>(reader: &mut Reader<'a>, options: &mut OptionsRef<'a>) -> Result<()
         let tag = key >> 3;
         // Only a message is written when it is empty.
         let is_default = reader.rest().first() == Some(&0)
-            && !matches!(tag, option::BUNDLE | option::SPLIT | option::RIDE);
+            && !matches!(tag, option::BUNDLE | option::SPLIT | option::RIDE | option::EXCHANGE);
         if tag <= last_tag || is_default {
             return invalid(WHAT);
         }
@@ -111,6 +115,7 @@ fn merge<'a>(reader: &mut Reader<'a>, options: &mut OptionsRef<'a>) -> Result<()
                 options.override_buyer_limit = reader.flag(WHAT)?
             }
             (option::RIDE, BYTES) => options.ride = Some(Arc::new(reader.message()?)),
+            (option::EXCHANGE, BYTES) => options.exchange = Some(Arc::new(reader.message()?)),
             _ => return invalid(WHAT),
         }
     }
@@ -147,12 +152,13 @@ mod tests {
             after_close: has(11),
             override_buyer_limit: has(12),
             ride: has(13).then(Box::default),
+            exchange: has(14).then(Box::default),
         }
     }
 
     #[test]
     fn every_combination_of_fields_has_the_bytes_of_prost() {
-        for options in (1..1 << 13).flat_map(|fields| [sample(fields, 1), sample(fields, 64)]) {
+        for options in (1..1 << 14).flat_map(|fields| [sample(fields, 1), sample(fields, 64)]) {
             let bytes = encoded(&options);
             assert_eq!(bytes, options.encode_length_delimited_to_vec());
             assert_eq!(from_bytes(&bytes, get), Ok(options.borrowed()));
@@ -161,7 +167,7 @@ mod tests {
 
     #[test]
     fn damaged_bytes_are_accepted_only_if_prost_would_write_them() {
-        for fields in (0..13).map(|bit| 1 << bit).chain([0x1fff]) {
+        for fields in (0..14).map(|bit| 1 << bit).chain([0x3fff]) {
             let bytes = encoded(&sample(fields, 1));
             for (at, byte) in (0..bytes.len()).flat_map(|at| (0..=255).map(move |byte| (at, byte)))
             {

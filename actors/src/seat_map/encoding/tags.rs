@@ -56,6 +56,7 @@ pub(super) mod manage {
     pub(crate) const OPEN_FROM_FILE: u8 = 23;
     pub(crate) const LOAD: u8 = 24;
     pub(crate) const CANCEL_TRIP_WITH: u8 = 25;
+    pub(crate) const PAUSE_SALES: u8 = 26;
 }
 
 /// The action of a step of a restore.
@@ -140,6 +141,7 @@ pub(super) mod option {
     pub(crate) const AFTER_CLOSE: u64 = 11;
     pub(crate) const OVERRIDE_BUYER_LIMIT: u64 = 12;
     pub(crate) const RIDE: u64 = 13;
+    pub(crate) const EXCHANGE: u64 = 14;
 }
 
 /// Whether a command succeeded.

@@ -14,12 +14,25 @@ pub struct BundleLinks {
     /// The season of a ticket, and empty for another bundle. `None` if it was not recorded.
     #[prost(string, optional, tag = "3")]
     pub season: Option<String>,
+    #[prost(string, tag = "4")]
+    ending: String,
 }
 
 impl BundleLinks {
     /// For a bundle that was held on these trips.
     pub fn new(trips: &[String], season: Option<String>) -> Self {
-        Self { held: trips.join(" "), added: String::new(), season }
+        Self { held: trips.join(" "), season, ..Self::default() }
+    }
+
+    /// For an exchange that also has parts without new places on these trips.
+    #[must_use]
+    pub fn with_ending(self, trips: &[String]) -> Self {
+        Self { ending: trips.join(" "), ..self }
+    }
+
+    /// Whether the part on the trip only ends bookings.
+    pub fn is_ending(&self, trip: &str) -> bool {
+        self.ending.split_whitespace().any(|own| own == trip)
     }
 
     /// The trips of the hold, in the order of its request.
@@ -27,9 +40,9 @@ impl BundleLinks {
         self.held.split_whitespace()
     }
 
-    /// The trips of the hold, and then those that were added.
+    /// The trips of the hold, those that were added, and those on which it only ends bookings.
     pub fn trips(&self) -> impl Iterator<Item = &str> {
-        self.held().chain(self.added.split_whitespace())
+        self.held().chain(self.added.split_whitespace()).chain(self.ending.split_whitespace())
     }
 
     /// Adds a trip, unless it is listed.
@@ -54,6 +67,7 @@ impl BundleLinks {
         };
         is_list(&self.held, MAX_BUNDLE_TRIPS)
             && (self.added.is_empty() || is_list(&self.added, MAX_BUNDLE_TRIPS))
+            && (self.ending.is_empty() || is_list(&self.ending, MAX_BUNDLE_TRIPS))
             && self.season.as_ref().is_none_or(|name| name.is_empty() || is_list(name, 1))
     }
 }

@@ -102,6 +102,7 @@ impl JoiningPart {
             && self.seats.iter().all(|name| name.len() <= MAX_SEAT_NAME_BYTES)
             && self.zone.len() <= MAX_ZONE_NAME_BYTES
             && self.options.bundle.is_some()
+            && self.options.exchange.is_none()
             && self.options.borrowed().validate_request().is_ok()
     }
 }

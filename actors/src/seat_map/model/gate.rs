@@ -92,3 +92,7 @@ pub const BOOKING_REVISIONS: ClusterVersion = ClusterVersion::V8;
 pub const STOP_PATCHES: ClusterVersion = ClusterVersion::V8;
 /// Cancelling a trip whose times have passed must say whether it ran.
 pub const CANCEL_AFTER_ARRIVAL: ClusterVersion = ClusterVersion::V8;
+/// A bundle can replace bookings, and a sale can be paused while passengers are rebooked.
+pub const EXCHANGES: ClusterVersion = ClusterVersion::V8;
+/// A swap can keep some of its seats, and the swaps of a batch can take each other's.
+pub const NET_SWAPS: ClusterVersion = ClusterVersion::V8;

@@ -17,6 +17,7 @@ use super::layout::Layout;
 use super::load::Load;
 use super::open::{Open, Rules, Stop};
 use super::patches::{NewBlock, OtherZone, StopPatch};
+use super::pause::SalesPause;
 use super::policy::TripPolicy;
 use super::refusal::{Cause, Refusal};
 use super::restore::RestoreStep;
@@ -71,6 +72,8 @@ pub enum Manage {
     Load(Box<Load>),
     /// Like [`Manage::CancelTripIf`], with the choices of cluster version 8.
     CancelTripWith(Cancellation),
+    /// Keep the free places from buyers and the waitlist for a moment. Not deduplicated.
+    PauseSales(SalesPause),
 }
 
 impl Manage {
@@ -104,6 +107,7 @@ impl Manage {
             Self::Bundle(_) => CommandKind::BundleStep,
             Self::Restore(_) => CommandKind::RestoreTrip,
             Self::Load(_) => CommandKind::LoadBookings,
+            Self::PauseSales(_) => CommandKind::PauseSales,
         }
     }
 }

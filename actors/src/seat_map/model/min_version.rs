@@ -13,7 +13,11 @@ impl BodyRef<'_> {
         if self.has_revision() {
             return gate::BOOKING_REVISIONS;
         }
+        if self.options.exchange.is_some() {
+            return gate::EXCHANGES;
+        }
         match self.manage() {
+            Some(Manage::PauseSales(_)) => gate::EXCHANGES,
             Some(Manage::CancelTripWith(_)) => gate::DISPLACEMENT,
             Some(Manage::Update(update)) => update.min_version(),
             Some(Manage::Restore(step)) => step.min_version(),

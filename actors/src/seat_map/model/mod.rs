@@ -16,6 +16,7 @@ mod channel;
 mod command;
 mod conditions;
 mod details;
+mod exchange;
 mod fare_class;
 mod file_hash;
 #[doc(hidden)]
@@ -37,6 +38,7 @@ mod opening;
 mod operations;
 mod options;
 mod patches;
+mod pause;
 mod policy;
 mod record;
 mod refusal;
@@ -71,6 +73,8 @@ pub use command::{Command, CommandBody, WithOptions};
 pub use conditions::Conditions;
 pub(super) use details::{Correction, Route};
 pub use details::{StopDetails, TripDetails};
+pub(super) use exchange::MAX_ENDS;
+pub use exchange::{BookingLink, Exchange, PartForm, Replacement, Successor};
 pub use fare_class::*;
 pub use file_hash::FileHash;
 pub use geometry::Geometry;
@@ -93,6 +97,7 @@ pub use operations::{
 pub(crate) use options::KeptOptions;
 pub use options::{HoldOptions, OptionsRef};
 pub use patches::{NewBlock, OtherZone, StopPatch};
+pub use pause::{MAX_PAUSE_MS, SalesPause};
 pub use policy::TripPolicy;
 pub(super) use record::{Extra, NONE, Record};
 pub use refusal::{

@@ -11,6 +11,7 @@ use proto::ids::HoldId;
 use smol_str::SmolStr;
 
 use super::bundle::BundleMark;
+use super::exchange::Exchange;
 use super::invalid_option::InvalidOption;
 use super::limits::{MAX_CHANNEL_NAME_BYTES, MAX_CLASS_NAME_BYTES};
 use super::ride::Ride;
@@ -63,6 +64,9 @@ pub struct HoldOptions {
     /// Set by the seat map when an update shortens its ride or unseats it.
     #[prost(message, optional, boxed, tag = "13")]
     pub(crate) ride: Option<Box<RideNote>>,
+    /// Set for a part of an exchange, and by the seat map for a booking that one replaces.
+    #[prost(message, optional, boxed, tag = "14")]
+    pub exchange: Option<Box<Exchange>>,
 }
 
 impl HoldOptions {
@@ -117,6 +121,7 @@ impl HoldOptions {
             bundle: self.bundle.clone().map(Arc::from),
             split: self.split.clone().map(Arc::from),
             ride: self.ride.clone().map(Arc::from),
+            exchange: self.exchange.clone().map(Arc::from),
         }
     }
 }
@@ -139,6 +144,7 @@ pub struct Options<T> {
     pub bundle: Option<Arc<BundleMark>>,
     pub split: Option<Arc<Split>>,
     pub ride: Option<Arc<RideNote>>,
+    pub exchange: Option<Arc<Exchange>>,
 }
 
 /// The options of a command. Their texts stay in the request or log entry.
@@ -166,6 +172,7 @@ impl<T: Deref<Target = str>> Options<T> {
             bundle: self.bundle.clone(),
             split: self.split.clone(),
             ride: self.ride.clone(),
+            exchange: self.exchange.clone(),
         }
     }
 
@@ -185,6 +192,7 @@ impl<T: Deref<Target = str>> Options<T> {
             bundle: self.bundle.as_deref().cloned().map(Box::new),
             split: self.split.as_deref().cloned().map(Box::new),
             ride: self.ride.as_deref().cloned().map(Box::new),
+            exchange: self.exchange.as_deref().cloned().map(Box::new),
         }
     }
 
@@ -205,6 +213,7 @@ impl<T: Deref<Target = str>> Options<T> {
             bundle,
             split,
             ride,
+            exchange,
         } = self;
         // Without short-circuiting, this compiles to one branch.
         (reference.len() | channel.len() | fare_class.len() | *entitlements as usize == 0)
@@ -213,6 +222,7 @@ impl<T: Deref<Target = str>> Options<T> {
             & bundle.is_none()
             & split.is_none()
             & ride.is_none()
+            & exchange.is_none()
     }
 
     /// Whether it names a fare class or asks for the cheapest.
@@ -236,6 +246,9 @@ impl<T: Deref<Target = str>> Options<T> {
         if self.ride.as_ref().is_some_and(|note| !note.is_valid()) {
             return Err(InvalidOption { field: "ride", reason: "is malformed".into() });
         }
+        if self.exchange.as_ref().is_some_and(|exchange| !exchange.is_valid()) {
+            return Err(InvalidOption { field: "replaces", reason: "is malformed".into() });
+        }
         self.bundle.as_ref().map_or(Ok(()), |mark| mark.validate())
     }
 
@@ -245,6 +258,12 @@ impl<T: Deref<Target = str>> Options<T> {
         if has_own_state || self.bundle.as_ref().is_some_and(|mark| !mark.is_new()) {
             let reason = "contain the state of an existing hold".into();
             return Err(InvalidOption { field: "options", reason });
+        }
+        if let Some(exchange) = &self.exchange
+            && (self.bundle.is_none() || !exchange.is_new())
+        {
+            let reason = "must be the request for a part of a bundle".into();
+            return Err(InvalidOption { field: "exchange", reason });
         }
         self.validate()
     }

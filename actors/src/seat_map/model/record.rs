@@ -8,6 +8,7 @@ use proto::ids::{BuyerId, Fence, HoldId, Legs, LogPosition, Timestamp};
 use super::arguments::Note;
 use super::bundle::{BundleMark, BundleStage};
 use super::bundle_links::BundleIntent;
+use super::exchange::{Exchange, PartForm};
 use super::hold_state::HoldState;
 use super::limits::PIN_CHECK_MS;
 use super::options::{KeptOptions, OptionsRef};
@@ -77,7 +78,11 @@ impl Record {
                 .ride
                 .as_ref()
                 .map_or(0, |note| size_of::<RideNote>() + 4 * note.encoded_len());
-            size_of::<KeptOptions>() + options.reference.len() + ride
+            let exchange = options
+                .exchange
+                .as_ref()
+                .map_or(0, |exchange| size_of::<Exchange>() + 4 * exchange.encoded_len());
+            size_of::<KeptOptions>() + options.reference.len() + ride + exchange
         };
         size_of::<Extra>()
             + extra.history.capacity()
@@ -110,12 +115,56 @@ impl Record {
         }
     }
 
-    /// Whether it is a part of a bundle that is being confirmed. At its deadline it does not expire,
-    /// but asks for recovery.
+    /// Whether it is a part of a bundle that is being confirmed, or a segment of one. At its deadline
+    /// it does not expire, but asks for recovery.
     #[inline]
     pub(crate) fn is_pinned(&self) -> bool {
-        self.state == HoldState::Paying
-            && self.bundle().is_some_and(|mark| mark.stage() != BundleStage::Open)
+        let is_pinned_part = || self.bundle().is_some_and(|mark| mark.stage() != BundleStage::Open);
+        self.state == HoldState::Paying && (is_pinned_part() || self.pinned_by().is_some())
+    }
+
+    #[inline]
+    pub(crate) fn exchange(&self) -> Option<&Exchange> {
+        self.stored_options()?.exchange.as_deref()
+    }
+
+    /// The part of an exchange whose confirm is about to end it.
+    #[inline]
+    pub(crate) fn pinned_by(&self) -> Option<HoldId> {
+        HoldId::from_slice(&self.exchange()?.pinned_by).ok()
+    }
+
+    #[inline]
+    pub(crate) fn form(&self) -> PartForm {
+        self.exchange().map_or(PartForm::Plain, Exchange::form)
+    }
+
+    /// Whether it belongs to a part of an exchange that is not a plain hold. Updates and restores
+    /// cannot move such a record.
+    #[inline]
+    pub(crate) fn is_detached(&self) -> bool {
+        self.form() != PartForm::Plain
+    }
+
+    /// Whether it is the record of such a part itself, which occupies nothing and has no changes.
+    #[inline]
+    pub(crate) fn is_placeholder(&self) -> bool {
+        self.is_detached() && !self.is_continuation()
+    }
+
+    /// Whether its places count for its buyer and its fare class. A part that shares places claims
+    /// its share of the limits at the hold, so that its confirm cannot exceed them.
+    #[inline]
+    pub(crate) fn counts_for_limits(&self) -> bool {
+        !self.is_unseated() || self.form() == PartForm::Sharing
+    }
+
+    /// A value in which no field remains set is removed.
+    pub(crate) fn edit_exchange(&mut self, edit: impl FnOnce(&mut Exchange)) {
+        let mut exchange = self.exchange().cloned().unwrap_or_default();
+        edit(&mut exchange);
+        let is_empty = exchange == Exchange::default();
+        self.options_mut().exchange = if is_empty { None } else { Some(Arc::new(exchange)) };
     }
 
     #[inline]
@@ -285,14 +334,27 @@ impl Record {
         self.stored_options().map(KeptOptions::convert).filter(|it: &OptionsRef<'_>| !it.is_empty())
     }
 
-    /// The optional fields for a change record. Of a bundle they name only the lead trip.
+    /// The optional fields for a change record. Of a bundle they name only the lead trip, and of
+    /// an exchange they leave out what its confirm needs.
     #[inline]
     pub(crate) fn reported_options(&self) -> Option<OptionsRef<'_>> {
         let mut options = self.options()?;
         if let Some(mark) = &mut options.bundle {
-            *mark = BundleMark { lead_trip: mark.lead_trip.clone(), ..Default::default() }.into();
+            let mut reported =
+                BundleMark { lead_trip: mark.lead_trip.clone(), ..Default::default() };
+            // Its old side stays cancelled, so a restore must be able to rebuild it from the feed.
+            if self.exchange().is_some_and(Exchange::is_new_booking) {
+                reported.request_hash = mark.request_hash;
+                reported.links.clone_from(&mark.links);
+            }
+            *mark = reported.into();
         }
-        Some(options)
+        if let Some(exchange) = options.exchange.take() {
+            let reported =
+                Exchange { ends: Vec::new(), pinned_by: Vec::new(), ..Exchange::clone(&exchange) };
+            options.exchange = (reported != Exchange::default()).then(|| reported.into());
+        }
+        (!options.is_empty()).then_some(options)
     }
 
     /// The fare class; empty for none.

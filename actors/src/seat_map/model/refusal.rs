@@ -205,7 +205,10 @@ pub struct Rejection {
     #[prost(uint32, tag = "7")]
     pub available: u32,
     /// Takes the place of `message` in refusals that are newer than cluster version 5.
-    #[prost(oneof = "Cause", tags = "8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22")]
+    #[prost(
+        oneof = "Cause",
+        tags = "8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27"
+    )]
     pub(super) cause: Option<Cause>,
 }
 
@@ -261,6 +264,21 @@ pub(crate) enum Cause {
     /// The command would change the seats of a booking that has none.
     #[prost(message, tag = "22")]
     NoPlaces(()),
+    /// Another exchange of the booking is being confirmed.
+    #[prost(message, tag = "23")]
+    BeingExchanged(()),
+    /// An exchange names single seats of a displaced booking, whose segments can change at any time.
+    #[prost(message, tag = "24")]
+    SeatsOfDisplaced(()),
+    /// An exchange would need more records than a part can have, or end too many blocks.
+    #[prost(message, tag = "25")]
+    ExchangeTooLarge(()),
+    /// The command would change the seats of an exchange that does not have them yet.
+    #[prost(message, tag = "26")]
+    SharesPlaces(()),
+    /// Passengers are being rebooked onto the trip.
+    #[prost(message, tag = "27")]
+    SalesPaused(()),
 }
 
 /// The holds, bookings and blocks for which an update lacks consent.
@@ -306,7 +324,8 @@ impl From<Cause> for Refusal {
     fn from(cause: Cause) -> Self {
         let code = match cause {
             Cause::NamesChanged(()) | Cause::BareLegs(()) => RejectionCode::NamesChanged,
-            Cause::RestoreOutdated(()) | Cause::RevisionDiffers(_) => {
+            Cause::SalesPaused(()) => RejectionCode::Pinned,
+            Cause::RestoreOutdated(()) | Cause::RevisionDiffers(_) | Cause::BeingExchanged(()) => {
                 RejectionCode::VersionMismatch
             }
             Cause::DoNotFit(_) => RejectionCode::BookingsAffected,
@@ -317,9 +336,12 @@ impl From<Cause> for Refusal {
             | Cause::TooManyOtherZones(())
             | Cause::InvalidBlock(())
             | Cause::ResetsRules(_) => RejectionCode::InvalidArgument,
-            Cause::Unseated(()) | Cause::DisplacedFirst(()) | Cause::NoPlaces(()) => {
-                RejectionCode::NotSupported
-            }
+            Cause::Unseated(())
+            | Cause::DisplacedFirst(())
+            | Cause::NoPlaces(())
+            | Cause::SeatsOfDisplaced(())
+            | Cause::ExchangeTooLarge(())
+            | Cause::SharesPlaces(()) => RejectionCode::NotSupported,
         };
         let rejection = Rejection { code: code.into(), cause: Some(cause), ..Rejection::default() };
         debug_assert!(
@@ -364,7 +386,8 @@ pub enum RejectionCode {
     SelectionRule = 10,
     /// The command does not apply to this kind of hold, or its features cannot be combined.
     NotSupported = 11,
-    /// A bundle is being confirmed. The refusal is not recorded: retry with the same id.
+    /// A bundle is being confirmed, or the sale is paused. The refusal is not recorded: retry with
+    /// the same id.
     Pinned = 12,
     /// An update has changed what the command's names mean. Read the trip and choose again. The
     /// refusal is not recorded, so the id can be used again.

@@ -166,6 +166,21 @@ impl fmt::Display for Cause {
             Self::NoPlaces(()) => {
                 f.write_str("the booking has no place; cancel it as a whole or by quantity")
             }
+            Self::BeingExchanged(()) => {
+                f.write_str("another exchange of the booking is being confirmed")
+            }
+            Self::SeatsOfDisplaced(()) => {
+                f.write_str("the booking is displaced; replace it as a whole or by quantity")
+            }
+            Self::ExchangeTooLarge(()) => f.write_str(
+                "the new places overlap too many segments or blocks; exchange fewer at once",
+            ),
+            Self::SharesPlaces(()) => f.write_str(
+                "the exchange shares places with the old booking; release it and hold other ones",
+            ),
+            Self::SalesPaused(()) => f.write_str(
+                "the sale is paused while passengers are rebooked; retry with the same id",
+            ),
         }
     }
 }

@@ -202,7 +202,15 @@ impl RestoreStep {
 
     /// The lowest cluster version at which it may be logged.
     pub(crate) fn min_version(&self) -> ClusterVersion {
+        if self.has_exchanges() {
+            return gate::EXCHANGES;
+        }
         if self.has_rides() { gate::DISPLACEMENT } else { ClusterVersion::OLDEST_LIVE }
+    }
+
+    pub(crate) fn has_exchanges(&self) -> bool {
+        let RestoreAction::Return(claims) = &self.action else { return false };
+        claims.iter().any(|claim| claim.options.exchange.is_some())
     }
 
     pub(crate) fn has_rides(&self) -> bool {

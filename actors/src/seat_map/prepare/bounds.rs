@@ -11,10 +11,10 @@ use crate::seat_map::model::limits::{
     MAX_SOURCE_KEY_BYTES, MAX_STOP_NAME_BYTES, MAX_ZONE_NAME_BYTES, MAX_ZONES,
 };
 use crate::seat_map::model::{
-    BatchFault, BodyRef, Cause, Channel, Claim, Command, CommandRef, InvalidOption, Manage,
-    NewBlock, OpRef, Opening, OtherZone, Part, PatchFault, PatchFaultKind, Rearrangement, Refusal,
-    RestoreAction, RestoreStep, SeatRef, SeatsRef, Stock, StopDetails, TripDetails, Update,
-    ZoneRef, check_stops, check_title, stored_wording,
+    BatchFault, BodyRef, Cause, Channel, Claim, Command, CommandRef, Exchange, InvalidOption,
+    Manage, NewBlock, OpRef, Opening, OtherZone, Part, PatchFault, PatchFaultKind, Rearrangement,
+    Refusal, RestoreAction, RestoreStep, SeatRef, SeatsRef, Stock, StopDetails, TripDetails,
+    Update, ZoneRef, check_stops, check_title, stored_wording,
 };
 
 impl Command {
@@ -94,6 +94,7 @@ impl Manage {
             | Self::CancelTripWith(_)
             | Self::Delete { .. }
             | Self::ArchiveIfDue
+            | Self::PauseSales(_)
             | Self::Transfer(_)
             | Self::LeaveWaitlist(_) => Ok(()),
         }
@@ -136,8 +137,12 @@ impl RestoreStep {
 
 impl Claim {
     fn is_valid(&self) -> bool {
+        let has_only_links = |exchange: &Exchange| {
+            !exchange.is_in_progress() && exchange.ends.is_empty() && exchange.pinned_by.is_empty()
+        };
         self.options.validate().is_ok()
             && self.options.bundle.as_ref().is_none_or(|mark| mark.intents.is_empty())
+            && self.options.exchange.as_deref().is_none_or(has_only_links)
     }
 }
 

@@ -25,9 +25,13 @@ impl SeatMap {
         slot: u32,
         places: Places,
     ) {
-        self.version += 1;
+        let record = self.registry.record(slot);
         // Readers would take the places of an unseated record for those of the present layout.
-        let lists_places = !self.registry.record(slot).is_unseated();
+        let lists_places = !record.is_unseated();
+        if !lists_places && record.is_placeholder() {
+            return;
+        }
+        self.version += 1;
         self.publish_change(at, pos, kind, slot, &places, lists_places);
         if lists_places {
             self.add_to_history(at, pos, kind, slot, places);

@@ -230,7 +230,8 @@ impl SeatMap {
         let resolve = |spec| ClassState::new(spec, &self.open);
         let mut classes = Classes::new(specs.into_iter().map(resolve).collect());
         if !classes.is_empty() {
-            for (_, record) in self.registry.seated_records() {
+            let records = self.registry.records().map(|(_, record)| record);
+            for record in records.filter(|record| record.counts_for_limits()) {
                 classes.count(&self.open.layout, record, &record.places, 1);
             }
         }

@@ -142,6 +142,8 @@ pub(in crate::seat_map) fn is_in_step_with_segments(map: &SeatMap, record: &Reco
     map.has_splits
         && segments.is_sorted_by(|a, b| {
             let is_in_order = match a.sold_ride() {
+                // Its segments fill the gaps between the places that it shares.
+                _ if a.is_detached() => b.is_detached() && !b.is_unseated(),
                 Some(_) => a.legs.from() <= b.legs.from() && !a.is_unseated() && !b.is_unseated(),
                 None => map.legs_of(a).to() == map.legs_of(b).from(),
             };

@@ -11,6 +11,7 @@ use super::counters::Counters;
 use super::deadlines::Deadlines;
 use super::journal::{Journal, NOWHERE};
 use super::occupancy::Occupancy;
+use super::pauses::Pauses;
 use super::registry::Registry;
 use super::report::Report;
 use super::revisions::Revision;
@@ -71,6 +72,8 @@ pub struct SeatMap {
     pub(in crate::seat_map) waitlist: Option<Box<Waitlist>>,
     /// The bookings that lack a place; `None` if there are none.
     pub(in crate::seat_map) displaced: Option<Box<Displaced>>,
+    /// The pauses of its sale; `None` if there are none.
+    pub(in crate::seat_map) pauses: Option<Box<Pauses>>,
     /// Earlier definitions, oldest first.
     pub(in crate::seat_map) revisions: Box<[Revision]>,
     /// Where changes are written: the trip's own journal, or one lent to it.
@@ -156,6 +159,7 @@ impl SeatMap {
             channels: Channels::default(),
             waitlist: None,
             displaced: None,
+            pauses: None,
             revisions: Box::default(),
             first_definition: None,
             restore: None,
@@ -286,13 +290,16 @@ impl SeatMap {
         self.clock
     }
 
-    /// When the next hold or payment window ends, or places can appear for displaced bookings or
-    /// the waitlist: propose `Expire` then.
+    /// When the next hold, payment window or pause ends, or places can appear for displaced bookings
+    /// or the waitlist: propose `Expire` then.
     #[inline]
     pub fn next_deadline(&self) -> Option<Timestamp> {
         let mut expiry = self.deadlines.earliest();
         if self.displaced.is_some() {
             expiry = expiry.into_iter().chain(self.next_seating()).min();
+        }
+        if self.pauses.is_some() {
+            expiry = expiry.into_iter().chain(self.paused_until()).min();
         }
         match self.waitlist.as_ref().and_then(|waitlist| waitlist.wake_at) {
             Some(wake_at) => Some(expiry.map_or(wake_at, |expiry| expiry.min(wake_at))),

@@ -18,6 +18,7 @@ mod occupancy;
 mod occupancy_tests;
 mod packed;
 mod pages;
+pub(super) mod pauses;
 #[cfg(feature = "mutants")]
 mod planted;
 mod prefetch;

@@ -115,16 +115,19 @@ impl SeatMap {
     /// Marks places, which are free, as taken by a live record.
     pub(in crate::seat_map) fn take_places(&mut self, slot: u32, places: &Places) {
         let record = self.registry.record(slot);
+        if !record.counts_for_limits() {
+            return;
+        }
+        if self.counts(record) {
+            self.buyers.add(&record.buyer, places.count());
+        }
+        self.classes.count(&self.terms.layout, record, places, 1);
         if record.is_unseated() {
             return;
         }
         let legs = record.legs;
         let class = live_class(record);
-        if self.counts(record) {
-            self.buyers.add(&record.buyer, places.count());
-        }
         self.channels.count(&self.terms.layout, record, places, Counters::add);
-        self.classes.count(&self.terms.layout, record, places, 1);
 
         match places {
             Places::Seats(seats) => {
@@ -141,8 +144,16 @@ impl SeatMap {
     /// Marks places of a live record as free.
     pub(in crate::seat_map) fn free_places(&mut self, slot: u32, places: &Places) {
         let record = self.registry.record(slot);
-        if record.is_unseated() {
+        if !record.counts_for_limits() {
             return;
+        }
+        if self.counts(record) {
+            self.buyers.subtract(&record.buyer, places.count());
+        }
+        self.classes.count(&self.terms.layout, record, places, -1);
+        if record.is_unseated() {
+            // A waiting party may have lacked only its share of a limit.
+            return self.schedule_waitlist_scan();
         }
         let legs = record.legs;
         let class = live_class(record);
@@ -158,11 +169,7 @@ impl SeatMap {
             }
             Places::Quantity { zone, count } => self.counters.subtract(*zone, legs, class, *count),
         }
-        if self.counts(record) {
-            self.buyers.subtract(&record.buyer, places.count());
-        }
         self.channels.count(&self.terms.layout, record, places, Counters::subtract);
-        self.classes.count(&self.terms.layout, record, places, -1);
         if let Some(waitlist) = &mut self.waitlist {
             waitlist.note_freed(&self.terms.layout, record, places);
         }
@@ -249,7 +256,7 @@ impl SeatMap {
             && !record.buyer.is_anonymous()
             && record.state.counts_for_buyer()
             && !record.is_continuation()
-            && !record.is_unseated()
+            && record.counts_for_limits()
     }
 }
 

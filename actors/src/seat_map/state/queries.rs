@@ -12,7 +12,7 @@ use crate::seat_map::encoding::finished::Finished;
 use crate::seat_map::encoding::history::{self, Item, Step};
 use crate::seat_map::encoding::stored_outcome::StoredOutcome;
 use crate::seat_map::model::{
-    Change, ChangeKind, HoldOptions, HoldState, Layout, Places, Record, Ride, SeatSegment,
+    Change, ChangeKind, HoldOptions, HoldState, Layout, PartForm, Places, Record, Ride, SeatSegment,
 };
 
 /// Selects holds and bookings. `None` matches everything.
@@ -104,7 +104,9 @@ impl SeatMap {
                 ride.is_some_and(|ride| ride.is_displaced_after(departed_stops))
                     && !record.is_continuation()
             };
-            departed_stops.is_none_or(is_displaced) && self.matches(filter, record)
+            record.form() != PartForm::Ending
+                && departed_stops.is_none_or(is_displaced)
+                && self.matches(filter, record)
         };
         let live = self.registry.records().map(|(_, record)| Cow::Borrowed(record));
         let wants_finished = filter.states.iter().any(|state| state.class().is_none());
@@ -179,6 +181,10 @@ impl SeatMap {
     }
 
     pub(in crate::seat_map) fn segments_of(&self, record: &Record) -> Vec<SeatSegment> {
+        // Such a part lists all its places itself.
+        if record.is_detached() {
+            return Vec::new();
+        }
         let revision = record.revision;
         let segment = |record: Cow<'_, Record>| SeatSegment {
             hold: record.id,

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use proptest::prelude::*;
-use proto::ids::{BuyerId, HoldId, Legs, LogIndex, LogPosition, SeatNo, Timestamp, ZoneNo};
+use proto::ids::{BuyerId, HoldId, Legs, LogIndex, LogPosition, SeatNo, Timestamp, TripId, ZoneNo};
 
-use super::{Journal, Rewind, SeatMap};
+use super::{HoldView, Journal, Rewind, SeatMap};
 use crate::seat_map::model::*;
 
 /// Varies the number and names of the seats, zone names, the standing capacity and the stops.
@@ -98,6 +98,25 @@ fn body(map: &SeatMap, index: u64, kind: u8, n: u32) -> CommandBody {
             };
             CommandBody::Batch(vec![part(1), part(13)])
         }
+        17..19 if map.has(gate::EXCHANGES) => {
+            let seats = match n % 5 {
+                0 => seats(0, 0),
+                1 => seats(n % 7, 1),
+                _ => seats(own.unwrap_or(0), 2),
+            };
+            exchange(hold, Hold { buyer, seats, legs, ttl_ms })
+        }
+        19..22 if map.has(gate::EXCHANGES) => {
+            let is_open = |it: &&HoldView| map.view().hold_options(it.id).bundle.is_some();
+            let part = known.iter().find(is_open).map_or(hold, |part| part.id);
+            let action = match n % 5 {
+                0 => BundleAction::Abort { failure: Vec::new(), failed_to_confirm: false },
+                1 | 2 => BundleAction::Pin(Some(LatePolicy::Reacquire)),
+                _ => BundleAction::Confirm,
+            };
+            let lead = TripId::new("lead").expect("it is valid");
+            Manage::Bundle(BundleStep::new(part, lead, action)).into()
+        }
         _ if n < 25 && map.has(gate::DISPLACEMENT) => {
             Manage::CancelTripWith(Cancellation { displace: true, ..Cancellation::default() })
                 .into()
@@ -106,6 +125,20 @@ fn body(map: &SeatMap, index: u64, kind: u8, n: u32) -> CommandBody {
         _ if n < 200 => CommandBody::Freeze,
         _ => CommandBody::Thaw,
     }
+}
+
+/// Makes a hold the part of an exchange that replaces the booking.
+fn exchange(booking: HoldId, hold: Hold) -> CommandBody {
+    let end = Replacement { hold: booking.as_bytes().to_vec(), ..Replacement::default() };
+    let exchange =
+        Exchange { new_trips: vec!["lead".into()], ends: vec![end], ..Exchange::default() };
+    let mark = BundleMark { lead_trip: "lead".into(), ..BundleMark::default() };
+    let options = HoldOptions {
+        bundle: Some(mark.into()),
+        exchange: Some(exchange.into()),
+        ..HoldOptions::default()
+    };
+    CommandBody::Hold(hold).with_options(options).expect("they are valid for a hold")
 }
 
 fn shown(map: &SeatMap) -> impl PartialEq + std::fmt::Debug + use<> {
@@ -121,11 +154,11 @@ proptest! {
 
     #[test]
     fn undoing_changes_reproduces_every_earlier_state(
-        steps in prop::collection::vec((0..17_u8, 0..1000_u32), 1..60),
+        steps in prop::collection::vec((0..22_u8, 0..1000_u32), 1..60),
     ) {
         check(&steps, ClusterVersion::V3);
         check(&steps, ClusterVersion::V4);
- check(&steps, ClusterVersion::V8);
+        check(&steps, ClusterVersion::V8);
     }
 }
 

@@ -116,8 +116,10 @@ impl SeatMap {
     /// The next time at which places can appear for the displaced bookings without a command.
     #[cold]
     pub(in crate::seat_map) fn next_seating(&self) -> Option<Timestamp> {
-        let displaced = self.displaced.as_ref().filter(|_| !self.cancelled)?;
-        if displaced.is_due {
+        if self.cancelled {
+            return None;
+        }
+        if self.displaced.as_ref()?.is_due {
             return Some(self.clock.plus_ms(REOPEN_CHECK_MS));
         }
         let releases = self.channels.iter().map(|channel| channel.spec.release_at_ms);

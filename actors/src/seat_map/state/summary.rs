@@ -59,6 +59,8 @@ impl SeatMap {
             waitlist: _,
             // Left out: a displaced booking has taken every free place that it can use.
             displaced: _,
+            // Left out: a pause delays holds, but refuses none for good.
+            pauses: _,
             // Left out: it concerns only the bookings of a cancelled trip.
             stranded_after: _,
             // Left out: an enquiry reads no changes.
@@ -157,7 +159,7 @@ impl SeatMap {
     }
 }
 
-/// The definition without its texts. Each stop departs at the time at which it counts as left, so
+/// The definition without stop names. Each stop departs at the time at which it counts as left, so
 /// the copy needs no details.
 fn definition_for_enquiries(open: &Open, details: &TripDetails) -> Open {
     let Open {
@@ -167,8 +169,8 @@ fn definition_for_enquiries(open: &Open, details: &TripDetails) -> Open {
         rules,
         // Kept in part, by `stop_for_enquiries`.
         stops,
-        // Left out: an answer has no title.
-        title: _,
+        // Kept: a list of departures shows it.
+        title,
     } = open;
     let TripDetails {
         // Kept in part, by `stop_for_enquiries`.
@@ -182,7 +184,7 @@ fn definition_for_enquiries(open: &Open, details: &TripDetails) -> Open {
     } = details;
     let route = Route { stops, details };
     Open {
-        title: Box::default(),
+        title: title.clone(),
         stops: (0..stops.len()).map(|index| stop_for_enquiries(route, index)).collect(),
         layout: Arc::clone(layout),
         rules: rules.clone(),
@@ -194,14 +196,15 @@ fn stop_for_enquiries(route: Route<'_>, index: usize) -> Stop {
         // Kept: a ride can begin or end only where they allow it.
         boarding,
         alighting,
-        // Kept through `Route::leaving_time`: a sale can close when its stop is left.
+        // Kept through `Route::reaching_time`: a list of departures shows it.
         arrives_at: _,
+        // Kept through `Route::leaving_time`: a sale can close when its stop is left.
         departs_at: _,
         // Left out: `Summary` packs the names of all stops into one text.
         name: _,
     } = route.stops[index];
     let StopDetails {
-        // Kept through `Route::leaving_time`, in place of the planned times.
+        // Kept through the same two, in place of the planned times.
         expected_arrival_ms: _,
         expected_departure_ms: _,
         // Left out: `Summary` packs them with the names.
@@ -211,5 +214,6 @@ fn stop_for_enquiries(route: Route<'_>, index: usize) -> Stop {
         platform: _,
     } = route.details.stop(index);
     let departs_at = route.leaving_time(index);
-    Stop { name: Box::default(), arrives_at: None, departs_at, boarding, alighting }
+    let arrives_at = route.reaching_time(index);
+    Stop { name: Box::default(), arrives_at, departs_at, boarding, alighting }
 }

@@ -1,5 +1,6 @@
 //! Copies a trip in pages, for the plan of a restore. The copy has the definition, the waitlist and
-//! the live records, but only a summary of their histories, and no idempotency records.
+//! the live records, but only a summary of their histories, and no idempotency records. It
+//! shows no exchange in progress, because a restore releases those when it begins.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -12,7 +13,7 @@ use crate::seat_map::encoding::error::DecodeError;
 use crate::seat_map::encoding::record::{get_record, put_record};
 use crate::seat_map::encoding::wire::{Reader, put_number};
 use crate::seat_map::encoding::{history, layout};
-use crate::seat_map::model::{ClusterVersion, Places, Record};
+use crate::seat_map::model::{ClusterVersion, Exchange, Places, Record};
 use crate::seat_map::state::SeatMap;
 use crate::seat_map::state::invariants::is_in_step_with_segments;
 
@@ -39,8 +40,11 @@ pub fn export_page(map: &SeatMap, after: Option<HoldId>) -> TripPage {
         map.layout().write_canonical(&mut bytes);
         state::put(&mut bytes, &without_records(map), Pages::Inline);
     }
+    let is_copied = |record: &&Record| {
+        Some(record.id) > after && !record.exchange().is_some_and(Exchange::is_in_progress)
+    };
     let records = map.registry.records().map(|(_, record)| record);
-    let mut records = Vec::from_iter(records.filter(|record| Some(record.id) > after));
+    let mut records = Vec::from_iter(records.filter(is_copied));
     let remaining = records.len();
     if remaining > PAGE_RECORDS {
         records.select_nth_unstable_by_key(PAGE_RECORDS, |record| record.id);
@@ -54,6 +58,9 @@ pub fn export_page(map: &SeatMap, after: Option<HoldId>) -> TripPage {
         let mut record = Record { revision: 0, legs, ..records[count].clone() };
         if record.is_unseated() {
             record.places = zone_and_size(map, records[count]);
+        }
+        if record.pinned_by().is_some() {
+            record.edit_exchange(|exchange| exchange.pinned_by.clear());
         }
         let summary = history::summarize(&record);
         record.clear_history();

@@ -1,5 +1,7 @@
 //! Tagged fields of a trip's state. They are empty, and omitted, before cluster version 3.
 
+use std::collections::BTreeMap;
+
 use proto::ids::{LogPosition, Timestamp};
 
 use crate::seat_map::encoding::error::DecodeError;
@@ -14,6 +16,7 @@ use crate::seat_map::model::{
 use crate::seat_map::prepare::bounds::check_channel;
 use crate::seat_map::state::SeatMap;
 use crate::seat_map::state::classes;
+use crate::seat_map::state::pauses::MAX_PAUSES;
 use crate::seat_map::state::revisions::Revision;
 
 #[derive(PartialEq, prost::Message)]
@@ -54,6 +57,9 @@ pub(super) struct StateExt {
     is_seating_due: bool,
     #[prost(uint32, optional, tag = "22")]
     stranded_after: Option<u32>,
+    /// The end of each owner's pause, in Unix milliseconds.
+    #[prost(btree_map = "fixed64, uint64", tag = "23")]
+    pauses: BTreeMap<u64, u64>,
 }
 
 #[derive(PartialEq, prost::Message)]
@@ -115,7 +121,9 @@ impl StateExt {
             until_position: revision.until_position.packed(),
             until_version: revision.until_version,
         });
+        let pauses = map.pauses.iter().flat_map(|pauses| &pauses.0);
         let ext = Self {
+            pauses: pauses.map(|(&owner, until)| (owner, until.as_unix_ms())).collect(),
             outage_ms: map.outage_ms,
             spilled: map.registry.spill.count,
             spilled_until_ms: map.registry.spill.until.as_unix_ms(),
@@ -154,6 +162,7 @@ impl StateExt {
             || self.channels.iter().any(|channel| check_channel(channel).is_err())
             || !classes::are_valid(&self.classes, &map.open)
             || self.revisions.len() > MAX_REVISIONS
+            || self.pauses.len() > MAX_PAUSES
             || self.details.as_ref().is_some_and(|details| {
                 details.is_empty() || details.check(map.open.stops.len()).is_err()
             })
@@ -188,6 +197,9 @@ impl StateExt {
         }
         if let Some(ms) = self.waitlist_wake_at_ms {
             map.waitlist.get_or_insert_default().wake_at = Some(Timestamp::from_unix_ms(ms));
+        }
+        for (owner, until_ms) in self.pauses {
+            map.pauses.get_or_insert_default().0.insert(owner, Timestamp::from_unix_ms(until_ms));
         }
         if self.is_seating_due {
             map.displaced.get_or_insert_default().is_due = true;

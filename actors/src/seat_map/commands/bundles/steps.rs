@@ -6,13 +6,14 @@
 use mutants::InventoryMutant;
 
 use super::join;
+use crate::seat_map::commands::exchange;
 use crate::seat_map::commands::parts::intents;
 use crate::seat_map::commands::parts::pins::{check_unpinned, mark_mut};
 use crate::seat_map::commands::sale::confirm;
 use crate::seat_map::model::limits::PIN_CHECK_MS;
 use crate::seat_map::model::{
-    BundleAction, BundleLinks, BundleMark, BundleStage, BundleStep, ChangeKind, HoldState,
-    LatePolicy, Lateness, Receipt, Refusal, stored_wording,
+    BundleAction, BundleLinks, BundleMark, BundleStage, BundleStep, ChangeKind, Exchange,
+    HoldState, LatePolicy, Lateness, PartForm, Receipt, Refusal, stored_wording,
 };
 use crate::seat_map::state::mutations::Ending;
 use crate::seat_map::state::registry::Found;
@@ -65,13 +66,24 @@ pub(crate) fn apply(
             release(map, ctx, slot);
         }
         (BundleAction::Pin(_), _) if record.is_pinned() => {}
-        (BundleAction::Pin(late), _) => pin(map, ctx, step, *late)?,
+        (BundleAction::Pin(late), _) => {
+            pin(map, ctx, step, *late)?;
+        }
         (BundleAction::Commit, _) if record.is_pinned() => {
             mark_mut(map, slot).set_stage(BundleStage::Committed);
         }
         (BundleAction::Commit, _) => return Err(Refusal::HoldNotConfirmed),
         (BundleAction::Confirm, _) if stage == BundleStage::Suspended => check_unpinned(&record)?,
         // Only a restore from a backup leaves a part of a committed bundle unpinned.
+        (BundleAction::Confirm, _)
+            if record.exchange().is_some_and(Exchange::is_unconfirmed_part) =>
+        {
+            let slot = match record.is_pinned() {
+                true => slot,
+                false => pin(map, ctx, step, Some(LatePolicy::Reacquire))?,
+            };
+            exchange::confirm(map, ctx, slot);
+        }
         (BundleAction::Confirm, _) => {
             let checked = confirm::check_part(map, ctx.at, step.bundle, LatePolicy::Reacquire)?;
             if is_live {
@@ -93,13 +105,23 @@ fn link(mark: &mut BundleMark, links: &BundleLinks) -> Result<(), Refusal> {
     Ok(())
 }
 
+/// Returns the slot of the part.
 fn pin(
     map: &mut SeatMap,
     ctx: ApplyContext,
     step: &BundleStep,
     late: Option<LatePolicy>,
-) -> Result<(), Refusal> {
+) -> Result<u32, Refusal> {
     let deadline = ctx.at.plus_ms(PIN_CHECK_MS);
+    let part = map.registry.find_hold(step.bundle, ctx.at).expect("the part was found").record;
+    let is_exchange = part.exchange().is_some_and(Exchange::is_unconfirmed_part);
+    if is_exchange {
+        exchange::check_pin(map, ctx.at, &part)?;
+        if part.form() == PartForm::Ending && part.state == HoldState::Expired {
+            let part = part.into_owned();
+            exchange::revive_ending(map, part, deadline);
+        }
+    }
     let checked = confirm::check_part(map, ctx.at, step.bundle, late.unwrap_or(map.terms.late))?;
     let slot = match checked.late {
         Lateness::InTime => {
@@ -122,7 +144,10 @@ fn pin(
     let places = map.registry.record(slot).places.clone();
     map.record_change(ctx.at, ctx.pos, ChangeKind::Paying, slot, places);
     map.reclass(slot, HoldState::Paying);
-    Ok(())
+    if is_exchange {
+        exchange::pin(map, ctx, slot);
+    }
+    Ok(slot)
 }
 
 /// An expired part has no places, but is marked so that no delayed step can reacquire them.
@@ -133,6 +158,8 @@ fn release(map: &mut SeatMap, ctx: ApplyContext, slot: u32) {
         record.clear_history();
         map.registry.finish(slot, ctx.at);
     } else {
+        exchange::unpin(map, slot);
+        exchange::release_segments(map, ctx, slot);
         map.finish(ctx.at, ctx.pos, slot, Ending::RELEASED);
     }
 }

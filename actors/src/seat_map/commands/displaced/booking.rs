@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use proto::ids::{Fence, HoldId, Legs, SeatNo, Timestamp};
+use proto::ids::{Fence, HoldId, Legs, LogPosition, SeatNo, Timestamp};
 use smol_str::SmolStr;
 
 use super::party;
@@ -11,7 +11,7 @@ use crate::seat_map::encoding::finished::Finished;
 use crate::seat_map::hashes::derived_id;
 use crate::seat_map::model::limits::{MAX_DISPLACED_SEGMENTS, MAX_RECORDS, MAX_SEGMENTS};
 use crate::seat_map::model::{
-    Attributes, HoldState, Layout, MissingPlaces, Places, Record, Ride, RideGroup, Seating,
+    Attributes, HoldState, Layout, MissingPlaces, NONE, Places, Record, Ride, RideGroup, Seating,
     TripPolicy,
 };
 use crate::seat_map::state::SeatMap;
@@ -76,6 +76,22 @@ impl Booking {
             places,
             former_seats: former_seats(map, record, map.layout()),
             max_segments: if is_open_part { 1 } else { MAX_DISPLACED_SEGMENTS },
+            may_take_allocations: false,
+        }
+    }
+
+    /// A party that has no record and no places on the trip.
+    pub(crate) fn planned(ride: Ride, channel: &str, entitlements: Attributes) -> Self {
+        Self {
+            slot: NONE,
+            id: HoldId::from_u128(1).expect("only zero is no id"),
+            age: LogPosition::default().into(),
+            channel: channel.into(),
+            entitlements,
+            ride,
+            places: Stretches::default(),
+            former_seats: Vec::new(),
+            max_segments: 1,
             may_take_allocations: false,
         }
     }

@@ -17,12 +17,12 @@ use super::booking::{self, Booking};
 use super::party;
 use super::search::{Finder, Kind, Pool, Request};
 use super::stretches::{Stretches, between, one_leg};
-use crate::seat_map::model::{Attributes, RideGroup, Seating};
+use crate::seat_map::model::{Attributes, Places, RideGroup, Seating};
 use crate::seat_map::state::SeatMap;
 
 /// Which places a booking may take.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Round {
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Round {
     /// Those of the zone and kind that it was sold.
     AsSold,
     /// Also the accessible and companion seats of that zone, which nobody has needed.
@@ -73,6 +73,30 @@ impl Seater {
                 self.fill(map, booking, round);
             }
         }
+    }
+
+    /// Gives a party without places some that one record can have for all the legs, or else none.
+    /// It may take those of every round up to the last.
+    pub(crate) fn seat_whole(
+        &mut self,
+        map: &mut SeatMap,
+        booking: &mut Booking,
+        legs: Legs,
+        last: Round,
+    ) -> Option<Places> {
+        let rounds = [Round::AsSold, Round::SpareSeats, Round::OtherZones];
+        for round in rounds.into_iter().filter(|&round| round <= last) {
+            self.take_places(map, booking, legs, round, false);
+        }
+        if let [only] = &booking.places.segments()[..]
+            && booking.is_seated_on(legs)
+        {
+            return Some(only.places.clone());
+        }
+        let taken = std::mem::take(&mut booking.places.0);
+        release(map, booking, &taken);
+        self.finder.forget();
+        None
     }
 
     /// Whether any free place is of use to the booking.

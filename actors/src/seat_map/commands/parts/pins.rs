@@ -17,7 +17,14 @@ pub(crate) fn check_unpinned(record: &Record) -> Result<(), Refusal> {
     if !record.is_pinned() {
         return Ok(());
     }
-    Err(stored_wording::pinned(record.id))
+    Err(stored_wording::pinned(record.booking()))
+}
+
+/// Refuses to change a booking or block while an exchange that ends it is being confirmed.
+#[inline]
+pub(crate) fn check_not_being_replaced(map: &SeatMap, record: &Record) -> Result<(), Refusal> {
+    let part = record.pinned_by().and_then(|part| map.registry.live_slot(part));
+    part.map_or(Ok(()), |slot| check_unpinned(map.registry.record(slot)))
 }
 
 /// Refuses to end these records if one is pinned. The refusal names the same one on every replica.
@@ -33,6 +40,7 @@ pub(crate) fn check_all_unpinned<'a>(
 pub(crate) fn postpone_if_unfinished(map: &mut SeatMap, at: Timestamp, slot: u32) -> bool {
     let record = map.registry.record_mut(slot);
     let id = record.id;
+    let is_segment = record.is_continuation();
     let next = at.plus_ms(PIN_CHECK_MS);
     if record.is_pinned() && !InventoryMutant::ExpiresPinnedParts.is_planted() {
         record.deadline = next;
@@ -42,6 +50,10 @@ pub(crate) fn postpone_if_unfinished(map: &mut SeatMap, at: Timestamp, slot: u32
         mark_mut(map, slot).check_at_ms = next.as_unix_ms();
     }
     map.reschedule(slot);
+    // Its part is due at the same time, and is reported instead.
+    if is_segment {
+        return true;
+    }
     if !std::mem::replace(&mut map.has_stalled, true) {
         map.report.stalled_mut().clear();
     }

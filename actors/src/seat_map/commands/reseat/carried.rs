@@ -227,10 +227,11 @@ impl Carried {
     ) -> u64 {
         let Some(new) = new else { return 0 };
         if new.legs().is_none() {
-            let was_served =
-                self.old_ride.legs().filter(|_| !self.old_ride.is_over_after(route.old_departed));
-            return was_served
-                .map_or(0, |legs| u64::from(legs.count()) * u64::from(new.quantity()));
+            if self.old_ride.is_over_after(route.old_departed) {
+                return 0;
+            }
+            let served_legs = self.old_ride.legs().map_or(0, |legs| legs.count());
+            return u64::from(served_legs) * u64::from(new.quantity());
         }
         let Some(remaining) = remaining else { return 0 };
         // A passenger who cannot get off at their stop rides on, and needs the place for that too.

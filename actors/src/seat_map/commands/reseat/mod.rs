@@ -10,6 +10,7 @@ mod attempts;
 pub(super) mod carried;
 pub(super) mod companions;
 pub(super) mod journey;
+mod new_legs;
 pub(super) mod occupants;
 pub(super) mod party;
 mod past;

@@ -52,11 +52,13 @@ pub(crate) struct Target<'a> {
     pub(crate) update: &'a Update,
     /// The places of its block.
     pub(crate) block: Option<&'a Seating>,
+    /// The places of the exchanges in progress, whose records are not planned.
+    pub(crate) fixed: &'a [Seating],
     /// Whether channels get their places afterwards, so that bookings can take theirs.
     pub(crate) reallocates: bool,
 }
 
-/// Every live record that the update does not lift is in one of the two lists.
+/// Every live record is in one of the two lists, unless the update lifts it or it is detached.
 pub(crate) struct Arrangement {
     pub(crate) placements: Vec<Placed>,
     pub(crate) bookings: Vec<Reseated>,
@@ -130,6 +132,7 @@ impl<'a> Records<'a> {
         for slot in old.live_slots() {
             let record = old.registry.record(slot);
             if lifted.contains(&record.id)
+                || record.is_detached()
                 || (record.differs_from_sale() && record.is_continuation())
             {
                 continue;
@@ -226,6 +229,7 @@ impl<'a> Records<'a> {
             carried: Vec::new(),
             taken_over: BTreeSet::new(),
         };
+        self.target.fixed.iter().for_each(|held| attempt.planner.block(held));
         attempt.planner.place(&self.blocked_seats)?;
         block.map_or(Ok(()), |block| reserve_block(&mut attempt.planner, block))?;
         let last_paid =

@@ -2,7 +2,7 @@
 //!
 //! 1. A step that its run has applied before succeeds again, and changes nothing.
 //! 2. `Begin` takes the trip off sale, unless it was reopened or another run has begun since the
-//!    caller read it.
+//!    caller read it, or an exchange is being confirmed. It releases the unconfirmed exchanges.
 //! 3. Any other step must be the next one of the running restore.
 //!
 //! While a restore runs, places are only freed. Its plan therefore stays valid, and a step is
@@ -20,7 +20,7 @@ use super::itinerary::Itinerary;
 use super::room::{has_zone_and_legs, is_free, outdated};
 use super::{rearrange, ride_step};
 use crate::seat_map::commands::sale::{grant, sales};
-use crate::seat_map::commands::waitlist;
+use crate::seat_map::commands::{exchange, waitlist};
 use crate::seat_map::encoding::history;
 use crate::seat_map::model::{
     BodyRef, BundleAction, Cause, ChangeKind, Claim, HoldBest, HoldState, Manage, OpRef, Receipt,
@@ -96,7 +96,9 @@ pub(crate) fn apply(
     step: &RestoreStep,
 ) -> Result<Receipt, Refusal> {
     step.check()?;
-    if step.has_rides() && !map.has(gate::DISPLACEMENT) {
+    let is_too_new = (step.has_rides() && !map.has(gate::DISPLACEMENT))
+        || (step.has_exchanges() && !map.has(gate::EXCHANGES));
+    if is_too_new {
         return Err(Cause::RestoreMalformed(()).into());
     }
     let mut status = map.restore_status().unwrap_or_default();
@@ -112,12 +114,14 @@ pub(crate) fn apply(
         if !is_as_read {
             return Err(outdated());
         }
+        exchange::check_none_pinned(map)?;
         // An interrupted run has frozen the trip itself. Its record of the sale and its plan stay.
         if !status.running {
             status.was_frozen = map.frozen;
             status.plan_id = 0;
         }
         start(map, ctx, step.run, status);
+        exchange::release_all(map, ctx);
         return Ok(Receipt::default());
     }
 

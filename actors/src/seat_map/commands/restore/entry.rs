@@ -12,6 +12,7 @@
 
 use proto::ids::{Legs, Timestamp};
 
+use super::exchanges;
 use super::itinerary::Itinerary;
 use super::report::NamedPlaces;
 use super::timeline::Timeline;
@@ -90,6 +91,13 @@ impl Entry {
             moved_to: None,
             transferred_at: Timestamp::default(),
         }
+    }
+
+    /// Whether it is a part of a bundle whose other trips are unknown. The feed lists them only for
+    /// an exchange.
+    pub(super) fn is_unknown_part(&self) -> bool {
+        let options = &self.claim.options;
+        self.is_new && options.bundle.is_some() && !exchanges::is_new_booking(options)
     }
 
     pub(super) fn confirm(&mut self) {

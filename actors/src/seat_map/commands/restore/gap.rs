@@ -12,6 +12,7 @@
 
 use super::changes::TripChanges;
 use super::entry::State;
+use super::exchanges;
 use super::itinerary::booking_of;
 use super::ledger::{Ledger, Waiting, by_command, check_source, is_by_operator};
 use super::report::PlanError;
@@ -34,11 +35,13 @@ impl<'a> Ledger<'a> {
         let since = before.last().map_or(backup.clock, |last| last.change.at);
         ledger.unknown_since = Some(since);
         for command in by_command(after).filter(|command| !is_by_operator(command)) {
+            let command = &*exchanges::as_sales(command);
             let whole = ledger.itinerary_changes(command);
             let is_of_record =
                 |one: &&TripChange| booking_of(one).is_none_or(|id| !whole.contains_key(&id));
             command.iter().filter(is_of_record).for_each(|one| ledger.follow_buyer(one));
             whole.iter().for_each(|(&id, changes)| ledger.follow_party(id, changes));
+            ledger.follow_links(command);
         }
 
         for entry in ledger.entries.values_mut().filter(|entry| entry.state.is_live()) {

@@ -9,6 +9,7 @@
 //! 4. A restore from before the disruption ends it. The places that it has assigned count as chosen
 //!    by their buyers.
 //! 5. A booking that has had a ride is followed as a whole (`ride_ledger.rs`).
+//! 6. An exchange is a cancellation and a sale (`exchanges.rs`).
 //!
 //! # Example
 //! The backup has Ann on 1A and Carl on 2A. Carl cancels. The trip is deleted and opened again, and
@@ -20,6 +21,7 @@ use proto::ids::{BuyerId, HoldId, Legs, LogPosition, Timestamp, TripId};
 
 use super::changes::TripChanges;
 use super::entry::{Entry, State};
+use super::exchanges;
 use super::itinerary::booking_of;
 use super::report::{NamedPlaces, PlanError};
 use super::timeline::Timeline;
@@ -135,7 +137,8 @@ impl<'a> Ledger<'a> {
         self.entries.values().filter_map(|entry| {
             let ended_at = entry.revoked_at?;
             // These do not return anyway.
-            if entry.is_new || entry.state.is_unpaid() || entry.state == State::Cancelled {
+            if entry.is_unknown_part() || entry.state.is_unpaid() || entry.state == State::Cancelled
+            {
                 return None;
             }
             // Cancelling a bundle spares a part that belongs to another buyer.
@@ -144,7 +147,7 @@ impl<'a> Ledger<'a> {
             }
             let mark = entry.claim.options.bundle.as_ref()?;
             let trips = match &mark.links {
-                Some(links) => Vec::from_iter(links.trips()),
+                Some(links) => Vec::from_iter(links.trips().filter(|trip| !links.is_ending(trip))),
                 None => mark.trips.iter().chain([&mark.lead_trip]).map(String::as_str).collect(),
             };
             let trips = trips.into_iter().flat_map(TripId::new).collect();
@@ -193,10 +196,13 @@ impl<'a> Ledger<'a> {
     pub(super) fn follow_all(&mut self, changes: &[TripChange]) -> usize {
         let mut followed = 0;
         for command in by_command(changes) {
-            if !self.can_follow(command) {
+            let sales = exchanges::as_sales(command);
+            if !self.can_follow(&sales) {
                 break;
             }
-            self.follow(command);
+            self.position = command[0].change.pos;
+            self.follow(&sales);
+            self.follow_links(&sales);
             followed += command.len();
         }
         followed
@@ -207,7 +213,6 @@ impl<'a> Ledger<'a> {
         use ChangeKind::*;
         let has = |kinds: &[ChangeKind]| changes.iter().any(|one| kinds.contains(&one.change.kind));
         let by_operator = is_by_operator(changes);
-        self.position = changes[0].change.pos;
         let mut definitions = changes.iter().filter_map(|one| one.definition.as_ref());
         let ends_restore = self.is_restoring && definitions.any(|new| new.restored_from.is_none());
         // The end of a restore seats the displaced bookings, which is no new mistake.

@@ -8,6 +8,7 @@ mod chosen_units;
 mod claims;
 mod continuity;
 mod entry;
+mod exchanges;
 mod gap;
 mod group;
 mod itinerary;

@@ -374,7 +374,7 @@ enum Verdict {
 }
 
 fn verdict(ledger: &Ledger<'_>, first: &Entry, choices: &Choices, progress: &Progress) -> Verdict {
-    let Claim { id, options, history, .. } = &first.claim;
+    let Claim { id, history, .. } = &first.claim;
     // What a buyer did stays.
     if first.state == State::Cancelled {
         return Verdict::StaysEnded(ItemAction::StaysCancelled, "");
@@ -387,9 +387,8 @@ fn verdict(ledger: &Ledger<'_>, first: &Entry, choices: &Choices, progress: &Pro
     if is_bundle_cancelled {
         return Verdict::StaysEnded(ItemAction::StaysCancelled, BUNDLE_CANCELLED);
     }
-    // A part returns only from a backup that has it, so the operator needs a later `--to`.
-    let is_new_part = first.is_new && options.bundle.is_some();
-    if is_new_part {
+    // Such a part returns only from a backup that has it, so the operator needs a later `--to`.
+    if first.is_unknown_part() {
         return Verdict::StaysEnded(ItemAction::Lost, NEW_PART);
     }
     // The id of a waiting party is reserved for its offer.

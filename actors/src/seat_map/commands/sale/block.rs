@@ -4,6 +4,7 @@ use proto::ids::{BuyerRef, HoldId, Timestamp};
 
 use super::{cancel, grant, hold_quantity};
 use crate::seat_map::commands::fares::channel::Access;
+use crate::seat_map::commands::parts::pins;
 use crate::seat_map::commands::selection::conflicts;
 use crate::seat_map::model::limits::{MAX_HISTORY_BYTES, MAX_SEATS_PER_COMMAND, MAX_ZONE_CAPACITY};
 use crate::seat_map::model::{
@@ -71,6 +72,7 @@ pub(crate) fn check_unblock(
     if found.record.state != HoldState::Blocked {
         return Err(Refusal::UnknownBlock);
     }
+    pins::check_not_being_replaced(map, &found.record)?;
     let freed = cancel::part_of(&found.record, &unblock.part)?;
     if freed != found.record.places && found.record.history().len() >= MAX_HISTORY_BYTES {
         return Err(stored_wording::too_many_unblocks());

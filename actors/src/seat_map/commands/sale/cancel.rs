@@ -31,6 +31,7 @@ pub(crate) fn check(
     match state {
         HoldState::Sold => {
             confirm::check_fence(&found.record, conditions.fence.map(Fence::new))?;
+            pins::check_not_being_replaced(map, &found.record)?;
             if reduces_party(&found.record, &cancel.part) {
                 let rest = reduce::without(map, found.slot, &cancel.part, map.departed_stops(at))?;
                 return Ok(Checked::Leaves(Box::new(rest)));
@@ -62,7 +63,7 @@ pub(crate) fn reduces_party(record: &Record, part: &Part) -> bool {
 }
 
 /// Returns the size of the remaining party.
-fn reduce_to(map: &mut SeatMap, ctx: ApplyContext, rest: &Booking) -> u32 {
+pub(crate) fn reduce_to(map: &mut SeatMap, ctx: ApplyContext, rest: &Booking) -> u32 {
     let slot = rest.slot;
     let left = rest.ride.quantity();
     if left == 0 {

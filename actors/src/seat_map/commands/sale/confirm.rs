@@ -84,9 +84,11 @@ fn check_expired(
     found: &Found<'_>,
     late: Option<LatePolicy>,
 ) -> Result<Confirmable, Refusal> {
-    if late != Some(LatePolicy::Reacquire) {
+    // The places that an exchange has shared were never its own, so it cannot get them back.
+    if late != Some(LatePolicy::Reacquire) || found.record.is_detached() {
         return Err(lookup::expired(map, at, &found.record));
     }
+    map.check_unpaused(at)?;
     if !planted(Mutant::TakesBackBlindly) {
         check_still_free(map, at, found)?;
     }

@@ -70,6 +70,7 @@ pub(crate) fn check(
     if map.frozen {
         return Err(Refusal::TripFrozen);
     }
+    map.check_unpaused(at)?;
     if request.quantity > terms.max_seats_per_hold {
         let max = terms.max_seats_per_hold;
         return Err(Refusal::MaxPerHoldExceeded { requested: request.quantity, max });

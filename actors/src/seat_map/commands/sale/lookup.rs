@@ -4,7 +4,7 @@ use proto::ids::{HoldId, Timestamp};
 
 use crate::seat_map::commands::parts::pins;
 use crate::seat_map::commands::selection::conflicts;
-use crate::seat_map::model::{BodyRef, Cause, HoldState, Record, Refusal, hold_of};
+use crate::seat_map::model::{BodyRef, Cause, HoldState, Record, Refusal, Winners, hold_of};
 use crate::seat_map::state::SeatMap;
 use crate::seat_map::state::registry::Found;
 
@@ -57,6 +57,10 @@ pub(crate) fn check_revision(
 
 /// Builds `HoldExpired` with the fences of the seats' current owners.
 pub(super) fn expired(map: &SeatMap, at: Timestamp, record: &Record) -> Refusal {
+    // The owner of the seats that it has shared is no winner.
+    if record.is_detached() {
+        return Refusal::HoldExpired { expired_at: record.deadline, winners: Winners::new() };
+    }
     let winners = map
         .renumber(record)
         .map(|record| conflicts::winners(map, at, record.places.seats(), record.legs))

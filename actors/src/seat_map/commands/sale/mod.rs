@@ -20,8 +20,10 @@ pub(super) mod segments;
 mod set_time_back;
 mod summary;
 pub(super) mod swap;
+mod timetable;
 pub(super) mod transfer;
 
 pub use availability::{Availability, ClassStatus};
 pub use enquiry::{ClassPlaces, Enquiry, EnquiryAnswer, SaleStatus, ZonePlaces};
 pub use summary::Summary;
+pub use timetable::{Departure, DepartureQuery};

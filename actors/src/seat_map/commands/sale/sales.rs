@@ -1,6 +1,7 @@
-//! Freeze, Thaw and CloseSales: trip-wide flags. Setting a flag to its current value is a no-op.
+//! Freeze, Thaw, CloseSales and PauseSales: trip-wide flags. Setting a flag to its current value is
+//! a no-op.
 
-use crate::seat_map::model::{ChangeKind, Outcome, Reply};
+use crate::seat_map::model::{ChangeKind, Outcome, Receipt, Reply, SalesPause};
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
 /// Suspends holds, extensions and swaps. Existing holds can be paid, confirmed and released, and
@@ -26,4 +27,10 @@ pub(crate) fn close(map: &mut SeatMap, ctx: ApplyContext) -> Outcome {
         map.record_trip_change(ctx.at, ctx.pos, ChangeKind::SalesClosed);
     }
     Ok(Reply::SalesClosed)
+}
+
+/// Delays holds, swaps, late confirms and waitlist offers. It is too short for the feed to report.
+pub(crate) fn pause(map: &mut SeatMap, ctx: ApplyContext, pause: SalesPause) -> Receipt {
+    map.set_pause(ctx.at, pause);
+    Receipt::default()
 }

@@ -27,12 +27,7 @@ pub(crate) fn hold(
     let count = choice.len();
     let first = Places::Seats(choice[0].1.clone());
     let ids = (0..count as u32).map(|index| derived_id::of_segment(id, index));
-    let is_used = |id: HoldId| {
-        map.registry.lookup(id.into(), ctx.at).is_some() || map.waitlist_entry(id).is_some()
-    };
-    if ids.clone().skip(1).any(is_used) {
-        return Err(Refusal::IdReused);
-    }
+    check_ids(map, ctx.at, id, count)?;
     let shared = grant::kept_options(request, grant::cheapest_class(map, ctx.at, request, &first));
     map.has_splits = true;
     let mut replies = Vec::with_capacity(count);
@@ -47,6 +42,20 @@ pub(crate) fn hold(
     replies.swap_remove(0)
 }
 
+/// Refuses a hold of `count` segments if a caller has used the id of a later one.
+pub(crate) fn check_ids(
+    map: &SeatMap,
+    at: Timestamp,
+    id: HoldId,
+    count: usize,
+) -> Result<(), Refusal> {
+    let is_used = |id: HoldId| {
+        map.registry.lookup(id.into(), at).is_some() || map.waitlist_entry(id).is_some()
+    };
+    let mut later = (1..count as u32).map(|index| derived_id::of_segment(id, index));
+    if later.any(is_used) { Err(Refusal::IdReused) } else { Ok(()) }
+}
+
 fn target(body: &BodyRef<'_>) -> Option<HoldId> {
     match (&body.op, body.manage()) {
         (OpRef::ExpireNow(expire), _) => expire.hold,
@@ -57,8 +66,10 @@ fn target(body: &BodyRef<'_>) -> Option<HoldId> {
 
 /// The records other than its own target that a command changes.
 pub(crate) fn later_ids(map: &SeatMap, body: &BodyRef<'_>) -> Vec<HoldId> {
-    let hold = target(body).filter(|_| map.has_splits);
-    let found = hold.and_then(|hold| map.registry.find_hold(hold, map.clock));
+    if !map.has_splits {
+        return Vec::new();
+    }
+    let found = target(body).and_then(|hold| map.registry.find_hold(hold, map.clock));
     found.and_then(|found| Some(found.record.split()?.ids().skip(1).collect())).unwrap_or_default()
 }
 

@@ -33,6 +33,7 @@ impl SeatMap {
             self.set_deadline(slot, to.plus_ms(left_ms.max(1)));
         }
         self.registry.spill.until = Timestamp::default();
+        self.end_pauses(Timestamp::MAX);
         if self.clock <= to {
             return;
         }

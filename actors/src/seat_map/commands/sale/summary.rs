@@ -3,6 +3,7 @@
 use proto::ids::Timestamp;
 
 use super::enquiry::{self, Enquiry, EnquiryAnswer};
+use super::timetable::{self, Departure, DepartureQuery};
 use crate::seat_map::commands::resolve::ride::{self, StopNames};
 use crate::seat_map::model::{EntrySettings, Open, Refusal};
 use crate::seat_map::state::{CountStage, SeatMap};
@@ -11,7 +12,7 @@ use crate::seat_map::state::{CountStage, SeatMap};
 /// from, at any later time. It is never stored.
 #[derive(Clone, Debug)]
 pub struct Summary {
-    /// Without records; it is private so that nothing but an enquiry can read it.
+    /// Without records; it is private so that nothing but these queries can read it.
     map: SeatMap,
     stops: PackedNames,
 }
@@ -45,11 +46,21 @@ impl Summary {
         enquiry::answer(&self.map, at, enquiry, legs)
     }
 
+    /// Like [`SeatMap::departure`].
+    pub fn departure(&self, query: &DepartureQuery) -> Option<Departure> {
+        timetable::find(&self.map, &self.stops, query)
+    }
+
+    pub(crate) fn stop_count(&self) -> usize {
+        self.map.open.stops.len()
+    }
+
     /// Bytes that it takes in memory, without the layout, which trips share.
     pub fn memory_bytes(&self) -> usize {
         self.map.memory_bytes()
             + self.map.channels.heap_bytes()
             + size_of::<Open>()
+            + self.map.open.title.len()
             + size_of_val(&*self.map.open.stops)
             + size_of::<PackedNames>()
             + self.stops.text.len()

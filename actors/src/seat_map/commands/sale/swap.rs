@@ -1,8 +1,8 @@
 //! Swap: change seats of a hold or booking in one step. The seats taken are a new grant, so the
-//! hold gets a new fence.
+//! hold gets a new fence. A seat that is both given and taken stays as it is.
 
 use mutants::{InventoryMutant, Mutant, planted};
-use proto::ids::Timestamp;
+use proto::ids::{SeatNo, Timestamp};
 
 use super::{cancel, confirm, lookup, transfer};
 use crate::seat_map::commands::displaced::booking::Booking;
@@ -13,19 +13,33 @@ use crate::seat_map::commands::parts::pins;
 use crate::seat_map::commands::selection::{Selection, conflicts, entitlement};
 use crate::seat_map::model::limits::MAX_SEATS_PER_HOLD;
 use crate::seat_map::model::{
-    ChangeKind, HoldState, OptionsRef, Outcome, Part, Places, Refusal, Reply, RideGroup, SeatList,
-    Swap,
+    Cause, ChangeKind, HoldState, OptionsRef, Outcome, Part, Places, Refusal, Reply, RideGroup,
+    SeatList, Swap, gate,
 };
 use crate::seat_map::state::registry::Found;
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
-/// Checks the seats, quantity, freeze, hold, fence and availability. Returns the slot.
+/// The net effect of a swap.
+pub(crate) struct NetSwap {
+    pub(crate) slot: u32,
+    pub(crate) give: Places,
+    pub(crate) take: Places,
+}
+
+/// Checks the seats, quantity, freeze, hold, fence and availability.
 pub(crate) fn check(
     map: &SeatMap,
     at: Timestamp,
     swap: &Swap,
     options: &OptionsRef<'_>,
-) -> Result<u32, Refusal> {
+) -> Result<NetSwap, Refusal> {
+    let net = check_given(map, at, swap)?;
+    check_taken(map, at, &net, options, &net.give)?;
+    Ok(net)
+}
+
+/// Checks that the hold may give up its seats.
+pub(crate) fn check_given(map: &SeatMap, at: Timestamp, swap: &Swap) -> Result<NetSwap, Refusal> {
     let give = swap.give.numbers();
     let take = swap.take.numbers();
     conflicts::check_known(map, take)?;
@@ -38,29 +52,50 @@ pub(crate) fn check(
     if map.frozen {
         return Err(Refusal::TripFrozen);
     }
+    map.check_unpaused(at)?;
     let (Found { slot, record }, state) = lookup::find(map, at, swap.hold)?;
     confirm::check_fence(&record, swap.fence)?;
     if state == HoldState::Expired {
         return Err(lookup::expired(map, at, &record));
     }
     pins::check_unpinned(&record)?;
-    let given = cancel::part_of(&record, &Part::Seats(swap.give.clone()))?;
+    pins::check_not_being_replaced(map, &record)?;
+    if record.is_detached() {
+        return Err(Cause::SharesPlaces(()).into());
+    }
+    let give = cancel::part_of(&record, &Part::Seats(swap.give.clone()))?;
     transfer::check_history(&record)?;
-    let access = Access::of(map, at, &record);
-    conflicts::check_free(map, access, take, record.legs)?;
-    let kept = record.places.without(&given);
-    let taken = Places::Seats(take.clone());
-    entitlement::check_record(map, &record, kept.with(&taken).seats())?;
-    access.check_seats(take, give, record.legs)?;
+    let take = Places::Seats(take.clone());
+    // A swap that would change nothing is refused, because its seats are taken.
+    if give == take || !map.has(gate::NET_SWAPS) {
+        return Ok(NetSwap { slot, give, take });
+    }
+    Ok(NetSwap { slot, give: give.without(&take), take: take.without(&give) })
+}
+
+/// Checks that the hold may have the new seats. The limits of channels and classes count the
+/// `returned` seats in its favour.
+pub(crate) fn check_taken(
+    map: &SeatMap,
+    at: Timestamp,
+    NetSwap { slot, give, take }: &NetSwap,
+    options: &OptionsRef<'_>,
+    returned: &Places,
+) -> Result<(), Refusal> {
+    let record = map.registry.record(*slot);
+    let access = Access::of(map, at, record);
+    conflicts::check_free(map, access, take.seats(), record.legs)?;
+    let kept = record.places.without(give);
+    entitlement::check_record(map, record, kept.with(take).seats())?;
+    access.check_seats(take.seats(), returned.seats(), record.legs)?;
     if options.override_rules {
-        return Ok(slot);
+        return Ok(());
     }
     if map.policy.has_selection_rules() && !InventoryMutant::SwapsPastSelectionRules.is_planted() {
         let rules = Selection::new(map, access, options, record.legs);
-        Selection { kept: kept.seats(), given: give, ..rules }.check(take)?;
+        Selection { kept: kept.seats(), given: give.seats(), ..rules }.check(take.seats())?;
     }
-    class_limits::check_record(map, &record, &taken, &given)?;
-    Ok(slot)
+    class_limits::check_record(map, record, take, returned)
 }
 
 /// Frees the old seats and takes the new ones.
@@ -70,29 +105,41 @@ pub(crate) fn apply(
     swap: &Swap,
     options: &OptionsRef<'_>,
 ) -> Outcome {
-    let slot = check(map, ctx.at, swap, options)?;
-    let give = swap.give.numbers();
-    let take = swap.take.numbers();
+    let net = check(map, ctx.at, swap, options)?;
     if !planted(Mutant::KeepsSwappedSeats) {
-        map.free_places(slot, &Places::Seats(give.clone()));
+        map.free_places(net.slot, &net.give);
     }
-    map.take_places(slot, &Places::Seats(take.clone()));
-    let record = map.registry.record_mut(slot);
-    record.keep_first_grant();
-    record.places =
-        record.places.without(&Places::Seats(give.clone())).with(&Places::Seats(take.clone()));
-    record.fence = ctx.pos.into();
-    let reply = Reply::Swapped(record.grant());
-    if record.sold_ride().is_some() {
-        update_ride(map, ctx.at, slot, give, take);
-    }
-    map.record_change(ctx.at, ctx.pos, ChangeKind::SwappedOut, slot, Places::Seats(give.clone()));
-    map.record_change(ctx.at, ctx.pos, ChangeKind::SwappedIn, slot, Places::Seats(take.clone()));
+    map.take_places(net.slot, &net.take);
+    let reply = store(map, ctx, &net);
+    publish(map, ctx, &[net]);
     Ok(reply)
 }
 
+/// Changes the record of a hold whose seats have been freed and taken.
+pub(crate) fn store(map: &mut SeatMap, ctx: ApplyContext, net: &NetSwap) -> Reply {
+    let record = map.registry.record_mut(net.slot);
+    record.keep_first_grant();
+    record.places = record.places.without(&net.give).with(&net.take);
+    record.fence = ctx.pos.into();
+    let reply = Reply::Swapped(record.grant());
+    if record.sold_ride().is_some() {
+        update_ride(map, ctx.at, net.slot, net.give.seats(), net.take.seats());
+    }
+    reply
+}
+
+/// All seats are swapped out before any is swapped in, so that no reader sees two owners of one.
+pub(crate) fn publish(map: &mut SeatMap, ctx: ApplyContext, swaps: &[NetSwap]) {
+    for NetSwap { slot, give, .. } in swaps {
+        map.record_change(ctx.at, ctx.pos, ChangeKind::SwappedOut, *slot, give.clone());
+    }
+    for NetSwap { slot, take, .. } in swaps {
+        map.record_change(ctx.at, ctx.pos, ChangeKind::SwappedIn, *slot, take.clone());
+    }
+}
+
 /// A member who chooses another zone or kind of seat is entitled to that from now on.
-fn update_ride(map: &mut SeatMap, at: Timestamp, slot: u32, give: &SeatList, take: &SeatList) {
+fn update_ride(map: &mut SeatMap, at: Timestamp, slot: u32, give: &[SeatNo], take: &[SeatNo]) {
     let layout = map.layout();
     let mut booking = Booking::of(map, slot);
     for (&old, &new) in give.iter().zip(take) {

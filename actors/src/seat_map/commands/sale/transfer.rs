@@ -41,6 +41,7 @@ pub(crate) fn check(map: &SeatMap, at: Timestamp, transfer: &Transfer) -> Result
         _ => return pins::check_unpinned(&record).and(Err(Refusal::HoldNotConfirmed)),
     }
     confirm::check_fence(&record, transfer.fence)?;
+    pins::check_not_being_replaced(map, &record)?;
     check_history(&record)?;
     if transfer.buyer != record.buyer && !record.is_continuation() {
         grant::check_buyer(map, transfer.buyer.borrowed(), record.places.count())?;

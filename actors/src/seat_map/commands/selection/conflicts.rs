@@ -5,7 +5,7 @@ use proto::ids::{Legs, SeatNo, Timestamp};
 use crate::collections::InlineVec;
 use crate::seat_map::commands::fares::channel::Access;
 use crate::seat_map::model::limits::{ALTERNATIVES, ALTERNATIVES_REACH, MAX_BLOCKING, MAX_WINNERS};
-use crate::seat_map::model::{Attributes, Blocking, Refusal, SeatRef, Taken, Winners};
+use crate::seat_map::model::{Attributes, Blocking, Places, Refusal, SeatRef, Taken, Winners};
 use crate::seat_map::state::SeatMap;
 
 /// Refuses seats that the layout does not have. The seats are ascending.
@@ -32,6 +32,26 @@ pub(crate) fn check_free(
     match seats.iter().position(|&seat| !map.occupancy.is_free(seat, legs)) {
         None => Ok(()),
         Some(first) => explain(map, access, seats, first, legs),
+    }
+}
+
+/// Refuses places that a hold, booking or block has. A channel's allocation takes no place.
+pub(crate) fn check_unoccupied(
+    map: &SeatMap,
+    at: Timestamp,
+    places: &Places,
+    legs: Legs,
+) -> Result<(), Refusal> {
+    match *places {
+        Places::Seats(ref seats) => check_free(map, Access::or_general(map, at, ""), seats, legs),
+        Places::Quantity { zone, count: requested } => {
+            let taken = map.counters.most_taken(zone, legs);
+            let available = map.layout().capacity(zone).saturating_sub(taken);
+            if requested > available {
+                return Err(Refusal::InsufficientStock { zone: Some(zone), requested, available });
+            }
+            Ok(())
+        }
     }
 }
 

@@ -6,7 +6,8 @@
 //! 2. it cannot be planned;
 //! 3. its plan is not the one that the caller has seen;
 //! 4. it lacks the consent for a loss (`consent.rs`);
-//! 5. it would end a pinned part of a bundle, even if it is forced.
+//! 5. it would end a pinned part of a bundle, or may move the places of a pinned exchange, even if
+//!    it is forced.
 //!
 //! The feed gets the records that end or leave their places, then the update, and then the new
 //! places. Each change therefore uses the names of the definition that is current.
@@ -20,9 +21,9 @@ use std::sync::Arc;
 
 use proto::ids::{BuyerRef, CommandId, Legs, Timestamp};
 
-use super::consent;
 use super::plan::UpdatePlan;
 use super::requests::PlannedBlock;
+use super::{consent, open_exchanges};
 use crate::seat_map::commands::dedup::definition_fingerprint;
 use crate::seat_map::commands::displaced::{rewrite, upkeep};
 use crate::seat_map::commands::fares::channel;
@@ -30,7 +31,7 @@ use crate::seat_map::commands::parts::pins;
 use crate::seat_map::commands::reseat::carried::Reseated;
 use crate::seat_map::commands::reseat::journey::whole_ride;
 use crate::seat_map::commands::reseat::placement::{Placed, Placement};
-use crate::seat_map::commands::{lifecycle, waitlist};
+use crate::seat_map::commands::{exchange, lifecycle, waitlist};
 use crate::seat_map::hashes::derived_id;
 use crate::seat_map::model::{
     ChangeKind, Channel, Extra, HoldState, Open, Places, Receipt, Record, Refusal, Replaced, Stop,
@@ -72,6 +73,9 @@ fn check(map: &SeatMap, at: Timestamp, update: &Update) -> Result<UpdatePlan, Re
     // The other parts of its bundle may be confirmed already.
     let ended = plan.placements.iter().filter(|(_, to)| to.is_err());
     pins::check_all_unpinned(ended.map(|(slot, _)| map.registry.record(*slot)))?;
+    if !plan.keeps_all {
+        exchange::check_none_pinned(map)?;
+    }
     Ok(plan)
 }
 
@@ -109,6 +113,9 @@ pub(crate) fn execute(map: &mut SeatMap, ctx: ApplyContext, plan: UpdatePlan) ->
     let remaining = placements.iter().filter(|(_, to)| to.is_ok()).map(|(slot, _)| *slot);
     let remaining = Vec::from_iter(remaining);
     let Renumbered { moved, ended, unseated } = renumber_records(map, ctx, placements, revision);
+    if is_revision {
+        open_exchanges::renumber(map, revision);
+    }
 
     // A retry of the command that opened the trip must still be recognised.
     map.first_definition.get_or_insert_with(|| {

@@ -10,6 +10,7 @@ mod effects;
 mod match_seats;
 pub(super) mod match_stops;
 mod match_zones;
+mod open_exchanges;
 pub(super) mod plan;
 mod plan_id;
 mod preview;

@@ -22,7 +22,7 @@ use super::departures::{self, Departures};
 use super::effects::{AllocationChange, ClassChange, Retiming, UnitChange};
 use super::redefinition::Redefinition;
 use super::requests::{self, PlannedBlock};
-use super::{carry_classes, reallocate, unit_changes};
+use super::{carry_classes, open_exchanges, reallocate, unit_changes};
 use crate::seat_map::commands::displaced::ride::RouteChange;
 use crate::seat_map::commands::reseat::carried::Reseated;
 use crate::seat_map::commands::reseat::journey::{Journey, whole_ride};
@@ -131,6 +131,10 @@ impl UpdatePlan {
         progress.departed_stops = map.unless_stranded(departed_stops);
         let mut journey = Journey::new(map, &replaced.stops, &progress);
         let whole = |placements| Arrangement { placements, bookings: Vec::new() };
+        let exchanges = match scope {
+            Scope::Places => open_exchanges::plan(map, &new, block.is_some()),
+            Scope::Ends | Scope::Keeps => Default::default(),
+        };
         let Arrangement { mut placements, bookings } = match scope {
             Scope::Ends => {
                 let slots = map.live_slots().into_iter().filter(|slot| !lifted.contains(slot));
@@ -151,6 +155,7 @@ impl UpdatePlan {
                     at,
                     update,
                     block,
+                    fixed: &exchanges.held,
                     reallocates,
                 };
                 with_rides::place_all(map, target)?
@@ -165,6 +170,7 @@ impl UpdatePlan {
         split::end_together(map, &mut placements);
         split::join_segments(map, &mut placements);
         let shortened = shortened_records(map, journey, &placements);
+        placements.extend(exchanges.ended);
 
         let mut unit_changes = Vec::new();
         let mut displaced = BTreeSet::new();
@@ -267,11 +273,14 @@ impl UpdatePlan {
             let record = map.registry.record(slot);
             // Its segments do not cover its ride, so the first one stands for that.
             if let Some(ride) = record.sold_ride() {
-                let legs = ride.legs().filter(|_| !record.is_continuation())?;
+                if record.is_continuation() {
+                    return None;
+                }
+                let legs = ride.legs()?;
                 return self.retiming(map, record, legs, legs);
             }
-            // A block has no passenger to tell.
-            if record.state.is_block() {
+            // A block has no passenger to tell, and that of an exchange has the old booking.
+            if record.state.is_block() || record.is_detached() {
                 return None;
             }
             // The plan lists it as a move, and its new arrival is at another stop.

@@ -48,7 +48,8 @@ pub(crate) fn check_join(
     let HoldOptions { override_rules, after_close, split_seats, bundle, split, ride, .. } =
         &join.options;
     let overrides = *override_rules || *after_close || join.options.override_buyer_limit;
-    if overrides || *split_seats || bundle.is_some() || split.is_some() || ride.is_some() {
+    let is_part = bundle.is_some() || join.options.exchange.is_some();
+    if overrides || *split_seats || is_part || split.is_some() || ride.is_some() {
         return Err(stored_wording::unsupported_waitlist_option());
     }
     let mut join = join.clone();

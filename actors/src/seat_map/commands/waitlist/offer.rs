@@ -49,6 +49,12 @@ fn scan(map: &mut SeatMap, ctx: ApplyContext) {
         map.waitlist = Some(waitlist);
         return;
     }
+    // Passengers who are being rebooked come first.
+    if let Some(until) = map.paused_until() {
+        waitlist.pause(until);
+        map.waitlist = Some(waitlist);
+        return;
+    }
     let mut queue = Queue::new();
     let mut scan = Scan::default();
     let mut demand = match waitlist.demand.take() {
