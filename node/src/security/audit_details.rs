@@ -70,6 +70,15 @@ fn load_bookings(request: pb::LoadBookingsRequest) -> String {
     format!("{}, bookings {}", request.trip_id, request.bookings.len())
 }
 
+fn rebook(request: pb::RebookRequest) -> String {
+    let pb::RebookRequest { trip_id, to_trip_ids, all, dry_run, hold_ids } = request;
+    let summary = format!("{trip_id} to {}", to_trip_ids.join(" "));
+    with_flags(
+        summary,
+        [("all", all), ("named bookings", !hold_ids.is_empty()), ("dry run", dry_run)],
+    )
+}
+
 fn reopen(request: pb::ReopenRequest) -> String {
     let pb::ReopenRequest { history, force, dry_run } = request;
     format!("history {history}, force {force}, dry run {dry_run}")

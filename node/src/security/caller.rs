@@ -148,6 +148,10 @@ impl Caller {
         self.require("selling while the cluster is closed", needs)
     }
 
+    pub(super) fn check_unblock(&self) -> Result<(), Problem> {
+        self.require("take_blocked", Needs::of_command(proto::commands::CommandKind::Unblock))
+    }
+
     #[inline]
     fn require(&self, what: &str, needs: Needs) -> Result<(), Problem> {
         if self.permissions.meet(needs) {

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use proto::pb::GetHoldResponse;
+use proto::pb::{ExchangeLinks, GetHoldResponse};
 
 use super::directory::Tenant;
 
@@ -31,11 +31,19 @@ impl Reach {
         }
     }
 
-    /// A caller without a tenant can bundle a tenant's trip with a foreign one, which then leads.
-    pub(crate) fn hide_lead_trips<'a>(
+    /// A caller without a tenant can bundle or exchange a tenant's trip with a foreign one.
+    pub(crate) fn hide_other_trips<'a>(
         &self,
         holds: impl IntoIterator<Item = &'a mut GetHoldResponse>,
     ) {
-        holds.into_iter().for_each(|hold| self.hide(&mut hold.bundle_trip_id));
+        for hold in holds {
+            self.hide(&mut hold.bundle_trip_id);
+            self.hide_links(hold.exchange.as_deref_mut());
+        }
+    }
+
+    pub(super) fn hide_links(&self, links: Option<&mut ExchangeLinks>) {
+        let Some(ExchangeLinks { replaces, replaced_by, rebooked: _ }) = links else { return };
+        replaces.iter_mut().chain(replaced_by).for_each(|link| self.hide(&mut link.trip_id));
     }
 }

@@ -74,6 +74,11 @@ pub(crate) fn check_while_closed() -> Result<(), Problem> {
     CALLER.try_with(|caller| caller.check_while_closed()).unwrap_or(Ok(()))
 }
 
+/// A blocked seat goes to a buyer only by a caller that could unblock it.
+pub(crate) fn check_unblock() -> Result<(), Problem> {
+    CALLER.try_with(|caller| caller.check_unblock()).unwrap_or(Ok(()))
+}
+
 pub(crate) fn check_trip(trip: &str) -> Result<(), Problem> {
     CALLER.try_with(|caller| caller.grant()?.check_trip(trip)).unwrap_or(Ok(()))
 }
@@ -114,7 +119,10 @@ pub(crate) fn narrow(prefix: &mut String) -> Result<(), Problem> {
 pub(crate) fn filter_changes(changes: &mut Vec<pb::FeedChange>) -> Result<(), Problem> {
     let Some(reach) = tenant()?.map(Reach::Tenant) else { return Ok(()) };
     changes.retain(|change| reach.has(&change.trip_id));
-    changes.iter_mut().for_each(|change| reach.hide(&mut change.bundle_trip_id));
+    for change in changes {
+        reach.hide(&mut change.bundle_trip_id);
+        reach.hide_links(change.exchange.as_deref_mut());
+    }
     Ok(())
 }
 

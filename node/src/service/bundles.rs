@@ -15,7 +15,7 @@ use super::local::respond;
 use super::parts::Leaders;
 use crate::bundle::coordinator;
 use crate::security::{Priority, scope};
-use crate::wire::{self, bundle};
+use crate::wire::{self, bundle, exchange};
 
 type Reply<T> = Result<Response<T>, Status>;
 
@@ -70,10 +70,28 @@ impl BundlesService {
         resent: bool,
     ) -> Result<pb::HoldBundleResponse, Problem> {
         let priority = command_priority(resent);
-        scope::admit_trips(&bundle::trips(&request).map_err(wire::malformed)?, priority)?;
+        scope::admit_trips(&bundle::trips(&request.parts).map_err(wire::malformed)?, priority)?;
         let new = bundle::new_bundle(request, resent).map_err(wire::malformed)?;
         let hold = |trips: Arc<Leaders>| async move { coordinator::hold(&*trips, new).await };
         self.coordinators.run(priority, hold).await
+    }
+
+    async fn exchange(
+        &self,
+        request: pb::HoldExchangeRequest,
+        resent: bool,
+    ) -> Result<pb::HoldExchangeResponse, Problem> {
+        let priority = command_priority(resent);
+        if request.take_blocked {
+            scope::check_unblock()?;
+        }
+        scope::admit_trips(&exchange::trips(&request).map_err(wire::malformed)?, priority)?;
+        let confirms = request.confirm;
+        let new = exchange::new_exchange(request, resent, false).map_err(wire::malformed)?;
+        let run = |trips: Arc<Leaders>| async move {
+            coordinator::exchange(&*trips, new, confirms).await
+        };
+        self.coordinators.run(priority, run).await
     }
 
     async fn act(
@@ -162,6 +180,18 @@ impl Bundles for BundlesService {
         let r = request.into_inner();
         let done = self.act(&r.trip_id, &r.bundle_id, |_| Ok(Action::Cancel)).await;
         respond(done.map(|bundle| pb::CancelBundleResponse { bundle }))
+    }
+
+    async fn hold_exchange(
+        &self,
+        request: Request<pb::HoldExchangeRequest>,
+    ) -> Reply<pb::HoldExchangeResponse> {
+        let resent = is_resent(request.metadata());
+        respond(self.exchange(request.into_inner(), resent).await)
+    }
+
+    async fn rebook(&self, request: Request<pb::RebookRequest>) -> Reply<pb::RebookResponse> {
+        respond(super::rebook::run(&self.coordinators, request.into_inner()).await)
     }
 
     async fn get_bundle(

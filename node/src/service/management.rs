@@ -75,7 +75,7 @@ fn holds_of_plan(
 }
 
 fn within_reach(mut page: pb::ListHoldsResponse) -> pb::ListHoldsResponse {
-    scope::reach().hide_lead_trips(&mut page.holds);
+    scope::reach().hide_other_trips(&mut page.holds);
     page
 }
 
@@ -155,7 +155,7 @@ impl Management for ManagementService {
         let remote =
             |to: Client, request| async move { to.management().preview_update(request).await };
         let mut plan = self.forwarder.run(call, request.into_inner(), local, remote).await;
-        scope::reach().hide_lead_trips(plan.iter_mut().flat_map(holds_of_plan));
+        scope::reach().hide_other_trips(plan.iter_mut().flat_map(holds_of_plan));
         respond(plan)
     }
 

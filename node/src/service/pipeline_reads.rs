@@ -46,7 +46,7 @@ pub(super) fn refusal(mut problem: Problem) -> Box<Problem> {
 impl Read {
     async fn answer(self, shards: &ShardTable, reach: &Reach, now: Timestamp) -> pb::PipelineReply {
         let mut hold = self.run(shards, now).await;
-        reach.hide_lead_trips(&mut hold);
+        reach.hide_other_trips(&mut hold);
         match hold {
             Ok(hold) => tagged(self.tag, Reply::Hold(hold.into())),
             Err(problem) => tagged(self.tag, Reply::Problem(refusal(problem))),

@@ -68,7 +68,7 @@ impl Waitlist for WaitlistService {
         if let Ok(pb::GetWaitlistEntryResponse { status: Some(Entry::Offer(hold)), .. }) =
             &mut found
         {
-            scope::reach().hide(&mut hold.bundle_trip_id);
+            scope::reach().hide_other_trips([hold]);
         }
         respond(found)
     }

@@ -27,13 +27,13 @@ pub(crate) fn bundle_id(bytes: &[u8]) -> Result<HoldId, Problem> {
 }
 
 /// The trips of a request, before any other validation.
-pub(crate) fn trips(request: &pb::HoldBundleRequest) -> Result<Vec<&str>, Problem> {
-    let count = request.parts.len();
+pub(crate) fn trips(parts: &[pb::BundlePart]) -> Result<Vec<&str>, Problem> {
+    let count = parts.len();
     if count > MAX_BUNDLE_TRIPS {
         let message = format!("a bundle has 1 to {MAX_BUNDLE_TRIPS} parts, not {count}");
         return Err(Problem::invalid("parts", message));
     }
-    Ok(request.parts.iter().filter_map(|part| part.hold.as_ref()).map(trip_of).collect())
+    Ok(parts.iter().filter_map(|part| part.hold.as_ref()).map(trip_of).collect())
 }
 
 fn trip_of(hold: &Wire) -> &str {
@@ -221,7 +221,7 @@ pub(crate) fn read_part(
     now: Timestamp,
     mut response: pb::RunPartResponse,
 ) -> Result<pb::RunPartResponse, Problem> {
-    let hold = Some(holds::get(map, trip, shard, bundle, now)?);
+    let hold = Some(holds::get_part(map, trip, shard, bundle, now)?);
     let details = map.hold_details(bundle);
     // The places of a part whose ride is over can be those of an earlier vehicle.
     let own_layout = details.as_ref().map_or(map.layout(), |found| found.layout);

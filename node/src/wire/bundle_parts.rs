@@ -34,6 +34,14 @@ pub struct NewPart {
     pub conditions: Conditions,
 }
 
+impl NewPart {
+    /// Whether it belongs to an exchange, and only ends bookings.
+    pub(crate) fn is_ending(&self) -> bool {
+        let trip = self.trip.as_str();
+        self.options.exchange.as_ref().is_some_and(|it| it.new_trips.iter().all(|new| new != trip))
+    }
+}
+
 /// What a coordinator asks of one trip.
 #[derive(Clone, Debug)]
 pub enum Call {

@@ -4,7 +4,7 @@ use actors::feed::{
     Cursor, FeedBatch, FeedChange, FeedInfo, Group, GroupAction, GroupCommand, GroupError,
 };
 use actors::ids::{ShardId, Timestamp};
-use actors::seat_map::Places;
+use actors::seat_map::{ChangeKind, Places, Successor};
 use proto::pb::feed_cursor::At;
 use proto::pb::{self, Code, LeaderHint, Problem};
 
@@ -36,7 +36,12 @@ pub fn change(mut one: FeedChange, shard: ShardId, large_layouts: bool) -> pb::F
         Places::Quantity { count, .. } => (one.names.pop().unwrap_or_default(), count),
         Places::Seats(_) => Default::default(),
     };
+    // The rest of a party that was exchanged in part can be cancelled later.
+    let is_its_change = |next: &Successor| {
+        one.change.kind == ChangeKind::Cancelled && one.change.pos.packed() == next.position
+    };
     pb::FeedChange {
+        exchange: super::exchange::links(&one.options, is_its_change),
         offset: one.offset,
         trip_id: one.trip.to_string(),
         change: Some(with_owner(change_in_zone(&one.change, shard, zone, quantity), one.owner)),

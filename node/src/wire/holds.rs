@@ -2,7 +2,8 @@
 
 use actors::ids::{HoldId, ShardId, Timestamp, TripId};
 use actors::seat_map::{
-    HoldDetails, HoldFilter, HoldState, Layout, Places, ReplyStatus, SeatMap, Span,
+    HoldDetails, HoldFilter, HoldOptions, HoldState, Layout, PartForm, Places, ReplyStatus,
+    SeatMap, Span,
 };
 use prost::Message;
 use proto::pb::{self, Code, Problem};
@@ -10,7 +11,7 @@ use proto::pb::{self, Code, Problem};
 use super::problem::{legs_out, seat_name};
 use super::query::{Query, ReadFn, page_size};
 use super::view::{id, origin, quantity};
-use super::{buyer_id, legs, ride, trip_id};
+use super::{buyer_id, exchange, legs, ride, trip_id};
 
 /// Size after which a page ends, so that it fits the 4 MiB that clients accept by default.
 pub(crate) const PAGE_BYTES: usize = 1 << 20;
@@ -32,6 +33,7 @@ pub(super) fn state(state: Option<HoldState>) -> pb::HoldState {
         .map_or(pb::HoldState::Unspecified, |pair| pair.1)
 }
 
+/// Only its coordinator sees a part of an exchange that has no new places.
 pub(super) fn get(
     map: &SeatMap,
     trip: &TripId,
@@ -39,7 +41,25 @@ pub(super) fn get(
     hold: HoldId,
     now: Timestamp,
 ) -> Result<pb::GetHoldResponse, Problem> {
-    let found = map.hold_details(hold).map(|found| describe(map, trip, shard, found, now));
+    let found = map.hold_details(hold).filter(|found| form(&found.options) != PartForm::Ending);
+    known(found.map(|found| describe(map, trip, shard, found, now)))
+}
+
+pub(super) fn get_part(
+    map: &SeatMap,
+    trip: &TripId,
+    shard: ShardId,
+    hold: HoldId,
+    now: Timestamp,
+) -> Result<pb::GetHoldResponse, Problem> {
+    known(map.hold_details(hold).map(|found| describe(map, trip, shard, found, now)))
+}
+
+fn form(options: &HoldOptions) -> PartForm {
+    options.exchange.as_ref().map_or(PartForm::Plain, |exchange| exchange.form())
+}
+
+fn known(found: Option<pb::GetHoldResponse>) -> Result<pb::GetHoldResponse, Problem> {
     found.filter(|hold| hold.state() != pb::HoldState::Unspecified).ok_or_else(|| {
         Problem::new(Code::UnknownHold, "the hold does not exist or is no longer retained")
     })
@@ -57,6 +77,8 @@ pub(super) fn describe(
     let ride = ride.map(|it| if is_live { ride::live(&it, map, now) } else { ride::stored(&it) });
     let is_displaced = ride.as_ref().is_some_and(|ride| ride.displaced);
     let lists_places = quantity > 0 || !hold.places.seats().is_empty();
+    // A part that shares its places has yet to get them.
+    let has_lost_places = options.is_unseated() && form(&options) == PartForm::Plain;
     pb::GetHoldResponse {
         trip_id: trip.to_string(),
         hold_id: id(hold.id),
@@ -70,7 +92,8 @@ pub(super) fn describe(
         segments: ride::segments(&segments, layout),
         split_of: options.split_of().map(id).unwrap_or_default(),
         booked_to_stop: options.booked_to().unwrap_or_default().to_owned(),
-        former_places: options.is_unseated() && lists_places && !is_displaced,
+        former_places: has_lost_places && lists_places && !is_displaced,
+        exchange: exchange::links(&options, |_| true),
         ride,
         revision,
         bundle_trip_id: options.bundle.map(|mark| mark.lead_trip).unwrap_or_default(),

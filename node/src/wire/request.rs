@@ -160,6 +160,7 @@ macro_rules! hold_options {
             bundle: None,
             split: None,
             ride: None,
+            exchange: None,
         };
         let mut conditions = stops(str::to_owned(from_stop), str::to_owned(to_stop));
         conditions.if_names = *if_names;

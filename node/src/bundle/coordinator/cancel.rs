@@ -82,7 +82,8 @@ pub(super) fn run(m: &mut Machine) -> Step {
 
     // Every booking that is left was transferred. Success needs a part that has ended.
     let has_transferred_part = view.any(Part::is_booked);
-    let has_ended_part = view.any(|part| !part.is_booked());
+    let has_ended_part =
+        view.parts().any(|(trip, part)| !part.is_booked() && !view.is_ending(trip.as_str()));
     if has_transferred_part && !has_ended_part {
         let message = "every remaining part was transferred; cancel each on its own trip";
         return Err(Problem::new(Code::HoldFenced, message));

@@ -14,6 +14,7 @@
 //! expires, and another buyer books the seat. A confirm pins 7C, but `coach` refuses its pin. The
 //! confirm frees 7C and fails with that refusal. A retry gets the same refusal as a replay.
 
+use actors::ids::TripId;
 use actors::seat_map::BundleAction;
 use mutants::hook;
 use proto::pb::{Code, Problem};
@@ -85,6 +86,7 @@ pub(super) fn complete(m: &mut Machine) -> Step {
 fn confirm_others(m: &mut Machine) -> Step {
     let mut trips = m.view.others();
     trips.retain(|trip| !m.view.part(trip).is_some_and(Part::was_confirmed));
+    hook!(let trips = super::planted::without_ending_parts(m, trips));
     call(m.view.steps(trips, &BundleAction::Confirm), confirm_lead)
 }
 
@@ -125,6 +127,16 @@ fn check_whole(m: &mut Machine) -> Step {
             );
             return Err(at(trip, Problem::new(Code::HoldLost, message)));
         }
+    }
+    // A part that has ended its bookings is kept only for a time, so a missing one is no fault.
+    let is_unfinished =
+        |(trip, part): &(&TripId, &Part)| m.view.is_ending(trip.as_str()) && !part.was_confirmed();
+    if let Some((trip, _)) = m.view.parts().find(is_unfinished) {
+        let message = format!(
+            "the exchange is confirmed, but a restore has brought back its old booking on trip \
+             {trip}; cancel that booking"
+        );
+        return Err(at(trip, Problem::new(Code::HoldLost, message)));
     }
     DONE
 }

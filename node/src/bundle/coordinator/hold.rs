@@ -33,14 +33,19 @@ pub(super) struct Holding {
 
 pub(super) fn machine(new: NewBundle) -> Result<Machine, Problem> {
     let NewBundle { id, mut parts, request_hash, season, resent, obstacle } = new;
-    let order = Vec::from_iter(parts.iter().map(|part| part.trip.to_string()));
-    parts.sort_by_key(|part| Reverse(part.trip.clone()));
-    check_trips(&parts)?;
+    let [order, ending] = [false, true].map(|is_ending| {
+        let wanted = parts.iter().filter(|part| part.is_ending() == is_ending);
+        Vec::from_iter(wanted.map(|part| part.trip.to_string()))
+    });
+    // The lead part has new places, so that the decision lasts as long as they do.
+    parts.sort_by_key(|part| (part.is_ending(), Reverse(part.trip.clone())));
+    check_trips(&parts[..order.len()])?;
     let is_later_trip = season.is_none() && parts[0].trip.as_str() != order[0];
     let mut mark = BundleMark::default();
     mark.lead_trip = parts[0].trip.to_string();
     mark.request_hash = request_hash;
-    let links = Some(BundleLinks::new(&order, Some(season.clone().unwrap_or_default())));
+    let links = BundleLinks::new(&order, Some(season.clone().unwrap_or_default()));
+    let links = Some(links.with_ending(&ending));
     mark.links.clone_from(&links);
     let mut lead_mark = mark.clone();
     lead_mark.trips = order;
@@ -132,7 +137,7 @@ pub(super) fn response(m: &Machine) -> pb::HoldBundleResponse {
     let stands = |part: &Part| part.has_places() && !part.reply.superseded;
     pb::HoldBundleResponse {
         replayed: m.first_seen.as_ref().is_none_or(|lead| lead.reply.replayed),
-        superseded: !m.view.trips().iter().all(|trip| m.view.part(trip).is_some_and(stands)),
+        superseded: !m.view.new_trips().iter().all(|trip| m.view.part(trip).is_some_and(stands)),
         bundle: Some(m.view.describe()),
     }
 }

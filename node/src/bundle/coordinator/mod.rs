@@ -78,6 +78,28 @@ pub async fn hold(trips: &impl Trips, new: NewBundle) -> Result<pb::HoldBundleRe
     Ok(hold::response(&drive(trips, hold::machine(new).map_err(crate::wire::malformed)?).await?))
 }
 
+/// Holds a bundle that replaces bookings, and confirms it if asked to.
+pub async fn exchange(
+    trips: &impl Trips,
+    new: NewBundle,
+    confirms: bool,
+) -> Result<pb::HoldExchangeResponse, Problem> {
+    let held = drive(trips, hold::machine(new).map_err(crate::wire::malformed)?).await?;
+    let pb::HoldBundleResponse { mut bundle, replayed, superseded } = hold::response(&held);
+    if confirms {
+        let id = held.view.id;
+        let confirmed = run(trips, &held.view.lead, id, Goal::Confirm(None)).await;
+        // Other errors would promise that nothing is held.
+        let confirmed = confirmed.map_err(|why| match problems::is_refusal(&why) {
+            true => why,
+            false if why.code() == pb::Code::UnknownOutcome => why,
+            false => problems::unknown(why),
+        });
+        bundle = Some(confirmed?.view.describe());
+    }
+    Ok(pb::HoldExchangeResponse { bundle, replayed, superseded })
+}
+
 /// Runs an `Extend` or `BeginPayment` for the id of the bundle on every part, or on none.
 pub async fn change(
     trips: &impl Trips,

@@ -24,6 +24,8 @@ pub(super) struct View {
     pub(super) links: Option<BundleLinks>,
     /// Whether any reply has proved the commit. After a restore the lead part can lack it.
     pub(super) is_committed: bool,
+    /// Whether the command leaves out the parts of an exchange that only end bookings.
+    pub(super) skips_ending: bool,
     /// The last reply of each trip. A trip that has refused a command must be read again.
     parts: BTreeMap<TripId, Result<Part, Problem>>,
 }
@@ -32,7 +34,16 @@ impl View {
     pub(super) fn new(entry: TripId, id: HoldId) -> Self {
         let lead = entry.clone();
         let parts = BTreeMap::new();
-        Self { id, entry, lead, request_hash: None, links: None, is_committed: false, parts }
+        Self {
+            id,
+            entry,
+            lead,
+            request_hash: None,
+            links: None,
+            is_committed: false,
+            skips_ending: false,
+            parts,
+        }
     }
 
     /// Stores the result of a call, and returns its error.
@@ -81,7 +92,23 @@ impl View {
     }
 
     pub(super) fn trips(&self) -> Vec<TripId> {
-        self.known_links().trips().filter_map(|trip| TripId::new(trip).ok()).collect()
+        let links = self.known_links();
+        let trips = links.trips().filter(|trip| !self.is_skipped(trip));
+        trips.filter_map(|trip| TripId::new(trip).ok()).collect()
+    }
+
+    /// The trips on which the bundle has places.
+    pub(super) fn new_trips(&self) -> Vec<TripId> {
+        self.trips().into_iter().filter(|trip| !self.is_ending(trip.as_str())).collect()
+    }
+
+    /// Whether the part on the trip belongs to an exchange, and only ends bookings.
+    pub(super) fn is_ending(&self, trip: &str) -> bool {
+        self.links.as_ref().is_some_and(|links| links.is_ending(trip))
+    }
+
+    fn is_skipped(&self, trip: &str) -> bool {
+        self.skips_ending && self.is_ending(trip)
     }
 
     /// All trips but the lead.
@@ -102,7 +129,8 @@ impl View {
     }
 
     pub(super) fn parts(&self) -> impl Iterator<Item = (&TripId, &Part)> {
-        self.parts.iter().filter_map(|(trip, part)| Some((trip, part.as_ref().ok()?)))
+        let parts = self.parts.iter().filter(|(trip, _)| !self.is_skipped(trip.as_str()));
+        parts.filter_map(|(trip, part)| Some((trip, part.as_ref().ok()?)))
     }
 
     pub(super) fn any(&self, is_wanted: impl Fn(&Part) -> bool) -> bool {
@@ -165,7 +193,10 @@ impl View {
     /// Reads the remaining parts. Once all are read, completes the links of each.
     pub(super) fn read_or_link(&self) -> Calls {
         let reads = self.unread(&Call::Read);
-        let Some(links) = self.links.as_ref().filter(|_| reads.is_empty()) else { return reads };
+        if !reads.is_empty() {
+            return reads;
+        }
+        let Some(links) = &self.links else { return Calls::new() };
         let is_behind = |part: &Part| {
             part.has_places() && part.mark.links.clone().is_none_or(|mut own| own.merge(links))
         };
@@ -179,19 +210,21 @@ impl View {
 
     pub(super) fn describe(&self) -> pb::Bundle {
         let bundle_id = bytes::Bytes::copy_from_slice(self.id.as_bytes());
-        let parts = Vec::from_iter(self.trips().iter().map(|trip| {
+        let parts = Vec::from_iter(self.new_trips().iter().map(|trip| {
             let hold = self.part(trip).map(|part| part.hold.clone()).unwrap_or_default();
             pb::GetHoldResponse { trip_id: trip.to_string(), hold_id: bundle_id.clone(), ..hold }
         }));
         let state = overall_state(&parts, self.is_committed);
         let deadline = parts.iter().map(|part| part.expires_at_ms).min();
         let is_held = matches!(state, HoldState::Held | HoldState::Paying);
+        let exchange = parts.iter().find_map(|part| part.exchange.as_ref());
         pb::Bundle {
+            replaces: exchange.map(|links| links.replaces.clone()).unwrap_or_default(),
             bundle_id,
             lead_trip_id: self.lead.to_string(),
             state: state.into(),
             parts,
-            expires_at_ms: deadline.filter(|_| is_held).unwrap_or(0),
+            expires_at_ms: if is_held { deadline.unwrap_or(0) } else { 0 },
             linked: !self.any(|part| part.has_places() && part.mark.links.is_none()),
         }
     }

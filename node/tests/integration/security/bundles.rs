@@ -11,6 +11,7 @@ use super::rig::{Port, Rig, call, client_identity, in_days, open_trip, secure_se
 use crate::bundle_recovery::confirm_steps;
 use crate::bundles::{bundle_of, on_bundle, spread_trips, states};
 use crate::calls::{Inventory, id};
+use crate::exchanges::exchange_of;
 use crate::seasons::{best_ticket, set};
 use crate::support::trip_of;
 
@@ -155,5 +156,36 @@ async fn no_read_of_a_tenant_names_a_foreign_lead_trip() {
         let held = changes.iter().rfind(|change| change.trip_id == "a:1").unwrap();
         assert_eq!(held.bundle_trip_id, expected);
     }
+    rig.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_tenant_exchanges_only_within_its_own_trips_and_learns_of_no_other() {
+    let rig = Rig::start(1, &secure_settings()).await;
+    rig.admin_with_tenants().await;
+    let identity = client_identity(&[Role::Booking], Some("a"));
+    rig.ca.issue("tenant", &identity, &[], in_days(1)).unwrap();
+    let [admin, tenant] = ["admin", "tenant"].map(|name| rig.channel(1, Port::Client, Some(name)));
+    let [own, foreign] = ["a:trip", "b:trip"];
+    for trip in [own, foreign] {
+        open_trip(admin.clone(), trip).await;
+        let trips = [trip.to_owned()];
+        call!(admin, Bundles.hold_bundle, bundle_of(1, &trips, "1A")).unwrap();
+        call!(admin, Bundles.confirm_bundle, on_bundle!(ConfirmBundleRequest, trip, 1)).unwrap();
+    }
+
+    let denied = Some(Code::PermissionDenied);
+    let exchange = |id, old, new| exchange_of(id, (old, 1), (new, &["1B"]));
+    assert_eq!(call!(tenant, Bundles.hold_exchange, exchange(2, foreign, own)).err(), denied);
+    assert_eq!(call!(tenant, Bundles.hold_exchange, exchange(3, own, foreign)).err(), denied);
+    let blocked = pb::HoldExchangeRequest { take_blocked: true, ..exchange(4, own, own) };
+    assert_eq!(call!(tenant, Bundles.hold_exchange, blocked.clone()).err(), denied);
+
+    call!(admin, Bundles.hold_exchange, exchange(5, foreign, own)).unwrap();
+    let confirm = on_bundle!(ConfirmBundleRequest, own, 5);
+    assert_eq!(call!(tenant, Bundles.confirm_bundle, confirm.clone()).err(), denied);
+    let lookup = pb::GetHoldRequest { trip_id: own.into(), hold_id: id(5), ..Default::default() };
+    let links = call!(tenant, Inventory.get_hold, lookup.clone()).unwrap().exchange.unwrap();
+    assert_eq!(links.replaces[0].trip_id, "");
     rig.stop().await;
 }

@@ -23,7 +23,7 @@ pub(super) fn id() -> HoldId {
     HoldId::from_u128(1).unwrap()
 }
 
-fn trip(name: &str) -> TripId {
+pub(super) fn trip(name: &str) -> TripId {
     TripId::new(name).unwrap()
 }
 
@@ -178,7 +178,7 @@ impl World {
         self.log(name, &Command { id: self.new_id(), body: body.into() })
     }
 
-    fn log(&mut self, name: &str, command: &Command) -> Outcome {
+    pub(super) fn log(&mut self, name: &str, command: &Command) -> Outcome {
         let (at, position) = self.next_entry();
         let (name, map) = self.maps.iter_mut().find(|(own, _)| **own == name).unwrap();
         map.configure(ClusterVersion::LATEST.into());
@@ -191,7 +191,7 @@ impl World {
         outcome
     }
 
-    fn call(&mut self, trip: &TripId, call: Call) -> PartResult {
+    fn call(&mut self, trip: &TripId, id: HoldId, call: Call) -> PartResult {
         let name = trip.as_str();
         let shard = ShardId::new(0);
         if let Some(&code) = self.failing.get(name) {
@@ -200,9 +200,9 @@ impl World {
         let map =
             self.maps.get_mut(name).ok_or_else(|| Problem::new(Code::TripNotFound, "gone"))?;
         map.configure(ClusterVersion::LATEST.into());
-        let call = part_call(id(), &part_request(trip, id(), call), false).unwrap();
+        let call = part_call(id, &part_request(trip, id, call), false).unwrap();
         let Call::Run { mut command, .. } = call else {
-            return Ok(dry_run_response(map, &call, part_response(map, trip, shard, id(), None)?));
+            return Ok(dry_run_response(map, &call, part_response(map, trip, shard, id, None)?));
         };
         if self.drops_links {
             command.body.replace_bundle_links(None);
@@ -212,7 +212,7 @@ impl World {
         let status = map.status(&command, &outcome, map.was_replayed().then(|| map.decided_at()));
         let layout = Some(Arc::clone(&map.trip().layout));
         let answer = Answer::Decided { outcome, position: map.decided_at(), layout };
-        part_response(map, trip, shard, id(), Some((&answer, Some(&status))))
+        part_response(map, trip, shard, id, Some((&answer, Some(&status))))
     }
 
     /// Holds seat 1 on all dates for Ann.
@@ -230,7 +230,7 @@ impl World {
         let parts = self.order.map(part).into();
         let season = Some("league".to_owned());
         let new = NewBundle { id: id(), parts, request_hash: 7, season, resent: false, obstacle };
-        Coordinator { machine: hold::machine(new).unwrap(), calls: Vec::new(), answer: None }
+        Coordinator::of(hold::machine(new).unwrap())
     }
 
     pub(super) fn run(&mut self, entry: &str, goal: Goal) -> Result<pb::Bundle, Problem> {
@@ -285,7 +285,11 @@ pub(super) struct Coordinator {
 
 impl Coordinator {
     pub(super) fn new(entry: &str, goal: Goal) -> Self {
-        Self { machine: Machine::new(trip(entry), id(), goal), calls: Vec::new(), answer: None }
+        Self::of(Machine::new(trip(entry), id(), goal))
+    }
+
+    pub(super) fn of(machine: Machine) -> Self {
+        Self { machine, calls: Vec::new(), answer: None }
     }
 
     /// Makes one call. False once the command has its answer.
@@ -303,7 +307,7 @@ impl Coordinator {
         let Some((trip, call, result)) = waiting.min_by_key(|call| rank(&call.0)) else {
             return false;
         };
-        *result = Some(world.call(trip, call.clone()));
+        *result = Some(world.call(trip, self.machine.view.id, call.clone()));
         true
     }
 
