@@ -21,6 +21,7 @@
 //! - [`Credentials`] sets up TLS and authentication.
 //! - [`HoldGuard`] releases a hold on drop.
 //! - [`HoldBundle`] and [`HoldSeason`] hold places on several trips, all or nothing.
+//! - [`Exchange`] replaces bookings in one step, and [`Client::rebook`] those of a whole trip.
 //! - [`Client::enquire`] counts the free places of many rides in one call.
 //! - [`Watch`] streams a trip's changes, and [`SeatMapView`] applies them.
 //! - [`TripReplica`] rebuilds a trip, leg by leg, from a watch or from the change feed.
@@ -83,6 +84,7 @@ pub mod simulation {
 pub use self::client::Client;
 pub use self::client::backup::ShardExport;
 pub use self::client::cluster::SNAPSHOT_TIMEOUT;
+pub use self::client::exchanges::REBOOK_TIMEOUT;
 pub use self::client::faults::Faults;
 pub use self::client::guard::HoldGuard;
 pub use self::client::lane::{Advice, Answer, Completion, Lane, Lost, Sendable, Taken};

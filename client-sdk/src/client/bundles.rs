@@ -13,7 +13,7 @@ use crate::error::Error;
 use crate::reply::outcome::Outcome;
 use crate::request::{
     Batch, BeginBundlePayment, CancelBundle, ConfirmBundle, ExtendBundle, HoldBundle,
-    ReleaseBundle, hold_bytes,
+    ReleaseBundle, hold_bytes, lead_trip,
 };
 
 /// Calls a `Bundles` method. Any node answers it, but the leader of `$trip` needs fewer hops.
@@ -78,7 +78,7 @@ impl Operation for HoldBundle {
     type Output = pb::Bundle;
 
     async fn run(self, client: &Client) -> Result<Outcome<pb::Bundle>, Error> {
-        let lead = self.lead_trip();
+        let lead = lead_trip(&self.parts);
         let id = Some(self.id.into());
         let client = client.asking_final_refusal(self.final_refusal);
         held(call!(client, HoldBundle, hold_bundle, lead.as_ref(), id, self.into_request())?)
@@ -188,15 +188,15 @@ fn promised(bundle: Option<pb::Bundle>) -> Result<Outcome<pb::Bundle>, Error> {
     Ok(outcome(bundle, ended, ended).promising(Code::HoldFenced, None))
 }
 
-fn outcome(bundle: pb::Bundle, replayed: bool, superseded: bool) -> Outcome<pb::Bundle> {
+pub(super) fn outcome(bundle: pb::Bundle, replayed: bool, superseded: bool) -> Outcome<pb::Bundle> {
     let state = bundle.state();
     Outcome::new(bundle, replayed).with_state(state, superseded)
 }
 
-fn present(bundle: Option<pb::Bundle>) -> Result<pb::Bundle, Error> {
+pub(super) fn present(bundle: Option<pb::Bundle>) -> Result<pb::Bundle, Error> {
     bundle.ok_or_else(|| Error::protocol("the response has no bundle"))
 }
 
-fn bundles(channel: Channel) -> BundlesClient<Channel> {
+pub(super) fn bundles(channel: Channel) -> BundlesClient<Channel> {
     BundlesClient::new(channel).max_decoding_message_size(MAX_RESPONSE_BYTES)
 }

@@ -297,6 +297,6 @@ fn legs(legs: Legs) -> pb::Legs {
     pb::Legs { from: legs.from().into(), to: legs.to().into() }
 }
 
-fn inventory(channel: Channel) -> InventoryClient<Channel> {
+pub(super) fn inventory(channel: Channel) -> InventoryClient<Channel> {
     InventoryClient::new(channel).max_decoding_message_size(MAX_RESPONSE_BYTES)
 }

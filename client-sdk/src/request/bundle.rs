@@ -16,7 +16,7 @@ pub struct HoldBundle {
     /// The id of the bundle and of each of its holds, which is also the idempotency key.
     pub id: HoldId,
     pub(crate) final_refusal: bool,
-    parts: Vec<pb::BundlePart>,
+    pub(crate) parts: Vec<pb::BundlePart>,
 }
 
 impl HoldBundle {
@@ -50,20 +50,19 @@ impl HoldBundle {
         self
     }
 
-    /// The greatest trip id. `None` if there are no parts or that id is invalid.
-    pub(crate) fn lead_trip(&self) -> Option<TripId> {
-        let trips =
-            self.parts.iter().filter_map(|part| part.hold.as_ref()).map(|hold| match hold {
-                Part::Seats(hold) => &hold.trip_id,
-                Part::Best(hold) => &hold.trip_id,
-                Part::Quantity(hold) => &hold.trip_id,
-            });
-        TripId::new(trips.max()?).ok()
-    }
-
     pub(crate) fn into_request(self) -> pb::HoldBundleRequest {
         pb::HoldBundleRequest { bundle_id: hold_bytes(self.id), parts: self.parts }
     }
+}
+
+/// The greatest trip id. `None` if there are no parts or that id is invalid.
+pub(crate) fn lead_trip(parts: &[pb::BundlePart]) -> Option<TripId> {
+    let trips = parts.iter().filter_map(|part| part.hold.as_ref()).map(|hold| match hold {
+        Part::Seats(hold) => &hold.trip_id,
+        Part::Best(hold) => &hold.trip_id,
+        Part::Quantity(hold) => &hold.trip_id,
+    });
+    TripId::new(trips.max()?).ok()
 }
 
 /// Holds the same places on the trips of a season, as one bundle.

@@ -12,6 +12,7 @@ mod bundle;
 mod change;
 mod class;
 mod enquiry;
+mod exchange;
 mod hold;
 pub(crate) mod id;
 mod manage;
@@ -29,6 +30,7 @@ use proto::pb;
 use proto::pb::pipeline_command::Command;
 
 pub use self::batch::Batch;
+pub(crate) use self::bundle::lead_trip;
 pub use self::bundle::{
     BeginBundlePayment, CancelBundle, ConfirmBundle, ExtendBundle, HoldBundle, HoldSeason,
     ReleaseBundle,
@@ -38,6 +40,7 @@ pub use self::change::{
 };
 pub use self::class::*;
 pub use self::enquiry::Enquiry;
+pub use self::exchange::{Exchange, ReplacedBooking};
 pub use self::hold::{Hold, HoldBest, HoldQuantity};
 pub use self::manage::*;
 pub use self::options::HoldWith;

@@ -23,6 +23,8 @@ pub struct Call {
     pub(super) maybe_done: bool,
     /// The attempt timeout of a call that gets no early attempt.
     pub(super) slow_timeout: Option<Duration>,
+    /// The total time of a call that does not use the one in the options.
+    pub(super) deadline: Option<Duration>,
     pub(super) is_for_any_replica: bool,
 }
 
@@ -47,6 +49,7 @@ impl Call {
             marks_all: false,
             maybe_done: false,
             slow_timeout: None,
+            deadline: None,
             is_for_any_replica: false,
         }
     }
@@ -66,6 +69,11 @@ impl Call {
     /// Makes attempts overdue only after `timeout`.
     pub(crate) fn slow(self, timeout: Duration) -> Self {
         Self { slow_timeout: Some(timeout), ..self }
+    }
+
+    /// Allows `deadline` for the call, including retries.
+    pub(crate) fn with_deadline(self, deadline: Duration) -> Self {
+        Self { deadline: Some(deadline), ..self }
     }
 
     /// Lets the attempts go to any node.

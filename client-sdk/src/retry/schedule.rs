@@ -87,7 +87,11 @@ impl<'s, N: Member> Schedule<'s, N> {
     }
 
     pub(super) fn deadline(&self) -> Instant {
-        self.call.started + self.shared.options.deadline
+        self.call.started + self.allowed_time()
+    }
+
+    fn allowed_time(&self) -> Duration {
+        self.call.deadline.unwrap_or(self.shared.options.deadline)
     }
 
     fn attempt_timeout(&self) -> Duration {
@@ -148,7 +152,7 @@ impl<'s, N: Member> Schedule<'s, N> {
         if self.call.class == Class::Once {
             // No other attempt follows. A silent connection must still be noticed before the
             // deadline, so that the next call gets a new one.
-            return self.attempt_timeout().min(self.shared.options.deadline / 2);
+            return self.attempt_timeout().min(self.allowed_time() / 2);
         }
         self.call.slow_timeout.unwrap_or_else(|| {
             let doubled = self.shared.latency.hedge_delay().saturating_mul(1 << self.sent.min(16));

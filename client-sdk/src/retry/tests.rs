@@ -185,3 +185,13 @@ async fn each_address_of_another_cluster_gets_one_call_and_the_error_names_both_
     let sentence = "cluster is `own`, but n1 answered: this node belongs to cluster `other`";
     assert!(message.contains(sentence), "{message}");
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_call_with_its_own_deadline_outlasts_that_of_the_client() {
+    let call = || Call::to(Method::Rebook, SHARD).with_deadline(Duration::from_secs(60));
+    let trace = run(&client(), call(), &[(20_000, Ok(()))]).await;
+    assert_eq!((trace.code(), trace.ended_ms), (None, 20_000));
+
+    let trace = run(&client(), call(), &[SILENT]).await;
+    assert_eq!((trace.code(), trace.ended_ms), (Some(Code::UnknownOutcome), 60_000));
+}

@@ -379,6 +379,7 @@ inventory! {
     get_hold GetHoldRequest GetHoldResponse;
     explain_seat ExplainSeatRequest ExplainSeatResponse;
     map_names MapNamesRequest MapNamesResponse;
+    list_departures ListDeparturesRequest ListDeparturesResponse;
 }
 
 #[tonic::async_trait]
