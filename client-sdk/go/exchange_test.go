@@ -42,7 +42,10 @@ func anExchangeChecksTheBookingThatWasRead(t *testing.T, c *seatgrid.Client, tri
 	check(t, err)
 	_, err = c.Swap(ctx, &pb.SwapRequest{TripId: trip, HoldId: exchange.BundleId, Give: []string{"B"}, Take: []string{"A"}})
 	check(t, err)
-	expectRefusal(exchangeFor(trip, "B", seatgrid.Replacing(booked.Bundle.Parts[0])), pb.Code_CODE_HOLD_FENCED)
+	beforeSwap := seatgrid.Replacing(booked.Bundle.Parts[0])
+	// A node checks the revision before the fence.
+	beforeSwap.IfRevision = 0
+	expectRefusal(exchangeFor(trip, "B", beforeSwap), pb.Code_CODE_HOLD_FENCED)
 	// The replay says that the changed booking stands.
 	expectRefusal(exchange, pb.Code_CODE_HOLD_CONFIRMED)
 }
