@@ -104,7 +104,7 @@ SUITES = [
         directory="conformance",
         languages=("python", "typescript"),
         tests="conformance/scenarios/test_*.py",
-        programs=("conformance/driver.py", "typescript/conformance/*", "*/examples/*"),
+        programs=("conformance/driver*.py", "typescript/conformance/*", "*/examples/*"),
         command=conformance,
     ),
 ]

@@ -8,29 +8,31 @@ import sys
 import traceback
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import asdict
 from datetime import UTC, datetime
 from itertools import zip_longest
 from typing import Any
 from uuid import UUID
 
 import seatgrid
+from driver_results import (
+    Json,
+    batch_json,
+    departure_json,
+    error_json,
+    exchange_json,
+    held_json,
+    layout_json,
+    names_json,
+    plan_json,
+    product_json,
+    rebooked_json,
+    result_json,
+    ride_json,
+)
 from seatgrid import commands
-
-Json = dict[str, Any]
 
 IS_SYNC = sys.argv[1:] == ["sync"]
 ENTER, EXIT = ("__enter__", "__exit__") if IS_SYNC else ("__aenter__", "__aexit__")
-KINDS = {
-    seatgrid.RefusedError: "refused",
-    seatgrid.InvalidRequestError: "invalid",
-    seatgrid.LayoutError: "invalid",
-    seatgrid.OverloadedError: "overloaded",
-    seatgrid.UnavailableError: "unavailable",
-    seatgrid.UnknownOutcomeError: "unknown",
-    seatgrid.InternalError: "internal",
-    seatgrid.CursorExpiredError: "cursor_expired",
-}
 #: Request fields that are keyword arguments of the same name.
 KEYWORDS = (
     *("seats", "quantity", "zone", "adjacent", "buyer", "legs", "from_stop", "to_stop", "ttl_ms"),
@@ -67,47 +69,6 @@ def if_names(request: Json) -> Json:
     return {"if_names": int(request["if_names"], 16)} if "if_names" in request else {}
 
 
-def names_json(read: seatgrid.Trip | seatgrid.SeasonAvailability | seatgrid.NameMapping) -> Json:
-    return {"names_id": f"{read.names_id:016x}"}
-
-
-def unix_ms(time: datetime) -> int:
-    return round(time.timestamp() * 1000)
-
-
-def held_json(held: seatgrid.Held) -> Json:
-    details = {"expires_at_ms": unix_ms(held.expires_at)} | product_json(held)
-    return {"hold_id": str(held.id), "fence": held.fence, "seats": held.seats} | details
-
-
-def product_json(hold: seatgrid.Held | seatgrid.HoldInfo) -> Json:
-    return {"fare_class": hold.fare_class, "segments": list(map(segment_json, hold.segments))}
-
-
-def segment_json(it: seatgrid.Segment) -> Json:
-    standing = {"zone": it.zone, "quantity": it.quantity} if it.quantity else {}
-    return {"seats": it.seats, "legs": it.legs} | standing
-
-
-def ride_json(ride: seatgrid.Ride | None) -> Json | None:
-    if ride is None:
-        return None
-    groups = [(it.zone, it.quantity) for it in ride.groups]
-    missing = [(it.legs, it.quantity) for it in ride.missing]
-    return asdict(ride) | {"groups": groups, "missing": missing}
-
-
-def plan_json(plan: seatgrid.UpdatePlan) -> Json:
-    moves = [
-        {"hold_id": str(it.hold.id), "is_kept": it.is_kept, "ends_if_forced": it.ends_if_forced}
-        | {"new_ride": ride_json(it.new_ride)}
-        | {"new_segments": list(map(segment_json, it.new_segments))}
-        for it in plan.moves
-    ]
-    counts = ("displaced", "seated", "ends_if_forced", "only_shortened")
-    return {name: getattr(plan, name) for name in counts} | {"moves": moves}
-
-
 def layout(request: Json) -> seatgrid.Layout:
     if "layout_file" in request:
         return seatgrid.Layout.read(request["layout_file"])
@@ -117,12 +78,6 @@ def layout(request: Json) -> seatgrid.Layout:
     units = {seat: n for n, unit in enumerate(request.get("units", ()), 1) for seat in unit}
     rows = ([seatgrid.Place(it, unit=units.get(it, 0)) for it in row] for row in request["rows"])
     return seatgrid.Layout([seatgrid.Row(row) for row in rows], zones)
-
-
-def layout_json(read: seatgrid.Layout) -> Json:
-    rows = [[it.name for it in row.places if isinstance(it, seatgrid.Place)] for row in read.rows]
-    zones = [zone.name for zone in read.zones]
-    return {"name": read.name, "zones": zones, "rows": rows, "warnings": read.warnings}
 
 
 def stop_patch(patch: Json) -> seatgrid.StopPatch:
@@ -166,10 +121,37 @@ def bundle_arguments(request: Json) -> tuple[list[object], Json]:
     return [bundle], pick(request, "ttl_ms", "command_id")
 
 
+def exchange_arguments(request: Json) -> tuple[list[object], Json]:
+    """Like `arguments`, for both forms of an exchange."""
+    parts = [commands.hold(trip, request["seats"]) for trip in request["trips"]]
+    replaces = [
+        seatgrid.ReplacedBooking(
+            seatgrid.HoldRef(it["trip"], it["hold_id"]),
+            **pick(it, "seats", "quantity", "fence", "if_revision"),
+        )
+        for it in request["replaces"]
+    ]
+    return [parts, replaces], pick(request, "bundle_id", "take_blocked", "final_refusal")
+
+
+def batch_commands(request: Json) -> list[seatgrid.Command[Any]]:
+    trip = request["trip"]
+    holds = [commands.hold(trip, seats) for seats in request.get("holds", ())]
+    return holds + [
+        commands.swap(seatgrid.HoldRef(trip, it["hold_id"]), it["give"], it["take"])
+        for it in request.get("swaps", ())
+    ]
+
+
 def arguments(request: Json) -> tuple[list[object], Json]:
     """The positional and keyword arguments of a command's method."""
     if {"bundle", "season"} & set(request["op"].split("_")):
         return bundle_arguments(request)
+    if request["op"] in ("hold_exchange", "exchange"):
+        return exchange_arguments(request)
+    if request["op"] == "rebook":
+        options = pick(request, "hold_ids", "dry_run") | {"all_bookings": request.get("all", False)}
+        return [request["trip"], request.get("to_trips", ())], options
     if request["op"] == "delete_group":
         return [request["group"]], {}
     op, trip, fields = request["op"], request["trip"], pick(request, *KEYWORDS) | if_names(request)
@@ -193,63 +175,10 @@ def arguments(request: Json) -> tuple[list[object], Json]:
             trip,
             [commands.set_class(trip, name, limit=1) for name in request["names"]],
         ],
-        "batch": lambda: [[commands.hold(trip, seats) for seats in request["holds"]]],
+        "batch": lambda: [batch_commands(request)],
         "reset_group": lambda: [request["group"], request["shard"], request["start"]],
     }
     return positional[op]() if op in positional else [trip], fields
-
-
-def result_json(result: object) -> Json:
-    match result:
-        case seatgrid.Held():
-            return held_json(result) | {"position": result.position}
-        case seatgrid.Bundle(bundle_id=key, state=state, parts=parts, expires_at=time):
-            times = {"expires_at_ms": unix_ms(time) if time else 0}
-            seats = {part.trip: part.seats for part in parts}
-            return {"bundle_id": str(key), "state": state.name, "parts": seats} | times
-        case seatgrid.Extended(expires_at=time):
-            return {"expires_at_ms": unix_ms(time)}
-        case seatgrid.PaymentBegun(pinned_until=time):
-            return {"pinned_until_ms": unix_ms(time)}
-        case seatgrid.Confirmed(fence=fence, position=position, places=it):
-            places = it and {"places": {"seats": it.seats, "legs": it.legs, "moved": it.moved}}
-            ride = ride_json(it and it.sold_ride)
-            return {"fence": fence, "position": position, "ride": ride} | (places or {})
-        case seatgrid.Receipt(block_id=block_id):
-            counts = ("moved", "ended", "shortened", "rides_over", "displaced", "seated")
-            block = {"block_id": str(block_id or "")}
-            return {name: getattr(result, name) for name in counts} | block
-        case seatgrid.Opened(places=places, legs=legs):
-            return {"places": places, "legs": legs}
-        case seatgrid.Blocked(block_id=block_id):
-            return {"block_id": str(block_id)}
-        case seatgrid.Batched(results=results):
-            return {"fences": [held.fence for held in results]}
-    names = ("fence", "left", "queue_position", "offset")
-    return {name: getattr(result, name) for name in names if hasattr(result, name)}
-
-
-def batch_json(batch: seatgrid.FeedBatch | seatgrid.Delivery) -> Json:
-    changes = [
-        {"offset": it.offset, "trip": it.trip, "seats": it.seats}
-        | {"kind": it.change.kind.name, "version": it.change.version}
-        | {"ride": ride_json(it.change.sold_ride)}
-        for it in batch.changes
-    ]
-    return {"shard": batch.shard, "changes": changes}
-
-
-def error_json(error: seatgrid.SeatgridError) -> Json:
-    details = ("field", "replayed", "alternatives", "requested", "available", "superseded")
-    details += ("next_class", "trip", "is_final", "path")
-    return {
-        "kind": KINDS[type(error)],
-        "code": error.code.name,
-        "message": str(error),
-        "blocking": [it.seat for it in getattr(error, "blocking", ())],
-        "line": getattr(error, "line", None) or 0,
-        "column": getattr(error, "column", None) or 0,
-    } | {name: getattr(error, name) for name in details if hasattr(error, name)}
 
 
 def close_inside(client: seatgrid.Client, guard: seatgrid.HoldGuard) -> None:
@@ -300,7 +229,8 @@ class Driver:
             return {"loaded": True, "fence": result.fence, "existed": result.existed}
         args, kwargs = arguments(request)
         result = await call(getattr(client, request["op"]), *args, **kwargs)
-        return plan_json(result) if request["op"] == "preview_update" else result_json(result)
+        special = {"preview_update": plan_json, "rebook": rebooked_json}
+        return special.get(request["op"], result_json)(result)
 
     async def connect(self, request: Json) -> Json:
         times = pick(request, "deadline_ms", "attempt_timeout_ms", "close_timeout_ms")
@@ -341,6 +271,7 @@ class Driver:
                 names = ("seats", "buyer", "reference", "fence", "booked_to_stop", "former_places")
                 fields = {name: getattr(hold, name) for name in names}
                 fields |= {"ride": ride_json(hold.sold_ride), "revision": hold.revision}
+                fields["exchange"] = exchange_json(hold.exchange)
                 return {"state": hold.state.name} | fields | product_json(hold)
             case "get_bundle":
                 bundle = await call(client.get_bundle, request["trip"], request["bundle_id"])
@@ -355,6 +286,13 @@ class Driver:
             case "list_seasons":
                 seasons = await collect(client.list_seasons(request["prefix"]))
                 return {"seasons": [it.name for it in seasons]}
+            case "list_departures":
+                times = pick(request, "after_ms", "before_ms")
+                found = client.list_departures(
+                    **pick(request, "from_stop", "to_stop", "prefix"),
+                    **{name: datetime.fromtimestamp(time, UTC) for name, time in times.items()},
+                )
+                return {"departures": list(map(departure_json, await collect(found)))}
             case "list_trips":
                 return {
                     "trips": [it.id for it in await collect(client.list_trips(request["prefix"]))]

@@ -19,6 +19,9 @@ from harness.waiting import until
 PROTOS = Path(__file__).resolve().parents[3] / "proto" / "proto"
 NO_FORWARD = ("seatgrid-no-forward", "1")
 FAULTS_TOKEN = "conformance-faults-token"
+HOUR_MS = 3_600_000
+#: The start of the year 2100, so that no train has left.
+TRAVEL_DAY_MS = 4_102_444_800_000
 RETRYABLE = {"NOT_LEADER", "UNAVAILABLE", "UNKNOWN_OUTCOME", "OVERLOADED", "DEADLINE_EXCEEDED"}
 
 
@@ -131,15 +134,31 @@ class Observer:
 
         return until(attempt)
 
-    def open_trip(self, trip, rows=12):
+    def open_trip(self, trip, rows=12, **fields):
         rows = [{"places": [{"seat": f"{n}{c}"} for c in "ABCD"]} for n in range(1, rows + 1)]
         zones = [{"name": "Standard"}, {"name": "Standing", "general_admission_capacity": 500}]
-        self.call("Inventory/OpenTrip", trip_id=trip, layout={"zones": zones, "rows": rows})
+        self.call(
+            "Inventory/OpenTrip", trip_id=trip, layout={"zones": zones, "rows": rows}, **fields
+        )
         return trip
+
+    def open_train(self, trip, departure_ms):
+        """Has one row, and takes an hour between each two of Ash, Birch and Cedar."""
+        times = (departure_ms + n * HOUR_MS for n in range(3))
+        stops = [
+            {"name": stop, "arrival_ms": time, "departure_ms": time}
+            for stop, time in zip(("Ash", "Birch", "Cedar"), times, strict=True)
+        ]
+        return self.open_trip(trip, rows=1, title="Train", stops=stops)
 
     def hold(self, trip, *seats, hold_id=None):
         hold_id = hold_id or new_id()
         self.call("Inventory/Hold", trip_id=trip, hold_id=id_bytes(hold_id), seats=seats)
+        return hold_id
+
+    def book(self, trip, *seats, hold_id=None):
+        hold_id = self.hold(trip, *seats, hold_id=hold_id)
+        self.call("Inventory/Confirm", trip_id=trip, hold_id=id_bytes(hold_id))
         return hold_id
 
     def release(self, trip, hold_id):

@@ -16,6 +16,10 @@ REFERENCES: dict[str, Callable[[str], object]] = {
     "group": str,
     "season": str,
     "trips": lambda trip: [steps.other_trip(trip), trip],
+    "to_trips": lambda trip: [steps.other_trip(trip)],
+    "replaces": lambda trip: [
+        {"trip": steps.other_trip(trip), "hold_id": steps.id_of(trip, "replaced")}
+    ],
 }
 
 
@@ -36,6 +40,8 @@ class Case:
     refers_to: str = ""
     #: Fields that the result must have.
     result: dict[str, object] = field(default_factory=dict)
+    #: Whether the SDKs give it more time than a client's short deadline.
+    outlasts_deadline: bool = False
     observe: Callable[[Observer, str, int], Effect] = steps.trip_changes
 
     @property
@@ -112,6 +118,26 @@ CASES = {
         fields=ONE_SEAT,
         refers_to="trips bundle_id",
         result={"state": "HELD"},
+    ),
+    "Bundles/HoldExchange": Case(
+        "hold_exchange",
+        ["HELD"],
+        (*TWO_TRIPS, steps.book_other_trip),
+        refused=(*TWO_TRIPS, steps.book_other_trip, *UNTIL_THAWED),
+        undo=steps.release_bundle,
+        fields=ONE_SEAT,
+        refers_to="trips replaces bundle_id",
+        result={"state": "HELD"},
+    ),
+    "Bundles/Rebook": Case(
+        "rebook",
+        ["CANCELLED"],
+        (steps.open_train, steps.book, steps.open_later_train),
+        undo=steps.book,
+        fields={"all": True},
+        refers_to="to_trips",
+        result={"remaining": 0},
+        outlasts_deadline=True,
     ),
     "Bundles/ReleaseBundle": on_bundle(
         "release_bundle", ["RELEASED"], BUNDLED, result={"state": "RELEASED"}

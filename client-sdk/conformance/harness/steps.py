@@ -6,7 +6,7 @@ Ids are derived from the trip's name, so that a request can refer to what does n
 import uuid
 from collections.abc import Callable
 
-from harness.observer import Observer, id_bytes, new_id
+from harness.observer import HOUR_MS, TRAVEL_DAY_MS, Observer, id_bytes, new_id
 from harness.waiting import until
 
 Step = Callable[[Observer, str], object]
@@ -57,6 +57,22 @@ def open_trip(observer, trip):
 
 def open_other_trip(observer, trip):
     open_trip(observer, other_trip(trip))
+
+
+def open_train(observer, trip):
+    observer.open_train(trip, TRAVEL_DAY_MS)
+
+
+def open_later_train(observer, trip):
+    observer.open_train(other_trip(trip), TRAVEL_DAY_MS + HOUR_MS)
+
+
+def book(observer, trip):
+    observer.book(trip, "1A")
+
+
+def book_other_trip(observer, trip):
+    observer.book(other_trip(trip), "1B", hold_id=id_of(trip, "replaced"))
 
 
 def hold(observer, trip):

@@ -17,6 +17,11 @@ from harness.waiting import until
 SETTINGS = {"lost": {}, "open": {"deadline_ms": 1_500, "attempt_timeout_ms": 200}}
 
 
+def rpcs_for(attempt):
+    """An open attempt would keep a call that ignores the short deadline waiting for a minute."""
+    return [rpc for rpc in rpcs.changing() if attempt == "lost" or not CASES[rpc].outlasts_deadline]
+
+
 def call_with_delay(trial, delayed, attempt):
     call = trial.start()
     if attempt == "lost":
@@ -40,7 +45,7 @@ def test_every_rpc_that_was_refused_never_runs(connect, observer, proxies, attem
             if attempt == "lost":
                 assert outcome.kind == "unknown" or outcome.is_final, outcome
 
-    check_each(check, [rpc for rpc in rpcs.changing() if CASES[rpc].refusing_steps])
+    check_each(check, [rpc for rpc in rpcs_for(attempt) if CASES[rpc].refusing_steps])
 
 
 @pytest.mark.parametrize("attempt", SETTINGS)
@@ -66,7 +71,7 @@ def test_every_rpc_that_was_accepted_runs_once(connect, observer, proxies, attem
             elif attempt == "lost":
                 assert not outcome.failed, outcome
 
-    check_each(check, rpcs.changing())
+    check_each(check, rpcs_for(attempt))
 
 
 @pytest.mark.parametrize("op", ["cancel", "confirm", "release"])

@@ -11,6 +11,7 @@ from harness.trial import Trial
 #: The RPCs that create a hold or a bundle with an id of the caller's choice.
 CREATING = [
     "Bundles/HoldBundle",
+    "Bundles/HoldExchange",
     "Inventory/Hold",
     "Inventory/HoldBest",
     "Inventory/HoldQuantity",

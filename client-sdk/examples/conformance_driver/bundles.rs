@@ -9,6 +9,7 @@ use seatgrid_client_sdk::{
 };
 use serde_json::{Value, json};
 
+use crate::exchanges::links_json;
 use crate::protocol::{Request, Result, names_json, with_id};
 
 pub(crate) async fn bundle(client: &Client, request: &Request) -> Result<Value> {
@@ -77,11 +78,12 @@ pub(crate) async fn season(client: &Client, request: &Request) -> Result<Value> 
     })
 }
 
-fn bundle_json(bundle: &pb::Bundle) -> Result<Value> {
+pub(crate) fn bundle_json(bundle: &pb::Bundle) -> Result<Value> {
     Ok(json!({
         "bundle_id": HoldId::from_slice(&bundle.bundle_id)?.to_string(),
         "state": bundle.state().as_str_name().trim_start_matches("HOLD_STATE_"),
         "expires_at_ms": bundle.expires_at_ms,
         "parts": BTreeMap::from_iter(bundle.parts.iter().map(|part| (&part.trip_id, &part.seats))),
+        "replaces": links_json(&bundle.replaces),
     }))
 }

@@ -11,6 +11,7 @@ use seatgrid_client_sdk::{
 };
 use serde_json::{Value, json};
 
+use crate::exchanges::exchange_json;
 use crate::protocol::{
     Request, Result, held_json, legs_json, names_json, position_json, segments_json, with_id,
 };
@@ -188,6 +189,7 @@ pub(crate) async fn query(client: &Client, request: &Request) -> Result<Value> {
                 "former_places": hold.former_places,
                 "ride": ride_json(hold.ride.as_deref()),
                 "revision": hold.revision,
+                "exchange": exchange_json(hold.exchange.as_deref()),
             })
         }
         "map_names" => {

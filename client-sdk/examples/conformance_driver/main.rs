@@ -2,6 +2,7 @@
 
 mod bundles;
 mod calls;
+mod exchanges;
 mod layouts;
 mod manage;
 mod protocol;
@@ -104,6 +105,11 @@ impl Driver {
                 bundles::bundle(&self.client(request)?, request).await
             }
             (_, "season" | "seasons") => bundles::season(&self.client(request)?, request).await,
+            ("exchange", "") | ("hold", "exchange") => {
+                exchanges::exchange(&self.client(request)?, request).await
+            }
+            ("rebook", "") => exchanges::rebook(&self.client(request)?, request).await,
+            ("list", "departures") => exchanges::departures(&self.client(request)?, request).await,
             ("get" | "list" | "map" | "shard", _) => {
                 calls::query(&self.client(request)?, request).await
             }

@@ -4,8 +4,9 @@ use seatgrid_client_sdk::ids::{BuyerId, ShardId};
 use seatgrid_client_sdk::pb::pipeline_reply::Reply;
 use seatgrid_client_sdk::{
     Batch, Block, CancelTrip, Client, DeleteTrip, Hold, HoldBest, JoinWaitlist, LeaveWaitlist,
-    SaleAction, SetChannel, SetClass, SetClasses, SetSale, Transfer, Unblock, UpdateTrip, pb,
+    SaleAction, SetChannel, SetClass, SetClasses, SetSale, Swap, Transfer, Unblock, UpdateTrip, pb,
 };
+use serde::Deserialize;
 use serde_json::{Value, json};
 
 use crate::protocol::{Request, Result, with_id};
@@ -150,15 +151,26 @@ async fn receipt(client: &Client, request: &Request) -> Result<pb::Receipt> {
     })
 }
 
+#[derive(Deserialize)]
+pub(crate) struct BatchSwap {
+    hold_id: String,
+    give: Vec<String>,
+    take: Vec<String>,
+}
+
 async fn batch(client: &Client, request: &Request) -> Result<Value> {
     let trip = request.trip()?;
     let holds = request.holds.iter().map(|seats| Hold::seats(&trip, seats));
     let mut batch = holds.fold(Batch::new(&trip), Batch::hold);
+    for swap in &request.swaps {
+        batch = batch.swap(Swap::new(&trip, swap.hold_id.parse()?, &swap.give, &swap.take));
+    }
     if let Some(id) = request.command_id()? {
         batch = batch.derive_ids(id);
     }
     let fences = client.batch(batch).await?.replies.into_iter().map(|reply| match reply {
         Reply::Held(held) => Some(held.fence),
+        Reply::Swapped(swapped) => Some(swapped.fence),
         _ => None,
     });
     Ok(json!({ "fences": Vec::from_iter(fences) }))

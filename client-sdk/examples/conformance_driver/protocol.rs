@@ -8,6 +8,8 @@ use seatgrid_client_sdk::{Error, Held, Position, code, new_hold_id, pb};
 use serde::{Deserialize, Deserializer};
 use serde_json::{Value, json};
 
+use crate::exchanges::Replaced;
+use crate::manage::BatchSwap;
 use crate::rides::{NewBlock, StopPatch};
 
 pub(crate) type Result<T> = std::result::Result<T, OperationError>;
@@ -91,7 +93,17 @@ pub(crate) struct Request {
     pub(crate) other_zones: Vec<(String, String)>,
     pub(crate) if_revision: u64,
 
+    pub(crate) replaces: Vec<Replaced>,
+    pub(crate) take_blocked: bool,
+    pub(crate) to_trips: Vec<String>,
+    pub(crate) all: bool,
+    pub(crate) hold_ids: Vec<String>,
+    pub(crate) dry_run: bool,
+    pub(crate) after_ms: u64,
+    pub(crate) before_ms: u64,
+
     pub(crate) holds: Vec<Vec<String>>,
+    pub(crate) swaps: Vec<BatchSwap>,
     pub(crate) block_id: String,
     pub(crate) action: String,
     pub(crate) channel: String,

@@ -7,6 +7,7 @@ use seatgrid_client_sdk::ids::ShardId;
 use seatgrid_client_sdk::{Event, FeedBatch, FeedStart, GroupOptions, pb};
 use serde_json::{Value, json};
 
+use crate::exchanges::exchange_json;
 use crate::protocol::{Request, Result, held_json, names_json};
 use crate::rides::ride_json;
 use crate::{Driver, calls};
@@ -149,6 +150,7 @@ fn batch_json(batch: &FeedBatch) -> Value {
             "version": it.change.as_ref().map(|change| change.version),
             "seats": it.seat_names,
             "ride": ride_json(it.change.as_ref().and_then(|change| change.ride.as_deref())),
+            "exchange": exchange_json(it.exchange.as_deref()),
         })
     });
     json!({ "shard": batch.shard.get(), "changes": Vec::from_iter(changes) })
