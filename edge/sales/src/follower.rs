@@ -22,6 +22,7 @@ use crate::catalog::sync::{self, FollowShow};
 use crate::catalog::{definitions, shows};
 use crate::orders::bookings;
 use crate::orders::jobs::FollowBooking;
+use crate::orders::successors::Link;
 
 /// Lets the changes of a busy shard accumulate between reads.
 const READ_INTERVAL: Duration = Duration::from_millis(100);
@@ -178,7 +179,9 @@ async fn follow_booking(app: &App, record: &pb::FeedChange) -> Result<()> {
     if change.kind() == ChangeKind::Archived && has_run {
         return Ok(());
     }
-    FollowBooking { booking: row.id, ended_at_ms }.job(&row.tenant_id).submit(&app.store).await
+    let replaced_by = Link::new(record.exchange.as_deref());
+    let job = FollowBooking { booking: row.id, ended_at_ms, replaced_by };
+    job.job(&row.tenant_id).submit(&app.store).await
 }
 
 /// An opened trip has no show yet, or one that the deletion of its predecessor has ended.

@@ -12,6 +12,8 @@ use client_sdk::ids::{CommandId, HoldId};
 pub const MAX_BOOKINGS: usize = 64;
 /// The most attempts to change one reservation.
 pub(crate) const MAX_AMENDMENTS: usize = 64;
+/// The most attempts to hold the places of an exchange with one idempotency key.
+const MAX_EXCHANGE_ATTEMPTS: usize = 4;
 
 /// Stores and serialises an id by its text.
 macro_rules! as_text {
@@ -89,6 +91,11 @@ impl OrderId {
         ["amended hold", "second amended hold"].map(|part| self.derive(part, attempt).into())
     }
 
+    /// The id of the second attempt of the exchange whose booking has this id.
+    pub(crate) fn renewed_exchange(self) -> HoldId {
+        self.derive("renewed exchange", 0).into()
+    }
+
     pub fn payment(self, attempt: u32) -> PaymentId {
         PaymentId(self.derive("payment", attempt))
     }
@@ -129,6 +136,13 @@ impl HoldIds {
             Self::First(order) => order.0,
             Self::Second(order) => order.derive("second bundle", 0).into(),
         }
+    }
+
+    /// The ids that an exchange tries in turn, because the cluster keeps its refusal of each.
+    pub(crate) fn exchanges(self) -> impl Iterator<Item = HoldId> {
+        let first = self.bundle();
+        let later = move |attempt| OrderId(first).derive("exchange", attempt).into();
+        [first].into_iter().chain((1..MAX_EXCHANGE_ATTEMPTS).map(later))
     }
 
     /// The id of a hold that is no part of a bundle.

@@ -19,13 +19,14 @@ async function soldTrip(t) {
   await owner.submit("Create organisation", { "Organisation name": t.name.slice(0, 18) });
   await owner.page.getByRole("navigation", { name: "Console" }).waitFor();
   const stops = ["Ash", "Birch", "Cedar"].map((name, index) => ({ name, minutes: 60 * index }));
-  const trip = await api("/catalog/trips", {
+  const timetable = {
     route_id: (await api("/operator/routes", { name: "Valley line", stops })).id,
     bus_id: (await api("/operator/buses", { plate: "B-SG 1", layout: COACH })).id,
     date: DAY,
-    departure: "08:00",
     prices: PRICES,
-  });
+  };
+  const addTrip = (departure) => api("/catalog/trips", { ...timetable, departure });
+  const trip = await addTrip("08:00");
   const policy = { refundable: false, exchangeable: false };
   await shop.request("PUT", "/operator/refund-policy", policy, session.access_token);
   const account = await shop.register();
@@ -40,7 +41,7 @@ async function soldTrip(t) {
     await eventually("the booking", async () => isReady(await call(`/bookings/${id}`)));
     return visit(t, `/bookings/${id}`, { session: account });
   };
-  return { owner, api, trip, openBooking, readPayment: () => call(payment) };
+  return { owner, api, trip, addTrip, openBooking, readPayment: () => call(payment) };
 }
 
 async function blockSoldSeat(owner, seat) {
@@ -141,4 +142,55 @@ test("a swap asks about blocks, and the displaced buyer takes a full refund", as
   await buyer.assertSees("we refund €70.00.");
   await buyer.press("Yes, cancel and refund");
   await eventually("the refund", async () => (await readPayment()).status === "refunded");
+});
+
+test("staff cancel a trip and rebook its passengers, who can still take a refund", async (t) => {
+  const { owner, addTrip, openBooking, readPayment } = await soldTrip(t);
+  await addTrip("11:00");
+  await owner.press("Cancel trip");
+  await owner.page.getByLabel("Keep the bookings instead").check();
+  await owner.press("Yes, cancel trip");
+  await owner.assertSees("2 passengers with a valid ticket and no seat.");
+  await owner.audit("trip-to-rebook");
+  await owner.press("Rebook passengers");
+  await owner.assertSees("1 booking: 1 rebooked, 0 left without a seat.");
+  await owner.assertSees("Arrives 180 min later");
+  await owner.audit("rebook-plan");
+  await owner.press("Rebook and notify");
+  await owner.page.getByRole("heading", { name: "Without a seat" }).waitFor({ state: "detached" });
+
+  const buyer = await openBooking((it) => it.status === "cancelled");
+  await buyer.assertSees("Rebooked at no charge. Full refund until you board.");
+  await buyer.audit("booking-rebooked");
+  await buyer.press("Cancel and refund");
+  await buyer.assertSees("we refund €70.00.");
+  await buyer.press("Yes, cancel and refund");
+  await eventually("the refund", async () => (await readPayment()).status === "refunded");
+});
+
+test("staff move a ticket to a blocked seat, and shorten its ride on that seat", async (t) => {
+  const { owner, api, trip } = await soldTrip(t);
+  await api(`/operator/seat-maps/${trip.id}/blocks`, { seats: ["1B"], reason: "Crew" });
+  const sale = { places: { show_id: trip.id, seats: ["1A"] }, method: "cash" };
+  const { booking } = await api("/operator/counter/sales", sale);
+  await owner.page.goto(`/#/console/orders/${booking.id}`);
+  await owner.press("Change seat");
+  await owner.page.getByLabel("Or a seat that is not on sale").selectOption("1B");
+  await owner.audit("seat-withheld");
+  await owner.press("Move to this seat");
+  await owner.page.getByRole("group", { name: /1B$/ }).waitFor();
+
+  await owner.press("Exchange tickets");
+  await owner.page.getByLabel("Override the policy").check();
+  await owner.page.getByLabel("New departure").selectOption(trip.id);
+  await owner.page.getByLabel("To", { exact: true }).selectOption("Birch");
+  await owner.page.getByLabel("Type of Seat 1B").selectOption("Child");
+  await owner.page.getByLabel("Keep the present seats").check();
+  await owner.audit("exchange-ride");
+  await owner.press("Review exchange");
+  await owner.press("Confirm exchange");
+  await owner.page.getByText("Exchange to complete").waitFor({ state: "detached" });
+  const { passengers } = await api(`/operator/boarding/${trip.id}`);
+  const moved = passengers.find((it) => it.seat === "1B");
+  assert.deepEqual([moved.to_stop, moved.passenger], [1, "child"]);
 });

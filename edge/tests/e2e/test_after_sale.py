@@ -1,7 +1,9 @@
 """Returns, seat changes and exchanges across crashes and a restore, against the Stripe emulator."""
 
+import json
 from collections.abc import Callable, Iterator
 from pathlib import Path
+from urllib.parse import quote
 
 import pytest
 
@@ -88,6 +90,56 @@ def test_an_exchange_that_crashes_at_every_step_happens_once(shop: Shop) -> None
     sale.assert_left(["1A", "1C"], 0)
     assert shop.inventory(later).taken() == {"5A": "sold"}
     assert (shop.stripe.intent(surcharge)["amount"], shop.stripe.refunds(surcharge)) == (500, [])
+
+
+def test_locked_tickets_are_neither_admitted_nor_returned(shop: Shop) -> None:
+    sale, later, staff = Sale(shop), show_at(shop, FARE), shop.shared_org.owner
+    codes = [it["code"] for it in ok(sale.user.get(f"{sale.path}/tickets"))["tickets"]]
+    new = ok(sale.exchange(1, later), 201)
+    with stopped_at(shop, "exchange_locked"):
+        sale.confirm(new)
+    shop.db.query("UPDATE jobs SET run_at = ? WHERE kind = 'confirm_booking'", 2**50)
+    shop.edge.start()
+    refused(staff.post("operator/check-ins", code=codes[0]), 409, "CONFLICT")
+    refused(sale.give_back(1), 409, "CONFLICT")
+    refused(sale.user.post(f"exchanges/{new['id']}/cancel"), 409, "CONFLICT")
+    ok(staff.post("operator/check-ins", code=codes[1]))
+    shop.edge.kill()
+    shop.db.query("UPDATE jobs SET run_at = 0 WHERE kind = 'confirm_booking'")
+    recover(shop)
+    sale.assert_left(["1B", "1C"], 0)
+    assert shop.inventory(later).taken() == {"5A": "sold"}
+
+
+def test_an_exchange_that_is_renewed_survives_a_crash(shop: Shop) -> None:
+    sale, later = Sale(shop), show_at(shop, FARE)
+    new = ok(sale.exchange(1, later), 201)
+    ok(sale.move(3, "6A"))
+    with crash_at(shop, "exchange_renewed"):
+        sale.confirm(new)
+    sale.assert_left(["1B", "6A"], 0)
+    assert ok(sale.confirm(new))["seats"] == ["5A"]
+    assert shop.inventory(later).taken() == {"5A": "sold"}
+
+
+def test_an_exchange_of_an_earlier_release_is_completed(shop: Shop) -> None:
+    """Its new places are a plain hold, and its row lacks the newer fields."""
+    sale, later = Sale(shop), show_at(shop, FARE + 500)
+    new = ok(sale.exchange(2, later), 201)
+    shop.cluster.cli("bundle", "release", later["trip_id"], new["id"])
+    [row] = shop.db.query("SELECT user_id, exchange FROM bookings WHERE id = ?", new["id"])
+    path = f"trips/{quote(later['trip_id'], safe='')}/holds"
+    hold = ok(shop.gateway.post(path, seats=["5A"], buyer_id=row["user_id"]), 201)["hold_id"]
+    newer = {"is_on_board", "was_reviewed", "has_locked_tickets", "is_rebooking", "was_connected"}
+    fields = {name: it for name, it in json.loads(row["exchange"]).items() if name not in newer}
+    update = "UPDATE bookings SET hold_id = ?, exchange = ? WHERE id = ?"
+    shop.db.query(update, hold, json.dumps(fields), new["id"])
+    surcharge = sale.capture(new)
+    with crash_at(shop, "seats_confirmed"):
+        sale.confirm(new)
+    sale.assert_left(["1A", "1C"], 0)
+    assert shop.inventory(later).taken() == {"5A": "sold"}
+    assert (ok(sale.confirm(new))["status"], shop.stripe.refunds(surcharge)) == ("confirmed", [])
 
 
 def test_cash_for_an_exchange_is_recorded_once(shop: Shop) -> None:

@@ -106,7 +106,7 @@ pub(super) fn trips(items: &[Item]) -> Vec<TripId> {
     items.iter().map(|item| item.show.trip_id.clone()).collect()
 }
 
-fn part(command: Command) -> Result<Hold> {
+pub(super) fn part(command: Command) -> Result<Hold> {
     match command {
         Command::Hold(hold) => Ok(Hold::Seats(hold)),
         Command::HoldBest(hold) => Ok(Hold::Best(hold)),

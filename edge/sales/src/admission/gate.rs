@@ -71,7 +71,7 @@ impl Admitted<'_> {
     }
 
     /// Fails if the request exceeds a limit. The buyer stays locked until `tx` ends.
-    pub(super) async fn enforce(&self, tx: &mut Transaction) -> Result<()> {
+    pub(crate) async fn enforce(&self, tx: &mut Transaction) -> Result<()> {
         if !self.demands.is_empty() {
             BuyerLock::of(tx, self.user).await?.acquire(tx).await?;
         }

@@ -7,6 +7,7 @@
 pub mod adopt;
 pub(crate) mod amend;
 mod bundle;
+pub(crate) mod exchange;
 mod fingerprint;
 pub mod gate;
 pub mod incarnation;

@@ -263,23 +263,8 @@ async fn hold(
     let hold_id = ids.plain(position);
     item.skip_full_fare_classes(app, &mut quote).await;
     let trip = &item.show.trip_id;
-    let mut command = item.command(app, user, hold_id, &quote)?;
-    let mut outcome = app.cluster.call(trip, |it| it.execute_outcome(trip, &command)).await;
-    // The option is part of the hold's fingerprint. It is set only at the limit, or for a retry.
-    let is_at_limit =
-        |it: &Error| [Code::MAX_PER_USER_EXCEEDED, Code::IDEMPOTENCY_MISMATCH].contains(&it.code);
-    if item.replaces_in_show && outcome.as_ref().is_err_and(is_at_limit) {
-        let mut exempt = command.clone();
-        *HoldFlags::of(&mut exempt)?.override_buyer_limit = true;
-        match Box::pin(app.cluster.call(trip, |it| it.execute_outcome(trip, &exempt))).await {
-            // The id was not used with the option either, so the first refusal stands.
-            Err(error) if error.code == Code::IDEMPOTENCY_MISMATCH => {}
-            second => {
-                outcome = second;
-                command = exempt;
-            }
-        }
-    }
+    let command = item.command(app, user, hold_id, &quote)?;
+    let outcome = app.cluster.call(trip, |it| it.execute_outcome(trip, &command)).await;
     let reply = match outcome {
         Err(error) if error.code == Code::IDEMPOTENCY_MISMATCH => {
             Box::pin(earlier_grant(app, item, command.clone())).await?
@@ -299,32 +284,14 @@ async fn hold(
     Ok((Booking { hold_id, ..booking }, held.replayed))
 }
 
-/// The options in which a retry can differ from its first request.
-struct HoldFlags<'a> {
-    cheapest_class: &'a mut bool,
-    override_buyer_limit: &'a mut bool,
-}
-
-impl<'a> HoldFlags<'a> {
-    fn of(command: &'a mut Command) -> Result<Self> {
-        match command {
-            Command::Hold(pb::HoldRequest { cheapest_class, override_buyer_limit, .. })
-            | Command::HoldBest(pb::HoldBestRequest {
-                cheapest_class, override_buyer_limit, ..
-            })
-            | Command::HoldQuantity(pb::HoldQuantityRequest {
-                cheapest_class,
-                override_buyer_limit,
-                ..
-            }) => Ok(Self { cheapest_class, override_buyer_limit }),
-            _ => Err(Error::internal("the command is no hold")),
-        }
-    }
-}
-
 /// Repeats a request that was first sent before a class with a discount opened or closed.
 async fn earlier_grant(app: &App, item: &Item, mut command: Command) -> Result<Reply> {
-    let cheapest_class = HoldFlags::of(&mut command)?.cheapest_class;
+    let (Command::Hold(pb::HoldRequest { cheapest_class, .. })
+    | Command::HoldBest(pb::HoldBestRequest { cheapest_class, .. })
+    | Command::HoldQuantity(pb::HoldQuantityRequest { cheapest_class, .. })) = &mut command
+    else {
+        return Err(Error::internal("the command is no hold"));
+    };
     *cheapest_class = !*cheapest_class;
     let trip = &item.show.trip_id;
     match app.cluster.call(trip, |client| client.execute_outcome(trip, &command)).await {

@@ -7,6 +7,7 @@ use axum::http::request::Parts;
 use base::error::{Code, Error, Result};
 use base::http::header;
 use base::tenant;
+use base::time::Time;
 use identity::accounts::users::Role;
 use identity::audit::{self, Actor};
 use identity::auth::{Admin, Principal, SignedIn};
@@ -21,7 +22,7 @@ use crate::catalog::shows::Show;
 use crate::orders::bookings::{self, Booking};
 use crate::orders::locked::Locked;
 use crate::orders::terms::Conditions;
-use crate::orders::tickets::{self, Ticket};
+use crate::orders::tickets::{self, Ticket, TicketState};
 use crate::orders::{self, Order, kept_seats, sync};
 use crate::payments::records::PaymentMethod;
 
@@ -141,13 +142,23 @@ impl<'a> Agent<'a> {
     pub(super) fn conditions(
         self,
         app: &App,
+        order: &Order,
         booking: &Booking,
         overrides: bool,
     ) -> Result<Conditions> {
         if overrides {
             self.ensure_may_override()?;
         }
-        Ok(Conditions::new(&app.config, booking, overrides))
+        Ok(Conditions::new(&app.config, order, booking, overrides))
+    }
+
+    /// Whether the agent changes these tickets while their passengers may be travelling. Only staff
+    /// can, and only for other places on the same trip.
+    pub(super) fn serves_on_board(self, booking: &Booking, tickets: &[Ticket]) -> bool {
+        let now = Time::now();
+        let is_checked_in = tickets.iter().any(|ticket| ticket.state == TicketState::Used);
+        let has_begun = is_checked_in || booking.ride.has_started(now);
+        !self.is_buyer() && has_begun && !booking.ride.is_over(now)
     }
 
     /// Staff are exempt from the rules of the sale, as when they sell.

@@ -16,15 +16,22 @@ const MAX_LISTED: usize = 50;
 /// Shows that name both stops. About half of them run in the other direction.
 const MAX_READ: u32 = 400;
 
-/// The booking's stops on `new`. It must be a show of the same event, or a trip between the same
-/// stops, with the same seller and currency.
-pub(super) fn stops(booking: &Booking, old: &Show, new: &Show) -> Result<(u16, u16)> {
-    let refuse = |reason: &str| Error::invalid("show_id", reason.to_owned());
+fn refuse(reason: &str) -> Error {
+    Error::invalid("show_id", reason)
+}
+
+/// `new` must be a show of the same event, or a trip, with the same seller and currency.
+pub(super) fn check_show(booking: &Booking, old: &Show, new: &Show) -> Result<()> {
     if new.tenant_id != booking.tenant_id || new.terms.currency != booking.currency {
         return Err(refuse("must have the same seller and currency"));
     } else if new.event_id != old.event_id {
         return Err(refuse("must belong to the same event"));
     }
+    Ok(())
+}
+
+/// The booking's stops on `new`.
+pub(super) fn stops(booking: &Booking, new: &Show) -> Result<(u16, u16)> {
     let visits = |name: &str| {
         let stops = new.terms.stops.iter().zip(0_u16..);
         Vec::from_iter(stops.filter(|(stop, _)| stop.name == name).map(|(_, index)| index))
@@ -82,7 +89,8 @@ pub(super) async fn list<'a>(
         sql!(select, booking.tenant_id, after, old.event_id, origin, destination, MAX_READ);
     let mut found = Vec::new();
     for show in select.all::<Show>(&app.store.reader).await? {
-        let Ok((from_stop, to_stop)) = stops(&booking, &old, &show) else { continue };
+        let ride = check_show(&booking, &old, &show).and_then(|()| stops(&booking, &show));
+        let Ok((from_stop, to_stop)) = ride else { continue };
         let Ride { title, starts_at, origin, .. } =
             Ride::new(&show, from_stop, to_stop, &app.config);
         if starts_at >= Some(after) {

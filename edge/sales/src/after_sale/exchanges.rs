@@ -1,7 +1,7 @@
 //! Starting an exchange, and settling it at the counter.
 //!
-//! The new places are first an ordinary reservation of the buyer, which then joins the order. After
-//! a crash in between, a retry with the same key continues; otherwise the reservation expires.
+//! The cluster holds the new places, and their booking then joins the order. After a crash in
+//! between, a retry with the same key continues; otherwise the hold expires.
 
 use axum::response::{IntoResponse as _, Response};
 use base::error::{Code, Error, Result};
@@ -12,6 +12,7 @@ use base::{crash, ids};
 use client_sdk::ids::HoldId;
 use client_sdk::{new_command_id, pb};
 use gateway::inventory::cache::{Audience, Detail, ReadQuery};
+use metrics::counter;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use utoipa::ToSchema;
@@ -19,19 +20,20 @@ use utoipa::ToSchema;
 use super::agent::Agent;
 use super::alternatives;
 use super::options::needs_wheelchair;
-use crate::admission::gate;
+use crate::admission::exchange::{self, Replacement};
+use crate::admission::gate::{self, Admitted};
 use crate::admission::items::{Item, ReserveRequest};
-use crate::admission::reserve;
 use crate::app::App;
 use crate::catalog::names::{self, NamesId};
-use crate::ids::OrderId;
-use crate::orders::bookings::{self, Booking, BookingStatus};
+use crate::catalog::shows::Show;
+use crate::orders::bookings::{self, Booking};
 use crate::orders::locked::Locked;
+use crate::orders::terms::Conditions;
 use crate::orders::tickets::{self, Ticket};
-use crate::orders::{BookingView, Order, Purchase, cancellation, deadlines, direct, places, saga};
+use crate::orders::{BookingView, Order, Purchase, deadlines, direct, places, saga};
 use crate::payments::amounts;
 use crate::payments::records::PaymentMethod;
-use crate::pricing::free_with_changes;
+use crate::pricing::{Passenger, free_with_changes};
 
 const NOT_EXCHANGED: &str = "the exchange was cancelled";
 
@@ -40,13 +42,22 @@ const NOT_EXCHANGED: &str = "the exchange was cancelled";
 pub(super) struct ExchangeRequest {
     /// The ids of the tickets to replace.
     tickets: Vec<String>,
-    /// It can be the booking's own, for a place in another zone.
+    /// It can be the booking's own, for other stops, passenger types or places.
     show_id: String,
-    /// One per ticket. Without any, the best free places of `zone` are taken.
+    /// One per ticket. They can include the old tickets' seats. Without any, the best places of
+    /// `zone` are taken. A change of only the stops or passenger types keeps the old seats.
     #[serde(default)]
     seats: Vec<String>,
     /// The default is the zone of the first ticket.
     zone: Option<String>,
+    /// Indexes in the new show. The defaults are the stops with the old booking's names.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    from_stop: Option<u16>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    to_stop: Option<u16>,
+    /// One per ticket. The defaults are those of the old tickets.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    passengers: Vec<Passenger>,
     /// As for a reservation. The default is the old booking's.
     wheelchair: Option<bool>,
     /// Without `seats`: allows seat changes if no seats are free for the whole ride.
@@ -58,6 +69,47 @@ pub(super) struct ExchangeRequest {
     /// The `names_id` of the show that the seats or the zone were chosen from.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     if_names: Option<NamesId>,
+}
+
+impl ExchangeRequest {
+    /// What to reserve on `show` in place of these tickets.
+    fn places(&self, old: &Booking, tickets: &[Ticket], show: &Show) -> Result<ReserveRequest> {
+        let Self { seats, zone, passengers, .. } = self;
+        if !seats.is_empty() && seats.len() != tickets.len() {
+            return Err(Error::invalid("seats", "must name one seat per ticket"));
+        }
+        if !passengers.is_empty() && passengers.len() != tickets.len() {
+            return Err(Error::invalid("passengers", "must name one type per ticket"));
+        }
+        let (from, to) = match self.from_stop.zip(self.to_stop) {
+            Some(stated) => stated,
+            None => alternatives::stops(old, show)?,
+        };
+        let seats = if self.keeps_seats(old) { tickets::seats(tickets) } else { seats.clone() };
+        let same_zone = show.terms.zones.iter().find(|zone| zone.name == tickets[0].zone);
+        let same_zone = same_zone.filter(|_| seats.is_empty()).map(|zone| zone.name.clone());
+        let passengers = match passengers.is_empty() {
+            true => tickets.iter().map(|ticket| ticket.passenger).collect(),
+            false => passengers.clone(),
+        };
+        Ok(ReserveRequest {
+            split_seats: self.split_seats,
+            seats,
+            zone: zone.clone().or(same_zone),
+            passengers,
+            from_stop: Some(self.from_stop.unwrap_or(from)),
+            to_stop: Some(self.to_stop.unwrap_or(to)),
+            ..ReserveRequest::default()
+        })
+    }
+
+    fn keeps_seats(&self, old: &Booking) -> bool {
+        let names_places = !self.seats.is_empty() || self.zone.is_some() || self.split_seats;
+        let changes_ride =
+            self.from_stop.is_some() || self.to_stop.is_some() || !self.passengers.is_empty();
+        let has_whole_seats = old.has_plain_places() && !old.is_split();
+        self.show_id == old.show_id && changes_ride && !names_places && has_whole_seats
+    }
 }
 
 struct Attempt<'a> {
@@ -101,39 +153,35 @@ impl Attempt<'_> {
             Err(error) if error.status() == 404 => return Ok(None),
             booking => booking?,
         };
-        let Some(exchange) = &booking.exchange else { return Ok(None) };
-        if exchange.fingerprint != self.fingerprint {
+        if booking.exchange.as_ref().is_none_or(|it| it.fingerprint != self.fingerprint) {
             return Err(Error::key_reused());
         }
         booking.ensure_live()?;
         Ok(Some(mark_replayed(Created(booking.view(self.app).await?))))
     }
 
+    fn conditions(&self, order: &Order, old: &Booking, tickets: &[Ticket]) -> Result<Conditions> {
+        let Self { app, agent, request, .. } = self;
+        let conditions = agent.conditions(app, order, old, request.override_policy)?;
+        let is_on_board = request.show_id == old.show_id && agent.serves_on_board(old, tickets);
+        Ok(if is_on_board { conditions.on_board() } else { conditions })
+    }
+
     async fn run(&self, order: &Order, old: &Booking) -> Result<()> {
-        let Self { app, agent, request, id, .. } = self;
-        let conditions = agent.conditions(app, old, request.override_policy)?;
+        let Self { app, agent, request, .. } = self;
         let tickets = order.select_tickets(old, &request.tickets)?;
-        order.check_exchange(&tickets, conditions, Time::now())?;
+        order.check_exchange(&tickets, self.conditions(order, old, &tickets)?, Time::now())?;
         agent.check_kept_seats(app, old, &tickets).await?;
-        let attempt = || Box::pin(self.reserve(order, old, &tickets));
+        let attempt = || Box::pin(self.hold_and_join(order, old, &tickets));
         match names::repeat_if_stale(request.if_names.is_none(), &attempt).await {
-            Err(error) if names::is_changed(&error) => return Err(error),
+            Err(error) if names::is_changed(&error) => Err(error),
             Err(error)
                 if error.status() == 409 && Box::pin(self.supersede(old, &tickets)).await? =>
             {
-                attempt().await?;
+                attempt().await
             }
-            reserved => reserved?,
+            done => done,
         }
-        crash::point("exchange_held");
-        let joined = Box::pin(self.join(old)).await;
-        if joined.as_ref().is_err_and(|error| error.status() < 500) {
-            let new = bookings::get(&app.store, *id).await?;
-            if new.exchange.is_none() && new.status == BookingStatus::Reserved {
-                cancellation::end_booking(app, *id, NOT_EXCHANGED).await?;
-            }
-        }
-        joined
     }
 
     /// Frees the places of unpaid exchanges of these tickets, which may be what has blocked the new
@@ -149,52 +197,54 @@ impl Attempt<'_> {
         Ok(!ended.is_empty())
     }
 
-    async fn reserve(&self, order: &Order, old: &Booking, tickets: &[Ticket]) -> Result<()> {
-        let app = self.app;
-        let ExchangeRequest { show_id, seats, zone, wheelchair, .. } = &self.request;
-        if !seats.is_empty() && seats.len() != tickets.len() {
-            return Err(Error::invalid("seats", "must name one seat per ticket"));
-        }
-        let show = app.shows.published(show_id).await?;
-        let show = names::as_seen(app, show, self.request.if_names).await?;
-        let (from, to) = alternatives::stops(old, &*app.shows.get(&old.show_id).await?, &show)?;
-        let same_zone = show.terms.zones.iter().find(|zone| zone.name == tickets[0].zone);
-        let same_zone = same_zone.filter(|_| seats.is_empty()).map(|zone| zone.name.clone());
-        let wheelchair = match *wheelchair {
+    async fn hold_and_join(&self, order: &Order, old: &Booking, tickets: &[Ticket]) -> Result<()> {
+        let Self { app, agent, request, id, .. } = self;
+        let show = app.shows.published(&request.show_id).await?;
+        let show = names::as_seen(app, show, request.if_names).await?;
+        let old_show = app.shows.get(&old.show_id).await?;
+        alternatives::check_show(old, &old_show, &show)?;
+        let mut places = request.places(old, tickets, &show)?;
+        places.wheelchair = match request.wheelchair {
             Some(stated) => stated,
             None => needs_wheelchair(app, old).await?,
         };
-        let request = ReserveRequest {
-            seats: seats.clone(),
-            zone: zone.clone().or(same_zone),
-            passengers: tickets.iter().map(|ticket| ticket.passenger).collect(),
-            from_stop: Some(from),
-            to_stop: Some(to),
-            wheelchair,
-            split_seats: self.request.split_seats,
-            ..ReserveRequest::default()
-        };
-        let (mut items, access) = self.agent.replacement(app, show, request)?;
-        items[0].replaces_in_show = *show_id == old.show_id;
+        let (mut items, access) = agent.replacement(app, show, places)?;
+        items[0].replaces_in_show = request.show_id == old.show_id;
         items[0].reference = Some(order.exchange_reference(old.id));
         let admitted = gate::admit(app, &old.user_id, &items, access).await?;
-        match reserve::place(app, admitted, Some(self.id)).await {
-            Err(error) if error.is(pb::Code::InsufficientStock) && !self.request.split_seats => {
-                Err(Box::pin(with_split_offer(app, &items[0], tickets.len(), error)).await)
+        let replaced = old.replaced(&old_show.trip_id, tickets);
+        let new = match (Replacement { app, admitted: &admitted, replaced }).hold(*id).await {
+            Err(error) if error.is(pb::Code::InsufficientStock) && !request.split_seats => {
+                return Err(Box::pin(with_split_offer(app, &items[0], tickets.len(), error)).await);
             }
-            placed => placed.map(drop),
+            held => held?,
+        };
+        crash::point("exchange_held");
+        let joined = Box::pin(self.join(old, new.clone(), &admitted)).await;
+        if joined.as_ref().is_err_and(|error| error.status() < 500) {
+            exchange::release(app, &items[0].show.trip_id, &new).await?;
         }
+        joined
     }
 
-    /// Checks the tickets again under the order's lock.
-    async fn join(&self, old: &Booking) -> Result<()> {
+    /// Checks the tickets and the buyer's limits again under the order's lock.
+    async fn join(&self, old: &Booking, new: Booking, admitted: &Admitted<'_>) -> Result<()> {
         let Self { app, agent, request, fingerprint, id } = self;
         let mut locked = Locked::begin(app, old.order_id()).await?;
-        let new = locked.take_reservation(OrderId::of_first_booking(*id)).await?;
+        if locked.change.order.booking(*id).is_ok() {
+            return Err(Error::key_reused());
+        }
+        admitted.enforce(&mut locked.tx).await?;
         let change = &mut locked.change;
+        let seats = old.seats.clone();
         let old = change.order.booking(old.id)?.clone();
         let tickets = change.order.select_tickets(&old, &request.tickets)?;
-        let conditions = agent.conditions(app, &old, request.override_policy)?;
+        let conditions = self.conditions(&change.order, &old, &tickets)?;
+        change.order.check_exchange(&tickets, conditions, Time::now())?;
+        // The hold names the places that the tickets had when they were read.
+        if old.seats != seats {
+            return Err(Code::CONFLICT.error("the booking's seats have just changed; try again"));
+        }
         change.start_exchange(&old, &tickets, new, conditions, fingerprint.clone())?;
         let due = change.order.amount_due(Purchase::Exchange(*id));
         // The buyer has no way to pay less than the provider's minimum, and staff may leave the
@@ -207,6 +257,7 @@ impl Attempt<'_> {
         let details = old.ride.seat_labels.add_to(details, &tickets::seats(&tickets));
         agent.commit(locked, &old, "order.exchange", details).await?;
         crash::point("exchange_recorded");
+        counter!("booking_reservations_total").increment(1);
         Ok(())
     }
 }
@@ -332,7 +383,11 @@ pub(super) async fn cancel<'a>(app: &'a App, agent: Agent<'a>, id: &str) -> Resu
         return booking.view(app).await;
     }
     let mut locked = Locked::begin(app, booking.order_id()).await?;
-    if !locked.change.order.booking(booking.id)?.is_open_exchange() {
+    let present = locked.change.order.booking(booking.id)?;
+    if present.locks_old_tickets() {
+        return Err(Code::CONFLICT.error("the exchange is being confirmed; retry shortly"));
+    }
+    if !present.is_open_exchange() {
         return Err(
             Code::CONFLICT.error("the exchange is complete; return the new tickets instead")
         );

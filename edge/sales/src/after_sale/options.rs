@@ -24,6 +24,9 @@ pub(super) struct BookingOptions {
     refundable_amount: i64,
     /// Whether the booking has stated the need for a wheelchair place. Null if that is unknown.
     wheelchair: Option<bool>,
+    /// The ride has begun or a ticket is checked in. Staff can still exchange such tickets for
+    /// others on the same trip.
+    on_board: bool,
     /// Those that are not void.
     tickets: Vec<TicketOptions>,
 }
@@ -51,11 +54,14 @@ pub(super) async fn read<'a>(app: &'a App, agent: Agent<'a>, id: &str) -> Result
     let booking = order.booking(stored.id)?;
     let now = Time::now();
     let wheelchair = needs_wheelchair(app, booking).await.ok();
-    let conditions = agent.conditions(app, booking, false)?;
+    let conditions = agent.conditions(app, &order, booking, false)?;
     let refusal = |checked: Result<()>| checked.err().map(|error| error.message);
     let live = order.live_tickets(booking);
+    let on_board = agent.serves_on_board(booking, &live);
+    let for_exchange = if on_board { conditions.on_board() } else { conditions };
     let returnable = live.iter().filter(|it| conditions.check_return(it, now).is_ok()).count();
-    let exchangeable = live.iter().filter(|it| conditions.check_exchange(it, now).is_ok()).count();
+    let exchangeable =
+        live.iter().filter(|it| for_exchange.check_exchange(it, now).is_ok()).count();
     let surcharge = |ticket: &Ticket| {
         let all = order.surcharges_on_return(std::slice::from_ref(ticket), conditions);
         all.into_iter().map(|(_, amount)| amount).reduce(|total, amount| total + amount)
@@ -66,9 +72,11 @@ pub(super) async fn read<'a>(app: &'a App, agent: Agent<'a>, id: &str) -> Result
         return_fee: conditions.return_fee(&ticket),
         return_refusal: refusal(conditions.check_return(&ticket, now))
             .or_else(|| refusal(booking.check_separable(returnable, "returned"))),
-        exchange_refusal: refusal(conditions.check_exchange(&ticket, now))
+        exchange_refusal: refusal(for_exchange.check_exchange(&ticket, now))
             .or_else(|| refusal(booking.check_separable(exchangeable, "exchanged"))),
-        seat_change_refusal: refusal(seat_changes::check(app, agent, booking, &ticket).map(drop)),
+        seat_change_refusal: refusal(
+            seat_changes::check(app, agent, &order, booking, &ticket).map(drop),
+        ),
         ticket: order.ticket_view(&ticket),
     };
     Ok(BookingOptions {
@@ -76,6 +84,7 @@ pub(super) async fn read<'a>(app: &'a App, agent: Agent<'a>, id: &str) -> Result
         may_override: agent.ensure_may_override().is_ok(),
         refundable_amount: order.refundable(&booking.tenant_id),
         wheelchair,
+        on_board,
         tickets: live.into_iter().map(options).collect(),
     })
 }

@@ -40,7 +40,7 @@ pub(super) async fn return_tickets<'a>(
     let mut locked = Locked::begin(app, order.id()).await?;
     let order = &locked.change.order;
     let booking = order.booking(booking.id)?.clone();
-    let conditions = agent.conditions(app, &booking, request.override_policy)?;
+    let conditions = agent.conditions(app, order, &booking, request.override_policy)?;
     let mut chosen = order.select_tickets(&booking, &request.tickets)?;
     if chosen.iter().any(|ticket| ticket.is_void() && order.was_replaced(ticket.id)) {
         return Err(Code::CONFLICT.error("the ticket was exchanged; return the new one"));
@@ -50,6 +50,7 @@ pub(super) async fn return_tickets<'a>(
         drop(locked);
         return booking.view(app).await;
     }
+    order.ensure_no_exchange_is_decided()?;
     let returned = locked.change.return_tickets(&booking, &chosen, conditions, true)?;
     let rest = locked.change.order.booking(booking.id)?.clone();
     let details = json!({"quantity": chosen.len(),

@@ -100,10 +100,16 @@ impl Booking {
         self.hold_id.unwrap_or(self.id)
     }
 
-    /// Whether its hold is a part of the order's bundle.
+    /// Whether its hold is a part of the order's bundle, or of the shop's exchange in the cluster.
     pub(crate) fn is_bundled(&self) -> bool {
-        let bundles = [HoldIds::First(self.order_id()), HoldIds::Second(self.order_id())];
-        self.hold_id.is_some_and(|id| bundles.iter().any(|it| it.bundle() == id))
+        let Some(hold) = self.hold_id else { return false };
+        if self.exchange.is_none() {
+            let bundles = [HoldIds::First(self.order_id()), HoldIds::Second(self.order_id())];
+            return bundles.iter().any(|it| it.bundle() == hold);
+        }
+        let own = OrderId::of_first_booking(self.id);
+        let mut ids = HoldIds::First(own).exchanges().chain(HoldIds::Second(own).exchanges());
+        ids.any(|id| id == hold) || hold == own.renewed_exchange()
     }
 
     /// The ids that the holds of a reservation have, if this is its first booking.
@@ -220,7 +226,9 @@ pub async fn exists(db: impl Executor, id: HoldId) -> Result<bool> {
 }
 
 static INSERT: Write = Write::new(Step::Condition, "bookings", "{insert} ON CONFLICT DO NOTHING");
-/// A reservation has no version, and can be purged or join another order.
+static INSERT_EXCHANGE: Write =
+    Write::new(Step::Condition, "bookings", "{insert} ON CONFLICT (id) DO NOTHING");
+/// A reservation has no version, and can be purged.
 static UPDATE: Write = Write::new(
     Step::Condition,
     "bookings",
@@ -236,6 +244,17 @@ pub(crate) fn insert(writes: &mut Writes, booking: &Booking) {
             zone, quantity, from_stop, to_stop, fares, amount, currency, expires_at, created_at,
             hold_id, traceparent, ride, fare_class, seat_changes, refund_policy, season_title,
             wheelchair),
+    );
+}
+
+/// Like [`insert`], for a booking that joins an order in any state.
+pub(super) fn insert_exchange(writes: &mut Writes, booking: &Booking) {
+    writes.add(
+        &INSERT_EXCHANGE,
+        fields!(booking: id, tenant_id, journey_id, user_id, show_id, fingerprint, fence, seats,
+            zone, quantity, from_stop, to_stop, fares, amount, currency, expires_at, created_at,
+            hold_id, traceparent, ride, fare_class, seat_changes, refund_policy, wheelchair,
+            status, payment_id, exchange; starts_at = booking.ride.starts_at),
     );
 }
 

@@ -47,12 +47,16 @@ pub async fn cancel_as(
     if locked.change.order.status() == BookingStatus::Confirming {
         return Err(Code::CONFLICT.error("the booking is being confirmed; retry shortly"));
     }
+    locked.change.order.ensure_no_exchange_is_decided()?;
+    // The return of one booking would end the broken connection that lifts the terms of the next.
+    let before = locked.change.order.clone();
     let mut ending = Vec::from_iter(locked.change.order.affected(only).into_iter().cloned());
     // Two cancellations then lock the audit logs in the same order.
     ending.sort_by(|a, b| a.tenant_id.cmp(&b.tenant_id));
     for booking in &ending {
         if booking.status == BookingStatus::Confirmed {
-            let conditions = Conditions::new(&app.config, booking, user.role == Role::Admin);
+            let conditions =
+                Conditions::new(&app.config, &before, booking, user.role == Role::Admin);
             let tickets = locked.change.order.live_tickets(booking);
             locked.change.return_tickets(booking, &tickets, conditions, only.is_some())?;
         }

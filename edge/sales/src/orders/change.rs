@@ -12,7 +12,6 @@ use super::bookings::BookingStatus::{
     self, Cancelled, Confirmed, Confirming, Expired, Paying, Reserved, Review,
 };
 use super::events::{EventKind, OrderEvent};
-use super::exchange::STALE;
 use super::ledger::Kind;
 use super::notices::Notice;
 use super::repayment::Retained;
@@ -211,7 +210,8 @@ impl Change {
         self.effects.push(Effect::ConfirmSeats);
     }
 
-    /// Records that the cluster has sold all of the purchase's seats, unless they are `unsold`.
+    /// Records that the cluster has sold all of the purchase's seats, unless they are `unsold`. For
+    /// an exchange in the cluster, it still only holds them.
     pub(super) fn seats_decided(
         &mut self,
         purchase: Purchase,
@@ -229,12 +229,14 @@ impl Change {
         } else if let Some(unsold) = unsold {
             self.end(purchase.booking(), Expired, unsold.reason());
         } else if under_review {
+            for booking in self.order.bookings_of_mut(purchase) {
+                booking.exchange.iter_mut().for_each(|exchange| exchange.was_reviewed = true);
+            }
             self.advance(purchase, Some(EventKind::Review), Review);
-        } else if self.settle_exchange(lead) {
+        } else if purchase == Purchase::Original {
             self.confirm(purchase);
-            self.end_stale_exchanges();
         } else {
-            self.cancel(purchase.booking(), STALE);
+            self.proceed_with_exchange(lead);
         }
     }
 
@@ -281,6 +283,7 @@ impl Change {
         for booking in Vec::from_iter(self.order.bookings_of(purchase).into_iter().cloned()) {
             let mut tickets = tickets::issue(&booking);
             booking.add_exchange_terms(&mut tickets);
+            self.order.keep_check_ins(&booking, &mut tickets);
             let mut funds = self.order.funds(&[Kind::Prepaid.of(booking.id)]);
             for ticket in &tickets {
                 self.spend(&mut funds, ticket.id.into(), ticket.price);

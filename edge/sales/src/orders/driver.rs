@@ -107,9 +107,6 @@ impl<'a> Driver<'a> {
         }
         let Self { order, shows, payment_jobs, .. } =
             Box::pin(Self::of_booking(self.app, self.order.first().id)).await?;
-        if order.id() != self.order.id() {
-            return Err(Error::unavailable("the reservation", "it has just become an exchange"));
-        }
         self.order = order;
         self.shows = shows;
         self.payment_jobs = payment_jobs;

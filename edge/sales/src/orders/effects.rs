@@ -26,7 +26,7 @@ pub(super) fn writes(app: &App, stored: &Order, change: Change) -> Result<(Order
             Effect::EndExchanges(at) => jobs.push(ConfirmBooking(id).job(tenant).at(at)),
             Effect::ReleaseSeats(booking) => jobs.push(ReleaseSeats(booking).job(tenant)),
             Effect::ReleaseSurplus(booking) => {
-                jobs.push(FollowBooking { booking, ended_at_ms: None }.job(tenant).unique());
+                jobs.push(FollowBooking::with_release(booking).job(tenant).unique());
             }
             Effect::RenderTickets(_) if app.config.tickets.storage.as_deref() == Some("none") => {}
             Effect::RenderTickets(booking) => jobs.push(RenderTicket(booking).job(tenant).unique()),

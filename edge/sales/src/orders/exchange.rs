@@ -1,7 +1,8 @@
 //! The state changes of an exchange: a further booking of the order that replaces tickets.
 //!
-//! The booking is reserved, paid and confirmed like any other. The old tickets stay valid until the
-//! transaction that issues the new ones, so a failure at any earlier point leaves them as they are.
+//! The booking is reserved and paid like any other. It then locks the old tickets, the cluster
+//! exchanges the places, and one transaction voids the old tickets and issues the new ones. A
+//! failure at any earlier point leaves the old tickets as they are.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -27,7 +28,7 @@ use crate::ids::TicketId;
 /// Including those that were never completed. This bounds the work of reading an order.
 const MAX_EXCHANGES: usize = 50;
 const EXCHANGED: &str = "the tickets were exchanged";
-pub(super) const STALE: &str = "the tickets to be exchanged were used or are no longer valid";
+const STALE: &str = "the tickets to be exchanged were used or are no longer valid";
 const SUPERSEDED: &str = "another exchange was started for these tickets";
 const REPRICED: &str = "another date of the season ticket was given up, which changes the price";
 const COMPENSATED: &str = "a part of the old tickets' price was refunded";
@@ -64,13 +65,59 @@ pub struct Exchange {
     /// `amount_due`.
     #[serde(default)]
     pub(super) added_policy: Option<RefundPolicy>,
-    /// False if staff have overridden the policy, or an earlier release has started it.
+    /// False if the policy was overridden or lifted, or an earlier release has started it.
     #[serde(default)]
     follows_policy: bool,
+    /// Staff change the ride of passengers who may have boarded.
+    #[serde(default)]
+    pub(super) is_on_board: bool,
+    #[serde(default)]
+    pub(super) was_reviewed: bool,
+    /// The cluster may be confirming it, so the old tickets can no longer be used or returned.
+    #[serde(default)]
+    has_locked_tickets: bool,
+    /// Staff have moved the passengers, who did not ask for it.
+    #[serde(default)]
+    pub(super) is_rebooking: bool,
+    /// Its ride fitted into the journey when it was completed.
+    #[serde(default)]
+    pub(super) was_connected: bool,
 }
 stored_as!(Exchange, String, to_json, from_json);
 
 impl Exchange {
+    /// For new tickets that are paid in full by their predecessors, whose ids they still have.
+    pub(super) fn at_same_price(
+        order: &Order,
+        old: &Booking,
+        tickets: &[Ticket],
+        is_rebooking: bool,
+    ) -> Self {
+        let policy = old.refund_policy.unwrap_or_default();
+        let return_fee = |it: &Ticket| terms::fee_of(policy, it.price, 1) + it.extra_fee;
+        Self {
+            number: order.exchange_count(),
+            fingerprint: String::new(),
+            from: old.id,
+            tickets: tickets.iter().map(|ticket| ticket.id.number).collect(),
+            fee: 0,
+            credit: tickets::total(tickets),
+            amount_due: 0,
+            refund: 0,
+            attempts: Vec::new(),
+            completed: false,
+            season_surcharge: 0,
+            return_fee: tickets.iter().map(return_fee).sum(),
+            added_policy: None,
+            follows_policy: false,
+            is_on_board: false,
+            was_reviewed: false,
+            has_locked_tickets: false,
+            is_rebooking,
+            was_connected: false,
+        }
+    }
+
     pub(super) fn old_tickets(&self) -> impl Iterator<Item = TicketId> {
         self.tickets.iter().map(|&number| TicketId { booking: self.from, number })
     }
@@ -80,6 +127,20 @@ impl Booking {
     /// Whether this is an exchange that is under way or has failed.
     pub fn is_open_exchange(&self) -> bool {
         self.exchange.as_ref().is_some_and(|exchange| !exchange.completed)
+    }
+
+    /// Whether this is an open exchange whose confirm in the cluster also cancels the old places.
+    pub(super) fn is_exchange_in_cluster(&self) -> bool {
+        self.is_open_exchange() && self.is_bundled()
+    }
+
+    pub(crate) fn locks_old_tickets(&self) -> bool {
+        let has_locked = self.exchange.as_ref().is_some_and(|it| it.has_locked_tickets);
+        has_locked && self.status == BookingStatus::Confirming
+    }
+
+    pub(super) fn is_rebooked(&self) -> bool {
+        self.exchange.as_ref().is_some_and(|exchange| exchange.is_rebooking)
     }
 
     /// Whether this exchange has ended because its old tickets had.
@@ -130,6 +191,38 @@ impl Order {
         Ok(())
     }
 
+    /// Fails while the cluster confirms an exchange, which must then not end in the shop.
+    pub(crate) fn ensure_no_exchange_is_decided(&self) -> Result<()> {
+        if self.bookings.iter().any(Booking::locks_old_tickets) {
+            return Err(Code::CONFLICT.error("an exchange is being confirmed; retry shortly"));
+        }
+        Ok(())
+    }
+
+    /// Whether the cluster may be giving the ticket's place away for a new one.
+    pub(crate) fn is_locked(&self, ticket: TicketId) -> bool {
+        let locking = self.bookings.iter().filter(|booking| booking.locks_old_tickets());
+        let mut old = locking.flat_map(|it| &it.exchange).flat_map(Exchange::old_tickets);
+        old.any(|id| id == ticket)
+    }
+
+    /// A passenger who stays on the trip has boarded already, so the new ticket admits nobody else.
+    pub(super) fn keep_check_ins(&self, new: &Booking, tickets: &mut [Ticket]) {
+        let Some(exchange) = &new.exchange else { return };
+        if !self.booking(exchange.from).is_ok_and(|old| old.show_id == new.show_id) {
+            return;
+        }
+        for (ticket, id) in tickets.iter_mut().zip(exchange.old_tickets()) {
+            // A void ticket keeps its check-in.
+            let old = self.tickets_of(exchange.from).find(|old| old.id == id);
+            if let Some(Ticket { checked_in_at: Some(at), scan, .. }) = old {
+                ticket.state = TicketState::Used;
+                ticket.checked_in_at = Some(*at);
+                ticket.scan.clone_from(scan);
+            }
+        }
+    }
+
     /// Checks, before staff take any money, that the old tickets can still be replaced.
     pub(crate) fn check_completion(&self, new: &Booking, now: Time) -> Result<()> {
         let Some(exchange) = &new.exchange else { return Ok(()) };
@@ -144,7 +237,7 @@ impl Order {
 
     /// The time until which an exchange can be paid or accepted.
     pub fn exchange_deadline(&self, new: &Booking) -> Option<Time> {
-        let exchange = new.exchange.as_ref().filter(|exchange| exchange.follows_policy)?;
+        let exchange = new.exchange.as_ref().filter(|it| it.follows_policy && !it.is_on_board)?;
         let old = self.booking(exchange.from).ok()?;
         Some(old.refund_policy.unwrap_or_default().deadline(old.ride.begins_at()?))
     }
@@ -163,6 +256,8 @@ impl Order {
         let surcharge: i64 = self.surcharges_of(exchange, &old).iter().map(|it| it.1).sum();
         if old.iter().any(Ticket::is_void) {
             Some(STALE)
+        } else if new.locks_old_tickets() {
+            None
         } else if new.is_unpaid() && self.exchange_deadline(new).is_some_and(|at| at <= now) {
             Some(OVERDUE)
         } else {
@@ -188,16 +283,23 @@ impl Order {
         live.filter(|booking| booking.exchange.as_ref().is_some_and(overlaps)).cloned().collect()
     }
 
-    /// `None` unless all of them are valid and unused.
+    /// `None` if one of them is void.
+    fn live_old_tickets(&self, exchange: &Exchange) -> Option<Vec<Ticket>> {
+        let live = self.tickets_of(exchange.from).filter(|ticket| !ticket.is_void());
+        let mut live = BTreeMap::from_iter(live.map(|ticket| (ticket.id, ticket)));
+        exchange.old_tickets().map(|id| live.remove(&id).cloned()).collect()
+    }
+
+    /// `None` if one of them is void, or was used although the exchange is not made on board.
     pub(super) fn tickets_to_exchange(&self, exchange: &Exchange) -> Option<Vec<Ticket>> {
-        let valid = self.tickets_of(exchange.from).filter(|it| it.state == TicketState::Valid);
-        let mut valid = BTreeMap::from_iter(valid.map(|ticket| (ticket.id, ticket)));
-        exchange.old_tickets().map(|id| valid.remove(&id).cloned()).collect()
+        let tickets = self.live_old_tickets(exchange)?;
+        let are_unused = tickets.iter().all(|ticket| ticket.state == TicketState::Valid);
+        (are_unused || exchange.is_on_board).then_some(tickets)
     }
 }
 
 impl Change {
-    /// Adds a reservation to the order as the replacement of these tickets of `old`.
+    /// Adds held places to the order as the replacement of these tickets of `old`.
     pub(crate) fn start_exchange(
         &mut self,
         old: &Booking,
@@ -207,6 +309,7 @@ impl Change {
         fingerprint: String,
     ) -> Result<()> {
         self.order.check_exchange(tickets, conditions, self.now)?;
+        conditions.check_new_price(tickets, new.amount)?;
         self.supersede_exchanges(tickets, new.id);
         let fee = conditions.exchange_fee(tickets, new.amount);
         let most = if conditions.is_overridden { 0 } else { tickets::total(tickets) - fee };
@@ -217,32 +320,34 @@ impl Change {
         let policy = old.refund_policy.unwrap_or_default();
         let added = new.refund_policy.unwrap_or_default();
         let added_policy = (new.amount > credit && terms::adds_to(added, policy)).then_some(added);
-        let return_fee = |it: &Ticket| terms::fee_of(policy, it.price, 1) + it.extra_fee;
+        let unpriced = Exchange::at_same_price(&self.order, old, tickets, false);
         new.exchange = Some(Exchange {
-            number: self.order.exchange_count(),
             fingerprint,
-            from: old.id,
-            tickets: tickets.iter().map(|ticket| ticket.id.number).collect(),
             fee,
             credit,
             amount_due: new.amount - credit,
             refund: (value - credit).min(self.order.refundable(&old.tenant_id)),
-            attempts: Vec::new(),
-            completed: false,
             season_surcharge,
-            return_fee: (tickets.iter().map(return_fee).sum::<i64>() - fee).max(0),
+            return_fee: (unpriced.return_fee - fee).max(0),
             added_policy,
-            follows_policy: !conditions.is_overridden,
+            follows_policy: !conditions.is_overridden && !conditions.is_lifted,
+            is_on_board: conditions.is_on_board,
+            ..unpriced
         });
         let policy = added_policy.map_or(policy, |added| terms::stricter(policy, added));
         new.refund_policy =
             (policy != RefundPolicy::default()).then_some(policy).or(old.refund_policy);
-        new.journey_id = Some(self.order.id());
-        self.log(EventKind::ExchangeStarted, &new);
         let purchase = new.purchase();
-        self.order.bookings.push(new);
+        self.add_exchange(new);
         self.watch_deadline(purchase);
         Ok(())
+    }
+
+    pub(super) fn add_exchange(&mut self, mut new: Booking) {
+        new.journey_id = Some(self.order.id());
+        self.log(EventKind::Reserved, &new);
+        self.log(EventKind::ExchangeStarted, &new);
+        self.order.bookings.push(new);
     }
 
     /// Ends the unpaid exchanges of these tickets, other than `kept`, and returns them.
@@ -300,31 +405,75 @@ impl Change {
         }
     }
 
-    /// Gives up the old tickets, now that the cluster has sold the new places. Returns false if
-    /// they cannot be exchanged any more.
-    pub(super) fn settle_exchange(&mut self, mut new: Booking) -> bool {
-        let Some(exchange) = &mut new.exchange else { return true };
+    /// Goes on with a paid exchange that has its places, unless the old tickets were used.
+    pub(super) fn proceed_with_exchange(&mut self, mut new: Booking) {
+        let is_in_cluster = new.is_exchange_in_cluster();
+        let Some(exchange) = &mut new.exchange else { return };
+        if self.order.tickets_to_exchange(exchange).is_none() {
+            self.cancel(Some(new.id), STALE);
+        } else if is_in_cluster {
+            exchange.has_locked_tickets = true;
+            self.replace(new);
+        } else {
+            self.issue_new_tickets(&new);
+        }
+    }
+
+    /// Records that the cluster has confirmed this paid exchange. Any other booking stays as it is.
+    pub(super) fn complete_exchange(&mut self, id: HoldId) {
+        if let Ok(new) = self.order.booking(id).cloned()
+            && new.status == BookingStatus::Confirming
+            && new.is_exchange_in_cluster()
+        {
+            self.issue_new_tickets(&new);
+        }
+    }
+
+    fn issue_new_tickets(&mut self, new: &Booking) {
+        let Some(exchange) = &new.exchange else { return };
         let old = self.order.booking(exchange.from).ok().cloned();
-        let Some((old, tickets)) = old.zip(self.order.tickets_to_exchange(exchange)) else {
-            return false;
+        let Some((old, tickets)) = old.zip(self.order.live_old_tickets(exchange)) else {
+            return self.cancel(Some(new.id), STALE);
         };
-        let Exchange { fee, credit, amount_due, season_surcharge: surcharge, .. } = *exchange;
+        self.replace_tickets(&old, tickets, &[new.id]);
+        self.confirm(new.purchase());
+        self.end_stale_exchanges();
+    }
+
+    /// Voids these tickets of `old`, and credits them to the exchanges with the ids `new`. The
+    /// first of those has the fee.
+    pub(super) fn replace_tickets(&mut self, old: &Booking, tickets: Vec<Ticket>, new: &[HoldId]) {
+        let all = Vec::from_iter(new.iter().flat_map(|&id| self.order.booking(id)).cloned());
+        let Some(first) = all.first().and_then(|it| it.exchange.clone()) else { return };
+        let Exchange { fee, amount_due: paid, season_surcharge: surcharge, .. } = first;
+        let credit_of = |new: &Booking| new.exchange.as_ref().map_or(0, |it| it.credit);
         let mut retained = Retained { kind: RefundKind::Exchange, fee, credits: Vec::new() };
-        self.surcharge_season(&old, self.order.surcharges_of(exchange, &tickets), &mut retained);
-        retained.credits.push((Kind::Prepaid.of(new.id), credit));
-        let refund = self.give_up(&old, &tickets, retained, EXCHANGED);
-        exchange.refund = refund;
-        exchange.completed = true;
-        new.payment_id = new.payment_id.or(old.payment_id);
-        let given = Booking { quantity: new.quantity, amount: tickets::total(&tickets), ..old };
+        self.surcharge_season(old, self.order.surcharges_of(&first, &tickets), &mut retained);
+        retained.credits.extend(all.iter().map(|new| (Kind::Prepaid.of(new.id), credit_of(new))));
+        let refund = self.give_up(old, &tickets, retained, EXCHANGED);
+        let quantity = tickets.len() as u32;
+        let given = Booking { quantity, amount: tickets::total(&tickets), ..old.clone() };
         self.log(EventKind::ExchangedOut, &given);
-        self.log(EventKind::ExchangedIn, &new);
-        let notice = Notice::Exchanged { tickets, fee, surcharge, paid: amount_due };
-        self.effects.extend([Effect::CopyHolders(new.id), Effect::Announce(given.id, notice)]);
+        let credit: i64 = all.iter().map(credit_of).sum();
         self.log(EventKind::Exchanged, &Booking { amount: -credit, ..given });
-        self.log(EventKind::Exchanged, &Booking { amount: credit, ..new.clone() });
-        self.replace(new);
-        true
+        // The confirmation of a rebooking says it all.
+        if !first.is_rebooking {
+            let notice = Notice::Exchanged { tickets, fee, surcharge, paid };
+            self.effects.push(Effect::Announce(old.id, notice));
+        }
+        for mut new in all {
+            let is_connected = self.order.missed_connection(new.id).is_none();
+            if let Some(exchange) = &mut new.exchange {
+                exchange.refund = refund;
+                exchange.completed = true;
+                exchange.was_connected = is_connected;
+            }
+            new.payment_id = new.payment_id.or(old.payment_id);
+            self.log(EventKind::ExchangedIn, &new);
+            self.log(EventKind::Exchanged, &Booking { amount: credit_of(&new), ..new.clone() });
+            self.effects.push(Effect::CopyHolders(new.id));
+            self.replace(new);
+        }
     }
 
     pub(super) fn end_stale_exchanges(&mut self) {

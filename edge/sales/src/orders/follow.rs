@@ -10,7 +10,7 @@ use unicode_normalization::UnicodeNormalization as _;
 use super::assignment::{Place, assign, with_present_names};
 use super::bookings::{Booking, BookingStatus, TRANSFERRED};
 use super::change::{Change, Effect};
-use super::disruption::record::{Recorder, RideState};
+use super::disruption::record::{Placed, Recorder, RideState};
 use super::events::EventKind;
 use super::notices::Notice;
 use super::repayment::Retained;
@@ -68,7 +68,7 @@ pub(super) enum Hold {
 }
 
 impl Observation {
-    fn recorder<'a>(&'a self, old: &'a Booking) -> Recorder<'a> {
+    pub(super) fn recorder<'a>(&'a self, old: &'a Booking) -> Recorder<'a> {
         Recorder { old, state: &self.state, is_event: self.is_event }
     }
 }
@@ -152,23 +152,9 @@ impl Change {
         places: &[Place],
         seen: &Observation,
     ) {
-        let live =
-            Vec::from_iter(self.order.tickets_of(old.id).filter(|it| !it.is_void()).cloned());
-        // A seat can come back through a swap, and then has an earlier ticket's cancellation.
-        let mut cancelled = seen.cancelled_seats.clone();
-        for void in self.order.tickets_of(old.id).filter(|ticket| ticket.is_void()) {
-            if let Some(at) = cancelled.iter().position(|seat| Some(seat) == void.seat.as_ref()) {
-                cancelled.remove(at);
-            }
-        }
-        // A passenger who lacks a place takes over that of a returned ticket.
-        let (places, returned) = match seen.state.signature {
-            Some(_) => (places.to_vec(), 0),
-            None => self.with_returned_seats_last(&old, places),
-        };
-        let renamed = with_present_names(&live, &old.ride.seat_labels, &places, seen);
-        let (placed, mut lost) =
-            assign(renamed, &places, returned, &cancelled, seen.is_database_in_doubt);
+        let live = self.order.live_tickets(&old);
+        let (places, returned) = self.ordered_places(&old, places, seen);
+        let (placed, mut lost) = self.assign_tickets(&old, &places, returned, seen);
         let mut kept = if !lost.is_empty() && new.ride.is_over(seen.at) {
             lost.clear();
             new.ride.disruption.clone_from(&old.ride.disruption);
@@ -214,6 +200,54 @@ impl Change {
         }
         self.replace(new);
         self.end_stale_exchanges();
+    }
+
+    /// The live tickets of a confirmed booking whose places the cluster has taken.
+    pub(super) fn tickets_without_place(&self, old: &Booking, seen: &Observation) -> Vec<Ticket> {
+        match &seen.hold {
+            Hold::Live { places, .. } => {
+                let (places, returned) = self.ordered_places(old, places, seen);
+                self.assign_tickets(old, &places, returned, seen).1
+            }
+            Hold::Cancelled | Hold::TripCancelled { .. } | Hold::TripDeleted => {
+                self.order.live_tickets(old)
+            }
+            Hold::Transferred | Hold::LostInRestore | Hold::Missing => Vec::new(),
+        }
+    }
+
+    /// Also counts the places of returned tickets, which come last.
+    fn ordered_places(
+        &self,
+        old: &Booking,
+        places: &[Place],
+        seen: &Observation,
+    ) -> (Vec<Place>, usize) {
+        // A passenger who lacks a place takes over that of a returned ticket.
+        match seen.state.signature {
+            Some(_) => (places.to_vec(), 0),
+            None => self.with_returned_seats_last(old, places),
+        }
+    }
+
+    /// [Assigns](assign) the places to the booking's live tickets.
+    fn assign_tickets<'a>(
+        &self,
+        old: &Booking,
+        places: &'a [Place],
+        returned: usize,
+        seen: &Observation,
+    ) -> (Vec<Placed<'a>>, Vec<Ticket>) {
+        // A seat can come back through a swap, and then has an earlier ticket's cancellation.
+        let mut cancelled = seen.cancelled_seats.clone();
+        for void in self.order.tickets_of(old.id).filter(|ticket| ticket.is_void()) {
+            if let Some(at) = cancelled.iter().position(|seat| Some(seat) == void.seat.as_ref()) {
+                cancelled.remove(at);
+            }
+        }
+        let live = self.order.live_tickets(old);
+        let renamed = with_present_names(&live, &old.ride.seat_labels, places, seen);
+        assign(renamed, places, returned, &cancelled, seen.is_database_in_doubt)
     }
 
     /// A ticket that has none of the hold's `places` keeps the label that it had.

@@ -1,7 +1,9 @@
 //! The calls that take a purchase's holds through its payment.
 //!
-//! An order of several trips is one bundle. Any other booking has a plain hold: a single one, an
-//! exchange, a journey that no bundle can express, and one that has [left its bundle](unbundle).
+//! An order of several trips is one bundle, and so is an exchange, which `exchange_hold.rs`
+//! confirms. Any other booking has a plain hold: a single one, a journey or an exchange that no
+//! bundle can express, an exchange of an earlier release, and one that has
+//! [left its bundle](unbundle).
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -6,6 +6,7 @@ use base::store::{Store, sql};
 use client_sdk::ids::HoldId;
 use serde::{Deserialize, Serialize};
 
+use super::successors::Link;
 use crate::ids::{OrderId, PaymentId};
 use crate::payments::SyncPayment;
 
@@ -24,6 +25,16 @@ pub struct FollowBooking {
     pub booking: HoldId,
     /// When the feed says that the buyer lost places.
     pub ended_at_ms: Option<u64>,
+    /// Set if the feed says that an exchange has replaced them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replaced_by: Option<Link>,
+}
+
+impl FollowBooking {
+    /// The job that also frees the places which have no ticket.
+    pub(super) fn with_release(booking: HoldId) -> Self {
+        Self { booking, ended_at_ms: None, replaced_by: None }
+    }
 }
 
 impl Payload for FollowBooking {

@@ -133,7 +133,7 @@ impl LiveHold<'_> {
         if may_have_other_zone {
             // A leg is past once the trip has left the stop at which it ends.
             state.past_legs = (from + 1..=to).take_while(|&stop| show.has_departed(stop)).count();
-            state.zones = Box::pin(self.zones(Legs::new(from, to)?)).await?;
+            state.zones = Box::pin(self.zones()).await?;
         }
         let Some(sold) = &hold.ride else { return Ok(state) };
         let begins_elsewhere = sold.shortened && sold.from_stop != ride.origin.name;
@@ -148,7 +148,9 @@ impl LiveHold<'_> {
         })
     }
 
-    async fn zones(&self, legs: Legs) -> Result<BTreeMap<String, Zone>> {
+    pub(super) async fn zones(&self) -> Result<BTreeMap<String, Zone>> {
+        let [from, to] = self.legs();
+        let legs = Legs::new(from, to)?;
         let terms = &self.show.terms;
         let fares = BaseFares::load(self.app, self.show, legs).await?;
         let mut zones = BTreeMap::new();

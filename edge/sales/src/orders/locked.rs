@@ -26,11 +26,6 @@ impl<'a> Locked<'a> {
         Ok(Self { app, tx, change: Change::new(stored.clone(), Time::now()), stored })
     }
 
-    /// Locks a reservation that is about to join this order.
-    pub(crate) async fn take_reservation(&mut self, id: OrderId) -> Result<Booking> {
-        rows::take_reservation(&mut self.tx, id).await
-    }
-
     /// Always makes a new version, so that a driver notices what else the transaction has written.
     pub async fn commit(self) -> Result<()> {
         let Self { app, mut tx, mut change, stored } = self;

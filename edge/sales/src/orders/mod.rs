@@ -5,6 +5,7 @@
 //! lock. Calls to the cluster and the provider happen outside transactions and are safe to repeat
 //! (`saga.rs`, `sync.rs`). Other crates load an [`Order`] or use [`reads`].
 
+mod adoption;
 pub(crate) mod amendments;
 mod assignment;
 mod attempts;
@@ -20,6 +21,7 @@ mod driver;
 mod effects;
 pub mod events;
 mod exchange;
+mod exchange_hold;
 mod follow;
 pub mod holders;
 mod holds;
@@ -54,6 +56,7 @@ pub(crate) mod rows;
 pub(crate) mod saga;
 mod settlement;
 pub mod split;
+pub(crate) mod successors;
 pub mod sync;
 pub(crate) mod terms;
 pub(crate) mod testing;

@@ -1,5 +1,6 @@
 //! Reads what the cluster has of a booking.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use base::error::Result;
@@ -9,7 +10,7 @@ use client_sdk::pb::{self, HoldState};
 
 use super::Order;
 use super::bookings::{Booking, BookingStatus};
-use super::disruption::record::RideState;
+use super::disruption::record::{RideState, Zone};
 use super::follow::{Hold, Observation};
 use super::live_hold::LiveHold;
 use super::restore;
@@ -71,6 +72,8 @@ impl Read {
     pub(super) fn live_hold(&self, booking: &Booking) -> Option<&pb::GetHoldResponse> {
         let is_restored = self.trip.as_ref().is_some_and(|trip| trip.restore.is_some());
         self.hold.as_ref().filter(|hold| match booking.status {
+            // Its confirm would cancel the old places, so it waits for the end of the review.
+            BookingStatus::Review if booking.is_exchange_in_cluster() => is_live(hold),
             BookingStatus::Review | BookingStatus::Confirmed => {
                 hold.state() == HoldState::Confirmed
             }
@@ -97,6 +100,18 @@ impl Read {
         // The holds of a trip that the show does not describe have not been read.
         let was_read = self.show.terms.describe(trip);
         has_tickets && was_read && trip_restore::has_reopened(trip, booking.ride.incarnation)
+    }
+
+    /// The zones of the trip, with their fares for the ride. Empty if the booking has ended.
+    pub(super) async fn zones(
+        &self,
+        app: &App,
+        booking: &Booking,
+    ) -> Result<BTreeMap<String, Zone>> {
+        match self.live_hold(booking) {
+            Some(hold) => LiveHold { app, show: &self.show, booking, hold }.zones().await,
+            None => Ok(BTreeMap::new()),
+        }
     }
 
     /// `ended_at` is the feed's report that the booking lost places.

@@ -157,8 +157,18 @@ impl Order {
         before.filter(|it| overlap(it, own)).or(after.filter(|it| overlap(own, it)))
     }
 
+    /// The neighbour that no longer connects with this booking, unless the buyer has chosen that.
+    pub(super) fn broken_connection(&self, booking: &Booking) -> Option<&Booking> {
+        let other = self.missed_connection(booking.id)?;
+        let is_as_sold = |it: &Booking| {
+            let was_connected = it.exchange.as_ref().is_none_or(|exchange| exchange.was_connected);
+            it.season_title.is_none() && (was_connected || it.is_rebooked())
+        };
+        (is_as_sold(booking) && is_as_sold(other)).then_some(other)
+    }
+
     /// The booking's place in the journey. An exchange takes that of its old tickets.
-    fn position(&self, booking: &Booking) -> Option<usize> {
+    pub(super) fn position(&self, booking: &Booking) -> Option<usize> {
         match &booking.exchange {
             Some(exchange) => self.position(self.booking(exchange.from).ok()?),
             None => self.bookings.iter().position(|it| it.id == booking.id),

@@ -4,7 +4,7 @@ use base::error::{Code, Result};
 use base::time::Time;
 use base::{crash, ids};
 use client_sdk::ids::{Fence, HoldId};
-use client_sdk::{Cancel, Swap, new_command_id};
+use client_sdk::{Batch, Cancel, Swap, new_command_id, pb};
 use unicode_normalization::UnicodeNormalization as _;
 
 use super::bookings::{self, Booking};
@@ -21,7 +21,7 @@ const ATTEMPTS: u32 = 3;
 /// release to the unique job that a return enqueues.
 pub(super) async fn follow(app: App, job: FollowBooking) -> Result<()> {
     match job.ended_at_ms {
-        Some(ms) => sync::run(&app, job.booking, Time::from_wire(ms)).await.map(drop),
+        Some(ms) => sync::reported(&app, job.booking, Time::from_wire(ms), job.replaced_by).await,
         None => release_surplus(&app, job.booking).await,
     }
 }
@@ -63,7 +63,7 @@ async fn try_release(app: &App, id: HoldId) -> Result<()> {
     // A cancel by quantity takes those without a place first.
     if hold.seats.is_empty() || !hold.has_plain_places() {
         // An attempt whose outcome is unknown has the same id as its retry.
-        let state = format!("{id} {} {}", hold.fence, hold.party_size());
+        let state = format!("{id} {} {} {}", hold.fence, hold.party_size(), hold.revision);
         cancel.id = Some(ids::derive(&["surplus", &state]));
         cancel.quantity = surplus;
     } else {
@@ -71,35 +71,60 @@ async fn try_release(app: &App, id: HoldId) -> Result<()> {
         cancel.seats = hold.seats.iter().filter(is_spare).take(surplus as usize).cloned().collect();
         cancel.id = Some(new_command_id());
     }
-    // A hold keeps its fence when an update renames its seats.
-    saga::cancel_fenced(app, cancel.if_names(read.show.terms.if_names()), hold.fence).await?;
+    // A hold keeps its fence when an update renames its seats, or an exchange ends these places.
+    let cancel = cancel.if_names(read.show.terms.if_names()).if_revision(hold.revision);
+    saga::cancel_fenced(app, cancel, hold.fence).await?;
     crash::point("surplus_released");
     Ok(())
 }
 
 /// Swaps a seat in one command, unless the booking has changed since it was read. Its ticket then
 /// follows, as it does a swap by any other client. The selection rules do not bind staff.
+///
+/// `partner` is the booking that has the wanted seat, and gets the other one in the same command.
 #[base::boxed]
 pub(crate) async fn swap(
     app: &App,
     known: &Booking,
+    partner: Option<&Booking>,
     priced_by: &Show,
-    give: &str,
-    take: &str,
+    [give, take]: [&str; 2],
     by_staff: bool,
 ) -> Result<()> {
+    let trip = &priced_by.trip_id;
+    let if_names = priced_by.terms.if_names();
+    let own = swap_of(app, known, priced_by, [give, take]).await?;
+    let own = own.override_rules(by_staff).if_names(if_names);
+    if let Some(partner) = partner {
+        let other = swap_of(app, partner, priced_by, [take, give]).await?;
+        let other = other.override_rules(by_staff).if_names(if_names);
+        let trade = Batch::new(trip).swap_with(own).swap_with(other);
+        app.cluster.call(trip, |client| client.batch(trade)).await?;
+    } else {
+        app.cluster.call(trip, |client| client.swap_with(own)).await?;
+    }
+    crash::point("seat_swapped");
+    for id in [Some(known.id), partner.map(|it| it.id)].into_iter().flatten() {
+        sync::run(app, id, None).await?;
+    }
+    Ok(())
+}
+
+async fn swap_of(app: &App, known: &Booking, show: &Show, seats: [&str; 2]) -> Result<Swap> {
+    let [give, take] = seats;
+    let fence = Some(Fence::new(unchanged_hold(app, known).await?.fence));
+    Ok(Swap { fence, ..Swap::new(&show.trip_id, known.hold(), [give], [take]) })
+}
+
+/// The booking's hold. Fails unless it still has the seats that are `known`.
+pub(crate) async fn unchanged_hold(app: &App, known: &Booking) -> Result<pb::GetHoldResponse> {
     let Synced { booking, read, .. } = sync::run(app, known.id, None).await?;
     booking.ensure_live()?;
     let hold =
         read.live_hold(&booking).filter(|it| booking.owns(it) && !read.is_replaced(&booking));
-    let fence = Fence::new(hold.ok_or_else(bookings::cancelled)?.fence);
+    let hold = hold.ok_or_else(bookings::cancelled)?;
     if booking.seats != known.seats {
         return Err(Code::CONFLICT.error("the booking's seats have just changed; try again"));
     }
-    let trip = &read.show.trip_id;
-    let swap = Swap { fence: Some(fence), ..Swap::new(trip, booking.hold(), [give], [take]) };
-    let swap = swap.override_rules(by_staff).if_names(priced_by.terms.if_names());
-    app.cluster.call(trip, |client| client.swap_with(swap)).await?;
-    crash::point("seat_swapped");
-    sync::run(app, booking.id, None).await.map(drop)
+    Ok(hold.clone())
 }

@@ -341,6 +341,9 @@ fn captured_as_priced(order: &Order, id: PaymentId) -> Option<&Payment> {
 async fn against_cluster(app: &App, id: HoldId) -> Result<Finding> {
     let Synced { booking, read, changed } = sync::run(app, id, None).await?;
     let now = Time::now();
+    if changed && booking.was_exchanged() {
+        return Ok(Finding::Repaired("exchanged in the cluster; new tickets issued"));
+    }
     if changed && booking.has_ended() {
         return Ok(Finding::Repaired("cancelled in the cluster; refund started"));
     }
@@ -370,7 +373,8 @@ async fn against_cluster(app: &App, id: HoldId) -> Result<Finding> {
 
     // The cluster lacks the booking's places. That matters only while a buyer still needs them.
     let is_sold = matches!(booking.status, BookingStatus::Confirmed | BookingStatus::Review);
-    if !is_sold || booking.ride.is_over(now) {
+    // An exchange under review has not been confirmed yet.
+    if !is_sold || booking.is_exchange_in_cluster() || booking.ride.is_over(now) {
         return Ok(Finding::Consistent);
     }
     // A trip that is gone after its departure may have been archived.

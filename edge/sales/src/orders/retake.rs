@@ -49,12 +49,7 @@ pub(super) async fn run(
     if booking.is_split() {
         return Ok(Some(Unsold::SplitRideExpired));
     }
-    let ride = Ride::new(&read.show, booking.from_stop, booking.to_stop, &app.config);
-    let has_same_ride = booking.ride.has_stops_of(&ride) && !read.is_replaced(booking);
-    if !has_same_ride
-        || !booking.has_plain_places()
-        || !has_same_places(app, &read.show, booking).await?
-    {
+    if !has_same_ride_and_places(app, &read, booking).await? {
         return Ok(Some(Unsold::TripChanged));
     }
     if booking.is_bundled() {
@@ -71,8 +66,20 @@ pub(super) async fn run(
     hold_again(app, &read, booking).await
 }
 
-async fn hold_again(app: &App, read: &Read, booking: &Booking) -> Result<Option<Unsold>> {
-    let trip = &read.show.trip_id;
+pub(super) async fn has_same_ride_and_places(
+    app: &App,
+    read: &Read,
+    booking: &Booking,
+) -> Result<bool> {
+    let ride = Ride::new(&read.show, booking.from_stop, booking.to_stop, &app.config);
+    let has_same_ride = booking.ride.has_stops_of(&ride) && !read.is_replaced(booking);
+    Ok(has_same_ride
+        && booking.has_plain_places()
+        && has_same_places(app, &read.show, booking).await?)
+}
+
+/// Asks for the places that the booking has paid for.
+pub(super) fn request(read: &Read, booking: &Booking) -> HoldRequest {
     // The buyer has stated the need for any kept seats when they were first held.
     let rules = read.trip.as_ref().and_then(|trip| trip.rules).unwrap_or_default();
     let entitlements =
@@ -83,14 +90,26 @@ async fn hold_again(app: &App, read: &Read, booking: &Booking) -> Result<Option<
     let if_names = read.show.terms.names_id;
     // The ride has not departed, but its sale can close earlier. The payment was made before that.
     let after_departure = rules.close_at_departure;
-    let hold = HoldRequest {
+    let is_standing = booking.seats.is_empty();
+    HoldRequest {
+        seats: booking.seats.clone(),
+        zone: booking.zone.clone().filter(|_| is_standing),
+        quantity: is_standing.then_some(booking.quantity),
+        buyer_id: Some(booking.user_id.clone()),
+        from_stop: Some(booking.from_stop),
+        to_stop: Some(booking.to_stop),
         entitlements,
         fare_class,
         override_rules,
         if_names,
         after_departure,
-        ..hold_request(booking)
-    };
+        ..HoldRequest::default()
+    }
+}
+
+async fn hold_again(app: &App, read: &Read, booking: &Booking) -> Result<Option<Unsold>> {
+    let trip = &read.show.trip_id;
+    let hold = request(read, booking);
     let mut hold = hold.into_command(trip, booking.hold(), booking.seats.is_empty())?;
     // As with a late confirm, a closed sale does not bind a buyer that has paid.
     let is_closed = read.trip.as_ref().is_some_and(|it| it.closed);
@@ -99,7 +118,12 @@ async fn hold_again(app: &App, read: &Read, booking: &Booking) -> Result<Option<
         Command::HoldQuantity(hold) => hold.after_close = is_closed,
         _ => return Err(Error::internal("the command is no hold of given places")),
     }
-    match app.cluster.call(trip, |client| client.execute_outcome(trip, &hold)).await {
+    refusal(app.cluster.call(trip, |client| client.execute_outcome(trip, &hold)).await)
+}
+
+/// Fails if the cluster may still grant the request later.
+pub(super) fn refusal<T>(reply: Result<T>) -> Result<Option<Unsold>> {
+    match reply {
         Err(error) if error.status() >= 500 => Err(error),
         // The job that confirms the order repeats this until the sale resumes or ends.
         Err(error) if error.is(pb::Code::TripFrozen) => {
@@ -129,17 +153,4 @@ async fn has_same_places(app: &App, show: &Show, booking: &Booking) -> Result<bo
         booking.ride.seat_labels.get(Some(seat)).is_none_or(|label| label == labels.text(seat))
             && zones.get(seat).is_none_or(|&index| show.terms.zone_at(index).name == ticket.zone)
     }))
-}
-
-fn hold_request(booking: &Booking) -> HoldRequest {
-    let is_standing = booking.seats.is_empty();
-    HoldRequest {
-        seats: booking.seats.clone(),
-        zone: booking.zone.clone().filter(|_| is_standing),
-        quantity: is_standing.then_some(booking.quantity),
-        buyer_id: Some(booking.user_id.clone()),
-        from_stop: Some(booking.from_stop),
-        to_stop: Some(booking.to_stop),
-        ..HoldRequest::default()
-    }
 }

@@ -2,7 +2,7 @@
 
 use std::sync::LazyLock;
 
-use base::error::{Code, Error, Result};
+use base::error::{Error, Result};
 use base::store::lists::{List, Lists, Query};
 use base::store::{Connection, Step, Store, Transaction, Write, Writes, fields, row, sql};
 use client_sdk::ids::HoldId;
@@ -117,17 +117,6 @@ pub(super) async fn lock(tx: &mut Transaction, id: OrderId) -> Result<Order> {
     Err(Error::not_found("order"))
 }
 
-/// Locks a reservation of one booking, and deletes its order's row so that it can join another.
-pub(super) async fn take_reservation(tx: &mut Transaction, id: OrderId) -> Result<Booking> {
-    let mut order = lock(tx, id).await?;
-    order.first().ensure_live()?;
-    if order.status() != BookingStatus::Reserved || order.first().amendments.is_some() {
-        return Err(Code::CONFLICT.error("the new places are being bought separately"));
-    }
-    sql!("DELETE FROM orders WHERE id = $1", id).execute(&mut **tx).await?;
-    Ok(order.bookings.swap_remove(0))
-}
-
 static INSERT: Write = Write::new(Step::Lock, "orders", "{insert} ON CONFLICT DO NOTHING");
 static UPDATE: Write =
     Write::new(Step::Lock, "orders", "{update} AND orders.version = given.version - 1");
@@ -155,12 +144,14 @@ pub(super) fn save(
     };
     ledger::rows::append(&mut writes, &stored.ledger, order)?;
     for (index, booking) in order.bookings.iter().enumerate() {
-        let old = stored.bookings.get(index);
+        let Some(old) = stored.bookings.get(index) else {
+            bookings::insert_exchange(&mut writes, booking);
+            continue;
+        };
         let fence = followed.filter(|it| it.0 == booking.id).map(|it| it.1);
         // Before the order has a row, only its bookings can show that it still exists.
-        if is_first || fence.is_some() || old != Some(booking) {
-            let owner = if old.is_some() { id } else { OrderId::of_first_booking(booking.id) };
-            bookings::update(&mut writes, booking, owner, fence);
+        if is_first || fence.is_some() || old != booking {
+            bookings::update(&mut writes, booking, id, fence);
         }
     }
     for payment in changed(&stored.payments, &order.payments) {

@@ -5,7 +5,7 @@ use base::crash;
 use base::error::{Code, Error, Result};
 use client_sdk::ids::{Fence, HoldId, TripId};
 use client_sdk::pb::{self, HoldState};
-use client_sdk::{Cancel, CancelWith, Release, new_command_id};
+use client_sdk::{Cancel, CancelWith, Release, ReleaseBundle, new_command_id};
 
 use super::bookings::{self, Booking, BookingStatus};
 use super::change::Change;
@@ -13,7 +13,7 @@ use super::driver::Driver;
 pub(super) use super::payment_sync::sync_payment;
 use super::sync::{self, Synced};
 use super::unsold::Unsold;
-use super::{Purchase, deadlines, holds, payment_sync, trip_restore};
+use super::{Purchase, deadlines, exchange_hold, holds, payment_sync, successors, trip_restore};
 use crate::app::App;
 use crate::catalog::events::Status;
 use crate::catalog::sale_state::SaleEnd;
@@ -173,6 +173,13 @@ async fn confirm_paid(driver: &mut Driver<'_>) -> Result<()> {
 /// Screens a purchase and confirms its holds. If the cluster then lacks any of its places, the
 /// purchase ends and is refunded. Decides nothing if the order changes elsewhere meanwhile.
 async fn try_confirm(driver: &mut Driver<'_>, purchase: Purchase) -> Result<()> {
+    let lead = driver.order.lead(purchase);
+    if lead.locks_old_tickets() && lead.is_bundled() {
+        let id = lead.id;
+        return Box::pin(exchange_hold::confirm(driver, id)).await;
+    }
+    // The confirm of an exchange also cancels the old places, so it must first lock their tickets.
+    let is_exchange = lead.is_exchange_in_cluster();
     let reloads = driver.reloads;
     let screening = match driver.order.is_screened(purchase) {
         true => driver.app.hooks()?.screen(&driver.order, purchase).await?,
@@ -182,24 +189,33 @@ async fn try_confirm(driver: &mut Driver<'_>, purchase: Purchase) -> Result<()> 
         return driver.reload().await;
     }
     crash::point("order_screened");
-    let refusal = holds::confirm(driver, purchase).await?;
+    let refusal = if is_exchange { None } else { holds::confirm(driver, purchase).await? };
     let mut unsold = None;
     for id in Vec::from_iter(driver.order.bookings_of(purchase).iter().map(|it| it.id)) {
-        unsold = why_unsold(&sync::follow(driver, id, None).await?, refusal);
+        let synced = sync::follow(driver, id, None).await?;
+        unsold = if is_exchange { why_not_held(&synced) } else { why_unsold(&synced, refusal) };
         if unsold.is_some() {
             break;
         }
     }
     if let Some(old) = driver.order.lead(purchase).exchange.as_ref().map(|it| it.from) {
         // The old places may have been cancelled or transferred outside the shop.
-        sync::try_follow(driver, old).await?;
+        if is_exchange {
+            sync::follow(driver, old, None).await?;
+        } else {
+            sync::try_follow(driver, old).await?;
+        }
     }
     // If the purchase has ended meanwhile, the change frees the seats that were just sold.
     while driver.reloads == reloads || driver.order.lead(purchase).has_ended() {
         let mut change = driver.change();
         change.seats_decided(purchase, unsold, screening == Screening::UnderReview);
         if driver.save(change).await? {
-            crash::point("booking_confirmed");
+            if driver.order.lead(purchase).locks_old_tickets() {
+                crash::point("exchange_locked");
+            } else {
+                crash::point("booking_confirmed");
+            }
             break;
         }
     }
@@ -243,6 +259,23 @@ fn why_unsold(Synced { booking, read, .. }: &Synced, refusal: Option<Unsold>) ->
     if is_sold { None } else { Some(refusal.unwrap_or(Unsold::PlacesTaken)) }
 }
 
+/// `None` if the exchange may be confirmed.
+fn why_not_held(Synced { booking, read, .. }: &Synced) -> Option<Unsold> {
+    if read.show.status == Status::Cancelled {
+        return Some(Unsold::SaleEnded(SaleEnd::Cancelled));
+    }
+    let was_reviewed = booking.exchange.as_ref().is_some_and(|exchange| exchange.was_reviewed);
+    let was_released = read.hold.as_ref().is_some_and(|it| it.state() == HoldState::Released);
+    match read.live_hold(booking) {
+        Some(hold) if booking.matches(hold) => None,
+        Some(_) => Some(Unsold::PlacesTaken),
+        None if was_released => Some(Unsold::PlacesTaken),
+        // It was paid in time, so it may take its places again.
+        None if was_reviewed => None,
+        None => Some(Unsold::ExchangeExpired),
+    }
+}
+
 pub(super) async fn release_seats(app: &App, id: HoldId) -> Result<()> {
     let booking = bookings::get(&app.store, id).await?;
     let trip = &app.shows.get(&booking.show_id).await?.trip_id;
@@ -250,20 +283,26 @@ pub(super) async fn release_seats(app: &App, id: HoldId) -> Result<()> {
     if let Some(hold) = hold.filter(|it| booking.owns(it)) {
         trip_restore::list_if_refunded(app, &booking, trip, &hold).await?;
         release_hold(app, trip, &hold).await?;
+        Box::pin(successors::release_unticketed(app, &booking, trip)).await?;
     }
     crash::point("seats_released");
     Ok(())
 }
 
 /// Ends a hold or booking in the cluster. Fails if it was transferred since it was read.
-pub(super) async fn release_hold(
+pub(crate) async fn release_hold(
     app: &App,
     trip: &TripId,
     hold: &pb::GetHoldResponse,
 ) -> Result<()> {
     let cluster = &app.cluster;
     let id = HoldId::from_slice(&hold.hold_id)?;
+    let is_exchange = hold.exchange.as_ref().is_some_and(|links| !links.replaces.is_empty());
     let freed = match hold.state() {
+        HoldState::Held | HoldState::Paying if is_exchange => {
+            let release = ReleaseBundle::new(trip, id);
+            cluster.call(trip, |client| client.release_bundle(release)).await.map(drop)
+        }
         HoldState::Held | HoldState::Paying => {
             cluster.call(trip, |client| client.release(Release::new(trip, id))).await.map(drop)
         }
@@ -273,13 +312,16 @@ pub(super) async fn release_hold(
         }
         _ => Ok(()),
     };
-    // 410: the hold ended after it was read.
-    freed.or_else(|error| if error.status() == 410 { Ok(()) } else { Err(error) })
+    match freed {
+        // The hold ended after it was read.
+        Err(error) if error.status() == 410 => Ok(()),
+        freed => freed,
+    }
 }
 
 pub(super) async fn cancel_fenced(app: &App, cancel: CancelWith, fence: u64) -> Result<()> {
-    let CancelWith { cancel, if_names, .. } = cancel;
+    let CancelWith { cancel, if_names, if_revision, .. } = cancel;
     let trip = cancel.trip.clone();
-    let fenced = cancel.fence(Fence::new(fence)).if_names(if_names);
+    let fenced = cancel.fence(Fence::new(fence)).if_names(if_names).if_revision(if_revision);
     app.cluster.call(&trip, |client| client.cancel(fenced)).await.map(drop)
 }

@@ -8,15 +8,17 @@ use base::error::{Code, Error, Result};
 use base::store::sql;
 use base::time::Time;
 use client_sdk::ids::HoldId;
-use client_sdk::pb::HoldState;
+use client_sdk::pb::{self, HoldState};
 use futures::future::BoxFuture;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 
 use super::bookings::{self, Booking, BookingStatus};
+use super::change::Change;
 use super::driver::Driver;
-use super::follow::Hold;
+use super::follow::{Hold, Observation};
 use super::observe::Read;
 use super::ride::Ride;
+use super::successors::{self, Link};
 use super::{Order, payment_sync, trip_restore};
 use crate::app::App;
 use crate::catalog::sync::FollowShow;
@@ -38,13 +40,24 @@ pub(super) async fn run(app: &App, id: HoldId, ended_at: Option<Time>) -> Result
     follow(&mut Driver::of_booking(app, id).await?, id, ended_at).await
 }
 
+/// For a change of the feed. A lookup has only the last link, and only while the record is kept.
+pub(super) async fn reported(
+    app: &App,
+    id: HoldId,
+    ended_at: Option<Time>,
+    replaced_by: Option<Link>,
+) -> Result<()> {
+    let mut driver = Driver::of_booking(app, id).await?;
+    Box::pin(until_unchanged(&mut driver, id, ended_at, replaced_by)).await.map(drop)
+}
+
 /// `ended_at` is the feed's report that the booking lost places.
 pub(super) fn follow<'a>(
     driver: &'a mut Driver<'_>,
     id: HoldId,
     ended_at: Option<Time>,
 ) -> BoxFuture<'a, Result<Synced>> {
-    Box::pin(until_unchanged(driver, id, ended_at))
+    Box::pin(until_unchanged(driver, id, ended_at, None))
 }
 
 /// The cluster and the show can change before a write commits, so each is followed by another
@@ -53,6 +66,7 @@ async fn until_unchanged(
     driver: &mut Driver<'_>,
     id: HoldId,
     ended_at: Option<Time>,
+    replaced_by: Option<Link>,
 ) -> Result<Synced> {
     let mut changed = false;
     let mut has_read_journals = false;
@@ -61,6 +75,17 @@ async fn until_unchanged(
         let read = Read::new(driver.app, driver.show(&booking)?, &booking).await?;
         let seen = read.observe(driver.app, &driver.order, &booking, ended_at).await?;
         let mut change = driver.change();
+        let reported = replaced_by.as_ref();
+        Box::pin(follow_exchanges(driver.app, &mut change, &booking, &read, &seen, reported))
+            .await?;
+        if change.order != driver.order {
+            if driver.save(change).await? {
+                crash::point("exchange_followed");
+                changed = true;
+                driver.reload().await?;
+            }
+            continue;
+        }
         change.follow(id, &seen);
         if change.order == driver.order {
             return Ok(Synced { booking, read, changed });
@@ -90,6 +115,34 @@ async fn until_unchanged(
             driver.reload().await?;
         }
     }
+}
+
+/// Records one exchange that the cluster has confirmed. Its old places would otherwise be taken
+/// for cancelled ones, and be refunded.
+async fn follow_exchanges(
+    app: &App,
+    change: &mut Change,
+    booking: &Booking,
+    read: &Read,
+    seen: &Observation,
+    reported: Option<&Link>,
+) -> Result<()> {
+    let hold = read.hold.as_ref().filter(|_| !read.is_replaced(booking));
+    if booking.status != BookingStatus::Confirmed {
+        let state = hold.map(pb::GetHoldResponse::state);
+        if matches!(state, Some(HoldState::Confirmed | HoldState::Cancelled)) {
+            change.complete_exchange(booking.id);
+        }
+        return Ok(());
+    }
+    let latest = hold.and_then(Link::of_hold);
+    for link in reported.into_iter().chain(&latest) {
+        successors::follow(app, change, booking, seen, link).await?;
+        if !change.effects.is_empty() {
+            break;
+        }
+    }
+    Ok(())
 }
 
 pub(super) async fn show(app: App, FollowShow(show): FollowShow) -> Result<()> {

@@ -20,15 +20,40 @@ pub struct Conditions {
     start: Option<Time>,
     chargeable: Chargeable,
     pub(super) is_overridden: bool,
-    /// The ride is less than was sold, so the policy does not apply to a return.
+    /// The ride is less than was sold, or another one, so the policy does not apply to a return.
     is_return_free: bool,
     /// Nobody can have boarded with these tickets, so they can also be returned after the start.
     has_no_place: bool,
+    /// A connection of the journey has broken, so the policy does not apply at all.
+    pub(super) is_lifted: bool,
+    /// Staff change the tickets on their own trip, after its start or after a check-in.
+    pub(super) is_on_board: bool,
 }
 
 impl Conditions {
-    pub(crate) fn new(config: &Config, booking: &Booking, is_overridden: bool) -> Self {
-        Self::with(Chargeable::or_any(config, &booking.currency), booking, is_overridden)
+    pub(crate) fn new(
+        config: &Config,
+        order: &Order,
+        booking: &Booking,
+        is_overridden: bool,
+    ) -> Self {
+        let own = Self::with(Chargeable::or_any(config, &booking.currency), booking, is_overridden);
+        let Some(neighbour) = order.broken_connection(booking) else { return own };
+        // The onward trip leaves while its passengers are still on their way to it.
+        let is_onward = order.position(neighbour) < order.position(booking);
+        let start = if is_onward { None } else { own.start };
+        Self {
+            policy: RefundPolicy::default(),
+            start,
+            is_return_free: true,
+            is_lifted: true,
+            ..own
+        }
+    }
+
+    /// For an exchange by staff that keeps the passengers on their trip. It has no deadline.
+    pub(crate) fn on_board(self) -> Self {
+        Self { start: None, is_on_board: true, ..self }
     }
 
     /// If staff override the policy, there is no fee and no deadline.
@@ -38,8 +63,10 @@ impl Conditions {
             start: booking.ride.begins_at().filter(|_| !is_overridden),
             chargeable,
             is_overridden,
-            is_return_free: booking.ride.is_worse(),
+            is_return_free: booking.ride.is_worse() || booking.is_rebooked(),
             has_no_place: booking.ride.has_no_place(),
+            is_lifted: false,
+            is_on_board: false,
         }
     }
 
@@ -70,8 +97,19 @@ impl Conditions {
     }
 
     pub(crate) fn check_exchange(self, ticket: &Ticket, now: Time) -> Result<()> {
-        self.check_unused(ticket, now, "exchanged")?;
+        if !self.is_on_board {
+            self.check_unused(ticket, now, "exchanged")?;
+        }
         self.check_policy(self.policy.exchangeable, now, "exchange")
+    }
+
+    /// Money goes back for a ride that has begun only if staff override the policy.
+    pub(super) fn check_new_price(self, old: &[Ticket], new_price: i64) -> Result<()> {
+        if self.is_on_board && !self.is_overridden && new_price < tickets::total(old) {
+            let message = "after the start or a check-in, cheaper tickets need override_policy";
+            return Err(Code::FORBIDDEN.error(message));
+        }
+        Ok(())
     }
 
     pub(crate) fn check_unused(self, ticket: &Ticket, now: Time, done: &str) -> Result<()> {

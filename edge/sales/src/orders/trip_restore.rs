@@ -39,7 +39,7 @@ pub(super) async fn release_unticketed(app: &App, show: &str) -> Result<()> {
         if row.has_ended() {
             ReleaseSeats(row.id).job(&row.tenant_id).unique().submit(&app.store).await?;
         } else if row.surplus(hold) > 0 {
-            let release = FollowBooking { booking: row.id, ended_at_ms: None };
+            let release = FollowBooking::with_release(row.id);
             release.job(&row.tenant_id).unique().submit(&app.store).await?;
         }
     }

@@ -83,6 +83,10 @@ pub struct BookingView {
     end_reason: Option<String>,
     /// Fixed at the reservation. Null is a full refund and a free exchange until the start.
     refund_policy: Option<RefundPolicy>,
+    /// A connection of its journey has broken, so returns and exchanges have no fee and no
+    /// deadline, whatever the policy. Absent if false.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    terms_lifted: bool,
     /// Set if the booking replaces tickets of another one.
     exchange: Option<ExchangeView>,
 }
@@ -110,6 +114,8 @@ struct ExchangeView {
     added_refund_policy: Option<RefundPolicy>,
     /// Until then the old tickets are valid.
     completed: bool,
+    /// The seller has moved the passengers. They can return the new tickets without a fee.
+    rebooked: bool,
 }
 
 impl From<&Exchange> for ExchangeView {
@@ -129,6 +135,7 @@ impl From<&Exchange> for ExchangeView {
             season_surcharge,
             added_refund_policy,
             completed,
+            rebooked: exchange.is_rebooking,
         }
     }
 }
@@ -217,6 +224,8 @@ impl Order {
             payment_method: payment.map(|payment| payment.method),
             end_reason: booking.end_reason.clone(),
             refund_policy: booking.refund_policy,
+            terms_lifted: booking.status == BookingStatus::Confirmed
+                && self.broken_connection(booking).is_some(),
             exchange: booking.exchange.as_ref().map(ExchangeView::from),
         }
     }

@@ -1,7 +1,7 @@
 //! Online check-in: the booking's present state decides, and each ticket is admitted once.
 
 use base::crash;
-use base::error::{Error, Result};
+use base::error::{Code, Error, Result};
 use base::time::Time;
 use identity::audit::{self, Actor};
 use identity::orgs::Member;
@@ -198,6 +198,12 @@ impl Check<'_> {
     }
 
     async fn record(&self, mut locked: Locked<'_>, booking: &Booking) -> Result<Time> {
+        let order = &mut locked.change.order;
+        let covered = Vec::from_iter(order.tickets_of_code(self.id).iter().map(|it| it.id));
+        if covered.into_iter().any(|ticket| order.is_locked(ticket)) {
+            let message = "the ticket is being exchanged; scan it again, or scan the new one";
+            return Err(Code::CONFLICT.error(message));
+        }
         let now = Time::now();
         let starts_at = booking.ride.starts_at;
         let request_id = self.inspector.request_id.clone();

@@ -17,6 +17,7 @@ mod line_routes;
 mod lines;
 mod overlaps;
 mod progress_routes;
+mod rebook_routes;
 mod refund_policy_routes;
 mod reseat_routes;
 mod schedule_routes;
@@ -87,6 +88,7 @@ fn routes() -> Routes {
         .merge(trip_change_routes::routes())
         .merge(progress_routes::routes())
         .merge(reseat_routes::routes())
+        .merge(rebook_routes::routes())
         .merge(hall_routes::routes())
         .merge(import_routes::routes())
 }

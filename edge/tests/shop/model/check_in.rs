@@ -81,6 +81,18 @@ pub(super) async fn earlier_trips_are_refused(world: &World<'_>) -> Result<()> {
     Ok(())
 }
 
+/// Whether the ticket was admitted, or one that it has replaced on the same trip.
+fn has_boarded(world: &World<'_>, sale: &Sale, ticket: &str) -> bool {
+    let predecessor = || {
+        let exchange = sale.booking.exchange.as_ref()?;
+        let number: usize = ticket.rsplit_once('.')?.1.parse().ok()?;
+        let old = world.sales.iter().find(|it| it.booking.id == exchange.from_booking_id)?;
+        (old.trip == sale.trip).then_some((old, exchange.tickets.get(number - 1)?))
+    };
+    world.admitted.contains_key(ticket)
+        || predecessor().is_some_and(|(old, ticket)| has_boarded(world, old, ticket))
+}
+
 /// Uses up all tickets, so it runs last.
 pub(super) async fn valid_tickets_are_admitted(world: &mut World<'_>) -> Result<()> {
     for sale in world.sales.clone() {
@@ -90,7 +102,7 @@ pub(super) async fn valid_tickets_are_admitted(world: &mut World<'_>) -> Result<
             continue;
         }
         for ticket in &sale.tickets {
-            if !world.admitted.contains_key(&ticket.id) {
+            if !has_boarded(world, &sale, &ticket.id) {
                 let shown = admit(world, &sale, ticket).await?;
                 ensure!(shown["seat"] == json!(ticket.seat), "{ticket:?} was admitted as {shown}");
             }

@@ -1,6 +1,6 @@
 // The dialog that reserves new places in exchange for tickets.
 
-import { fieldRow, openDialog, select } from "../console/ui.js";
+import { checkbox, fieldRow, openDialog, select } from "../console/ui.js";
 import { fill, h } from "../ui/dom.js";
 import { alertBox, describeError } from "../ui/errors.js";
 import { labelled, submitButton } from "../ui/form.js";
@@ -8,6 +8,7 @@ import { count, dateAndTime, dayBounds, joined } from "../ui/format.js";
 import { iconNote } from "../ui/icons.js";
 import { keysByBody } from "./agent.js";
 import { placeChoice } from "./place-choice.js";
+import { passengerFields, readPassengers, stopFields } from "./ride-choice.js";
 import { ticketChoice } from "./ticket-choice.js";
 import { termsText } from "./ticket-terms.js";
 
@@ -39,17 +40,35 @@ export async function openExchange(subject, done) {
     );
     if (own !== loads) return;
     places = loaded;
-    fill(area, zoneField(loaded, booking), loaded.element);
+    const zone = h("div", {}, zoneField(loaded, booking));
+    /** @param {Promise<unknown>} change */
+    const showRide = (change) =>
+      change.then(
+        () => {
+          fill(problem);
+          fill(zone, zoneField(loaded, booking));
+        },
+        (error) => fill(problem, describeError(error)),
+      );
+    const hasWholeSeats = booking.seat_changes.length === 0 && !booking.disruption?.tickets.length;
+    const mayKeep = ride.show_id === booking.show_id && booking.seats.length > 0 && hasWholeSeats;
+    const keep = mayKeep && checkbox("Keep the present seats", { name: "keep" });
+    fill(area, stopFields(loaded, showRide), types, keep, zone, loaded.element);
   }
 
+  const types = h("div", "stack");
+  const showTypes = () => fill(types, ...passengerFields(choice.chosen()));
+  choice.element.querySelector("fieldset")?.addEventListener("change", showTypes);
+  showTypes();
+
   /** @param {Record<string, string>} values */
-  async function submit({ zone }) {
+  async function submit(values) {
+    const { zone, keep, from_stop, to_stop } = values;
     const tickets = choice.body();
     if (!places) throw new Error("Choose what to exchange the tickets to.");
-    const {
-      choice: { seats },
-      availability: { show, source, map, namesId },
-    } = places.selection;
+    const { show, source, map, namesId } = places.selection.availability;
+    const present = choice.chosen().flatMap(({ ticket }) => ticket.seat ?? []);
+    const seats = keep ? present : places.selection.choice.seats;
     if (seats.length > 0 && seats.length !== tickets.tickets.length) {
       throw new Error(
         `Choose ${count(tickets.tickets.length, "seat")}, or none for the best available.`,
@@ -61,6 +80,8 @@ export async function openExchange(subject, done) {
     const body = {
       ...tickets,
       ...wanted,
+      ...(from_stop ? { from_stop: Number(from_stop), to_stop: Number(to_stop) } : {}),
+      passengers: readPassengers(choice.chosen(), values),
       show_id: show.id,
       if_names: namesId,
       wheelchair: Boolean(source.wheelchair),
@@ -86,7 +107,7 @@ export async function openExchange(subject, done) {
  * @param {(ride: Alternative | undefined) => Promise<void>} onChoose
  * @param {HTMLElement} problem
  */
-async function rideFields({ agent, booking }, onChoose, problem) {
+async function rideFields({ agent, booking, options: { on_board } }, onChoose, problem) {
   const [day, list] = [h("input", { name: "day", type: "date" }), h("select", { name: "show_id" })];
   /** @type {Alternative[]} */
   let rides = [];
@@ -102,7 +123,11 @@ async function rideFields({ agent, booking }, onChoose, problem) {
       `${agent.root}/bookings/${booking.id}/alternatives?${query}`,
     );
     if (typed !== day.value) return;
-    rides = data;
+    // The list has no trip that has left.
+    const { show_id, title, from_stop, to_stop, departs_at, time_zones } = booking;
+    const own = { show_id, title, from_stop, to_stop, departs_at, time_zone: time_zones[0] };
+    const lacksOwn = on_board && data.every((it) => it.show_id !== show_id);
+    rides = lacksOwn ? [own, ...data] : data;
     const options = rides.map(({ show_id, departs_at, time_zone, title }) => {
       const note = show_id === booking.show_id ? "as booked" : title !== booking.title && title;
       return h("option", { value: show_id }, joined(dateAndTime(departs_at, time_zone), note));

@@ -15,8 +15,11 @@ import { termsText } from "./ticket-terms.js";
 /** @import { Subject, TicketOptions } from "./agent.js" */
 
 /** @param {Booking} booking @param {"refundable" | "exchangeable"} right */
-export function policyAllows({ begins_at, refund_policy: policy, disruption }, right) {
+export function policyAllows(booking, right) {
+  const { begins_at, refund_policy: policy, disruption, exchange, terms_lifted } = booking;
+  if (terms_lifted) return true;
   if (right === "refundable" && disruption?.full_refund) return true;
+  if (right === "refundable" && exchange?.rebooked) return !hasPassed(begins_at);
   const leadMs = 60_000 * (policy?.deadline_minutes ?? 0);
   const deadline = begins_at && new Date(Date.parse(begins_at) - leadMs).toJSON();
   return (policy?.[right] ?? true) && !hasPassed(deadline);

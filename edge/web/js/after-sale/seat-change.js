@@ -5,6 +5,7 @@ import { openDialog, select } from "../console/ui.js";
 import { sentence } from "../ui/errors.js";
 import { submitButton } from "../ui/form.js";
 import { joined } from "../ui/format.js";
+import { STAFF } from "./agent.js";
 import { placeChoice } from "./place-choice.js";
 import { ticketName } from "./ticket-choice.js";
 
@@ -23,10 +24,15 @@ export async function openSeatChange(subject, done) {
     "New seat",
   );
   /** @param {Record<string, string>} values */
-  const submit = async ({ ticket }) => {
-    const [seat] = selection.choice.seats;
+  const submit = async ({ ticket, other }) => {
+    const seat = other || selection.choice.seats[0];
     if (!seat) throw new Error("Choose a free seat on the map.");
-    const body = { ticket, seat, if_names: selection.availability.namesId };
+    const body = {
+      ticket,
+      seat,
+      if_names: selection.availability.namesId,
+      ...(other ? { take_withheld: true, trade: true } : {}),
+    };
     const options = { body, headers, key: newIdempotencyKey() };
     await agent
       .request("POST", `${agent.root}/bookings/${booking.id}/seat-changes`, options)
@@ -42,5 +48,24 @@ export async function openSeatChange(subject, done) {
   openDialog("Change seat", submitButton("Move to this seat"), submit, [
     select("Ticket", { name: "ticket" }, choices, hint),
     element,
+    agent === STAFF && otherSeatField(selection.availability, booking),
   ]);
+}
+
+/**
+ * The seats that the map does not offer.
+ * @param {import("../show/availability.js").Availability} availability
+ * @param {import("../api/types.js").Booking} booking
+ */
+function otherSeatField(availability, booking) {
+  const { map } = availability;
+  const seats = map.seats.filter((it) => it.state !== "free" && !booking.seats.includes(it.name));
+  const options = seats.map(({ name }) => ({ value: name, label: availability.seatText(name) }));
+  const hint = "A blocked seat is unblocked. The passenger on a sold seat gets this ticket's seat.";
+  return select(
+    "Or a seat that is not on sale",
+    { name: "other" },
+    [{ value: "", label: "None" }, ...options],
+    hint,
+  );
 }

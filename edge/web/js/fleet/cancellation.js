@@ -13,7 +13,7 @@ import { write } from "./api.js";
 /** @param {Trip} trip */
 const neverLeft = (trip) => (trip.event_id ? "The show never began" : "The vehicle never left");
 
-/** @param {Trip} trip @param {{reason?: string, not_departed: boolean, ran?: boolean}} body */
+/** @param {Trip} trip @param {Partial<import("#api").Schema<"ShowCancellation">>} body */
 const cancel = (trip, body) =>
   write("POST", `/catalog/trips/${trip.id}/cancel`, body).then(reloadPage);
 
@@ -27,11 +27,12 @@ export function cancelButton(trip) {
   return confirmAction(
     trip.event_id ? "Cancel show" : "Cancel trip",
     `This cannot be undone. The shop's tickets (${trip.shop_tickets}) are refunded unless the ride or show is over, and their holders are notified.${others}`,
-    ({ reason, not_departed, answer }) =>
+    ({ reason, not_departed, answer, keep }) =>
       cancel(trip, {
         reason,
         not_departed: Boolean(not_departed) || answer === "no",
         ran: answer === "yes",
+        keep_bookings: Boolean(keep),
       }),
     field(
       "Reason (optional)",
@@ -39,6 +40,18 @@ export function cancelButton(trip) {
       `${holderLabel(trip)}s see this.`,
     ),
     trip.departed_stops > 0 && progressQuestion(trip),
+    !trip.event_id &&
+      trip.tickets > 0 &&
+      checkbox("Keep the bookings instead, to rebook them onto other trips", { name: "keep" }),
+  );
+}
+
+/** Ends the bookings that have outlived the cancellation of their trip. @param {Trip} trip */
+export function refundRestButton(trip) {
+  return confirmAction(
+    "Refund the rest",
+    "The bookings that are still on this trip end, and the shop refunds its own. This cannot be undone.",
+    () => cancel(trip, {}),
   );
 }
 

@@ -9,7 +9,9 @@ import { describeError } from "../ui/errors.js";
 import { button } from "../ui/form.js";
 import { count } from "../ui/format.js";
 import { read, write } from "./api.js";
+import { refundRestButton } from "./cancellation.js";
 import { openPlannedChange } from "./planned-change.js";
+import { rebookButton } from "./rebooking.js";
 
 /** @import { Trip } from "./api.js" */
 /** @typedef {import("#api").Schema<"ListedPassenger">} Passenger */
@@ -25,14 +27,22 @@ export async function displacedPanel(trip, mayEdit) {
     return panel(title, h("p", "notice warning", describeError(error)));
   }
   if (passengers.length === 0) return null;
-  const text = `${count(passengers.length, holderNoun(trip))} with a valid ticket and no seat. Places that become free go to them first.`;
+  const isCancelled = trip.state === "cancelled";
+  const outlook = isCancelled
+    ? "Those who are not rebooked are refunded when their ride would be over."
+    : "Places that become free go to them first.";
+  const text = `${count(passengers.length, holderNoun(trip))} with a valid ticket and no seat. ${outlook}`;
   const hasOtherZone = passengers.some((it) => trip.zones.some((zone) => zone !== it.zone));
   const allow = button("Allow another zone", () => openOtherZone(trip, passengers));
+  const actions = [
+    !trip.event_id && rebookButton(trip),
+    isCancelled ? refundRestButton(trip) : hasOtherZone && allow,
+  ];
   return panel(
     title,
     h("p", "notice warning", text),
     passengerTable(trip, passengers),
-    mayEdit && hasOtherZone && h("div", "toolbar", allow),
+    mayEdit && actions.some(Boolean) && h("div", "toolbar", ...actions),
   );
 }
 

@@ -50,7 +50,8 @@ export async function tripPage({ id, org, signal }) {
   const displaced = h("div");
   /** @param {Trip} now */
   const showDisplaced = async (now) => {
-    const list = org.permissions.includes("check_in") && (await displacedPanel(now, mayEdit));
+    const mayRebook = org.permissions.includes("catalog");
+    const list = org.permissions.includes("check_in") && (await displacedPanel(now, mayRebook));
     fill(displaced, list).hidden = !list;
   };
   await showDisplaced(trip);
@@ -113,11 +114,11 @@ function statusOf(trip) {
 
 /** @param {Trip} trip */
 function remark(trip) {
-  const { state, cancel_reason, schedule_id, overrides, unrefunded } = trip;
+  const { state, cancel_reason, schedule_id, overrides, unrefunded, displaced } = trip;
   if (state === "cancelled") {
     return joined(
       cancel_reason,
-      unrefunded ? "" : `${holderLabel(trip)}s are notified and refunded.`,
+      unrefunded || displaced ? "" : `${holderLabel(trip)}s are notified and refunded.`,
     );
   }
   if (!schedule_id) return "";

@@ -292,6 +292,10 @@ pub struct ShowCancellation {
     /// trip with bookings needs this or `not_departed`.
     #[serde(default)]
     ran: bool,
+    /// Keeps the bookings without a place, so that staff can rebook them. Those that are left are
+    /// refunded when their ride would be over, or by a second cancellation without this.
+    #[serde(default)]
+    keep_bookings: bool,
 }
 
 impl ShowCancellation {
@@ -338,6 +342,9 @@ pub async fn cancel(
     if body.not_departed {
         details["not_departed"] = true.into();
     }
+    if body.keep_bookings {
+        details["keep_bookings"] = true.into();
+    }
     let mut tx = app.store.begin().await?;
     let keeps_reason = is_cancelled && reason.is_empty();
     if !keeps_reason {
@@ -348,7 +355,7 @@ pub async fn cancel(
     audit::record(&mut tx, actor, "show.cancel", &show.id, details).await?;
     tx.commit().await?;
     let request = CancelTrip::new(&show.trip_id).not_departed(body.not_departed).ran(body.ran);
-    send_cancellation(app, request).await
+    send_cancellation(app, request.displace(body.keep_bookings)).await
 }
 
 pub async fn send_cancellation(app: &App, request: CancelTrip) -> Result<()> {

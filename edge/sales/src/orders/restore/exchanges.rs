@@ -22,6 +22,6 @@ pub(super) fn reference(origin: HoldId) -> String {
     format!("{PREFIX}{origin}")
 }
 
-pub(super) fn origin(hold: &pb::GetHoldResponse) -> Option<HoldId> {
+pub(in crate::orders) fn origin(hold: &pb::GetHoldResponse) -> Option<HoldId> {
     hold.reference.strip_prefix(PREFIX)?.parse().ok()
 }

@@ -9,7 +9,7 @@
 
 mod classes;
 mod difference;
-mod exchanges;
+pub(super) mod exchanges;
 mod findings;
 pub(super) mod inventory;
 mod obstacles;

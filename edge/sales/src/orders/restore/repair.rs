@@ -148,6 +148,10 @@ impl Repair<'_> {
             Box::pin(self.rebook(target)).await?;
         } else {
             self.sync_payments(&lacking).await;
+            // A displaced booking that has come back would otherwise be rebooked a second time.
+            if !surplus.is_empty() {
+                self.release_surplus().await?;
+            }
         }
         app.hooks()?.trip_restored(&self.show, target.incarnation).await?;
         if needs_repair {
@@ -315,7 +319,9 @@ impl Repair<'_> {
         let Synced { booking, read, .. } = sync::run(self.trip.app, before.id, ended_at).await?;
         let line = |text: &str| format!("booking {}: {text}", before.id);
         let has_lost_places = booking.has_ended() || booking.quantity < before.quantity;
-        if has_lost_places {
+        if booking.was_exchanged() {
+            self.findings.repaired(line("exchanged in the cluster; new tickets issued"));
+        } else if has_lost_places {
             // A refund that waits for staff is reported as their issue.
             let order = orders::get(&self.trip.app.store, before.order_id()).await?;
             if !before.is_unpaid() && !order.has_lost_action() {

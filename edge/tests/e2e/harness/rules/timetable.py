@@ -8,7 +8,11 @@ class Resources(fleet.Resources):
     def scheduled_trip(self):
         return self.fleet.trips(schedule_id=self.schedule())[0]["id"]
 
+    def other_trip(self):
+        return self.fleet.trip()["id"]
 
+
+TARGET = {"to": lambda resources: [resources.other_trip()]}
 OWN = fleet.CATALOG - RIVAL
 RULES = [
     Rule("POST operator/routes/{line}/preview", OWN, fleet.ROUTE),
@@ -19,5 +23,7 @@ RULES = [
     Rule("POST catalog/trips/{own_trip}/end/preview", OWN, {"last_stop": 1}),
     Rule("POST catalog/trips/{own_trip}/reseat", OWN, {"block": {"seats": ["1A"]}}),
     Rule("POST catalog/trips/{own_trip}/reseat/preview", OWN, {"block": {"seats": ["1A"]}}),
+    Rule("POST catalog/trips/{own_trip}/rebook", OWN, TARGET),
+    Rule("POST catalog/trips/{own_trip}/rebook/preview", OWN, {"all": True}),
     Rule("POST catalog/trips/{scheduled_trip}/follow", OWN, {"aspects": ["times"]}),
 ]

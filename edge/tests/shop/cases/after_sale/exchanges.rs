@@ -6,7 +6,7 @@ use serde_json::json;
 use super::{Purchase, Theatre, fees, taken, tickets, with};
 use crate::app::buyer::Booking;
 use crate::app::clock::at;
-use crate::app::{self, TestApp};
+use crate::app::{self, TestApp, until};
 
 #[test]
 fn an_exchange_replaces_its_tickets_or_changes_nothing() -> Result<()> {
@@ -15,9 +15,12 @@ fn an_exchange_replaces_its_tickets_or_changes_nothing() -> Result<()> {
         Box::pin(a_saving_is_refunded_under_the_policy(app)).await?;
         Box::pin(refusals_and_retries_hold_no_further_seat(app)).await?;
         Box::pin(a_used_ticket_is_not_replaced(app)).await?;
+        Box::pin(a_check_in_that_races_admits_one_ticket(app)).await?;
+        Box::pin(the_other_tickets_can_change_before_the_payment(app)).await?;
         Box::pin(chargebacks_void_the_new_tickets_once_nothing_is_left(app)).await?;
         Box::pin(staff_settle_in_cash_or_waive(app)).await?;
         Box::pin(messages_name_each_part_of_a_refund(app)).await?;
+        Box::pin(an_approval_takes_the_places_again_after_their_hold(app)).await?;
         a_late_surcharge_is_refunded(app).await
     })
 }
@@ -102,6 +105,66 @@ async fn a_used_ticket_is_not_replaced(app: &TestApp) -> Result<()> {
     assert_eq!(order.money().await?, [(2000, 0), (1050, 1050)]);
     assert!(app.holds(&dear).await?.is_empty());
     assert_eq!(order.current().await?, order.booking);
+    Ok(())
+}
+
+async fn a_check_in_that_races_admits_one_ticket(app: &TestApp) -> Result<()> {
+    let Theatre { org, cheap, usual, .. } = Theatre::open(app, json!({})).await?;
+    for (seat, round_trips) in [("1A", 0), ("2A", 4), ("3A", 12)] {
+        let order = Purchase::new(app, usual.seats(&[seat])).await?;
+        let new = order.exchange(&[1], &cheap).await?.id;
+        let scan = async {
+            for _ in 0..round_trips {
+                app.holds(&usual).await?;
+            }
+            order.scan(&org, &usual).await
+        };
+        let (confirmed, scanned) = tokio::join!(order.buyer.confirm(&new), scan);
+        let is_admitted = scanned? == ["OK"];
+        assert_eq!(confirmed.is_ok(), !is_admitted, "{confirmed:?}");
+        assert_eq!(order.money().await?, [(2000, if is_admitted { 0 } else { 1000 })]);
+        assert_eq!(taken(app, &usual).await?.contains(&seat.to_owned()), is_admitted);
+    }
+    assert_eq!(app.holds(&usual).await?.len() + app.holds(&cheap).await?.len(), 3);
+    Ok(())
+}
+
+async fn the_other_tickets_can_change_before_the_payment(app: &TestApp) -> Result<()> {
+    let Theatre { usual, dear, .. } = Theatre::open(app, json!({})).await?;
+    let seats = usual.seats(&["1A", "1B", "2A"]);
+    for places in [seats, json!({"show_id": usual.id, "zone": "Floor", "quantity": 3})] {
+        let order = Purchase::new(app, places).await?;
+        let new = order.exchange(&[1], &dear).await?;
+        order.give_back(&[2]).await?.ok()?;
+        app.settle().await?;
+        assert_eq!(order.buyer.pay(&new.id).await?.seats, new.seats);
+        assert_eq!(order.money().await?, [(6000, 2000), (1000, 0)]);
+        assert_eq!(order.buyer.tickets(&order.booking.id).await?[0].id, order.tickets[2].id);
+    }
+    for show in [usual, dear] {
+        let holds = app.holds(&show).await?;
+        assert_eq!(Vec::from_iter(holds.iter().map(|hold| hold.party_size())), [1, 1]);
+    }
+    Ok(())
+}
+
+async fn an_approval_takes_the_places_again_after_their_hold(app: &TestApp) -> Result<()> {
+    let Theatre { org, usual, dear, .. } = Theatre::open(app, json!({})).await?;
+    let order = Purchase::new(app, usual.seats(&["1A"])).await?;
+    let rule = json!({"name": "All", "when": "true", "decision": "review"});
+    org.staff.put("operator/fraud", json!({"rules": [rule]})).await?.ok()?;
+    let new = order.exchange(&[1], &dear).await?;
+    assert_eq!(order.buyer.pay(&new.id).await?.status, "review");
+    app.advance_to(at(0, "07:00")).await?;
+    until("the hold's expiry", async || app.holds(&dear).await, Vec::is_empty).await?;
+    assert_eq!(taken(app, &usual).await?, ["1A"]);
+
+    let review = &org.staff.get("operator/reviews?status=pending").await?.ok()?[0]["id"];
+    let path = format!("operator/reviews/{}/approve", review.as_str().context("no review")?);
+    org.staff.post(&path, json!({})).await?.ok()?;
+    assert_eq!(order.money().await?, [(2000, 0), (1000, 0)]);
+    assert_eq!(taken(app, &dear).await?, new.seats);
+    assert!(app.holds(&usual).await?.is_empty());
     Ok(())
 }
 

@@ -2,7 +2,9 @@
 
 mod exchanges;
 mod ledger;
+mod rebooking;
 mod returns;
+mod rides;
 mod terms;
 
 use anyhow::{Context as _, Result};
