@@ -115,6 +115,20 @@ def postgres_shop(run_shop):
         yield shop
 
 
+@pytest.fixture(params=["open", "secure"])
+def shop_with_orgs(request, run_cluster, run_shop):
+    """On a secure cluster, the edge calls it as the tenant of a trip's organisation."""
+    if request.param == "open":
+        yield request.getfixturevalue("sqlite_shop")
+        return
+    with run_cluster(secure=True) as cluster:
+        files = {"ca": "ca.crt", "cert": "edge.crt", "key": "edge.key", "ops_cert": "admin.crt"}
+        certs = cluster.directory / "certs"
+        access = {f"{name}_file": str(certs / file) for name, file in files.items()}
+        with run_shop("sqlite", cluster, access=access) as shop:
+            yield shop
+
+
 @pytest.fixture(params=BACKENDS)
 def backend(request):
     return request.param

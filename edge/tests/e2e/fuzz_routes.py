@@ -28,7 +28,7 @@ CHECKS = [
 # Streams never end, and logging out would leave the remaining requests unauthenticated.
 EXCLUDED = "/((shows|trips)/[^/]+/changes|stream|logout)$"
 HOLDS = "^/api/v1/(holds|trips/.+/(holds|blocks|batch))"
-OTHER_KEYED = "^/api/v1/(feed|check-ins|bundles|seasons|picker-tokens)"
+OTHER_KEYED = "^/api/v1/(feed|check-ins|bundles|departures|seasons|picker-tokens)"
 INVENTORY = [HOLDS, f"^(?!{HOLDS})/api/v1/trips", OTHER_KEYED]
 CATALOG = "^/api/v1/(events|shows|search)"
 FLEET = "^/api/v1/(catalog|operator/(buses|layouts|routes|schedules|imports))"

@@ -5,6 +5,7 @@ from functools import partial
 import pytest
 
 from harness.client import invalid, ok, refused, unique
+from harness.inventory import feed, forbidden, parts
 from harness.shop import LAYOUT, Trip, stops
 from harness.tenancy import OrgKey, suspend, suspended
 from harness.waiting import from_now
@@ -30,20 +31,6 @@ def set_class(trip, name, **fields):
 
 def classes(trip, **query):
     return {it["name"]: it for it in ok(trip.get("classes", **query))}
-
-
-def parts(*trips, **hold):
-    return [{"trip_id": trip.id, "hold": hold} for trip in trips]
-
-
-def feed(trip):
-    shards = [it["shard"] for it in ok(trip.gateway.get("feed"))]
-    pages = [ok(trip.gateway.get(f"feed/shards/{shard}", limit=10_000)) for shard in shards]
-    return [it for page in pages for it in page["changes"] if it["trip_id"] == trip.id]
-
-
-def forbidden(response):
-    refused(response, 403, "FORBIDDEN")
 
 
 def test_a_class_limits_each_leg_and_names_its_successor(shop):

@@ -11,7 +11,6 @@ use client_sdk::{
     BeginBundlePayment, CancelBundle, ConfirmBundle, ExtendBundle, HoldBundle, Operation,
     ReleaseBundle, new_command_id, pb,
 };
-use futures::future::try_join_all;
 use identity::auth::Reader;
 use identity::auth::api_keys::ApiKey;
 use serde::Deserialize;
@@ -19,9 +18,8 @@ use utoipa::ToSchema;
 use utoipa_axum::routes;
 
 use super::access::Booker;
-use super::bundles::{self, Bundle, HeldBundle, reachable_trips};
+use super::bundles::{self, Bundle, BundlePartRequest, HeldBundle, reachable_trips};
 use super::final_refusal::FinalRefusal;
-use super::holds::HoldRequest;
 use super::receipt::Outcome;
 use super::views::LatePolicy;
 use crate::app::{App, Routes};
@@ -45,13 +43,6 @@ struct BundleRequest {
     parts: Vec<BundlePartRequest>,
 }
 
-#[derive(Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-struct BundlePartRequest {
-    trip_id: String,
-    hold: HoldRequest,
-}
-
 /// Hold places on several trips, all or none
 #[utoipa::path(post, path = "/api/v1/bundles", params(FinalRefusal),
     security(("api_key" = ["book"])), responses((status = 201, body = Data<HeldBundle>)))]
@@ -62,16 +53,15 @@ async fn hold_bundle(
     final_refusal: FinalRefusal,
     Json(body): Json<BundleRequest>,
 ) -> Result<Outcome<HeldBundle>> {
-    let trips = reachable_trips(&api_key, "parts", body.parts.iter().map(|part| &part.trip_id))?;
-    let parts = body.parts.into_iter().zip(&trips);
-    let parts = parts.map(|(part, trip)| bundles::wire_part(&app, &api_key, trip, part.hold));
+    let (trips, parts) = bundles::wire_parts(&app, &api_key, body.parts).await?;
     let id = key.command_id(&api_key.id).unwrap_or_else(new_command_id);
-    let hold = HoldBundle::with_wire_parts(try_join_all(parts).await?).id(id.into());
+    let hold = HoldBundle::with_wire_parts(parts).id(id.into());
     let hold = hold.final_refusal(final_refusal.is_wanted);
     HeldBundle::outcome(bundles::write(&app, &trips, |client| client.send(hold)).await?)
 }
 
 /// Reads a bundle, and fails unless the key reaches all its trips, which are returned with it.
+/// They include those of the bookings that it replaces, because its confirm cancels these.
 async fn read(
     app: &App,
     key: &ApiKey,
@@ -81,7 +71,11 @@ async fn read(
     let client = app.cluster.client_of(&key.tenant_id);
     app.cluster.ensure_unblocked(trip.as_str())?;
     let bundle = Box::pin(client.get_bundle(trip, id)).await?;
-    let trips = reachable_trips(key, "parts", bundle.parts.iter().map(|part| &part.trip_id))?;
+    let mut trips = reachable_trips(key, "parts", bundle.parts.iter().map(|part| &part.trip_id))?;
+    if !bundle.replaces.is_empty() {
+        let old_ids = bundle.replaces.iter().map(|old| &old.trip_id);
+        trips.extend(reachable_trips(key, "replaces", old_ids)?);
+    }
     Ok((bundle, trips))
 }
 

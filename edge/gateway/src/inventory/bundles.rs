@@ -1,16 +1,17 @@
-//! Bundles as JSON, and the steps that the routes of bundles and seasons share.
+//! Bundles as JSON, and the steps that the routes of bundles, exchanges and seasons share.
 
 use base::error::{Error, Result};
 use base::time::Time;
 use client_sdk::ids::TripId;
 use client_sdk::{Client, pb};
+use futures::future::try_join_all;
 use identity::auth::api_keys::ApiKey;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::holds::HoldRequest;
 use super::receipt::{Outcome, superseded_error, with_result};
-use super::views::{Hold, id_text, state_word};
+use super::views::{BookingLink, Hold, id_text, state_word};
 use crate::app::App;
 
 /// In a bundle or season.
@@ -30,6 +31,26 @@ pub(super) fn reachable_trips<'a>(
         Ok(id.parse()?)
     })
     .collect()
+}
+
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct BundlePartRequest {
+    trip_id: String,
+    hold: HoldRequest,
+}
+
+/// Authorises and translates the `parts` of a request, and returns them with their trips.
+pub(super) async fn wire_parts(
+    app: &App,
+    key: &ApiKey,
+    parts: Vec<BundlePartRequest>,
+) -> Result<(Vec<TripId>, Vec<pb::BundlePart>)> {
+    let trips = reachable_trips(key, "parts", parts.iter().map(|part| &part.trip_id))?;
+    let parts = parts.into_iter().zip(&trips);
+    let parts = parts.map(|(part, trip)| wire_part(app, key, trip, part.hold));
+    let parts = try_join_all(parts).await?;
+    Ok((trips, parts))
 }
 
 /// Authorises and translates the hold on one trip.
@@ -73,6 +94,9 @@ pub(super) struct Bundle {
     expires_at: Option<Time>,
     /// In the order of the request.
     parts: Vec<BundlePart>,
+    /// Only for an exchange: the bookings that its confirm cancels.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    replaces: Option<Vec<BookingLink>>,
 }
 
 #[derive(Serialize, ToSchema)]
@@ -100,7 +124,9 @@ impl From<pb::Bundle> for Bundle {
             trip_id: hold.trip_id.clone(),
             hold: (hold.state() != pb::HoldState::Unspecified).then(|| hold.into()),
         };
+        let is_exchange = !bundle.replaces.is_empty();
         Self {
+            replaces: is_exchange.then(|| bundle.replaces.iter().map(BookingLink::from).collect()),
             bundle_id: id_text(&bundle.bundle_id).unwrap_or_default(),
             state: state_word(bundle.state()),
             expires_at: Time::from_wire(bundle.expires_at_ms),

@@ -8,7 +8,7 @@ use utoipa::ToSchema;
 
 use super::definition::TripDefinition;
 use super::names::NamesId;
-use super::views::{HoldLinks, Places, Ride, RideChanges, id_text, non_empty};
+use super::views::{ExchangeLinks, HoldLinks, Places, Ride, RideChanges, id_text, non_empty};
 
 #[derive(Serialize, ToSchema)]
 pub(crate) struct Change {
@@ -89,6 +89,10 @@ pub(crate) struct FeedChange {
     channel: Option<String>,
     #[serde(flatten)]
     links: HoldLinks,
+    /// On the changes of a booking that comes from an exchange, and on the `cancelled` that an
+    /// exchange has made. After that one the buyer has other places, and is owed no refund.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    exchange: Option<ExchangeLinks>,
     #[serde(flatten)]
     ride: RideChanges,
     /// For `opened` and `updated`.
@@ -103,6 +107,7 @@ impl FeedChange {
     pub(crate) fn new(shard: u32, record: pb::FeedChange) -> Self {
         let change = record.change.unwrap_or_default();
         let bundle_id = (!record.bundle_trip_id.is_empty()).then_some(&change.hold_id[..]);
+        let exchange = record.exchange.map(|links| ExchangeLinks::new(&record.trip_id, &links));
         Self {
             id: format!("{shard}-{}-{}", record.offset, change.at_ms),
             shard,
@@ -112,6 +117,7 @@ impl FeedChange {
             reference: non_empty(&record.reference),
             channel: non_empty(&record.channel),
             links: HoldLinks::new(&record.fare_class, &record.split_of, bundle_id),
+            exchange,
             ride: RideChanges::new(&record.booked_to_stop, record.former_places),
             definition: record.definition.map(|definition| (*definition).into()),
             definition_omitted: None,

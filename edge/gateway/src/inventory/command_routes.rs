@@ -18,7 +18,7 @@ use utoipa_axum::routes;
 use super::access::Booker;
 use super::commands::{
     Action, BeginPaymentRequest, BlockRequest, CancelHoldRequest, ConfirmRequest, ExtendRequest,
-    PartRequest, ReleaseRequest, SaleRequest, SwapRequest,
+    PartRequest, ReleaseRequest, SaleRequest, SwapRequest, quantity_needs_key,
 };
 use super::final_refusal::FinalRefusal;
 use super::holds::{HoldRequest, wire_id};
@@ -88,8 +88,7 @@ impl Call {
     async fn authorize(&self, action: Action, id: Option<CommandId>) -> Result<Command> {
         self.api_key.require(action.scope())?;
         if action.frees_a_quantity() && self.command_id.is_none() {
-            let why = "is required with a quantity, because a retry would free further places";
-            return Err(Error::invalid("Idempotency-Key", why));
+            return Err(quantity_needs_key());
         }
         if matches!(action, Action::Hold { .. }) {
             self.app.auth.credentials.ensure_trip_active(&self.trip)?;
@@ -155,7 +154,7 @@ async fn cancel_hold(call: Call, Json(body): Json<CancelHoldRequest>) -> Result<
     call.run_on_target(|id| Action::Cancel { id, body: Some(body) }).await
 }
 
-/// Exchange seats of a hold or booking
+/// Swap seats of a hold or booking
 #[utoipa::path(post, path = "/api/v1/trips/{trip}/holds/{hold}/swap",
     security(("api_key" = ["book"])), responses((status = 200, body = Data<Receipt>)))]
 async fn swap_seats(call: Call, Json(body): Json<SwapRequest>) -> Result<Outcome<Receipt>> {

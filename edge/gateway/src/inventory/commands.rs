@@ -125,16 +125,25 @@ pub(super) struct CancelHoldRequest {
 }
 
 /// On the wire an empty selection means everything, which a caller must not get by accident.
-fn wire_part(seats: Option<Vec<String>>, quantity: Option<u32>) -> Result<(Vec<String>, u32)> {
+pub(super) fn wire_selection(
+    seats: Option<Vec<String>>,
+    quantity: Option<u32>,
+) -> Result<(Vec<String>, u32)> {
     if quantity == Some(0) || seats.as_ref().is_some_and(Vec::is_empty) {
         return Err(Error::invalid("seats", "nothing is selected; omit the field to select all"));
     }
     Ok((seats.unwrap_or_default(), quantity.unwrap_or(0)))
 }
 
+/// The error for a request that gives up a number of places, and has no idempotency key.
+pub(super) fn quantity_needs_key() -> Error {
+    let why = "is required with a quantity, because a retry would free further places";
+    Error::invalid("Idempotency-Key", why)
+}
+
 impl PartRequest {
     fn into_wire(self, trip_id: String, block_id: Bytes, command_id: Bytes) -> Result<Command> {
-        let (seats, quantity) = wire_part(self.seats, self.quantity)?;
+        let (seats, quantity) = wire_selection(self.seats, self.quantity)?;
         let if_names = NamesId::to_wire(self.if_names);
         Ok(Command::Unblock(pb::UnblockRequest {
             trip_id,
@@ -149,7 +158,7 @@ impl PartRequest {
 
 impl CancelHoldRequest {
     fn into_wire(self, trip_id: String, hold_id: Bytes, command_id: Bytes) -> Result<Command> {
-        let (seats, quantity) = wire_part(self.seats, self.quantity)?;
+        let (seats, quantity) = wire_selection(self.seats, self.quantity)?;
         let fence = self.fence.unwrap_or(0);
         let if_names = NamesId::to_wire(self.if_names);
         Ok(Command::Cancel(pb::CancelRequest {
@@ -169,6 +178,8 @@ impl CancelHoldRequest {
 #[serde(deny_unknown_fields)]
 pub(super) struct SwapRequest {
     give: Vec<String>,
+    /// A seat that is also in `give` stays. Consecutive swaps of a batch can take each other's
+    /// seats.
     take: Vec<String>,
     fence: Option<u64>,
     /// Skips the selection rules and the limit of the fare class. Needs `manage`.

@@ -11,7 +11,9 @@ pub mod classes;
 mod command_routes;
 mod commands;
 pub(crate) mod definition;
+mod departure_routes;
 mod enquiry_routes;
+mod exchange_routes;
 mod feed_routes;
 mod final_refusal;
 pub mod general_sale;
@@ -25,6 +27,7 @@ mod owner_routes;
 mod plan;
 pub mod progress;
 mod read_routes;
+mod rebook_routes;
 mod receipt;
 mod season_routes;
 pub mod seat_map;
@@ -58,6 +61,9 @@ fn routes() -> Routes {
         .merge(availability_routes::routes())
         .merge(enquiry_routes::routes())
         .merge(bundle_routes::routes())
+        .merge(exchange_routes::routes())
+        .merge(rebook_routes::routes())
+        .merge(departure_routes::routes())
         .merge(season_routes::routes())
         .merge(update_routes::routes())
         .merge(manifest::routes())

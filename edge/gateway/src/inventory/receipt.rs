@@ -85,7 +85,7 @@ pub(super) struct Receipt {
 }
 
 #[derive(Serialize, ToSchema)]
-struct HoldPlaces {
+pub(super) struct HoldPlaces {
     #[serde(flatten)]
     places: Places,
     /// A trip update or a swap has given the hold other places than it was granted.
@@ -99,7 +99,7 @@ struct HoldPlaces {
 }
 
 impl HoldPlaces {
-    fn new(now: &pb::HoldPlaces) -> Self {
+    pub(super) fn new(now: &pb::HoldPlaces) -> Self {
         Self {
             places: Places::new(now.seats.clone(), &now.zone, now.quantity, now.legs),
             moved: now.moved,

@@ -6,7 +6,7 @@ use client_sdk::pb;
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use super::{Entitlement, Ride, Stops, id_text, non_empty};
+use super::{Entitlement, ExchangeLinks, Ride, Stops, id_text, non_empty};
 
 #[derive(Serialize, ToSchema)]
 pub(crate) struct Hold {
@@ -33,6 +33,9 @@ pub(crate) struct Hold {
     expires_at: Option<Time>,
     #[serde(flatten)]
     links: HoldLinks,
+    /// Present if it comes from an exchange, or an exchange has replaced any of its places.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    exchange: Option<ExchangeLinks>,
     /// All segments of a split booking. `seats` and the stops are those of the first.
     #[serde(skip_serializing_if = "Option::is_none")]
     segments: Option<Vec<SeatSegment>>,
@@ -48,10 +51,12 @@ impl From<pb::GetHoldResponse> for Hold {
     fn from(hold: pb::GetHoldResponse) -> Self {
         use pb::HoldState::{Expired, Held, Paying};
         let expires = matches!(hold.state(), Held | Paying | Expired);
+        let exchange = hold.exchange.as_ref().map(|links| ExchangeLinks::new(&hold.trip_id, links));
         let bundle_id = (!hold.bundle_trip_id.is_empty()).then_some(&hold.hold_id[..]);
         Self {
             state: state_word(hold.state()).unwrap_or_else(|| "blocked".into()),
             links: HoldLinks::new(&hold.fare_class, &hold.split_of, bundle_id),
+            exchange,
             segments: SeatSegment::all(&hold.segments),
             ride: hold.ride.as_deref().map(Ride::from),
             changes: RideChanges::new(&hold.booked_to_stop, hold.former_places),

@@ -1,9 +1,11 @@
 //! Trips as JSON.
 
+mod exchange;
 mod hold;
 mod ride;
 mod stop_patch;
 
+pub(crate) use self::exchange::{BookingLink, ExchangeLinks};
 pub(crate) use self::hold::{Hold, HoldLinks, RideChanges, SeatSegment, state_word};
 pub(crate) use self::ride::Ride;
 pub use self::stop_patch::StopPatch;

@@ -1,4 +1,4 @@
-"""Access rules of the inventory API's fare classes, bundles and seasons."""
+"""Access rules of the inventory API's fare classes, bundles, exchanges and seasons."""
 
 from functools import cached_property
 
@@ -34,10 +34,19 @@ class Resources(routes.Resources):
     def confirmed_bundle(self):
         return ok(self.inventory.post(f"bundles/{self.bundle()}/confirm"))["bundle_id"]
 
+    def replaced(self) -> list[dict[str, str]]:
+        return [{"trip_id": self.trip(), "hold_id": self.confirmed_hold()}]
+
+    def targets(self) -> list[str]:
+        """Also books a seat, so that a rebooking has something to move."""
+        self.confirmed_hold()
+        return [self.second_trip]
+
     def season(self):
         return ok(self.shop.gateway.put(f"seasons/{unique('s')}", trip_ids=self.trips()))["name"]
 
 
+EXCHANGE = {"parts": Resources.parts, "replaces": Resources.replaced, "confirm": True}
 RULES = [
     Rule("GET trips/{trip}/classes", READ),
     Rule("GET trips/{trip}/availability", READ),
@@ -53,6 +62,9 @@ RULES = [
     Rule("POST trips/{trip}/bundles/{bundle}/confirm", BOOK, {"late": "refuse"}),
     Rule("POST trips/{trip}/bundles/{bundle}/release", BOOK),
     Rule("POST trips/{trip}/bundles/{confirmed_bundle}/cancel", BOOK),
+    Rule("POST bundles/exchange", BOOK, EXCHANGE),
+    Rule("POST trips/{trip}/rebook", MANAGE, {"to_trip_ids": Resources.targets, "all": True}),
+    Rule("GET departures", READ, {"origin": "Central", "trip_prefix": "{trip}"}),
     Rule("GET seasons", READ),
     Rule("GET seasons/{season}", READ),
     Rule("PUT seasons/{new_name}", MANAGE, {"trip_ids": Resources.trips}),
