@@ -153,7 +153,8 @@ impl fmt::Display for Verdict {
             writeln!(f, "  {fault:<22}{times}, {under_load} under load")?;
         }
         writeln!(f, "coverage")?;
-        for (what, times) in self.coverage.parts() {
+        let exchanges = self.coverage.exchanges.parts().into_iter().filter(|(_, times)| *times > 0);
+        for (what, times) in self.coverage.parts().into_iter().chain(exchanges) {
             writeln!(f, "  {times:<8}{what}")?;
         }
         let messages = sum(|r| r.messages);

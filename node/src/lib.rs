@@ -47,6 +47,7 @@ mod wire;
 pub mod simulation {
     pub use crate::bundle::coordinator;
     pub use crate::wire::bundle::{dry_run_response, new_bundle, part_response};
+    pub use crate::wire::exchange::new_exchange;
     pub use crate::wire::feed::change as feed_change;
     pub use crate::wire::{failure_problem, lost_position, owners, read_problem};
 }

@@ -6,7 +6,8 @@ use actors::ids::{HoldId, TripId};
 use actors::request::Answer;
 use actors::seat_map::{HoldState, Reply};
 
-use super::{Event, Invariant, Subject};
+use super::bookings::booking_of;
+use super::{Event, Invariant, Observation, Subject, replaced_by};
 
 #[derive(Default)]
 pub(super) struct AckedConfirms {
@@ -27,6 +28,16 @@ impl Invariant for AckedConfirms {
 
     fn subject(&self) -> Subject {
         Subject::Trip
+    }
+
+    fn observe(&mut self, observation: &Observation<'_>) -> Result<(), String> {
+        // `exchange_sides` checks that the exchange was asked for, and has booked its new places.
+        if let Observation::Emitted { change, .. } = observation
+            && replaced_by(change).is_some()
+        {
+            self.cancelled.extend(booking_of(change));
+        }
+        Ok(())
     }
 
     fn look(&mut self, event: &Event<'_>) -> Result<(), String> {

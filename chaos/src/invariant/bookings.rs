@@ -6,6 +6,8 @@ use actors::feed::FeedChange;
 use actors::ids::{HoldId, Legs};
 use actors::seat_map::{HoldDetails, HoldFilter, HoldState, HoldView, Ride, SeatMap};
 
+use super::exchanges::is_unreported;
+
 /// A live hold or booking.
 pub(super) struct Booking {
     /// Its records in travel order, including those that occupy nothing.
@@ -14,6 +16,9 @@ pub(super) struct Booking {
     pub(super) seated: Vec<HoldView>,
     /// What was sold, if its places differ from that.
     pub(super) ride: Option<Ride>,
+    /// Whether it is an exchange that shares places with a booking. Its first record then lists all
+    /// its places, and the others occupy those that are not shared.
+    pub(super) is_sharing: bool,
 }
 
 impl Booking {
@@ -44,10 +49,11 @@ impl Booking {
 pub(super) fn live_bookings(map: &SeatMap) -> BTreeMap<HoldId, Booking> {
     let mut bookings = BTreeMap::<HoldId, Booking>::new();
     let mut live = map.list_holds(&HoldFilter::default(), usize::MAX);
-    live.sort_by_key(|one| one.hold.legs.from());
+    live.sort_by_key(|one| (!is_unreported(&one.options), one.hold.legs.from()));
     for HoldDetails { hold, options, .. } in live {
         let booking = bookings.entry(options.split_of().unwrap_or(hold.id)).or_insert_with(|| {
-            Booking { records: Vec::new(), seated: Vec::new(), ride: options.sold_ride().cloned() }
+            let (ride, is_sharing) = (options.sold_ride().cloned(), is_unreported(&options));
+            Booking { records: Vec::new(), seated: Vec::new(), ride, is_sharing }
         });
         if !options.is_unseated() {
             booking.seated.push(hold.clone());

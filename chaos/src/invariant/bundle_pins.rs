@@ -3,15 +3,51 @@
 use std::collections::BTreeSet;
 
 use actors::ids::{HoldId, TripId};
-use actors::seat_map::{BundleAction, ChangeKind, Manage};
+use actors::seat_map::{
+    BundleAction, BundleStage, ChangeKind, Command, HoldState, Manage, SeatMap,
+};
 
+use super::exchanges::is_unreported;
 use super::{Event, Invariant, Observation, Subject};
 
 #[derive(Default)]
 pub(super) struct BundlePins {
     pinned: BTreeSet<(TripId, HoldId)>,
+    /// The pinned parts of exchanges that no change reports.
+    unreported: BTreeSet<(TripId, HoldId)>,
     /// The changes of parts in the apply that is being decided.
     changes: Vec<(HoldId, ChangeKind)>,
+}
+
+impl BundlePins {
+    /// Returns a part that has ended without a step of its bundle.
+    fn follow_unreported(
+        &mut self,
+        trip: &TripId,
+        command: &Command,
+        map: &SeatMap,
+    ) -> Option<HoldId> {
+        let is_paying = |id| map.view().hold(id).is_some_and(|it| it.state == HoldState::Paying);
+        if let Some(Manage::Bundle(step)) = command.body.manage() {
+            let part = (trip.clone(), step.bundle);
+            let options = map.view().hold_options(step.bundle);
+            let is_pinned =
+                options.bundle.as_ref().is_some_and(|it| it.stage() != BundleStage::Open);
+            match step.action {
+                BundleAction::Pin(_)
+                    if is_pinned && is_paying(step.bundle) && is_unreported(&options) =>
+                {
+                    self.unreported.insert(part);
+                }
+                BundleAction::Confirm | BundleAction::Abort { .. } if !is_paying(step.bundle) => {
+                    self.unreported.remove(&part);
+                }
+                _ => {}
+            }
+        }
+        let mut ended = self.unreported.extract_if(.., |(own, id)| own == trip && !is_paying(*id));
+        ended.next().map(|(_, id)| id)
+    }
 }
 
 impl Invariant for BundlePins {
@@ -37,7 +73,7 @@ impl Invariant for BundlePins {
                 self.changes.extend(change.change.hold.map(|hold| (hold, change.change.kind)));
                 Ok(())
             }
-            Observation::Settled => match self.pinned.first() {
+            Observation::Settled => match self.pinned.first().or(self.unreported.first()) {
                 Some((trip, id)) => Err(format!("trip {trip}: bundle {id} is still pinned")),
                 None => Ok(()),
             },
@@ -46,7 +82,10 @@ impl Invariant for BundlePins {
     }
 
     fn look(&mut self, event: &Event<'_>) -> Result<(), String> {
-        let Event::Decided { trip, position, command, .. } = *event else { return Ok(()) };
+        let Event::Decided { trip, position, command, map, .. } = *event else { return Ok(()) };
+        if let Some(id) = self.follow_unreported(trip, command, map) {
+            return Err(format!("trip {trip} at {position}: pinned part {id} has ended"));
+        }
         for (id, kind) in std::mem::take(&mut self.changes) {
             let action = match command.body.manage() {
                 Some(Manage::Bundle(step)) if step.bundle == id => Some(&step.action),

@@ -4,17 +4,32 @@
 //! The classes are tracked from the commands, and their sales are recounted from the holds. The
 //! workload keeps its zones and gives each class one entry. It does change stops, and then the
 //! limits and closures of single legs are taken from the seat map.
+//!
+//! An exchange counts from its hold on, also if it shares places. The places that it replaces count
+//! as free only for that hold.
 
 use std::collections::BTreeMap;
 
-use actors::feed::FeedChange;
 use actors::ids::{Legs, TripId};
-use actors::seat_map::{ChangeKind, ClassUpdate, FareClass, Manage, Places, SeatMap};
+use actors::seat_map::{
+    ChangeKind, ClassUpdate, FareClass, HoldDetails, HoldFilter, Manage, Places, Replacement,
+    SeatMap,
+};
 
+use super::bookings::covers;
+use super::exchanges::{ends_of, is_unreported, places_ended};
 use super::grants::{Decision, GrantRule};
 
 /// The classes of a trip by name.
 type Classes = BTreeMap<String, FareClass>;
+
+/// Places that were granted in a class.
+struct Sale<'a> {
+    class: &'a str,
+    legs: Legs,
+    /// Whether closures apply. A pin reports a late confirm as a new hold, and they do not apply then.
+    is_new_hold: bool,
+}
 
 #[derive(Default)]
 pub(super) struct ClassLimits {
@@ -27,7 +42,7 @@ impl GrantRule for ClassLimits {
         "no grant exceeds the limit of a fare class on any leg, and classes survive updates";
 
     fn check(&mut self, decision: &Decision<'_>) -> Result<(), String> {
-        let Decision { trip, command, outcome, map, ref grants } = *decision;
+        let Decision { trip, command, outcome, map, ref grants, ref sharing } = *decision;
         let classes = self.trips.entry(trip.clone()).or_default();
         let kept = match command.body.manage().filter(|_| outcome.is_ok() && !map.was_replayed()) {
             Some(Manage::SetClass(update)) => {
@@ -44,12 +59,25 @@ impl GrantRule for ClassLimits {
         };
         // The workload has one numbered zone, so a swap leaves all counts as they are.
         let adds = |kind| matches!(kind, ChangeKind::Held | ChangeKind::Reacquired);
-        let mut grants = grants.iter().filter(|it| adds(it.change.kind));
-        // A pin reports a late confirm as a new hold, and closures do not apply to that.
         let is_step = matches!(command.body.manage(), Some(Manage::Bundle(_)));
-        let mut holds = grants.clone().filter(|it| it.change.kind == ChangeKind::Held && !is_step);
-        holds.try_for_each(|grant| check_open(classes, grant))?;
-        kept.and_then(|()| grants.try_for_each(|grant| check(classes, map, grant)))
+        for grant in grants.iter().filter(|it| adds(it.change.kind)) {
+            let Some((id, legs)) = grant.change.hold.zip(grant.change.legs) else { continue };
+            let is_new_hold = grant.change.kind == ChangeKind::Held && !is_step;
+            let options = map.view().hold_options(id);
+            let replaced = if is_new_hold { ends_of(&options) } else { &[] };
+            check(
+                classes,
+                map,
+                &Sale { class: &grant.options.fare_class, legs, is_new_hold },
+                replaced,
+            )?;
+        }
+        if let Some(part) = sharing {
+            let sale =
+                Sale { class: &part.options.fare_class, legs: part.hold.legs, is_new_hold: true };
+            check(classes, map, &sale, ends_of(&part.options))?;
+        }
+        kept
     }
 }
 
@@ -103,34 +131,32 @@ fn compare(classes: &mut Classes, map: &SeatMap, has_new_stops: bool) -> Result<
     if found == *classes { Ok(()) } else { Err(format!("classes are {found:?}, not {classes:?}")) }
 }
 
-fn check_open(classes: &Classes, grant: &FeedChange) -> Result<(), String> {
-    match (classes.get(&grant.options.fare_class), grant.change.legs) {
-        (Some(own), Some(legs)) if (legs.from()..legs.to()).any(|leg| own.is_closed_on(leg)) => {
-            Err(format!("class {} is closed, but got a hold on legs {legs}", own.name))
-        }
-        _ => Ok(()),
-    }
-}
-
 /// Checks the class of a grant on each of its legs. A nested class shares one limit with the
 /// cheaper ones, and so does each dearer class.
-fn check(classes: &Classes, map: &SeatMap, grant: &FeedChange) -> Result<(), String> {
-    let (Some(own), Some(legs)) = (classes.get(&grant.options.fare_class), grant.change.legs)
-    else {
-        return Ok(());
-    };
+fn check(
+    classes: &Classes,
+    map: &SeatMap,
+    sale: &Sale<'_>,
+    replaced: &[Replacement],
+) -> Result<(), String> {
+    let Sale { class, legs, is_new_hold } = *sale;
+    let Some(own) = classes.get(class) else { return Ok(()) };
+    if is_new_hold && (legs.from()..legs.to()).any(|leg| own.is_closed_on(leg)) {
+        return Err(format!("class {} is closed, but got a hold on legs {legs}", own.name));
+    }
     let shares = |class: &&FareClass| {
         class.name == own.name || own.nested && class.nested && class.zone == own.zone
     };
     let mut nest = Vec::from_iter(classes.values().filter(shares));
     nest.sort_by_key(|class| class.rank);
+    let holds = map.list_holds(&HoldFilter::default(), usize::MAX);
     for leg in legs.from()..legs.to() {
         let mut limit = 0;
         let mut sold = 0;
         for class in &nest {
             let own_limit = class.leg_limits.get(&leg.into()).copied().or(class.limit);
             limit += u64::from(own_limit.unwrap_or(u32::MAX));
-            sold += u64::from(count(map, class, leg));
+            sold += u64::from(count(map, &holds, class, leg, replaced));
             if class.rank >= own.rank && sold > limit {
                 let name = &own.name;
                 let of = &class.name;
@@ -143,9 +169,14 @@ fn check(classes: &Classes, map: &SeatMap, grant: &FeedChange) -> Result<(), Str
     Ok(())
 }
 
-/// The places that a class has held or booked on a leg.
-fn count(map: &SeatMap, class: &FareClass, leg: u16) -> u32 {
-    let view = map.view();
+/// The places that a class has held or booked on a leg, without the replaced ones.
+fn count(
+    map: &SeatMap,
+    holds: &[HoldDetails<'_>],
+    class: &FareClass,
+    leg: u16,
+    replaced: &[Replacement],
+) -> u32 {
     let layout = map.layout();
     let is_in_zone = |places: &Places| {
         let zone = match places {
@@ -154,10 +185,16 @@ fn count(map: &SeatMap, class: &FareClass, leg: u16) -> u32 {
         };
         class.zone.is_empty() || *layout.zones()[zone.index()].name == class.zone
     };
-    let holds = view.live().into_iter().filter(|hold| {
-        (hold.legs.from()..hold.legs.to()).contains(&leg)
-            && is_in_zone(&hold.places)
-            && view.hold_options(hold.id).fare_class == class.name
-    });
-    holds.map(|hold| hold.places.count()).sum()
+    let mut count = 0;
+    for HoldDetails { hold, options, .. } in holds {
+        let has_places = !options.is_unseated() || is_unreported(options);
+        let is_of_class = options.fare_class == class.name && covers(hold.legs, leg);
+        if has_places && is_of_class && is_in_zone(&hold.places) {
+            let booking = options.split_of().unwrap_or(hold.id);
+            let end = replaced.iter().find(|end| end.hold == booking.as_bytes());
+            let places = hold.places.count();
+            count += places - end.map_or(0, |end| places_ended(end, places));
+        }
+    }
+    count
 }

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use actors::ids::{HoldId, Timestamp, TripId};
-use actors::seat_map::{CommandBody, Lateness, Manage, Refusal, Reply};
+use actors::seat_map::{CommandBody, Lateness, Manage, Refusal, Reply, SeatMap};
 
 use super::effects::Effects;
 use super::offers::Offers;
@@ -62,7 +62,7 @@ impl Invariant for Expiry {
         match outcome {
             _ if map.was_replayed() => {}
             Ok(reply) => {
-                let replies = self.effects.of(command, reply);
+                let replies = self.effects.of(command, reply, map);
                 return replies.iter().try_for_each(|reply| follow(deadlines, reply)).or_else(what);
             }
             Err(Refusal::HoldExpired { .. } | Refusal::HoldLost { .. }) => {
@@ -73,6 +73,9 @@ impl Invariant for Expiry {
                     CommandBody::Release(release) => release.hold,
                     CommandBody::Swap(swap) => swap.hold,
                     body => match body.manage() {
+                        Some(Manage::Bundle(step)) if is_lost_exchange(map, step.bundle) => {
+                            return Ok(());
+                        }
                         Some(Manage::Bundle(step)) => step.bundle,
                         _ => return Ok(()),
                     },
@@ -85,6 +88,13 @@ impl Invariant for Expiry {
         }
         Ok(())
     }
+}
+
+/// An exchange is refused like a hold that has lost its places, if it no longer has its whole ride.
+fn is_lost_exchange(map: &SeatMap, part: HoldId) -> bool {
+    let options = map.view().hold_options(part);
+    let is_curtailed = options.sold_ride().is_some_and(|it| it.is_displaced || it.is_shortened());
+    options.exchange.is_some() && (map.is_cancelled() || is_curtailed)
 }
 
 fn follow(deadlines: &mut BTreeMap<HoldId, Timestamp>, reply: &Reply) -> Result<(), String> {

@@ -81,8 +81,9 @@ impl FeedReplica {
     }
 }
 
-/// The deadline of a pinned part moves without a change.
+/// The deadline of a pinned part and of its segments moves without a change.
 fn is_pinned(map: &SeatMap, owner: &pb::Owner) -> bool {
-    let options = HoldId::from_slice(&owner.hold_id).map(|id| map.view().hold_options(id));
-    options.is_ok_and(|it| it.bundle.is_some_and(|mark| mark.stage() != BundleStage::Open))
+    let Ok(id) = HoldId::from_slice(&owner.hold_id) else { return false };
+    let part = map.view().hold_options(id).split_of().unwrap_or(id);
+    map.view().hold_options(part).bundle.is_some_and(|mark| mark.stage() != BundleStage::Open)
 }

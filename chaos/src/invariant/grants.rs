@@ -1,9 +1,13 @@
 //! Invariants about the grants and swaps of each decision.
 
 use actors::feed::FeedChange;
-use actors::ids::TripId;
-use actors::seat_map::{ChangeKind, Command, CommandBody, Manage, Outcome, SeatMap};
+use actors::ids::{HoldId, TripId};
+use actors::seat_map::{
+    BundleAction, ChangeKind, Command, CommandBody, HoldDetails, Manage, Outcome, PartForm, Reply,
+    SeatMap,
+};
 
+use super::exchanges::form_of;
 use super::{Event, Invariant, Observation, Subject};
 use crate::trips::OVERRIDE;
 
@@ -23,6 +27,8 @@ pub(super) struct Decision<'a> {
     pub(super) map: &'a SeatMap,
     /// The grants and swaps that were made under the trip's rules as they are now.
     pub(super) grants: Vec<FeedChange>,
+    /// The exchange that was held, if it shares places with a booking. No change reports that grant.
+    pub(super) sharing: Option<HoldDetails<'a>>,
 }
 
 /// Checks a [`GrantRule`].
@@ -59,16 +65,37 @@ impl<R: GrantRule> Invariant for Checked<R> {
         let is_restore = matches!(command.body.manage(), Some(Manage::Restore(_)));
         grants.retain(|it| !is_restore || it.change.kind != ChangeKind::Reacquired);
         // The rules do not apply to the seats that displaced bookings get.
-        let swapped = match command.body.base() {
-            CommandBody::Swap(swap) => Some(swap.hold),
+        let swapped = swapped_holds(command);
+        grants.retain(|it| {
+            let is_move = matches!(it.change.kind, ChangeKind::SwappedOut | ChangeKind::SwappedIn);
+            let is_swapped = it.change.hold.is_some_and(|hold| swapped.contains(&hold));
+            !is_move || is_swapped && it.options.sold_ride().is_none()
+        });
+        // The rules apply to a sharing exchange as a whole and at its hold. They apply neither to
+        // its segments, nor to the `Held` of its confirm.
+        let confirmed = match command.body.manage() {
+            Some(Manage::Bundle(step)) if step.action == BundleAction::Confirm => Some(step.bundle),
             _ => None,
         };
         grants.retain(|it| {
-            let is_move = matches!(it.change.kind, ChangeKind::SwappedOut | ChangeKind::SwappedIn);
-            !is_move || it.change.hold == swapped && it.options.sold_ride().is_none()
+            let is_confirm = it.change.kind == ChangeKind::Held && it.change.hold == confirmed;
+            !is_confirm && form_of(&it.options) != PartForm::Sharing
         });
-        let decision = Decision { trip, command, outcome, map, grants };
+        let held = match outcome {
+            Ok(Reply::Held(grant)) if !map.was_replayed() => map.hold_details(grant.hold),
+            _ => None,
+        };
+        let sharing = held.filter(|it| form_of(&it.options) == PartForm::Sharing);
+        let decision = Decision { trip, command, outcome, map, grants, sharing };
         self.rule.check(&decision).map_err(|what| format!("trip {trip} at {position}: {what}"))
+    }
+}
+
+fn swapped_holds(command: &Command) -> Vec<HoldId> {
+    match command.body.base() {
+        CommandBody::Swap(swap) => vec![swap.hold],
+        CommandBody::Batch(commands) => commands.iter().flat_map(swapped_holds).collect(),
+        _ => Vec::new(),
     }
 }
 

@@ -1,5 +1,6 @@
 //! A booking outlives its seat. It ends or shrinks only by its own cancel, or by a command whose
 //! consent names that: a forced update, the cancellation or removal of its trip, or a restore.
+//! The confirm of an exchange takes exactly the places that its request has named.
 //! A payment in progress survives every other update too.
 //!
 //! A forced update spares the displaced bookings that had no place to lose, unless it changes
@@ -8,16 +9,18 @@
 use std::collections::BTreeMap;
 
 use actors::ids::{HoldId, Timestamp, TripId};
-use actors::seat_map::{CommandBody, HoldState, Manage};
+use actors::seat_map::{BundleAction, CommandBody, HoldState, Manage};
 
 use super::bookings::{Booking, live_bookings};
-use super::{Event, Invariant, Subject};
+use super::{Event, Invariant, Observation, Replaced, Subject};
 use crate::trips::{is_managed, is_priced};
 
 #[derive(Default)]
 pub(super) struct KeptBookings {
     /// The holds and bookings of each trip after its last command.
     trips: BTreeMap<TripId, BTreeMap<HoldId, Booking>>,
+    /// The old side of each exchange.
+    exchanges: BTreeMap<HoldId, Vec<Replaced>>,
 }
 
 impl Invariant for KeptBookings {
@@ -33,6 +36,13 @@ impl Invariant for KeptBookings {
         Subject::Decision
     }
 
+    fn observe(&mut self, observation: &Observation<'_>) -> Result<(), String> {
+        if let Observation::ExchangeRequested { bundle, replaces, .. } = *observation {
+            self.exchanges.insert(bundle, replaces.to_vec());
+        }
+        Ok(())
+    }
+
     fn look(&mut self, event: &Event<'_>) -> Result<(), String> {
         let Event::Decided { trip, position, command, outcome, map, .. } = *event else {
             return Ok(());
@@ -44,9 +54,19 @@ impl Invariant for KeptBookings {
         let before = self.trips.insert(trip.clone(), live_bookings(map)).unwrap_or_default();
         let after = &self.trips[trip];
         let has_run = outcome.is_ok() && !map.was_replayed();
+        let replaced = match command.body.manage() {
+            Some(Manage::Bundle(step)) if step.action == BundleAction::Confirm => {
+                self.exchanges.get(&step.bundle).map_or(&[][..], Vec::as_slice)
+            }
+            _ => &[],
+        };
         for (id, was) in before.iter().filter(|(_, was)| is_protected(was, map.clock())) {
             let left = after.get(id).map_or(0, Booking::quantity);
-            let is_allowed = has_run && may_reduce(&command.body, *id, was, left);
+            let is_exchanged = replaced.iter().any(|old| {
+                let ended = old.places.unwrap_or(was.quantity());
+                old.trip == *trip && old.hold == *id && left + ended == was.quantity()
+            });
+            let is_allowed = has_run && (is_exchanged || may_reduce(&command.body, *id, was, left));
             if left != was.quantity() && !is_allowed {
                 return Err(format!(
                     "trip {trip} at {position}: booking {id} of {} has {left} left after {:?}",

@@ -1,5 +1,7 @@
 //! Per-hold and per-buyer seat limits are respected. Counts are recomputed from the holds and
 //! bookings, independently of the seat map's counters.
+//!
+//! Both sides of an unconfirmed exchange are live. The places that it replaces are not counted.
 
 use std::collections::BTreeMap;
 
@@ -7,6 +9,7 @@ use actors::ids::{BuyerId, HoldId};
 use actors::seat_map::{Rules, SeatMap};
 
 use super::bookings::{Booking, live_bookings};
+use super::exchanges::{ends_of, places_ended};
 use super::{Event, Invariant, Subject};
 
 pub(super) struct Limits;
@@ -28,8 +31,8 @@ impl Invariant for Limits {
         let check = |map: &SeatMap| {
             // A booking without places does not count.
             let mut live = live_bookings(map);
-            live.retain(|_, booking| !booking.seated.is_empty());
-            check(&map.trip().rules, &live)
+            live.retain(|_, booking| !booking.seated.is_empty() || booking.is_sharing);
+            check(&map.trip().rules, &live, &being_replaced(map, &live))
         };
         match event {
             Event::Decided { trip, position, outcome: Ok(_), map, .. } => {
@@ -43,8 +46,30 @@ impl Invariant for Limits {
     }
 }
 
+/// How many places of each booking an unconfirmed exchange of the same buyer replaces. Of several
+/// exchanges only one can be confirmed, so their places are not added up.
+fn being_replaced(map: &SeatMap, live: &BTreeMap<HoldId, Booking>) -> BTreeMap<HoldId, u32> {
+    let mut replaced = BTreeMap::<HoldId, u32>::new();
+    for (id, part) in live.iter().filter(|(_, it)| it.state().can_expire()) {
+        for end in ends_of(&map.view().hold_options(*id)) {
+            if let Ok(old_id) = HoldId::from_slice(&end.hold)
+                && let Some(old) = live.get(&old_id)
+                && old.records[0].buyer == part.records[0].buyer
+            {
+                let most = replaced.entry(old_id).or_default();
+                *most = places_ended(end, old.quantity()).max(*most);
+            }
+        }
+    }
+    replaced
+}
+
 /// Checks live holds and bookings against the trip's limits.
-fn check(rules: &Rules, live: &BTreeMap<HoldId, Booking>) -> Result<(), String> {
+fn check(
+    rules: &Rules,
+    live: &BTreeMap<HoldId, Booking>,
+    replaced: &BTreeMap<HoldId, u32>,
+) -> Result<(), String> {
     let mut buyers: BTreeMap<&BuyerId, u32> = BTreeMap::new();
     for (id, booking) in live {
         let places = booking.quantity();
@@ -52,7 +77,8 @@ fn check(rules: &Rules, live: &BTreeMap<HoldId, Booking>) -> Result<(), String> 
             let most = rules.max_seats_per_hold;
             return Err(format!("hold {id} has {places} places; the limit is {most}"));
         }
-        *buyers.entry(&booking.records[0].buyer).or_default() += places;
+        *buyers.entry(&booking.records[0].buyer).or_default() +=
+            places - replaced.get(id).unwrap_or(&0);
     }
     // 0 is no limit.
     let most = rules.max_seats_per_buyer;
@@ -95,15 +121,15 @@ mod tests {
     fn the_buyer_limit_counts_all_holds() {
         let rules = coach(0).rules;
         assert_eq!((rules.max_seats_per_buyer, rules.max_seats_per_hold), (6, 8));
-        check(&rules, &buy(&[4, 2])).unwrap();
-        check(&rules, &buy(&[4, 3])).unwrap_err();
-        check(&coach(1).rules, &buy(&[4, 3])).unwrap();
+        check(&rules, &buy(&[4, 2]), &BTreeMap::new()).unwrap();
+        check(&rules, &buy(&[4, 3]), &BTreeMap::new()).unwrap_err();
+        check(&coach(1).rules, &buy(&[4, 3]), &BTreeMap::new()).unwrap();
     }
 
     #[test]
     fn no_hold_is_larger_than_the_trip_allows() {
         let rules = Rules { max_seats_per_hold: 3, ..coach(1).rules };
-        check(&rules, &buy(&[3, 3])).unwrap();
-        check(&rules, &buy(&[4])).unwrap_err();
+        check(&rules, &buy(&[3, 3]), &BTreeMap::new()).unwrap();
+        check(&rules, &buy(&[4]), &BTreeMap::new()).unwrap_err();
     }
 }

@@ -15,6 +15,8 @@ mod displaced_first;
 mod effects;
 mod equal_digests;
 mod exactly_once;
+mod exchange_sides;
+mod exchanges;
 mod expiry;
 mod feed;
 mod feed_replica;
@@ -65,6 +67,8 @@ use actors::watch::WatchEvent;
 
 use crate::verify::{RuleReport, Verdict};
 
+pub use exchanges::Replaced;
+pub(crate) use exchanges::replaced_by;
 pub(crate) use idempotency::id_scope;
 pub use observation::{Admission, LoggedChange, Observation, SessionAnswer};
 pub use subject::Subject;
@@ -338,6 +342,7 @@ impl Default for InvariantChecker {
                 Box::<bundle_cancels::BundleCancels>::default(),
                 Box::<bundle_pins::BundlePins>::default(),
                 Box::<bundle_answers::BundleAnswers>::default(),
+                Box::<exchange_sides::ExchangeSides>::default(),
                 Box::<season_seats::SeasonSeats>::default(),
                 Box::<grants::Checked<class_limits::ClassLimits>>::default(),
                 Box::<grants::Checked<whole_units::WholeUnits>>::default(),

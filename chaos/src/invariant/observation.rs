@@ -6,6 +6,8 @@ use actors::seat_map::{
     Change, Command, EntrySettings, LayoutDigest, Outcome, OwnerState, ReplyStatus,
 };
 
+use super::Replaced;
+
 /// An observation about entry settings, calls, session reads, deleted trips, the feed or bundles.
 #[derive(Clone, Copy)]
 #[non_exhaustive]
@@ -102,6 +104,20 @@ pub enum Observation<'a> {
         /// Its trips.
         trips: &'a [TripId],
     },
+    /// The bundle is an exchange. Follows its [`Observation::BundleRequested`].
+    ExchangeRequested {
+        /// The bundle.
+        bundle: HoldId,
+        /// The trips of its new places.
+        trips: &'a [TripId],
+        /// Its old side.
+        replaces: &'a [Replaced],
+    },
+    /// The trips of all exchanges were copied as they are now, and the copies have been recovered.
+    BackupRecovered {
+        /// What the recovery has changed in the copies.
+        changes: &'a [FeedChange],
+    },
     /// A coordinator's answer says how a bundle ends.
     #[non_exhaustive]
     BundleAnswered {
@@ -167,6 +183,7 @@ impl Observation<'_> {
     pub(super) const LEASES: &'static str = "claims and commits";
     pub(super) const BUNDLES: &'static str = "requests for bundles";
     pub(super) const BUNDLE_ANSWERS: &'static str = "final answers about bundles";
+    pub(super) const EXCHANGES: &'static str = "requests for exchanges";
     pub(super) const SEASONS: &'static str = "requests for season seats";
     pub(super) const REFUSALS: &'static str = "calls reported as refused";
     pub(super) const SESSION_READS: &'static str = "session reads";
@@ -177,7 +194,10 @@ impl Observation<'_> {
             Self::Deciding { .. } | Self::Emitted { .. } | Self::FeedEnd { .. } | Self::Settled => {
                 None
             }
-            Self::CallBegun { .. } | Self::CommandLost { .. } => None,
+            Self::CallBegun { .. } | Self::CommandLost { .. } | Self::BackupRecovered { .. } => {
+                None
+            }
+            Self::ExchangeRequested { .. } => Some(Self::EXCHANGES),
             Self::CallRefused { .. } => Some(Self::REFUSALS),
             Self::SessionRead { .. } => Some(Self::SESSION_READS),
             Self::BundleRequested { .. } => Some(Self::BUNDLES),

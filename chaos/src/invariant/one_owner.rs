@@ -13,6 +13,7 @@ use actors::seat_map::{ChangeKind, Grant, Lateness, Places, Receipt, Reply, Seat
 
 use super::bookings::{booking_of, live_bookings};
 use super::effects::Effects;
+use super::exchanges::is_unreported;
 use super::offers::Offers;
 use super::{Event, Invariant, Observation, Subject};
 
@@ -56,6 +57,8 @@ struct Held {
     deadline: Timestamp,
     sold: bool,
     is_live: bool,
+    /// See [`super::bookings::Booking::is_sharing`].
+    is_sharing: bool,
 }
 
 impl Invariant for OneOwner {
@@ -97,7 +100,7 @@ impl Invariant for OneOwner {
             return Ok(());
         }
         let reply = outcome.as_ref().ok().filter(|_| !map.was_replayed());
-        let replies = reply.map(|reply| self.effects.of(command, reply)).unwrap_or_default();
+        let replies = reply.map(|reply| self.effects.of(command, reply, map)).unwrap_or_default();
         let done = ledger.follow(&self.offers, &replies, &moves, map);
         done.map_err(|what| format!("trip {} at {position}: {what}", trip.as_str()))
     }
@@ -160,11 +163,21 @@ impl Ledger {
         match reply {
             // A booking that returns with a ride may have no places.
             Reply::Held(grant) if let Some(&quantity) = moves.returned.get(&grant.hold) => {
-                let deadline = grant.expires_at;
-                let held = Held { segments: vec![], quantity, deadline, sold: true, is_live: true };
+                self.holds.insert(grant.hold, Held { quantity, ..Held::unseated(grant, true) });
+            }
+            // Its changes make it composite if it occupies any places, and they are then looked up.
+            Reply::Held(grant) if is_unreported(&map.view().hold_options(grant.hold)) => {
+                let held = Held { is_sharing: true, ..Held::unseated(grant, false) };
                 self.holds.insert(grant.hold, held);
             }
+            // The confirm gives it all its places, which the old booking must have left.
+            Reply::Held(grant) if self.is_sharing(grant.hold) => {
+                self.live(grant.hold)?;
+                self.end(grant.hold);
+                self.grant(grant, false)?;
+            }
             Reply::Held(grant) => self.grant(grant, false)?,
+            Reply::Released { hold } if self.is_sharing(*hold) => self.end(*hold),
             Reply::Swapped(grant) if moves.composite.contains(&grant.hold) => {
                 self.live(grant.hold)?;
             }
@@ -231,6 +244,10 @@ impl Ledger {
         Ok(())
     }
 
+    fn is_sharing(&self, hold: HoldId) -> bool {
+        self.holds.get(&hold).is_some_and(|held| held.is_sharing)
+    }
+
     fn live(&mut self, hold: HoldId) -> Result<&mut Held, String> {
         let held = self.holds.get_mut(&hold).filter(|held| held.is_live);
         held.ok_or_else(|| format!("a command on hold {hold} succeeded, but the hold has ended"))
@@ -238,9 +255,7 @@ impl Ledger {
 
     fn grant(&mut self, grant: &Grant, sold: bool) -> Result<(), String> {
         let segments = vec![(grant.places.clone(), grant.legs)];
-        let quantity = grant.places.count();
-        let deadline = grant.expires_at;
-        self.holds.insert(grant.hold, Held { segments, quantity, deadline, sold, is_live: true });
+        self.holds.insert(grant.hold, Held { segments, ..Held::unseated(grant, sold) });
         self.occupy(grant.hold)
     }
 
@@ -296,6 +311,11 @@ impl Ledger {
 }
 
 impl Held {
+    fn unseated(grant: &Grant, sold: bool) -> Self {
+        let (quantity, deadline) = (grant.places.count(), grant.expires_at);
+        Self { segments: Vec::new(), quantity, deadline, sold, is_live: true, is_sharing: false }
+    }
+
     /// Each seat on each of its legs.
     fn seats(&self) -> impl Iterator<Item = (u32, u16)> {
         self.segments.iter().flat_map(|(places, legs)| {

@@ -1,6 +1,7 @@
 //! The segments of a booking are all live or all ended, and agree in everything but their places
 //! and legs. Those of a plain split booking cover one ride without gaps. Those of a booking with a
 //! stored ride lie on that ride, which lists exactly the places missing on its remaining legs.
+//! Those of an exchange that shares places lie within what it has asked for, until its confirm.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -45,6 +46,9 @@ impl Invariant for SplitSegments {
                 SwappedOut => _ = later.remove(&record),
                 _ => {}
             }
+        } else if change.change.kind == Held && change.options.exchange.is_some() {
+            // The confirm has replaced the segments with the part itself.
+            self.later.entry(key.clone()).and_modify(BTreeSet::clear);
         }
         if self.later.contains_key(&key) || change.options.sold_ride().is_some() {
             self.changed.insert(booking);
@@ -81,9 +85,17 @@ fn is_in_step(booking: &Booking, departed_stops: u16) -> bool {
     let continues = |first: &HoldView, next: &HoldView| {
         first.legs.to() == next.legs.from() && first.places.count() == next.places.count()
     };
+    let is_within_part = |segment: &HoldView| {
+        let part = &booking.records[0];
+        part.legs.from() <= segment.legs.from()
+            && segment.legs.to() <= part.legs.to()
+            && segment.places.count() <= part.places.count()
+            && segment.places.seats().iter().all(|seat| part.places.seats().contains(seat))
+    };
     booking.records.is_sorted_by(|first, next| shared(first) == shared(next))
         && match &booking.ride {
             Some(ride) => matches_ride(booking, ride, departed_stops),
+            None if booking.is_sharing => booking.seated.iter().all(is_within_part),
             None => booking.records.is_sorted_by(continues),
         }
 }

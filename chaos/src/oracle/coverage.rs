@@ -8,6 +8,8 @@ use actors::ids::{HoldId, Timestamp};
 use actors::seat_map::{ChangeKind, Command, CommandBody, HoldState, SeatMap};
 use serde::Serialize;
 
+use crate::invariant::replaced_by;
+
 /// A confirm within this interval of the deadline counts as racing the expiry.
 const RACE_MS: u64 = 5;
 
@@ -30,10 +32,73 @@ pub struct Coverage {
     pub bookings_displaced: u64,
     /// How often a displaced booking got all its places.
     pub bookings_seated: u64,
+    /// Only the seeds with fare classes and bundles reach these, so no run requires them.
+    pub exchanges: ExchangeCoverage,
+}
+
+/// How often bookings changed their places in each way.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+pub struct ExchangeCoverage {
+    /// Bookings that an exchange has ended.
+    pub replaced_wholly: u64,
+    /// Bookings of which an exchange has ended some places.
+    pub replaced_in_part: u64,
+    /// Confirmed exchanges that took over places of their old booking.
+    pub shared_places: u64,
+    /// Backups in which an exchange was unfinished.
+    pub backups_recovered: u64,
+    /// Swaps that named a seat in both lists.
+    pub seats_kept: u64,
+    /// Batches in which two parties took each other's seats.
+    pub trades: u64,
+}
+
+impl ExchangeCoverage {
+    /// All counters with their labels.
+    #[must_use]
+    pub fn parts(&self) -> [(&'static str, u64); 6] {
+        [
+            ("bookings exchanged", self.replaced_wholly),
+            ("bookings exchanged in part", self.replaced_in_part),
+            ("exchanges that shared places", self.shared_places),
+            ("backups with an unfinished exchange", self.backups_recovered),
+            ("swaps that kept a seat", self.seats_kept),
+            ("trades of seats", self.trades),
+        ]
+    }
+
+    /// Counts the exchange that a command has confirmed, if any.
+    pub(super) fn add(&mut self, changes: &[FeedChange], map: &SeatMap) {
+        let mut exchange = None;
+        for change in changes {
+            let Some(id) = change.change.hold else { continue };
+            if change.change.kind == ChangeKind::Held && exchange == Some(id) {
+                self.shared_places += 1;
+            } else if change.options.split_of().is_none()
+                && let Some(cause) = replaced_by(change)
+            {
+                exchange = Some(cause);
+                let is_left = map.view().hold(id).is_some_and(|it| it.state == HoldState::Sold);
+                self.replaced_in_part += u64::from(is_left);
+                self.replaced_wholly += u64::from(!is_left);
+            }
+        }
+    }
+}
+
+impl AddAssign for ExchangeCoverage {
+    fn add_assign(&mut self, other: Self) {
+        self.replaced_wholly += other.replaced_wholly;
+        self.replaced_in_part += other.replaced_in_part;
+        self.shared_places += other.shared_places;
+        self.backups_recovered += other.backups_recovered;
+        self.seats_kept += other.seats_kept;
+        self.trades += other.trades;
+    }
 }
 
 impl Coverage {
-    /// All counters with their labels.
+    /// The required counters with their labels.
     #[must_use]
     pub fn parts(&self) -> [(&'static str, u64); 8] {
         [
@@ -86,5 +151,6 @@ impl AddAssign for Coverage {
         self.changes_watched += other.changes_watched;
         self.bookings_displaced += other.bookings_displaced;
         self.bookings_seated += other.bookings_seated;
+        self.exchanges += other.exchanges;
     }
 }

@@ -13,7 +13,7 @@ use actors::seat_map::{
 
 use raft::mutant::honest;
 
-use super::coverage::{Coverage, Displacements, races};
+use super::coverage::{Coverage, Displacements, ExchangeCoverage, races};
 use super::spill::MemorySpill;
 use crate::invariant::{Event, LoggedChange, Observation};
 
@@ -35,6 +35,7 @@ pub(super) struct Replay {
     /// Confirms that raced their hold's expiry.
     pub(super) races: u64,
     pub(super) displacements: Displacements,
+    exchanges: ExchangeCoverage,
     /// The last deadline that an outage gave each hold.
     pub(super) postponed: BTreeMap<HoldId, Timestamp>,
     /// The changes by offset, as far as all trips are replayed.
@@ -200,6 +201,7 @@ impl Replay {
         coverage.expiry_races += self.races;
         coverage.bookings_displaced += self.displacements.displaced;
         coverage.bookings_seated += self.displacements.seated;
+        coverage.exchanges += self.exchanges;
         coverage
     }
 
@@ -239,6 +241,7 @@ impl Replay {
             let Some((outcome, emitted)) = honest(|| trip.step(id, &logged)) else { continue };
             let Some(map) = &trip.map else { continue };
             emitted.iter().for_each(|change| self.displacements.add(change));
+            self.exchanges.add(&emitted, map);
             let name = &trip.name_at(id, position);
             let changes = &trip.changes[known..];
             let deciding = Observation::Deciding { trip: name, settings, credit_ms, changes };

@@ -1,4 +1,4 @@
-use actors::seat_map::{CommandBody, Hold, SeatList, Seats, Span};
+use actors::seat_map::{Command, CommandBody, Hold, SeatList, SeatMap, Seats, Span};
 use proto::ids::{BuyerId, SeatNo};
 
 use super::*;

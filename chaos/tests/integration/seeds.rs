@@ -133,14 +133,16 @@ fn splits_lose_nothing() {
 }
 
 #[test]
-fn classes_bundles_and_split_seats_survive_faults() {
+fn classes_bundles_exchanges_and_split_seats_survive_faults() {
     for seed in sample::cases(2).map(|n| INVENTORY_SEEDS.start + 2 + 12 * n as u64) {
         let (report, recording) = simulate_recorded(&Plan::lasting(seed, SHORT_MS), RunMode::Whole);
         assert!(report.violations.is_empty(), "seed {seed}: {:#?}", report.violations);
-        for name in ["bundle_atomicity", "bundle_answers", "season_seats"] {
+        for name in ["bundle_atomicity", "bundle_answers", "season_seats", "exchange_sides"] {
             let is_checked = recording.rules.iter().any(|it| it.rule == name && it.checked > 0);
             assert!(is_checked, "seed {seed} gave {name} nothing to check");
         }
+        let exchanges = report.coverage.exchanges;
+        assert!(exchanges.replaced_wholly > 0, "seed {seed} confirmed no exchange: {exchanges:?}");
     }
 }
 

@@ -55,6 +55,8 @@ inventory_mutants! {
     KeepsPartOfSplit = "keeps-part-of-split",
     /// The coordinator cancels parts of a bundle before the others have recorded the cancel.
     CancelsWithoutIntent = "cancels-without-intent",
+    /// The coordinator of an exchange confirms only the parts that have new places.
+    KeepsReplacedBookings = "keeps-replaced-bookings",
 }
 
 impl InventoryMutant {

@@ -173,7 +173,7 @@ impl Bundler {
     }
 
     /// Confirms the bundle, while or before another caller confirms or releases it.
-    async fn settle(&mut self, request: &BundleRequest) {
+    pub(super) async fn settle(&mut self, request: &BundleRequest) {
         let id = request.id;
         let trip = self.any_trip(request);
         let other_trip = self.any_trip(request);
@@ -193,7 +193,7 @@ impl Bundler {
         }
     }
 
-    async fn cancel_old(&mut self) {
+    pub(super) async fn cancel_old(&mut self) {
         let old = self.bought.partition_point(|(at, ..)| at.elapsed() >= CANCEL_AFTER);
         for (_, trip, id) in Vec::from_iter(self.bought.drain(..old)) {
             let calls = 2 * DATES + self.caller.below(2 * DATES);

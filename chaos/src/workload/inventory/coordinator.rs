@@ -6,11 +6,11 @@ use std::time::Duration;
 use actors::ids::{HoldId, TripId};
 use actors::seat_map::{Command, CommandBody, HoldOptions, LatePolicy, SeatMap};
 use node::simulation::coordinator::{self, Call, NewBundle, NewDate, NewPart, Trips};
-use node::simulation::{dry_run_response, part_response};
+use node::simulation::{dry_run_response, new_exchange, part_response};
 use parking_lot::Mutex;
-use proto::pb::{Code, Problem, RunPartResponse, Season};
+use proto::pb::{self, Code, Problem, RunPartResponse, Season};
 
-use crate::invariant::Observation;
+use crate::invariant::{Observation, Replaced};
 use crate::oracle::Called;
 use crate::workload::call::{Client, IdUse};
 
@@ -21,6 +21,15 @@ pub(crate) struct BundleRequest {
     pub(crate) id: HoldId,
     pub(super) parts: Vec<NewPart>,
     pub(super) same_seats: bool,
+    exchange: Option<OldSide>,
+}
+
+/// What makes a bundle an exchange.
+struct OldSide {
+    replaces: Vec<Replaced>,
+    /// The parts on the trips that get no new places.
+    ending_parts: Vec<NewPart>,
+    confirms: bool,
 }
 
 impl BundleRequest {
@@ -33,7 +42,36 @@ impl BundleRequest {
             conditions: super::stops_of(hold),
         };
         let parts = trips.iter().map(part).collect();
-        Self { id: client.new_id().into(), parts, same_seats: false }
+        Self { id: client.new_id().into(), parts, same_seats: false, exchange: None }
+    }
+
+    /// Makes it an exchange, which with `confirms` is confirmed in the same call.
+    pub(super) fn replacing(mut self, old: Vec<pb::ReplacedBooking>, confirms: bool) -> Self {
+        let replaces = old.iter().map(|it| Replaced {
+            trip: TripId::new(&it.trip_id).expect("the trip exists"),
+            hold: HoldId::from_slice(&it.hold_id).expect("the booking exists"),
+            places: Some(it.quantity + it.seats.len() as u32).filter(|places| *places > 0),
+        });
+        let replaces = replaces.collect();
+        // The node's conversion gives each trip its share of the old side. It needs only the trips
+        // of the new parts for that.
+        let on_trip = |part: &NewPart| {
+            let trip_id = part.trip.to_string();
+            let best = pb::HoldBestRequest { trip_id, quantity: 1, ..Default::default() };
+            pb::BundlePart { hold: Some(pb::bundle_part::Hold::Best(best)) }
+        };
+        let request = pb::HoldExchangeRequest {
+            bundle_id: self.id.as_bytes().to_vec().into(),
+            parts: self.parts.iter().map(on_trip).collect(),
+            replaces: old,
+            ..Default::default()
+        };
+        let mut parts = new_exchange(request, false, false).expect("the request is valid").parts;
+        let ending_parts = parts.split_off(self.parts.len());
+        for (own, converted) in self.parts.iter_mut().zip(parts) {
+            own.options.exchange = converted.options.exchange;
+        }
+        Self { exchange: Some(OldSide { replaces, ending_parts, confirms }), ..self }
     }
 
     pub(crate) fn lead_trip(&self) -> &TripId {
@@ -67,15 +105,26 @@ impl Coordinator {
     }
 
     pub(crate) async fn hold(self, request: &BundleRequest, resent: bool) -> Option<bool> {
-        let BundleRequest { id, ref parts, same_seats } = *request;
+        let BundleRequest { id, ref parts, same_seats, ref exchange } = *request;
         let trips = Vec::from_iter(parts.iter().map(|part| part.trip.clone()));
         let oracle = self.client.lock().world().oracle.clone();
         oracle.observe(&Observation::BundleRequested { bundle: id, trips: &trips });
         let season = same_seats.then(|| SEASON.to_owned());
-        let new =
+        let mut new =
             NewBundle { id, parts: parts.clone(), request_hash: 1, season, resent, obstacle: None };
-        let result = coordinator::hold(&self, new).await.map(drop);
-        self.report("hold", id, &result, is_refused(&result).then_some(false))
+        let Some(OldSide { replaces, ending_parts, confirms }) = exchange else {
+            let result = coordinator::hold(&self, new).await.map(drop);
+            return self.report("hold", id, &result, is_refused(&result).then_some(false));
+        };
+        oracle.observe(&Observation::ExchangeRequested { bundle: id, trips: &trips, replaces });
+        new.parts.extend_from_slice(ending_parts);
+        let result = coordinator::exchange(&self, new, *confirms).await.map(drop);
+        let is_confirmed = match &result {
+            Ok(()) => confirms.then_some(true),
+            // The client may send a refused exchange again, which only a final refusal rules out.
+            Err(why) => why.is_final.then_some(false),
+        };
+        self.report("exchange", id, &result, is_confirmed)
     }
 
     pub(crate) async fn confirm(

@@ -1,10 +1,12 @@
-//! The sale of fare classes, bundles, seasons, units and split seats, on trips of its own.
+//! The sale of fare classes, bundles, seasons, exchanges, units and split seats, on trips of its own.
 
 mod bundler;
 mod coordinator;
+mod exchanger;
 mod operator;
 mod passenger;
 mod short_season;
+mod swaps;
 
 use std::time::Duration;
 
@@ -40,6 +42,8 @@ const PASSENGERS: usize = 3;
 
 const BUNDLERS: usize = 3;
 
+const EXCHANGERS: usize = 2;
+
 /// The longest pause between two visits.
 const MAX_PAUSE_MS: u64 = 500;
 
@@ -57,6 +61,10 @@ pub(crate) async fn run(client: Client, open: impl Fn() -> bool + Clone + Send +
         tasks.spawn(Bundler::new(Caller(operator.0.fork())).visit_while(open.clone()));
     }
     tasks.spawn(Bundler::new(Caller(operator.0.fork())).run_short_seasons(open.clone()));
+    for _ in 0..EXCHANGERS {
+        tasks.spawn(Bundler::new(Caller(operator.0.fork())).exchange_while(open.clone()));
+    }
+    tasks.spawn(Caller(operator.0.fork()).back_up_while(open.clone()));
     let oracle = operator.0.world().oracle.clone();
     tasks.spawn(operator.manage_while(open));
     while let Some(result) = tasks.join_next().await {

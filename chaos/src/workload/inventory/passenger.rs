@@ -121,7 +121,7 @@ impl Caller {
         self.cancel(trip, hold).await;
     }
 
-    async fn grant(
+    pub(super) async fn grant(
         &mut self,
         trip: &TripId,
         hold: CommandBody,
@@ -133,7 +133,7 @@ impl Caller {
         }
     }
 
-    async fn confirm(&mut self, trip: &TripId, hold: HoldId) -> bool {
+    pub(super) async fn confirm(&mut self, trip: &TripId, hold: HoldId) -> bool {
         let confirm = Confirm { hold, fence: None, late: Some(LatePolicy::Reacquire) };
         self.call(trip, CommandBody::Confirm(confirm)).await.is_some()
     }
