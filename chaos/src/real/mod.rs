@@ -4,7 +4,7 @@
 //! * [`plan`] parses plans, and [`shipped`] has the built-in ones.
 //! * [`cluster`] starts one [`process`] per node, connected by the [`network`]. Its [`machine`]
 //!   provides an optional [`volume`], [`wall_clock`] and [`failing_calls`].
-//! * [`buyers`] generates the load, which [`history`] records.
+//! * [`buyers`] generates the load, which [`history`] records. [`exchanges`] adds and checks its own.
 //! * [`nemesis`] injects each [`fault`].
 //! * [`crate::verify`] checks the history; [`expected`] and [`check`] check the final state.
 //! * [`failover`] and [`leaders`] take measurements, and [`mod@run`] drives a run.
@@ -14,6 +14,7 @@ pub mod buyers;
 pub mod check;
 pub mod cluster;
 mod damage;
+pub mod exchanges;
 pub mod expected;
 pub mod failing_calls;
 pub mod failover;

@@ -13,6 +13,7 @@ use serde::Serialize;
 use super::buyers::Buyers;
 use super::check::{Found, check_with_deadlines};
 use super::cluster::{Cluster, Site};
+use super::exchanges::{self, Exchanges};
 use super::failover::{Failover, failovers};
 use super::fault::Fault;
 use super::history::{self, History, Record};
@@ -54,6 +55,8 @@ pub struct Report {
     pub calls: BTreeMap<String, u64>,
     /// Results of the final cluster checks.
     pub found: Found,
+    /// Results of the exchanges and rebookings.
+    pub exchanges: exchanges::Results,
     /// Results of the history checks.
     pub verified: verify::Verdict,
     /// Leader changes.
@@ -101,13 +104,16 @@ pub async fn run_on(
     let buyers = buyers.map_err(io::Error::other)?;
     let watchers = Watchers::start(&cluster.endpoints(), buyers.trips()).await;
     let watchers = watchers.map_err(io::Error::other)?;
+    let exchanges = Exchanges::start(&cluster.endpoints(), &prefix).await;
+    let exchanges = exchanges.map_err(io::Error::other)?;
     let history = Arc::new(History::begin());
     say(&format!("running load for {} s at {} buyers/s", plan.duration_s, plan.arrivals_per_s));
     let nemesis = Nemesis::new(Arc::clone(&cluster), Arc::clone(&history));
     let buying = buyers.run(plan, seed, &history);
+    let exchanging = exchanges.run(seed, history.at_ms(plan.duration_s * 1_000));
     let changes = parking_lot::Mutex::default();
-    let (fired, ()) = tokio::select! {
-        done = async { tokio::join!(nemesis.run(plan, seed), buying) } => done,
+    let (fired, (), ()) = tokio::select! {
+        done = async { tokio::join!(nemesis.run(plan, seed), buying, exchanging) } => done,
         () = leaders::watch(&cluster, &history, &changes) => unreachable!("it watches until it is dropped"),
     };
 
@@ -119,6 +125,7 @@ pub async fn run_on(
     let records = history.records();
     let checked = check_with_deadlines(&cluster, plan, &records, &watchers).await;
     let (found, deadlines) = checked.map_err(|why| violations.push(why)).unwrap_or_default();
+    let exchanges = exchanges.check().await;
     say("verifying the history");
     history::write_with(&records, &deadlines, &dir.join("history.jsonl"))?;
     let mut recorded = history::recorded(&records);
@@ -134,7 +141,7 @@ pub async fn run_on(
     }));
     violations.extend(fired.iter().flat_map(|fired| fired.found_dead.iter().cloned()));
 
-    violations.extend(found.violations.iter().cloned());
+    violations.extend(found.violations.iter().chain(&exchanges.violations).cloned());
     violations.extend(revive(&cluster).await);
     violations.extend(unexpected_corruption(plan, &cluster).await?);
     cluster.kill().await;
@@ -161,6 +168,7 @@ pub async fn run_on(
         failovers,
         calls,
         found,
+        exchanges,
         verified,
         leaders: changes.into_inner(),
         history: recorded,

@@ -69,6 +69,7 @@ fn killing_and_draining_the_leader_loses_nothing() {
         "<h2>Failover time</h2>",
         "<code>read_back</code>",
         "<code>equal_replicas</code>",
+        "<code>exchange_sides</code>",
         "<code>serves_again</code>",
     ] {
         assert!(html.contains(expected), "{expected}");

@@ -209,5 +209,11 @@ fn write_run(f: &mut fmt::Formatter<'_>, run: &Run) -> fmt::Result {
         found.looked_up, found.replicas, found.unknown_confirmed
     )?;
     writeln!(f, "  watched         {} changes", found.watched)?;
+    let exchanges = &report.exchanges;
+    writeln!(
+        f,
+        "  exchanges       {} parties had one side booked: {} exchanged, {} rebooked",
+        exchanges.checked, exchanges.exchanged, exchanges.rebooked
+    )?;
     write_problems(f, &report.violations, &report.invalid, run.files.as_deref())
 }

@@ -73,9 +73,10 @@ fn sentence(report: &Report) -> String {
 
 /// Results of the history checks and the final cluster checks.
 fn checks(report: &Report) -> Vec<Check> {
-    let found = &report.found;
+    let Report { found, exchanges, .. } = report;
     let read_back = found.violations.len() as u64 - found.replicas_wrong - found.watched_wrong;
-    let told = report.verified.contradictions.len() + found.violations.len();
+    let told =
+        report.verified.contradictions.len() + found.violations.len() + exchanges.violations.len();
     let check = |name, demands, checked, unit, contradictions| Check {
         name,
         demands,
@@ -107,6 +108,13 @@ fn checks(report: &Report) -> Vec<Check> {
         found.watched,
         "changes received",
         found.watched_wrong,
+    ));
+    checks.push(check(
+        "exchange_sides",
+        "exactly one side of each exchange or rebooking is booked, as its answers said",
+        exchanges.checked + exchanges.violations.len() as u64,
+        "parties",
+        exchanges.violations.len() as u64,
     ));
     checks.push(check(
         "serves_again",
