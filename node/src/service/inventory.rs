@@ -201,7 +201,7 @@ impl Inventory for InventoryService {
         let local = |body| self.node.run_query(query::get_hold(&body, self.node.now()));
         let remote = |to: Client, request| async move { to.inventory().get_hold(request).await };
         let mut hold = self.forwarder.run(call, request.into_inner(), local, remote).await;
-        scope::reach().hide_lead_trips(&mut hold);
+        scope::reach().hide_other_trips(&mut hold);
         respond(hold)
     }
 
@@ -215,6 +215,14 @@ impl Inventory for InventoryService {
         let remote = |to: Client, request| async move { to.inventory().list_trips(request).await };
         let pages = self.forwarder.fan_out(CallKind::Read, request, local, remote).await;
         respond(pages.map(|pages| merge_trips(pages, size)))
+    }
+
+    async fn list_departures(
+        &self,
+        mut request: Request<pb::ListDeparturesRequest>,
+    ) -> Result<Response<pb::ListDeparturesResponse>, Status> {
+        scope::narrow(&mut request.get_mut().prefix).map_err(Problem::into_status)?;
+        respond(self.forwarder.list_departures(request).await)
     }
 
     async fn map_names(

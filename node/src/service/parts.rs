@@ -1,4 +1,4 @@
-//! `Parts`: the calls between nodes for bundles and seasons, and the transport that makes them.
+//! `Parts`: the calls between nodes for bundles, seasons and rebooking, and their transport.
 
 use std::time::Duration;
 
@@ -17,7 +17,7 @@ use crate::bundle::coordinator::{Call as PartCall, Trips};
 use crate::metadata::Metadata;
 use crate::peers::Client;
 use crate::wire::query::{Freshness, Query};
-use crate::wire::{self, Routed, availability, bundle};
+use crate::wire::{self, Routed, availability, bundle, rebooking};
 
 /// Time limit for one call to another node.
 const CALL_TIMEOUT: Duration = Duration::from_secs(10);
@@ -67,6 +67,38 @@ impl Leaders {
         self.route_tickets(call, request).await
     }
 
+    pub(super) async fn parties(
+        &self,
+        request: pb::ListPartiesRequest,
+    ) -> Result<pb::ListPartiesResponse, Problem> {
+        let call = self.own_call(CallKind::Read, &wire::trip_id(&request.trip_id)?, false);
+        self.route_parties(call, request).await
+    }
+
+    pub(super) async fn occupancy(
+        &self,
+        request: pb::GetOccupancyRequest,
+    ) -> Result<pb::GetOccupancyResponse, Problem> {
+        let call = self.own_call(CallKind::Read, &wire::trip_id(&request.trip_id)?, false);
+        self.route_occupancy(call, request).await
+    }
+
+    pub(super) async fn set_sales_pause(
+        &self,
+        request: pb::SetSalesPauseRequest,
+    ) -> Result<pb::SetSalesPauseResponse, Problem> {
+        // As a retry it is shed last. The rush of buyers that it stops must not keep it out.
+        let call = self.own_call(CallKind::Command, &wire::trip_id(&request.trip_id)?, true);
+        self.route_sales_pause(call, request).await
+    }
+
+    pub(super) async fn departures(
+        &self,
+        request: pb::ListDeparturesRequest,
+    ) -> Result<pb::ListDeparturesResponse, Problem> {
+        self.forwarder.list_departures(Request::new(request)).await
+    }
+
     fn own_call(&self, kind: CallKind, trip: &TripId, resent: bool) -> Call {
         Call::own(kind, self.node().shards.shard_of(trip), CALL_TIMEOUT, resent)
     }
@@ -94,6 +126,42 @@ impl Leaders {
     ) -> Result<pb::ListTicketsResponse, Problem> {
         let local = |body| self.node().run_query(bundle::list_tickets(&body));
         let remote = |to: Client, request| async move { to.parts().list_tickets(request).await };
+        self.forwarder.run(call, request, local, remote).await
+    }
+
+    async fn route_parties(
+        &self,
+        call: Call,
+        request: pb::ListPartiesRequest,
+    ) -> Result<pb::ListPartiesResponse, Problem> {
+        let local = |body| async move {
+            self.node().run_sale_query(rebooking::list_parties(&body, self.node().now())?).await
+        };
+        let remote = |to: Client, request| async move { to.parts().list_parties(request).await };
+        self.forwarder.run(call, request, local, remote).await
+    }
+
+    async fn route_occupancy(
+        &self,
+        call: Call,
+        request: pb::GetOccupancyRequest,
+    ) -> Result<pb::GetOccupancyResponse, Problem> {
+        let local = |body| async move {
+            let query = rebooking::get_occupancy(&body, self.node().now())?;
+            let state = self.node().run_sale_query(query).await?;
+            Ok(pb::GetOccupancyResponse { state: state.encode().into() })
+        };
+        let remote = |to: Client, request| async move { to.parts().get_occupancy(request).await };
+        self.forwarder.run(call, request, local, remote).await
+    }
+
+    async fn route_sales_pause(
+        &self,
+        call: Call,
+        request: pb::SetSalesPauseRequest,
+    ) -> Result<pb::SetSalesPauseResponse, Problem> {
+        let local = |body| self.node().set_sales_pause(body, call.resent);
+        let remote = |to: Client, request| async move { to.parts().set_sales_pause(request).await };
         self.forwarder.run(call, request, local, remote).await
     }
 
@@ -126,6 +194,21 @@ impl Trips for Leaders {
 }
 
 impl Backend {
+    async fn set_sales_pause(
+        &self,
+        request: pb::SetSalesPauseRequest,
+        resent: bool,
+    ) -> Result<pb::SetSalesPauseResponse, Problem> {
+        // The call for the whole rebooking has been checked.
+        let pause = self.execute(rebooking::set_sales_pause(&request)?, resent);
+        let (shard, (answer, status)) = crate::history::closed::exempt(pause).await?;
+        if let Answer::Failed(failure) = answer {
+            return Err(self.shards.failure_problem(shard, failure));
+        }
+        bundle::executed(shard, &answer, status.as_deref())?;
+        Ok(pb::SetSalesPauseResponse {})
+    }
+
     async fn run_part(
         &self,
         request: pb::RunPartRequest,
@@ -203,6 +286,33 @@ impl Parts for PartsService {
         let call =
             self.leaders.forwarder.call(CallKind::Read, &request.get_ref().trip_id, &request)?;
         respond(self.leaders.route_tickets(call, request.into_inner()).await)
+    }
+
+    async fn list_parties(
+        &self,
+        request: Request<pb::ListPartiesRequest>,
+    ) -> Result<Response<pb::ListPartiesResponse>, Status> {
+        let call =
+            self.leaders.forwarder.call(CallKind::Read, &request.get_ref().trip_id, &request)?;
+        respond(self.leaders.route_parties(call, request.into_inner()).await)
+    }
+
+    async fn get_occupancy(
+        &self,
+        request: Request<pb::GetOccupancyRequest>,
+    ) -> Result<Response<pb::GetOccupancyResponse>, Status> {
+        let call =
+            self.leaders.forwarder.call(CallKind::Read, &request.get_ref().trip_id, &request)?;
+        respond(self.leaders.route_occupancy(call, request.into_inner()).await)
+    }
+
+    async fn set_sales_pause(
+        &self,
+        request: Request<pb::SetSalesPauseRequest>,
+    ) -> Result<Response<pb::SetSalesPauseResponse>, Status> {
+        let call =
+            self.leaders.forwarder.call(CallKind::Command, &request.get_ref().trip_id, &request)?;
+        respond(self.leaders.route_sales_pause(call, request.into_inner()).await)
     }
 
     async fn step_cut(

@@ -4,7 +4,9 @@ pub(crate) mod availability;
 pub(crate) mod bundle;
 pub(crate) mod bundle_parts;
 mod definition;
+pub(crate) mod departures;
 pub(crate) mod enquiry;
+pub(crate) mod exchange;
 pub(crate) mod feed;
 mod geometry;
 #[cfg(test)]
@@ -20,6 +22,7 @@ mod patches;
 pub(crate) mod preview;
 mod problem;
 pub(crate) mod query;
+pub(crate) mod rebooking;
 mod reply;
 mod request;
 mod revision;
