@@ -14,6 +14,7 @@ use tonic::transport::Channel;
 use tonic::{Request, Status};
 
 use super::rig::{Port, Rig, client_identity, in_days, secure_settings, signed};
+use crate::exchanges::exchange_of;
 use crate::support::{hold_request, trip_of};
 
 /// The roles that may call each RPC, by their [`letter`], and `t` if a tenant may. An RPC that is
@@ -21,7 +22,7 @@ use crate::support::{hold_request, trip_of};
 const EXPECTED: &str = "
     briocmkt Cluster.GetTopology
     briot  Inventory.GetTrip Inventory.GetHold Inventory.ListTrips Inventory.ExplainSeat
-    briot  Inventory.MapNames Inventory.Enquire
+    briot  Inventory.MapNames Inventory.Enquire Inventory.ListDepartures
     briot  Changes.Watch Management.ListHolds Feed.ReadFeed Feed.DescribeFeed Security.GetUsage
     briot  Management.ListBlocks
     briot  Waitlist.GetWaitlistEntry Waitlist.ListWaitlist
@@ -32,12 +33,12 @@ const EXPECTED: &str = "
     bt     Inventory.BeginPayment Inventory.Confirm Inventory.Release Inventory.Cancel
     bt     Management.Transfer Waitlist.JoinWaitlist Waitlist.LeaveWaitlist
     bt     Bundles.HoldBundle Bundles.ExtendBundle Bundles.BeginBundlePayment Bundles.ConfirmBundle
-    bt     Bundles.ReleaseBundle Bundles.CancelBundle Seasons.HoldSeason
+    bt     Bundles.ReleaseBundle Bundles.CancelBundle Bundles.HoldExchange Seasons.HoldSeason
     it     Inventory.OpenTrip Inventory.OpenTripStream Inventory.Block Inventory.Unblock
     it     Inventory.SetSale Management.UpdateTrip Management.PreviewUpdate Management.CancelTrip
     it     Management.DeleteTrip Management.SetChannel Management.SetClass Management.SetClasses
     it     Seasons.SetSeason Seasons.AddSeasonTrip Seasons.DeleteSeason Management.ReadLayout
-    it     Management.LoadBookings Management.DisplaceTrip
+    it     Management.LoadBookings Management.DisplaceTrip Bundles.Rebook
     i      Cluster.ReportEdge
     romk   Cluster.GetStatus Cluster.GetAudit Monitoring.GetActivity
     romk   Membership.ListMembers Membership.GetRebalance Membership.PreviewMembership
@@ -163,6 +164,12 @@ fn message<'a>(files: &'a [FileDescriptorProto], name: &str) -> &'a DescriptorPr
 
 /// Requests that name `trip`, one for each field that can, and are otherwise empty.
 pub(super) fn requests_for(files: &[FileDescriptorProto], input: &str, trip: &str) -> Vec<Vec<u8>> {
+    if input.ends_with(".HoldExchangeRequest") {
+        // It is invalid without both sides, so each in turn names the trip.
+        let sides = [(trip, OWN), (OWN, trip)];
+        let exchange = |(old, new)| exchange_of(2, (old, 1), (new, &[])).encode_to_vec();
+        return sides.map(exchange).into();
+    }
     let mut all = Vec::new();
     for field in &message(files, input).field {
         let tag = field.number() as u32;

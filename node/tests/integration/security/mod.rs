@@ -5,6 +5,7 @@ mod bundles;
 mod credentials;
 mod matrix;
 mod noisy_tenant;
+mod rebooking;
 mod rig;
 mod shares;
 mod tenants;
