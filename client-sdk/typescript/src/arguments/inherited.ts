@@ -74,7 +74,7 @@ function isOwnerField(key: string, { state, reason }: Given): boolean {
   return state !== undefined && reason !== undefined && OWNER.has(key);
 }
 
-/** Without `namesId`, a `departureMs` is more likely a mistaken option than part of a `Departure`. */
+/** Without `namesId`, a `departureMs` is more likely a mistaken option than a `Departure`. */
 function isDepartureField(key: string, { departureMs, namesId }: Given): boolean {
   return departureMs !== undefined && namesId !== undefined && DEPARTURE.has(key);
 }
