@@ -54,9 +54,11 @@ impl Booking {
     }
 }
 
-/// Asserts that the segments of each booking agree.
+/// Asserts that the segments of each booking agree. An exchange that shares places with its old
+/// booking is left out until its confirm.
 pub(crate) fn of(map: &SeatMap) -> Bookings {
     let mut records = map.list_holds(&HoldFilter::default(), usize::MAX);
+    records.retain(|it| it.options.exchange.as_ref().is_none_or(|it| it.form() == PartForm::Plain));
     records.sort_by_key(|record| {
         let hold = &record.hold;
         (record.options.split_of().is_some(), hold.legs.from(), hold.places.seats().is_empty())

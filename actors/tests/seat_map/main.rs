@@ -6,6 +6,7 @@ mod bookings;
 mod cases;
 mod codec;
 mod disruption;
+mod exchanges;
 mod inventory;
 mod layers;
 mod layouts;

@@ -86,6 +86,13 @@ fn check_record(plan: &UpdatePreview<'_>, old: &HoldView, [before, after]: [&Sea
     if old.state == HoldState::Blocked {
         return assert!(!is_retimed(old.id));
     }
+    // An exchange that shares places is listed once, for its whole ride.
+    let options = before.view().hold_options(old.id);
+    if options.exchange.as_ref().is_some_and(|it| it.form() == PartForm::Sharing) {
+        let part = options.split_of().unwrap_or(old.id);
+        assert!(part == old.id || !is_retimed(old.id));
+        return assert_eq!(is_retimed(part), times(before, part) != times(after, part));
+    }
     check_units(plan, HoldIn { map: before, hold: old }, HoldIn { map: after, hold: &new });
     let segments = before.hold_details(old.id).unwrap().segments;
     let is_own = |id| id == old.id || segments.iter().any(|one| one.hold == id);

@@ -226,6 +226,11 @@ fn encodings_and_derived_ids_are_stable() {
         line(name, &codec::encode_command(&command, codec::Layouts::Inline));
     }
     line("displaced-state", &codec::encode_state(&trip.map));
+    let (trip, commands) = super::exchanges::fixture();
+    for (name, command) in commands {
+        line(name, &codec::encode_command(&command, codec::Layouts::Inline));
+    }
+    line("exchange-state", &codec::encode_state(&trip.map));
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/seat_map/cases/golden.txt");
     if std::env::var_os("UPDATE_GOLDEN").is_some() {
         std::fs::write(path, &text).unwrap();
@@ -252,6 +257,7 @@ fn damaged_input_is_rejected_or_keeps_the_invariants() {
         super::layout_files::fixture(),
         super::load::fixture(),
         v8_fixture(),
+        super::exchanges::fixture(),
     ] {
         damage(trip, commands);
     }

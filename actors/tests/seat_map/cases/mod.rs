@@ -7,6 +7,7 @@ mod closed;
 mod displacement;
 mod encodings;
 mod enquiries;
+mod exchanges;
 mod guards;
 mod hall_edits;
 mod inventory;

@@ -16,7 +16,7 @@ const ZONES: [&str; 3] = ["first", "second", "floor"];
 const MINUTE_MS: u64 = 60_000;
 
 /// The full train, and four smaller ones. All have the same zones.
-pub(super) fn layout(number: u32) -> Arc<Layout> {
+pub(crate) fn layout(number: u32) -> Arc<Layout> {
     let (seats, standing): (&[&str], u32) = match number {
         0 => (&["first: 1A 1B _ 1C", "second: 2A/a 2B/c _ 2C 2D", "second: 3A 3B _ 3C/w"], 3),
         1 => (&["first: 1A 1B", "second: 2A/a 2B/c _ 2C", "second: 3A 3B"], 2),
@@ -30,7 +30,7 @@ pub(super) fn layout(number: u32) -> Arc<Layout> {
 }
 
 /// The stops with these names. Each has the same planned time on every route.
-pub(super) fn calls(names: &str) -> Box<[Stop]> {
+pub(crate) fn calls(names: &str) -> Box<[Stop]> {
     stops(STOPS).into_iter().filter(|stop| names.contains(&*stop.name)).collect()
 }
 

@@ -9,6 +9,7 @@ mod world;
 
 use std::collections::BTreeSet;
 
+pub(crate) use generate::{calls, layout};
 use world::World;
 
 const SEEDS: u64 = 80;

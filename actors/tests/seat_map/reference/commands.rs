@@ -49,6 +49,8 @@ pub(crate) struct Step {
     options: HoldOptions,
     /// From version 3 on: the outage before the command.
     pub(crate) outage_ms: u64,
+    /// Whether it swaps or trades the seats of live holds, if there are any.
+    trades: bool,
 }
 
 impl Step {
@@ -68,6 +70,11 @@ impl Step {
         }
     }
 
+    /// Replaces every fourth command with a trade, or with a swap that keeps seats.
+    pub(crate) fn mix_in_trade(&mut self) {
+        self.trades = self.luck >> 30 == 0;
+    }
+
     /// The command to send: the drawn one made to fit, or one that was sent before.
     pub(crate) fn command(
         &self,
@@ -78,6 +85,11 @@ impl Step {
     ) -> Command {
         if let Some(Manage::Load(_)) = self.instead.as_ref().and_then(CommandBody::manage) {
             return super::load::command(self.luck, command_id(u128::from(index) * 100), map, sent);
+        }
+        if self.trades
+            && let Some(command) = super::swaps::command(self.luck, index, map)
+        {
+            return command;
         }
         let v3 = version >= ClusterVersion::V3;
         let mut command = self.drawn.clone();
@@ -259,6 +271,7 @@ pub(crate) fn step() -> impl Strategy<Value = Step> {
             instead,
             options,
             outage_ms,
+            trades: false,
         },
     )
 }

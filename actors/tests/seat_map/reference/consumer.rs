@@ -101,6 +101,20 @@ impl Consumer {
         self.owners.insert(id, Owner { buyer, class, legs, places, fence, expires_at, note });
     }
 
+    /// The change has given no seat a second owner, even within a command.
+    pub(crate) fn assert_sole_owner(&self, FeedChange { change, .. }: &FeedChange) {
+        let Some((id, owner)) = change.hold.and_then(|id| self.owners.get_key_value(&id)) else {
+            return;
+        };
+        if change.places.seats().is_empty() {
+            return;
+        }
+        for (other_id, other) in self.owners.iter().filter(|(other_id, _)| *other_id != id) {
+            let shares_seat = other.places.iter().any(|name| owner.places.contains(name));
+            assert!(!shares_seat || !other.legs.overlaps(owner.legs), "{id} and {other_id}");
+        }
+    }
+
     /// The one thing that the feed does not report.
     pub(crate) fn credit_outage(&mut self, ms: u64) {
         self.owners
@@ -132,12 +146,22 @@ impl Consumer {
         let owner =
             |HoldView { id, buyer, state, legs, places, fence, expires_at, note, .. }| {
                 let class = state.class().unwrap();
-                let expires_at = state.can_expire().then_some(expires_at);
+                let mut expires_at = state.can_expire().then_some(expires_at);
+                // A pinned part does not expire, and the feed does not report that it is postponed.
+                if state == HoldState::Paying && is_pinned(map, id) {
+                    expires_at = self.owners.get(&id).and_then(|owner| owner.expires_at);
+                }
                 let places = names(map.layout(), &places);
                 (id, Owner { buyer, class, legs, places, fence, expires_at, note })
             };
         assert_eq!(self.owners, view.live().into_iter().map(owner).collect());
     }
+}
+
+fn is_pinned(map: &SeatMap, id: HoldId) -> bool {
+    let part = map.view().hold_options(id).split_of().unwrap_or(id);
+    let mark = map.view().hold_options(part).bundle;
+    mark.is_some_and(|mark| mark.stage() != BundleStage::Open)
 }
 
 fn names(layout: &Layout, places: &Places) -> Vec<String> {

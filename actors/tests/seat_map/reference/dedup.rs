@@ -86,7 +86,7 @@ impl Model {
         (command.id, by_body.then(|| command.body.clone()))
     }
 
-    fn earlier(&self, command: &Command) -> Option<Outcome> {
+    pub(crate) fn earlier(&self, command: &Command) -> Option<Outcome> {
         let under = |key: Key| {
             let created = self.items.iter().flat_map(|item| &item.made_by);
             let changed =

@@ -18,11 +18,13 @@ mod plans;
 mod restore;
 mod restore_cases;
 mod restore_events;
+mod restore_exchanges;
 mod restore_reversal;
 mod restore_rides;
-mod restore_rig;
+pub(crate) mod restore_rig;
 mod restore_rights;
 mod rules;
+mod swaps;
 mod travel;
 mod waitlist;
 
@@ -316,6 +318,15 @@ proptest! {
         setting in setting(),
         steps in prop::collection::vec(prop_oneof![3 => step(), 1 => waitlist_step()], 1..60),
     ) {
+        run(&setting, &steps, 0, 0, ClusterVersion::V8);
+    }
+
+    #[test]
+    fn swaps_and_trades_match_the_model_by_their_net_effect(
+        setting in setting(),
+        mut steps in prop::collection::vec(prop_oneof![7 => step(), 1 => waitlist_step()], 5..30),
+    ) {
+        steps.iter_mut().for_each(Step::mix_in_trade);
         run(&setting, &steps, 0, 0, ClusterVersion::V8);
     }
 

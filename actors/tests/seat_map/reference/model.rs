@@ -1,7 +1,7 @@
 //! The reference model: a linearly scanned list of holds, without indexes or caches so that it is
 //! easy to review.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use proto::ids::{BuyerId, CommandId, HoldId, Legs, LogPosition, SeatNo, Timestamp};
@@ -46,6 +46,8 @@ pub(crate) struct Model {
     pub(crate) offers: BTreeMap<HoldId, Places>,
     /// When each stop's planned time last changed, by name.
     pub(crate) retimed_at: BTreeMap<Box<str>, Timestamp>,
+    /// The replies to the swaps of a trade that has been applied, until each has been answered.
+    pub(crate) traded: VecDeque<Reply>,
     pub(crate) removed: bool,
     pub(crate) frozen: bool,
     pub(crate) closed: bool,
@@ -75,6 +77,7 @@ impl Model {
             waitlist: Vec::new(),
             offers: BTreeMap::new(),
             retimed_at: BTreeMap::new(),
+            traded: VecDeque::new(),
             removed: false,
             frozen: false,
             closed: false,
@@ -241,6 +244,13 @@ impl Model {
         let before = self.clone();
         let mut replies = Vec::new();
         for (place, command) in (0..).zip(commands) {
+            if self.traded.is_empty()
+                && let Err((offset, refusal)) =
+                    self.trade(&self.find_trade(&commands[usize::from(place)..]))
+            {
+                *self = before;
+                return Err(Refusal::InBatch { place: place + offset, refusal: Box::new(refusal) });
+            }
             let real = match real {
                 Ok(Reply::Batch(replies)) => Ok(replies[usize::from(place)].clone()),
                 Err(Refusal::InBatch { place: at, refusal }) if *at == place => {
@@ -363,40 +373,6 @@ impl Model {
         };
         self.items[at].state = HoldState::Sold;
         Ok(Reply::Confirmed { hold: confirm.hold, fence: self.items[at].fence, late })
-    }
-
-    fn swap(&mut self, swap: &Swap) -> Outcome {
-        let give = numbers(&swap.give);
-        let take = numbers(&swap.take);
-        self.check_seats(&take)?;
-        if give.is_empty() || give.len() != take.len() {
-            let wanted = (give.len() as u32).max(1);
-            let quantity = take.len() as u32;
-            return Err(Refusal::InvalidQuantity { quantity, min: wanted, max: wanted });
-        }
-        if self.frozen {
-            return Err(Refusal::TripFrozen);
-        }
-        let at = self.known(swap.hold)?;
-        let item = self.items[at].clone();
-        if swap.fence.is_some_and(|fence| fence != item.fence) {
-            return Err(Refusal::HoldFenced { fence: item.fence });
-        }
-        if item.state == HoldState::Expired {
-            return Err(self.expired(at));
-        }
-        part_of(&item.places, &Part::Seats(swap.give.clone()))?;
-        self.check_free(&take, item.legs)?;
-        let stay = item.places.seats().iter().filter(|seat| !give.contains(seat));
-        let mut seats: Vec<_> = stay.chain(&take).copied().collect();
-        seats.sort();
-        self.act_as(&item);
-        self.check_entitled(item.id, &item.buyer, &seats, item.legs)?;
-        self.check_channel(&take, &give, item.legs)?;
-        let item = &mut self.items[at];
-        item.places = Places::Seats(seats.as_slice().into());
-        item.fence = self.pos.into();
-        Ok(Reply::Swapped(grant_of(item)))
     }
 
     pub(crate) fn grant(

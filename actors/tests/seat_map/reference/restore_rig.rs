@@ -4,7 +4,7 @@ use std::num::NonZeroU64;
 use std::sync::Arc;
 
 use proto::ids::{HoldId, LogIndex, LogPosition, Timestamp, TripId};
-use seatgrid_actors::feed::{export_changes, record_feed};
+use seatgrid_actors::feed::{FeedChange, export_changes, record_feed};
 use seatgrid_actors::seat_map::restore::*;
 use seatgrid_actors::seat_map::*;
 
@@ -18,6 +18,8 @@ pub(crate) struct Rig {
     pub(crate) map: Option<SeatMap>,
     pub(crate) now: Timestamp,
     pub(crate) changes: TripChanges,
+    /// Those of the last command.
+    pub(crate) last_changes: Vec<FeedChange>,
     /// A feed that drops the changes for as long as `is_dropping` is set.
     pub(crate) with_gap: TripChanges,
     pub(crate) is_dropping: bool,
@@ -37,6 +39,7 @@ impl Rig {
             map: Default::default(),
             now,
             changes: Default::default(),
+            last_changes: Default::default(),
             with_gap: Default::default(),
             is_dropping: false,
             checks: true,
@@ -169,7 +172,13 @@ impl Rig {
 
     fn record<T>(&mut self, map: &mut SeatMap, work: impl FnOnce(&mut SeatMap) -> T) -> T {
         let (result, changes) = record_feed(&trip(), map, work);
-        changes.iter().for_each(|change| self.consumer.apply(change));
+        for change in &changes {
+            self.consumer.apply(change);
+            if self.checks {
+                self.consumer.assert_sole_owner(change);
+            }
+        }
+        self.last_changes.clone_from(&changes);
         let changes = export_changes(changes);
         self.changes.add(&changes).unwrap();
         if !self.is_dropping {
