@@ -6,11 +6,12 @@ use crate::context::Global;
 use crate::developer::{completions, dev, fault, load};
 use crate::operator::cluster::{member, node, subcommands as cluster};
 use crate::operator::{check, feed};
-use crate::seller::bundles::{bundle, season};
+use crate::seller::bundles::{bundle, exchange, season};
 use crate::seller::inventory::{availability, channel, class, enquire};
 use crate::seller::sales::{booking, hold, holds};
 use crate::seller::trips::{
-    block, import, layout, lifecycle, manifest, sale, seat, show, trip, update, watch,
+    block, departures, import, layout, lifecycle, manifest, rebook, sale, seat, show, trip, update,
+    watch,
 };
 
 const EXIT_CODES: &str = "Exit codes: 0 success, 1 failure, 2 invalid usage, 3 not found, \
@@ -51,8 +52,14 @@ pub(crate) enum Command {
     Release(booking::ReleaseArgs),
     /// Cancel all or part of a booking.
     Cancel(booking::CancelArgs),
-    /// Exchange seats of a hold or booking.
+    /// Change the seats of a hold or booking, or trade them with another.
     Swap(booking::SwapArgs),
+    /// Replace a booking with another trip, ride or zone in one step.
+    ///
+    /// Books the new places and cancels the old ones, or does neither. The new booking has a new
+    /// id. It keeps the buyer, reference, party size, stops, zone, needs, class and channel, unless
+    /// an option changes them.
+    Exchange(Box<exchange::Args>),
     /// Show a hold or booking.
     Lookup(holds::LookupArgs),
     /// List holds and bookings.
@@ -194,6 +201,8 @@ pub(crate) enum TripCommand {
     Publish(crate::shop::publish::Args),
     /// List trips.
     List(trip::ListArgs),
+    /// List the trips that leave a stop, earliest first.
+    Departures(departures::Args),
     /// Show a trip and optionally its seats.
     Show(show::Args),
     /// Count the places that a hold with a channel, class or entitlement can get.
@@ -215,6 +224,13 @@ pub(crate) enum TripCommand {
     ///
     /// Its bookings end, unless --displace keeps them.
     Cancel(lifecycle::CancelArgs),
+    /// Move the displaced passengers of a trip to other trips.
+    ///
+    /// Parties stay together, get the kinds of seat that they need, and keep their zone where it
+    /// has room. They go before waitlists and the public, whose sales pause for that moment. Exits
+    /// with 4 if anybody is left, or with 5 if a repetition may move them. It is safe to interrupt
+    /// and to run again.
+    Rebook(rebook::Args),
     /// Remove a trip, and report its bookings to the feed as cancelled.
     Delete(lifecycle::RemoveArgs),
     /// Remove a trip that is over, and report its bookings to the feed as archived.
@@ -281,6 +297,9 @@ mod tests {
             "feed tail --group g --prefix t",
             "feed reset g",
             "hold t1 1A --split",
+            "exchange t1 0190f3a27b1c7def8123456789abcdef --to-trip t2 --take-blocked",
+            "exchange t1 0190f3a27b1c7def8123456789abcdef 1A --ttl 5m",
+            "trip departures --to Bonn",
             "hold t1 1A --class Saver --cheapest",
             "class set t1 Saver --legs 0..1",
             "class set t1 Saver --limit 1 --unlimited",

@@ -10,11 +10,12 @@ use crate::help;
 use crate::operator::cluster::{member, node, subcommands as cluster};
 use crate::operator::security::{audit_log, certs, tenant, token};
 use crate::operator::{data, debug, feed};
-use crate::seller::bundles::{bundle, season};
+use crate::seller::bundles::{bundle, exchange, season};
 use crate::seller::inventory::{availability, channel, class, enquire};
 use crate::seller::sales::{booking, hold, holds, waitlist};
 use crate::seller::trips::{
-    block, import, layout, lifecycle, manifest, sale, seat, show, trip, update, watch,
+    block, departures, import, layout, lifecycle, manifest, rebook, sale, seat, show, trip, update,
+    watch,
 };
 
 /// Runs a subcommand to completion.
@@ -23,6 +24,7 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<(), Failu
         Command::Trip(TripCommand::Open(args)) => trip::open(context, args).await,
         Command::Trip(TripCommand::Import(args)) => import::run(context, args).await,
         Command::Trip(TripCommand::List(args)) => trip::list(context, args).await,
+        Command::Trip(TripCommand::Departures(args)) => departures::run(context, args).await,
         Command::Trip(TripCommand::Show(args)) => show::run(context, args).await,
         Command::Enquire(args) => enquire::run(context, args).await,
         Command::Trip(TripCommand::Availability(args)) => availability::run(context, args).await,
@@ -33,6 +35,7 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<(), Failu
         Command::Trip(TripCommand::Update(args)) => update::update(context, *args).await,
         Command::Trip(TripCommand::SwapVehicle(args)) => update::swap_vehicle(context, args).await,
         Command::Trip(TripCommand::Cancel(args)) => lifecycle::cancel(context, args).await,
+        Command::Trip(TripCommand::Rebook(args)) => rebook::run(context, args).await,
         Command::Trip(TripCommand::Delete(args)) => lifecycle::delete(context, args).await,
         Command::Trip(TripCommand::Archive(args)) => lifecycle::archive(context, args).await,
         Command::Trip(TripCommand::Restore(args)) => {
@@ -46,6 +49,7 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<(), Failu
         Command::Release(args) => booking::release(context, args).await,
         Command::Cancel(args) => booking::cancel(context, args).await,
         Command::Swap(args) => booking::swap(context, args).await,
+        Command::Exchange(args) => exchange::run(context, *args).await,
         Command::Lookup(args) => holds::lookup(context, args).await,
         Command::Holds(args) => holds::list(context, args).await,
         Command::Transfer(args) => booking::transfer(context, args).await,

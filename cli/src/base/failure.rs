@@ -221,7 +221,10 @@ impl From<Error> for Failure {
         }
         if let Some(trip) = refusing_trip(&error) {
             detail["trip"] = json!(trip.as_str());
-            message = format!("trip {trip}: {message}");
+            let prefix = format!("trip {trip}: ");
+            if !message.starts_with(&prefix) {
+                message.insert_str(0, &prefix);
+            }
         }
         Self { hint, detail, ..Self::with_exit(exit, escape::inline(&message)) }
     }

@@ -3,6 +3,7 @@
 pub(crate) mod cluster_time;
 pub(crate) mod connection;
 pub(crate) mod escape;
+pub(crate) mod exchange_links;
 pub(crate) mod failure;
 pub(crate) mod features;
 pub(crate) mod history;

@@ -52,13 +52,22 @@ impl PlacesView {
         }
     }
 
+    /// The seats, the general admission or the segments, in one line.
+    pub(crate) fn text(&self) -> String {
+        let places = places_text(&self.seats, &self.zone, self.quantity);
+        match &self.segments[..] {
+            [] if places.is_empty() => NO_PLACE.to_owned(),
+            [] => places,
+            split => segments_text(split),
+        }
+    }
+
     pub(crate) fn lines(&self) -> [(&str, String); 3] {
         let moved = if self.moved { " (moved since the hold was granted)" } else { "" };
-        let places = places_text(&self.seats, &self.zone, self.quantity);
         let (places, legs) = match &self.segments[..] {
-            [] if places.is_empty() => (NO_PLACE.to_owned(), String::new()),
-            [] => (places + moved, self.legs.clone().unwrap_or_default()),
-            split => (segments_text(split) + moved, String::new()),
+            [] if self.seats.is_empty() && self.quantity == 0 => (self.text(), String::new()),
+            [] => (self.text() + moved, self.legs.clone().unwrap_or_default()),
+            _ => (self.text() + moved, String::new()),
         };
         [("places", places), ("legs", legs), ("note", self.note.clone())]
     }

@@ -80,6 +80,19 @@ pub(super) const EXAMPLES: &[(&str, &[&str])] = &[
         ],
     ),
     (
+        "trip rebook",
+        &[
+            "# After `trip cancel --displace`: find later trips, see the plan, apply it",
+            "seatgrid trip rebook coach-101",
+            "seatgrid trip rebook coach-101 --to coach-103,coach-105 --dry-run",
+            "seatgrid trip rebook coach-101 --to coach-103,coach-105",
+        ],
+    ),
+    (
+        "trip departures",
+        &["# The next trips to the coast", "seatgrid trip departures --from Central --to Coast"],
+    ),
+    (
         "hold",
         &[
             "# Hold two seats for five minutes",
@@ -130,6 +143,19 @@ pub(super) const EXAMPLES: &[(&str, &[&str])] = &[
         &[
             "# Move a party to the next row",
             "seatgrid swap coach-101 HOLD --give 7A,7B --take 8A,8B",
+            "# Trade seats with the booking that has 9A",
+            "seatgrid swap coach-101 HOLD --give 7A --take 9A --with HOLD",
+        ],
+    ),
+    (
+        "exchange",
+        &[
+            "# Take another trip between the same stops",
+            "seatgrid exchange coach-101 HOLD --to-trip coach-103",
+            "# Ride further on the same seats",
+            "seatgrid exchange coach-101 HOLD --to Coast",
+            "# Move one of the party to a blocked seat",
+            "seatgrid exchange coach-101 HOLD 1A --give 7B --take-blocked",
         ],
     ),
     (

@@ -10,8 +10,8 @@ pub(super) const GROUPS: &[(&str, &[&str])] = &[
     (
         "Holds and bookings",
         &[
-            "lookup", "holds", "extend", "pay", "release", "cancel", "swap", "transfer", "enquire",
-            "waitlist", "bundle", "season", "booking",
+            "lookup", "holds", "extend", "pay", "release", "cancel", "swap", "exchange",
+            "transfer", "enquire", "waitlist", "bundle", "season", "booking",
         ],
     ),
     (
@@ -30,9 +30,8 @@ pub(super) const GROUPS: &[(&str, &[&str])] = &[
 
 const OPTIONS_PER_LINE: usize = 4;
 
-const NEXT_STEPS: &str = "\
-Run `seatgrid <COMMAND> --help` for a command's options, these included.
-Run `seatgrid --version` for the version.";
+const NEXT_STEPS: &str =
+    "Run `seatgrid <COMMAND> --help` for all its options, or `seatgrid --version`.";
 
 /// The help template of the root command. clap itself lists all commands under one heading.
 pub(super) fn template(root: &Command) -> String {

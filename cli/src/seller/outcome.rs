@@ -98,6 +98,9 @@ pub(crate) struct Outcome {
     pub(crate) until_ms: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) fence: Option<u64>,
+    /// Of the second party of a trade.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) other_fence: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) reacquired: Option<bool>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -153,6 +156,7 @@ impl Show for Outcome {
             ("id", optional(self.id.as_ref())),
             ("until", optional(self.until_ms.map(unix_ms_text))),
             ("fence", optional(self.fence)),
+            ("other fence", optional(self.other_fence)),
             ("left", optional(self.left)),
             ("version", optional(self.version)),
             ("moved", optional(self.moved.filter(|&count| count > 0))),

@@ -11,6 +11,8 @@ trip open t --layout samples/layouts/coach-50.json
 trip import gtfs samples/gtfs --layout samples/layouts/minibus.txt --from 2030-01-07 --days 1
 trip publish t --currency EUR --price 10 --config seatgrid-data/edge.toml
 trip list
+trip departures --from Central
+trip rebook t
 trip show t --seats
 hold t 1A
 extend t ID --ttl 20m
@@ -19,6 +21,7 @@ pay t ID
 confirm t ID
 lookup t ID
 transfer t ID --to bo
+exchange t ID 2A
 holds t
 trip manifest t
 booking load bookings.jsonl

@@ -23,6 +23,7 @@ mod debug_bundle;
 mod dev_process;
 mod disruptions;
 mod ephemeral;
+mod exchanges;
 mod exit_codes;
 mod fare_classes;
 mod feed;

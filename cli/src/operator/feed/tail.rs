@@ -194,7 +194,7 @@ impl Line {
             reference: record.reference,
             channel: record.channel,
             fare_class: record.fare_class,
-            links: Links::new(&record.split_of, record.bundle_trip_id),
+            links: Links::new(&record.split_of, record.bundle_trip_id, record.exchange.as_deref()),
             ride: RideNote {
                 booked_to_stop: record.booked_to_stop,
                 former_places: record.former_places,
@@ -209,8 +209,10 @@ impl Show for Line {
         let Self { shard, offset, trip, fare_class, .. } = self;
         let class =
             if fare_class.is_empty() { String::new() } else { format!("class {fare_class}") };
+        // In JSON it stays a cancellation, which is what frees the places.
+        let kind = if self.links.is_replaced() { "exchanged" } else { &self.change.change.kind };
         let mut line =
-            format!("{shard}/{offset:<6} {} {}", escape::inline(trip), self.change.text());
+            format!("{shard}/{offset:<6} {} {}", escape::inline(trip), self.change.text_as(kind));
         let RideNote { booked_to_stop, former_places } = &self.ride;
         let ride = match &self.change.change {
             // Such a change has said more than the two fields can.
@@ -221,7 +223,8 @@ impl Show for Line {
             }
             _ => ride_note(booked_to_stop, *former_places),
         };
-        for note in [class, self.links.text(), ride].iter().filter(|note| !note.is_empty()) {
+        let notes = [class, self.links.text(), self.links.exchange_text(false), ride];
+        for note in notes.iter().filter(|note| !note.is_empty()) {
             line = format!("{line}  {}", escape::inline(note));
         }
         line

@@ -13,6 +13,7 @@ use serde::Serialize;
 
 use super::bundle_check;
 use super::bundle_check::part_state;
+use crate::base::exchange_links::{BookingLink, links_text};
 use crate::base::failure::Failure;
 use crate::base::output::{Show, optional, pairs, table, table_text};
 use crate::base::value;
@@ -159,17 +160,19 @@ fn per_trip<T>(
 }
 
 #[derive(Debug, Serialize)]
-struct BundleView {
+pub(super) struct BundleView {
     bundle: String,
     lead_trip: String,
     state: String,
     expires_at_ms: Option<u64>,
     parts: Vec<HoldView>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    replaces: Vec<BookingLink>,
     replayed: bool,
 }
 
 impl BundleView {
-    fn new(bundle: pb::Bundle, replayed: bool) -> Self {
+    pub(super) fn new(bundle: pb::Bundle, replayed: bool) -> Self {
         let part = |part: pb::GetHoldResponse| {
             let state = part_state(&part);
             let mut view = HoldView::from(part);
@@ -185,6 +188,7 @@ impl BundleView {
             lead_trip: bundle.lead_trip_id,
             expires_at_ms: value::non_zero(bundle.expires_at_ms),
             parts: bundle.parts.into_iter().map(part).collect(),
+            replaces: bundle.replaces.iter().map(BookingLink::from).collect(),
             replayed,
         }
     }
@@ -196,6 +200,7 @@ impl Show for BundleView {
             ("bundle", self.bundle.clone()),
             ("state", self.state.clone()),
             ("lead trip", self.lead_trip.clone()),
+            ("replaces", links_text(&self.replaces)),
             ("expires", optional(self.expires_at_ms.map(unix_ms_text))),
             ("replayed", optional(self.replayed.then_some("result of an earlier attempt"))),
         ]);
@@ -211,6 +216,9 @@ impl Show for BundleView {
             ]);
         }
         let mut text = format!("{head}\n\n{}", table_text(&table));
+        for part in self.parts.iter().filter(|part| part.is_replaced()) {
+            text += &format!("\n{}: {}", part.trip, part.exchange_text());
+        }
         let trip_with = |states: &[&str]| {
             self.parts.iter().find(|part| states.contains(&&*part.state)).map(|part| &part.trip)
         };
@@ -289,6 +297,12 @@ impl Target {
         if failure.has_code(Code::HoldFenced) {
             return failure
                 .hint(format!("`seatgrid bundle show {trip} {bundle}` lists the buyers"));
+        }
+        // Only an exchange has a revision to check.
+        if failure.has_code(Code::VersionMismatch) {
+            let hint = "the old booking has changed, so this exchange was released; look the \
+                        booking up, and exchange it again";
+            return failure.hint(hint);
         }
         let refusing = failure.trip().filter(|refusing| refusing != trip);
         if failure.has_code(Code::UnknownHold) && refusing.is_none() {

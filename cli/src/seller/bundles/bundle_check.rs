@@ -9,6 +9,7 @@ use futures::{StreamExt as _, TryStreamExt as _, stream};
 use proto::limits::MAX_PAGE_SIZE;
 use serde::Serialize;
 
+use crate::base::exchange_links::{BookingLink, links_text};
 use crate::base::failure::{Exit, Failure};
 use crate::base::output::{Show, table, table_text};
 use crate::base::value;
@@ -37,10 +38,13 @@ struct Report {
 #[derive(Debug, Serialize)]
 struct Partial {
     bundle: String,
-    /// A trip on which it is confirmed.
+    /// A trip on which it is confirmed, or else a new trip of an exchange.
     trip: String,
     /// The state of each part that is not confirmed or cancelled, by trip.
     unconfirmed: BTreeMap<String, String>,
+    /// For an exchange: the old bookings that it has not cancelled.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    still_booked: Vec<BookingLink>,
 }
 
 impl Show for Report {
@@ -52,23 +56,35 @@ impl Show for Report {
             return summary;
         }
         let mut table = table(["TRIP", "BUNDLE", "UNCONFIRMED PARTS"]);
-        for Partial { bundle, trip, unconfirmed } in &self.partial {
+        for Partial { bundle, trip, unconfirmed, still_booked } in &self.partial {
             let parts = unconfirmed.iter().map(|(trip, state)| format!("{trip} {state}"));
-            table.add_row([trip, bundle, &Vec::from_iter(parts).join(", ")]);
+            let mut parts = Vec::from_iter(parts);
+            if !still_booked.is_empty() {
+                parts.push(format!("has not cancelled {}", links_text(still_booked)));
+            }
+            table.add_row([trip, bundle, &parts.join(", ")]);
         }
         let next = "`seatgrid bundle confirm TRIP BUNDLE` completes the parts whose places are \
                     still free; hold the others again, or cancel the bundle. A part that is \
-                    missing because its trip was archived needs nothing";
+                    missing because its trip was archived needs nothing. If an exchange still has \
+                    not cancelled its old places, cancel those";
         format!("{}\n\n{summary}\n{next}", table_text(&table))
     }
 }
 
 pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     let client = context.client().await?;
-    let bundles = confirmed_bundles(&client, args.prefix, value::unix_ms(args.since)).await?;
-    let checked = bundles.len();
+    let bundles =
+        confirmed_bundles(&client, args.prefix.clone(), value::unix_ms(args.since)).await?;
+    let mut exchanges = exchanges_of_cancelled(&client, args.prefix).await?;
+    for (_, id) in bundles.keys() {
+        exchanges.remove(id);
+    }
+    let checked = bundles.len() + exchanges.len();
     let reads = stream::iter(bundles).map(|((_, id), trip)| partial(&client, trip, id));
-    let found: Vec<_> = reads.buffered(CONCURRENT_READS).try_collect().await?;
+    let mut found: Vec<_> = reads.buffered(CONCURRENT_READS).try_collect().await?;
+    let reads = stream::iter(exchanges).map(|(id, links)| lost_new_side(&client, id, links));
+    found.extend(reads.buffered(CONCURRENT_READS).try_collect::<Vec<_>>().await?);
     let report = Report { checked, partial: found.into_iter().flatten().collect() };
     context.print(&report)?;
     if report.partial.is_empty() { Ok(()) } else { Err(Failure::silent(Exit::Failed)) }
@@ -123,6 +139,25 @@ async fn confirmed_bundles(
     Ok(bundles)
 }
 
+/// By their id, the new bookings of the exchanges that have recently cancelled a booking. The old
+/// side is all that a restore may have left of them.
+async fn exchanges_of_cancelled(
+    client: &Client,
+    prefix: Option<String>,
+) -> Result<BTreeMap<HoldId, Vec<pb::BookingLink>>, Error> {
+    let states = vec![HoldState::Cancelled.into()];
+    let mut cancelled =
+        std::pin::pin!(client.list_holds(pb::ListHoldsRequest { states, ..all_bookings(prefix) }));
+    let mut exchanges = BTreeMap::new();
+    while let Some(old) = cancelled.try_next().await? {
+        let links = old.exchange.unwrap_or_default().replaced_by;
+        if let Some(first) = links.first() {
+            exchanges.insert(HoldId::from_slice(&first.hold_id)?, links);
+        }
+    }
+    Ok(exchanges)
+}
+
 fn all_bookings(prefix: Option<String>) -> pb::ListHoldsRequest {
     pb::ListHoldsRequest {
         trip_prefix: prefix.unwrap_or_default(),
@@ -159,16 +194,57 @@ pub(crate) async fn cancel_parts(
     Ok(bundle)
 }
 
-/// `None` if every part is confirmed or cancelled.
+/// `None` if every part is confirmed or cancelled, and every booking that it replaces has changed.
 async fn partial(client: &Client, trip: String, id: HoldId) -> Result<Option<Partial>, Error> {
     let bundle = client.get_bundle(&TripId::new(&trip)?, id).await?;
-    let unconfirmed: BTreeMap<_, _> = bundle
-        .parts
+    let mut still_booked = Vec::new();
+    for link in &bundle.replaces {
+        let old = linked_booking(client, link).await?;
+        let is_replaced = old.exchange.as_ref().is_some_and(|it| !it.replaced_by.is_empty());
+        if old.state() == HoldState::Confirmed && !is_replaced {
+            still_booked.push(link.into());
+        }
+    }
+    let unconfirmed = unconfirmed(&bundle.parts);
+    let is_partial = !unconfirmed.is_empty() || !still_booked.is_empty();
+    Ok(is_partial.then(|| Partial { bundle: id.to_string(), trip, unconfirmed, still_booked }))
+}
+
+/// `None` if each of an exchange's new bookings is confirmed or cancelled.
+async fn lost_new_side(
+    client: &Client,
+    id: HoldId,
+    links: Vec<pb::BookingLink>,
+) -> Result<Option<Partial>, Error> {
+    let mut parts = Vec::new();
+    for link in &links {
+        parts.push(linked_booking(client, link).await?);
+    }
+    let unconfirmed = unconfirmed(&parts);
+    let Some(trip) = unconfirmed.keys().next().cloned() else { return Ok(None) };
+    Ok(Some(Partial { bundle: id.to_string(), trip, unconfirmed, still_booked: Vec::new() }))
+}
+
+/// A booking that does not exist has only its trip, like such a part of a bundle.
+async fn linked_booking(
+    client: &Client,
+    link: &pb::BookingLink,
+) -> Result<pb::GetHoldResponse, Error> {
+    let trip = TripId::new(&link.trip_id)?;
+    match client.get_hold(&trip, HoldId::from_slice(&link.hold_id)?).await {
+        Err(error) if matches!(error.code(), pb::Code::UnknownHold | pb::Code::TripNotFound) => {
+            Ok(pb::GetHoldResponse { trip_id: link.trip_id.clone(), ..Default::default() })
+        }
+        found => found,
+    }
+}
+
+fn unconfirmed(parts: &[pb::GetHoldResponse]) -> BTreeMap<String, String> {
+    parts
         .iter()
         .filter(|part| !matches!(part.state(), HoldState::Confirmed | HoldState::Cancelled))
         .map(|part| (part.trip_id.clone(), part_state(part)))
-        .collect();
-    Ok((!unconfirmed.is_empty()).then(|| Partial { bundle: id.to_string(), trip, unconfirmed }))
+        .collect()
 }
 
 pub(crate) fn part_state(part: &pb::GetHoldResponse) -> String {

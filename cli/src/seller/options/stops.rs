@@ -10,7 +10,7 @@ use crate::base::failure::Failure;
 use crate::base::value;
 
 /// The stops of a hold.
-#[derive(Debug, clap::Args)]
+#[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Ride {
     /// Boarding stop, by id, station or name. With --legs, fails if the legs start elsewhere.
     #[arg(long, value_name = "STOP", value_parser = NonEmptyStringValueParser::new())]

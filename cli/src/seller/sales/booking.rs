@@ -3,8 +3,11 @@
 use std::time::Duration;
 
 use client_sdk::ids::{BuyerId, CommandId, Fence, HoldId, TripId};
+use client_sdk::pb::pipeline_reply::Reply;
 use client_sdk::pb::{Code, LatePolicy};
-use client_sdk::{BeginPayment, Cancel, Confirm, Extend, Operation, Release, Swap, Transfer};
+use client_sdk::{
+    Batch, BeginPayment, Cancel, Confirm, Extend, Operation, Release, Swap, SwapWith, Transfer,
+};
 
 use crate::base::failure::Failure;
 use crate::base::value;
@@ -120,9 +123,12 @@ pub(crate) struct SwapArgs {
     /// Seats to give up.
     #[arg(long, required = true, value_delimiter = ',')]
     give: Vec<String>,
-    /// Seats to take instead, as many as in --give.
+    /// Seats to take instead, as many as in --give. A seat in both lists stays.
     #[arg(long, required = true, value_delimiter = ',')]
     take: Vec<String>,
+    /// Trade with this hold or booking: it gives the seats of --take, and gets those of --give.
+    #[arg(long, value_name = "HOLD")]
+    with: Option<HoldId>,
     /// Skip the selection rules and the limit of the fare class.
     #[arg(long)]
     override_rules: bool,
@@ -228,9 +234,47 @@ pub(crate) async fn swap(context: &Context, args: SwapArgs) -> Result<(), Failur
         .override_rules(args.override_rules)
         .if_names(args.names.id())
         .if_revision(target.revision());
+    if let Some(other) = args.with {
+        return trade(context, &target, request, other).await;
+    }
     let (swapped, status) = target.send(context, Some(request.swap.id), request).await?;
     let fence = Some(swapped.fence.get());
     context.print(&Outcome { fence, ..Outcome::new("swapped", swapped.position, status) })
+}
+
+/// Sends a swap together with its opposite for the other party.
+async fn trade(
+    context: &Context,
+    target: &Target,
+    own: SwapWith,
+    other: HoldId,
+) -> Result<(), Failure> {
+    if other == target.hold {
+        return Err(Failure::usage("--with must name another hold or booking"));
+    }
+    let Swap { id, give, take, .. } = own.swap.clone();
+    let gives = take.iter().filter(|seat| !give.contains(seat));
+    let takes = give.iter().filter(|seat| !take.contains(seat));
+    let opposite = Swap::new(&target.trip, other, gives, takes)
+        .override_rules(own.override_rules)
+        .if_names(own.if_names);
+    let batch = Batch::new(&target.trip).swap_with(own).swap_with(opposite).derive_ids(id);
+    let (traded, status) = target.send(context, Some(id), batch).await.map_err(|failure| {
+        // The user has not asked for a batch.
+        failure
+            .renaming("commands[0]: ", "")
+            .renaming("commands[1]: ", "")
+            .renaming("command 0 of the batch: ", "")
+            .renaming("command 1 of the batch", "the other party")
+    })?;
+    let [Reply::Swapped(own), Reply::Swapped(opposite)] = &traded.replies[..] else {
+        return Err(Failure::new("the reply to the trade does not have two swaps"));
+    };
+    context.print(&Outcome {
+        fence: Some(own.fence),
+        other_fence: Some(opposite.fence),
+        ..Outcome::new("traded", traded.position, status)
+    })
 }
 
 pub(crate) async fn transfer(context: &Context, args: TransferArgs) -> Result<(), Failure> {

@@ -3,6 +3,7 @@
 use client_sdk::{booking_note, pb, seat_changes};
 use serde::Serialize;
 
+use crate::base::exchange_links::ExchangeView;
 use crate::base::output::{Show, optional, pairs};
 use crate::base::places::{NO_PLACE, SegmentView, segments_text};
 use crate::base::ride::RideView;
@@ -53,11 +54,11 @@ pub(crate) struct RideNote {
 }
 
 /// Joins the notes that are not empty.
-fn join_notes(notes: [String; 2]) -> String {
+fn join_notes(notes: [String; 3]) -> String {
     Vec::from_iter(notes.into_iter().filter(|note| !note.is_empty())).join("; ")
 }
 
-/// The split booking or bundle that a hold belongs to.
+/// The split booking or bundle that a hold belongs to, and the other side of its exchanges.
 #[derive(Debug, Default, Serialize)]
 pub(crate) struct Links {
     #[serde(skip_serializing_if = "String::is_empty")]
@@ -65,19 +66,39 @@ pub(crate) struct Links {
     /// The lead trip of the bundle.
     #[serde(skip_serializing_if = "String::is_empty")]
     bundle_trip: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    exchange: Option<ExchangeView>,
 }
 
 impl Links {
-    pub(crate) fn new(split_of: &[u8], bundle_trip: String) -> Self {
-        Self { split_of: value::id_text(split_of), bundle_trip }
+    pub(crate) fn new(
+        split_of: &[u8],
+        bundle_trip: String,
+        exchange: Option<&pb::ExchangeLinks>,
+    ) -> Self {
+        let exchange = exchange.map(ExchangeView::from);
+        Self { split_of: value::id_text(split_of), bundle_trip, exchange }
     }
 
+    /// What the hold is a part of.
     pub(crate) fn text(&self) -> String {
+        // Every exchange is a bundle, most of them with one part.
+        let is_from_exchange = self.exchange.as_ref().is_some_and(|it| !it.replaces.is_empty());
         match (self.split_of.as_str(), self.bundle_trip.as_str()) {
             ("", "") => String::new(),
+            ("", _) if is_from_exchange => String::new(),
             ("", lead) => format!("part of a bundle with lead trip {lead}"),
             (booking, _) => format!("segment of {booking}"),
         }
+    }
+
+    /// See [`ExchangeView::text`].
+    pub(crate) fn exchange_text(&self, is_partial: bool) -> String {
+        optional(self.exchange.as_ref().map(|exchange| exchange.text(is_partial)))
+    }
+
+    pub(crate) fn is_replaced(&self) -> bool {
+        self.exchange.as_ref().is_some_and(|exchange| !exchange.replaced_by.is_empty())
     }
 }
 
@@ -98,7 +119,7 @@ impl Show for HoldView {
             ("segments", segments_text(&self.segments)),
             ("changes", self.changes.join("; ")),
             ("sold", optional(self.ride.as_ref().map(RideView::sold_text))),
-            ("note", join_notes([self.links.text(), self.ride_text.clone()])),
+            ("note", join_notes([self.links.text(), self.exchange_text(), self.ride_text.clone()])),
             ("fence", optional(non_zero(self.fence))),
             ("revision", optional(non_zero(self.revision))),
             match self.state.as_str() {
@@ -142,7 +163,7 @@ impl HoldView {
             fare_class: hold.fare_class,
             segments: hold.segments.into_iter().map(SegmentView::from).collect(),
             changes,
-            links: Links::new(&hold.split_of, hold.bundle_trip_id),
+            links: Links::new(&hold.split_of, hold.bundle_trip_id, hold.exchange.as_deref()),
             ride: hold.ride.as_deref().map(RideView::from),
             ride_note: RideNote {
                 booked_to_stop: hold.booked_to_stop,
@@ -188,7 +209,16 @@ impl HoldView {
         } else {
             links
         };
-        join_notes([seats, self.ride_text.clone()])
+        join_notes([seats, self.exchange_text(), self.ride_text.clone()])
+    }
+
+    /// Whether an exchange has replaced any of its places.
+    pub(crate) fn is_replaced(&self) -> bool {
+        self.links.is_replaced()
+    }
+
+    pub(crate) fn exchange_text(&self) -> String {
+        self.links.exchange_text(self.state == "confirmed")
     }
 }
 

@@ -20,7 +20,7 @@ use crate::seller::sales::holds::holds_text;
 pub(crate) struct CancelArgs {
     /// Trip id.
     trip: TripId,
-    /// Keep the bookings and the payments in progress, without places, until each is cancelled.
+    /// Keep the bookings and the payments in progress, without places, for `trip rebook`.
     #[arg(long)]
     displace: bool,
     /// List the holds, bookings and blocks that would lose their places, and change nothing.
@@ -154,7 +154,7 @@ async fn preview_cancel(context: &Context, args: &CancelArgs) -> Result<(), Fail
         context.output.status(if needs_answer { DID_IT_RUN_HINT } else { NOT_DEPARTED_HINT });
     }
     if has_bookings && !args.displace && handles_disruptions(&trip) {
-        context.output.status("--displace keeps the bookings, without places");
+        context.output.status("--displace keeps the bookings, without places, for `trip rebook`");
     }
     let guards = format!("--if-version {version} --if-incarnation {incarnation}");
     let effect =
@@ -195,9 +195,14 @@ pub(crate) async fn cancel(context: &Context, args: CancelArgs) -> Result<(), Fa
         if is_asked { failure.hint(DID_IT_RUN_HINT) } else { failure }
     })?;
     let has_rides_over = result.0.rides_over > 0;
+    let has_displaced = result.0.displaced > 0;
     context.print(&Cancelled { outcome: Outcome::managed("trip cancelled", result), over })?;
     if has_rides_over && !args.ran {
         context.output.status(NOT_DEPARTED_HINT);
+    }
+    if has_displaced {
+        let command = format!("seatgrid trip rebook {}", args.trip);
+        context.output.status(&format!("`{command}` finds other trips for the passengers"));
     }
     Ok(())
 }

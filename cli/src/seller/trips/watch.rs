@@ -95,12 +95,10 @@ impl NamedChange {
         let note = ride.map(|ride| ride_text(ride, stops)).unwrap_or_default();
         Self { change: change.into(), names, note }
     }
-}
 
-impl Show for NamedChange {
-    fn text(&self) -> String {
-        let ChangeView { version, at_ms, kind, hold, buyer, legs, zone, quantity, .. } =
-            &self.change;
+    /// Its line, with this word for its kind.
+    pub(crate) fn text_as(&self, kind: &str) -> String {
+        let ChangeView { version, at_ms, hold, buyer, legs, zone, quantity, .. } = &self.change;
         let what = places_text(&self.names, zone, *quantity);
         let legs = legs.clone().unwrap_or_default();
         let line = format!(
@@ -109,6 +107,12 @@ impl Show for NamedChange {
             self.note
         );
         escape::inline(line.trim_end())
+    }
+}
+
+impl Show for NamedChange {
+    fn text(&self) -> String {
+        self.text_as(&self.change.kind)
     }
 }
 
