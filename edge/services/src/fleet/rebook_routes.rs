@@ -5,7 +5,6 @@ use std::collections::HashMap;
 use axum::extract::State;
 use base::error::{Error, Result};
 use base::http::{Data, Json, Path};
-use base::store::sql;
 use base::time::Time;
 use client_sdk::ids::HoldId;
 use client_sdk::pb;
@@ -13,6 +12,7 @@ use identity::audit;
 use identity::orgs::{Member, Staff, can};
 use sales::catalog::edit;
 use sales::catalog::shows::{self, Show};
+use sales::orders::reads;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use utoipa::ToSchema;
@@ -148,11 +148,7 @@ async fn send(app: &App, from: &Show, request: pb::RebookRequest) -> Result<Rebo
         trips.push(trip.parse()?);
     }
     let reply = app.cluster.call_on_all(&trips, |client| client.rebook(request)).await?;
-    let select = "SELECT COALESCE(b.hold_id, b.id), o.reference FROM bookings b
-        JOIN orders o ON o.id = COALESCE(b.journey_id, b.id)
-        WHERE b.show_id = $1 AND o.reference IS NOT NULL";
-    let rows: Vec<(String, String)> = sql!(select, from.id).all(&app.store.reader).await?;
-    let references = HashMap::from_iter(rows);
+    let references = reads::references_by_hold(&app.store, &from.id).await?;
     let bookings = reply.bookings.into_iter().map(|moved| RebookedParty::new(moved, &references));
     let bookings = bookings.collect::<Result<_>>()?;
     let mut suggestions = Vec::new();

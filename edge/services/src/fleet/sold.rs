@@ -26,6 +26,16 @@ pub(super) async fn read(app: &App, show: &Show) -> Option<(pb::GetTripResponse,
     tokio::time::timeout(TIMEOUT, read).await.ok()?.ok()
 }
 
+/// The passengers whose bookings have outlived the cancellation of their trip. `None` if there are
+/// none, or the cluster does not answer.
+pub(super) async fn stranded(app: &App, show: &Show) -> Option<u32> {
+    if show.trip_state != TripState::Cancelled {
+        return None;
+    }
+    let trip = tokio::time::timeout(TIMEOUT, edit::own_trip(app, show)).await.ok()?.ok()?;
+    trip.displaced.map(|displaced| displaced.passengers)
+}
+
 async fn count(app: &App, show: &Show, trip: &pb::GetTripResponse) -> Result<i64> {
     let totals = trip.totals.unwrap_or_default();
     // The totals count a place once, even if several passengers use it on different legs.

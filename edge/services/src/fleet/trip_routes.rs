@@ -81,7 +81,8 @@ pub(super) struct CatalogTrip {
     /// False if `tickets` counts only the shop's, because the trip is cancelled or archived, or the
     /// cluster did not answer.
     tickets_from_cluster: bool,
-    /// The passengers who lack a place, whoever sold it. Null unless `tickets_from_cluster`.
+    /// The passengers who lack a place, whoever sold it. Null unless `tickets_from_cluster`, or
+    /// this is a single cancelled trip that has kept bookings.
     displaced: Option<u32>,
     bus_id: Option<String>,
     plate: Option<String>,
@@ -152,7 +153,9 @@ pub(super) async fn own(app: &App, staff: &Member, id: &str) -> Result<Show> {
 pub(super) async fn present(app: &App, staff: &Member, id: &str) -> Result<CatalogTrip> {
     let show = own(app, staff, id).await?;
     let unrefunded = Unrefunded::of(app, &show).await?;
-    Ok(CatalogTrip { unrefunded, ..view(app, &show).await? })
+    let trip = view(app, &show).await?;
+    let displaced = sold::stranded(app, &show).await.or(trip.displaced);
+    Ok(CatalogTrip { unrefunded, displaced, ..trip })
 }
 
 #[derive(Deserialize, IntoParams)]

@@ -102,7 +102,10 @@ impl Observation {
             read => read?,
         };
         self.versions.insert(trip, (read.incarnation, read.version));
-        if world.before.versions.get(&trip) == self.versions.get(&trip) {
+        // An exchange that only has its old booking's places comes and goes without a new version.
+        let mut own = world.sales.iter().filter(|sale| sale.trip == trip);
+        let has_exchange = own.any(|sale| sale.booking.exchange.is_some());
+        if !has_exchange && world.before.versions.get(&trip) == self.versions.get(&trip) {
             let known = world.before.holds.iter().filter(|(_, hold)| hold.trip_id == show.trip_id);
             self.holds.extend(known.map(|(id, hold)| (id.clone(), hold.clone())));
             return Ok(());

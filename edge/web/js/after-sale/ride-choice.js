@@ -39,7 +39,11 @@ export function stopFields({ selection: { availability } }, onChange) {
 export function passengerFields(tickets) {
   const types = PASSENGER_TYPES.map((value) => ({ value, label: PASSENGER_LABELS[value] }));
   return tickets.map((it) =>
-    select(`Type of ${ticketName(it)}`, { name: it.ticket.id, value: it.ticket.passenger }, types),
+    select(
+      `Ticket type: ${ticketName(it)}`,
+      { name: it.ticket.id, value: it.ticket.passenger },
+      types,
+    ),
   );
 }
 

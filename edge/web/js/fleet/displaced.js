@@ -26,12 +26,14 @@ export async function displacedPanel(trip, mayEdit) {
   } catch (error) {
     return panel(title, h("p", "notice warning", describeError(error)));
   }
-  if (passengers.length === 0) return null;
   const isCancelled = trip.state === "cancelled";
+  // The list can lag behind a cancellation by a moment.
+  const total = isCancelled ? trip.displaced : passengers.length;
+  if (total === 0) return null;
   const outlook = isCancelled
     ? "Those who are not rebooked are refunded when their ride would be over."
     : "Places that become free go to them first.";
-  const text = `${count(passengers.length, holderNoun(trip))} with a valid ticket and no seat. ${outlook}`;
+  const text = `${count(total, holderNoun(trip))} with a valid ticket and no seat. ${outlook}`;
   const hasOtherZone = passengers.some((it) => trip.zones.some((zone) => zone !== it.zone));
   const allow = button("Allow another zone", () => openOtherZone(trip, passengers));
   const actions = [
@@ -41,7 +43,7 @@ export async function displacedPanel(trip, mayEdit) {
   return panel(
     title,
     h("p", "notice warning", text),
-    passengerTable(trip, passengers),
+    passengers.length > 0 && passengerTable(trip, passengers),
     mayEdit && actions.some(Boolean) && h("div", "toolbar", ...actions),
   );
 }

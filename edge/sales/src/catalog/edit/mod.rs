@@ -109,7 +109,7 @@ impl ShowEdit {
 }
 
 /// The show's trip as it is now.
-async fn own_trip(app: &App, show: &Show) -> Result<pb::GetTripResponse> {
+pub async fn own_trip(app: &App, show: &Show) -> Result<pb::GetTripResponse> {
     let id = &show.trip_id;
     let trip = app.cluster.call(id, |client| client.trip(id, TripView::default())).await?;
     if !show.terms.describe(&trip) {

@@ -7,6 +7,8 @@ pub mod log;
 pub mod rehearsal;
 mod selection;
 
+use std::collections::HashMap;
+
 use base::error::Result;
 use base::store::{Store, Transaction, sql};
 use base::time::Time;
@@ -100,4 +102,13 @@ pub async fn buyer_history(store: &Store, tenant: &str, user: &str) -> Result<Bu
         confirmed,
         refunded,
     })
+}
+
+/// The references of the orders that have bookings on the show, by the id of each booking's hold.
+pub async fn references_by_hold(store: &Store, show: &str) -> Result<HashMap<String, String>> {
+    let select = "SELECT COALESCE(b.hold_id, b.id), o.reference FROM bookings b
+        JOIN orders o ON o.id = COALESCE(b.journey_id, b.id)
+        WHERE b.show_id = $1 AND o.reference IS NOT NULL";
+    let rows: Vec<(String, String)> = sql!(select, show).all(&store.reader).await?;
+    Ok(rows.into_iter().collect())
 }

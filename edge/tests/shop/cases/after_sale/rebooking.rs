@@ -83,7 +83,7 @@ async fn the_buyer_keeps_the_price_and_can_take_a_refund(app: &TestApp) -> Resul
     let names = json!({"names": [{"ticket_id": order.tickets[1].id, "name": "Second Guest"}]});
     order.buyer.http.put(&format!("bookings/{}/names", order.booking.id), names).await?.ok()?;
     let post = async |suffix: &str, body: Value| org.staff.post(&train.console(suffix), body).await;
-    post("/cancel", json!({"keep_bookings": true})).await?.ok()?;
+    assert_eq!(post("/cancel", json!({"keep_bookings": true})).await?.ok()?["displaced"], 2);
     assert_eq!(order.money().await?, [(2 * FARE, 0)]);
 
     let suggested = post("/rebook/preview", json!({})).await?.ok()?;
