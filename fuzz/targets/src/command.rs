@@ -8,7 +8,9 @@ use actors::seat_map::codec::{
 };
 use actors::seat_map::{ClusterVersion, Command, Manage, SeatMap, invariants};
 
-use crate::{Seed, displacement, inventory, managed, travel, trip_restore, trip_state, world};
+use crate::{
+    Seed, displacement, exchanges, inventory, managed, travel, trip_restore, trip_state, world,
+};
 
 /// Reads a command, writes it, and applies it.
 pub fn run(bytes: &[u8]) {
@@ -25,6 +27,7 @@ pub fn run(bytes: &[u8]) {
     apply(travel::trip(), ClusterVersion::V7, &command);
     apply(travel::trip(), ClusterVersion::LATEST, &command);
     apply(displacement::trip(), ClusterVersion::LATEST, &command);
+    apply(exchanges::trip(), ClusterVersion::LATEST, &command);
     if let Some(Manage::Restore(_)) = command.body.manage() {
         trip_restore::trips().into_iter().for_each(|map| apply(map, ClusterVersion::V6, &command));
         apply(trip_restore::renamed_trip(), ClusterVersion::V7, &command);
@@ -69,6 +72,7 @@ pub fn seeds() -> Vec<Seed> {
         .chain(travel::commands())
         .chain(trip_restore::steps())
         .chain(displacement::commands())
-        .chain(displacement::restore_steps());
+        .chain(displacement::restore_steps())
+        .chain(exchanges::commands());
     commands.map(|(name, command)| (name, encode_command(&command, Layouts::Inline))).collect()
 }

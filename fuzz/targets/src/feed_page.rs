@@ -5,7 +5,7 @@
 use actors::fuzzing;
 use actors::seat_map::{ClusterVersion, Command, SeatMap};
 
-use crate::{Seed, displacement, managed, world};
+use crate::{Seed, displacement, exchanges, managed, world};
 
 /// Decodes a page.
 pub fn run(bytes: &[u8]) {
@@ -19,6 +19,7 @@ pub fn seeds() -> Vec<Seed> {
     vec![
         ("managed", page(managed::trip(), managed::commands())),
         ("displaced", page(displacement::trip(), displacement::commands())),
+        ("exchanges", page(exchanges::trip(), exchanges::commands())),
     ]
 }
 

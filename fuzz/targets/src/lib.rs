@@ -12,6 +12,7 @@ mod displacement;
 #[cfg(feature = "edge")]
 pub mod edge_text;
 pub mod entry;
+mod exchanges;
 pub mod feed_page;
 pub mod fleet_file;
 pub mod gtfs_records;

@@ -7,7 +7,7 @@ use actors::ids::Timestamp;
 use actors::seat_map::codec::{decode_state, encode_state, layout_of_state};
 use actors::seat_map::{CommandBody, SeatMap, invariants};
 
-use crate::{Seed, displacement, inventory, managed, travel, world};
+use crate::{Seed, displacement, exchanges, inventory, managed, travel, world};
 
 /// Decodes a state, checks it, re-encodes it and expires its holds.
 pub fn run(bytes: &[u8]) {
@@ -36,7 +36,7 @@ pub(crate) fn is_sound(map: &SeatMap) {
 }
 
 /// A busy trip before and after management commands, one with fare classes and parts, one with an
-/// unseated booking, and one with displaced bookings.
+/// unseated booking, one with displaced bookings, and one with exchanges in progress.
 pub fn seeds() -> Vec<Seed> {
     vec![
         ("busy", encode_state(&world::busy())),
@@ -44,5 +44,6 @@ pub fn seeds() -> Vec<Seed> {
         ("inventory", encode_state(&inventory::trip())),
         ("travel", encode_state(&travel::trip())),
         ("displaced", encode_state(&displacement::trip())),
+        ("exchanges", encode_state(&exchanges::trip())),
     ]
 }
