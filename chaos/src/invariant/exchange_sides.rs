@@ -129,4 +129,23 @@ impl Exchanges {
 }
 
 #[cfg(test)]
-mod tests;
+mod tests {
+    use super::*;
+    use crate::invariant::fixture::id;
+    use crate::trips::trip_id;
+
+    #[test]
+    fn two_exchanges_that_were_held_for_one_booking_cannot_both_replace_it() {
+        let booking = (trip_id(1), HoldId::from(id(2)));
+        let held = Exchange {
+            old_bookings: [booking.clone()].into(),
+            held_on: [trip_id(1)].into(),
+            ..Exchange::default()
+        };
+        let [one, other, stranger] = [3, 4, 5].map(|number| HoldId::from(id(number)));
+        let mut exchanges = Exchanges([(one, held.clone()), (other, held)].into());
+        exchanges.cancel(&booking, Some(one)).unwrap();
+        assert!(exchanges.cancel(&booking, Some(other)).unwrap_err().contains("has changed"));
+        assert!(exchanges.cancel(&booking, Some(stranger)).unwrap_err().contains("not asked"));
+    }
+}

@@ -20,7 +20,7 @@ use super::Oracle;
 use super::replay::END;
 use crate::invariant::Observation;
 
-pub(crate) struct Backup {
+struct Backup {
     trips: Mutex<BTreeMap<TripId, SeatMap>>,
     /// The changes since the restore.
     changes: Mutex<Vec<FeedChange>>,
@@ -45,12 +45,12 @@ impl Oracle {
 }
 
 impl Backup {
-    pub(crate) fn new(trips: impl IntoIterator<Item = (TripId, SeatMap)>) -> Self {
+    fn new(trips: impl IntoIterator<Item = (TripId, SeatMap)>) -> Self {
         Self { trips: Mutex::new(trips.into_iter().collect()), changes: Mutex::default() }
     }
 
     /// Recovers each exchange from its pinned new places, as their shards would ask for.
-    pub(crate) fn recover_exchanges(&self) {
+    fn recover_exchanges(&self) {
         let mut parts = Vec::new();
         for (trip, map) in self.trips.lock().iter() {
             for part in map.list_holds(&HoldFilter::default(), usize::MAX) {
@@ -66,7 +66,7 @@ impl Backup {
         }
     }
 
-    pub(crate) fn take_changes(&self) -> Vec<FeedChange> {
+    fn take_changes(&self) -> Vec<FeedChange> {
         std::mem::take(&mut self.changes.lock())
     }
 }
@@ -94,3 +94,6 @@ impl Trips for Backup {
         Ok(dry_run_response(map, &call, part))
     }
 }
+
+#[cfg(test)]
+mod tests;

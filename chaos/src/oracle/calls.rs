@@ -2,10 +2,10 @@
 
 use actors::ids::{CommandId, LogPosition, ShardId, TripId};
 use actors::request::Answer;
-use actors::seat_map::{Command, Outcome, Refusal};
+use actors::seat_map::{Command, Refusal};
 use actors::watch::WatchEvent;
 
-use super::{Oracle, journal};
+use super::{Called, Oracle, journal};
 use crate::invariant::{Answered, Event, Watched};
 use crate::trips::{is_managed, is_priced};
 
@@ -14,17 +14,6 @@ const NO_COMMAND: CommandId = match CommandId::from_u128(u128::MAX) {
     Ok(id) => id,
     Err(_) => panic!("it is not zero"),
 };
-
-/// The outcome of a call.
-#[derive(Clone, Debug)]
-pub enum Called {
-    /// The seat map decided.
-    Decided(Outcome),
-    /// The call may or may not have executed.
-    Unknown,
-    /// The call was not executed.
-    Unavailable,
-}
 
 /// A client request, kept until its last reply.
 #[derive(Clone, Debug)]

@@ -7,6 +7,7 @@
 //! * `signals` wakes the tasks that wait for an event, and `results` gives the verdict.
 
 mod backup;
+mod called;
 mod calls;
 mod coverage;
 mod journal;
@@ -32,9 +33,8 @@ use journal::Journal;
 use leaders::Leaders;
 use replay::{END, Replay};
 
-#[cfg(test)]
-pub(crate) use backup::Backup;
-pub use calls::{Asked, Called};
+pub use called::Called;
+pub use calls::Asked;
 pub use coverage::{Coverage, ExchangeCoverage};
 pub use recording::Recording;
 pub use results::Explained;

@@ -1,15 +1,12 @@
 use std::sync::Arc;
 
-use actors::seat_map::{BundleAction, Command, CommandBody, Confirm, Manage, SeatMap};
-use futures::FutureExt as _;
-use node::simulation::coordinator::{self, Call, Trips};
+use actors::seat_map::{BundleAction, Command, CommandBody, Confirm, Manage};
 use node::simulation::new_exchange;
-use proto::pb::{self, Code, Problem, RunPartResponse};
+use proto::pb;
 
 use super::*;
-use crate::invariant::Replaced;
 use crate::invariant::fixture::{at, hold, id, position};
-use crate::oracle::Backup;
+use crate::invariant::{InvariantChecker, Replaced};
 use crate::trips::{coach, trip_id};
 
 const BOOKING: u128 = 2;
@@ -47,7 +44,7 @@ impl Trips for Faulty<'_> {
 }
 
 /// Exchanges a booking of trip 1 for places on trips 2 and 3, and reports the changes.
-fn exchange(fault: Fault) -> (ExchangeSides, Backup) {
+fn exchange(fault: Fault) -> (InvariantChecker, Backup) {
     let [old, new @ ..] = [1, 2, 3].map(trip_id);
     let open = || SeatMap::open(at(0), position(1), id(1), &Arc::new(coach(1))).unwrap();
     let mut booked = open();
@@ -80,46 +77,40 @@ fn exchange(fault: Fault) -> (ExchangeSides, Backup) {
         .unwrap()
         .unwrap_err();
 
-    let mut invariant = ExchangeSides::default();
+    let mut checker = InvariantChecker::default();
     let replaces = &[Replaced { trip: old, hold: booking, places: None }];
-    invariant.observe(&Observation::ExchangeRequested { bundle, trips: &new, replaces }).unwrap();
+    check(&mut checker, &Observation::ExchangeRequested { bundle, trips: &new, replaces }).unwrap();
     for change in &trips.take_changes() {
-        invariant.observe(&Observation::Emitted { trip: &change.trip, change }).unwrap();
+        check(&mut checker, &Observation::Emitted { trip: &change.trip, change }).unwrap();
     }
-    (invariant, trips)
+    (checker, trips)
 }
 
-fn check_backup(invariant: &mut ExchangeSides, backup: &Backup) -> Result<(), String> {
+/// What `exchange_sides` says about an observation.
+fn check(checker: &mut InvariantChecker, observation: &Observation<'_>) -> Result<(), String> {
+    let violations = checker.observe(0, observation);
+    violations
+        .into_iter()
+        .find(|it| it.invariant == "exchange_sides")
+        .map_or(Ok(()), |it| Err(it.what))
+}
+
+fn check_backup(checker: &mut InvariantChecker, backup: &Backup) -> Result<(), String> {
     backup.recover_exchanges();
-    invariant.observe(&Observation::BackupRecovered { changes: &backup.take_changes() })
+    check(checker, &Observation::BackupRecovered { changes: &backup.take_changes() })
 }
 
 #[test]
 fn a_backup_in_the_midst_of_a_confirm_has_one_side_after_its_recovery() {
-    let (mut invariant, backup) = exchange(Fault::Stops);
-    check_backup(&mut invariant, &backup).unwrap();
+    let (mut checker, backup) = exchange(Fault::Stops);
+    check_backup(&mut checker, &backup).unwrap();
     // The recovery of a backup does not complete the exchange in the cluster.
-    assert!(invariant.observe(&Observation::Settled).unwrap_err().contains("half done"));
+    assert!(check(&mut checker, &Observation::Settled).unwrap_err().contains("half done"));
 }
 
 #[test]
 fn a_confirm_that_keeps_the_old_booking_is_found() {
-    let (mut invariant, backup) = exchange(Fault::Skips);
-    assert!(check_backup(&mut invariant, &backup).unwrap_err().starts_with("in a backup"));
-    assert!(invariant.observe(&Observation::Settled).unwrap_err().contains("half done"));
-}
-
-#[test]
-fn two_exchanges_that_were_held_for_one_booking_cannot_both_replace_it() {
-    let booking = (trip_id(1), HoldId::from(id(BOOKING)));
-    let held = Exchange {
-        old_bookings: [booking.clone()].into(),
-        held_on: [trip_id(1)].into(),
-        ..Exchange::default()
-    };
-    let [one, other, stranger] = [3, 4, 5].map(|number| HoldId::from(id(number)));
-    let mut exchanges = Exchanges([(one, held.clone()), (other, held)].into());
-    exchanges.cancel(&booking, Some(one)).unwrap();
-    assert!(exchanges.cancel(&booking, Some(other)).unwrap_err().contains("has changed"));
-    assert!(exchanges.cancel(&booking, Some(stranger)).unwrap_err().contains("not asked"));
+    let (mut checker, backup) = exchange(Fault::Skips);
+    assert!(check_backup(&mut checker, &backup).unwrap_err().starts_with("in a backup"));
+    assert!(check(&mut checker, &Observation::Settled).unwrap_err().contains("half done"));
 }
