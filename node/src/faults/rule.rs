@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use actors::ids::{BuyerId, HoldId, TripId};
 use actors::seat_map::{BodyRef, CommandRef, OpRef};
 use actors::telemetry::metrics;
+use proto::commands::CommandKind;
 use proto::pb::{self, Problem, order_fault_request::Effect as Wire};
 
 use super::Injection;
@@ -154,7 +155,8 @@ fn within(field: &str, ms: u64, allowed: RangeInclusive<u64>) -> Result<Duration
 }
 
 fn command_named(name: &str) -> Result<&'static str, Problem> {
-    let known = metrics::NAMES.iter().copied();
+    // The steps of a bundle are how a fault reaches the confirm of a journey or an exchange.
+    let known = metrics::NAMES.iter().copied().chain([CommandKind::BundleStep.label()]);
     known.clone().find(|known| *known == name).ok_or_else(|| {
         let names: Vec<&str> = known.collect();
         let why = format!("unknown command {name:?}; expected one of: {}", names.join(", "));
