@@ -18,27 +18,35 @@ type bookingLine struct {
 }
 
 // writeBookings lists what a restored cluster must know about a trip: the orders that were charged,
-// and those that have been cancelled since.
+// and the bookings that have been cancelled or replaced since.
 func (s *service) writeBookings(w io.Writer, trip string) error {
 	encoder := json.NewEncoder(w)
 	for _, o := range s.orders.all() {
-		if o.Trip != trip {
-			continue
-		}
-		line := bookingLine{
-			Trip: o.Trip, ID: seatgrid.FormatID(o.HoldID), Buyer: o.Buyer, Reference: o.ID,
-		}
-		switch o.Step {
-		case confirming, issuing, paid:
-			line.Seats = o.Seats
-		case cancelling, refunding, refunded:
-			line.Cancelled = true
-		default:
-			continue
-		}
-		if err := encoder.Encode(line); err != nil {
-			return err
+		for _, line := range linesOf(o) {
+			if line.Trip != trip {
+				continue
+			}
+			if err := encoder.Encode(line); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
+}
+
+func linesOf(o order) (lines []bookingLine) {
+	add := func(b booking, seats []string, cancelled bool) {
+		id := seatgrid.FormatID(b.HoldID)
+		lines = append(lines, bookingLine{b.Trip, id, o.Buyer, o.ID, seats, cancelled})
+	}
+	for _, replaced := range o.Replaced {
+		add(replaced, nil, true)
+	}
+	switch {
+	case o.Step == confirming, o.Step == issuing, o.Step == paid, o.Step.exchanging():
+		add(booking{o.Trip, o.HoldID}, o.Seats, false)
+	case o.Step == cancelling, o.Step == refunding, o.Step == refunded:
+		add(booking{o.Trip, o.HoldID}, nil, true)
+	}
+	return lines
 }

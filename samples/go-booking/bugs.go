@@ -15,10 +15,11 @@ const (
 	lateWrite        bug = "late-write"
 	lostRelease      bug = "lost-release"
 	ignoredReseating bug = "ignored-reseating"
+	keptFee          bug = "kept-fee"
 )
 
 func parseBug(name string) (bug, error) {
-	all := []bug{newIDPerRetry, ignoredConfirm, lateWrite, lostRelease, ignoredReseating}
+	all := []bug{newIDPerRetry, ignoredConfirm, lateWrite, lostRelease, ignoredReseating, keptFee}
 	if name != "" && !slices.Contains(all, bug(name)) {
 		return "", fmt.Errorf("BOOKING_BUG is %q; expected one of %v", name, all)
 	}

@@ -12,8 +12,8 @@ import (
 
 const feedGroup = "go-booking"
 
-// followFeed issues a ticket again when its booking is reseated or displaced, and refunds it when the
-// booking is cancelled. A change may be delivered twice, which has no further effect.
+// followFeed issues a ticket again when its booking is reseated, displaced or replaced, and refunds it
+// when the booking is cancelled. A change may be delivered twice, which has no further effect.
 func (s *service) followFeed(ctx context.Context) {
 	for ctx.Err() == nil {
 		err := s.consume(ctx)
@@ -40,15 +40,20 @@ func (s *service) consume(ctx context.Context) error {
 		for _, change := range delivery.Changes {
 			switch change.GetChange().GetKind() {
 			case pb.ChangeKind_CHANGE_KIND_SWAPPED_IN:
-				err = s.continueWith(ctx, change.Reference, issuing)
+				err = s.reissue(ctx, change.Reference)
 			case pb.ChangeKind_CHANGE_KIND_SWAPPED_OUT:
 				// The booking stays valid without a seat, so no SWAPPED_IN follows yet.
 				if change.FormerPlaces {
-					err = s.continueWith(ctx, change.Reference, issuing)
+					err = s.reissue(ctx, change.Reference)
 				}
 			case pb.ChangeKind_CHANGE_KIND_CANCELLED:
-				// Reading the booking would not do: a deleted trip looks like an archived one.
-				err = s.continueWith(ctx, change.Reference, cancelling)
+				if len(change.GetExchange().GetReplacedBy()) > 0 {
+					// The buyer has another seat, and is owed no refund.
+					err = s.reissue(ctx, change.Reference)
+				} else {
+					// Reading the booking would not do: a deleted trip looks like an archived one.
+					err = s.noteCancel(ctx, change.Reference)
+				}
 			}
 			if err != nil {
 				return err
@@ -70,7 +75,7 @@ func (s *service) resynchronise(ctx context.Context, shard uint32) error {
 		return err
 	}
 	for _, o := range s.orders.all() {
-		if err := s.continueWith(ctx, o.ID, issuing); err != nil {
+		if err := s.reissue(ctx, o.ID); err != nil {
 			return err
 		}
 	}
@@ -81,9 +86,26 @@ func (s *service) resynchronise(ctx context.Context, shard uint32) error {
 	return err
 }
 
-// continueWith skips an order that is not confirmed yet, because it has still to read its booking.
-func (s *service) continueWith(ctx context.Context, id string, next step) error {
-	reopened, err := s.reopen(id, next)
+// noteCancel refunds an order. One that is being exchanged first settles its fee.
+func (s *service) noteCancel(ctx context.Context, id string) error {
+	defer s.orders.lock(id)()
+	o, _ := s.orders.get(id)
+	switch {
+	case o.Step.exchanging():
+		o.Cancelled = true
+	case o.Step == paid || o.Step == issuing:
+		o.Step = cancelling
+	default:
+		return nil
+	}
+	go s.finish(ctx, id)
+	return s.save(o)
+}
+
+// reissue skips an order that is not confirmed yet or is being exchanged, because it has still
+// to read its booking.
+func (s *service) reissue(ctx context.Context, id string) error {
+	reopened, err := s.reopen(id, issuing)
 	if reopened {
 		go s.finish(ctx, id)
 	}

@@ -52,7 +52,19 @@ func (s *service) routes(ctx context.Context) http.Handler {
 		} else if reopened || o.Step == cancelling || o.Step == refunding || o.Step == refunded {
 			s.respond(ctx, w, id, err)
 		} else {
-			http.Error(w, "the order is not paid", http.StatusConflict)
+			http.Error(w, errNotPaid.Error(), http.StatusConflict)
+		}
+	})
+	mux.HandleFunc("PUT /orders/{id}/exchanges/{exchange}", func(w http.ResponseWriter, r *http.Request) {
+		id, trip := r.PathValue("id"), r.FormValue("trip")
+		if trip == "" {
+			http.Error(w, "trip is required", http.StatusBadRequest)
+		} else if err := s.beginExchange(id, r.PathValue("exchange"), trip); errors.Is(err, errNoOrder) {
+			http.NotFound(w, r)
+		} else if errors.Is(err, errNotPaid) || errors.Is(err, errExchangeIDReused) {
+			http.Error(w, err.Error(), http.StatusConflict)
+		} else {
+			s.respond(ctx, w, id, err)
 		}
 	})
 	mux.HandleFunc("GET /orders", func(w http.ResponseWriter, _ *http.Request) {

@@ -26,7 +26,7 @@ type service struct {
 func (s *service) create(id, trip, buyer, card string) error {
 	defer s.orders.lock(id)()
 	if o, exists := s.orders.get(id); exists {
-		if o.Trip != trip || o.Buyer != buyer {
+		if o.firstTrip() != trip || o.Buyer != buyer {
 			return errOrderIDReused
 		}
 		return nil

@@ -17,9 +17,9 @@ type testProvider struct {
 	refunds  int
 }
 
-func (p *testProvider) charge(context.Context, order) error { return p.onCharge() }
+func (p *testProvider) charge(context.Context, item) error { return p.onCharge() }
 
-func (p *testProvider) refund(context.Context, order) error {
+func (p *testProvider) refund(context.Context, item) error {
 	p.refunds++
 	return nil
 }
@@ -122,4 +122,96 @@ func TestADisplacedOrderStaysPaidAndGetsItsSeatBack(t *testing.T) {
 
 	block := update(&pb.TripUpdate{Block: &pb.NewBlock{Seats: []string{"1A"}}}).BlockId
 	update(&pb.TripUpdate{Unblock: [][]byte{block}}, "1A")
+}
+
+// paidOrder buys the only seat of the trip "early". The trip "late" has another.
+func paidOrder(t *testing.T) (context.Context, *seatgridtest.Cluster, *service, *testProvider) {
+	cluster := seatgridtest.Start(t, seatgridtest.Options{})
+	cluster.OpenTrip(t, "early", "1A")
+	cluster.OpenTrip(t, "late", "2B")
+	orders, err := openStore(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	payments := &testProvider{onCharge: func() error { return nil }}
+	s := &service{cluster: cluster.Client(t), orders: orders, payments: payments}
+	if err := s.create("order", "early", "buyer", "card"); err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	t.Cleanup(cancel)
+	s.finish(ctx, "order")
+	return ctx, cluster, s, payments
+}
+
+func TestTheFeeDecidesAnExchange(t *testing.T) {
+	ctx, cluster, s, payments := paidOrder(t)
+	slowPayment := func() error {
+		cluster.Advance(t, 20*time.Minute)
+		return nil
+	}
+	for _, c := range []struct {
+		id         string
+		onCharge   func() error
+		trip, seat string
+		refunds    int
+	}{
+		{"declined", func() error { return errDeclined }, "early", "1A", 0},
+		{"too-slow", slowPayment, "early", "1A", 1},
+		{"accepted", func() error { return nil }, "late", "2B", 1},
+		{"accepted", func() error { panic("a repeated request was charged") }, "late", "2B", 1},
+	} {
+		payments.onCharge = c.onCharge
+		if err := s.beginExchange("order", c.id, "late"); err != nil {
+			t.Fatal(err)
+		}
+		s.finish(ctx, "order")
+		o, _ := s.orders.get("order")
+		if o.Step != paid || o.Trip != c.trip || !slices.Equal(o.Seats, []string{c.seat}) || payments.refunds != c.refunds {
+			t.Errorf("%s: the order is %s with %v on %s, %d refunds", c.id, o.Step, o.Seats, o.Trip, payments.refunds)
+		}
+	}
+	o, _ := s.orders.get("order")
+	if lines := linesOf(o); len(lines) != 2 || !lines[0].Cancelled || lines[1].Cancelled {
+		t.Errorf("a restored cluster would load %+v", lines)
+	}
+}
+
+func TestAnOrderFollowsABookingThatOthersHaveReplaced(t *testing.T) {
+	ctx, _, s, payments := paidOrder(t)
+	replace := func(trip string) []byte {
+		o, _ := s.orders.get("order")
+		seat := &pb.HoldBestRequest{TripId: trip, Reference: o.ID, Quantity: 1}
+		reply, err := s.cluster.HoldExchange(ctx, &pb.HoldExchangeRequest{
+			Parts:    []*pb.BundlePart{{Hold: &pb.BundlePart_Best{Best: seat}}},
+			Replaces: []*pb.ReplacedBooking{{TripId: o.Trip, HoldId: o.HoldID}},
+			Confirm:  true,
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return reply.Bundle.BundleId
+	}
+
+	replace("late")
+	feed, stopFeed := context.WithCancel(ctx)
+	go s.followFeed(feed)
+	for o, _ := s.orders.get("order"); o.Step != paid || o.Trip != "late"; o, _ = s.orders.get("order") {
+		if o.Step == refunded || ctx.Err() != nil {
+			t.Fatalf("the order is %s on %s", o.Step, o.Trip)
+		}
+		time.Sleep(10 * time.Millisecond)
+	}
+	stopFeed()
+
+	// This refund begins before the service has heard of the new booking.
+	id := replace("early")
+	if _, err := s.reopen("order", cancelling); err != nil {
+		t.Fatal(err)
+	}
+	s.finish(ctx, "order")
+	booking, err := s.cluster.GetHold(ctx, &pb.GetHoldRequest{TripId: "early", HoldId: id})
+	if booking.GetState() != pb.HoldState_HOLD_STATE_CANCELLED || payments.refunds != 1 {
+		t.Errorf("the new booking is %s (%v) after %d refunds", booking.GetState(), err, payments.refunds)
+	}
 }

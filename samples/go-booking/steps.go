@@ -11,6 +11,9 @@ import (
 
 // take executes an order's step and returns the next one. After an error the step is repeated.
 func (s *service) take(ctx context.Context, o *order) (step, error) {
+	if o.Step.exchanging() {
+		return s.takeExchangeStep(ctx, o)
+	}
 	switch o.Step {
 	case holding:
 		return s.hold(ctx, o)
@@ -21,7 +24,7 @@ func (s *service) take(ctx context.Context, o *order) (step, error) {
 		})
 		return choose(err, charging, releasing)
 	case charging:
-		err := s.payments.charge(ctx, *o)
+		err := s.payments.charge(ctx, fareOf(*o))
 		if errors.Is(err, errDeclined) {
 			return releasing, nil
 		}
@@ -39,13 +42,9 @@ func (s *service) take(ctx context.Context, o *order) (step, error) {
 		_, err := s.cluster.Release(ctx, &pb.ReleaseRequest{TripId: o.Trip, HoldId: o.HoldID})
 		return choose(err, unpaid, unpaid)
 	case cancelling:
-		_, err := s.cluster.Cancel(ctx, &pb.CancelRequest{TripId: o.Trip, HoldId: o.HoldID})
-		if s.bug == lostRelease {
-			return refunding, nil
-		}
-		return choose(err, refunding, refunding)
+		return s.cancel(ctx, o)
 	case refunding:
-		return refunded, s.payments.refund(ctx, *o)
+		return refunded, s.payments.refund(ctx, fareOf(*o))
 	}
 	return o.Step, fmt.Errorf("unknown step %q", o.Step)
 }
@@ -84,13 +83,37 @@ func (s *service) issue(ctx context.Context, o *order) (step, error) {
 		return choose(err, issuing, confirming)
 	}
 	if booking.State == pb.HoldState_HOLD_STATE_CANCELLED {
+		if o.followReplacement(booking) {
+			return issuing, nil
+		}
 		return refunding, nil
+	}
+	if booking.State == pb.HoldState_HOLD_STATE_PAYING && len(o.Replaced) > 0 {
+		// The old booking can be seen cancelled shortly before the new one is confirmed.
+		return issuing, errors.New("the new booking is being confirmed")
 	}
 	if booking.State != pb.HoldState_HOLD_STATE_CONFIRMED {
 		return confirming, nil
 	}
 	o.Seats = booking.Seats
 	return paid, nil
+}
+
+func (s *service) cancel(ctx context.Context, o *order) (step, error) {
+	_, err := s.cluster.Cancel(ctx, &pb.CancelRequest{TripId: o.Trip, HoldId: o.HoldID})
+	if s.bug == lostRelease {
+		return refunding, nil
+	}
+	var refused *seatgrid.RefusedError
+	if errors.As(err, &refused) && refused.Code == pb.Code_CODE_HOLD_CANCELLED {
+		// If it was replaced, the new booking must be cancelled instead.
+		var booking *pb.GetHoldResponse
+		booking, err = s.cluster.GetHold(ctx, &pb.GetHoldRequest{TripId: o.Trip, HoldId: o.HoldID})
+		if o.followReplacement(booking) {
+			return cancelling, nil
+		}
+	}
+	return choose(err, refunding, refunding)
 }
 
 // choose picks the next step from the result of a call. Only a refusal is a definite no: after any

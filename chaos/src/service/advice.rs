@@ -6,6 +6,7 @@ use super::step::{Action, Call, Change, Gate, Step, Strike};
 /// The fix for a finding after `cause`, the last step of its phase. A random script has none.
 pub(super) fn fix(rule: Rule, cause: Option<Step>) -> &'static str {
     let specific = cause.and_then(|step| match rule {
+        _ if step.action == Some(Action::Exchange) => for_exchange(rule),
         Rule::PaidWithoutSeat => for_missing_booking(step),
         Rule::SeatWithoutOrder | Rule::RefundedButSold => for_leftover_booking(step),
         Rule::RetryUnderNewId if step.change().is_some_and(Change::moves_seats) => Some(
@@ -15,6 +16,21 @@ pub(super) fn fix(rule: Rule, cause: Option<Step>) -> &'static str {
         _ => None,
     });
     specific.unwrap_or_else(|| usual(rule))
+}
+
+fn for_exchange(rule: Rule) -> Option<&'static str> {
+    Some(match rule {
+        Rule::PaidWithoutSeat | Rule::SeatWithoutOrder | Rule::TicketForOldSeat => {
+            "Store the exchange with its id before the first call, and resend its confirm until it \
+             is answered. Then read the order's booking again: the new one, or after a refusal the \
+             old one, which may have moved or ended."
+        }
+        Rule::ChargeNotRefunded => {
+            "The confirm of an exchange can be refused after the payment. Refund what was charged \
+             for the exchange, and leave the old ticket valid."
+        }
+        _ => return None,
+    })
 }
 
 fn for_missing_booking(step: Step) -> Option<&'static str> {
@@ -95,6 +111,10 @@ fn usual(rule: Rule) -> &'static str {
         Rule::PartialJourney => {
             "Hold and confirm both trips as one bundle, or end the other part and refund when one \
              part fails."
+        }
+        Rule::BrokenExchange => {
+            "Replace the booking with HoldExchange, and not with a confirm and a cancel. A cancel \
+             in the feed that has `replaced_by` is owed no refund."
         }
         Rule::TicketWithoutCharge => {
             "Confirm and issue the ticket only after the provider has accepted the charge. \

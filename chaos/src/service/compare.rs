@@ -6,6 +6,7 @@ use client_sdk::ids::{HoldId, TripId};
 use client_sdk::pb::{ChangeKind, FeedChange};
 
 use super::comparison::Comparison;
+use super::exchanges;
 use super::money::{self, Payment};
 use super::orders::{Order, State};
 use super::owners::{Owners, is_kind, seats_of};
@@ -36,10 +37,13 @@ pub(super) fn compare_script(trips: &[TripId], seen: &Snapshot, traffic: &Traffi
     let trips = Vec::from_iter(trips.iter().map(select));
     trips.iter().for_each(|trip| trip.compare(traffic, &mut found));
     if let Some(payments) = &seen.payments {
-        money::check(&seen.orders, payments, &mut found);
+        let fares = exchanges::check_fees(&seen.orders, payments, traffic, &mut found);
+        money::check(&seen.orders, &fares, &mut found);
     }
+    exchanges::check_orders(&seen.orders, traffic, &mut found);
     trips[0].check_requests(traffic, &mut found);
     if let [first, second] = &trips[..]
+        && traffic.is_journey
         && !traffic.has_lost_booking
     {
         found.count(Rule::PartialJourney, traffic.payable);
@@ -177,4 +181,67 @@ fn earlier_hold(owners: &Owners<'_>, buyer: &str, traffic: &Traffic) -> Option<H
     let allowed = traffic.requests.iter().filter(|request| counts(&request.buyer)).count();
     let mut standing = owners.standing().filter(|owner| counts(owner.buyer));
     standing.nth(allowed.saturating_sub(1)).map(|owner| owner.id)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::service::money::parse_payments;
+    use crate::service::orders::parse_orders;
+    use crate::service::step::Action;
+
+    /// Each entry of the order is written as `state trip`.
+    fn listed(entries: &[&str]) -> Vec<Order> {
+        let entries = entries.iter().map(|entry| {
+            let (state, trip) = entry.split_once(' ').unwrap();
+            json!({"id": 7, "trip": trip, "state": state, "seats": ["1"]})
+        });
+        parse_orders(&serde_json::to_vec(&Vec::from_iter(entries)).unwrap()).unwrap()
+    }
+
+    /// The findings about money and exchanges for an order that paid 1200 on `old`. The amounts are
+    /// its later payments, of which the negative ones are refunds.
+    fn findings(entries: &[&str], amounts: &[(&str, i64)], has_lost_booking: bool) -> Vec<Rule> {
+        let mut traffic = Traffic::default();
+        let bought = listed(&["paid old"]);
+        let purchase = traffic.buy(Action::Buy, "old", &["1".to_owned()], true);
+        traffic.note_orders(&bought, &purchase);
+        traffic.exchange("old", "1", &bought).unwrap();
+        traffic.has_lost_booking = has_lost_booking;
+        let payments = [("old", 1200)].iter().chain(amounts).map(|(trip, amount)| {
+            let kind = if *amount > 0 { "charge" } else { "refund" };
+            json!({"order": 7, "trip": trip, "kind": kind, "amount": amount.abs()})
+        });
+        let payments = parse_payments(&serde_json::to_vec(&Vec::from_iter(payments)).unwrap());
+        let seen =
+            Snapshot { orders: listed(entries), feed: vec![], payments: Some(payments.unwrap()) };
+        let trips = ["old", "new"].map(|trip| TripId::new(trip).unwrap());
+        let rules = compare_script(&trips, &seen, &traffic).mismatches.into_iter().map(|it| it.0);
+        // The feed is left out, so no order has a seat.
+        rules.filter(|rule| *rule != Rule::PaidWithoutSeat).collect()
+    }
+
+    #[test]
+    fn an_exchanged_order_is_paid_on_one_trip() {
+        let refund = &[("old", -1200)];
+        assert_eq!(findings(&["paid new"], &[], false), []);
+        assert_eq!(findings(&["paid old"], &[], false), []);
+        assert_eq!(findings(&["pending old"], &[], false), []);
+        assert_eq!(findings(&["refunded old"], refund, true), []);
+        assert_eq!(findings(&["refunded old"], refund, false), [Rule::BrokenExchange]);
+        assert_eq!(findings(&["paid old", "paid new"], &[], true), [Rule::BrokenExchange]);
+    }
+
+    #[test]
+    fn a_fee_is_kept_once_and_only_for_an_exchange_that_has_succeeded() {
+        let (fee, back) = (("new", 300), ("new", -300));
+        assert_eq!(findings(&["paid new"], &[fee], false), []);
+        assert_eq!(findings(&["paid old"], &[fee, back], false), []);
+        assert_eq!(findings(&["paid new"], &[fee, fee], false), [Rule::ChargedTwice]);
+        assert_eq!(findings(&["paid old"], &[fee], false), [Rule::ChargeNotRefunded]);
+        assert_eq!(findings(&["paid old"], &[fee, back, back], false), [Rule::RefundedTwice]);
+        assert_eq!(findings(&["refunded old"], &[fee, back], true), [Rule::ChargeNotRefunded]);
+    }
 }

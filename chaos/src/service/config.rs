@@ -30,6 +30,7 @@ pub struct Config {
     buy_declined: Option<String>,
     buy_journey: Option<String>,
     refund: Option<String>,
+    exchange: Option<String>,
     pub(super) orders: String,
     pub(super) payments: Option<String>,
     bookings: Option<String>,
@@ -60,6 +61,7 @@ struct File {
     buy_declined: Option<Spanned<String>>,
     buy_journey: Option<Spanned<String>>,
     refund: Option<Spanned<String>>,
+    exchange: Option<Spanned<String>>,
     orders: Spanned<String>,
     payments: Option<Spanned<String>>,
     bookings: Option<Spanned<String>>,
@@ -150,6 +152,7 @@ impl Config {
     ) -> anyhow::Result<(&'static str, &str)> {
         let (key, line) = match action {
             _ if action.is_refund() => ("refund", self.refund.as_ref()),
+            Action::Exchange => ("exchange", self.exchange.as_ref()),
             Action::Decline => ("buy_declined", self.buy_declined.as_ref()),
             _ if kind == Kind::Journey => ("buy_journey", self.buy_journey.as_ref()),
             _ => ("buy", Some(&self.buy)),
@@ -168,6 +171,7 @@ impl Config {
             Rule::RefundedButSold | Rule::WrongRefund => (self.refund.is_some(), "needs `refund`"),
             Rule::DuplicateOrder => (self.idempotent_buy, "needs `idempotent_buy`"),
             Rule::PartialJourney => (self.buy_journey.is_some(), "needs `buy_journey`"),
+            Rule::BrokenExchange => (self.exchange.is_some(), "needs `exchange`"),
             Rule::TicketWithoutCharge
             | Rule::ChargedTwice
             | Rule::ChargeNotRefunded
@@ -195,6 +199,7 @@ impl File {
             buy_declined: optional("buy_declined", self.buy_declined)?,
             buy_journey: optional("buy_journey", self.buy_journey)?,
             refund: optional("refund", self.refund)?,
+            exchange: optional("exchange", self.exchange)?,
             orders: command("orders", &self.orders)?,
             payments: optional("payments", self.payments)?,
             bookings: optional("bookings", self.bookings)?,

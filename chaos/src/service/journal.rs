@@ -16,7 +16,7 @@ use crate::verify::history::Line;
 pub struct Event {
     /// Milliseconds since the run began.
     pub at_ms: u64,
-    /// `buy`, `refund`, `fault`, `cluster`, `orders` or `payments`.
+    /// `buy`, `refund`, `exchange`, `fault`, `cluster`, `orders` or `payments`.
     pub source: &'static str,
     /// What happened, as printable text.
     pub text: String,

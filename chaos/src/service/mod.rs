@@ -7,7 +7,7 @@
 //! * `inventory` is the cluster. `gate` injects its API faults, and `operator` changes its trips.
 //!   `restore` returns it to an older backup.
 //! * `settle` checks the [`Order`]s against the change feed with [`compare()`], and against the
-//!   payments with `money`. `rule` and `advice` word the findings.
+//!   payments with `money`. `exchanges` adds their rules. `rule` and `advice` word the findings.
 //! * `outcome` lists what the cluster can answer, and `coverage` says which of it the service met.
 //! * `journal` keeps the timelines, [`run()`] drives a run, and `report` gives the verdict.
 
@@ -18,6 +18,7 @@ mod comparison;
 mod config;
 mod countdown;
 mod coverage;
+mod exchanges;
 mod gate;
 mod inventory;
 mod journal;

@@ -14,7 +14,7 @@ const EXAMPLE: &str = r#"[] or [{"order": "17", "trip": "t", "kind": "charge", "
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
 #[serde(expecting = "a payment")]
 pub(super) struct Payment {
-    order: Id,
+    pub(super) order: Id,
     pub(super) trip: String,
     kind: Kind,
     amount: u64,
@@ -25,6 +25,14 @@ pub(super) struct Payment {
 enum Kind {
     Charge,
     Refund,
+}
+
+impl Payment {
+    /// Negative for a refund.
+    pub(super) fn signed_amount(&self) -> i128 {
+        let amount = i128::from(self.amount);
+        if self.kind == Kind::Charge { amount } else { -amount }
+    }
 }
 
 impl std::fmt::Display for Payment {

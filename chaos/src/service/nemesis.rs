@@ -28,6 +28,15 @@ struct Fault<'a> {
     accepted: Cell<Option<bool>>,
 }
 
+impl Fault<'_> {
+    /// How often the feed shows its command as executed since the step began.
+    async fn executions(&self) -> Result<usize> {
+        let Some(kind) = self.gates.call.change() else { return Ok(0) };
+        let feed = self.gates.inventory.changes(self.gates.trip).await?;
+        Ok(feed[self.known..].iter().filter(|record| is_kind(record, kind)).count())
+    }
+}
+
 enum Effect {
     NotReached,
     Missed(String),
@@ -121,7 +130,7 @@ impl Player<'_> {
 
     /// Waits until a command has reached the gate, and was executed if the gate allows that.
     async fn wait_for_gate(&self, fault: &Fault<'_>) -> Result<bool> {
-        let Fault { gate, gates, known, accepted, .. } = fault;
+        let Fault { gate, gates, accepted, .. } = fault;
         let config = self.rig.config;
         // A random command may be refused, and is then never executed.
         let mut countdown =
@@ -134,11 +143,9 @@ impl Player<'_> {
             };
             let is_reached = gates.count(*gate).await? > 0;
             // The gate counts a command before it is executed.
-            let is_met = is_reached
-                && (matches!(gate, Gate::Open | Gate::Overload) || {
-                    let feed = gates.inventory.changes(gates.trip).await?;
-                    feed[*known..].iter().any(|record| is_kind(record, gates.call.change()))
-                });
+            let awaits_change =
+                matches!(gate, Gate::Lose | Gate::Delay) && gates.call.change().is_some();
+            let is_met = is_reached && (!awaits_change || fault.executions().await? > 0);
             if is_met || is_last || countdown.is_over() {
                 return Ok(is_met);
             }
@@ -165,12 +172,10 @@ impl Player<'_> {
 
     /// Whether the command was sent again after the fault, and not for a new hold.
     async fn is_resent(&self, fault: &Fault<'_>, waves: &Waves) -> Result<bool> {
-        let Fault { gates, known, .. } = fault;
+        let gates = &fault.gates;
         let retries = gates.count(Gate::Open).await?;
         gates.remove(Gate::Open).await?;
-        let feed = gates.inventory.changes(gates.trip).await?;
-        let executed = feed[*known..].iter().filter(|it| is_kind(it, gates.call.change())).count();
-        Ok(retries > 0 && executed <= waves[0].len())
+        Ok(retries > 0 && fault.executions().await? <= waves[0].len())
     }
 
     async fn restart_service(&self, fault: &Fault<'_>) -> Result<Effect> {
@@ -191,7 +196,11 @@ impl Player<'_> {
         if let Strike::Change(change) = strike {
             self.note("fault", strike.text());
             let why = "the fault did not strike: the purchase had no seat";
-            return Ok((!self.operator.apply(change).await?).then(|| why.to_owned()));
+            let operator = match &self.origin {
+                Some(origin) if change.affects_bookings() => origin,
+                _ => &self.operator,
+            };
+            return Ok((!operator.apply(change).await?).then(|| why.to_owned()));
         }
         // `orders` may need the cluster. This also keeps such strikes from overlapping.
         let _no_listing = self.rig.program.suspend_listings().await;

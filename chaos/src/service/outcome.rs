@@ -101,6 +101,7 @@ fn refusals(call: Call) -> &'static [Code] {
             NotInHold,
             NamesChanged,
         ],
+        Call::BundleStep => &[],
     }
 }
 
@@ -109,6 +110,9 @@ fn refusals(call: Call) -> &'static [Code] {
 pub(super) fn forced_by(step: Step) -> Vec<(Call, Outcome)> {
     use Outcome::*;
     let Some((gate, call)) = step.gate else { return Vec::new() };
+    if !Call::ALL.contains(&call) {
+        return Vec::new();
+    }
     let outcomes = match (gate, step.strike) {
         (Gate::Open | Gate::Overload, Some(Strike::Change(change))) => {
             refusals_after(change, call).iter().copied().map(Refused).collect()

@@ -20,6 +20,9 @@ pub(super) enum Kind {
     Optional,
     /// Like `Optional`, on two trips. The faults strike the second one.
     Journey,
+    /// Like `Optional`, with orders that move from one trip to a second. Changes of bookings strike
+    /// the first trip, and all other faults the second.
+    Exchange,
 }
 
 /// What a player runs: a phase, or a random mix of phases.
@@ -64,7 +67,9 @@ impl Phase {
     pub(super) fn builds_on(&self) -> Vec<&'static str> {
         match self.kind {
             Kind::Baseline | Kind::Required => Vec::new(),
-            Kind::Optional | Kind::Journey => self.steps.iter().flat_map(required_for).collect(),
+            Kind::Optional | Kind::Journey | Kind::Exchange => {
+                self.steps.iter().flat_map(required_for).collect()
+            }
         }
     }
 }
@@ -77,7 +82,10 @@ fn required_for(step: &Step) -> impl Iterator<Item = &'static str> + use<> {
         Some((_, Call::Cancel)) => Some("refuse-cancel"),
         _ => None,
     };
-    let is_sold = matches!(step.gate, None | Some((Gate::Lose, Call::Confirm) | (_, Call::Cancel)));
+    let is_sold = matches!(
+        step.gate,
+        None | Some((Gate::Lose, Call::Confirm) | (_, Call::Cancel | Call::BundleStep))
+    );
     let for_strike = match step.strike {
         Some(Strike::Change(Change::Expire | Change::ExpireAndTake)) => Some("expire-hold"),
         Some(Strike::Change(change)) if change.affects_bookings() && is_sold => {
@@ -86,7 +94,7 @@ fn required_for(step: &Step) -> impl Iterator<Item = &'static str> + use<> {
         Some(Strike::Change(change)) if change.moves_seats() => Some("swap-in-payment"),
         Some(Strike::KillService) => match step.gate {
             Some((_, Call::Cancel)) => Some("kill-in-refund"),
-            Some((_, Call::Confirm)) => Some("kill-after-confirm"),
+            Some((_, Call::Confirm | Call::BundleStep)) => Some("kill-after-confirm"),
             _ => Some("kill-after-hold"),
         },
         _ => None,
@@ -124,6 +132,7 @@ const DECLINE: Step = Step::of(Action::Decline);
 const REFUND: Step = Step::of(Action::Refund(0));
 const REFUND_SECOND: Step = Step::of(Action::Refund(1));
 const REPEAT_REFUND: Step = Step::of(Action::RefundRepeatedly);
+const EXCHANGE: Step = Step::of(Action::Exchange);
 const BACK_UP: Step =
     Step { action: None, gate: None, strike: Some(Strike::BackUp), is_brief: false };
 
@@ -245,6 +254,22 @@ pub(super) const PHASES: &[Phase] = phases! {
     "journey-expire", Journey, [BUY.with(Overload, Confirm).then(ExpireAndTake)],
         "a journey's second hold expires during payment";
 
+    // These delay replies and lose none. A node that waits for a lost one would hold up a backup.
+    "exchange", Exchange, [BUY, EXCHANGE], "an exchange without a fault";
+    "exchange-refund", Exchange, [BUY, EXCHANGE, REFUND], "a refund after an exchange";
+    "exchange-sold-out", Exchange, [BUY, EXCHANGE.after(SellOut)],
+        "the new trip of an exchange has no free seat";
+    "exchange-delay-hold", Exchange, [BUY, EXCHANGE.with(Delay, Hold)],
+        "the hold of an exchange is executed, and its reply is late";
+    "exchange-delay-confirm", Exchange, [BUY, EXCHANGE.with(Delay, BundleStep)],
+        "the confirm of an exchange is executed, and its reply is late";
+    "exchange-expire", Exchange, [BUY, EXCHANGE.with(Overload, BundleStep).then(ExpireAndTake)],
+        "the hold of an exchange expires before its confirm, and its seat is taken";
+    "exchange-reseat", Exchange, [BUY, EXCHANGE.with(Overload, BundleStep).then(Reseat)],
+        "the old booking gets another seat before the exchange is confirmed";
+    "exchange-cancel", Exchange, [BUY, EXCHANGE.with(Overload, BundleStep).then(CancelBooking)],
+        "the old booking is cancelled before the exchange is confirmed";
+
     "change-leader", Required, [BUY.with(Lose, Hold).strike(HandOver)],
         "the leader changes between a hold and its reply";
     "kill-leader", Required, [BUY.with(Lose, Confirm).strike(KillLeader)],
@@ -270,6 +295,8 @@ pub(super) const PHASES: &[Phase] = phases! {
         "the service is killed during a refund, before its cancel is executed";
     "kill-after-cancel", Optional, [BUY, REFUND.with(Lose, Cancel).strike(KillService)],
         "the service is killed between a cancel and its reply";
+    "kill-in-exchange", Exchange, [BUY, EXCHANGE.with(Delay, BundleStep).strike(KillService)],
+        "the service is killed between the confirm of an exchange and its reply";
 
     "restore", Required, [BUY, BUY, BACK_UP, BUY, BUY, REFUND, BUY.strike(Restore), BUY],
         "the cluster is restored from a backup that lacks two sales and a refund";

@@ -38,10 +38,12 @@ pub(super) struct Rig<'a> {
 pub(super) struct Player<'a> {
     pub(super) rig: Rig<'a>,
     pub(super) script: &'a Script,
-    /// One trip, or the two of a journey.
+    /// One trip, or the two of a journey or an exchange.
     trips: Vec<TripId>,
     /// For the last trip, which the faults strike.
     pub(super) operator: Operator<'a>,
+    /// For the trip that the orders of an exchange leave.
+    pub(super) origin: Option<Operator<'a>>,
     traffic: Traffic,
     pub(super) met: Outcomes,
 }
@@ -105,19 +107,17 @@ impl<'a> Player<'a> {
         let first = TripId::new(&format!("{}-{}", script.label, rig.run_id))?;
         let mut trips = vec![first.clone()];
         let mut operator = Operator::open(rig.inventory, first).await?;
-        if script.kind == Kind::Journey {
+        let mut origin = None;
+        if matches!(script.kind, Kind::Journey | Kind::Exchange) {
             let second = TripId::new(&format!("{}-second-{}", script.label, rig.run_id))?;
             trips.push(second.clone());
-            operator = Operator::open(rig.inventory, second).await?;
+            let second = Operator::open(rig.inventory, second).await?;
+            let first = std::mem::replace(&mut operator, second);
+            origin = (script.kind == Kind::Exchange).then_some(first);
         }
-        Ok(Self {
-            rig,
-            script,
-            trips,
-            operator,
-            traffic: Default::default(),
-            met: Default::default(),
-        })
+        let mut traffic = Traffic::default();
+        traffic.is_journey = script.kind == Kind::Journey;
+        Ok(Self { rig, script, trips, operator, origin, traffic, met: Default::default() })
     }
 
     async fn take(&mut self, step: Step) -> Result<Missed> {
@@ -129,9 +129,9 @@ impl<'a> Player<'a> {
             return Ok(Some(why));
         }
         let Some(action) = step.action else { return Ok(None) };
-        let before = if action.is_refund() { self.orders().await? } else { Vec::new() };
+        let before = if action.is_purchase() { Vec::new() } else { self.orders().await? };
         let Some(waves) = self.requests(action, &before).await? else {
-            return Ok(Some("`orders` lists no paid order to refund".to_owned()));
+            return Ok(Some("`orders` lists no paid order to refund or exchange".to_owned()));
         };
         let missed = match step.gate {
             Some(gate) => self.send_under_fault(step, gate, action, &waves).await?,
@@ -149,8 +149,15 @@ impl<'a> Player<'a> {
         if action.is_refund() {
             return Ok(self.traffic.refund(action, listed));
         }
-        let free = self.operator.free_seats().await?;
-        let seats = if free.is_empty() { self.operator.seats() } else { free };
+        let operator = match &self.origin {
+            Some(origin) if action.is_purchase() => origin,
+            _ => &self.operator,
+        };
+        let free = operator.free_seats().await?;
+        let seats = if free.is_empty() { operator.seats() } else { free };
+        if action == Action::Exchange {
+            return Ok(self.traffic.exchange(self.trips[0].as_str(), &seats[0], listed));
+        }
         let is_idempotent = self.rig.config.idempotent_buy;
         Ok(Some(self.traffic.buy(action, self.trips[0].as_str(), &seats, is_idempotent)))
     }
@@ -169,7 +176,16 @@ impl<'a> Player<'a> {
         if let Some(why) = self.failure(&ended)? {
             return Ok(Some(why));
         }
-        let missed = if let Some(id) = &waves[0][0].order {
+        let order = &waves[0][0].order;
+        let missed = if action == Action::Exchange {
+            let is_moved = |it: &Order| {
+                Some(&it.id) == order.as_ref()
+                    && it.state == State::Paid
+                    && it.trip == self.operator.trip.as_str()
+            };
+            let is_done = self.wait_for(|orders| orders.iter().any(is_moved)).await?;
+            (!is_done).then_some("`orders` does not list the order as paid on $SECOND_TRIP")
+        } else if let Some(id) = order {
             if !self.script.is_required() {
                 self.traffic.expect_refund(id, before);
             }
@@ -211,16 +227,17 @@ impl<'a> Player<'a> {
         let Rig { config, program, journal, .. } = self.rig;
         let (key, line) = config.command_for(action, self.script.kind)?;
         let mut env = vec![
-            ("TRIP", self.trips[0].as_str()),
+            ("TRIP", request.trip.as_str()),
             ("REQUEST", &request.id),
             ("BUYER", &request.buyer),
             ("SEAT", &request.seat),
         ];
         env.extend(self.trips.get(1).map(|trip| ("SECOND_TRIP", trip.as_str())));
         env.extend(request.order.as_deref().map(|order| ("ORDER", order)));
-        let (source, kind) = match request.order {
-            Some(_) => ("refund", call::Kind::Cancel),
-            None => ("buy", call::Kind::Hold),
+        let (source, kind) = match action {
+            Action::Exchange => ("exchange", call::Kind::Other),
+            _ if action.is_refund() => ("refund", call::Kind::Cancel),
+            _ => ("buy", call::Kind::Hold),
         };
         let invoked_ms = journal.now_ms();
         let subject = request.order.as_ref().unwrap_or(&request.id);

@@ -14,11 +14,10 @@ pub(super) fn scripts(config: &Config, seed: u64) -> Vec<Script> {
     let mut rng = SeededRng::new(seed);
     let script = |number| {
         let mut mixer = Mixer::new(config, rng.fork("trip"));
-        let is_journey = mixer.rng.per_mille(250) && allows(config, "journey");
         Script {
             phase: "random",
             means: "a random mix of the phases",
-            kind: if is_journey { Kind::Journey } else { Kind::Optional },
+            kind: mixer.kind,
             label: format!("seed-{seed}-{number}"),
             seed: Some(seed),
             steps: mixer.steps(),
@@ -33,6 +32,7 @@ fn allows(config: &Config, name: &str) -> bool {
 
 struct Mixer {
     rng: SeededRng,
+    kind: Kind,
     phases: Vec<&'static Phase>,
     /// What may replace a plain purchase or refund.
     actions: Vec<Action>,
@@ -42,11 +42,19 @@ impl Mixer {
     fn new(config: &Config, mut rng: SeededRng) -> Self {
         // Both can cause a surplus order. A trip has only one, so that its finding names the cause.
         let excluded = if rng.per_mille(500) { Action::Decline } else { Action::BuyRepeatedly };
+        let kind = if rng.per_mille(250) && allows(config, "journey") {
+            Kind::Journey
+        } else if allows(config, "exchange") && rng.per_mille(250) {
+            Kind::Exchange
+        } else {
+            Kind::Optional
+        };
         // On a shared trip, any change can affect an earlier booking.
         let follows_feed = allows(config, "swap-after-sale");
         let is_usable = |phase: &&Phase| {
             let mut changes = phase.steps.iter().filter_map(|step| step.change());
             phase.kind != Kind::Journey
+                && (phase.kind == Kind::Exchange) == (kind == Kind::Exchange)
                 && !phase.restores()
                 && config.skips(phase).is_none()
                 && !phase.has_action(|action| action == excluded)
@@ -55,11 +63,11 @@ impl Mixer {
         let phases = Vec::from_iter(PHASES.iter().filter(is_usable));
         let mut actions = Vec::new();
         for action in phases.iter().flat_map(|phase| phase.steps).filter_map(|step| step.action) {
-            if action != Action::Decline && !actions.contains(&action) {
+            if !matches!(action, Action::Decline | Action::Exchange) && !actions.contains(&action) {
                 actions.push(action);
             }
         }
-        Self { rng, phases, actions }
+        Self { rng, kind, phases, actions }
     }
 
     fn steps(&mut self) -> Vec<Step> {
@@ -70,7 +78,7 @@ impl Mixer {
                 left == 0 || !changes.any(|change| change.ends_sale())
             };
             let fitting = Vec::from_iter(self.phases.iter().copied().filter(fits));
-            let phase = self.rng.pick(&fitting).expect("the phase `buy` always fits");
+            let phase = self.rng.pick(&fitting).expect("`buy` or `exchange` always fits");
             steps.extend(phase.steps.iter().map(|step| self.vary(*step)));
         }
         steps
@@ -112,7 +120,7 @@ mod tests {
 
     #[test]
     fn seeds_reach_every_fault() {
-        let mixed = steps("refund = 'd'\nbuy_declined = 'e'", 0..500);
+        let mixed = steps("refund = 'd'\nbuy_declined = 'e'\nexchange = 'f'", 0..500);
         for step in PHASES.iter().filter(|phase| !phase.restores()).flat_map(|phase| phase.steps) {
             assert!(mixed.iter().any(|it| (it.gate, it.strike) == (step.gate, step.strike)));
         }
@@ -122,7 +130,7 @@ mod tests {
     fn seeds_leave_out_what_the_file_excludes() {
         let skip = "skip = ['swap-after-sale', 'kill-after-hold', 'kill-after-confirm']";
         for step in steps(skip, 0..200) {
-            assert!(!step.action.is_some_and(|it| it.is_refund() || it == Action::Decline));
+            assert!(!step.action.is_some_and(|it| !it.is_purchase() || it == Action::Decline));
             assert!(!step.change().is_some_and(|change| change.affects_bookings()));
             assert_ne!(step.strike, Some(Strike::KillService));
         }

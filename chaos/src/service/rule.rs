@@ -20,6 +20,8 @@ pub enum Rule {
     DuplicateOrder,
     /// A journey is paid on only one of its trips.
     PartialJourney,
+    /// After an exchange, an order is paid on both trips or on neither.
+    BrokenExchange,
     /// An order is paid, but the buyer was not charged.
     TicketWithoutCharge,
     /// The buyer was charged more than once for one order.
@@ -31,7 +33,7 @@ pub enum Rule {
 }
 
 impl Rule {
-    pub(super) const ALL: [Self; 12] = [
+    pub(super) const ALL: [Self; 13] = [
         Self::PaidWithoutSeat,
         Self::SeatWithoutOrder,
         Self::RetryUnderNewId,
@@ -40,6 +42,7 @@ impl Rule {
         Self::WrongRefund,
         Self::DuplicateOrder,
         Self::PartialJourney,
+        Self::BrokenExchange,
         Self::TicketWithoutCharge,
         Self::ChargedTwice,
         Self::ChargeNotRefunded,
@@ -58,6 +61,7 @@ impl Rule {
             Self::WrongRefund => "wrong_refund",
             Self::DuplicateOrder => "duplicate_order",
             Self::PartialJourney => "partial_journey",
+            Self::BrokenExchange => "broken_exchange",
             Self::TicketWithoutCharge => "ticket_without_charge",
             Self::ChargedTwice => "charged_twice",
             Self::ChargeNotRefunded => "charge_not_refunded",
@@ -76,6 +80,7 @@ impl Rule {
             Self::WrongRefund => ("a refund ends its own order and no other", "orders"),
             Self::DuplicateOrder => ("a repeated request makes one order", "trips"),
             Self::PartialJourney => ("a journey is paid on both trips or on none", "journeys"),
+            Self::BrokenExchange => ("an exchange leaves its order paid on one trip", "exchanges"),
             Self::TicketWithoutCharge => ("every paid order was charged", "orders"),
             Self::ChargedTwice => ("an order is charged once", "orders"),
             Self::ChargeNotRefunded => ("a charge without a ticket is refunded", "orders"),

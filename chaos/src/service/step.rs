@@ -39,6 +39,8 @@ pub(super) enum Action {
     /// Refunds the paid order with this index, in the order of purchase.
     Refund(usize),
     RefundRepeatedly,
+    /// Moves the newest paid order of the first trip to the second one.
+    Exchange,
 }
 
 /// An API fault on one trip.
@@ -51,7 +53,7 @@ pub(super) enum Gate {
     Overload,
 }
 
-/// A command of a purchase or a refund.
+/// A command of a purchase, a refund or an exchange.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Call {
     Hold,
@@ -59,6 +61,8 @@ pub(super) enum Call {
     Confirm,
     Release,
     Cancel,
+    /// What a node does on one trip to confirm a bundle. The service does not send it itself.
+    BundleStep,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -176,6 +180,11 @@ impl Action {
         matches!(self, Self::Refund(_) | Self::RefundRepeatedly)
     }
 
+    /// Whether it makes an order. The others change one.
+    pub(super) fn is_purchase(self) -> bool {
+        !self.is_refund() && self != Self::Exchange
+    }
+
     fn text(self) -> &'static str {
         match self {
             Self::Buy => "a purchase",
@@ -185,6 +194,7 @@ impl Action {
             Self::Decline => "a purchase with a declined card",
             Self::Refund(_) => "a refund",
             Self::RefundRepeatedly => "a repeated refund request",
+            Self::Exchange => "an exchange",
         }
     }
 }
@@ -202,6 +212,7 @@ impl Gate {
 }
 
 impl Call {
+    /// Those that a service sends, and whose outcomes the coverage lists.
     pub(super) const ALL: [Self; 5] =
         [Self::Hold, Self::Payment, Self::Confirm, Self::Release, Self::Cancel];
 
@@ -217,18 +228,20 @@ impl Call {
             Self::Confirm => &["confirm"],
             Self::Release => &["release"],
             Self::Cancel => &["cancel"],
+            Self::BundleStep => &["bundle_step"],
         }
     }
 
-    /// The change that shows that it was executed.
-    pub(super) fn change(self) -> ChangeKind {
-        match self {
+    /// The change that shows that it was executed. Some steps of a bundle make none.
+    pub(super) fn change(self) -> Option<ChangeKind> {
+        Some(match self {
             Self::Hold => ChangeKind::Held,
             Self::Payment => ChangeKind::PaymentBegun,
             Self::Confirm => ChangeKind::Confirmed,
             Self::Release => ChangeKind::Released,
             Self::Cancel => ChangeKind::Cancelled,
-        }
+            Self::BundleStep => return None,
+        })
     }
 }
 

@@ -1,6 +1,6 @@
 //! The requests of a script, and what they allow the service to do.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::orders::{Order, State};
 use super::step::Action;
@@ -14,7 +14,9 @@ pub(super) struct Request {
     pub(super) id: String,
     pub(super) buyer: String,
     pub(super) seat: String,
-    /// For a refund.
+    /// For a purchase, its first trip. Otherwise the trip on which the order is paid.
+    pub(super) trip: String,
+    /// For a refund or an exchange.
     pub(super) order: Option<String>,
 }
 
@@ -30,10 +32,16 @@ pub(super) struct Traffic {
     /// Whether a request was repeated that must make only one order.
     pub(super) has_repeat: bool,
     pub(super) has_decline: bool,
+    /// Whether each purchase is for two trips.
+    pub(super) is_journey: bool,
     /// Whether the operator has ended a booking. A service may then keep the rest of a journey.
     pub(super) has_lost_booking: bool,
     /// The states that refunds without a fault must leave, by order id.
     pub(super) expected: BTreeMap<String, State>,
+    /// The orders for which an exchange was requested, and no refund since.
+    pub(super) exchanged: BTreeSet<String>,
+    /// The number of requests for an exchange.
+    exchanges: usize,
     /// The orders so far, oldest first. The request is absent if several ran at once.
     orders: Vec<(String, Option<Request>)>,
 }
@@ -60,7 +68,8 @@ impl Traffic {
                 _ => format!("buyer-{trip}-{number}"),
             };
             let seat = seats[n % seats.len()].clone();
-            Request { id: format!("request-{trip}-{number}"), buyer, seat, order: None }
+            let id = format!("request-{trip}-{number}");
+            Request { id, buyer, seat, trip: trip.to_owned(), order: None }
         };
         let waves = match action {
             Action::BuyTogether => vec![(0..RIVALS).map(request).collect()],
@@ -80,15 +89,31 @@ impl Traffic {
     }
 
     /// The requests of a refund, unless no paid order has a known buyer.
-    pub(super) fn refund(&self, action: Action, listed: &[Order]) -> Option<Waves> {
-        let is_paid = |id: &str| listed.iter().any(|it| it.id == id && it.state == State::Paid);
-        let paid = self.orders.iter().filter(|(id, _)| is_paid(id));
-        let paid = Vec::from_iter(paid.filter_map(|(id, request)| Some((id, request.as_ref()?))));
+    pub(super) fn refund(&mut self, action: Action, listed: &[Order]) -> Option<Waves> {
+        let paid = self.paid(listed);
         let index = if let Action::Refund(index) = action { index } else { 0 };
-        let (id, purchase) = paid[index.checked_rem(paid.len())?];
-        let request = Request { order: Some(id.clone()), ..purchase.clone() };
+        let request = paid[index.checked_rem(paid.len())?].clone();
+        self.exchanged.remove(request.order.as_ref()?);
         let is_repeat = action == Action::RefundRepeatedly;
         Some(if is_repeat { repeated(request) } else { vec![vec![request]] })
+    }
+
+    /// The request to exchange the newest order that is paid on `trip`, if there is one.
+    pub(super) fn exchange(&mut self, trip: &str, seat: &str, listed: &[Order]) -> Option<Waves> {
+        let purchase = self.paid(listed).into_iter().rfind(|request| request.trip == trip)?;
+        self.exchanged.insert(purchase.order.clone()?);
+        self.exchanges += 1;
+        let id = format!("exchange-{trip}-{}", self.exchanges);
+        Some(vec![vec![Request { id, seat: seat.to_owned(), ..purchase }]])
+    }
+
+    /// A request about each paid order that has a known buyer, oldest first.
+    fn paid(&self, listed: &[Order]) -> Vec<Request> {
+        let about = |(id, purchase): &(String, Option<Request>)| {
+            let paid = listed.iter().find(|it| it.id == *id && it.state == State::Paid)?;
+            Some(Request { trip: paid.trip.clone(), order: Some(id.clone()), ..purchase.clone()? })
+        };
+        self.orders.iter().filter_map(about).collect()
     }
 
     /// Requires that the refund of one order leaves the others paid.

@@ -149,6 +149,7 @@ fn a_phase_that_cannot_run_is_refused_with_the_reason() {
         ("shared-trip", "no `refund` command"),
         ("decline", "no `buy_declined` command"),
         ("journey", "no `buy_journey` command"),
+        ("exchange", "no `exchange` command"),
     ] {
         let error = select(name).unwrap_err().to_string();
         assert!(error.contains(cause), "{name}: {error}");
