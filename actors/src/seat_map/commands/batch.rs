@@ -6,7 +6,7 @@ use proto::ids::{CommandId, HoldId, LogPosition};
 use super::displaced::upkeep;
 use super::sale::segments;
 use super::selection;
-use super::trade::{self, Refused};
+use super::trade::{self, Refused, Start, Trade};
 use crate::seat_map::model::limits::MAX_SEARCH_WORK;
 use crate::seat_map::model::{
     BatchFault, Cause, Check, CommandRef, Lateness, OpRef, Outcome, Refusal, Reply, gate, hold_of,
@@ -29,7 +29,7 @@ pub(super) fn apply(
     if let Some(place) = commands.iter().position(|part| map.variant_id(part) == Some(id)) {
         return Err(Refusal::BatchInvalid(BatchFault::DuplicateId { place: place as u16 }));
     }
-    let begins_with_trade = trade::find(map, ctx.at, commands).is_some();
+    let begins_with_trade = matches!(trade::find(map, ctx.at, commands), Start::Trade(_));
     if !begins_with_trade && let Check::Refuse(refusal) = map.check_ref(ctx.at, &commands[0]) {
         return Err(Refusal::InBatch { place: 0, refusal: Box::new(refusal) });
     }
@@ -61,6 +61,8 @@ struct Run {
     /// The place and the original position of each retry.
     replayed: Vec<(usize, LogPosition)>,
     rule_work: u32,
+    /// No command before this place begins a trade.
+    plain_until: usize,
 }
 
 impl Run {
@@ -77,7 +79,7 @@ impl Run {
             || matches!(command.body.op, OpRef::Swap(_) | OpRef::Confirm(_));
         let is_too_early = takes_places && upkeep::has_place_to_give(map, ctx.at);
         let first = self.replies.len();
-        if let Some(trade) = trade::find(map, ctx.at, commands) {
+        if let Some(trade) = self.trade(map, ctx, commands) {
             self.replies.extend(trade::apply(map, ctx, &trade, commands)?);
         } else {
             let outcome = map.run(ctx.at, ctx.pos, command);
@@ -100,6 +102,22 @@ impl Run {
             }
         }
         Ok(())
+    }
+
+    fn trade<'a>(
+        &mut self,
+        map: &SeatMap,
+        ctx: ApplyContext,
+        commands: &[CommandRef<'a>],
+    ) -> Option<Trade<'a>> {
+        let place = self.replies.len();
+        if place >= self.plain_until {
+            match trade::find(map, ctx.at, commands) {
+                Start::Trade(trade) => return Some(trade),
+                Start::Plain(count) => self.plain_until = place + count,
+            }
+        }
+        None
     }
 }
 

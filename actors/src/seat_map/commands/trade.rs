@@ -10,6 +10,8 @@
 //! A row is full. Ann has 1A and Bob has 1B. A batch swaps Ann from 1A to 1B, and then Bob from 1B
 //! to 1A. The feed has both `SwappedOut`, and then both `SwappedIn`.
 
+use std::collections::BTreeSet;
+
 use proto::ids::Timestamp;
 
 use super::fares::channel::Access;
@@ -32,33 +34,40 @@ fn swap_of<'a>(body: &'a BodyRef<'_>) -> &'a Swap {
     swap
 }
 
-/// The trade that the commands begin with, if any.
-pub(super) fn find<'a>(
-    map: &SeatMap,
-    at: Timestamp,
-    commands: &[CommandRef<'a>],
-) -> Option<Trade<'a>> {
+/// What the remaining commands of a batch begin with.
+pub(super) enum Start<'a> {
+    Trade(Trade<'a>),
+    /// This many commands, at least one, of which none begins a trade. They need not be examined
+    /// again, so the work of a batch stays linear in its seats.
+    Plain(usize),
+}
+
+pub(super) fn find<'a>(map: &SeatMap, at: Timestamp, commands: &[CommandRef<'a>]) -> Start<'a> {
     if !map.has(gate::NET_SWAPS) {
-        return None;
+        return Start::Plain(commands.len());
     }
     let mut bodies = Vec::<BodyRef<'a>>::new();
+    let mut repeated = None;
     for command in commands {
         let OpRef::Swap(swap) = &command.body.op else { break };
         // A second swap of a hold builds on the first, and a retry changes nothing.
-        let follows_own = bodies.iter().any(|earlier| swap_of(earlier).hold == swap.hold);
-        if follows_own || map.known(at, command).is_some() {
+        repeated = bodies.iter().position(|earlier| swap_of(earlier).hold == swap.hold);
+        if repeated.is_some() || map.known(at, command).is_some() {
             break;
         }
         let Ok(body) = map.to_canonical(&command.body, &mut None).cloned() else { break };
         bodies.push(body);
     }
-    let takes_from_later = |(place, body): (usize, &BodyRef<'_>)| {
-        let mut later = bodies[place + 1..].iter().map(|later| swap_of(later).give.numbers());
-        let take = swap_of(body).take.numbers();
-        later.any(|give| give.iter().any(|seat| take.binary_search(seat).is_ok()))
-    };
-    let is_trade = bodies.iter().enumerate().any(takes_from_later);
-    is_trade.then_some(Trade(bodies))
+    let mut given_later = BTreeSet::new();
+    for body in bodies.iter().rev() {
+        let swap = swap_of(body);
+        if swap.take.numbers().iter().any(|seat| given_later.contains(seat)) {
+            return Start::Trade(Trade(bodies));
+        }
+        given_later.extend(swap.give.numbers().iter().copied());
+    }
+    // Once a hold's first swap has run, its second can be part of a trade with those between.
+    Start::Plain(repeated.map_or(bodies.len().max(1), |first| first + 1))
 }
 
 /// Applies all swaps or none, and records their outcomes. `commands` begins with the trade.

@@ -12,7 +12,6 @@
 
 use std::borrow::Cow;
 
-use super::ledger::Ledger;
 use crate::seat_map::model::{ChangeKind, Exchange, HoldOptions, TripChange};
 
 /// The changes of one command, with each exchange as a hold that is confirmed at once.
@@ -42,15 +41,4 @@ pub(super) fn as_sales(command: &[TripChange]) -> Cow<'_, [TripChange]> {
 /// Whether these are the options of a booking that an exchange has made.
 pub(super) fn is_new_booking(options: &HoldOptions) -> bool {
     options.exchange.as_deref().is_some_and(Exchange::is_new_booking)
-}
-
-impl Ledger<'_> {
-    /// A booking that keeps some places returns with the link to the one that has replaced the rest.
-    pub(super) fn follow_links(&mut self, command: &[TripChange]) {
-        for one in command.iter().filter(|one| one.options.exchange.is_some()) {
-            if let Some(entry) = one.change.hold.and_then(|id| self.entries.get_mut(&id)) {
-                entry.claim.options.exchange.clone_from(&one.options.exchange);
-            }
-        }
-    }
 }

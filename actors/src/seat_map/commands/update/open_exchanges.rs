@@ -19,8 +19,7 @@ pub(super) struct OpenExchanges {
 }
 
 pub(super) fn plan(map: &SeatMap, new: &Redefinition, makes_block: bool) -> OpenExchanges {
-    let mut slots = map.live_slots();
-    slots.retain(|&slot| map.registry.record(slot).form() == PartForm::Sharing);
+    let slots = sharing_slots(map);
     if slots.is_empty() {
         return OpenExchanges::default();
     }
@@ -40,6 +39,24 @@ fn keeps_layout_and_stops(map: &SeatMap, new: &Redefinition) -> bool {
     let service = |stop: &Stop| (stop.boarding, stop.alighting);
     let keeps_service = map.open.stops.iter().map(service).eq(new.open.stops.iter().map(service));
     keeps_layout && keeps_indexes && keeps_service
+}
+
+/// The records that stay, given the placements of an update. Either all do or none.
+pub(super) fn remaining(map: &SeatMap, placements: &[Placed]) -> Vec<u32> {
+    let has_ended = placements.iter().any(|(slot, _)| map.registry.record(*slot).is_detached());
+    if has_ended { Vec::new() } else { sharing_slots(map) }
+}
+
+fn sharing_slots(map: &SeatMap) -> Vec<u32> {
+    let mut sharing = Vec::new();
+    for (slot, record) in map.registry.records() {
+        if record.form() == PartForm::Sharing {
+            sharing.push((record.fence, record.id, slot));
+        }
+    }
+    // Slots differ between replicas, so they cannot give the order.
+    sharing.sort_unstable();
+    sharing.into_iter().map(|(.., slot)| slot).collect()
 }
 
 /// Makes those that remain refer to the new definition, in which their numbers are the same.

@@ -33,7 +33,7 @@ use crate::seat_map::commands::reseat::with_rides::{self, Arrangement, Target};
 use crate::seat_map::commands::{reseat, waitlist};
 use crate::seat_map::model::stored_wording::ARCHIVED;
 use crate::seat_map::model::{
-    Cause, Channel, FareClass, HoldState, Open, Record, Refusal, Replaced, Route, Stop,
+    Cause, Channel, FareClass, HoldState, Open, PartForm, Record, Refusal, Replaced, Route, Stop,
     TripDetails, TripPolicy, Update, gate,
 };
 use crate::seat_map::state::SeatMap;
@@ -258,7 +258,10 @@ impl UpdatePlan {
 
     /// The holds and bookings that remain, and depart or arrive at another time.
     pub(super) fn retimings(&self, map: &SeatMap) -> impl Iterator<Item = Retiming> {
-        let kept = if self.keeps_all { map.live_slots() } else { Vec::new() };
+        let kept = match self.keeps_all {
+            true => map.live_slots(),
+            false => open_exchanges::remaining(map, &self.placements),
+        };
         let kept = kept.into_iter().map(|slot| (slot, map.legs_of(map.registry.record(slot))));
         let placed =
             self.placements.iter().filter_map(|(slot, to)| Some((*slot, to.as_ref().ok()?.legs)));
@@ -279,8 +282,13 @@ impl UpdatePlan {
                 let legs = ride.legs()?;
                 return self.retiming(map, record, legs, legs);
             }
-            // A block has no passenger to tell, and that of an exchange has the old booking.
-            if record.state.is_block() || record.is_detached() {
+            // Only a part that shares places has a ride, which its first record lists whole.
+            if record.is_detached() {
+                let has_ride = record.is_placeholder() && record.form() == PartForm::Sharing;
+                return has_ride.then(|| self.retiming(map, record, new_legs, new_legs))?;
+            }
+            // A block has no passenger to tell.
+            if record.state.is_block() {
                 return None;
             }
             // The plan lists it as a move, and its new arrival is at another stop.
