@@ -40,20 +40,7 @@ export async function openExchange(subject, done) {
     );
     if (own !== loads) return;
     places = loaded;
-    const zone = h("div", {}, zoneField(loaded, booking));
-    /** @param {Promise<unknown>} change */
-    const showRide = (change) =>
-      change.then(
-        () => {
-          fill(problem);
-          fill(zone, zoneField(loaded, booking));
-        },
-        (error) => fill(problem, describeError(error)),
-      );
-    const hasWholeSeats = booking.seat_changes.length === 0 && !booking.disruption?.tickets.length;
-    const mayKeep = ride.show_id === booking.show_id && booking.seats.length > 0 && hasWholeSeats;
-    const keep = mayKeep && checkbox("Keep the present seats", { name: "keep" });
-    fill(area, stopFields(loaded, showRide), types, keep, zone, loaded.element);
+    fill(area, ...placeFields(loaded, booking, types, problem));
   }
 
   const types = h("div", "stack");
@@ -153,6 +140,30 @@ async function rideFields({ agent, booking, options: { on_board } }, onChoose, p
     labelled("On or after (optional)", day),
     labelled(booking.event_id ? "New show" : "New departure", list),
   );
+}
+
+/**
+ * @param {PlaceChoice} places
+ * @param {Booking} booking
+ * @param {HTMLElement} types The lists of passenger types.
+ * @param {HTMLElement} problem
+ */
+function placeFields(places, booking, types, problem) {
+  const zone = h("div", {}, zoneField(places, booking));
+  /** @param {Promise<unknown>} change */
+  const showRide = (change) =>
+    change.then(
+      () => {
+        fill(problem);
+        fill(zone, zoneField(places, booking));
+      },
+      (error) => fill(problem, describeError(error)),
+    );
+  const isOwnShow = places.selection.availability.show.id === booking.show_id;
+  const hasWholeSeats = booking.seat_changes.length === 0 && !booking.disruption?.tickets.length;
+  const mayKeep = isOwnShow && booking.seats.length > 0 && hasWholeSeats;
+  const keep = mayKeep && checkbox("Keep the present seats", { name: "keep" });
+  return [stopFields(places, showRide), types, keep, zone, places.element];
 }
 
 /** @param {PlaceChoice} places @param {Booking} booking */
