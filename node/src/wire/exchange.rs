@@ -9,6 +9,7 @@ use actors::seat_map::{
 };
 use prost::Message as _;
 use proto::limits::{MAX_BUNDLE_TRIPS, MAX_REPLACED_BOOKINGS};
+use proto::pb::bundle_part::Hold as Wire;
 use proto::pb::{self, Problem};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
@@ -51,6 +52,7 @@ pub fn new_exchange(
 ) -> Result<NewBundle, Problem> {
     trips(&request)?;
     let pb::HoldExchangeRequest { bundle_id, parts, replaces, take_blocked, confirm: _ } = request;
+    let ttl_ms = parts.iter().filter_map(|part| part.hold.as_ref()).map(ttl_of).max().unwrap_or(0);
     let mut new = bundle::new_bundle(pb::HoldBundleRequest { bundle_id, parts }, resent)?;
     let mut shared = Exchange::default();
     shared.new_trips = new.parts.iter().map(|part| part.trip.to_string()).collect();
@@ -73,7 +75,7 @@ pub fn new_exchange(
 
     let without_new_places =
         ends.keys().filter(|&trip| !shared.new_trips.contains(&trip.to_string()));
-    new.parts.extend(without_new_places.cloned().map(ending_part));
+    new.parts.extend(without_new_places.map(|trip| ending_part(trip.clone(), ttl_ms)));
     for part in &mut new.parts {
         let mut exchange = shared.clone();
         exchange.ends = ends.remove(&part.trip).unwrap_or_default();
@@ -94,7 +96,7 @@ fn replacement(old: pb::ReplacedBooking) -> Result<(TripId, Replacement), Proble
     }
     // The names have the limits of those in a hold.
     let names = Seats::Names(seats.iter().map(|name| name.as_str().into()).collect());
-    let command = Command { id: hold.into(), body: hold_of(names) };
+    let command = Command { id: hold.into(), body: hold_of(names, 0) };
     command.check_readable().map_err(|refusal| refusal_problem(&refusal, None, true))?;
     let mut end = Replacement::default();
     end.hold = hold.as_bytes().to_vec();
@@ -105,12 +107,21 @@ fn replacement(old: pb::ReplacedBooking) -> Result<(TripId, Replacement), Proble
     Ok((trip, end))
 }
 
-fn hold_of(seats: Seats) -> CommandBody {
-    CommandBody::Hold(Hold { buyer: BuyerId::default(), seats, legs: Span::Whole, ttl_ms: 0 })
+fn ttl_of(hold: &Wire) -> u64 {
+    match hold {
+        Wire::Seats(r) => r.ttl_ms,
+        Wire::Best(r) => r.ttl_ms,
+        Wire::Quantity(r) => r.ttl_ms,
+    }
 }
 
-fn ending_part(trip: TripId) -> NewPart {
-    let hold = hold_of(Seats::Numbers(Default::default()));
+fn hold_of(seats: Seats, ttl_ms: u64) -> CommandBody {
+    CommandBody::Hold(Hold { buyer: BuyerId::default(), seats, legs: Span::Whole, ttl_ms })
+}
+
+/// It must last as long as the new places, because an expired part is retained only for a time.
+fn ending_part(trip: TripId, ttl_ms: u64) -> NewPart {
+    let hold = hold_of(Seats::Numbers(Default::default()), ttl_ms);
     NewPart { trip, hold, options: HoldOptions::default(), conditions: Default::default() }
 }
 

@@ -1,4 +1,7 @@
 //! Extends every part or begins its payment: a dry run on all, the intent on all, then the command.
+//!
+//! A part of an exchange that only ends bookings gets the command too, so that it lasts as long as
+//! the others. Its answer does not count, because a confirm revives it if it has expired lately.
 
 use actors::seat_map::{BundleIntent, Command};
 use proto::pb::{Code, Problem};
@@ -33,7 +36,12 @@ fn announce(m: &mut Machine) -> Step {
 
 fn execute(m: &mut Machine) -> Step {
     m.view.check_reachable().map_err(unknown)?;
-    call(run_if(m, |part| !part.is_pinned()), executed)
+    let (command, resent) = request(m);
+    let mut calls = run_if(m, |part| !part.is_pinned());
+    for trip in m.view.ending_trips() {
+        calls.push((trip, Call::Run { command: command.clone(), resent }));
+    }
+    call(calls, executed)
 }
 
 fn executed(m: &mut Machine) -> Step {
@@ -43,7 +51,7 @@ fn executed(m: &mut Machine) -> Step {
         is_gone(why)
             || matches!(why.code(), HoldReleased | HoldExpired | HoldConfirmed | HoldCancelled)
     };
-    m.cause = m.error(|why| is_refusal(why) && !has_ended(why));
+    m.cause = m.error(|why| is_refusal(why) && !has_ended(why) && !m.view.is_ending(&why.trip_id));
     // A part keeps the intent if it has only repeated an earlier answer.
     call(m.view.unread(&Call::Read), |m| {
         call(m.view.end(&intent(m)), |m| m.cause.take().map_or_else(|| finish(m), Err))

@@ -142,7 +142,7 @@ fn read_entry(m: &mut Machine) -> Step {
 /// Enters the first state of the goal.
 pub(super) fn start(m: &mut Machine) -> Step {
     let is_linked = |part: &Part| part.has_places() && part.mark.links.is_some();
-    // A confirm revives such a part if it has expired, so it needs no extension.
+    // These succeed whatever has become of the old trips.
     m.view.skips_ending = matches!(m.goal, Goal::Change { .. } | Goal::Get);
     match m.goal {
         Goal::Hold(_) => hold::start(m),

@@ -102,6 +102,13 @@ impl View {
         self.trips().into_iter().filter(|trip| !self.is_ending(trip.as_str())).collect()
     }
 
+    /// The trips on which an exchange only ends bookings.
+    pub(super) fn ending_trips(&self) -> Vec<TripId> {
+        let links = self.known_links();
+        let trips = links.trips().filter(|trip| links.is_ending(trip));
+        trips.filter_map(|trip| TripId::new(trip).ok()).collect()
+    }
+
     /// Whether the part on the trip belongs to an exchange, and only ends bookings.
     pub(super) fn is_ending(&self, trip: &str) -> bool {
         self.links.as_ref().is_some_and(|links| links.is_ending(trip))
@@ -140,7 +147,10 @@ impl View {
     /// Fails with the first matching error that a trip has last answered.
     pub(super) fn fail_if(&self, is_wanted: impl Fn(&Problem) -> bool) -> Result<(), Problem> {
         let mut errors = self.parts.values().filter_map(|part| part.as_ref().err());
-        errors.find(|why| is_wanted(why)).cloned().map_or(Ok(()), Err)
+        errors
+            .find(|why| is_wanted(why) && !self.is_skipped(&why.trip_id))
+            .cloned()
+            .map_or(Ok(()), Err)
     }
 
     pub(super) fn check_reachable(&self) -> Result<(), Problem> {

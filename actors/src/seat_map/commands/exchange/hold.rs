@@ -197,13 +197,14 @@ fn hold_ending(
     request: &GrantRequest<'_>,
     mut exchange: Exchange,
 ) -> Outcome {
-    grant::check_ttl(map, request.ttl_ms)?;
     grant::check_records(map)?;
     exchange.set_form(PartForm::Ending);
     let options = &placeholder(request.options, exchange);
     // A record must name places and legs. These exist in every definition of the trip.
     let places = Places::Quantity { zone: ZoneNo::new(0), count: 1 };
-    let request = GrantRequest { options, legs: one_leg(0), ..*request };
+    // The TTL is that of the new places, whose trip can have other limits.
+    let ttl_ms = request.ttl_ms.max(map.terms.ttl_min_ms).min(map.terms.ttl_max_ms);
+    let request = GrantRequest { options, legs: one_leg(0), ttl_ms, ..*request };
     grant::hold(map, ctx, id, &request, CheckedPlaces { places, class: None })
 }
 

@@ -32,7 +32,7 @@ fn is_curtailed(part: &Record) -> bool {
     part.sold_ride().is_some_and(|ride| ride.is_displaced || ride.is_shortened())
 }
 
-/// Makes an expired part without new places live again. Extensions and payments leave it out, so it
+/// Makes an expired part without new places live again. Its trip can have refused an extension, so it
 /// can expire before the other parts.
 pub(crate) fn revive_ending(map: &mut SeatMap, mut part: Record, until: Timestamp) {
     part.state = HoldState::Held;

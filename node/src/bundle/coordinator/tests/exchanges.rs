@@ -178,12 +178,29 @@ fn of_two_exchanges_of_one_booking_exactly_one_is_booked() {
 }
 
 #[test]
-fn a_payment_outlasts_the_part_that_only_ends_a_booking() {
+fn an_extended_exchange_keeps_its_old_side() {
+    let new_trip = DATES[1];
+    let mut world = booked();
+    holding(id(), &[new_trip]).finish(&mut world).unwrap();
+    for goal in [extend(), pay()] {
+        world.wait(9 * MINUTE_MS);
+        world.run(new_trip, goal).unwrap();
+    }
+    world.wait(9 * MINUTE_MS);
+    assert_eq!(world.state(OLD_TRIP), Some(map::HoldState::Paying));
+    world.run(new_trip, Goal::Confirm(None)).unwrap();
+    assert_eq!(state(&world, OLD_TRIP, old_id()), Some(Cancelled));
+}
+
+#[test]
+fn a_payment_needs_nothing_from_the_old_trip() {
     let new_trip = DATES[1];
     let mut world = booked();
     holding(id(), &[new_trip]).finish(&mut world).unwrap();
     world.wait(9 * MINUTE_MS);
+    world.failing.insert(OLD_TRIP, Code::Unavailable);
     assert_eq!(world.run(new_trip, pay()).unwrap().state(), HoldState::Paying);
+    world.failing.clear();
     world.wait(5 * MINUTE_MS);
     assert_eq!(world.state(OLD_TRIP), Some(map::HoldState::Expired));
     assert_eq!(world.run(new_trip, Goal::Get).unwrap().state(), HoldState::Paying);
