@@ -68,7 +68,7 @@ test("a schedule is published, and one of its trips is delayed, swapped and canc
   await staff.audit("fleet-trip");
   await staff.press("Cancel trip");
   await staff.submit("Yes, cancel trip", { Reason: "Snow" });
-  await staff.assertSees("Snow · Passengers are notified and refunded.");
+  await staff.assertSees("Snow · Passengers are notified, and refunded unless rebooked.");
 });
 
 test("a GTFS feed is previewed and applied, and an event gets a show", async (t) => {

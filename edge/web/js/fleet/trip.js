@@ -118,7 +118,9 @@ function remark(trip) {
   if (state === "cancelled") {
     return joined(
       cancel_reason,
-      unrefunded || displaced ? "" : `${holderLabel(trip)}s are notified and refunded.`,
+      unrefunded || displaced
+        ? ""
+        : `${holderLabel(trip)}s are notified, and refunded unless rebooked.`,
     );
   }
   if (!schedule_id) return "";
