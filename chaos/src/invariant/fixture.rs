@@ -87,7 +87,7 @@ impl Fixture {
 }
 
 /// A hold of one general admission place.
-pub(super) fn hold(number: u128) -> Command {
+pub(crate) fn hold(number: u128) -> Command {
     let hold = HoldQuantity {
         buyer: BuyerId::default(),
         zone: ZoneRef::Name("standing".into()),
