@@ -216,8 +216,10 @@ impl World {
 
     fn judge_swap(&self, scene: &Scene, swap: &Swap, outcome: &Outcome) {
         let Record { hold, options: own, .. } = &scene.records[&swap.hold];
-        let given = numbers(&swap.give);
-        let taken = numbers(&swap.take);
+        // A seat in both lists stays, and the rules judge only the others.
+        let [give, take] = [&swap.give, &swap.take].map(numbers);
+        let given = &Vec::from_iter(give.iter().copied().filter(|seat| !take.contains(seat)))[..];
+        let taken = &Vec::from_iter(take.iter().copied().filter(|seat| !give.contains(seat)))[..];
         let kept = hold.places.seats().iter().copied().filter(|seat| !given.contains(seat));
         let kept = &kept.collect::<Vec<_>>();
         let mut options = HoldOptions::default();
@@ -225,7 +227,8 @@ impl World {
         let sale = Sale { kept, given, ..scene.sale(&options, hold.legs) };
         if !self.judge_rules(sale, taken, outcome) {
             self.note("rules: refuse a swap", true);
-            let again = |take| CommandBody::Swap(Swap { take, ..swap.clone() });
+            let net = Swap { give: Seats::Numbers(given.into()), ..swap.clone() };
+            let again = |take| CommandBody::Swap(Swap { take, ..net.clone() });
             return self.try_alternatives(sale, outcome, again);
         }
         let places = [taken, given].map(|seats| scene.zones_of(&Places::Seats(seats.into())));

@@ -379,7 +379,8 @@ impl World {
             // One that was displaced can get the places of the holds that do not return.
             let is_same = is.is_some_and(|is| {
                 let has_places = (0..map.trip().leg_count()).all(|leg| has_all_on(is, was, leg));
-                (is.legs, is.size) == (was.legs, was.size) && (has_places || was_unseated)
+                let has_ride = is.legs == was.legs || (was_unseated && is_past_ride(map, is, was));
+                has_ride && is.size == was.size && (has_places || was_unseated)
             });
             assert!(is_listed || is_same, "{was:?} is now {is:?}");
         }
@@ -389,6 +390,16 @@ impl World {
             assert!(again.is_empty(), "{:?}", again.items);
         }
     }
+}
+
+/// A ride that was over when it lost its last leg does not get legs again. It still names its stops.
+fn is_past_ride(map: &SeatMap, is: &bookings::Booking, was: &bookings::Booking) -> bool {
+    let Some((ride, legs)) = is.ride.as_ref().zip(was.legs) else { return false };
+    let stops = [legs.from(), legs.to()].map(|it| &*map.trip().stops[usize::from(it)].name);
+    // The route without its last stop could record only that the ride had begun.
+    let was_over = was.ride.is_none() && was.segments.is_empty();
+    let has_begun = legs.from() < map.departed_stops(map.clock());
+    was_over && has_begun && is.legs.is_none() && [ride.from_stop(), ride.to_stop()] == stops
 }
 
 /// Whether a booking has all the places on a leg that it has in another state.
