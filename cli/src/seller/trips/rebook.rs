@@ -95,7 +95,10 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
         context.print(&report)?;
     }
     result.map_err(explain)?;
-    if args.dry_run {
+    let looks_only_at_displaced = !args.all && args.only.is_empty();
+    if report.is_empty() && looks_only_at_displaced {
+        context.output.status("no booking is displaced; --all also moves those that have places");
+    } else if args.dry_run {
         context.output.status("nothing was changed; run it without --dry-run to move them");
     }
     report.exit().map_or(Ok(()), |exit| Err(Failure::silent(exit)))

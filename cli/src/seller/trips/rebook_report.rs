@@ -95,6 +95,10 @@ impl Report {
         self.moved.len()
     }
 
+    pub(super) fn is_empty(&self) -> bool {
+        self.moved.is_empty() && self.left.is_empty()
+    }
+
     pub(super) fn remaining(&self) -> u32 {
         self.remaining
     }
