@@ -419,3 +419,17 @@ fn has_all_on(booking: &bookings::Booking, other: &bookings::Booking, leg: u16) 
 fn blocks(map: &SeatMap) -> Vec<HoldView> {
     map.view().live().into_iter().filter(|it| it.state == HoldState::Blocked).collect()
 }
+
+#[test]
+fn an_update_of_a_trip_that_was_reopened_within_a_gap_is_not_followed() {
+    let story = Story {
+        backup_at: 2,
+        delete_at: 11,
+        restore_at: 21,
+        reopens: true,
+        prefers_later: false,
+        has_arrived: true,
+        crashes: vec![3, 3],
+    };
+    run_disruptions(&super::restore_events::block_after_reopening(), &story);
+}

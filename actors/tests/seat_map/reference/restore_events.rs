@@ -119,3 +119,28 @@ impl Event {
         as_seen(map, if fourth % 4 == 3 { forced(&change) } else { displacing(&change) })
     }
 }
+
+/// After a reopening, the versions continue those of the deleted trip with an update that blocks a
+/// seat which that trip did not have.
+pub(crate) fn block_after_reopening() -> Vec<Event> {
+    let events = [
+        (Kind::Sale, [0, 621, 492, 216]),
+        (Kind::Swap, [0, 0, 0, 0]),
+        (Kind::Vehicle, [1, 0, 0, 0]),
+        (Kind::Sale, [0, 0, 0, 152]),
+        (Kind::Cancel, [0, 0, 0, 0]),
+        (Kind::Sale, [0, 0, 0, 696]),
+        (Kind::Vehicle, [1, 0, 0, 0]),
+        (Kind::Sale, [16, 687, 54, 518]),
+        (Kind::Sale, [71, 61, 267, 271]),
+        (Kind::Vehicle, [333, 133, 20, 70]),
+        (Kind::Sale, [238, 719, 556, 331]),
+        (Kind::Block, [225, 575, 585, 233]),
+        (Kind::Sale, [606, 555, 611, 809]),
+        (Kind::CancelTrip, [538, 240, 20, 395]),
+        (Kind::Cancel, [304, 551, 828, 443]),
+        (Kind::Route, [107, 338, 147, 635]),
+        (Kind::Block, [467, 276, 512, 207]),
+    ];
+    events.map(|(kind, picks)| Event { kind, picks }).into()
+}

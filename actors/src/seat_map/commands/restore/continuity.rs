@@ -11,22 +11,30 @@
 //! The backup has version 3, and Ann on 1A. The feed has lost the deletion, and the first three
 //! changes of a reopened trip. Version 4 deletes that trip too, and does not mention Ann.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use super::changes::removes_trip;
 use super::ledger::Ledger;
 use super::report::NamedPlaces;
-use crate::seat_map::model::{ChangeKind, Places, TripChange};
+use crate::seat_map::model::{ChangeKind, Open, Places, TripChange};
 
 impl Ledger<'_> {
     /// Whether the changes of one command can follow those so far.
     pub(super) fn can_follow(&self, command: &[TripChange]) -> bool {
-        if command.iter().any(removes_trip) {
-            return self.ends_all_live_records(command);
+        if command.iter().any(removes_trip) && !self.ends_all_live_records(command) {
+            return false;
         }
-        // Its changes refer to a definition that the ledger does not have yet.
-        let redefines = command.iter().any(|one| one.definition.is_some());
-        redefines || command.iter().all(|one| self.has_places_of(one))
+        // Each change uses the names of the definition that is current when it is written.
+        let mut settings = Cow::Borrowed(self.timeline.current());
+        for one in command {
+            if let Some(new) = &one.definition {
+                settings = Cow::Owned(settings.updated(new));
+            } else if !has_places_of(&settings.open, one) {
+                return false;
+            }
+        }
+        true
     }
 
     fn ends_all_live_records(&self, command: &[TripChange]) -> bool {
@@ -35,19 +43,18 @@ impl Ledger<'_> {
         let mut live = self.entries.values().filter(|it| it.state.is_live() && it.last.count > 0);
         live.all(|entry| ended.contains(&entry.claim.id))
     }
+}
 
-    fn has_places_of(&self, one: &TripChange) -> bool {
-        use ChangeKind::{Blocked, Held, Reacquired, SwappedIn};
-        let takes_places = matches!(one.change.kind, Held | Blocked | Reacquired | SwappedIn);
-        // A restore can bring a record back unseated.
-        if !takes_places || one.options.is_unseated() {
-            return true;
-        }
-        let open = &self.timeline.get(self.timeline.basis()).open;
-        let has_legs = one.change.legs.is_none_or(|legs| legs.to() <= open.leg_count());
-        let named = NamedPlaces::of_change(one).find(&open.layout);
-        has_legs && named.is_some_and(|named| are_same(&named, &one.change.places))
+fn has_places_of(open: &Open, one: &TripChange) -> bool {
+    use ChangeKind::{Blocked, Held, Reacquired, SwappedIn};
+    let takes_places = matches!(one.change.kind, Held | Blocked | Reacquired | SwappedIn);
+    // A restore can bring a record back unseated.
+    if !takes_places || one.options.is_unseated() {
+        return true;
     }
+    let has_legs = one.change.legs.is_none_or(|legs| legs.to() <= open.leg_count());
+    let named = NamedPlaces::of_change(one).find(&open.layout);
+    has_legs && named.is_some_and(|named| are_same(&named, &one.change.places))
 }
 
 /// In any order.

@@ -73,6 +73,10 @@ impl Timeline {
         self.basis
     }
 
+    pub(super) fn current(&self) -> &Settings {
+        &self.current
+    }
+
     /// Basis 0 is the backup.
     pub(super) fn get(&self, basis: usize) -> &Settings {
         &self.bases[basis].settings
