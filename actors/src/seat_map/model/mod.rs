@@ -42,6 +42,7 @@ mod pause;
 mod policy;
 mod record;
 mod refusal;
+mod refusal_cause;
 mod refusal_code;
 mod refusal_text;
 mod reply;
@@ -103,7 +104,7 @@ pub(super) use record::{Extra, NONE, Record};
 pub use refusal::{
     BatchFault, Blocking, Class, Refusal, Rejection, RejectionCode, SeatRef, Taken, Winners,
 };
-pub(super) use refusal::{Cause, Misfits, PatchFault, PatchFaultKind};
+pub(super) use refusal_cause::{Cause, Misfits, PatchFault, PatchFaultKind};
 pub(crate) use refusal_code::ALL_CODES;
 pub use refusal_code::CODES;
 pub use reply::{Check, Grant, HoldPlaces, Lateness, Outcome, Places, Receipt, Reply, ReplyStatus};

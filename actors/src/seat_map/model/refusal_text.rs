@@ -3,9 +3,8 @@
 use std::fmt::{self, Display};
 
 use super::limits::MAX_OTHER_ZONES;
-use super::refusal::{
-    BatchFault, Cause, Class, Misfits, PatchFault, PatchFaultKind, Refusal, SeatRef, Taken,
-};
+use super::refusal::{BatchFault, Class, Refusal, SeatRef, Taken};
+use super::refusal_cause::{Cause, Misfits, PatchFault, PatchFaultKind};
 use super::rule_scope::RuleSet;
 use crate::collections::InlineVec;
 

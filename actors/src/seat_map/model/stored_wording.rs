@@ -2,7 +2,7 @@
 //!
 //! A recorded refusal is replicated state, so a replica that replays an old log entry must write
 //! the same text. Never change a wording here, and do not add one: a new refusal is a
-//! [`Cause`](super::refusal::Cause). `stored_wording_tests.rs` pins every text.
+//! [`Cause`](super::refusal_cause::Cause). `stored_wording_tests.rs` pins every text.
 
 use std::ops::RangeInclusive;
 

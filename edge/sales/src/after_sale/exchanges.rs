@@ -87,7 +87,8 @@ impl ExchangeRequest {
         };
         let seats = if self.keeps_seats(old) { tickets::seats(tickets) } else { seats.clone() };
         let same_zone = show.terms.zones.iter().find(|zone| zone.name == tickets[0].zone);
-        let same_zone = same_zone.filter(|_| seats.is_empty()).map(|zone| zone.name.clone());
+        let same_zone =
+            if seats.is_empty() { same_zone.map(|zone| zone.name.clone()) } else { None };
         let passengers = match passengers.is_empty() {
             true => tickets.iter().map(|ticket| ticket.passenger).collect(),
             false => passengers.clone(),

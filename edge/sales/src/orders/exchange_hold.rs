@@ -94,7 +94,7 @@ async fn renew(driver: &mut Driver<'_>, new: &Booking, trips: &[TripId]) -> Resu
     let exchange = new.exchange.as_ref().ok_or_else(|| Error::not_found("exchange"))?;
     let old = sync::follow(driver, exchange.from, None).await?;
     let is_waiting = driver.order.booking(new.id)?.status == BookingStatus::Confirming;
-    let tickets = driver.order.tickets_to_exchange(exchange).filter(|_| is_waiting);
+    let tickets = if is_waiting { driver.order.tickets_to_exchange(exchange) } else { None };
     let Some((tickets, old_hold)) = tickets.zip(old.read.live_hold(&old.booking)) else {
         return Ok(Some(Unsold::TripChanged));
     };

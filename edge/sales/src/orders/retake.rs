@@ -93,7 +93,7 @@ pub(super) fn request(read: &Read, booking: &Booking) -> HoldRequest {
     let is_standing = booking.seats.is_empty();
     HoldRequest {
         seats: booking.seats.clone(),
-        zone: booking.zone.clone().filter(|_| is_standing),
+        zone: if is_standing { booking.zone.clone() } else { None },
         quantity: is_standing.then_some(booking.quantity),
         buyer_id: Some(booking.user_id.clone()),
         from_stop: Some(booking.from_stop),

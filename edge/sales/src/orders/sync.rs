@@ -127,7 +127,7 @@ async fn follow_exchanges(
     seen: &Observation,
     reported: Option<&Link>,
 ) -> Result<()> {
-    let hold = read.hold.as_ref().filter(|_| !read.is_replaced(booking));
+    let hold = if read.is_replaced(booking) { None } else { read.hold.as_ref() };
     if booking.status != BookingStatus::Confirmed {
         let state = hold.map(pb::GetHoldResponse::state);
         if matches!(state, Some(HoldState::Confirmed | HoldState::Cancelled)) {

@@ -165,7 +165,8 @@ fn place_all(
     for slot in map.live_slots() {
         let record = map.registry.record(slot);
         // The segments of a booking can have changed since the plan.
-        let ends_whole = ends.get(&record.booking()).filter(|_| map.has(gate::DISPLACEMENT));
+        let ends_whole =
+            if map.has(gate::DISPLACEMENT) { ends.get(&record.booking()) } else { None };
         if let Some(&planned_class) = ends.get(&record.id).or(ends_whole) {
             pins::check_unpinned(record)?;
             // Consent to ending a hold does not cover the payment or booking that it has become.

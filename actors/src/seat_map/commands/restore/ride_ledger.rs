@@ -285,7 +285,9 @@ impl Ledger<'_> {
             Some(ride) => Itinerary { ride: ride.clone(), segments },
             None => Itinerary::implied(map, &claim, segments)?,
         };
-        if let Some(earlier) = entry.itinerary.as_ref().filter(|_| self.disrupted_at.is_some()) {
+        if self.disrupted_at.is_some()
+            && let Some(earlier) = &entry.itinerary
+        {
             itinerary.limit_zones_to(&earlier.ride);
         }
         self.entries.get_mut(&id)?.set_itinerary(itinerary, basis);

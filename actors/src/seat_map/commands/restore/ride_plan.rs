@@ -77,7 +77,7 @@ impl<'a> Traveller<'a> {
         let is_settled = ledger.is_settled();
         let traveller = |(slot, record): (u32, &Record)| {
             let now = Itinerary::of(map, slot);
-            let entry = ledger.entries.get(&record.id).filter(|_| !is_settled);
+            let entry = if is_settled { None } else { ledger.entries.get(&record.id) };
             let earlier = entry.and_then(|entry| ledger.chosen_itinerary(entry));
             let earlier = earlier.filter(|(it, _)| it.ride.quantity() == now.ride.quantity());
             let (chosen, basis, is_later) = match earlier {
@@ -115,7 +115,7 @@ impl<'a> Traveller<'a> {
     /// The places that it asks for, if any.
     pub(super) fn group(&'a self) -> Option<Group<'a>> {
         // Only then are its segments the present ones.
-        let settled = self.present.filter(|_| self.is_settled);
+        let settled = if self.is_settled { self.present } else { None };
         let segment = |claim: Claim| {
             let slot = settled.and_then(|(map, _)| Some((map, map.registry.live_slot(claim.id)?)));
             Segment { present: slot.map(|(map, slot)| map.registry.record(slot)), claim }
@@ -211,7 +211,8 @@ impl RestorePlan {
         };
 
         // No preference helps a ride that is not served.
-        let conflict = to.and_then(|to| to.conflict).filter(|_| ride.legs().is_some());
+        let is_served = ride.legs().is_some();
+        let conflict = if is_served { to.and_then(|to| to.conflict) } else { None };
         let is_new = ledger.entries.get(&claim.id).is_none_or(|entry| entry.is_new);
         if !is_new && action == ItemAction::Stays && conflict.is_none() {
             self.kept += 1;
