@@ -63,7 +63,12 @@ impl Effects {
                 let own = changes.filter(|change| change.hold == Some(step.bundle));
                 replaced.chain(own.filter_map(of_step)).collect()
             }
-            (_, Reply::Held(grant)) if form(grant.hold) == PartForm::Ending => Vec::new(),
+            (
+                _,
+                Reply::Held(Grant { hold, .. })
+                | Reply::Extended { hold, .. }
+                | Reply::Paying { hold, .. },
+            ) if form(*hold) == PartForm::Ending => Vec::new(),
             (_, Reply::Batch(replies)) => {
                 replies.iter().filter(|it| matches!(it, Reply::Swapped(_))).cloned().collect()
             }

@@ -182,7 +182,10 @@ fn an_extended_exchange_keeps_its_old_side() {
     let new_trip = DATES[1];
     let mut world = booked();
     holding(id(), &[new_trip]).finish(&mut world).unwrap();
-    for goal in [extend(), pay()] {
+    for (number, mut goal) in (2..).zip([extend(), pay()]) {
+        if let Goal::Change { command, .. } = &mut goal {
+            command.id = HoldId::from_u128(number).unwrap().into();
+        }
         world.wait(9 * MINUTE_MS);
         world.run(new_trip, goal).unwrap();
     }
