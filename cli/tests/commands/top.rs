@@ -22,7 +22,10 @@ fn top_finds_the_hot_trip_and_prints_one_sample_without_a_terminal() {
             }
             top.join().unwrap()
         });
-        if sample["refused_per_s"].as_f64() > Some(0.0) && sample["hot_trips"][0].is_object() {
+        // Hot trips are those of the last complete period, which can still be that of the openings.
+        let hot = sample["hot_trips"].as_array().unwrap();
+        let is_recent = !hot.is_empty() && hot.iter().all(|trip| trip["trip"] != "quiet");
+        if sample["refused_per_s"].as_f64() > Some(0.0) && is_recent {
             return Ok(sample);
         }
         Err(sample)

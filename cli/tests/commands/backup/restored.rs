@@ -43,8 +43,11 @@ fn a_drill_stays_marked_until_it_is_restored_without_the_flag() {
     let nodes = drill.start_all();
     until("the refusal", || drill.scratch.log().contains("restored from another backup"));
     drop(nodes);
-    fs::remove_dir_all(drill.scratch.path("2")).unwrap();
-    drill.restore(2, &format!("{copy} --drill"));
+    // As the manual says, all are emptied: the two may have formed their metadata group already.
+    for id in [1, 2] {
+        fs::remove_dir_all(drill.scratch.path(&id.to_string())).unwrap();
+        drill.restore(id, &format!("{copy} --drill"));
+    }
     let _nodes = drill.start_all();
     drill.reopen();
     drill.book("a", "2A");
