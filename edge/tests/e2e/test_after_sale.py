@@ -92,6 +92,16 @@ def test_an_exchange_that_crashes_at_every_step_happens_once(shop: Shop) -> None
     assert (shop.stripe.intent(surcharge)["amount"], shop.stripe.refunds(surcharge)) == (500, [])
 
 
+def test_an_exchange_that_crashes_after_its_tickets_are_issued_is_not_repeated(shop: Shop) -> None:
+    sale, later = Sale(shop), show_at(shop, FARE)
+    new = ok(sale.exchange(2, later), 201)
+    with crash_at(shop, "booking_confirmed"):
+        sale.confirm(new)
+    assert ok(sale.confirm(new))["seats"] == ["5A"]
+    sale.assert_left(["1A", "1C"], 0)
+    assert shop.inventory(later).taken() == {"5A": "sold"}
+
+
 def test_locked_tickets_are_neither_admitted_nor_returned(shop: Shop) -> None:
     sale, later, staff = Sale(shop), show_at(shop, FARE), shop.shared_org.owner
     codes = [it["code"] for it in ok(sale.user.get(f"{sale.path}/tickets"))["tickets"]]
