@@ -17,5 +17,6 @@ mod promises;
 mod reference;
 mod replay;
 mod scripts;
+mod situations;
 mod store;
 mod venue;

@@ -208,7 +208,7 @@ pub struct Rejection {
     /// Takes the place of `message` in refusals that are newer than cluster version 5.
     #[prost(
         oneof = "Cause",
-        tags = "8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27"
+        tags = "8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28"
     )]
     pub(super) cause: Option<Cause>,
 }
@@ -233,6 +233,7 @@ impl From<Cause> for Refusal {
             | Cause::DisplacedFirst(())
             | Cause::NoPlaces(())
             | Cause::SeatsOfDisplaced(())
+            | Cause::SharesIntoQuota(())
             | Cause::ExchangeTooLarge(())
             | Cause::SharesPlaces(()) => RejectionCode::NotSupported,
         };

@@ -67,6 +67,9 @@ pub(crate) enum Cause {
     /// Passengers are being rebooked onto the trip.
     #[prost(message, tag = "27")]
     SalesPaused(()),
+    /// An exchange would move places into a quota while their old owner still has them.
+    #[prost(message, tag = "28")]
+    SharesIntoQuota(()),
 }
 
 /// The holds, bookings and blocks for which an update lacks consent.

@@ -168,6 +168,10 @@ impl fmt::Display for Cause {
             Self::BeingExchanged(()) => {
                 f.write_str("another exchange of the booking is being confirmed")
             }
+            Self::SharesIntoQuota(()) => f.write_str(
+                "an exchange cannot move a kept or blocked place into a channel's quota; \
+                 choose other places or another channel",
+            ),
             Self::SeatsOfDisplaced(()) => {
                 f.write_str("the booking is displaced; replace it as a whole or by quantity")
             }

@@ -119,6 +119,25 @@ fn limits_count_the_net_effect() {
 }
 
 #[test]
+fn a_kept_place_cannot_enter_a_quota() {
+    let mut trip = row("A B C D");
+    let public = trip.book(hold_on("A", 0, 1));
+    let zone = trip.map.layout().zones()[0].name.to_string();
+    trip.ok(channel(&format!("{zone}=1")));
+    let by_agent = |seats: &str, booking: HoldId| {
+        with(hold(seats), |options| {
+            options.channel = "agent".into();
+            as_exchange(options, &[old(booking, "")]);
+        })
+    };
+    trip.refuses(by_agent("A", public), "NOT_SUPPORTED");
+    let moved = trip.exchange(by_agent("B", public));
+    let kept = trip.exchange(by_agent("B", moved));
+    assert_eq!(trip.places(kept), "B");
+    assert_eq!(Vec::from_iter(trip.map.channels().map(|(_, used)| used)), [1]);
+}
+
+#[test]
 fn a_standing_passenger_on_board_gets_a_seat() {
     let mut trip = row("A");
     let standing = trip.book(hold("1"));

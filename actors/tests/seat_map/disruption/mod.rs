@@ -7,8 +7,6 @@ mod judge;
 mod ledger;
 mod world;
 
-use std::collections::BTreeSet;
-
 pub(crate) use generate::{calls, layout};
 use world::World;
 
@@ -45,28 +43,9 @@ const SITUATIONS: &[&str] = &[
 
 #[test]
 fn bookings_outlive_their_seats() {
-    let mut seen = BTreeSet::new();
-    let mut failed = Vec::new();
-    let sample = testkit::sample::seeds(SEEDS, 20);
-    // A sample can miss a rare situation, and then continues until it occurs.
-    for seed in sample.start..sample.end + 4 * SEEDS {
-        if seed >= sample.end && SITUATIONS.iter().all(|name| seen.contains(name)) {
-            break;
-        }
-        let run = || {
-            let mut world = World::new(seed);
-            (0..STEPS).for_each(|_| world.step());
-            world.seen.take()
-        };
-        match std::panic::catch_unwind(run) {
-            Ok(own) => seen.extend(own),
-            Err(_) => failed.push(seed),
-        }
-    }
-
-    let missing = Vec::from_iter(SITUATIONS.iter().filter(|name| !seen.contains(*name)));
-    assert!(
-        failed.is_empty() && missing.is_empty(),
-        "failed: {failed:?}; never reached: {missing:?}"
-    );
+    crate::situations::check_sample(SITUATIONS, SEEDS, 4 * SEEDS, |seed| {
+        let mut world = World::new(seed);
+        (0..STEPS).for_each(|_| world.step());
+        world.seen.take()
+    });
 }

@@ -1,6 +1,6 @@
 //! Compares the outcome of a command with what the rules for exchanges and pauses say.
 
-use proto::ids::{HoldId, LogPosition};
+use proto::ids::{HoldId, LogPosition, SeatNo};
 use seatgrid_actors::seat_map::*;
 
 use super::world::{Before, ExchangePart, OldBooking, Stage, World, code, unconfirmed};
@@ -19,6 +19,25 @@ fn places_of(end: &Replacement) -> String {
 
 fn is_displaced(booking: &Booking) -> bool {
     booking.ride.as_ref().is_some_and(|ride| ride.is_displaced)
+}
+
+/// Whether the grant keeps a place that `end` gives up, and moves it into the channel's quota.
+fn enters_quota(before: &Before, end: &Replacement, channel: &str, grant: &Grant) -> bool {
+    let map = &before.map;
+    let has_quota = map.channels().any(|(spec, _)| spec.name == channel && spec.quota > 0);
+    if !has_quota || map.view().hold_options(id_of(end)).channel == channel {
+        return false;
+    }
+    let is_given = |seat: &SeatNo| {
+        let name = map.layout().seats()[seat.index()].name.to_string();
+        end.seats.is_empty() || end.seats.contains(&name)
+    };
+    let is_kept = |old: &Places| match (old, &grant.places) {
+        (Places::Quantity { zone, .. }, Places::Quantity { zone: new, .. }) => zone == new,
+        (old, new) => old.seats().iter().any(|seat| is_given(seat) && new.seats().contains(seat)),
+    };
+    let booking = &before.bookings[&id_of(end)];
+    (grant.legs.from()..grant.legs.to()).any(|leg| booking.places_on(leg).any(is_kept))
 }
 
 impl World {
@@ -151,12 +170,19 @@ impl World {
             return;
         }
         options.bundle = None;
+        let channel = options.channel.clone();
         let hold = as_seen(&before.map, body.base().clone().with_options(options).unwrap());
         let cancels = exchange.ends.iter().map(|end| cancel(id_of(end), &places_of(end)));
         let expected = self.last_outcome(before, cancels.chain([hold.clone()]).collect());
         // A batch may not take the places that it frees while a displaced booking could use them.
         if code(&expected) == "NOT_SUPPORTED" {
             return;
+        }
+        if let Ok(Reply::Held(grant)) = &expected
+            && exchange.ends.iter().any(|end| enters_quota(before, end, &channel, grant))
+        {
+            self.note("hold: refused for a kept place that enters a quota", true);
+            return assert_eq!(code(outcome), "NOT_SUPPORTED");
         }
         let places = |outcome: &Outcome| match outcome {
             Ok(Reply::Held(grant)) => Ok((grant.places.clone(), grant.legs)),

@@ -9,8 +9,6 @@ mod judge;
 mod restores;
 mod world;
 
-use std::collections::BTreeSet;
-
 use world::World;
 
 const SEEDS: u64 = 40;
@@ -21,6 +19,7 @@ const SITUATIONS: &[&str] = &[
     "hold: like a cancel and a hold",
     "hold: refused like a cancel and a hold",
     "hold: needs the old share of a limit",
+    "hold: refused for a kept place that enters a quota",
     "hold: during a pause",
     "pin: the old booking has changed",
     "pin: another exchange is pinned",
@@ -48,29 +47,9 @@ const SITUATIONS: &[&str] = &[
 
 #[test]
 fn exactly_one_side_of_an_exchange_is_booked() {
-    let mut seen = BTreeSet::new();
-    let mut failed = Vec::new();
-    let sample = testkit::sample::seeds(SEEDS, 20);
-    // A sample can miss a rare situation, and then continues until it occurs.
-    for seed in sample.start..sample.end + 20 * SEEDS {
-        let has_all = SITUATIONS.iter().all(|name| seen.contains(name));
-        if seed >= sample.end && (has_all || !failed.is_empty()) {
-            break;
-        }
-        let run = || {
-            let mut world = World::new(seed);
-            (0..STEPS).for_each(|_| world.step());
-            world.seen.take()
-        };
-        match std::panic::catch_unwind(run) {
-            Ok(own) => seen.extend(own),
-            Err(_) => failed.push(seed),
-        }
-    }
-
-    let missing = Vec::from_iter(SITUATIONS.iter().filter(|name| !seen.contains(*name)));
-    assert!(
-        failed.is_empty() && missing.is_empty(),
-        "failed: {failed:?}; never reached: {missing:?}"
-    );
+    crate::situations::check_sample(SITUATIONS, SEEDS, 20 * SEEDS, |seed| {
+        let mut world = World::new(seed);
+        (0..STEPS).for_each(|_| world.step());
+        world.seen.take()
+    });
 }

@@ -49,6 +49,7 @@ pub(crate) fn hold(
     let checked = checked?;
 
     let wanted = Seating { places: checked.places.clone(), legs: request.legs };
+    check_quota(map, body.options.channel, &wanted, &freed)?;
     let own = not_shared(&wanted, freed);
     let is_plain = own == [wanted];
     if !is_plain {
@@ -157,6 +158,26 @@ fn check_rebooking(
     grant::check_records(map)?;
     conflicts::check_unoccupied(map, at, &places, legs)?;
     Ok(CheckedPlaces { places, class: None })
+}
+
+/// A shared place counts for the channel of its old owner until the confirm. A quota that it enters
+/// could be sold out meanwhile, and the confirm would then exceed it.
+fn check_quota(
+    map: &SeatMap,
+    channel: &str,
+    wanted: &Seating,
+    freed: &Freed,
+) -> Result<(), Refusal> {
+    let has_quota = map.channels().any(|(spec, _)| spec.name == channel && spec.quota > 0);
+    if !has_quota {
+        return Ok(());
+    }
+    let mut of_other_channels = freed.clone();
+    of_other_channels.retain(|(slot, _)| map.registry.record(*slot).channel() != channel);
+    if not_shared(wanted, of_other_channels) != std::slice::from_ref(wanted) {
+        return Err(Cause::SharesIntoQuota(()).into());
+    }
+    Ok(())
 }
 
 /// The wanted places without those that the old bookings have, leg by leg.
