@@ -59,7 +59,8 @@ async fn compare(client: &Client, first: &TripId, second: &TripId) -> Result<()>
     let mut bundles = Vec::new();
     let mut exchanges = Vec::new();
     for round in 0..WARMUP_ROUNDS + ROUNDS {
-        let (old, new) = (new_hold_id(), new_hold_id());
+        let old = new_hold_id();
+        let new = new_hold_id();
         let start = Instant::now();
         let parts = [first, second].map(|trip| Hold::numbers(trip, [2 * round]));
         client.hold_bundle(HoldBundle::new(parts).id(old)).await?;

@@ -53,7 +53,8 @@ impl ShardHandle {
         let mut page = Vec::new();
         let mut visited = String::new();
         loop {
-            let (own, after) = (Arc::clone(search), visited.clone());
+            let own = Arc::clone(search);
+            let after = visited.clone();
             let slice = self.inspect(move |shard| shard.departure_slice(&own, &after)).await?;
             if !slice.unread.is_empty() {
                 self.summarise(slice.unread).await?;

@@ -52,7 +52,8 @@ pub(super) fn live_bookings(map: &SeatMap) -> BTreeMap<HoldId, Booking> {
     live.sort_by_key(|one| (!is_unreported(&one.options), one.hold.legs.from()));
     for HoldDetails { hold, options, .. } in live {
         let booking = bookings.entry(options.split_of().unwrap_or(hold.id)).or_insert_with(|| {
-            let (ride, is_sharing) = (options.sold_ride().cloned(), is_unreported(&options));
+            let ride = options.sold_ride().cloned();
+            let is_sharing = is_unreported(&options);
             Booking { records: Vec::new(), seated: Vec::new(), ride, is_sharing }
         });
         if !options.is_unseated() {

@@ -312,7 +312,8 @@ impl Ledger {
 
 impl Held {
     fn unseated(grant: &Grant, sold: bool) -> Self {
-        let (quantity, deadline) = (grant.places.count(), grant.expires_at);
+        let quantity = grant.places.count();
+        let deadline = grant.expires_at;
         Self { segments: Vec::new(), quantity, deadline, sold, is_live: true, is_sharing: false }
     }
 

@@ -236,7 +236,8 @@ mod tests {
 
     #[test]
     fn a_fee_is_kept_once_and_only_for_an_exchange_that_has_succeeded() {
-        let (fee, back) = (("new", 300), ("new", -300));
+        let fee = ("new", 300);
+        let back = ("new", -300);
         assert_eq!(findings(&["paid new"], &[fee], false), []);
         assert_eq!(findings(&["paid old"], &[fee, back], false), []);
         assert_eq!(findings(&["paid new"], &[fee, fee], false), [Rule::ChargedTwice]);

@@ -136,7 +136,7 @@ impl Model {
 }
 
 /// A swap that keeps all seats but one, or a batch in which two or three holds each take a seat of
-/// the next. `None` if nobody has a seat.
+/// the next. `None` if no hold has a seat.
 pub(crate) fn command(luck: u32, index: u64, map: &SeatMap) -> Option<Command> {
     let mut holds = map.view().live();
     holds.retain(|hold| hold.state != HoldState::Blocked && !hold.places.seats().is_empty());

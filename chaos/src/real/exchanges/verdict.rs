@@ -92,7 +92,8 @@ mod tests {
     #[test]
     fn exactly_one_side_is_booked_as_the_answers_said() {
         use HoldState::{Confirmed, Held, Paying};
-        let (old, new) = ((TICKET, Confirmed, 2), (2, Confirmed, 2));
+        let old = (TICKET, Confirmed, 2);
+        let new = (2, Confirmed, 2);
         assert_eq!(verdict(&[], &[old, (2, Held, 2)]), Ok(Side::Old));
         assert_eq!(verdict(&[(2, true), (3, false)], &[new]), Ok(Side::Exchanged));
         assert_eq!(verdict(&[], &[(TICKET, Confirmed, 1), (2, Confirmed, 1)]), Ok(Side::Exchanged));

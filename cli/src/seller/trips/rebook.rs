@@ -69,7 +69,7 @@ struct Suggestions {
 impl Show for Suggestions {
     fn text(&self) -> String {
         let Some(command) = &self.command else {
-            return "nobody is to be moved, or no later trip serves their rides".to_owned();
+            return "no booking needs a new trip, or no later trip serves their rides".to_owned();
         };
         let table = departures_text(&self.suggestions);
         format!("{table}\n\nNothing was changed. To see who would go where:\n  {command}")
@@ -85,7 +85,8 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     let bar = progress(0, "{spinner} {elapsed}  {msg}");
     bar.set_message(if args.dry_run { "planning" } else { "rebooking" });
     let show_progress = |report: &Report| {
-        let (moved, remaining) = (report.moved(), report.remaining());
+        let moved = report.moved();
+        let remaining = report.remaining();
         bar.set_message(format!("moved {moved} booking(s), {remaining} more to look at"));
     };
     let result = rebook(context, &client, &args, &mut report, show_progress).await;

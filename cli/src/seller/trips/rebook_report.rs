@@ -108,7 +108,7 @@ impl Report {
         self.left.iter().any(|left| left.code == LeftReason::TryAgain)
     }
 
-    /// `None` if nobody is left.
+    /// `None` if no booking is left.
     pub(super) fn exit(&self) -> Option<Exit> {
         // A dry run plans only one call, which says nothing against the bookings beyond it.
         let has_stopped_early = self.remaining > 0 && !self.dry_run;

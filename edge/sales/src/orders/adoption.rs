@@ -37,7 +37,8 @@ impl Successor {
         if let Hold::Live { places: live, seat_changes, from_stop, to_stop } = &self.seen.hold {
             places.clone_from(live);
             new.seat_changes.clone_from(seat_changes);
-            (new.from_stop, new.to_stop) = (*from_stop, *to_stop);
+            new.from_stop = *from_stop;
+            new.to_stop = *to_stop;
             new.ride = self.seen.ride.clone();
         }
         places.resize(places.len().max(priced.len()), Place::default());

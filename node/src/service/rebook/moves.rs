@@ -31,8 +31,9 @@ const MAX_FAILURES_PER_ROUND: usize = CONCURRENT_EXCHANGES;
 /// Bounds a run on a cluster that is so busy that each round moves only a few bookings.
 const MAX_ROUNDS: usize = 16;
 
-/// The wait before a round, by the number of rounds in a row that have moved nobody. After the last
-/// the run gives up. Together they outlast an election, and the recovery of another node's exchange.
+/// The wait before a round, by the number of rounds in a row that have moved no booking. After
+/// the last the run gives up. Together they outlast an election, and the recovery of another node's
+/// exchange.
 const RETRY_DELAYS: [Duration; 4] = [
     Duration::from_millis(20),
     Duration::from_millis(250),
@@ -57,7 +58,7 @@ enum State {
     Moved,
     /// Its step has no exchange.
     Left,
-    /// Somebody else has cancelled, moved or seated it.
+    /// Another client has cancelled, moved or seated it.
     Gone,
 }
 

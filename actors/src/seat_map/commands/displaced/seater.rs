@@ -25,7 +25,7 @@ use crate::seat_map::state::SeatMap;
 pub(crate) enum Round {
     /// Those of the zone and kind that it was sold.
     AsSold,
-    /// Also the accessible and companion seats of that zone, which nobody has needed.
+    /// Also the unused accessible and companion seats of that zone.
     SpareSeats,
     /// Those of the other zones that staff have allowed.
     OtherZones,

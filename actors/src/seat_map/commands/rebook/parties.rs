@@ -171,7 +171,7 @@ impl Parties {
             Selection::All => travelling(map, departed_stops),
             Selection::Named(ids) => named(map, ids, &mut unknown),
         };
-        // The part of an exchange that only ends bookings is nobody's booking.
+        // The part of an exchange that only ends bookings has no passengers.
         records.retain(|record| !record.is_due(at) && record.form() != PartForm::Ending);
         let age = |record: &&Record| (record.decided_at(), record.id);
         let remaining = records.len().saturating_sub(limit);

@@ -65,7 +65,7 @@ pub enum Unplaced {
 enum Choice {
     /// Those of the zones and kinds that it was sold.
     AsSold,
-    /// Also the accessible and companion seats of these zones, which nobody has needed.
+    /// Also the unused accessible and companion seats of these zones.
     SpareSeats,
     /// Those of any zone. It sits if it was sold seats, unless it can only stand.
     OtherZones,
