@@ -36,6 +36,7 @@ impl Model {
             Manage::LeaveWaitlist(hold) => next.leave(*hold)?,
             Manage::CancelTrip => {
                 require(!self.may_have_run(), RejectionCode::InvalidArgument)?;
+                receipt.rides_over = self.rides_over();
                 next.cancel_trip();
             }
             Manage::Delete { force, .. } => {
@@ -57,6 +58,15 @@ impl Model {
         let has_arrived = last_departure.is_some_and(|time| time <= self.at);
         let has_bookings = self.live().any(|item| item.state == HoldState::Sold);
         self.v8 && !self.cancelled && has_arrived && has_bookings
+    }
+
+    /// The bookings whose last stop the trip has left.
+    fn rides_over(&self) -> u32 {
+        if !self.v8 {
+            return 0;
+        }
+        let bookings = self.live().filter(|item| item.state == HoldState::Sold);
+        bookings.filter(|item| self.has_left(item.legs.to())).count() as u32
     }
 
     fn cancel_trip(&mut self) {

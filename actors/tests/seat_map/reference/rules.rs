@@ -91,7 +91,7 @@ impl Model {
     }
 
     /// Generated stops have ascending times.
-    fn has_left(&self, stop: u16) -> bool {
+    pub(crate) fn has_left(&self, stop: u16) -> bool {
         self.open.stops[usize::from(stop)].departs_at <= Some(self.at)
     }
 
