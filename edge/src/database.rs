@@ -46,6 +46,13 @@ const MIGRATIONS: &[Migration] = &[
     ("refund journal", include_str!("../migrations/0035_refund_journal.sql")),
     ("payment keys", include_str!("../migrations/0036_payment_keys.sql")),
     ("first cluster", include_str!("../migrations/0037_first_cluster.sql")),
+    ("world", include_str!("../migrations/0038_world.sql")),
+    ("price", include_str!("../migrations/0039_price.sql")),
+    ("money", include_str!("../migrations/0040_money.sql")),
+    ("admit", include_str!("../migrations/0041_admit.sql")),
+    ("secrets", include_str!("../migrations/0042_secrets.sql")),
+    ("places", include_str!("../migrations/0043_places.sql")),
+    ("feed", include_str!("../migrations/0044_feed.sql")),
 ];
 
 /// By number, the scripts that PostgreSQL runs instead of a released one with the same result.
