@@ -1,9 +1,9 @@
 //! The sale rules by name, as `TripUpdate.rule_fields` lists them.
 
-use crate::pb::{SaleRules, TripUpdate};
+use crate::pb::{OpenTripRequest, SaleRules, TripUpdate};
 
-/// The bit of `entitlements` that makes a node of 0.5.0 refuse an update that it would misread: one
-/// of only some rules, or with patches.
+/// The bit of `entitlements` that makes a node of 0.5.0 refuse a request that it would misread: an
+/// update of only some rules or with patches, or a new trip with suspensions.
 const PARTIAL_MARK: u32 = 1 << 31;
 
 macro_rules! fields {
@@ -111,6 +111,27 @@ impl TripUpdate {
     pub fn named_rules(&self) -> SaleRules {
         let mut rules = self.rules.unwrap_or_default().only(&self.rule_fields);
         rules.entitlements &= !PARTIAL_MARK;
+        rules
+    }
+}
+
+impl OpenTripRequest {
+    /// Marks a request with suspensions, so that no node opens its trip on sale.
+    #[doc(hidden)]
+    pub fn guard_suspensions(&mut self) {
+        if !self.suspensions.is_empty() {
+            self.rules.get_or_insert_default().entitlements |= PARTIAL_MARK;
+        }
+    }
+
+    /// `rules` as the caller gave them, before [`Self::guard_suspensions`].
+    #[doc(hidden)]
+    #[must_use]
+    pub fn given_rules(&self) -> SaleRules {
+        let mut rules = self.rules.unwrap_or_default();
+        if !self.suspensions.is_empty() {
+            rules.entitlements &= !PARTIAL_MARK;
+        }
         rules
     }
 }

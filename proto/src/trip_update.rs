@@ -3,7 +3,7 @@
 use bytes::Bytes;
 
 use crate::ids::CommandId;
-use crate::pb::{NewBlock, StopPatch, TripUpdate, ZoneMapping};
+use crate::pb::{NewBlock, StopPatch, Suspension, TripUpdate, ZoneMapping};
 
 impl TripUpdate {
     /// Adds a change of one stop.
@@ -35,12 +35,43 @@ impl TripUpdate {
         self
     }
 
+    /// Takes the trip or some rides off sale, in place of the owner's present suspension.
+    #[must_use]
+    pub fn with_suspension(mut self, suspension: Suspension) -> Self {
+        self.suspend.push(suspension);
+        self
+    }
+
+    /// Ends the owner's suspension, if it has one.
+    #[must_use]
+    pub fn with_resume(mut self, owner: impl Into<String>) -> Self {
+        self.resume.push(owner.into());
+        self
+    }
+
     /// Whether it has one of these parts, which a node of 0.5.0 would ignore.
     pub(crate) fn has_patches(&self) -> bool {
         !self.stop_patches.is_empty()
             || self.block.is_some()
             || !self.unblock.is_empty()
             || !self.other_zones.is_empty()
+            || !self.suspend.is_empty()
+            || !self.resume.is_empty()
+    }
+}
+
+impl Suspension {
+    /// A suspension of all rides.
+    #[must_use]
+    pub fn new(owner: impl Into<String>, reason: impl Into<String>) -> Self {
+        Self { owner: owner.into(), reason: reason.into(), stops: Vec::new() }
+    }
+
+    /// Limits it to the rides that board or alight at these stop indexes.
+    #[must_use]
+    pub fn at_stops(mut self, stops: impl IntoIterator<Item = u32>) -> Self {
+        self.stops = stops.into_iter().collect();
+        self
     }
 }
 

@@ -4,7 +4,8 @@ use proto::ids::{SeatNo, ZoneNo};
 use seatgrid_actors::seat_map::*;
 
 /// Builds a layout from rows such as `zone: A B _ C`, and adds ten places in the zone `floor`. The
-/// suffixes `/a`, `/c`, `/w` and `/t` mark accessible, companion, women-only and table seats.
+/// suffixes `/a`, `/c`, `/w` and `/t` mark accessible, companion, women-only and table seats, and
+/// `/l`, `/m` and `/u` the levels of berths. `/wl` is a women-only lower berth.
 pub(crate) fn rows(rows: impl IntoIterator<Item = impl AsRef<str>>) -> LayoutSpec {
     let mut spec = LayoutSpec::default();
     for row in rows {
@@ -15,13 +16,17 @@ pub(crate) fn rows(rows: impl IntoIterator<Item = impl AsRef<str>>) -> LayoutSpe
         let zone = ZoneNo::new(spec.zones.len() as u16 - 1);
         let mut add = |place: &str| {
             let (name, mark) = place.split_once('/').unwrap_or((place, ""));
-            let attributes = match mark {
-                "a" => Attributes::ACCESSIBLE,
-                "c" => Attributes::COMPANION,
-                "w" => Attributes::WOMEN_ONLY,
-                "t" => Attributes::TABLE,
+            let attribute = |letter| match letter {
+                'a' => Attributes::ACCESSIBLE,
+                'c' => Attributes::COMPANION,
+                'w' => Attributes::WOMEN_ONLY,
+                't' => Attributes::TABLE,
+                'l' => Attributes::BERTH_LOWER,
+                'm' => Attributes::BERTH_MIDDLE,
+                'u' => Attributes::BERTH_UPPER,
                 _ => Attributes::NONE,
             };
+            let attributes = mark.chars().map(attribute).fold(Attributes::NONE, |all, it| all | it);
             spec.seats.push(SeatSpec { name: name.into(), zone, deck: 0, attributes });
             SeatNo::new(spec.seats.len() as u32 - 1)
         };

@@ -47,6 +47,7 @@ pub fn serve_forever(port: u16) -> io::Result<()> {
 pub async fn serve(listener: TcpListener) -> io::Result<()> {
     let endpoint = format!("http://{}", listener.local_addr()?);
     let topology = GetTopologyResponse {
+        tenant_prefix: String::new(),
         cluster_id: "null".to_owned(),
         history: 0,
         drill: false,

@@ -10,7 +10,7 @@ use actors::seat_map::{
     Adjacent, Attributes, BeginPayment, Cancel, Cancellation, Channel, Command, CommandBody,
     Conditions, Confirm, HoldBest, HoldDetails, HoldFilter, HoldQuantity, HoldState, HoldView,
     Join, Layout, Manage, NewBlock, Open, OtherZone, Part, Places, Reply, SeatMap, Seats, Span,
-    StopPatch, Swap, Transfer, Unblock, Update, ZoneKind, ZoneRef, ZoneSpec,
+    StopPatch, Suspension, Swap, Transfer, Unblock, Update, ZoneKind, ZoneRef, ZoneSpec,
 };
 use proto::ids::ZoneNo;
 
@@ -27,6 +27,8 @@ const ZONES: [&str; 3] = ["seats", "first", "standing"];
 
 /// The commands after an opening that only sell, so that the trip is full when it is disrupted.
 const FIRST_SALES: usize = 8;
+
+const SUSPENDER: &str = "staff";
 
 const MAX_PAUSE_MS: u64 = 250;
 
@@ -216,10 +218,15 @@ impl Disruptor {
                 other.sold = ["", ZONES[0], ZONES[1]][self.below(3) as usize].to_owned();
                 other.allowed = ZONES[self.below(3) as usize].to_owned();
                 update.other_zones = vec![other];
+                let reason = "the platform is closed".to_owned();
+                update.suspend =
+                    vec![Suspension { owner: SUSPENDER.into(), reason, stops: vec![1] }];
             }
             17 => update.departed_stops = Some(self.below(3) as u32),
             _ => update.stop_patches = vec![self.patch(seen)],
         }
+        // Most updates end the suspension, so that few holds are refused for it.
+        update.resume = vec![SUSPENDER.to_owned()];
         update
     }
 

@@ -95,6 +95,7 @@ impl SimNode {
             closed: false,
             cluster_uid: String::new(),
             origin_uid: String::new(),
+            tenant_prefix: String::new(),
             history: 0,
             shard_count: self.world.shards,
             nodes: nodes.collect(),

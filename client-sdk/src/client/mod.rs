@@ -13,6 +13,7 @@ pub(crate) mod faults;
 pub(crate) mod guard;
 mod guarded;
 mod history;
+mod imports;
 pub(crate) mod lane;
 mod manage;
 mod membership;

@@ -27,6 +27,7 @@ impl TripReplica {
             rules: trip.rules.unwrap_or_default(),
             source: trip.source,
             source_key: trip.source_key.clone(),
+            suspensions: trip.suspensions.clone(),
             zones: trip.zones.iter().map(zone).collect(),
             exact: !trip.owners.is_empty()
                 || trip.totals.is_some_and(|all| all.free == all.capacity),
@@ -66,6 +67,7 @@ impl TripReplica {
         self.title.clone_from(&new.title);
         self.stops.clone_from(&new.stops);
         self.source_key.clone_from(&new.source_key);
+        self.suspensions.clone_from(&new.suspensions);
         self.incarnation = new.incarnation;
         self.source = new.source;
         self.rules = new.rules.unwrap_or_default();

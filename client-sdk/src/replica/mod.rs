@@ -33,6 +33,7 @@ pub struct TripReplica {
     rules: pb::SaleRules,
     source: u64,
     source_key: String,
+    suspensions: Vec<pb::Suspension>,
     zones: Vec<pb::Zone>,
     channels: BTreeMap<String, pb::Channel>,
     classes: Vec<pb::FareClass>,
@@ -150,6 +151,12 @@ impl TripReplica {
     #[must_use]
     pub fn source(&self) -> (u64, &str) {
         (self.source, &self.source_key)
+    }
+
+    /// What is off sale, and why.
+    #[must_use]
+    pub fn suspensions(&self) -> &[pb::Suspension] {
+        &self.suspensions
     }
 
     /// The zones of the layout.

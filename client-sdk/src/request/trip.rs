@@ -115,6 +115,14 @@ impl OpenTripWith {
         self.request.source_key = key.into();
         self
     }
+
+    /// Opens the trip with these rides off sale. It does not change a trip that is open already.
+    #[must_use]
+    pub fn suspensions(mut self, suspensions: impl IntoIterator<Item = pb::Suspension>) -> Self {
+        self.request.suspensions.extend(suspensions);
+        self.request.guard_suspensions();
+        self
+    }
 }
 
 impl From<OpenTrip> for OpenTripWith {

@@ -338,6 +338,7 @@ mod tests {
             closed: false,
             cluster_uid: String::new(),
             origin_uid: String::new(),
+            tenant_prefix: String::new(),
             history: 0,
             shard_count: leaders.len() as u32,
             nodes: (1..=3).map(|n| NodeInfo { node_id: n, endpoint: endpoint(n) }).collect(),

@@ -171,6 +171,7 @@ pub fn topology(endpoints: &[String], leaders: &[u64], term: u64) -> pb::GetTopo
         closed: false,
         cluster_uid: String::new(),
         origin_uid: String::new(),
+        tenant_prefix: String::new(),
         history: 0,
         shard_count: leaders.len() as u32,
         shards: shards.collect(),
@@ -424,4 +425,6 @@ cluster! {
     get_audit GetAuditRequest GetAuditResponse;
     reopen ReopenRequest ReopenResponse;
     report_edge ReportEdgeRequest ReportEdgeResponse;
+    get_import_settings GetImportSettingsRequest GetImportSettingsResponse;
+    set_import_settings SetImportSettingsRequest SetImportSettingsResponse;
 }

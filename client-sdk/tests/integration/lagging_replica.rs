@@ -57,6 +57,7 @@ async fn changes_come_from_the_replica_that_has_them() {
         closed: false,
         cluster_uid: String::new(),
         origin_uid: String::new(),
+        tenant_prefix: String::new(),
         history: 0,
         shard_count: 1,
         nodes: vec![serve(1, Vec::new()), serve(2, changes.clone())],

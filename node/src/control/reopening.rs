@@ -13,7 +13,7 @@ use proto::pb::{self, Code, Problem};
 use tracing::warn;
 
 use crate::directory::Directory;
-use crate::metadata::{Metadata, ProposeError, State, Transaction, has_seed};
+use crate::metadata::{Metadata, ProposeError, State, Transaction};
 
 /// Followed by a history id. A backup can bring back only the keys of earlier histories.
 const REOPENED_PREFIX: &str = "reopened/";
@@ -76,17 +76,6 @@ impl Reopening {
         Ok(())
     }
 
-    /// The metadata with every earlier change, and with the records of a restored backup.
-    async fn current_state(&self) -> Result<Arc<State>, Problem> {
-        self.metadata.adopted_map()?;
-        if has_seed(self.directory.history.data_dir()) {
-            let why = "the cluster is still loading the metadata of its backup";
-            return Err(Problem::new(Code::Unavailable, why));
-        }
-        self.metadata.catch_up().await?;
-        Ok(self.metadata.state())
-    }
-
     pub(crate) async fn reopen(
         &self,
         request: pb::ReopenRequest,
@@ -97,7 +86,7 @@ impl Reopening {
         if !history.is_closed() {
             return Ok(opened);
         }
-        let state = self.current_state().await?;
+        let state = self.metadata.current_state().await?;
         let key = reopened_key(request.history);
         if state.get(&key).is_some() {
             return Ok(opened);
@@ -127,7 +116,7 @@ impl Reopening {
         }
         let key = format!("{EDGE_PREFIX}{name}");
         loop {
-            let state = self.current_state().await?;
+            let state = self.metadata.current_state().await?;
             let stored = state.get(&key);
             if stored.is_some_and(|value| reconciled_history(value) >= reported) {
                 return Ok(());

@@ -138,6 +138,17 @@ impl Metadata {
         Ok(())
     }
 
+    /// The state with every earlier change, and with the records of a restored backup.
+    pub(crate) async fn current_state(&self) -> Result<Arc<State>, Problem> {
+        self.adopted_map()?;
+        if has_seed(self.directory.history.data_dir()) {
+            let why = "the cluster is still loading the metadata of its backup";
+            return Err(Problem::new(Code::Unavailable, why));
+        }
+        self.catch_up().await?;
+        Ok(self.state())
+    }
+
     /// Stores `new` as the revision after `old`, unless they are equal.
     pub(crate) async fn replace_map(
         &self,

@@ -67,6 +67,8 @@ impl Monitor {
         };
         let first_hand = |shard| Some(table.serving(shard)?.live_info());
         pb::GetTopologyResponse {
+            // The service knows the caller.
+            tenant_prefix: String::new(),
             cluster_id: directory.cluster_id.clone(),
             history: directory.history.id(),
             drill: directory.history.own().drill,

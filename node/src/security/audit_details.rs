@@ -50,6 +50,8 @@ fn update_trip(request: pb::UpdateTripRequest) -> String {
         ("block", update.block.is_some()),
         ("unblock", !update.unblock.is_empty()),
         ("other zones", !update.other_zones.is_empty()),
+        ("suspend", !update.suspend.is_empty()),
+        ("resume", !update.resume.is_empty()),
     ];
     with_flags(request.trip_id, flags)
 }

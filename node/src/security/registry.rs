@@ -12,6 +12,7 @@ use tls::clock::unix_ms;
 use super::access::Access;
 use super::directory::{Directory, REVISION, REVOKED, StoredToken, TENANTS, TOKENS};
 use super::{deleted_tenants, former_prefixes};
+use crate::control::import_settings;
 use crate::metadata::{ProposeError, Transaction};
 
 /// Limits that keep the metadata small. At a limit, a record that no longer matters is dropped.
@@ -246,6 +247,7 @@ impl Access {
             transaction = transaction.delete(tenant.seasons_revision_key());
             transaction = deleted_tenants::record(directory, transaction, name, unix_ms());
             transaction = former_prefixes::record(transaction, &tenant.settings);
+            transaction = import_settings::delete_all(&self.metadata.state(), transaction, name);
             let mut revoked = 0;
             for (id, stored) in &directory.tokens {
                 if stored.token.tenant == name && is_live(&stored.token) {

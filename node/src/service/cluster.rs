@@ -1,4 +1,5 @@
-//! `Cluster`: topology, status, leadership transfer, snapshots, audits and reopening.
+//! `Cluster`: topology, status, leadership transfer, snapshots, audits, reopening and the settings
+//! of imports.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,9 +15,11 @@ use super::forward::{CallKind, Forwarder};
 use super::local::respond;
 use crate::audit::results;
 use crate::backup::ArchiveRetention;
+use crate::control::import_settings;
 use crate::control::reopening::Reopening;
 use crate::monitoring::Monitor;
 use crate::peers::Client;
+use crate::security::scope;
 use crate::wire;
 
 /// Time limit per shard for `SnapshotNow`.
@@ -84,6 +87,9 @@ impl Cluster for ClusterService {
         let selected = selected_shards(request.metadata(), self.node.shards.count());
         let mut topology = self.monitor.topology(selected);
         topology.nodes.iter_mut().for_each(|node| self.monitor.tls.set_scheme(&mut node.endpoint));
+        if let Ok(Some(tenant)) = scope::tenant() {
+            topology.tenant_prefix.clone_from(&tenant.settings.prefix);
+        }
         Ok(Response::new(topology))
     }
 
@@ -123,6 +129,22 @@ impl Cluster for ClusterService {
     ) -> Result<Response<pb::ReportEdgeResponse>, Status> {
         let reported = self.reopening.report_edge(request.into_inner()).await;
         respond(reported.map(|()| pb::ReportEdgeResponse {}))
+    }
+
+    async fn get_import_settings(
+        &self,
+        request: Request<pb::GetImportSettingsRequest>,
+    ) -> Result<Response<pb::GetImportSettingsResponse>, Status> {
+        let stored = import_settings::get(&self.reopening.metadata, &request.get_ref().name).await;
+        respond(stored.map(|settings| pb::GetImportSettingsResponse { settings }))
+    }
+
+    async fn set_import_settings(
+        &self,
+        request: Request<pb::SetImportSettingsRequest>,
+    ) -> Result<Response<pb::SetImportSettingsResponse>, Status> {
+        let stored = import_settings::set(&self.reopening.metadata, request.into_inner()).await;
+        respond(stored.map(|()| pb::SetImportSettingsResponse {}))
     }
 
     async fn snapshot_now(

@@ -4,7 +4,7 @@ use actors::feed::Definition;
 use actors::ids::SeatNo;
 use actors::seat_map::{
     Change, ChangeKind, Channel, FareClass, LatePolicy, Layout, Progress, Rules, Stop, StopDetails,
-    TripDetails, TripPolicy, ZoneKind, ZoneMapping,
+    Suspension, TripDetails, TripPolicy, ZoneKind, ZoneMapping,
 };
 use proto::pb;
 
@@ -33,8 +33,14 @@ pub(super) fn of_change(
         classes: new.classes.iter().map(fare_class).collect(),
         incarnation: new.opened_at.packed(),
         source: new.policy.source,
+        suspensions: suspensions(&new.details),
         source_key: new.details.source_key,
     }
+}
+
+pub(super) fn suspensions(details: &TripDetails) -> Vec<pb::Suspension> {
+    let convert = |Suspension { owner, reason, stops }| pb::Suspension { owner, reason, stops };
+    details.suspensions.iter().cloned().map(convert).collect()
 }
 
 pub(super) fn stops(stops: &[Stop], details: &TripDetails) -> Vec<pb::Stop> {

@@ -14,7 +14,7 @@ use proto::pb::{self, Code, Problem};
 use super::problem::refusal_problem;
 use super::request::late_policy;
 use super::text::{check_name, check_text};
-use super::{geometry, layout_file};
+use super::{geometry, layout_file, patches};
 
 const _: () = {
     let rows = MAX_ROWS * size_of::<pb::Row>() + MAX_PLACES * size_of::<pb::Place>();
@@ -26,12 +26,14 @@ const _: () = {
 
 /// Validates the request and builds the command body.
 pub(super) fn open(r: pb::OpenTripRequest) -> Result<CommandBody, Problem> {
-    let details = TripDetails::new(stop_details(&r.stops)?, r.source_key);
+    let given_rules = r.given_rules();
+    let mut details = TripDetails::new(stop_details(&r.stops)?, r.source_key);
+    details.suspensions = patches::suspensions(r.suspensions, "suspensions")?;
     let title = title(r.title)?;
     let stops = stops(r.stops)?;
     let (layout, file) =
         layout(r.layout.ok_or_else(|| Problem::invalid("layout", "a layout is required"))?)?;
-    let (rules, mut policy) = rules(r.rules.unwrap_or_default())?;
+    let (rules, mut policy) = rules(given_rules)?;
     policy.source = r.source;
     let open = Arc::new(Open { title, stops, layout, rules });
     Ok(match file {
@@ -54,7 +56,7 @@ pub(super) fn layout(mut wire: pb::Layout) -> Result<(Arc<Layout>, Option<FileHa
         ));
     }
     let layout = of_file(&file, layout_file::parse(&file)?.to_wire())?;
-    Ok((layout, Some(FileHash::of(&file.content))))
+    Ok((layout, Some(layout_file::hash(&file))))
 }
 
 /// Answers `ReadLayout`. It accepts the same files as a request to open a trip.

@@ -164,6 +164,8 @@ pub(super) fn update(wire: Option<pb::TripUpdate>) -> Result<Update, Problem> {
     update.block = wire.block.map(patches::block).transpose()?;
     update.unblock = patches::unblock(&wire.unblock)?;
     update.other_zones = patches::other_zones(wire.other_zones)?;
+    update.suspend = patches::suspensions(wire.suspend, "suspend")?;
+    update.resume = wire.resume;
     for pb::ZoneMapping { old_zone, new_zone } in wire.zone_mapping {
         [&old_zone, &new_zone]
             .iter()

@@ -1,8 +1,8 @@
-//! Converts the parts of an update that change one stop, one block or the zones of displaced
-//! bookings.
+//! Converts the parts of an update that change one stop, one block, the suspensions or the zones
+//! of displaced bookings.
 
 use actors::ids::HoldId;
-use actors::seat_map::{NewBlock, Note, OtherZone, StopPatch};
+use actors::seat_map::{NewBlock, Note, OtherZone, StopPatch, Suspension};
 use bytes::Bytes;
 use proto::pb::{self, Problem};
 
@@ -75,4 +75,26 @@ pub(super) fn other_zones(wire: Vec<pb::ZoneMapping>) -> Result<Vec<OtherZone>, 
         Ok(zone)
     };
     wire.into_iter().enumerate().map(convert).collect()
+}
+
+/// Sorts the suspensions by owner, and their stops by index. `list` is the name of their field.
+pub(super) fn suspensions(
+    wire: Vec<pb::Suspension>,
+    list: &str,
+) -> Result<Vec<Suspension>, Problem> {
+    let mut all = Vec::new();
+    for (index, pb::Suspension { owner, reason, mut stops }) in wire.into_iter().enumerate() {
+        for (name, text) in [("owner", &owner), ("reason", &reason)] {
+            let field = || format!("{list}[{index}].{name}");
+            check_text(text, field)?;
+            if text.is_empty() {
+                return Err(Problem::invalid(field(), format!("the {name} is required")));
+            }
+        }
+        stops.sort_unstable();
+        stops.dedup();
+        all.push(Suspension { owner, reason, stops });
+    }
+    all.sort_by(|a, b| a.owner.cmp(&b.owner));
+    Ok(all)
 }

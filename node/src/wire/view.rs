@@ -74,6 +74,7 @@ pub(crate) fn trip_view(
         incarnation: map.opened_at().packed(),
         source: map.policy().source,
         source_key: map.trip_details().source_key.clone(),
+        suspensions: super::definition::suspensions(map.trip_details()),
         owners: Vec::new(),
         live_holds: u32::try_from(view.live_holds()).unwrap_or(u32::MAX),
         classes: now

@@ -13,8 +13,8 @@ use super::wire::{Reader, decode_message, from_bytes, invalid, put_message, to_b
 use super::{command, layout, restore};
 use crate::seat_map::model::{
     Attributes, BundleAction, BundleStep, Conditions, FileHash, HoldOptions, Join, LatePolicy,
-    Manage, NewBlock, OtherZone, RuleScope, RuleSet, StopDetails, StopPatch, Transfer, TripPolicy,
-    Update, ZoneMapping,
+    Manage, NewBlock, OtherZone, RuleScope, RuleSet, StopDetails, StopPatch, Suspension, Transfer,
+    TripPolicy, Update, ZoneMapping,
 };
 
 #[derive(prost::Message)]
@@ -73,6 +73,10 @@ struct StoredUpdate {
     unblock: Vec<Vec<u8>>,
     #[prost(message, repeated, tag = "27")]
     other_zones: Vec<OtherZone>,
+    #[prost(message, repeated, tag = "28")]
+    suspend: Vec<Suspension>,
+    #[prost(string, repeated, tag = "29")]
+    resume: Vec<String>,
 }
 
 #[derive(prost::Message)]
@@ -391,6 +395,8 @@ fn store_update(update: &Update) -> StoredUpdate {
         block,
         unblock,
         other_zones,
+        suspend,
+        resume,
         if_version,
         source,
         stop_details,
@@ -428,6 +434,8 @@ fn store_update(update: &Update) -> StoredUpdate {
         block: block.clone(),
         unblock: unblock.iter().map(|id| id.as_bytes().to_vec()).collect(),
         other_zones: other_zones.clone(),
+        suspend: suspend.clone(),
+        resume: resume.clone(),
         if_version: *if_version,
         source: *source,
         stop_details: stop_details.clone(),
@@ -481,6 +489,8 @@ fn load_update(stored: StoredUpdate) -> Result<Update, DecodeError> {
             .map(|id| HoldId::from_slice(id).or(invalid("block id")))
             .collect::<Result<_, _>>()?,
         other_zones: stored.other_zones,
+        suspend: stored.suspend,
+        resume: stored.resume,
         if_version: stored.if_version,
         source: stored.source,
         stop_details: stored.stop_details,

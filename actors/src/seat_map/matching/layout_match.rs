@@ -6,7 +6,8 @@
 //! 1. The new layout has the same seat: by [`SeatMatch::renamed`], or else by name.
 //! 2. It has the same restrictions, apart from the waived ones. In the same hall it may also become
 //!    an accessible or companion seat.
-//! 3. It is in the matching zone. In the same hall any zone will do.
+//! 3. A berth is on the same level, unless the new layout has no berth on that level.
+//! 4. It is in the matching zone. In the same hall any zone will do.
 //!
 //! # Example
 //! Ann has 1A in the zone First. Another coach has 1A in the zone Second, so she does not keep it.
@@ -30,6 +31,8 @@ pub(crate) struct SeatMatch {
     pub(crate) keeps_each_seat: bool,
     /// The restrictions that a seat may lose and stay with its owner, because no seat has them now.
     pub(crate) waived: Attributes,
+    /// The levels on which a berth stays with its owner only if it keeps its level.
+    pub(crate) kept_levels: Attributes,
 }
 
 impl SeatMatch {
@@ -38,6 +41,7 @@ impl SeatMatch {
         across_zones: false,
         keeps_each_seat: false,
         waived: Attributes::NONE,
+        kept_levels: Attributes::NONE,
     };
 
     /// The same seat in the new layout, whatever its zone and restrictions.
@@ -125,6 +129,11 @@ impl<'a> LayoutMatch<'a> {
         if !self.keeps_restrictions(seat, same) {
             return None;
         }
+        // Vehicles number their berths differently, and a passenger may be unable to climb.
+        let level = self.old.level(seat).shared_with(self.seats.kept_levels);
+        if !self.new.level(same).contains(level) {
+            return None;
+        }
         // In the same hall, a seat stays where it is whatever its zone is called.
         if self.seats.across_zones {
             return Some(same);
@@ -150,6 +159,18 @@ impl<'a> LayoutMatch<'a> {
         let loses_one = !is.contains(was);
         let becomes_women_only = is.without(was).contains(Attributes::WOMEN_ONLY);
         !loses_one && !becomes_women_only
+    }
+
+    /// The restrictions and berth levels of which the `new` seats have fewer than the `old` ones.
+    pub(crate) fn lost_kinds(self, old: &[SeatNo], new: &[SeatNo]) -> Attributes {
+        let count = |layout: &Layout, seats: &[SeatNo], kind| {
+            let is_of_kind =
+                |seat: &&SeatNo| layout.seats()[seat.index()].attributes.contains(kind);
+            seats.iter().filter(is_of_kind).count()
+        };
+        let kinds = (Attributes::KEPT | Attributes::LEVELS).each();
+        let lost = kinds.filter(|&kind| count(self.new, new, kind) < count(self.old, old, kind));
+        lost.fold(Attributes::NONE, |all, kind| all | kind)
     }
 
     /// The matching zone, if it is of the same kind.

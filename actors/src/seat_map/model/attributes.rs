@@ -42,7 +42,11 @@ impl Attributes {
     /// In the family area.
     pub const FAMILY: Self = Self(1 << 15);
 
-    /// Restricted attributes. Such seats are selected only if the request requires or prefers them.
+    /// The levels of a berth.
+    pub const LEVELS: Self = Self(Self::BERTH_UPPER.0 | Self::BERTH_MIDDLE.0 | Self::BERTH_LOWER.0);
+
+    /// Restricted attributes. Such seats are selected only if the request requires or prefers them,
+    /// or if the party is entitled to them and no others will do.
     pub const KEPT: Self = Self(Self::ACCESSIBLE.0 | Self::COMPANION.0 | Self::WOMEN_ONLY.0);
 
     /// The set with these bits; bits without a name are kept for layouts from later versions.

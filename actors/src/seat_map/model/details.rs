@@ -3,6 +3,7 @@
 use proto::ids::{Legs, Timestamp};
 
 use super::open::Stop;
+use super::suspension::Suspension;
 
 /// The identity and the expected times of a [`Stop`]. All fields are optional.
 #[derive(Clone, PartialEq, Eq, prost::Message)]
@@ -51,13 +52,16 @@ pub struct TripDetails {
     /// The latest correction of the trip's progress.
     #[prost(message, optional, tag = "4")]
     pub(crate) correction: Option<Correction>,
+    /// What is off sale, ordered by owner. Empty before cluster version 8.
+    #[prost(message, repeated, tag = "5")]
+    pub suspensions: Vec<Suspension>,
 }
 
 impl TripDetails {
     /// `stops` is indexed like the trip's stops, and may be shorter.
     pub fn new(mut stops: Vec<StopDetails>, source_key: String) -> Self {
         while stops.pop_if(|last| last == StopDetails::NONE).is_some() {}
-        Self { stops, source_key, retimed_at_ms: Vec::new(), correction: None }
+        Self { stops, source_key, ..Self::default() }
     }
 
     /// Whether no field is set.
@@ -68,6 +72,11 @@ impl TripDetails {
     /// The details of the stop with this index.
     pub fn stop(&self, index: usize) -> &StopDetails {
         self.stops.get(index).unwrap_or(StopDetails::NONE)
+    }
+
+    /// The first suspension that keeps the ride off sale.
+    pub(crate) fn suspension_of(&self, legs: Legs) -> Option<&Suspension> {
+        self.suspensions.iter().find(|suspension| suspension.covers(legs))
     }
 
     /// Whether a planned time at either end of the ride has changed at or after `since`.

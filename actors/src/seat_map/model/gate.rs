@@ -96,3 +96,11 @@ pub const CANCEL_AFTER_ARRIVAL: ClusterVersion = ClusterVersion::V8;
 pub const EXCHANGES: ClusterVersion = ClusterVersion::V8;
 /// A swap can keep some of its seats, and the swaps of a batch can take each other's.
 pub const NET_SWAPS: ClusterVersion = ClusterVersion::V8;
+/// A trip or some of its rides can be kept off sale for a stated reason.
+pub const SUSPENSIONS: ClusterVersion = ClusterVersion::V8;
+/// A best-available hold falls back on the restricted seats to which its party is entitled.
+pub const ENTITLED_SEATING: ClusterVersion = ClusterVersion::V8;
+/// A party in one compartment or at one table sits together.
+pub const COMPARTMENTS: ClusterVersion = ClusterVersion::V8;
+/// An update keeps the level of a berth where it can, and moves or lists the booking otherwise.
+pub const BERTH_LEVELS: ClusterVersion = ClusterVersion::V8;

@@ -71,6 +71,7 @@ pub struct Layout {
     /// In order of rows and places, after those without a row.
     accessible: Box<[SeatNo]>,
     rows_ascend: bool,
+    has_berths: bool,
     digest: LayoutDigest,
     /// `hashes/` computes it on first use, because it decodes the geometry.
     pub(in crate::seat_map) names_hash: OnceLock<u64>,
@@ -104,6 +105,9 @@ impl Layout {
         let zones = index_zones(&spec, &places, &ranks);
         let in_rows = spec.rows.iter().flatten().flatten();
         let rows_ascend = in_rows.is_sorted();
+        let is_berth =
+            |seat: &SeatSpec| !seat.attributes.shared_with(Attributes::LEVELS).is_empty();
+        let has_berths = spec.seats.iter().any(is_berth);
         let seats = (0..).map(SeatNo::new).zip(&spec.seats);
         let mut accessible: Box<[SeatNo]> = seats
             .clone()
@@ -136,6 +140,7 @@ impl Layout {
             geometry: None,
             accessible,
             rows_ascend,
+            has_berths,
             digest,
             names_hash: OnceLock::new(),
             hashes: OnceLock::new(),
@@ -229,6 +234,21 @@ impl Layout {
     /// The seats of each unit of the zone.
     pub(crate) fn units_in(&self, zone: ZoneNo) -> impl Iterator<Item = &[SeatNo]> {
         self.units.in_zone(zone)
+    }
+
+    /// Whether it has units or berths, so that seats can be together without being adjacent.
+    pub(crate) fn has_compartments(&self) -> bool {
+        self.has_berths || self.has_units()
+    }
+
+    /// The level of a berth. Empty for a seat.
+    pub(crate) fn level(&self, seat: SeatNo) -> Attributes {
+        self.seats()[seat.index()].attributes.shared_with(Attributes::LEVELS)
+    }
+
+    /// The seats of the zone that have a restriction, ascending.
+    pub(crate) fn restricted_seats_of(&self, zone: ZoneNo) -> &[SeatNo] {
+        &self.zones[zone.index()].restricted
     }
 
     pub(crate) fn accessible_seats(&self) -> &[SeatNo] {

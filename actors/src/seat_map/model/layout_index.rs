@@ -25,6 +25,8 @@ pub(crate) struct ZoneIndex {
     pub(crate) runs: Vec<Range<u32>>,
     /// Its seats in order of rows and places, then those without a row.
     pub(crate) segments: Vec<Segment>,
+    /// Its seats that have a restriction, ascending.
+    pub(crate) restricted: Vec<SeatNo>,
 }
 
 /// A maximal run of adjacent seats of one zone, with bounds that let a search skip it.
@@ -56,6 +58,9 @@ pub(crate) fn index_zones(
     for (number, seat) in (0_u32..).zip(&spec.seats) {
         let zone = &mut zones[seat.zone.index()];
         zone.seats += 1;
+        if !seat.attributes.shared_with(Attributes::KEPT).is_empty() {
+            zone.restricted.push(SeatNo::new(number));
+        }
         match zone.runs.last_mut() {
             Some(run) if run.end == number => run.end += 1,
             _ => zone.runs.push(number..number + 1),

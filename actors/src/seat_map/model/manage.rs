@@ -23,6 +23,7 @@ use super::refusal::Refusal;
 use super::refusal_cause::Cause;
 use super::restore::RestoreStep;
 use super::rule_scope::RuleScope;
+use super::suspension::Suspension;
 use super::version::ClusterVersion;
 use super::waitlist::Join;
 
@@ -177,6 +178,10 @@ pub struct Update {
     pub unblock: Vec<HoldId>,
     /// The zones that the bookings which lack a place may use, in order of preference.
     pub other_zones: Vec<OtherZone>,
+    /// Each replaces the suspension of its owner. Needs cluster version 8, like `resume`.
+    pub suspend: Vec<Suspension>,
+    /// The owners whose suspensions end.
+    pub resume: Vec<String>,
     /// Refuse unless the trip has this version.
     pub if_version: Option<u64>,
     /// See [`TripPolicy::source`].
@@ -238,6 +243,9 @@ impl Update {
         }
         if !self.stop_patches.is_empty() {
             return gate::STOP_PATCHES;
+        }
+        if !self.suspend.is_empty() || !self.resume.is_empty() {
+            return gate::SUSPENSIONS;
         }
         if self.displace || self.changes_occupants() {
             return gate::DISPLACEMENT;

@@ -16,6 +16,9 @@ impl BodyRef<'_> {
         if self.options.exchange.is_some() {
             return gate::EXCHANGES;
         }
+        if self.manage().is_some_and(Manage::opens_suspended) {
+            return gate::SUSPENSIONS;
+        }
         match self.manage() {
             Some(Manage::PauseSales(_)) => gate::EXCHANGES,
             Some(Manage::CancelTripWith(_)) => gate::DISPLACEMENT,

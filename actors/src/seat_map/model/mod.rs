@@ -55,6 +55,7 @@ mod split;
 pub(super) mod stored_wording;
 #[cfg(test)]
 mod stored_wording_tests;
+mod suspension;
 mod units;
 mod version;
 mod waitlist;
@@ -118,5 +119,7 @@ pub(super) use ride_note::RideNote;
 pub use rule_scope::{RuleScope, RuleSet};
 pub use split::SeatSegment;
 pub(super) use split::Split;
+pub use suspension::Suspension;
+pub(super) use suspension::{MAX_OWNER_BYTES, MAX_REASON_BYTES, MAX_SUSPENSIONS};
 pub use version::{ClusterVersion, EntrySettings};
 pub use waitlist::*;

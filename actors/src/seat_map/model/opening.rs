@@ -80,6 +80,12 @@ impl Manage {
         };
         Some(Opening { open, policy, details })
     }
+
+    /// Whether it opens a trip that has suspensions.
+    pub(super) fn opens_suspended(&self) -> bool {
+        let details = self.opening().and_then(|opening| opening.details);
+        details.is_some_and(|details| !details.suspensions.is_empty())
+    }
 }
 
 impl RestoreStep {

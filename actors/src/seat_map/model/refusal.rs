@@ -208,7 +208,8 @@ pub struct Rejection {
     /// Takes the place of `message` in refusals that are newer than cluster version 5.
     #[prost(
         oneof = "Cause",
-        tags = "8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28"
+        tags = "8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, \
+                29"
     )]
     pub(super) cause: Option<Cause>,
 }
@@ -218,6 +219,7 @@ impl From<Cause> for Refusal {
         let code = match cause {
             Cause::NamesChanged(()) | Cause::BareLegs(()) => RejectionCode::NamesChanged,
             Cause::SalesPaused(()) => RejectionCode::Pinned,
+            Cause::Suspended(_) => RejectionCode::Suspended,
             Cause::RestoreOutdated(()) | Cause::RevisionDiffers(_) | Cause::BeingExchanged(()) => {
                 RejectionCode::VersionMismatch
             }
@@ -286,6 +288,8 @@ pub enum RejectionCode {
     /// An update has changed what the command's names mean. Read the trip and choose again. The
     /// refusal is not recorded, so the id can be used again.
     NamesChanged = 13,
+    /// The ride is off sale until its suspension is resumed.
+    Suspended = 14,
 }
 
 /// Fences of current seat owners: at most [`super::limits::MAX_WINNERS`].

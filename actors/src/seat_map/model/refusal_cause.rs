@@ -70,6 +70,9 @@ pub(crate) enum Cause {
     /// An exchange would move places into a quota while their old owner still has them.
     #[prost(message, tag = "28")]
     SharesIntoQuota(()),
+    /// The ride is suspended, for this reason.
+    #[prost(string, tag = "29")]
+    Suspended(String),
 }
 
 /// The holds, bookings and blocks for which an update lacks consent.

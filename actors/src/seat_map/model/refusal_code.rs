@@ -107,7 +107,7 @@ codes! {
     14 InvalidTtl           [InvalidTtl { .. }]           [];
     15 SaleClosed           [SaleClosed]                  [];
     16 SaleNotOpen          [SaleNotOpen { .. }]          [];
-    17 TripFrozen           [TripFrozen]                  [];
+    17 TripFrozen           [TripFrozen]                  [Suspended];
     18 MaxPerHoldExceeded   [MaxPerHoldExceeded { .. }]   [];
     19 BuyerRequired        [BuyerRequired]               [];
     20 MaxPerBuyerExceeded  [MaxPerBuyerExceeded { .. }]  [];

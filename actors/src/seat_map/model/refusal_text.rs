@@ -181,6 +181,7 @@ impl fmt::Display for Cause {
             Self::SharesPlaces(()) => f.write_str(
                 "the exchange shares places with the old booking; release it and hold other ones",
             ),
+            Self::Suspended(reason) => write!(f, "the ride is off sale: {reason}"),
             Self::SalesPaused(()) => f.write_str(
                 "the sale is paused while passengers are rebooked; retry with the same id",
             ),

@@ -12,9 +12,10 @@ use crate::seat_map::model::limits::{
 };
 use crate::seat_map::model::{
     BatchFault, BodyRef, Cause, Channel, Claim, Command, CommandRef, Exchange, InvalidOption,
-    Manage, NewBlock, OpRef, Opening, OtherZone, Part, PatchFault, PatchFaultKind, Rearrangement,
-    Refusal, RestoreAction, RestoreStep, SeatRef, SeatsRef, Stock, StopDetails, TripDetails,
-    Update, ZoneRef, check_stops, check_title, stored_wording,
+    MAX_OWNER_BYTES, MAX_REASON_BYTES, MAX_SUSPENSIONS, Manage, NewBlock, OpRef, Opening,
+    OtherZone, Part, PatchFault, PatchFaultKind, Rearrangement, Refusal, RestoreAction,
+    RestoreStep, SeatRef, SeatsRef, Stock, StopDetails, Suspension, TripDetails, Update, ZoneRef,
+    check_stops, check_title, stored_wording,
 };
 
 impl Command {
@@ -110,7 +111,8 @@ impl Opening<'_> {
 
 impl TripDetails {
     pub(crate) fn check(&self, stop_count: usize) -> Result<(), Refusal> {
-        check_details(&self.stops, stop_count, &self.source_key)
+        check_details(&self.stops, stop_count, &self.source_key)?;
+        check_suspensions(&self.suspensions, stop_count)
     }
 }
 
@@ -183,7 +185,31 @@ pub(crate) fn check_update_details(update: &Update) -> Result<(), Refusal> {
     check_patches(update)?;
     update.block.as_ref().map_or(Ok(()), check_new_block)?;
     check_length("unblock", update.unblock.len(), MAX_RECORDS, "ids")?;
+    check_suspensions(&update.suspend, MAX_LEGS + 1)?;
+    check_length("resume", update.resume.len(), MAX_SUSPENSIONS, "owners")?;
+    for owner in &update.resume {
+        check_length("resume", owner.len(), MAX_OWNER_BYTES, "bytes for an owner")?;
+    }
     check_other_zones(&update.other_zones)
+}
+
+/// For a trip with this many stops.
+pub(crate) fn check_suspensions(all: &[Suspension], stop_count: usize) -> Result<(), Refusal> {
+    let invalid = |field, reason| stored_wording::invalid_option(InvalidOption { field, reason });
+    check_length("suspensions", all.len(), MAX_SUSPENSIONS, "owners")?;
+    if !all.is_sorted_by(|a, b| a.owner < b.owner) {
+        return Err(invalid("suspensions", "must have each owner once".into()));
+    }
+    for Suspension { owner, reason, stops } in all {
+        check_length("suspension.owner", owner.len(), MAX_OWNER_BYTES, "bytes")?;
+        check_length("suspension.reason", reason.len(), MAX_REASON_BYTES, "bytes")?;
+        let are_distinct = stops.is_sorted_by(|a, b| a < b);
+        let all_exist = stops.last().is_none_or(|&last| (last as usize) < stop_count);
+        if !are_distinct || !all_exist {
+            return Err(invalid("suspension.stops", "must be stops of the trip".into()));
+        }
+    }
+    Ok(())
 }
 
 fn check_patches(update: &Update) -> Result<(), Refusal> {

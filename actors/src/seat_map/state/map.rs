@@ -40,8 +40,10 @@ pub struct SeatMap {
     pub(in crate::seat_map) decided_at: LogPosition,
     /// Number of holds that expired before the last command, for metrics. Not replicated.
     pub(in crate::seat_map) swept: u32,
-    /// Whether sales are suspended.
+    /// Whether sales are frozen.
     pub(in crate::seat_map) frozen: bool,
+    /// Whether `trip_details` has suspensions. A hold on any other trip need not load them.
+    pub(in crate::seat_map) has_suspensions: bool,
     /// Whether sales are permanently closed.
     pub(in crate::seat_map) closed: bool,
     /// Whether the trip was cancelled.
@@ -144,6 +146,7 @@ impl SeatMap {
             decided_at: LogPosition::default(),
             swept: 0,
             frozen: false,
+            has_suspensions: false,
             closed: false,
             cancelled: false,
             removed: false,
@@ -185,6 +188,7 @@ impl SeatMap {
     pub(in crate::seat_map) fn refresh_route(&mut self) {
         self.first_ride_ends_at = self.route().first_ride_end();
         self.has_reused_stop_indexes = self.reuses_stop_indexes();
+        self.has_suspensions = !self.trip_details.suspensions.is_empty();
     }
 
     /// Sets the rules for the following checks and commands. A new or decoded state has those of

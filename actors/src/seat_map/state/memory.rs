@@ -36,5 +36,6 @@ impl SeatMap {
             + self.open.title.len()
             + self.open.stops.iter().map(stop).sum::<usize>()
             + self.trip_details.stops.iter().map(details).sum::<usize>()
+            + self.trip_details.suspensions.iter().map(prost::Message::encoded_len).sum::<usize>()
     }
 }

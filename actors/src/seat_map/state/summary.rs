@@ -12,7 +12,7 @@ use super::map::SeatMap;
 use super::occupancy::Occupancy;
 use crate::seat_map::model::{Class, HoldState, Open, Route, Stop, StopDetails, TripDetails};
 
-/// The details of every copy.
+/// The details of every copy without suspensions.
 static NO_DETAILS: LazyLock<Arc<TripDetails>> = LazyLock::new(Arc::default);
 
 impl SeatMap {
@@ -28,6 +28,7 @@ impl SeatMap {
             opened_by,
             // Kept: they decide whether the trip is on sale.
             frozen,
+            has_suspensions,
             closed,
             cancelled,
             // Kept: they select the rules by which places are counted and chosen.
@@ -88,6 +89,7 @@ impl SeatMap {
             position: *position,
             version: *version,
             frozen: *frozen,
+            has_suspensions: *has_suspensions,
             closed: *closed,
             cancelled: *cancelled,
             settings: *settings,
@@ -97,7 +99,7 @@ impl SeatMap {
             classes: classes.clone(),
             counters: counters.clone(),
             occupancy: occupancy.without_owners(self.blocked_seats().as_ref()),
-            trip_details: Arc::clone(&NO_DETAILS),
+            trip_details: details_for_enquiries(trip_details),
             ..Self::empty(Arc::new(open), *opened_by)
         }
     }
@@ -159,8 +161,15 @@ impl SeatMap {
     }
 }
 
+fn details_for_enquiries(details: &TripDetails) -> Arc<TripDetails> {
+    if details.suspensions.is_empty() {
+        return Arc::clone(&NO_DETAILS);
+    }
+    Arc::new(TripDetails { suspensions: details.suspensions.clone(), ..TripDetails::default() })
+}
+
 /// The definition without stop names. Each stop departs at the time at which it counts as left, so
-/// the copy needs no details.
+/// the copy needs no details of stops.
 fn definition_for_enquiries(open: &Open, details: &TripDetails) -> Open {
     let Open {
         // Kept: the seats and zones that are counted.
@@ -181,6 +190,8 @@ fn definition_for_enquiries(open: &Open, details: &TripDetails) -> Open {
         source_key: _,
         // Left out: it concerns the holds and bookings from before a change of times.
         retimed_at_ms: _,
+        // Kept by `details_for_enquiries`.
+        suspensions: _,
     } = details;
     let route = Route { stops, details };
     Open {

@@ -2,8 +2,10 @@
 
 mod after_close;
 mod availability;
+mod berths;
 mod channels;
 mod closed;
+mod counts;
 mod displacement;
 mod encodings;
 mod enquiries;
@@ -21,6 +23,7 @@ mod seating;
 mod selection;
 mod stop_patches;
 mod stops;
+mod suspensions;
 mod travel;
 mod trip;
 mod updates;

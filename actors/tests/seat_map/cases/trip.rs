@@ -50,6 +50,13 @@ impl Trip {
         self
     }
 
+    /// Switches to the rules of cluster version 8.
+    pub(crate) fn v8(mut self) -> Self {
+        self.settings.version = ClusterVersion::V8;
+        self.map.configure(self.settings);
+        self
+    }
+
     pub(crate) fn preview(&mut self, body: &CommandBody) -> UpdatePreview<'_> {
         let Some(Manage::Update(update)) = body.manage() else { panic!("not an update") };
         self.map.configure(self.settings);

@@ -252,6 +252,14 @@ impl Sale<'_> {
         }
     }
 
+    /// Whether the party fits into one unit that is not sold whole.
+    fn shares_a_unit(self, zone: ZoneNo, quantity: usize) -> bool {
+        let units = self.scene.open.layout.units();
+        let free = Vec::from_iter(self.runs(zone, 1).iter().map(|run| units[run[0].index()]));
+        free.iter()
+            .any(|&unit| unit != 0 && free.iter().filter(|&&it| it == unit).count() >= quantity)
+    }
+
     /// Tries every set of free units, with other seats for the rest of the party.
     fn fits_with_units(self, zone: ZoneNo, quantity: usize, adjacent: Adjacent) -> bool {
         let is_for_sale = |seats: &Vec<SeatNo>| {
@@ -275,6 +283,7 @@ impl Sale<'_> {
         self.has_room(zone, best.quantity)
             && (self.scene.open.layout.zones()[zone.index()].kind != ZoneKind::Numbered
                 || self.fits_outside_units(zone, quantity, best.adjacent)
+                || self.shares_a_unit(zone, quantity)
                 || self.fits_with_units(zone, quantity, best.adjacent))
     }
 

@@ -69,6 +69,19 @@ pub(crate) fn choose(
     Ok(seats)
 }
 
+/// Whether the request gets seats.
+pub(crate) fn fits(model: &Model, best: &HoldBest, zone: Option<ZoneNo>, legs: Legs) -> bool {
+    let quantity = best.quantity as usize;
+    let all = (0..model.open.layout.zones().len() as u16).map(ZoneNo::new);
+    all.filter(|&it| zone.is_none_or(|zone| zone == it)).any(|zone| {
+        let has_seats = match best.adjacent {
+            Adjacent::Required => !windows(model, best, zone, legs, quantity).is_empty(),
+            Adjacent::Preferred => suitable(model, best, zone, legs).len() >= quantity,
+        };
+        has_seats && model.check_stock(zone, legs, best.quantity).is_ok()
+    })
+}
+
 /// Seats of the zone that are free and may be chosen.
 fn suitable(model: &Model, best: &HoldBest, zone: ZoneNo, legs: Legs) -> Vec<SeatNo> {
     let kept = [Attributes::ACCESSIBLE, Attributes::COMPANION, Attributes::WOMEN_ONLY];

@@ -305,7 +305,13 @@ impl Model {
         let legs = resolved(best.legs);
         self.check_sale(&best.buyer, best.quantity, legs, best.ttl_ms)?;
         require(self.is_entitled(best.required), RejectionCode::NotEntitled)?;
-        let seats = choice::choose(self, best, zone, legs, real)?;
+        let choose = |best| choice::choose(self, best, zone, legs, real);
+        // Version 8 falls back on the restricted seats to which the party is entitled.
+        let stated = Attributes::from_bits(self.options.entitlements).shared_with(Attributes::KEPT);
+        let widened =
+            HoldBest { wanted: best.wanted | stated.without(best.avoided), ..best.clone() };
+        let needs_them = self.v8 && !choice::fits(self, best, zone, legs);
+        let seats = choose(if needs_them { &widened } else { best })?;
         let places = Places::Seats(seats.as_slice().into());
         Ok(self.grant(id, &best.buyer, places, legs, best.ttl_ms))
     }

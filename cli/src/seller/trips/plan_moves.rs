@@ -9,7 +9,6 @@ use crate::base::output::{Table, table};
 use crate::base::places::{NO_PLACE, SegmentView};
 use crate::base::ride::RideView;
 use crate::base::value;
-use crate::seller::options::rules::Entitlement;
 use crate::seller::sales::hold_view::HoldView;
 
 const BLOCKED: &str = "blocked";
@@ -61,6 +60,7 @@ impl Move {
         let before = before(&one, old_stops);
         let after = after(&one, stops, consent);
         let new_destination = new_destination(&one, stops).map(str::to_owned);
+        let lost_attributes = lost_names(&one);
         let hold = one.hold.unwrap_or_default();
         let is_block = hold.state() == pb::HoldState::Unspecified;
         let mut hold = HoldView::from(hold);
@@ -74,7 +74,7 @@ impl Move {
             new_seat_labels: one.new_seat_labels,
             same_seats: one.same_seats,
             unfit_reason: (!one.unfit_reason.is_empty()).then_some(one.unfit_reason),
-            lost_attributes: Entitlement::names(one.lost_attributes),
+            lost_attributes,
             new_legs: one.new_legs.map(value::legs_text),
             zones: one.zones,
             new_zones: one.new_zones,
@@ -204,6 +204,12 @@ fn reseated(one: &pb::Move, stops: &[pb::Stop]) -> (String, Vec<String>) {
 }
 
 fn lost_attributes(one: &pb::Move) -> Option<String> {
-    let names = Entitlement::names(one.lost_attributes);
+    let names = lost_names(one);
     (!names.is_empty()).then(|| format!("no longer {}", names.join(", ")))
+}
+
+/// Spelt like the values of `--entitled` and `--require`.
+fn lost_names(one: &pb::Move) -> Vec<String> {
+    let names = client_sdk::attribute_names(one.lost_attributes);
+    names.into_iter().map(|name| name.replace('_', "-")).collect()
 }

@@ -22,6 +22,32 @@ pub(crate) struct Sale {
     /// Whether `trip restore` has begun and not finished.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     restoring: bool,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    suspensions: Vec<SuspensionView>,
+}
+
+#[derive(Debug, Serialize)]
+struct SuspensionView {
+    owner: String,
+    reason: String,
+    /// The names of the stops whose rides are off sale. Empty for all.
+    stops: Vec<String>,
+}
+
+impl SuspensionView {
+    fn new(suspension: &pb::Suspension, stops: &[pb::Stop]) -> Self {
+        let pb::Suspension { owner, reason, stops: indexes } = suspension.clone();
+        let names = indexes.into_iter().map(|index| stops[index as usize].name.clone());
+        Self { owner, reason, stops: names.collect() }
+    }
+
+    fn text(&self) -> String {
+        let Self { owner, reason, stops } = self;
+        if stops.is_empty() {
+            return format!("suspended by {owner}: {reason}");
+        }
+        format!("rides from and to {} are suspended by {owner}: {reason}", stops.join(", "))
+    }
 }
 
 impl Sale {
@@ -41,6 +67,8 @@ impl Sale {
             "closed"
         } else if opens.is_some_and(|at| at > now_ms) {
             "not open"
+        } else if trip.suspensions.iter().any(|it| it.stops.is_empty()) {
+            "suspended"
         } else if trip.frozen {
             "frozen"
         } else {
@@ -53,6 +81,11 @@ impl Sale {
             sale_closes_at_ms: closes,
             cancelled: trip.cancelled,
             departed,
+            suspensions: trip
+                .suspensions
+                .iter()
+                .map(|it| SuspensionView::new(it, &trip.stops))
+                .collect(),
             restoring: trip.restore.is_some_and(|restore| restore.running),
             boarding_from: later.map(|index| trip.stops[index].name.clone()),
         }
@@ -77,7 +110,9 @@ impl Show for Sale {
         } else {
             self.boarding_from.as_ref().map(|stop| format!("boarding from {stop}"))
         };
-        let notes = Vec::from_iter(progress.into_iter().chain(window)).join("; ");
+        let suspensions = self.suspensions.iter().map(SuspensionView::text);
+        let notes =
+            Vec::from_iter(progress.into_iter().chain(suspensions).chain(window)).join("; ");
         if notes.is_empty() { self.sale.to_owned() } else { format!("{} ({notes})", self.sale) }
     }
 }

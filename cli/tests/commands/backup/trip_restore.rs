@@ -289,3 +289,21 @@ fn without_the_feed_later_cancellations_are_unknown() {
     assert_eq!(site.seats_of("a", &booking), json!(["1A"]));
     assert_eq!(site.run("trip show a")["sale"], "frozen");
 }
+
+#[test]
+fn a_restore_ends_no_suspension() {
+    let (site, _node) = Site::source(&[1]);
+    let reasons = || {
+        let suspensions = site.run("trip show a")["suspensions"].take();
+        Vec::from_iter(suspensions.as_array().unwrap().iter().map(|it| it["reason"].clone()))
+    };
+    site.run("sale suspend a --reason early --owner first");
+    site.run("backup create copy");
+    site.run("sale suspend a --reason late --owner second");
+    site.run("trip update a --title Mistake");
+    site.run("trip restore a --from copy --force");
+    assert_eq!(reasons(), ["early", "late"]);
+    site.run("trip delete a --force");
+    site.run("trip restore a --from copy --force");
+    assert_eq!(reasons(), ["early", "late"]);
+}

@@ -8,7 +8,7 @@ use utoipa::ToSchema;
 
 use super::classes::ClassDefinition;
 use super::progress::TripProgress;
-use super::views::{Channel, Rules, Seat, Stop, non_empty};
+use super::views::{Channel, Rules, Seat, Stop, Suspension, non_empty};
 
 /// Owners keep their seat names. Their stops and general-admission zones follow the mappings.
 #[derive(Serialize, ToSchema)]
@@ -20,6 +20,9 @@ pub(crate) struct TripDefinition {
     /// At the time of the change.
     progress: Option<TripProgress>,
     rules: Rules,
+    /// Absent if nothing is off sale.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    suspensions: Vec<Suspension>,
     /// Null if it is unchanged or omitted.
     layout: Option<TripLayout>,
     /// There is a new layout, but it is too large for a sink's message.
@@ -48,6 +51,7 @@ impl From<pb::TripDefinition> for TripDefinition {
             source_key: non_empty(&trip.source_key),
             stops: trip.stops.iter().map(Stop::from).collect(),
             progress: trip.progress.as_ref().map(Into::into),
+            suspensions: trip.suspensions.iter().map(Suspension::from).collect(),
             rules: trip.rules.unwrap_or_default().into(),
             layout: trip.layout.map(TripLayout::from),
             layout_omitted: trip.layout_omitted,

@@ -11,7 +11,7 @@ use utoipa::ToSchema;
 use super::classes::ClassDefinition;
 use super::definition::zone_names;
 use super::progress::TripProgress;
-use super::views::{Entitlement, Hold, Ride, SeatSegment, Stop, id_text, labels, non_empty};
+use super::views::{Hold, Ride, SeatSegment, Stop, id_text, labels, non_empty};
 
 /// What an update would do. The totals cover all pages.
 #[derive(Serialize, ToSchema)]
@@ -78,8 +78,8 @@ struct Move {
     same_seats: bool,
     /// Why it needs consent. It then ends, unless it has `is_kept`.
     unfit_reason: Option<String>,
-    /// Kinds of seat that it gives up for ordinary ones.
-    lost_attributes: Vec<Entitlement>,
+    /// Restricted kinds of seat and berth levels that it gives up, such as `berth_lower`.
+    lost_attributes: Vec<&'static str>,
     /// Indexes among the new stops. Null if it does not fit or is joined.
     new_from_stop: Option<u32>,
     new_to_stop: Option<u32>,
@@ -176,7 +176,7 @@ impl From<pb::PreviewUpdateResponse> for UpdatePlan {
             new_seat_labels: labels(one.new_seat_labels),
             same_seats: one.same_seats,
             unfit_reason: non_empty(&one.unfit_reason),
-            lost_attributes: Entitlement::from_wire(one.lost_attributes),
+            lost_attributes: client_sdk::attribute_names(one.lost_attributes),
             new_from_stop: one.new_legs.map(|legs| legs.from),
             new_to_stop: one.new_legs.map(|legs| legs.to),
             zones: one.zones,

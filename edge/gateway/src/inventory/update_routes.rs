@@ -22,7 +22,7 @@ use super::open::{LayoutFile, file_warning};
 use super::plan::{self, UpdatePlan};
 use super::receipt::Outcome;
 use super::stop_list::{self, ListedStop};
-use super::views::{Rules, Stop, StopPatch};
+use super::views::{Rules, Stop, StopPatch, Suspension};
 use crate::app::Routes;
 
 pub(super) fn routes() -> Routes {
@@ -72,6 +72,12 @@ struct UpdateRequest {
     /// Zones that the bookings which lack a place may use, in order of preference.
     #[serde(default)]
     other_zones: Vec<OtherZone>,
+    /// Takes rides off sale. Each replaces the suspension of its owner.
+    #[serde(default)]
+    suspend: Vec<Suspension>,
+    /// The owners whose suspensions end.
+    #[serde(default)]
+    resume: Vec<String>,
     /// Consents to shorter rides for those that lose a stop, but not to taking a place.
     #[serde(default)]
     shorten_rides: bool,
@@ -189,10 +195,12 @@ impl UpdateRequest {
             block: self.block.map(NewBlock::into_wire).transpose()?,
             unblock: self.unblock.iter().map(block_id).collect::<Result<_, _>>()?,
             other_zones: self.other_zones.into_iter().map(other_zone).collect(),
+            suspend: self.suspend.into_iter().map(Into::into).collect(),
+            resume: self.resume,
         };
         if update == pb::TripUpdate::default() {
             let reason = "give a title, stops, stop_patches, rules, capacities, a layout, a block, \
-                          unblock, other_zones or departed_stops";
+                          unblock, other_zones, suspend, resume or departed_stops";
             return Err(Error::invalid("body", reason));
         }
         let forms = if self.stops.iter().any(ListedStop::leaves_out_a_time) {

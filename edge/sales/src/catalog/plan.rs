@@ -7,7 +7,7 @@ use base::time::Time;
 use client_sdk::ids::{HoldId, TripId};
 use client_sdk::plan::Plan;
 use client_sdk::{TripView, pb};
-use gateway::inventory::views::{Entitlement, labels, non_empty};
+use gateway::inventory::views::{labels, non_empty};
 use serde::Serialize;
 use tokio::task::spawn_blocking;
 use utoipa::ToSchema;
@@ -93,8 +93,8 @@ struct SwapMove {
     /// It stays on its seats. Only their names, zones or attributes change.
     same_seats: bool,
     unfit_reason: Option<String>,
-    /// Kinds of seat that it gives up for ordinary ones.
-    lost_attributes: Vec<Entitlement>,
+    /// Restricted kinds of seat and berth levels that it gives up, such as `berth_lower`.
+    lost_attributes: Vec<&'static str>,
     is_block: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     block_id: Option<String>,
@@ -225,7 +225,7 @@ impl From<pb::PreviewUpdateResponse> for ChangePlan {
             new_seat_labels: None,
             same_seats: one.same_seats,
             unfit_reason: non_empty(&one.unfit_reason),
-            lost_attributes: Entitlement::from_wire(one.lost_attributes),
+            lost_attributes: client_sdk::attribute_names(one.lost_attributes),
             zones: one.zones,
             new_zones: one.new_zones,
             joined: one.joined,

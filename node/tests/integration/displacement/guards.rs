@@ -164,6 +164,8 @@ async fn cluster_version_7_refuses_the_new_fields_and_its_shortened_rides_conver
         (none().with_block(pb::NewBlock::of_seats(["1"])), false),
         (none().with_unblock(new_command_id()), false),
         (none().with_other_zone("", "Deck"), false),
+        (none().with_suspension(pb::Suspension::new("staff", "doubts")), false),
+        (none().with_resume("staff"), false),
     ] {
         update.guard_rules();
         let update = Some(update);
@@ -174,6 +176,10 @@ async fn cluster_version_7_refuses_the_new_fields_and_its_shortened_rides_conver
         let request = request!(UpdateTripRequest { command_id: id(1), update, displace });
         assert_needs_version_8!(cluster, Management.update_trip, request);
     }
+    let suspensions = vec![pb::Suspension::new("import", "doubts")];
+    let mut open = pb::OpenTripRequest { suspensions, ..crate::calls::coach("suspended") };
+    open.guard_suspensions();
+    assert_needs_version_8!(cluster, Inventory.open_trip, open);
     let cancel = request!(CancelTripRequest { command_id: id(2) });
     assert_needs_version_8!(cluster, Management.displace_trip, cancel.clone());
     assert_needs_version_8!(

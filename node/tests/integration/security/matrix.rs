@@ -39,6 +39,7 @@ const EXPECTED: &str = "
     it     Management.DeleteTrip Management.SetChannel Management.SetClass Management.SetClasses
     it     Seasons.SetSeason Seasons.AddSeasonTrip Seasons.DeleteSeason Management.ReadLayout
     it     Management.LoadBookings Management.DisplaceTrip Bundles.Rebook
+    it     Cluster.GetImportSettings Cluster.SetImportSettings
     i      Cluster.ReportEdge
     romk   Cluster.GetStatus Cluster.GetAudit Monitoring.GetActivity
     romk   Membership.ListMembers Membership.GetRebalance Membership.PreviewMembership
@@ -56,8 +57,17 @@ const EXPECTED: &str = "
 ";
 
 /// The RPCs that name no trip and are still open to tenants. `tenants.rs` tests what they return.
-const FILTERED: [&str; 7] =
-    ["GetTopology", "ReadLayout", "Enquire", "Pipeline", "ReadFeed", "DescribeFeed", "UpdateGroup"];
+const FILTERED: [&str; 9] = [
+    "GetTopology",
+    "ReadLayout",
+    "Enquire",
+    "Pipeline",
+    "ReadFeed",
+    "DescribeFeed",
+    "UpdateGroup",
+    "GetImportSettings",
+    "SetImportSettings",
+];
 
 const OWN: &str = "a:trip";
 const FOREIGN: &str = "b:trip";

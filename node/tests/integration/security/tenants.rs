@@ -281,3 +281,36 @@ async fn the_prefix_of_a_deleted_tenant_is_refused_to_other_names() {
     admin.create_tenant(tenant("acme", "coach:")).await.unwrap();
     rig.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn import_settings_belong_to_their_tenant_and_end_with_it() {
+    let rig = Rig::start(1, &secure_settings()).await;
+    let admin = rig.admin_with_tenants().await;
+    let client_of = async |tenant| {
+        rig.client(&rig.anonymous().token(Rig::token(&admin, ROLES, Some(tenant)).await.1)).await
+    };
+    let (a, b) = (client_of("a").await, client_of("b").await);
+    assert_eq!(a.tenant_prefix().await.unwrap(), "a:");
+    assert_eq!(admin.tenant_prefix().await.unwrap(), "");
+
+    a.set_import_settings("feed", b"rules".to_vec()).await.unwrap();
+    assert_eq!(a.import_settings("feed").await.unwrap(), b"rules");
+    for other in [&b, &admin] {
+        assert_eq!(other.import_settings("feed").await.unwrap(), b"");
+    }
+
+    let largest = vec![1; 64 << 10];
+    for name in ["1", "2", "3"] {
+        b.set_import_settings(name, largest.clone()).await.unwrap();
+    }
+    let beyond_its_share = b.set_import_settings("4", largest.clone()).await;
+    assert_eq!(beyond_its_share.unwrap_err().code(), Code::TooLarge);
+    a.set_import_settings("4", largest.clone()).await.unwrap();
+    b.set_import_settings("1", Vec::new()).await.unwrap();
+    b.set_import_settings("4", largest).await.unwrap();
+
+    admin.delete_tenant("a").await.unwrap();
+    let again = pb::Tenant { name: "a".into(), prefix: "z:".into(), ..Default::default() };
+    admin.create_tenant(again).await.unwrap();
+    assert_eq!(client_of("a").await.import_settings("feed").await.unwrap(), b"");
+}

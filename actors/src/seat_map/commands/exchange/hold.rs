@@ -151,6 +151,7 @@ fn check_rebooking(
     grant::check_quantity(quantity, MAX_SEATS_PER_HOLD)?;
     grant::check_legs(map, legs)?;
     grant::check_stops(map, legs)?;
+    grant::check_unsuspended(map, legs)?;
     grant::check_ttl(map, ttl_ms)?;
     if map.cancelled {
         return Err(Refusal::SaleClosed);

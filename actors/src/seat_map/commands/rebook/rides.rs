@@ -2,7 +2,7 @@
 //!
 //! 1. Stops match by id, else by station, else by name.
 //! 2. The target must not have left the boarding stop. For a party on board, it must not leave
-//!    before the party arrives there.
+//!    before the party arrives there. The ride must not be suspended.
 //! 3. A ride that leaves before the one that was booked comes last, because its passengers may not
 //!    be there yet. Otherwise the first arrival wins, and then the order of the targets.
 
@@ -58,7 +58,14 @@ fn rides(journey: &Journey, index: usize, target: &Target) -> Vec<Alternative> {
         })
     };
     let can_reach = |ride: &Alternative| !journey.is_on_board || !leaves_too_early(journey, ride);
-    starts.into_iter().rev().filter_map(ride_from).filter(can_reach).collect()
+    let is_unsuspended = |ride: &Alternative| route.details.suspension_of(ride.legs).is_none();
+    starts
+        .into_iter()
+        .rev()
+        .filter_map(ride_from)
+        .filter(can_reach)
+        .filter(is_unsuspended)
+        .collect()
 }
 
 fn leaves_too_early(journey: &Journey, ride: &Alternative) -> bool {

@@ -7,6 +7,7 @@
 //! before cluster version 8.
 
 mod attempts;
+mod berths;
 pub(super) mod carried;
 pub(super) mod companions;
 pub(super) mod journey;

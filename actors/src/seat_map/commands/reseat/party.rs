@@ -4,7 +4,8 @@
 //! 2. Its other seats are grouped by kind and zone. A restricted kind that has run out becomes an
 //!    ordinary seat, unless it needs an entitlement.
 //! 3. The groups are seated in turn, restricted kinds first, each near the first seat that was
-//!    found. If one group finds no seats, the whole party does not fit.
+//!    found. Berths keep their levels if possible (`berths.rs`). If one group finds no seats, the
+//!    whole party does not fit.
 //!
 //! Every search prefers the seats of the party's own channel. Where units are sold whole, it then
 //! prefers seats outside units.
@@ -18,13 +19,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use proto::ids::{BuyerId, Legs, SeatNo, Timestamp, ZoneNo};
 
-use super::companions;
 use super::companions::ROW_DISTANCE;
 use super::occupants::Share;
 use super::units::{UnitRequest, UnitSeating};
+use super::{berths, companions};
 use crate::seat_map::commands::displaced::booking;
 use crate::seat_map::commands::fares::channel::Access;
 use crate::seat_map::commands::selection::choose::{IntoSorted as _, Search};
+use crate::seat_map::commands::selection::compartments::Compartment;
 use crate::seat_map::commands::selection::{choose, together};
 use crate::seat_map::matching::LayoutMatch;
 use crate::seat_map::model::stored_wording::{NO_ROOM, NO_SEAT_OF_KIND, NO_ZONE};
@@ -42,8 +44,14 @@ struct Kind {
     zone: ZoneNo,
 }
 
-/// A request for each kind of seat that a party needs.
-type Groups = BTreeMap<Kind, HoldBest>;
+/// The members of a party who need the same kind of seat.
+struct Group {
+    request: HoldBest,
+    /// The seats that they had.
+    old_seats: Vec<SeatNo>,
+}
+
+type Groups = BTreeMap<Kind, Group>;
 
 /// A record that needs other seats.
 pub(crate) struct Party<'a> {
@@ -79,13 +87,46 @@ impl Party<'_> {
             }
         }
         for (kind, group) in self.groups(&rest)? {
-            let Some(seats) = self.seat_group(&group, kind.zone, near, &places) else {
+            let Some(seats) = self.seat_group(&group.request, kind.zone, near, &places) else {
                 return Err(if kind.is_ordinary { NO_ROOM } else { NO_SEAT_OF_KIND });
             };
+            let seats = self.on_old_levels(&group, &seats, near, &places).unwrap_or(seats);
             near.get_or_insert(seats[0]);
             places = places.with(&Places::Seats(seats));
         }
         Ok(places)
+    }
+
+    /// Berths on the group's old levels, in place of the seats that were `found` without regard to
+    /// levels. `None` if it should keep those.
+    fn on_old_levels(
+        &self,
+        group: &Group,
+        found: &[SeatNo],
+        near: Option<SeatNo>,
+        assigned: &Places,
+    ) -> Option<SeatList> {
+        let LayoutMatch { old, new, .. } = self.layouts;
+        let lost = self.layouts.lost_kinds(&group.old_seats, found).shared_with(Attributes::LEVELS);
+        // A companion's distance matters more than a level.
+        if lost.is_empty() || self.is_accompanied || !self.new.has(gate::BERTH_LEVELS) {
+            return None;
+        }
+        let levels = Vec::from_iter(group.old_seats.iter().map(|&seat| old.level(seat)));
+        let shares_a_compartment = levels.len() > 1
+            && Compartment::has_all(old, &group.old_seats)
+            && Compartment::has_all(new, found);
+        // No other party loses its private unit for the sake of a level.
+        let is_private = |seat| self.units.is_some_and(|it| it.sells_whole && it.is_private(seat));
+        let suits = |seat| assigned.seats().binary_search(&seat).is_err() && !is_private(seat);
+        self.own_channel_first(&suits, |allowed| {
+            let search = Search::new(self.new, &group.request, new.zone_of(found[0]), allowed);
+            let in_one = berths::in_one_compartment(&search, &levels, near);
+            if in_one.is_some() || shares_a_compartment {
+                return in_one;
+            }
+            berths::around(&search, &levels, near.unwrap_or(found[0]))
+        })
     }
 
     /// Seats for one group, other than those that are `assigned` to the party already.
@@ -172,12 +213,13 @@ impl Party<'_> {
 
             let restrictions = one.required.bits();
             let kind = Kind { is_ordinary: one.required.is_empty(), restrictions, zone };
-            if let Some(group) = groups.get_mut(&kind) {
-                group.quantity += 1;
+            if let Some(Group { request, old_seats }) = groups.get_mut(&kind) {
+                request.quantity += 1;
                 // The group prefers only the attributes that all of its old seats had.
-                group.wanted = group.wanted.shared_with(one.wanted);
+                request.wanted = request.wanted.shared_with(one.wanted);
+                old_seats.push(seat);
             } else {
-                groups.insert(kind, one);
+                groups.insert(kind, Group { request: one, old_seats: vec![seat] });
             }
         }
         Ok(groups)

@@ -327,6 +327,12 @@ impl<'a> Planner<'a> {
         if !has_same_names {
             return false;
         }
+        // Its owner must hear that a berth of the same name is on another level, or is a seat.
+        if self.old.has(gate::BERTH_LEVELS)
+            && !self.layouts.lost_kinds(old.seats(), new.seats()).is_empty()
+        {
+            return false;
+        }
         // Feed readers follow names. From cluster version 4 on, they get a swap if that fails.
         !self.old.has(gate::RESEAT_BY_NEEDS) || self.layouts.is_traceable(old, new)
     }

@@ -25,7 +25,9 @@ use super::exchanges;
 use super::itinerary::booking_of;
 use super::report::{NamedPlaces, PlanError};
 use super::timeline::Timeline;
-use crate::seat_map::model::{Change, ChangeKind, Claim, Seating, TripChange, WaitlistEntry};
+use crate::seat_map::model::{
+    Change, ChangeKind, Claim, NewDefinition, Seating, Suspension, TripChange, WaitlistEntry,
+};
 use crate::seat_map::state::SeatMap;
 
 pub(super) fn by_command(changes: &[TripChange]) -> impl Iterator<Item = &[TripChange]> {
@@ -82,6 +84,8 @@ pub struct Ledger<'a> {
     /// The state of the sale at the last deletion that was not of a replacement.
     pub(super) deleted_sale: Sale,
     sale: Sale,
+    /// The last ones of the original trip, for the stops of the backup.
+    pub(super) suspensions: Vec<Suspension>,
     /// Whether the trip was opened again by hand, and no restore has followed.
     is_replacement: bool,
     /// The position of the last change.
@@ -182,6 +186,7 @@ impl<'a> Ledger<'a> {
             waiting: waiting.collect(),
             deleted_sale: Sale::default(),
             sale: Sale { frozen: backup.frozen, closed: backup.closed },
+            suspensions: backup.trip_details.suspensions.clone(),
             is_replacement: false,
             position: backup.position,
             disrupted_at: None,
@@ -306,6 +311,9 @@ impl<'a> Ledger<'a> {
             ChangeKind::Opened => self.timeline.open(new, None, self.backup),
             _ => self.timeline.update(new, at, moves_records),
         }
+        if !self.is_replacement {
+            self.follow_suspensions(new);
+        }
         // Sales of places that the backup lacks count as later ones, even if nobody was moved.
         if self.timeline.has_other_places() {
             self.disrupted_at.get_or_insert(self.position);
@@ -316,6 +324,16 @@ impl<'a> Ledger<'a> {
         let precedes_mistake = self.disrupted_at.is_none_or(|at| backup_position < at);
         if precedes_mistake && self.timeline.is_as_in_backup() {
             self.end_disruption();
+        }
+    }
+
+    fn follow_suspensions(&mut self, new: &NewDefinition) {
+        self.suspensions.clone_from(&new.details.suspensions);
+        let [names, backup_names] =
+            [&new.stops, &self.backup.open.stops].map(|stops| stops.iter().map(|stop| &stop.name));
+        // The indexes of other stops mean nothing in the backup, so the whole trip stays off sale.
+        if !names.eq(backup_names) {
+            self.suspensions.iter_mut().for_each(|suspension| suspension.stops.clear());
         }
     }
 

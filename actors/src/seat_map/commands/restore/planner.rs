@@ -122,6 +122,7 @@ impl RestorePlan {
             policy: backup.policy,
             details: Arc::new(TripDetails {
                 correction: backup.trip_details.correction,
+                suspensions: ledger.suspensions.clone(),
                 ..TripDetails::clone(&settings.details)
             }),
             incarnation: backup.opened_at.packed(),

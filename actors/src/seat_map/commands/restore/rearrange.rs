@@ -134,11 +134,12 @@ fn is_valid(mapping: &Renaming, old: &Open, new: &Open) -> bool {
     covers_stops && stops_exist && stops_differ && zones_exist
 }
 
-/// Those of the backup, with the latest correction. A restore undoes the mistakes of an operator,
-/// and the trip has still come as far as it has.
+/// Those of the backup, with the latest correction and suspensions. A restore undoes the mistakes
+/// of an operator. The trip has still come as far as it has, and no doubt about it is settled.
 pub(super) fn restored_details(source: &Source, new: &Redefinition) -> TripDetails {
     let correction = new.details.correction.or(source.details.correction);
-    TripDetails { correction, ..TripDetails::clone(&source.details) }
+    let suspensions = new.details.suspensions.clone();
+    TripDetails { correction, suspensions, ..TripDetails::clone(&source.details) }
 }
 
 /// The placement of every live record.

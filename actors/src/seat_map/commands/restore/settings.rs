@@ -15,7 +15,7 @@ use crate::seat_map::state::SeatMap;
 pub(super) struct Settings {
     pub(super) open: Arc<Open>,
     pub(super) policy: TripPolicy,
-    /// Without the times of retimings.
+    /// Without the times of retimings, the correction and the suspensions.
     pub(super) details: Arc<TripDetails>,
     pub(super) channels: BTreeMap<String, Channel>,
     classes: Vec<FareClass>,

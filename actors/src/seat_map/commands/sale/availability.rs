@@ -1,15 +1,18 @@
 //! What one seller can hold under channels, fare classes, entitlements and whole units together.
 //!
-//! The other rules depend on the buyer or on the rest of the choice, so they are not counted.
+//! A seat map counts the seats that the seller can hold by name. An enquiry counts those that a
+//! best-available hold gets, which are restricted ones only if the party is entitled to them.
+//! The limits of a buyer and the gap rule are not counted.
 
-use proto::ids::{Legs, SeatNo, Timestamp, ZoneNo};
+use proto::ids::{BuyerRef, Legs, SeatNo, Timestamp, ZoneNo};
 use smallvec::SmallVec;
 
 use super::grant;
 use crate::seat_map::commands::fares::channel::Access;
 use crate::seat_map::commands::fares::class_limits::Fares;
+use crate::seat_map::commands::selection::entitlement::Party;
 use crate::seat_map::commands::selection::{Selection, entitlement};
-use crate::seat_map::model::{Attributes, FareClass, HoldOptions, OptionsRef, Refusal};
+use crate::seat_map::model::{Attributes, FareClass, HoldOptions, OptionsRef, Refusal, gate};
 use crate::seat_map::state::SeatMap;
 use crate::seat_map::state::classes::ByClass;
 
@@ -131,8 +134,9 @@ pub(super) fn zones(map: &SeatMap) -> impl Iterator<Item = ZoneNo> + use<> {
 #[derive(Clone, Copy)]
 pub(super) struct Seller<'a> {
     rules: Selection<'a>,
-    /// The entitlements that it lacks.
-    missing: Attributes,
+    party: Party<'a>,
+    /// The restrictions that keep a seat from it.
+    barred: Attributes,
 }
 
 impl<'a> Seller<'a> {
@@ -143,21 +147,59 @@ impl<'a> Seller<'a> {
         options: &OptionsRef<'_>,
     ) -> Result<Self, Refusal> {
         let rules = Selection::new(map, Access::new(map, at, options.channel)?, options, legs);
-        Ok(Self { rules, missing: entitlement::missing(map, options.entitlements) })
+        let entitlements = options.entitlements;
+        let party = Party { buyer: BuyerRef::default(), entitlements, legs, hold: None };
+        Ok(Self { rules, party, barred: entitlement::missing(map, entitlements) })
+    }
+
+    /// The same seller if it leaves the choice of seats to `HoldBest`.
+    pub(super) fn of_best_seats(self) -> Self {
+        let is_entitled_to = if self.rules.map.has(gate::ENTITLED_SEATING) {
+            entitlement::stated(self.party.entitlements)
+        } else {
+            Attributes::NONE
+        };
+        Self { barred: Attributes::KEPT.without(is_entitled_to), ..self }
     }
 
     fn supply(self, zone: ZoneNo) -> Supply {
         self.supply_of(zone, self.rules.map.view().free(zone, self.rules.legs))
     }
 
-    /// For a zone with this many free places. Visits the seats only if some are restricted.
+    /// For a zone with this many free places. Visits only the restricted seats, unless channels or
+    /// units restrict others.
     pub(super) fn supply_of(self, zone: ZoneNo, free: u32) -> Supply {
         let Selection { map, access, legs, whole_units, .. } = self.rules;
         let lists_seats = map.channels.iter().any(|channel| !channel.seats.is_empty());
-        if whole_units || lists_seats || !self.missing.is_empty() {
+        if whole_units || lists_seats {
             return self.scan(zone, u32::MAX, &mut |_| ());
         }
-        Supply { quota: access.available(zone, legs), by_size: SmallVec::from([(1, free)]) }
+        let restricted = map.layout().restricted_seats_of(zone).iter();
+        let free_restricted = restricted.filter(|&&seat| map.occupancy.is_free(seat, legs)).count();
+        let singles = free - free_restricted as u32 + self.restricted_singles(zone).len() as u32;
+        Supply { quota: access.available(zone, legs), by_size: SmallVec::from([(1, singles)]) }
+    }
+
+    fn suits(self, seat: SeatNo) -> bool {
+        let Selection { map, access, .. } = self.rules;
+        access.allows(seat) && map.layout().restrictions(seat).shared_with(self.barred).is_empty()
+    }
+
+    /// Whether it may take the seat without a unit, apart from the companion rule.
+    fn is_single(self, seat: SeatNo) -> bool {
+        let Selection { map, legs, .. } = self.rules;
+        map.occupancy.is_free(seat, legs) && !self.rules.is_in_unit(seat) && self.suits(seat)
+    }
+
+    /// The restricted seats outside units that it can take all at once.
+    fn restricted_singles(self, zone: ZoneNo) -> Vec<SeatNo> {
+        let map = self.rules.map;
+        if self.barred == Attributes::KEPT {
+            return Vec::new();
+        }
+        let restricted = map.layout().restricted_seats_of(zone).iter().copied();
+        let seats = Vec::from_iter(restricted.filter(|&seat| self.is_single(seat)));
+        entitlement::without_lone_companions(map, self.party, &seats)
     }
 
     /// Calls `offer` for each seat that it may take. Units above `limit` are left out.
@@ -165,23 +207,29 @@ impl<'a> Seller<'a> {
         let Selection { map, access, legs, whole_units, .. } = self.rules;
         let layout = map.layout();
         let quota = access.available(zone, legs);
-        let suits = |seat| {
-            access.allows(seat) && layout.restrictions(seat).shared_with(self.missing).is_empty()
-        };
         let mut singles = if layout.is_numbered(zone) { 0 } else { quota };
         for seat in layout.runs_of(zone).iter().cloned().flatten().map(SeatNo::new) {
-            if map.occupancy.is_free(seat, legs) && !self.rules.is_in_unit(seat) && suits(seat) {
-                singles += 1;
+            if self.is_single(seat) {
+                singles += u32::from(layout.restrictions(seat).is_empty());
+                // Also a lone companion seat, because the buyer may have its accessible seat.
                 offer(seat);
             }
         }
+        singles += self.restricted_singles(zone).len() as u32;
         let mut supply = Supply { quota, by_size: SmallVec::from([(1, singles)]) };
+        if !whole_units {
+            return supply;
+        }
         let mut seats = Vec::new();
         let largest = quota.min(limit).min(map.terms.max_seats_per_hold);
-        for unit in layout.units_in(zone).take_while(|_| whole_units) {
-            if self.rules.is_for_sale(unit, &suits, &mut seats) && seats.len() as u32 <= largest {
+        for unit in layout.units_in(zone) {
+            let is_for_sale = self.rules.is_for_sale(unit, &|seat| self.suits(seat), &mut seats);
+            if !is_for_sale || seats.len() as u32 > largest {
+                continue;
+            }
+            seats.iter().for_each(|&seat| offer(seat));
+            if entitlement::check(map, self.party, &seats).is_ok() {
                 supply.add(seats.len() as u32, seats.len() as u32);
-                seats.iter().for_each(|&seat| offer(seat));
             }
         }
         supply
@@ -213,11 +261,35 @@ impl Supply {
         }
     }
 
-    /// How many can be held under a limit. It is an upper bound if units of several sizes cannot
-    /// add up to the limit.
+    /// The most that whole units and single seats add up to, under a limit.
     pub(super) fn count(&self, limit: u32) -> u32 {
         let limit = limit.min(self.quota);
-        let fitting = self.by_size.iter().map(|&(size, places)| places.min(limit - limit % size));
-        limit.min(fitting.sum())
+        let all: u32 = self.by_size.iter().map(|&(_, places)| places).sum();
+        if all <= limit {
+            return all;
+        }
+        let singles = self.by_size.iter().find(|(size, _)| *size == 1).map_or(0, |it| it.1);
+        if singles >= limit {
+            return limit;
+        }
+        limit.min(self.most_in_units(limit as usize) + singles)
+    }
+
+    /// Units of 4 and 6 seats hold 10 under a limit of 11. This is the bounded subset sum.
+    fn most_in_units(&self, limit: usize) -> u32 {
+        let mut is_reached = vec![false; limit + 1];
+        is_reached[0] = true;
+        for &(size, places) in self.by_size.iter().filter(|(size, _)| *size > 1) {
+            // How many units of this size each sum needs.
+            let mut used = vec![0; limit + 1];
+            for sum in size as usize..=limit {
+                let rest = sum - size as usize;
+                if !is_reached[sum] && is_reached[rest] && used[rest] < places / size {
+                    is_reached[sum] = true;
+                    used[sum] = used[rest] + 1;
+                }
+            }
+        }
+        is_reached.iter().rposition(|&is_reached| is_reached).unwrap_or(0) as u32
     }
 }

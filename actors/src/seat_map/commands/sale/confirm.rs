@@ -175,6 +175,7 @@ fn check_limits(map: &SeatMap, at: Timestamp, record: &Record) -> Result<(), Ref
         class_limits::check_record(map, record, &record.places, &Places::none())?;
     }
     grant::check_stops(map, record.legs)?;
+    grant::check_unsuspended(map, record.legs)?;
     Access::of(map, at, record).check(&record.places, record.legs)?;
     entitlement::check_record(map, record, record.places.seats())
 }

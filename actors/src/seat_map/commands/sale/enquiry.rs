@@ -65,7 +65,7 @@ pub enum SaleStatus {
     Open,
     /// The sale opens later.
     NotYetOpen,
-    /// The sale is suspended.
+    /// The trip is frozen, or the ride is suspended.
     Frozen,
     /// The sale has ended for good.
     Closed,
@@ -95,7 +95,7 @@ pub struct EnquiryAnswer {
 /// The places of one zone on a ride.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ZonePlaces {
-    /// The most that the seller can hold.
+    /// The most that the seller gets if it leaves the choice of seats to the cluster.
     pub available: u32,
     /// Those that nobody has on any of the legs.
     pub free: u32,
@@ -146,10 +146,12 @@ pub(super) fn answer(
         grant::check_stops(map, legs)?;
     }
     let options = &enquiry.seller.as_deref().map(HoldOptions::borrowed).unwrap_or_default();
-    let seller = Seller::new(map, at, legs, options)?;
+    let seller = Seller::new(map, at, legs, options)?.of_best_seats();
     let fares = Fares::of(map, at, options, legs)?;
     let sale = sale_status(map, at, legs, options);
     let has_ended = matches!(sale, SaleStatus::Closed | SaleStatus::Cancelled);
+    // A frozen ride, or one whose sale opens later, will have its places. A suspended one may not.
+    let has_no_places = has_ended || grant::check_unsuspended(map, legs).is_err();
     let party = Party { map, at, legs, options, size: enquiry.party_size };
 
     let mut supplies = SmallVec::<Supply, 4>::new();
@@ -158,7 +160,7 @@ pub(super) fn answer(
         let free = map.view().free(zone, legs);
         let supply = seller.supply_of(zone, free);
         let limit = fares.as_ref().map_or(u32::MAX, |fares| fares.limit_in(zone));
-        let available = if has_ended { 0 } else { supply.count(limit) };
+        let available = if has_no_places { 0 } else { supply.count(limit) };
         places.push(ZonePlaces {
             available,
             free,
@@ -174,7 +176,7 @@ pub(super) fn answer(
             name: status.class.name.as_str().into(),
             zone: status.class.zone.as_str().into(),
             rank: status.class.rank,
-            available: if has_ended { 0 } else { status.available },
+            available: if has_no_places { 0 } else { status.available },
         }));
     }
     Ok(EnquiryAnswer {
@@ -196,7 +198,7 @@ fn sale_status(map: &SeatMap, at: Timestamp, legs: Legs, options: &OptionsRef<'_
         SaleStatus::Closed
     } else if map.terms.sale_opens_at > at {
         SaleStatus::NotYetOpen
-    } else if map.frozen {
+    } else if map.frozen || grant::check_unsuspended(map, legs).is_err() {
         SaleStatus::Frozen
     } else {
         SaleStatus::Open
@@ -214,8 +216,8 @@ struct Party<'a> {
 }
 
 impl Party<'_> {
-    /// Whether one hold gets it adjacent seats, or general admission, in a zone that has
-    /// `available` places for its seller.
+    /// Whether one hold gets it adjacent seats, one compartment or general admission, in a zone
+    /// that has `available` places for its seller.
     fn can_sit_together(self, zone: ZoneNo, available: u32) -> bool {
         let Self { map, at, legs, options, size } = self;
         if size > available.min(map.terms.max_seats_per_hold) {

@@ -7,8 +7,8 @@ use crate::seat_map::commands::fares::class_limits::Fares;
 use crate::seat_map::commands::selection::entitlement::Party;
 use crate::seat_map::model::limits::{MAX_RECORDS, MAX_SEATS_PER_HOLD};
 use crate::seat_map::model::{
-    ChangeKind, Extra, Grant, HoldState, KeptOptions, OptionsRef, Outcome, Places, Refusal, Reply,
-    gate, stored_wording,
+    Cause, ChangeKind, Extra, Grant, HoldState, KeptOptions, OptionsRef, Outcome, Places, Refusal,
+    Reply, gate, stored_wording,
 };
 use crate::seat_map::state::mutations::NewRecord;
 use crate::seat_map::state::{ApplyContext, SeatMap};
@@ -70,6 +70,7 @@ pub(crate) fn check(
     if map.frozen {
         return Err(Refusal::TripFrozen);
     }
+    check_unsuspended(map, request.legs)?;
     map.check_unpaused(at)?;
     if request.quantity > terms.max_seats_per_hold {
         let max = terms.max_seats_per_hold;
@@ -80,6 +81,17 @@ pub(crate) fn check(
         checked => checked?,
     }
     check_records(map)
+}
+
+/// Refuses a ride that is suspended. No option overrides this, because the ride may not exist.
+#[inline]
+pub(crate) fn check_unsuspended(map: &SeatMap, legs: Legs) -> Result<(), Refusal> {
+    if map.has_suspensions
+        && let Some(suspension) = map.trip_details.suspension_of(legs)
+    {
+        return Err(Cause::Suspended(suspension.reason.clone()).into());
+    }
+    Ok(())
 }
 
 /// Whether the sale of a ride has ended.

@@ -69,6 +69,21 @@ pub(crate) fn missing(map: &SeatMap, entitlements: u32) -> Attributes {
     Attributes::from_bits(map.policy.entitlements & !entitlements)
 }
 
+/// The kinds of restricted seat to which a party says that it is entitled.
+pub(crate) fn stated(entitlements: u32) -> Attributes {
+    Attributes::from_bits(entitlements).shared_with(Attributes::KEPT)
+}
+
+/// Those of the ascending `seats` that the companion rule lets a party have all at once.
+pub(crate) fn without_lone_companions(
+    map: &SeatMap,
+    party: Party<'_>,
+    seats: &[SeatNo],
+) -> Vec<SeatNo> {
+    let companions = Companions::new(map, party, seats);
+    seats.iter().copied().filter(|&seat| !companions.is_alone(seat)).collect()
+}
+
 /// The companion rule for a party that is to occupy `seats`, which are ascending.
 pub(crate) struct Companions<'a> {
     map: &'a SeatMap,
@@ -102,14 +117,13 @@ impl<'a> Companions<'a> {
         let Self { map, party, seats, .. } = self;
         let is_buyers = |record: &Record| {
             record.buyer.borrowed() == party.buyer
-                && !party.buyer.is_anonymous()
                 && Some(record.id) != party.hold
                 && record.legs.from() <= party.legs.from()
                 && party.legs.to() <= record.legs.to()
         };
-        accessible
-            .iter()
-            .any(|seat| seats.binary_search(seat).is_ok() || owners(map, *seat).any(is_buyers))
+        // The party of an enquiry is anonymous, so no record is read for it.
+        let has_already = |seat| !party.buyer.is_anonymous() && owners(map, seat).any(is_buyers);
+        accessible.iter().any(|&seat| seats.binary_search(&seat).is_ok() || has_already(seat))
     }
 }
 

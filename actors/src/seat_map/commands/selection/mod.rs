@@ -1,6 +1,7 @@
 //! Which seats a party may choose, and the search for the best ones.
 
 pub(super) mod choose;
+pub(super) mod compartments;
 pub(super) mod conflicts;
 pub(super) mod entitlement;
 mod gaps;

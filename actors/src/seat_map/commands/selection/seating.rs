@@ -5,10 +5,10 @@ use proto::ids::{SeatNo, ZoneNo};
 use super::choose::{IntoSorted as _, Miss, Search};
 use super::entitlement::Party;
 use super::rules::Selection;
-use super::{choose, entitlement, together, units};
+use super::{choose, compartments, entitlement, together, units};
 use crate::seat_map::commands::fares::channel::Access;
 use crate::seat_map::model::{
-    Adjacent, Conditions, HoldBest, Refusal, SeatList, ZoneRef, gate, stored_wording,
+    Adjacent, Attributes, Conditions, HoldBest, Refusal, SeatList, ZoneRef, gate, stored_wording,
 };
 use crate::seat_map::state::SeatMap;
 
@@ -23,8 +23,25 @@ pub(crate) struct Seating<'a> {
 }
 
 impl Seating<'_> {
-    /// The best seats in one of the zones. Units are used only if other seats do not suffice.
+    /// The best seats in one of the zones. A party that has not asked for the restricted seats to
+    /// which it is entitled gets them only if other seats do not suffice.
     pub(crate) fn find(self, zones: &[ZoneNo]) -> Result<SeatList, Refusal> {
+        let found = self.find_as_asked(zones);
+        if found.is_ok() || !self.rules.map.has(gate::ENTITLED_SEATING) {
+            return found;
+        }
+        let HoldBest { required, wanted, avoided, .. } = *self.best;
+        let unasked =
+            entitlement::stated(self.party.entitlements).without(required | wanted | avoided);
+        if unasked.is_empty() {
+            return found;
+        }
+        let best = &HoldBest { wanted: wanted | unasked, ..self.best.clone() };
+        Seating { best, ..self }.find_as_asked(zones)
+    }
+
+    /// Units are used only if other seats do not suffice.
+    fn find_as_asked(self, zones: &[ZoneNo]) -> Result<SeatList, Refusal> {
         match self.outside_units(zones) {
             Err(refusal) if self.rules.whole_units => self.in_units(zones).unwrap_or(Err(refusal)),
             found => found,
@@ -53,10 +70,40 @@ impl Seating<'_> {
         if let Err(refusal) = entitlement::check(map, party, &seats) {
             let companions = entitlement::Companions::new(map, party, &[]);
             let allowed = |seat| self.allows(seat) && !companions.is_alone(seat);
-            seats = choose(map, best, zones, access, &allowed).or(Err(refusal))?;
+            let others = choose(map, best, zones, access, &allowed).ok();
+            seats = others.or_else(|| self.with_companion_seats(zones)).ok_or(refusal)?;
         }
         let suits = |seat| self.suits(seat) && map.layout().restrictions(seat).is_empty();
         Ok(self.rules.without_gaps(&seats, &suits).map_or(seats, |(_, better)| better.into()))
+    }
+
+    /// Seats for a party that fits only if it also takes companion seats. It takes those last, so
+    /// that it has the accessible seat of each.
+    fn with_companion_seats(self, zones: &[ZoneNo]) -> Option<SeatList> {
+        let Self { best, party, rules: Selection { map, access, legs, .. }, .. } = self;
+        if best.adjacent == Adjacent::Required || !map.has(gate::ENTITLED_SEATING) {
+            return None;
+        }
+        let in_zone = |zone| {
+            let allowed = |seat| self.allows(seat);
+            let search = Search::new(map, best, zone, &allowed);
+            let mut seats = Vec::new();
+            search.runs().for_each(|run| seats.extend(search.seats_of(&run)));
+            seats.sort_unstable();
+            let mut seats = entitlement::without_lone_companions(map, party, &seats);
+            seats.sort_by_key(|&seat| {
+                let kind = map.layout().restrictions(seat);
+                (!kind.contains(Attributes::ACCESSIBLE), kind.contains(Attributes::COMPANION))
+            });
+            let seats = seats.get(..best.quantity as usize)?.to_vec().into_sorted();
+            entitlement::check(map, party, &seats).ok()?;
+            Some(seats)
+        };
+        zones
+            .iter()
+            .copied()
+            .filter(|&zone| access.has(zone, legs, best.quantity))
+            .find_map(in_zone)
     }
 
     /// One unit of the party's size or, unless it must sit together, several units and further
@@ -96,8 +143,8 @@ impl Seating<'_> {
     }
 }
 
-/// Adjacent seats come first, then preferences and ranks, then the order of zones. Before cluster
-/// version 3 the first zone that fits is taken.
+/// Adjacent seats come first, then one compartment. Among those, preferences and ranks decide, and
+/// then the order of zones. Before cluster version 3 the first zone that fits is taken.
 fn choose(
     map: &SeatMap,
     best: &HoldBest,
@@ -140,6 +187,12 @@ fn choose(
         let zone = best.zone.as_ref().map(ZoneRef::number);
         let available = nearest.available;
         return Err(Refusal::InsufficientStock { zone, requested, available });
+    }
+    if map.layout().has_compartments() && map.has(gate::COMPARTMENTS) {
+        let found = roomy.iter().filter_map(compartments::best).min_by_key(|(cost, _)| *cost);
+        if let Some((_, seats)) = found {
+            return Ok(seats);
+        }
     }
     if best.adjacent == Adjacent::Required {
         return Err(Refusal::NotAdjacent { requested, longest: nearest.longest });

@@ -179,6 +179,7 @@ fn keep_times(map: &SeatMap, new: &mut Redefinition, stops: &[Pair]) -> u16 {
     }
     new.details = Arc::new(TripDetails {
         correction: new.details.correction,
+        suspensions: new.details.suspensions.clone(),
         ..TripDetails::new(details, new.details.source_key.clone())
     });
     last.new as u16 + 1

@@ -6,6 +6,7 @@
 //! 3. In an edited hall, owners keep their seats in any zone. The exception is an update with a
 //!    zone mapping and without `keep_seats`.
 //! 4. From cluster version 6 on, they also keep the remaining seats if some of theirs are gone.
+//! 5. From cluster version 8 on, a berth of another vehicle is the same only on the same level.
 //!
 //! # Example
 //! Row B of a theatre passes from the zone Stalls to Premium, and Ann keeps B4. A train's new coach
@@ -37,6 +38,9 @@ pub(super) fn find(map: &SeatMap, open: &Open, policy: TripPolicy, update: &Upda
         None => is_hall(open) && keeps_most_seats(&seats, old, new),
     };
     if !is_edited_hall {
+        if map.has(gate::BERTH_LEVELS) {
+            seats.kept_levels = Attributes::LEVELS.without(missing_kinds(new, Attributes::LEVELS));
+        }
         return seats;
     }
     // A zone mapping says where the owners belong, unless the caller also asks to keep the seats.
@@ -45,7 +49,8 @@ pub(super) fn find(map: &SeatMap, open: &Open, policy: TripPolicy, update: &Upda
     if map.has(gate::KEEP_REMAINING_SEATS) {
         seats.keeps_each_seat = true;
         // A file that marks no accessible seats moves nobody, unless these need an entitlement.
-        seats.waived = missing_kinds(new).without(Attributes::from_bits(policy.entitlements));
+        let missing = missing_kinds(new, Attributes::KEPT);
+        seats.waived = missing.without(Attributes::from_bits(policy.entitlements));
     }
     seats
 }
@@ -67,7 +72,7 @@ fn keeps_most_seats(seats: &SeatMatch, old: &Layout, new: &Layout) -> bool {
     2 * kept > old.seats().len()
 }
 
-/// The restricted kinds of seat that the layout does not have.
-fn missing_kinds(layout: &Layout) -> Attributes {
-    layout.seats().iter().fold(Attributes::KEPT, |missing, seat| missing.without(seat.attributes))
+/// Those of the kinds of seat that the layout does not have.
+fn missing_kinds(layout: &Layout, kinds: Attributes) -> Attributes {
+    layout.seats().iter().fold(kinds, |missing, seat| missing.without(seat.attributes))
 }

@@ -10,7 +10,7 @@
 
 use std::sync::Arc;
 
-use proto::ids::{Legs, SeatNo, Timestamp};
+use proto::ids::{Legs, Timestamp};
 
 use super::departures::Departures;
 use super::effects::{AllocationChange, ClassChange, Retiming, UnitChange, WaitlistChange};
@@ -21,8 +21,9 @@ use crate::seat_map::commands::reseat::placement::{Movement, Placed};
 use crate::seat_map::commands::waitlist;
 use crate::seat_map::commands::waitlist::offer;
 use crate::seat_map::hashes::derived_id;
+use crate::seat_map::matching::LayoutMatch;
 use crate::seat_map::model::{
-    Attributes, Layout, Open, Places, Refusal, Ride, SeatSegment, Seating, TripDetails, Update,
+    Attributes, Open, Places, Refusal, Ride, SeatSegment, Seating, TripDetails, Update,
     ZoneMapping, gate,
 };
 use crate::seat_map::state::{ApplyContext, HoldDetails, SeatMap};
@@ -193,9 +194,10 @@ impl SeatMap {
         }
         described.legs = Some(to.legs);
         if !record.state.is_block() {
-            let old = RestrictedSeats::among(described.from.layout, record.places.seats());
+            let layouts =
+                LayoutMatch { old: described.from.layout, ..plan.replaced.layouts(&plan.open) };
             described.lost_attributes =
-                old.lost_in(&RestrictedSeats::among(&plan.open.layout, to.places.seats()));
+                layouts.lost_kinds(record.places.seats(), to.places.seats());
         }
         described
     }
@@ -208,8 +210,8 @@ impl SeatMap {
         let loss = consent::open_loss(booking, update);
         let is_whole = new.ride.as_ref().is_none_or(|ride| !ride.is_displaced) && first.is_some();
         let lost_attributes = if is_whole {
-            let old = RestrictedSeats::among(from.layout, from.hold.places.seats());
-            old.lost_in(&RestrictedSeats::among(&plan.open.layout, places.seats()))
+            let layouts = LayoutMatch { old: from.layout, ..plan.replaced.layouts(&plan.open) };
+            layouts.lost_kinds(from.hold.places.seats(), places.seats())
         } else {
             Attributes::NONE
         };
@@ -268,25 +270,5 @@ impl SeatMap {
             });
         }
         changes
-    }
-}
-
-/// How many seats of a party have each of the [`RestrictedSeats::KINDS`].
-struct RestrictedSeats([usize; 3]);
-
-impl RestrictedSeats {
-    const KINDS: [Attributes; 3] =
-        [Attributes::ACCESSIBLE, Attributes::COMPANION, Attributes::WOMEN_ONLY];
-
-    fn among(layout: &Layout, seats: &[SeatNo]) -> Self {
-        Self(Self::KINDS.map(|kind| {
-            seats.iter().filter(|&&seat| layout.restrictions(seat).contains(kind)).count()
-        }))
-    }
-
-    /// The kinds of which `new` has fewer seats.
-    fn lost_in(&self, new: &Self) -> Attributes {
-        let lost = (0..Self::KINDS.len()).filter(|&index| new.0[index] < self.0[index]);
-        lost.fold(Attributes::NONE, |all, index| all | Self::KINDS[index])
     }
 }

@@ -19,10 +19,10 @@ use super::{match_seats, match_stops, match_zones, stop_patches};
 use crate::seat_map::matching::{LayoutMatch, SeatMatch};
 use crate::seat_map::model::limits::MAX_REVISIONS;
 use crate::seat_map::model::{
-    Correction, Layout, Open, Refusal, Renaming, Replaced, Route, Stop, StopDetails, TripDetails,
-    TripPolicy, Update, ZoneKind, ZoneMapping, gate, stored_wording,
+    Correction, Layout, Open, Refusal, Renaming, Replaced, Route, Stop, StopDetails, Suspension,
+    TripDetails, TripPolicy, Update, ZoneKind, ZoneMapping, gate, stored_wording,
 };
-use crate::seat_map::prepare::bounds::{check_update_details, unknown_zone};
+use crate::seat_map::prepare::bounds::{check_suspensions, check_update_details, unknown_zone};
 use crate::seat_map::state::SeatMap;
 
 /// A new definition, and how the trip's stops, zones and seats relate to it.
@@ -101,7 +101,9 @@ impl Redefinition {
         };
         let source_key = update.source_key.as_ref().unwrap_or(&map.trip_details.source_key);
         let details = TripDetails::new(stop_details, source_key.clone());
-        let details = Arc::new(TripDetails { correction, ..details });
+        let suspensions = suspensions_after(map, update, &stops);
+        check_suspensions(&suspensions, open.stops.len())?;
+        let details = Arc::new(TripDetails { correction, suspensions, ..details });
         let replaced = Replaced {
             open: Arc::clone(old),
             policy: map.policy,
@@ -195,6 +197,19 @@ fn listed_details(
 fn carry_over(old: Correction, matched: &[Option<u16>]) -> Correction {
     let last_left = matched.iter().take(old.departed_stops as usize).flatten().max();
     Correction { departed_stops: last_left.map_or(0, |&stop| u32::from(stop) + 1), ..old }
+}
+
+/// Those that the update leaves, at the new indexes of their stops, and its own.
+fn suspensions_after(map: &SeatMap, update: &Update, matched: &[Option<u16>]) -> Vec<Suspension> {
+    let mut all = update.suspend.clone();
+    for old in &map.trip_details.suspensions {
+        let is_replaced = update.suspend.iter().any(|new| new.owner == old.owner);
+        if !is_replaced && !update.resume.contains(&old.owner) {
+            all.extend(old.carried_over(matched));
+        }
+    }
+    all.sort_by(|a, b| a.owner.cmp(&b.owner));
+    all
 }
 
 /// Whether a name or default of a command means something else under the new definition.

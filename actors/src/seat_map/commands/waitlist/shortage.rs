@@ -65,7 +65,7 @@ pub(super) fn remaining(
 }
 
 fn barred(map: &SeatMap, need: &Need) -> Attributes {
-    Attributes::KEPT.without(need.required | need.wanted)
+    Attributes::KEPT.without(need.required | need.wanted | entitlement::stated(need.entitlements))
         | need.avoided
         | entitlement::missing(map, need.entitlements)
 }
@@ -113,8 +113,8 @@ impl Availability {
         }
         let area = self.0.entry(need.zone).or_insert_with(|| Area::new(layout, need.zone));
         let mut eligible = area.eligible(map, access, need);
-        // The seats of a unit count as adjacent, wherever they are.
-        let side_by_side = need.side_by_side && !map.policy.whole_units;
+        // The seats of a compartment count as adjacent, wherever they are.
+        let side_by_side = need.side_by_side && !layout.has_compartments();
         if side_by_side {
             eligible.keep_run_starts(need.quantity as usize);
         }

@@ -4,11 +4,13 @@ mod exchange;
 mod hold;
 mod ride;
 mod stop_patch;
+mod suspension;
 
 pub(crate) use self::exchange::{BookingLink, ExchangeLinks};
 pub(crate) use self::hold::{Hold, HoldLinks, RideChanges, SeatSegment, state_word};
 pub(crate) use self::ride::Ride;
 pub use self::stop_patch::StopPatch;
+pub use self::suspension::Suspension;
 
 use base::error::{Result, enum_word};
 use base::time::Time;
@@ -52,6 +54,9 @@ pub struct Trip {
     frozen: bool,
     closed: bool,
     cancelled: bool,
+    /// What is off sale, and why. Absent if nothing is.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    suspensions: Vec<Suspension>,
     /// Changes when the id is opened again, which restarts the versions.
     incarnation: u64,
     /// Send it as `if_names` with the places that a buyer has chosen.
@@ -98,6 +103,7 @@ impl Trip {
             frozen: trip.frozen,
             closed: trip.closed,
             cancelled: trip.cancelled,
+            suspensions: trip.suspensions.iter().map(Suspension::from).collect(),
             incarnation: trip.incarnation,
             names_id: NamesId::from_wire(trip.names_id),
             source_key: non_empty(&trip.source_key),
