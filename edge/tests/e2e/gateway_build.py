@@ -16,7 +16,7 @@ from harness.client import Client, cause, not_found, ok
 from harness.order import Order, await_idle
 from harness.processes import BINARY, seatgrid
 from harness.waiting import until
-from testkit.processes import background
+from testkit.processes import EDGE_KEY, EDGE_KEY_VARIABLE, background
 
 GATEWAY = os.environ["SEATGRID_GATEWAY"]
 pytestmark = pytest.mark.empty_databases
@@ -24,7 +24,7 @@ pytestmark = pytest.mark.empty_databases
 
 def restart_as_gateway(shop):
     """Returns the environment, whose new encryption key starts a rotation."""
-    env = {"SEATGRID_EDGE__ENCRYPTION__KEYS": secrets.token_hex(32)}
+    env = {EDGE_KEY_VARIABLE: f"{secrets.token_hex(32)},{EDGE_KEY}"}
     shop.edge.program = GATEWAY
     shop.edge.restart(SEATGRID_EDGE__GATEWAY_ONLY="true", **env)
     return env

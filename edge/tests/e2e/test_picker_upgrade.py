@@ -4,13 +4,13 @@ import json
 import os
 from base64 import b64decode, b64encode
 from collections.abc import Callable
-from pathlib import Path
 
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 from harness.client import ok, refused
 from harness.seating import PickerToken
 from harness.shop import LAYOUT, Shop, Trip
+from testkit.processes import EDGE_KEY
 
 NONCE_BYTES = 12
 PRICES = [{"amount": 2000}, {"zone": "First", "amount": 9000}]
@@ -24,7 +24,7 @@ def rename_first_class(trip: Trip) -> None:
 
 def remove_names_ids(shop: Shop) -> None:
     """Leaves every token as it was stored before cluster version 6."""
-    cipher = AESGCM(bytes.fromhex(Path(f"{shop.db.path}.key").read_text()))
+    cipher = AESGCM(bytes.fromhex(EDGE_KEY))
     for row in shop.db.query("SELECT id, terms FROM picker_tokens"):
         key_id, encoded = row["terms"].split(":")
         sealed = b64decode(encoded + "==")

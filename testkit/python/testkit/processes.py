@@ -18,6 +18,9 @@ ENVIRONMENT = {
     for name, value in os.environ.items()
     if not name.startswith(("SEATGRID", "AWS_")) and not name.lower().endswith("_proxy")
 }
+# An edge needs it, and so does every command that opens its database.
+EDGE_KEY = "5e47" * 16
+EDGE_KEY_VARIABLE = "SEATGRID_EDGE__ENCRYPTION__KEYS"
 STARTUP_S = 90
 
 

@@ -7,7 +7,6 @@ use base64::engine::general_purpose::STANDARD_NO_PAD as BASE64;
 
 use super::Pool;
 use super::keys::{self, Secret};
-use crate::config::Config;
 use crate::error::{Error, Result};
 use crate::ids;
 use crate::store::columns::stored_as;
@@ -57,8 +56,9 @@ pub struct Vault {
 
 impl Vault {
     /// Fails if the database was encrypted with a key that is not configured.
-    pub async fn load(config: &Config, db: &Pool) -> Result<Self> {
-        let keys = Vec::from_iter(keys::load(config, db).await?.iter().map(Key::new));
+    pub(super) async fn load(mut keys: Vec<Key>, db: &Pool) -> Result<Self> {
+        let generated = keys::protect_generated(db, &keys).await?;
+        keys.extend(generated);
         let first = keys.first().ok_or_else(keys::missing)?;
         let stored =
             Sealed(keys::shared(db, keys::INDEX_KEY, &first.seal(&ids::secret()).0).await?);

@@ -6,7 +6,7 @@ use aws_lc_rs::signature::Ed25519KeyPair;
 use base::config::Config;
 use base::error::{Error, Result};
 use base::ids;
-use base::store::{Statement, Store, sql};
+use base::store::{Sealed, Statement, Store, sql};
 use base::time::Time;
 use jsonwebtoken::jwk::{Jwk, PublicKeyUse};
 use jsonwebtoken::{Algorithm, DecodingKey, EncodingKey, Header, Validation};
@@ -107,7 +107,8 @@ pub(super) fn validation(algorithm: Algorithm, issuer: &str, audience: &str) -> 
 pub(super) async fn load(store: &Store) -> Result<Vec<Arc<SigningKey>>> {
     let select = "SELECT kid, pkcs8_hex FROM signing_keys
         WHERE expires_at IS NULL OR expires_at > $1 ORDER BY generation DESC";
-    let decode = |(kid, pkcs8): (String, String)| {
+    let decode = |(kid, sealed): (String, String)| {
+        let pkcs8 = store.vault.open(&Sealed(sealed))?;
         let private = EncodingKey::from_ed_der(&hex::decode(pkcs8).map_err(Error::internal)?);
         let jwk = public_jwk(&kid, &private)?;
         let public = DecodingKey::from_jwk(&jwk).map_err(Error::internal)?;
@@ -118,7 +119,7 @@ pub(super) async fn load(store: &Store) -> Result<Vec<Arc<SigningKey>>> {
 
 pub(super) async fn ensure_key(store: &Store) -> Result<()> {
     if last_generation(store).await? == 0 {
-        insert_key(1)?.execute(&store.writer).await?;
+        insert_key(store, 1)?.execute(&store.writer).await?;
     }
     Ok(())
 }
@@ -126,25 +127,50 @@ pub(super) async fn ensure_key(store: &Store) -> Result<()> {
 /// Adds a key. Older keys keep verifying until their tokens have expired.
 pub(super) async fn rotate(store: &Store, config: &Config, actor: Actor<'_>) -> Result<()> {
     let generation = last_generation(store).await? + 1;
+    let mut tx = store.begin().await?;
+    insert_key(store, generation)?.execute(&mut *tx).await?;
+    retire_before(config, generation).execute(&mut *tx).await?;
+    audit::record(&mut tx, actor, "signing_key.rotate", &generation.to_string(), json!({})).await?;
+    tx.commit().await
+}
+
+/// Encrypts the keys that an earlier release has stored in clear. Its backups still have them, so
+/// they are also retired.
+#[base::boxed]
+pub async fn replace_clear_keys(store: &Store, config: &Config) -> Result<()> {
+    let select = "SELECT generation, pkcs8_hex FROM signing_keys
+        WHERE pkcs8_hex NOT LIKE 'enc1.%' ORDER BY generation";
+    let clear: Vec<(i64, String)> = sql!(select).all(&store.reader).await?;
+    let Some(&(last, _)) = clear.last() else { return Ok(()) };
+    // Processes that start together run the same statements, and only the first changes a row.
+    let encrypt = "UPDATE signing_keys SET pkcs8_hex = $3 WHERE generation = $1 AND pkcs8_hex = $2";
+    let mut tx = store.begin().await?;
+    for (generation, pkcs8) in clear {
+        let sealed = store.vault.seal(&pkcs8);
+        sql!(encrypt, generation, pkcs8, sealed).execute(&mut *tx).await?;
+    }
+    insert_key(store, last + 1)?.execute(&mut *tx).await?;
+    retire_before(config, last + 1).execute(&mut *tx).await?;
+    tx.commit().await?;
+    store.truncate_log().await
+}
+
+fn retire_before(config: &Config, generation: i64) -> Statement {
     let longest_ttl_s = config.auth.access_ttl_s.max(config.waiting_room.pass_ttl_s).get();
     let expires_at = Time::now().plus_s(longest_ttl_s).plus_s(CLOCK_SKEW_S);
     let retire =
         "UPDATE signing_keys SET expires_at = $2 WHERE generation < $1 AND expires_at IS NULL";
-    let mut tx = store.begin().await?;
-    insert_key(generation)?.execute(&mut *tx).await?;
-    sql!(retire, generation, expires_at).execute(&mut *tx).await?;
-    audit::record(&mut tx, actor, "signing_key.rotate", &generation.to_string(), json!({})).await?;
-    tx.commit().await
+    sql!(retire, generation, expires_at)
 }
 
 async fn last_generation(store: &Store) -> Result<i64> {
     sql!("SELECT COALESCE(MAX(generation), 0) FROM signing_keys").count(&store.reader).await
 }
 
-fn insert_key(generation: i64) -> Result<Statement> {
+fn insert_key(store: &Store, generation: i64) -> Result<Statement> {
     let insert = "INSERT INTO signing_keys (generation, kid, pkcs8_hex) VALUES ($1, $2, $3)
         ON CONFLICT DO NOTHING";
-    Ok(sql!(insert, generation, ids::new(), generate_key()?))
+    Ok(sql!(insert, generation, ids::new(), store.vault.seal(&generate_key()?)))
 }
 
 /// A new Ed25519 key, as hexadecimal PKCS#8.

@@ -13,8 +13,5 @@ use crate::app::{Service, Tasks};
 pub const SERVICE: Service = Service { direct_routes: routes::routes, tasks, ..Service::NONE };
 
 fn tasks(tasks: &mut Tasks<'_>) {
-    if !tasks.app.store.is_sqlite && tasks.app.config.encryption.keys.is_empty() {
-        tracing::warn!("edge.encryption.keys is not set; the key is stored in the database");
-    }
     tasks.every("key rotation", 10_000, rewrite::rotate);
 }

@@ -1,5 +1,6 @@
 //! Rewrites stored values: plaintext from before encryption, and ciphertext of former keys.
 
+use base::crash;
 use base::error::Result;
 use base::jobs::timers;
 use base::service::Manifest;
@@ -107,10 +108,17 @@ pub(super) async fn rotate(app: App) -> Result<()> {
     for column in columns(&app.manifest) {
         column.reseal(store, |old| vault.open(old)).await?;
     }
+    crash::point("values_encrypted_again");
     // The index key comes last: until then, a process without the former key refuses to start.
     let old = keys::stored(&store.reader, INDEX_KEY).await?.ok_or_else(keys::missing)?;
+    let was_outdated = !old.starts_with(vault.current_prefix());
     let new = vault.seal(&vault.open(&Sealed(old))?);
-    keys::replace(store, &new).await
+    keys::replace(store, &new).await?;
+    if was_outdated {
+        // The WAL still has values that the former key opens.
+        store.truncate_log().await?;
+    }
+    Ok(())
 }
 
 #[derive(Serialize, ToSchema)]
@@ -119,7 +127,7 @@ pub(super) struct EncryptionStatus {
     key_id: String,
     /// Values encrypted with other keys. At 0, those keys can be removed.
     outdated_values: i64,
-    /// True if a copy of the database is enough to decrypt it.
+    /// True until the key that an earlier release stored in the database has been replaced.
     key_in_database: bool,
 }
 

@@ -1,0 +1,2 @@
+-- The edge encrypts `signing_keys.pkcs8_hex` after this migration, and the row `key` of `secrets`.
+-- Earlier releases cannot read them.
