@@ -96,6 +96,12 @@ pub(crate) fn start(
     Flush { provider: provider.unwrap_or_default(), log }
 }
 
+/// The URL to which [`start`] would export traces.
+#[cfg(feature = "gateway")]
+pub(crate) fn collector(options: &TracingOptions) -> Option<String> {
+    endpoint(options, variable).ok().flatten()
+}
+
 /// OpenTelemetry treats an empty variable as unset.
 fn variable(name: &str) -> Option<String> {
     std::env::var(name).ok().filter(|value| !value.is_empty())

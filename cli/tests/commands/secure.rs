@@ -114,7 +114,11 @@ async fn assert_edge_serves_only_https(data: &Path) {
     assert!(url.starts_with("https://"), "{url}");
     let ca = reqwest::Certificate::from_pem(&std::fs::read(data.join("certs/ca.crt")).unwrap());
     let http = reqwest::Client::builder().no_proxy().tls_certs_only([ca.unwrap()]).build().unwrap();
-    let metrics = http.get(format!("{url}/metrics")).send().await.unwrap().text().await.unwrap();
+    let scrape = || http.get(format!("{url}/metrics"));
+    assert_eq!(scrape().send().await.unwrap().status(), 401);
+    let token =
+        saved.lines().find_map(|line| line.strip_prefix("SEATGRID_METRICS_TOKEN=")).unwrap();
+    let metrics = scrape().bearer_auth(token).send().await.unwrap().text().await.unwrap();
     assert!(metrics.contains("seatgrid_edge_tls_certificate_expiry_timestamp_seconds "));
     http.get(url.replace("https", "http")).send().await.unwrap_err();
 }
@@ -203,17 +207,25 @@ fn a_node_on_a_public_address_needs_authentication_or_consent() {
 
 #[cfg(feature = "gateway")]
 #[test]
-fn an_edge_on_a_public_address_needs_a_metrics_token_or_consent() {
+fn an_edge_on_a_public_address_needs_a_key_and_tls_or_a_proxy() {
     let scratch = Scratch::new();
-    let edge = "edge --gateway-only --listen 0.0.0.0:0";
-    let error = stderr(&scratch, edge, 2);
-    assert!(error.contains("edge.http.metrics_token"), "{error}");
-    assert!(error.contains("--allow-unauthenticated"), "{error}");
-
     let _node = scratch.start_node(1, 1);
-    drop(scratch.start(&format!("{edge} --allow-unauthenticated")));
-    std::fs::write(scratch.path("edge.toml"), "[edge.http]\nmetrics_token = 'scraper'\n").unwrap();
-    drop(scratch.start(&format!("{edge} --config edge.toml")));
+    let edge = "edge --gateway-only --listen 0.0.0.0:0 --config edge.toml";
+    let configure = |lines: &str| {
+        std::fs::write(scratch.path("edge.toml"), format!("[edge]\n{lines}\n")).unwrap();
+    };
+    let key = format!("encryption.keys = ['{}']", "5e".repeat(32));
+    let proxy = "http.trusted_proxies = ['127.0.0.1']";
+    for (lines, missing) in
+        [(key.as_str(), "edge.http.trusted_proxies"), (proxy, "edge.encryption.keys")]
+    {
+        configure(lines);
+        let error = stderr(&scratch, edge, 2);
+        assert!(error.contains(missing), "{error}");
+    }
+
+    configure(&format!("{key}\n{proxy}"));
+    drop(scratch.start(edge));
 }
 
 #[test]

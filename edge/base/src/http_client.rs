@@ -3,13 +3,16 @@
 use std::error::Error as _;
 use std::time::Duration;
 
-use reqwest::{Client, ClientBuilder, RequestBuilder, Response, StatusCode, Url, redirect};
+use reqwest::{
+    Client, ClientBuilder, NoProxy, Proxy, RequestBuilder, Response, StatusCode, Url, redirect,
+};
 use serde::de::DeserializeOwned;
 
 use crate::error::{Error, Result};
 use crate::outside::{CallFailure, Class};
 
 const TIMEOUT: Duration = Duration::from_secs(10);
+const PROXY_VARIABLES: [&str; 4] = ["HTTPS_PROXY", "https_proxy", "ALL_PROXY", "all_proxy"];
 
 pub fn new() -> Result<Client> {
     builder().build().map_err(Error::internal)
@@ -17,11 +20,21 @@ pub fn new() -> Result<Client> {
 
 /// For requests inside [`Peer::call`](crate::outside::Peer::call), which sets the deadline.
 pub fn for_peer() -> Result<Client> {
-    Client::builder().redirect(redirect::Policy::none()).build().map_err(Error::internal)
+    without_deadline().build().map_err(Error::internal)
 }
 
 pub fn builder() -> ClientBuilder {
-    Client::builder().timeout(TIMEOUT).redirect(redirect::Policy::none())
+    without_deadline().timeout(TIMEOUT)
+}
+
+/// Only HTTPS goes through a proxy. A proxy would take a plaintext request off the machine.
+fn without_deadline() -> ClientBuilder {
+    let direct = Client::builder().redirect(redirect::Policy::none()).no_proxy();
+    let mut urls = PROXY_VARIABLES.into_iter().filter_map(|name| std::env::var(name).ok());
+    match urls.find_map(|url| Proxy::https(url).ok()) {
+        Some(proxy) => direct.proxy(proxy.no_proxy(NoProxy::from_env())),
+        None => direct,
+    }
 }
 
 pub fn parse_url(key: &str, text: &str) -> Result<Url> {

@@ -1,6 +1,6 @@
 //! Finds the client's address behind trusted proxies.
 
-use std::net::{IpAddr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::num::NonZeroU32;
 
 use axum::http::HeaderMap;
@@ -9,6 +9,8 @@ use governor::{DefaultDirectRateLimiter, Quota, RateLimiter};
 use ipnet::IpNet;
 
 const FORWARDED_FOR: &str = "x-forwarded-for";
+const THIS_MACHINE: [IpAddr; 2] =
+    [IpAddr::V4(Ipv4Addr::LOCALHOST), IpAddr::V6(Ipv6Addr::LOCALHOST)];
 
 pub(super) struct Proxies {
     trusted: Vec<IpNet>,
@@ -17,9 +19,14 @@ pub(super) struct Proxies {
 }
 
 impl Proxies {
-    pub(super) fn new(entries: &[String]) -> Result<Self> {
+    /// Without a list, only a proxy on this machine is trusted.
+    pub(super) fn new(entries: Option<&[String]>) -> Result<Self> {
+        let trusted = match entries {
+            Some(entries) => parse_proxies(entries)?,
+            None => THIS_MACHINE.map(IpNet::from).into(),
+        };
         let warnings = RateLimiter::direct(Quota::per_hour(NonZeroU32::MIN));
-        Ok(Self { trusted: parse_proxies(entries)?, warnings })
+        Ok(Self { trusted, warnings })
     }
 
     pub(super) fn client_address(&self, peer: IpAddr, headers: &HeaderMap) -> IpAddr {

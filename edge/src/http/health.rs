@@ -47,15 +47,10 @@ async fn readyz(State(app): State<App>) -> Result<Data<Ready>> {
     Ok(Ready { cluster_closed }.into())
 }
 
-/// Read Prometheus metrics
+/// Read Prometheus metrics with the metrics token
 #[utoipa::path(get, path = "/metrics", responses((status = 200, body = String)))]
 async fn get_metrics(State(app): State<App>, headers: HeaderMap) -> Result<String> {
-    // Comparing hashes reveals nothing about the token through timing.
-    if let Some(token) = &app.config.http.metrics_token
-        && auth::bearer(&headers).map(ids::hash) != Some(ids::hash(token.expose_secret()))
-    {
-        return Err(Code::UNAUTHORIZED.error("the metrics token is missing or wrong"));
-    }
+    check_metrics_token(&app, &headers)?;
     // The other metrics are needed most when the database or the cluster does not answer.
     let both = futures::future::join(update_gauges(&app), sinks::status::update_gauges(&app));
     match timeout(CHECK_TIMEOUT, both).await {
@@ -64,6 +59,19 @@ async fn get_metrics(State(app): State<App>, headers: HeaderMap) -> Result<Strin
         Err(_) => tracing::warn!("timed out updating gauges"),
     }
     Ok(telemetry::render())
+}
+
+/// The metrics have sales figures. Loopback is no exception, because a proxy connects from there.
+fn check_metrics_token(app: &App, headers: &HeaderMap) -> Result<()> {
+    let token = app.config.http.metrics_token.as_ref().map_or("", |token| token.expose_secret());
+    if token.is_empty() {
+        return Err(Code::UNAUTHORIZED.error("set edge.http.metrics_token to read the metrics"));
+    }
+    // Comparing hashes reveals nothing about the token through timing.
+    if auth::bearer(headers).map(ids::hash) != Some(ids::hash(token)) {
+        return Err(Code::UNAUTHORIZED.error("the metrics token is missing or wrong"));
+    }
+    Ok(())
 }
 
 async fn update_gauges(app: &App) -> Result<()> {

@@ -4,12 +4,11 @@ import json
 from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import closing
-from pathlib import Path
 
 import pytest
 
 from harness.client import ok
-from harness.faulty_peers import Canned, MailServer, calls, http_answer, self_signed
+from harness.faulty_peers import Canned, MailServer, calls, http_answer
 from harness.order import await_idle
 from harness.receivers import webhook_secret
 from harness.shop import Shop
@@ -60,40 +59,6 @@ def test_a_hanging_mail_server_times_out(new_shop: NewShop) -> None:
         assert "timed out" in until(lambda: ok(shop.admin.get("admin/deliveries")))[-1]["error"]
         server.hangs = False
         until(lambda: user.email in server.recipients)
-
-
-@pytest.mark.parametrize(
-    ("host", "starttls", "query", "logins"),
-    [
-        ("127.0.0.1", "trusted", "", ["encrypted"]),
-        ("127.0.0.1", None, "", ["clear"]),
-        # The edge treats this loopback address like another machine.
-        ("127.0.0.2", "trusted", "", ["encrypted"]),
-        ("127.0.0.2", "untrusted", "", []),
-        ("127.0.0.2", None, "", []),
-        ("127.0.0.2", None, "?tls=none", ["clear"]),
-    ],
-)
-def test_an_smtp_password_needs_tls(
-    sqlite_shop: Shop,
-    tmp_path: Path,
-    host: str,
-    starttls: str | None,
-    query: str,
-    logins: list[str],
-) -> None:
-    shop = sqlite_shop
-    contexts = {name: self_signed(host, tmp_path / name) for name in ("trusted", "untrusted")}
-    with closing(MailServer(host, contexts.get(starttls))) as server:
-        shop.edge.restart(
-            SEATGRID_EDGE__EMAIL__SMTP_URL=f"smtp://shop:p%40ss@{server.address}{query}",
-            SEATGRID_EDGE__NOTIFICATIONS__MAX_RETRIES="0",
-            SSL_CERT_FILE=str(tmp_path / "trusted"),
-        )
-        shop.user(send_verification=True)
-        await_idle(shop)
-        assert server.logins == logins
-        assert calls(shop, "email", "ok" if logins else "misconfigured") == 1
 
 
 def test_sms_provider_that_refuses_or_hangs(new_shop: NewShop, peer: Canned) -> None:

@@ -30,17 +30,8 @@ def test_an_idle_connection_is_closed_after_the_idle_timeout(new_shop):
 
 
 def test_an_untrusted_proxy_is_logged_once(new_shop):
-    shop = new_shop()
+    shop = new_shop(http={"trusted_proxies": ["198.51.100.1"]})
     for _ in range(3):
         ok(shop.public.header("X-Forwarded-For", "192.0.2.1").get("shop"))
     assert shop.edge.metric("http_untrusted_forwarded_total") == 3
     assert shop.logs().count("edge.http.trusted_proxies") == 1
-    assert "edge.public_url" not in shop.logs()
-
-
-def test_a_missing_public_url_is_named_behind_a_trusted_proxy(new_shop):
-    shop = new_shop(http={"trusted_proxies": ["127.0.0.1"]})
-    ok(shop.public.header("X-Forwarded-For", "192.0.2.1").get("shop"))
-    shop.edge.restart(SEATGRID_EDGE__PUBLIC_URL="https://shop.example.com")
-    assert shop.logs().count("edge.public_url is not set") == 1
-    assert "edge.http.trusted_proxies" not in shop.logs()

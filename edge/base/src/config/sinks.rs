@@ -56,7 +56,8 @@ section!(Webhook {
 });
 
 section!(Nats {
-    // At least one is required. Each is `nats://HOST:PORT` or `tls://HOST:PORT`.
+    // At least one is required. Each is `nats://HOST:PORT` or `tls://HOST:PORT`. Both use TLS to
+    // another machine.
     servers: Vec<String> = Vec::new(),
     // Messages go to `SUBJECT.KIND`.
     subject: String = "seatgrid".into(),
@@ -77,8 +78,8 @@ section!(Kafka {
     login: Option<Login> = None,
     // `SCRAM-SHA-512`, `SCRAM-SHA-256` or `PLAIN`.
     mechanism: Mechanism = Mechanism::ScramSha512,
-    // Connects with TLS.
-    tls: bool = false,
+    // Whether to connect with TLS. If unset, TLS is used to another machine.
+    tls: Option<bool> = None,
     // A PEM file to use instead of the system's roots. It implies TLS.
     ca_file: Option<String> = None,
 });

@@ -17,6 +17,7 @@ const LIST_KEYS: &[&str] = &[
     "fallback_fonts",
     "font_directories",
     "webhook_origins",
+    "insecure_hosts",
     "keys",
     "payment_methods",
     "kinds",

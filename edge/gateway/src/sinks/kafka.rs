@@ -4,8 +4,8 @@ use std::collections::HashMap;
 use std::num::NonZeroU32;
 use std::time::Duration;
 
-use base::config::sinks as config;
 use base::config::sinks::Mechanism;
+use base::config::{Config, sinks as config};
 use base::error::{Error, Result};
 use base::outside::{self, CallFailure, Class, Connection, Peer};
 use futures::StreamExt as _;
@@ -25,13 +25,18 @@ type Round<'a> = HashMap<&'a str, &'a Message>;
 
 pub(super) struct Kafka {
     config: config::Kafka,
+    uses_tls: bool,
     /// Connected on first use, so that the edge starts without the brokers.
     connection: Connection<Producer>,
     peer: Peer,
 }
 
 impl Kafka {
-    pub(super) fn new(config: &config::Kafka, timeout_ms: NonZeroU32) -> Result<Self> {
+    pub(super) fn new(
+        config: &config::Kafka,
+        edge: &Config,
+        timeout_ms: NonZeroU32,
+    ) -> Result<Self> {
         let valid = |server: &String| {
             let (host, port) = server.rsplit_once(':').unwrap_or_default();
             !host.is_empty() && !host.contains('/') && port.parse::<u16>().is_ok()
@@ -45,8 +50,11 @@ impl Kafka {
                 "must be 1 to 249 letters, digits, ., _ or -",
             ));
         }
+        let mut addresses = config.servers.iter().filter_map(|server| server.rsplit_once(':'));
+        let uses_tls =
+            config.tls.unwrap_or_else(|| addresses.any(|(host, _)| edge.needs_tls(host)));
         let peer = Peer::new(outside::KAFKA, timeout_ms);
-        Ok(Self { config: config.clone(), connection: Connection::default(), peer })
+        Ok(Self { config: config.clone(), uses_tls, connection: Connection::default(), peer })
     }
 
     pub(super) async fn deliver(&self, messages: &[Message], attempts: &Attempts) {
@@ -114,7 +122,7 @@ impl Kafka {
         });
         match &self.config.ca_file {
             Some(file) => auth.with_tls(TlsConfig::new().with_ca_cert(file)),
-            None if self.config.tls => auth.with_tls(TlsConfig::new().with_native_roots()),
+            None if self.uses_tls => auth.with_tls(TlsConfig::new().with_native_roots()),
             None => auth,
         }
     }

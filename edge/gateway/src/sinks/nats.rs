@@ -16,6 +16,7 @@ use super::message::{Message, in_trip_order};
 
 pub(super) struct Nats {
     config: config::Nats,
+    uses_tls: bool,
     id_prefix: String,
     peer: Peer,
     /// Connected on first use, so that the edge starts without the server.
@@ -39,6 +40,7 @@ pub(super) fn id_prefix(
 impl Nats {
     pub(super) fn new(
         config: &config::Nats,
+        edge: &Config,
         id_prefix: String,
         timeout_ms: NonZeroU32,
     ) -> Result<Self> {
@@ -51,8 +53,17 @@ impl Nats {
             let reason = "must be words of letters, digits, _ or -, separated by dots";
             return Err(Error::invalid("nats.subject", reason));
         }
+        let mut servers = config.servers.iter().filter_map(|url| url.parse::<ServerAddr>().ok());
+        let uses_tls = config.ca_file.is_some()
+            || servers.any(|server| server.tls_required() || edge.needs_tls(server.host()));
         let peer = Peer::new(outside::NATS, timeout_ms);
-        Ok(Self { config: config.clone(), id_prefix, peer, connection: Connection::default() })
+        Ok(Self {
+            config: config.clone(),
+            uses_tls,
+            id_prefix,
+            peer,
+            connection: Connection::default(),
+        })
     }
 
     /// A trip's messages are not pipelined: a later one could overtake one that failed.
@@ -95,8 +106,14 @@ impl Nats {
             options = options.token(token.expose_secret().into());
         }
         if let Some(file) = &self.config.ca_file {
-            options = options.add_root_certificates(file.clone()).require_tls(true);
+            options = options.add_root_certificates(file.clone());
         }
+        options = if self.uses_tls {
+            options.require_tls(true)
+        } else {
+            // A server on this machine can name others that are not.
+            options.ignore_discovered_servers()
+        };
         let client = options.connect(self.config.servers.clone()).await.map_err(connect_failure)?;
         let mut context = jetstream::new(client);
         context.set_timeout(self.peer.timeout);

@@ -1,5 +1,6 @@
 //! The SMTP client: its TLS policy, and what the server's refusals mean.
 
+use base::config::Config;
 use base::error::{Error, Result};
 use base::outside::{CallFailure, Class, Connection, Peer};
 use lettre::transport::smtp::{self, AsyncSmtpTransportBuilder, SMTP_PORT};
@@ -18,8 +19,9 @@ pub(super) struct Smtp {
 }
 
 impl Smtp {
-    pub(super) fn new(url: &str) -> Result<Self> {
-        let url = with_tls_policy(Url::parse(url).map_err(|error| Error::invalid(KEY, error))?);
+    pub(super) fn new(url: &str, edge: &Config) -> Result<Self> {
+        let url = Url::parse(url).map_err(|error| Error::invalid(KEY, error))?;
+        let url = with_tls_policy(url, edge)?;
         let builder = Pool::from_url(url.as_str()).map_err(|error| Error::invalid(KEY, error))?;
         Ok(Self { builder, pool: Connection::default() })
     }
@@ -28,7 +30,10 @@ impl Smtp {
         let current = self.pool.current();
         let pool = current.get_or_init(|| async { self.builder.clone().build() }).await;
         let is_ascii = message.envelope().to().iter().all(|to| to.to_string().is_ascii());
-        let failure = |error| classify(&error, is_ascii).because(error);
+        let failure = |error| match classify(&error, is_ascii) {
+            Class::Misconfigured => Class::Misconfigured.because(format!("{KEY}: {error}")),
+            class => class.because(error),
+        };
         let result = peer.call(async { pool.send(message).await.map(drop).map_err(failure) }).await;
         // The pool takes back a connection that timed out in the middle of a message.
         if result.as_ref().is_err_and(|failure| failure.class == Class::Transient) {
@@ -38,17 +43,35 @@ impl Smtp {
     }
 }
 
-/// A password leaves the machine only encrypted, unless the URL says otherwise.
-fn with_tls_policy(mut url: Url) -> Url {
+/// Mail leaves the machine only encrypted, unless the URL says `tls=none`.
+fn with_tls_policy(mut url: Url, edge: &Config) -> Result<Url> {
     if url.query() == Some("tls=none") {
         url.set_query(None);
-    } else if url.scheme() == "smtp" && url.password().is_some() && url.query_pairs().count() == 0 {
-        let is_local = matches!(url.host_str(), Some("localhost" | "127.0.0.1" | "[::1]"));
-        url.set_query(Some(if is_local { "tls=opportunistic" } else { "tls=required" }));
-        // `tls` would change the default port. This fails only without a host, which is refused.
-        let _ = url.set_port(url.port().or(Some(SMTP_PORT)));
+        return Ok(url);
     }
-    url
+    if url.scheme() != "smtp" {
+        return Ok(url);
+    }
+    let needs_tls = edge.needs_tls(url.host_str().unwrap_or_default());
+    if url.query_pairs().count() > 0 {
+        let is_optional = url.query_pairs().any(|(_, value)| value == "opportunistic");
+        if needs_tls && is_optional {
+            let reason = "with tls=opportunistic, mail to another machine can go unencrypted; use \
+                tls=required, or list the host in edge.insecure_hosts";
+            return Err(Error::invalid(KEY, reason));
+        }
+        return Ok(url);
+    }
+    let policy = match (needs_tls, url.password()) {
+        (true, _) => "tls=required",
+        // Many servers take a password only after STARTTLS.
+        (false, Some(_)) => "tls=opportunistic",
+        (false, None) => return Ok(url),
+    };
+    url.set_query(Some(policy));
+    // `tls` would change the default port. This fails only without a host, which is refused.
+    let _ = url.set_port(url.port().or(Some(SMTP_PORT)));
+    Ok(url)
 }
 
 fn classify(error: &smtp::Error, recipient_is_ascii: bool) -> Class {

@@ -13,7 +13,7 @@ use base::store::columns::to_json;
 use base::store::sqlite_file;
 use bytes::Bytes;
 use futures::{FutureExt as _, TryFutureExt as _, TryStreamExt as _};
-use object_store::aws::{AmazonS3, AmazonS3Builder};
+use object_store::aws::{AmazonS3, AmazonS3Builder, AmazonS3ConfigKey};
 use object_store::local::LocalFileSystem;
 use object_store::path::Path;
 use object_store::signer::{Method, Signer as _};
@@ -64,7 +64,7 @@ impl Storage {
         }
         let peer = Peer::new(outside::STORAGE, settings.storage_timeout_ms);
         let directory = match location.and_then(|text| text.split_once("://")) {
-            Some(("s3", rest)) => return Self::bucket(rest, settings.redirect, peer).map(Some),
+            Some(("s3", rest)) => return Self::bucket(rest, config, peer).map(Some),
             Some(_) => {
                 return Err(Error::invalid(KEY, "must be a directory or s3://BUCKET/PREFIX"));
             }
@@ -92,16 +92,22 @@ impl Storage {
     }
 
     /// Sends no request.
-    fn bucket(location: &str, redirect: bool, peer: Peer) -> Result<Self> {
+    fn bucket(location: &str, config: &Config, peer: Peer) -> Result<Self> {
         let (builder, prefix) = s3::locate(location, AmazonS3Builder::from_env())
             .map_err(|error| Error::invalid(KEY, error))?;
+        let endpoint = builder.get_config_value(&AmazonS3ConfigKey::S3Endpoint);
+        if let Some(url) =
+            endpoint.or_else(|| builder.get_config_value(&AmazonS3ConfigKey::Endpoint))
+        {
+            config.refuse_plaintext(KEY, &url, "use https:// in AWS_ENDPOINT_URL")?;
+        }
         let s3 = builder
             // The job is retried, and a download renders the file instead.
             .with_retry(RetryConfig { max_retries: 1, ..RetryConfig::default() })
             .build()
             .map_err(|error| Error::invalid(KEY, error))?;
         Ok(Self {
-            signer: redirect.then(|| s3.clone()),
+            signer: config.tickets.redirect.then(|| s3.clone()),
             objects: Arc::new(s3),
             peer,
             prefix,

@@ -18,16 +18,16 @@ from harness.waiting import DEADLINE_S
 class Nats(Server):
     program = shutil.which("nats-server") or "/usr/sbin/nats-server"
 
-    def __init__(self, directory):
+    def __init__(self, directory, host="127.0.0.1"):
         super().__init__(directory / "nats.log")
-        self.port = free_port()
-        self.url = f"nats://127.0.0.1:{self.port}"
+        self.host, self.port = host, free_port()
+        self.url = f"nats://{host}:{self.port}"
         self.settings = {"servers": [self.url], "login": {"username": "edge", "password": "secret"}}
 
-    def start(self):
+    def start(self, *flags):
         login = "--user", "edge", "--pass", "secret"
-        self.spawn("-a", "127.0.0.1", "-p", self.port, "-js", "-sd", self.log.parent, *login)
-        self.await_port(self.port)
+        self.spawn("-a", self.host, "-p", self.port, "-js", "-sd", self.log.parent, *login, *flags)
+        self.await_ready(lambda: "Server is ready" in self.output())
 
     def close(self):
         if self.process:

@@ -83,12 +83,17 @@ class Link(_Server):
 
 
 class MailServer:
-    """Records logins, refuses the recipients in `refusals`, and can hang after a message."""
+    """Records logins and mail, refuses the recipients in `refusals`, and can hang after a message.
 
-    def __init__(self, host: str = "127.0.0.1", tls: ssl.SSLContext | None = None) -> None:
+    With `tls` it offers STARTTLS, or with `is_implicit` speaks only TLS.
+    """
+
+    def __init__(
+        self, host: str = "127.0.0.1", tls: ssl.SSLContext | None = None, is_implicit: bool = False
+    ) -> None:
         self.refusals: dict[str, str] = {}
         self.recipients: list[str] = []
-        self.logins: list[str] = []
+        self.received: list[str] = []
         self.hangs = False
         self._server = Controller(
             self,
@@ -96,7 +101,8 @@ class MailServer:
             free_port(),
             ready_timeout=DEADLINE_S,
             server_hostname="localhost",
-            tls_context=tls,
+            tls_context=None if is_implicit else tls,
+            ssl_context=tls if is_implicit else None,
             auth_require_tls=False,
             authenticator=self._log_in,
         )
@@ -106,8 +112,12 @@ class MailServer:
     def close(self) -> None:
         self._server.stop()
 
-    def _log_in(self, _server: SMTP, session: Session, *_: object) -> AuthResult:
-        self.logins.append("encrypted" if session.ssl else "clear")
+    def _record(self, server: SMTP, what: str) -> None:
+        is_encrypted = server.transport.get_extra_info("ssl_object")
+        self.received.append(f"{'encrypted' if is_encrypted else 'clear'} {what}")
+
+    def _log_in(self, server: SMTP, *_: object) -> AuthResult:
+        self._record(server, "login")
         return AuthResult(success=True)
 
     async def handle_RCPT(  # noqa: N802 (aiosmtpd's hook)
@@ -116,9 +126,10 @@ class MailServer:
         envelope.rcpt_tos.append(address)
         return self.refusals.get(address, "250 OK")
 
-    async def handle_DATA(self, _server: SMTP, _session: Session, envelope: Envelope) -> str:  # noqa: N802
+    async def handle_DATA(self, server: SMTP, _session: Session, envelope: Envelope) -> str:  # noqa: N802
         if self.hangs:
             await asyncio.Event().wait()
+        self._record(server, "mail")
         self.recipients += envelope.rcpt_tos
         return "250 OK"
 

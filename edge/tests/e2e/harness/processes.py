@@ -9,11 +9,13 @@ from harness.client import Client
 from harness.waiting import until
 from testkit import cluster
 from testkit.ports import free_port
-from testkit.processes import BINARY, ENVIRONMENT, Server
+from testkit.processes import BINARY, EDGE_KEY, EDGE_KEY_VARIABLE, ENVIRONMENT, Server
 from testkit.processes import run as seatgrid
 
 __all__ = ["BINARY", "ENVIRONMENT", "Clock", "Cluster", "Edge", "Server", "free_port", "seatgrid"]
 
+ENVIRONMENT[EDGE_KEY_VARIABLE] = EDGE_KEY
+METRICS_TOKEN = "scraper"
 # A release build here saves CPU; only the edge needs a debug build.
 NODE_BINARY = os.environ.get("SEATGRID_NODE", BINARY)
 SLOW_HEARTBEATS = {
@@ -76,9 +78,9 @@ class Edge(Server):
         self.url = f"http://127.0.0.1:{self.port}"
         self.public = Client(self.url)
         self.config = directory / f"edge-{self.port}.toml"
-        self.config.write_text(
-            tomli_w.dumps({"edge": settings | {"listen": f"127.0.0.1:{self.port}"}})
-        )
+        settings = {"public_url": self.url} | settings | {"listen": f"127.0.0.1:{self.port}"}
+        settings["http"] = {"metrics_token": METRICS_TOKEN} | settings.get("http", {})
+        self.config.write_text(tomli_w.dumps({"edge": settings}))
 
     def spawn(self, *args, env=None):
         return super().spawn(*args, env=self._env | (env or {}))
@@ -94,11 +96,14 @@ class Edge(Server):
         self.kill()
         self.start(**env)
 
+    def scrape(self):
+        return self.public.bearer(METRICS_TOKEN).get("/metrics")
+
     def metric(self, name, **labels):
         """The sum of the matching samples. The parser appends `_total` to a counter's name."""
         return sum(
             sample.value
-            for family in text_string_to_metric_families(self.public.get("/metrics").text)
+            for family in text_string_to_metric_families(self.scrape().text)
             for sample in family.samples
             if sample.name == name and labels.items() <= sample.labels.items()
         )
