@@ -74,6 +74,7 @@ services:
     environment:
       <<: *environment
       SEATGRID_EDGE__DATABASE_URL: postgres://seatgrid:${POSTGRES_PASSWORD:?}@postgres/seatgrid
+      SEATGRID_EDGE__ENCRYPTION__KEYS: ${ENCRYPTION_KEY:?set it in .env to 64 hexadecimal digits}
       SEATGRID_EDGE__HTTP__METRICS_TOKEN: ${METRICS_TOKEN:?}
       SEATGRID_TLS_CERT: /etc/seatgrid/certs/edge.crt
     volumes: ["certs-edge:/etc/seatgrid/certs:ro"]

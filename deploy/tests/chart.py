@@ -8,6 +8,7 @@ import yaml
 
 from harness import DEPLOY, Json, run
 from hosts import Hosts
+from testkit.processes import EDGE_KEY
 
 CHART = DEPLOY / "helm/seatgrid"
 
@@ -25,7 +26,11 @@ class Release:
         self.hosts, self.certs, self.objects = hosts, certs, render(settings)
         self.tls = ssl.create_default_context(cafile=certs / "ca.crt")
         self.secrets = {
-            "sg-edge": {"database-url": "postgres://sg:a@postgres/sg", "metrics-token": "token"},
+            "sg-edge": {
+                "database-url": "postgres://sg:a@postgres/sg",
+                "encryption-keys": EDGE_KEY,
+                "metrics-token": "token",
+            },
         }
 
     def issue_certificates(self) -> None:

@@ -5,11 +5,11 @@ from contextlib import ExitStack
 from pathlib import Path
 from subprocess import Popen
 
-from harness import LAYOUT, SEATGRID, Json, run, until
+from harness import LAYOUT, METRICS_TOKEN, METRICS_VARIABLE, SCRAPER, SEATGRID, Json, run, until
 from hosts import SLOW_RAFT
 from monitoring import Prometheus
 from testkit.cluster import Cluster
-from testkit.processes import background
+from testkit.processes import EDGE_KEY, EDGE_KEY_VARIABLE, background
 from testkit.web import http
 
 HOST = "127.0.0.1"
@@ -22,7 +22,7 @@ class Deployment:
         self.processes: dict[str, Popen[bytes]] = {}
         self.config = directory / "cluster.toml"
         self.ids: list[int] = []
-        self.env = {"SEATGRID_WORKERS": "1"}
+        self.env = {"SEATGRID_WORKERS": "1", EDGE_KEY_VARIABLE: EDGE_KEY} | METRICS_VARIABLE
 
     def start_cluster(self, nodes: int = 1, edge: Json | None = None, tls: bool = False) -> None:
         self.cluster = Cluster(self.directory, nodes, shards=1, port=7001)
@@ -67,6 +67,7 @@ class Deployment:
         """Starts a node and an edge with these keys of `[edge]`, and puts the trip on sale."""
         keys = {
             "listen": SHOP.removeprefix("http://"),
+            "public_url": SHOP,
             "database_url": "sqlite://edge.db",
             "payments.provider": "sandbox",
             "rate_limits.enabled": False,
@@ -78,7 +79,7 @@ class Deployment:
     def start_edge(self, *flags: str) -> None:
         self.start("edge", SEATGRID, "edge", *flags)
         # /healthz already answers during the migrations.
-        until(lambda: http(f"{SHOP}/metrics"))
+        until(lambda: http(f"{SHOP}/metrics", headers=SCRAPER))
 
     def cli(self, *words: object) -> str:
         return run(SEATGRID, "--timeout=30s", "-ojson", *words, env=self.env, cwd=self.directory)
@@ -97,4 +98,5 @@ class Deployment:
         if "edge" in self.processes:
             edges = [SHOP.removeprefix("http://")]
             jobs.append({"job_name": "seatgrid-edge", "static_configs": [{"targets": edges}]})
+            jobs[-1]["authorization"] = {"credentials": METRICS_TOKEN}
         return Prometheus(self.stack, self.directory, jobs)

@@ -4,7 +4,7 @@ import ssl
 from contextlib import ExitStack
 from pathlib import Path
 
-from harness import SEATGRID, Buyer, banner, run
+from harness import METRICS_VARIABLE, SEATGRID, Buyer, banner, run
 from testkit.cluster import Cluster
 
 
@@ -20,7 +20,7 @@ class DevCluster:
             "SEATGRID_EDGE__SINKS__BUS__NATS__SERVERS": "nats://127.0.0.1:1",
         }
         stack.callback(self.cluster.close)
-        self.cluster.start_dev("--secure", "-ojson", env=env)
+        self.cluster.start_dev("--secure", "-ojson", env=env | METRICS_VARIABLE)
         started = banner(self.cluster.dev.log)
         self.nodes, self.shop = started["nodes"], started["shop"]["url"]
 

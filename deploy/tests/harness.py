@@ -18,6 +18,9 @@ Json = dict[str, Any]
 ROOT, SEATGRID = processes.ROOT, processes.BINARY
 DEPLOY = ROOT / "deploy"
 LAYOUT = ROOT / "samples/layouts/coach-50.json"
+METRICS_TOKEN = "scraper"
+METRICS_VARIABLE = {"SEATGRID_EDGE__HTTP__METRICS_TOKEN": METRICS_TOKEN}
+SCRAPER = {"Authorization": f"Bearer {METRICS_TOKEN}"}
 TOOLS = Path(os.environ["DEPLOY_TOOLS"])
 
 

@@ -14,13 +14,14 @@ import pytest
 
 from chart import Release, render
 from harness import LAYOUT, ROOT, SEATGRID, Buyer, Json, run, until
-from hosts import Hosts
+from hosts import BRIDGE, Hosts
 from proxy import NGINX, nginx
 from testkit.web import http
 
 NODES = {n: f"sg-node-{n}.sg-node.shop.svc.cluster.local" for n in (1, 2, 3, 4)}
 EDGE = "http://edge:8080"
 EDGE_CONFIG = """
+payments.provider = "sandbox"
 email.from = "shop@example.com"
 email.directory = "/var/lib/seatgrid/mail"
 orgs.self_service = true
@@ -30,6 +31,7 @@ rate_limits.browse.burst = 1
 SETTINGS = (
     "tls.certManager.issuerRef.name=ca,monitoring.podMonitors=true,"
     "edge.ingress.host=shop.example.com,edge.ingress.tlsSecret=shop,"
+    f"edge.trustedProxies[0]={BRIDGE},edge.insecureHosts[0]=postgres,"
     f"edge.databasePoolSize=5,edge.idleTimeoutMs=90000,edge.extraConfig={EDGE_CONFIG},"
     "backup.destination=/var/lib/seatgrid/backups,backup.existingClaim=backups,backup.keySecret=key"
 )
@@ -144,7 +146,7 @@ def test_explicit_values_replace_the_defaults_of_the_ingress() -> None:
 @pytest.mark.parametrize(
     ("settings", "missing"),
     [
-        ("edge.ingress.host=*.example.com", "edge.publicUrl"),
+        ("edge.ingress.host=*.example.com,edge.trustedProxies[0]=10.1.0.1", "edge.publicUrl"),
         ("backup.destination=/var/lib/seatgrid/backups", "backup.existingClaim"),
     ],
 )

@@ -3,13 +3,14 @@
 import re
 import signal
 import ssl
+import tomllib
 from contextlib import closing
 from pathlib import Path
 
 import pytest
 
 from chart import CHART, render
-from harness import ROOT, SEATGRID, run, until
+from harness import ROOT, SEATGRID, Json, run, until
 from testkit.cluster import Cluster
 from testkit.web import http
 
@@ -154,3 +155,39 @@ def test_cert_manager_narrows_the_monitor_and_backup_certificates() -> None:
     for holder in ["monitor", "backup"]:
         uris = objects["Certificate", f"sg-{holder}"]["spec"]["uris"]
         assert f"urn:seatgrid-only:{holder}" in uris
+
+
+def edge_settings(settings: str) -> Json:
+    config = render(settings)["ConfigMap", "sg-edge"]["data"]["cluster.toml"]
+    return dict(tomllib.loads(config)["edge"])
+
+
+@pytest.mark.parametrize(
+    ("settings", "missing"),
+    [
+        ("edge.ingress.host=shop.test,edge.ingress.tlsSecret=shop", "edge.trustedProxies"),
+        ("edge.publicUrl=https://shop.test", "edge.trustedProxies"),
+        ("edge.ingress.host=shop.test,edge.trustedProxies[0]=10.1.0.1", "edge.ingress.tlsSecret"),
+        ("tracing.endpoint=http://collector:4317", "collector in edge.insecureHosts"),
+    ],
+)
+def test_values_that_leave_the_edge_unprotected_are_refused(settings: str, missing: str) -> None:
+    with pytest.raises(AssertionError, match=missing):
+        run("helm", "template", CHART, "--set", settings)
+
+
+def test_the_edge_trusts_only_what_the_values_name() -> None:
+    default = edge_settings("edge.enabled=true")
+    assert default["http"]["trusted_proxies"] == []
+    assert "insecure_hosts" not in default
+
+    named = edge_settings(
+        "edge.ingress.host=shop.test,edge.ingress.tlsSecret=shop,edge.trustedProxies[0]=10.1.0.1,"
+        "tracing.endpoint=http://collector:4317,edge.insecureHosts[0]=collector"
+    )
+    assert named["http"]["trusted_proxies"] == ["10.1.0.1"]
+    assert (named["public_url"], named["insecure_hosts"]) == ("https://shop.test", ["collector"])
+
+    plaintext = edge_settings("tls.enabled=false,tls.allowUnauthenticated=true")
+    nodes = [f"sg-node-{n}.sg-node.shop.svc.cluster.local" for n in (1, 2, 3)]
+    assert plaintext["insecure_hosts"] == nodes

@@ -15,6 +15,7 @@ from chart import CHART, Release, render
 from collector import Collector
 from harness import DEPLOY, LAYOUT, SEATGRID, Buyer, Json, run, until
 from hosts import BRIDGE, Hosts, put_on_sale
+from testkit.processes import EDGE_KEY
 from testkit.web import http
 
 NODES = [f"sg-node-{n}.sg-node.shop.svc.cluster.local" for n in (1, 2, 3)]
@@ -22,6 +23,7 @@ NODES = [f"sg-node-{n}.sg-node.shop.svc.cluster.local" for n in (1, 2, 3)]
 EVERYTHING = (
     "monitoring.podMonitors=true,monitoring.rules=true,monitoring.dashboard=true,"
     "edge.ingress.host=shop.test,edge.ingress.tlsSecret=shop,tracing.endpoint=http://127.0.0.1:1,"
+    f"edge.trustedProxies[0]={BRIDGE},edge.insecureHosts[0]=postgres,"
     'edge.extraConfig=payments.provider = "sandbox"'
 )
 
@@ -65,7 +67,7 @@ def certificate_files(service: Json, volumes: dict[str, Path]) -> dict[str, str]
 def test_the_compose_services_sell_a_ticket(tmp_path: Path) -> None:
     compose = ["docker-compose", "-f", DEPLOY / "compose/compose.yaml", "config", "--format=json"]
     secrets = {"POSTGRES_PASSWORD": "a", "GRAFANA_PASSWORD": "b", "METRICS_TOKEN": "c"}
-    project = json.loads(run(*compose, env=secrets))
+    project = json.loads(run(*compose, env=secrets | {"ENCRYPTION_KEY": EDGE_KEY}))
     services = project["services"]
     volumes = [volume for service in services.values() for volume in service.get("volumes", [])]
     assert all(Path(volume["source"]).is_file() for volume in volumes if volume["type"] == "bind")

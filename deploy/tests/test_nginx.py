@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from harness import ROOT, SEATGRID, Buyer, Json, banner, run, until
+from harness import METRICS_VARIABLE, ROOT, SCRAPER, SEATGRID, Buyer, Json, banner, run, until
 from proxy import NGINX, PROXY, nginx
 from testkit.cluster import Cluster
 from testkit.web import http
@@ -25,7 +25,8 @@ Get = Callable[..., dict[str, str]]
 @pytest.fixture(scope="module")
 def shop(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Json]:
     with closing(Cluster(tmp_path_factory.mktemp("dev"))) as cluster:
-        cluster.start_dev("-ojson", env={"SEATGRID_EDGE__HTTP__CORS_ORIGINS": ORIGIN})
+        env = {"SEATGRID_EDGE__HTTP__CORS_ORIGINS": ORIGIN} | METRICS_VARIABLE
+        cluster.start_dev("-ojson", env=env)
         yield banner(cluster.dev.log)["shop"]
 
 
@@ -79,7 +80,8 @@ def requests_per_second(edge: str, tls: ssl.SSLContext, paths: list[str], viewer
 
     def count() -> int:
         pattern = r'^http_requests_total{.*route="/(?!metrics).*} (\d+)$'
-        return sum(map(int, re.findall(pattern, http(f"{edge}/metrics"), re.MULTILINE)))
+        metrics = http(f"{edge}/metrics", headers=SCRAPER)
+        return sum(map(int, re.findall(pattern, metrics, re.MULTILINE)))
 
     def view(number: int) -> None:
         with closing(HTTPSConnection("127.0.0.1", context=tls, timeout=30)) as connection:

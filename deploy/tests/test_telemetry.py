@@ -12,7 +12,7 @@ import yaml
 
 from collector import Collector
 from dev_cluster import DevCluster
-from harness import DEPLOY, run, until
+from harness import DEPLOY, METRICS_TOKEN, run, until
 from monitoring import ALERTS, log_pattern, rules, values
 from testkit.processes import background
 
@@ -98,8 +98,7 @@ def prometheus(dev: DevCluster, tmp_path: Path) -> Iterator[str]:
     config = yaml.safe_load((DEPLOY / "compose/prometheus.yml").read_text())
     config |= {"global": {"scrape_interval": "500ms"}, "rule_files": [str(ALERTS)]}
     nodes, edge = config["scrape_configs"]
-    # The edge of `dev` is on loopback, and has no metrics token.
-    del edge["authorization"]
+    edge["authorization"] = {"credentials": METRICS_TOKEN}
     for job, urls in [(nodes, [node["metrics"] for node in dev.nodes]), (edge, [dev.shop])]:
         job["static_configs"] = [{"targets": [urlsplit(url).netloc for url in urls]}]
         files = {"ca_file": "ca.crt", "cert_file": "monitor.crt", "key_file": "monitor.key"}

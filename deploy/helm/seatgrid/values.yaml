@@ -69,14 +69,16 @@ node:
 
 edge:
   enabled: true
-  # An existing secret with the keys database-url (PostgreSQL) and metrics-token. Default:
-  # RELEASE-edge.
+  # An existing secret with the keys database-url (PostgreSQL), encryption-keys and metrics-token.
+  # Default: RELEASE-edge.
   secret: ""
-  # The base of links in e-mails. Default: the ingress's host, with https if it has a tlsSecret.
+  # The https:// address at which buyers reach the shop. Default: the ingress's host.
   publicUrl: ""
-  # The ingress controller's address ranges, whose X-Forwarded-For is used for rate limits. Default
-  # with an ingress: all private ranges, so any pod that reaches an edge can choose its address.
+  # The addresses or ranges of the ingress controller, whose X-Forwarded-For is used for rate
+  # limits. Required with ingress.host or publicUrl.
   trustedProxies: []
+  # Hosts that the edges may reach without verified TLS, such as a collector of traces.
+  insecureHosts: []
   # Database connections of each replica, at least 4. Default: 16.
   databasePoolSize: null
   # Must exceed the time for which the proxy keeps idle connections. Default: 75000.
@@ -100,7 +102,8 @@ edge:
   # docs/selling/tickets.md.
   extraVolumes: []
   extraVolumeMounts: []
-  # Further keys of the [edge] section, such as payments.provider = "stripe".
+  # Further keys of the [edge] section. The edges need payments.provider or gateway_only here, and
+  # [edge.email] unless the provider is the sandbox.
   extraConfig: ""
   ingress:
     # No ingress is created without a host.
@@ -143,7 +146,8 @@ backup:
   extraVolumeMounts: []
 
 tracing:
-  # An OTLP/gRPC collector, such as http://otel-collector:4317.
+  # An OTLP/gRPC collector, such as http://otel-collector:4317. Traces are not encrypted, so its
+  # host must be in edge.insecureHosts.
   endpoint: ""
   sampleRatio: 0.01
 

@@ -119,7 +119,10 @@ enabled = true
 {{- if hasPrefix "*" $edge.ingress.host }}
 {{- fail "set edge.publicUrl: links in e-mails cannot use the wildcard in edge.ingress.host" }}
 {{- end -}}
-{{ empty $edge.ingress.tlsSecret | ternary "http" "https" }}://{{ $edge.ingress.host }}
+{{- if not $edge.ingress.tlsSecret }}
+{{- fail "set edge.ingress.tlsSecret, or an https:// edge.publicUrl if TLS ends before the ingress" }}
+{{- end -}}
+https://{{ $edge.ingress.host }}
 {{- end -}}
 {{- end }}
 
@@ -128,11 +131,25 @@ enabled = true
 
 [edge]
 listen = "0.0.0.0:8080"
-{{- $proxies := .Values.edge.trustedProxies }}
-{{- if and .Values.edge.ingress.host (not $proxies) }}
-{{- $proxies = list "10.0.0.0/8" "172.16.0.0/12" "192.168.0.0/16" "100.64.0.0/10" "fc00::/7" }}
+{{- if and (or .Values.edge.ingress.host .Values.edge.publicUrl) (not .Values.edge.trustedProxies) }}
+{{- fail "set edge.trustedProxies to the addresses of the ingress controller or load balancer; otherwise all buyers would share one rate limit" }}
 {{- end }}
-http.trusted_proxies = {{ toJson $proxies }}
+http.trusted_proxies = {{ toJson .Values.edge.trustedProxies }}
+{{- $insecure := .Values.edge.insecureHosts }}
+{{- if not .Values.tls.enabled }}
+{{- range include "seatgrid.nodeIds" . | splitList " " }}
+{{- $insecure = append $insecure (include "seatgrid.host" (list $ .)) }}
+{{- end }}
+{{- end }}
+{{- with .Values.tracing.endpoint }}
+{{- $collector := (urlParse .).hostname }}
+{{- if not (has $collector (concat $insecure (list "localhost" "127.0.0.1" "::1"))) }}
+{{- fail (printf "traces are not encrypted; to send those of the edges to tracing.endpoint, list %s in edge.insecureHosts" $collector) }}
+{{- end }}
+{{- end }}
+{{- with $insecure }}
+insecure_hosts = {{ toJson . }}
+{{- end }}
 {{- with .Values.edge.idleTimeoutMs }}
 http.idle_timeout_ms = {{ int . }}
 {{- end }}

@@ -100,6 +100,9 @@ spec:
             - name: SEATGRID_EDGE__HTTP__METRICS_TOKEN
               valueFrom:
                 secretKeyRef: {name: {{ include "seatgrid.edgeSecret" . }}, key: metrics-token}
+            - name: SEATGRID_EDGE__ENCRYPTION__KEYS
+              valueFrom:
+                secretKeyRef: {name: {{ include "seatgrid.edgeSecret" . }}, key: encryption-keys}
             {{- if .Values.tls.enabled }}
             {{- include "seatgrid.tlsEnv" "edge" | nindent 12 }}
             {{- end }}
