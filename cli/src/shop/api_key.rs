@@ -13,7 +13,7 @@ pub(crate) enum ApiKeyCommand {
     Create {
         /// A label, such as the gateway's name.
         name: String,
-        /// Access level: read, book or manage.
+        /// Access level: read, book or manage, or check_in for a gate.
         #[arg(long, default_value = "book")]
         scope: Scope,
         #[command(flatten)]

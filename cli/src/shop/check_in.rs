@@ -1,16 +1,18 @@
 //! `seatgrid check-in`: judges scanned tickets, offline or through the edge.
 
 use std::path::{Path, PathBuf};
+use std::time::{Duration, SystemTime};
 
-use edge::check_in::{Credential, Offline, Online, Verdict};
+use edge::check_in::{Conditions, Credential, Offline, Online, Verdict};
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, BufReader, Stdin};
 
-use crate::base::escape;
 use crate::base::failure::{Exit, Failure};
 use crate::base::output::Show;
+use crate::base::{escape, value};
 use crate::context::Context;
 
-const MAX_FILE_BYTES: u64 = 1 << 20;
+/// The keys' file lists the changed bookings of all upcoming trips.
+const MAX_FILE_BYTES: u64 = 256 << 20;
 /// Far more than a QR code holds.
 const MAX_LINE_BYTES: u64 = 64 << 10;
 const API_KEY_VARIABLE: &str = "SEATGRID_API_KEY";
@@ -21,10 +23,17 @@ pub(crate) struct Args {
     /// The text of each QR code. Without any, codes are read from standard input, one per line.
     #[arg(value_name = "CODE")]
     codes: Vec<String>,
-    /// Check offline, against a copy of the shop's /.well-known/ticket-keys.json. Refunds and
-    /// check-ins elsewhere are not noticed.
+    /// Check offline, against a copy of the shop's /api/v1/check-ins/keys or
+    /// /.well-known/ticket-keys.json. The file is read again when it changes.
     #[arg(long, value_name = "FILE", conflicts_with = "email")]
     keys: Option<PathBuf>,
+    /// Refuse to check offline with a file that was fetched longer ago than this.
+    #[arg(long, value_name = "DURATION", value_parser = value::positive_duration, default_value = "24h")]
+    max_age: Duration,
+    /// Where offline admissions are recorded. The default is seatgrid/scans in $XDG_STATE_HOME or
+    /// ~/.local/state.
+    #[arg(long, value_name = "DIR", requires = "keys")]
+    scans: Option<PathBuf>,
     /// Check online at this shop, with the key in SEATGRID_API_KEY or with --email.
     #[arg(long, env = "SEATGRID_URL", required_unless_present = "keys")]
     url: Option<String>,
@@ -34,32 +43,35 @@ pub(crate) struct Args {
     /// The organisation's id, for a member of several.
     #[arg(long, requires = "email", value_name = "ID")]
     org: Option<String>,
-    /// Refuse tickets for other trips.
+    /// Refuse tickets for other trips. Without it, tickets for other dates are refused.
     #[arg(long, value_name = "ID")]
     trip: Option<String>,
+    /// Also admit tickets for another date, and those whose ride is over.
+    #[arg(long)]
+    any_time: bool,
 }
 
 enum Checker {
-    Offline(Offline),
+    Offline(OfflineGate),
     Online(Online),
 }
 
 pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     let mut checker = match &args.keys {
-        Some(file) => Checker::Offline(Offline::new(&read(file)?)?),
+        Some(file) => Checker::Offline(OfflineGate::open(file, &args)?),
         None => Checker::Online(online(context, &args)?),
     };
     let mut stdin = args.codes.is_empty().then(|| BufReader::new(tokio::io::stdin()));
     let mut given = args.codes.into_iter();
-    let trip = args.trip.as_deref();
+    let conditions = Conditions { trip_id: args.trip, today_only: false, any_time: args.any_time };
     let mut all_admitted = None;
     while let Some(code) = match &mut stdin {
         Some(stdin) => next_code(stdin).await?,
         None => given.next(),
     } {
         let verdict = match &mut checker {
-            Checker::Offline(offline) => offline.check(&code, trip),
-            Checker::Online(online) => online.check(&code, trip).await.map_err(undecided)?,
+            Checker::Offline(offline) => offline.check(&code, &conditions)?,
+            Checker::Online(online) => online.check(&code, &conditions).await.map_err(undecided)?,
         };
         context.print(&verdict)?;
         all_admitted = Some(verdict.admitted && all_admitted.unwrap_or(true));
@@ -70,6 +82,54 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
         // A gate must not open because the scanner read nothing.
         None => Err(Failure::usage("no code was given")),
     }
+}
+
+/// Follows the keys' file, which another program may fetch again while scans arrive.
+struct OfflineGate {
+    offline: Offline,
+    file: PathBuf,
+    modified_at: Option<SystemTime>,
+    max_age: Duration,
+}
+
+impl OfflineGate {
+    fn open(file: &Path, args: &Args) -> Result<Self, Failure> {
+        let scans = args.scans.clone().or_else(default_scans).ok_or_else(|| {
+            Failure::usage("there is no home directory to record admissions in")
+                .hint("name a directory with --scans")
+        })?;
+        let modified_at = modified_at(file);
+        let offline = Offline::new(&read(file)?, &scans)?;
+        Ok(Self { offline, file: file.to_owned(), modified_at, max_age: args.max_age })
+    }
+
+    fn check(&mut self, code: &str, conditions: &Conditions) -> Result<Verdict, Failure> {
+        let modified_at = modified_at(&self.file);
+        // A download that is incomplete or has failed leaves the previous content in use.
+        if modified_at != self.modified_at
+            && let Ok(keys) = read(&self.file)
+            && self.offline.reload(&keys).is_ok()
+        {
+            self.modified_at = modified_at;
+        }
+        if self.offline.age() > self.max_age {
+            let message =
+                format!("{} is too old to know which codes are void", self.file.display());
+            return Err(Failure::usage(message).hint("fetch it again, or raise --max-age"));
+        }
+        Ok(self.offline.check(code, conditions)?)
+    }
+}
+
+/// `None` for a pipe, which can be read only once.
+fn modified_at(file: &Path) -> Option<SystemTime> {
+    file.metadata().ok().filter(std::fs::Metadata::is_file)?.modified().ok()
+}
+
+fn default_scans() -> Option<PathBuf> {
+    let state = std::env::var_os("XDG_STATE_HOME").map(PathBuf::from).filter(|it| it.is_absolute());
+    let state = state.or_else(|| Some(std::env::home_dir()?.join(".local/state")))?;
+    Some(state.join("seatgrid/scans"))
 }
 
 fn online(context: &Context, args: &Args) -> Result<Online, Failure> {

@@ -71,7 +71,9 @@ pub struct SignedIn(pub Arc<Principal>);
 /// An organizer or an admin.
 pub struct Organizer(pub Arc<Principal>);
 pub struct Admin(pub Arc<Principal>);
-/// An API key of any scope.
+/// An API key with the scope `check_in`.
+pub struct Gate(pub Arc<ApiKey>);
+/// An API key with the scope `read`, `book` or `manage`.
 pub struct Reader(pub Arc<ApiKey>);
 /// An API key with the scope `book` or `manage`.
 pub struct Booker(pub Arc<ApiKey>);
@@ -121,6 +123,7 @@ macro_rules! key_extractor {
     };
 }
 
+key_extractor!(Gate, Scope::CheckIn);
 key_extractor!(Reader, Scope::Read);
 key_extractor!(Booker, Scope::Book);
 key_extractor!(Manager, Scope::Manage);

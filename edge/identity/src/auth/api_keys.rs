@@ -14,11 +14,13 @@ use crate::audit::{self, Actor};
 /// Distinguishes keys from JWTs, and lets secret scanners recognise them.
 pub(super) const PREFIX: &str = "sg_";
 
-/// What an API key may do. Each scope includes the ones before it.
+/// What an API key may do. Each scope includes the ones before it, but for `check_in`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Scope {
+    /// Check tickets in, and nothing else.
+    CheckIn,
     /// Read trips, holds and changes.
     Read,
     /// Hold, confirm and cancel seats.
@@ -39,8 +41,10 @@ pub struct ApiKey {
     pub tenant_id: String,
     #[serde(skip)]
     pub(super) hash: String,
+    /// Also true for the keys with `book` or `manage` that are older than the scope `check_in`.
+    checks_in: bool,
 }
-row!(ApiKey: id, name, scope, created_at, tenant_id, hash);
+row!(ApiKey: id, name, scope, created_at, tenant_id, hash, checks_in);
 
 impl ApiKey {
     /// The organisation that the key is limited to.
@@ -74,7 +78,9 @@ impl ApiKey {
     }
 
     pub fn require(&self, scope: Scope) -> Result<()> {
-        if self.scope < scope {
+        // A gate stands in a public place, so it must not be given a key that can do more.
+        let is_allowed = if scope == Scope::CheckIn { self.checks_in } else { self.scope >= scope };
+        if !is_allowed {
             return Err(
                 Code::FORBIDDEN.error(format!("this needs an API key with the scope {scope}"))
             );
@@ -120,9 +126,11 @@ pub(crate) async fn insert(
     let name = validate::line("name", name, 1..=100)?;
     let id = ids::new();
     let key = format!("{PREFIX}{}", ids::secret());
-    let insert = "INSERT INTO api_keys (id, tenant_id, hash, name, scope, created_at)
-        VALUES ($1, $2, $3, $4, $5, $6)";
-    sql!(insert, id, tenant, ids::hash(&key), name, scope, Time::now()).execute(&mut **tx).await?;
+    let insert = "INSERT INTO api_keys (id, tenant_id, hash, name, scope, created_at, checks_in)
+        VALUES ($1, $2, $3, $4, $5, $6, $7)";
+    let checks_in = scope == Scope::CheckIn;
+    let insert = sql!(insert, id, tenant, ids::hash(&key), name, scope, Time::now(), checks_in);
+    insert.execute(&mut **tx).await?;
     audit::record(tx, actor, "api_key.create", &id, json!({"name": name, "scope": scope})).await?;
     Ok(NewApiKey { id, name, scope, key })
 }

@@ -1,29 +1,23 @@
-//! Clients that check tickets: [`Offline`] with the public keys alone, [`Online`] through an edge.
+//! Clients that check tickets: [`Offline`] with a fetched file, [`Online`] through an edge.
 
-use std::collections::HashMap;
 use std::time::Duration;
 
 use base::error::{Code, Error, Result};
 use base::time::Time;
 use base::{http_client, ids};
 use identity::orgs;
-use jsonwebtoken::jwk::JwkSet;
 use reqwest::{Certificate, RequestBuilder};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::code::{
-    Claims, FOREIGN_TICKET, INVALID_TICKET, MAX_CODE_BYTES, TICKET_CANCELLED, TICKET_EXPIRED,
-    WRONG_TRIP,
-};
+use super::code::MAX_CODE_BYTES;
 use super::door::CheckInRequest;
-use crate::orders::tickets::TICKET_USED;
+use super::validity::{INVALID_TICKET, REFUSALS};
 
 pub use super::code::Ticket;
+pub use super::offline::Offline;
+pub use super::validity::Conditions;
 
-/// The codes that judge a ticket. Any other error leaves it undecided.
-const REFUSALS: [Code; 6] =
-    [INVALID_TICKET, WRONG_TRIP, TICKET_USED, TICKET_EXPIRED, TICKET_CANCELLED, FOREIGN_TICKET];
 const ATTEMPTS: u32 = 3;
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 const PEER: &str = "the edge";
@@ -43,71 +37,23 @@ pub struct Verdict {
     pub ticket: Option<Ticket>,
     /// The passenger's name. Known only online.
     pub holder: Option<String>,
-    /// The seat or the times have changed since the code was issued. Known only online.
+    /// The seat or the times have changed since the code was issued. Offline, only the times.
     pub outdated: bool,
     /// When the ticket was first admitted.
     pub checked_in_at: Option<Time>,
 }
 
 impl Verdict {
-    fn refusal(code: &str, message: &str, details: Value) -> Self {
+    pub(super) fn refusal(code: &str, message: &str, details: Value) -> Self {
         let details = serde_json::from_value(details).unwrap_or_default();
         Self { admitted: false, code: Some(code.into()), message: Some(message.into()), ..details }
-    }
-}
-
-/// Checks signature, trip and expiry. It knows of no refund, and of no use but its own.
-#[non_exhaustive]
-pub struct Offline {
-    keys: JwkSet,
-    admitted: HashMap<String, Time>,
-}
-
-impl Offline {
-    /// Takes the content of `/.well-known/ticket-keys.json`.
-    ///
-    /// # Errors
-    /// If that is not a JWK set with at least one key.
-    pub fn new(keys: &str) -> Result<Self> {
-        let invalid = |reason: String| {
-            Error::invalid(
-                "keys",
-                format!("must be a copy of /.well-known/ticket-keys.json: {reason}"),
-            )
-        };
-        let keys: JwkSet = serde_json::from_str(keys.trim_start_matches('\u{feff}'))
-            .map_err(|error| invalid(error.to_string()))?;
-        if keys.keys.is_empty() {
-            return Err(invalid("it has no key".into()));
-        }
-        Ok(Self { keys, admitted: HashMap::new() })
-    }
-
-    /// Judges a scanned code, for `trip` if one is given.
-    pub fn check(&mut self, code: &str, trip: Option<&str>) -> Verdict {
-        self.admit(code, trip).unwrap_or_else(|error| {
-            Verdict::refusal(error.code.name, &error.message, error.details.into())
-        })
-    }
-
-    fn admit(&mut self, code: &str, trip: Option<&str>) -> Result<Verdict> {
-        let ticket = Ticket::from(Claims::verify(code, &self.keys)?);
-        ticket.ensure_valid_on(trip)?;
-        if let Some(&at) = self.admitted.get(&ticket.id) {
-            return Err(ticket.used(at));
-        }
-        let now = Time::now();
-        self.admitted.insert(ticket.id.clone(), now);
-        let ticket = Some(ticket);
-        let checked_in_at = Some(now);
-        Ok(Verdict { admitted: true, ticket, checked_in_at, ..Verdict::default() })
     }
 }
 
 /// How [`Online`] authenticates.
 #[non_exhaustive]
 pub enum Credential {
-    /// An API key with the scope `book`, for the tickets of all operators.
+    /// An API key with the scope `check_in`.
     ApiKey(String),
     /// A member of an organisation's staff.
     Staff {
@@ -143,11 +89,11 @@ impl Online {
         Ok(Self { http: http.map_err(Error::internal)?, base, credential, access_token: None })
     }
 
-    /// Judges a scanned code, for `trip` if one is given. A retry does not count as a second use.
+    /// Judges a scanned code. A retry does not count as a second use.
     ///
     /// # Errors
     /// If the edge is unavailable or refuses the credential.
-    pub async fn check(&mut self, code: &str, trip: Option<&str>) -> Result<Verdict> {
+    pub async fn check(&mut self, code: &str, conditions: &Conditions) -> Result<Verdict> {
         if code.len() > MAX_CODE_BYTES || code.contains('\0') {
             return Ok(Verdict::refusal(
                 INVALID_TICKET.name,
@@ -155,11 +101,8 @@ impl Online {
                 json!({}),
             ));
         }
-        let request = CheckInRequest {
-            code: code.into(),
-            trip_id: trip.map(str::to_owned),
-            today_only: false,
-        };
+        let Conditions { trip_id, today_only, any_time } = conditions.clone();
+        let request = CheckInRequest { code: code.into(), trip_id, today_only, any_time };
         let key = ids::new();
         let mut result = self.attempt(&request, &key).await;
         for _ in 1..ATTEMPTS {

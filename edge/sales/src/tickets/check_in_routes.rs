@@ -4,32 +4,42 @@ use axum::extract::State;
 use base::error::Result;
 use base::http::{Data, Empty, IdempotencyKey, Json, Path, Query};
 use base::time::Time;
-use identity::auth::Booker;
+use identity::auth::Gate;
 use identity::orgs::{Staff, can};
 use serde::Deserialize;
 use utoipa::IntoParams;
 use utoipa_axum::routes;
 
-use super::door::{self, Admission, CheckInRequest, Conditions, Inspector};
+use super::door::{self, Admission, CheckInRequest, Inspector};
+use super::gate_file::GateFile;
+use super::validity::Conditions;
 use crate::app::{App, Routes};
 
 pub(super) fn routes() -> Routes {
     Routes::new()
         .routes(routes!(check_in_by_key))
+        .routes(routes!(get_gate_keys))
         .routes(routes!(check_in_by_staff))
         .routes(routes!(check_in_by_id, undo_check_in))
 }
 
 /// Admit a ticket, once. An organisation's key admits only its own
-#[utoipa::path(post, path = "/api/v1/check-ins", security(("api_key" = ["book"])),
+#[utoipa::path(post, path = "/api/v1/check-ins", security(("api_key" = ["check_in"])),
     request_body = CheckInRequest, responses((status = 200, body = Data<Admission>)))]
 async fn check_in_by_key(
     State(app): State<App>,
-    Booker(gate): Booker,
+    Gate(gate): Gate,
     key: IdempotencyKey,
     Json(request): Json<CheckInRequest>,
 ) -> Result<Data<Admission>> {
     Ok(door::admit(&app, inspector(&gate.id, gate.org(), &key), request).await?.into())
+}
+
+/// Get the file for an offline gate: the public keys, the void codes and the check-ins so far
+#[utoipa::path(get, path = "/api/v1/check-ins/keys", security(("api_key" = ["check_in"])),
+    responses((status = 200, body = Object)))]
+async fn get_gate_keys(State(app): State<App>, Gate(gate): Gate) -> Result<axum::Json<GateFile>> {
+    GateFile::for_gate(&app, gate.org()).await.map(axum::Json)
 }
 
 /// Admit one of the organisation's tickets, once
@@ -68,7 +78,7 @@ fn inspector<'a>(id: &'a str, org: Option<&'a str>, key: &IdempotencyKey) -> Ins
 struct UndoQuery {
     /// Of the check-in to undo. A later one then stays, with `TICKET_USED`, and a retry succeeds.
     #[param(inline)]
-    checked_in_at: Option<Time>,
+    checked_in_at: Time,
 }
 
 /// Undo a ticket's check-in

@@ -8,14 +8,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use utoipa::ToSchema;
 
-use crate::orders::tickets::TICKET_USED;
-
-pub(super) const INVALID_TICKET: Code = Code::new("INVALID_TICKET", 422);
-pub(super) const FOREIGN_TICKET: Code = Code::new("FOREIGN_TICKET", 404);
-pub(super) const WRONG_TRIP: Code = Code::new("WRONG_TRIP", 409);
-pub(super) const WRONG_DAY: Code = Code::new("WRONG_DAY", 409);
-pub(super) const TICKET_EXPIRED: Code = Code::new("TICKET_EXPIRED", 410);
-pub(super) const TICKET_CANCELLED: Code = Code::new("TICKET_CANCELLED", 410);
+use super::validity::{INVALID_TICKET, Period};
 
 /// More than a QR code can hold.
 pub(super) const MAX_CODE_BYTES: usize = 4096;
@@ -51,6 +44,17 @@ pub struct Claims {
     pub dep: Option<i64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub exp: Option<i64>,
+    /// The start of the ride if that is not `dep`, and its end.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub beg: Option<i64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub end: Option<i64>,
+    /// The origin's offset from UTC in seconds, which gives the ticket's date.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub off: Option<i32>,
+    /// The version of a code that has replaced another.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub v: Option<i64>,
 }
 
 fn cut(name: &str) -> String {
@@ -70,7 +74,25 @@ impl Claims {
         let is_cut = |zone: &String| present.zone.as_ref().is_some_and(|now| cut(now) == *zone);
         let zone = self.zone.filter(|zone| !is_cut(zone)).or(present.zone.clone());
         let label = present.label.clone().map(|now| self.label.unwrap_or(now));
-        Self { zone, label, ..self } != present.shortened()
+        // These are not printed.
+        let Self { beg, end, off, v, .. } = *present;
+        Self { zone, label, beg, end, off, v, ..self } != present.shortened()
+    }
+
+    /// The ride's times when the code was issued.
+    pub(super) fn period(&self, grace_s: u32) -> Period {
+        let period = Period {
+            starts_at: self.beg.or(self.dep).map(Time::from_unix_s),
+            ends_at: self.end.map(Time::from_unix_s),
+            expires_at: self.exp.map(Time::from_unix_s),
+            utc_offset_s: self.off,
+        };
+        if self.off.is_some() {
+            return period;
+        }
+        // A code of an earlier release has only its expiry, which counts from the arrival.
+        let ends_at = period.expires_at.map(|expiry| expiry.minus_s(grace_s));
+        Period { ends_at, ..period }.with_allowance(ends_at > period.starts_at)
     }
 
     /// Checks the signature only: online, the booking's present state decides the rest.
@@ -147,21 +169,6 @@ impl From<Claims> for Ticket {
 }
 
 impl Ticket {
-    /// The checks that need no database. `trip` is the one being boarded, if known.
-    pub(super) fn ensure_valid_on(&self, trip: Option<&str>) -> Result<()> {
-        if trip.is_some_and(|trip| trip != self.trip_id) {
-            return Err(self.refusal(WRONG_TRIP, "the ticket is for another trip"));
-        }
-        if self.expires_at.is_some_and(Time::has_passed) {
-            return Err(self.refusal(TICKET_EXPIRED, "the ticket has expired"));
-        }
-        Ok(())
-    }
-
-    pub(super) fn used(&self, at: Time) -> Error {
-        self.refusal(TICKET_USED, "the ticket was already used").detail("checked_in_at", json!(at))
-    }
-
     pub(super) fn refusal(&self, code: Code, message: &str) -> Error {
         code.error(message).detail("ticket", json!(self))
     }

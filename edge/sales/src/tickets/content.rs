@@ -7,7 +7,8 @@ use base::time::Time;
 use serde::Serialize;
 
 use super::BookingDetails;
-use super::code::{Claims, TICKET_CANCELLED};
+use super::code::Claims;
+use super::validity::{Period, TICKET_CANCELLED};
 use crate::app::App;
 use crate::catalog::shows::Show;
 use crate::orders::bookings::{Booking, BookingStatus};
@@ -38,6 +39,9 @@ pub struct Content {
     pub seller_lines: Vec<String>,
     pub sandbox: bool,
     pub pages: Vec<Page>,
+    /// Links with another version must not get these tickets.
+    #[serde(skip)]
+    pub code_version: i64,
 }
 
 /// A stop with its local date and time, which are empty if it has none.
@@ -136,6 +140,7 @@ impl Content {
             sandbox: config.payments.provider == Some(ProviderName::Sandbox)
                 && order.payments.iter().any(|it| it.method == PaymentMethod::Online),
             pages,
+            code_version: order.code_version_of(booking.id),
         }))
     }
 }
@@ -148,6 +153,9 @@ pub(super) fn claims<'a>(
     show: &Show,
 ) -> Vec<(Claims, &'a Ticket)> {
     let ride = &booking.ride;
+    let period = Period::of(ride, config.tickets.grace_s);
+    let dep = ride.origin.time.map(Time::unix_s);
+    let version = |ticket: &Ticket| (ticket.code_version > 0).then_some(ticket.code_version);
     let group = Claims {
         id: booking.id.to_string(),
         n: 1,
@@ -159,12 +167,18 @@ pub(super) fn claims<'a>(
         zone: booking.zone.clone(),
         fare: None,
         group: Some(booking.quantity),
-        dep: ride.origin.time.map(Time::unix_s),
-        exp: ride.ends_at.or(ride.origin.time).map(|at| at.plus_s(config.tickets.grace_s).unix_s()),
+        dep,
+        exp: period.expires_at.map(Time::unix_s),
+        beg: period.starts_at.map(Time::unix_s).filter(|start| Some(*start) != dep),
+        end: period.ends_at.map(Time::unix_s),
+        off: period.utc_offset_s,
+        v: None,
     };
     let mut tickets = order.tickets_of(booking.id).filter(|ticket| !ticket.is_void());
     if order.has_group_code(booking.id) {
-        return Vec::from_iter(tickets.next().map(|first| (group, first)));
+        return Vec::from_iter(
+            tickets.next().map(|first| (Claims { v: version(first), ..group }, first)),
+        );
     }
     let single = |ticket: &Ticket| Claims {
         n: ticket.id.number,
@@ -173,6 +187,7 @@ pub(super) fn claims<'a>(
         zone: Some(ticket.zone.clone()),
         fare: Some(ticket.passenger.to_string()),
         group: None,
+        v: version(ticket),
         ..group.clone()
     };
     tickets.map(|ticket| (single(ticket), ticket)).collect()

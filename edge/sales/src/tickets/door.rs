@@ -1,5 +1,6 @@
-//! Online check-in: the booking's present state decides, and each ticket is admitted once.
+//! Online check-in: the booking's present state gives a ticket's standing.
 
+use base::config::ProviderName;
 use base::crash;
 use base::error::{Code, Error, Result};
 use base::time::Time;
@@ -10,7 +11,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use utoipa::ToSchema;
 
-use super::code::{Claims, FOREIGN_TICKET, TICKET_CANCELLED, Ticket, WRONG_DAY, WRONG_TRIP};
+use super::code::{Claims, Ticket};
+use super::validity::{self, Conditions, Period, Standing, TICKET_CANCELLED, VOID};
 use super::{content, keys};
 use crate::app::App;
 use crate::catalog::shows::{self, Show, TripState};
@@ -22,32 +24,21 @@ use crate::orders::ride::Ride;
 use crate::orders::split::TicketSeatChange;
 use crate::orders::tickets::{self, Scan, TICKET_USED};
 use crate::orders::{Order, bookings, holders, sync};
-
-/// Boarding for a departure just after midnight starts on the day before.
-const BOARDING_S: u32 = 2 * 3600;
-const VOID: &str = "the ticket was cancelled, returned or exchanged";
+use crate::payments::records::{Payment, PaymentMethod};
 
 #[derive(Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct CheckInRequest {
     /// The text of the QR code.
     pub code: String,
-    /// Refuses tickets for other trips.
+    /// Refuses tickets for other trips. Without it, tickets for other dates are refused.
     pub trip_id: Option<String>,
-    /// Refuses tickets for other days with `WRONG_DAY`.
+    /// Refuses tickets for other dates, even with `trip_id`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub today_only: bool,
-}
-
-#[derive(Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = CheckInConditions)]
-pub(super) struct Conditions {
-    /// Refuses tickets for other trips.
-    trip_id: Option<String>,
-    /// Refuses tickets for other days with `WRONG_DAY`.
-    #[serde(default)]
-    today_only: bool,
+    /// Admits a ticket in spite of `WRONG_DAY` or `RIDE_ENDED`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub any_time: bool,
 }
 
 #[derive(Serialize, ToSchema)]
@@ -86,10 +77,11 @@ pub(super) async fn admit(
     inspector: Inspector<'_>,
     request: CheckInRequest,
 ) -> Result<Admission> {
-    let CheckInRequest { code, trip_id, today_only } = request;
+    let CheckInRequest { code, trip_id, today_only, any_time } = request;
     let scanned = Claims::verify(&code, &keys::public(&app.store).await?)?;
     let id = TicketId { booking: scanned.id.parse()?, number: scanned.n };
-    admit_ticket(app, inspector, id, Some(scanned), Conditions { trip_id, today_only }).await
+    admit_ticket(app, inspector, id, Some(scanned), Conditions { trip_id, today_only, any_time })
+        .await
 }
 
 /// Without a `scanned` code, staff vouch for the passenger, and the check-in is audited.
@@ -102,7 +94,7 @@ pub(super) async fn admit_ticket(
 ) -> Result<Admission> {
     let booking = bookings::get(&app.store, id.booking).await?;
     if inspector.org.is_some_and(|org| org != booking.tenant_id) {
-        return Err(FOREIGN_TICKET.error("the ticket is another operator's"));
+        return Err(validity::foreign());
     }
     // The feed may not have reported a change yet.
     let is_replaced = sync::try_now(app, &booking).await?;
@@ -127,31 +119,57 @@ struct Check<'a> {
     is_replaced: bool,
 }
 
+/// A counter sale of a shop without a provider names the sandbox too, but is real.
+fn is_sandbox_capture(payment: &Payment) -> bool {
+    let is_online = payment.method == PaymentMethod::Online;
+    is_online && payment.provider == ProviderName::Sandbox && payment.status.is_captured()
+}
+
 impl Check<'_> {
     async fn run(&self, stored: &Booking) -> Result<Admission> {
         let names = holders::of_order(&self.app.store, stored.order_id()).await?;
-        let locked = Locked::begin(self.app, stored.order_id()).await?;
+        let locked = Locked::for_check_in(self.app, stored.order_id()).await?;
         let booking = locked.change.order.booking(stored.id)?.clone();
-        let (present, first) = self.present(&locked.change.order, &booking)?;
+        let order = &locked.change.order;
+        let live = self.live_code(order, &booking);
+        let present = match (&live, &self.scanned) {
+            (Some((claims, _)), _) | (None, Some(claims)) => claims.clone(),
+            (None, None) if order.tickets_of(booking.id).any(|it| it.id == self.id) => {
+                return Err(TICKET_CANCELLED.error(VOID));
+            }
+            (None, None) => return Err(Error::not_found("ticket")),
+        };
+        let first = live.map(|(_, first)| first);
+        let ride = &booking.ride;
+        let used_at = first.as_ref().and_then(|first| first.checked_in_at);
+        let is_retry = first.as_ref().is_some_and(|first| self.has_admitted(first));
+        let standing = Standing {
+            is_void: first.is_none(),
+            is_code_replaced: self.scanned.as_ref().is_some_and(|code| code.v < present.v),
+            is_for_earlier_trip: self.is_for_earlier_trip(ride),
+            checked_in_at: if is_retry { None } else { used_at },
+            period: Period::of(ride, self.app.config.tickets.grace_s),
+        };
+        // A retry gets the first answer, also if the ride has ended since.
+        let any_time = self.conditions.any_time || is_retry;
+        let conditions = Conditions { any_time, ..self.conditions.clone() };
         let outdated = self.scanned.clone().is_some_and(|code| code.differs_from(&present));
         let ticket = Ticket::from(present);
-        let ride = &booking.ride;
-        self.ensure_trip(&ticket, ride)?;
-        let request_id = &self.inspector.request_id;
-        let is_retry = request_id.is_some()
-            && first.scan.as_ref().is_some_and(|it| it.request_id == *request_id);
-        let checked_in_at = match first.checked_in_at {
-            Some(at) if is_retry => at,
-            Some(at) => return Err(ticket.used(at)),
-            None if self.conditions.today_only && !is_today(ride) => {
-                return Err(ticket.refusal(WRONG_DAY, "the ticket is for another day"));
-            }
+        // Earlier releases let a database go live with its test orders.
+        if self.app.config.is_live() && order.payments.iter().any(is_sandbox_capture) {
+            let message = "the ticket is a test ticket; it was paid in the sandbox";
+            return Err(ticket.refusal(validity::INVALID_TICKET, message));
+        }
+        validity::check(&ticket, &standing, &conditions, Time::now())?;
+        let number = first.map_or(self.id.number, |first| first.id.number);
+        let checked_in_at = match used_at {
+            Some(at) => at,
             None => self.record(locked, &booking).await?,
         };
         Ok(Admission {
             seat_changes: booking.changes_of(ticket.seat.as_ref()),
-            places: ride.places_of(first.id.number).to_vec(),
-            displaced: ride.lacks_place(first.id.number),
+            places: ride.places_of(number).to_vec(),
+            displaced: ride.lacks_place(number),
             ticket,
             title: ride.title.clone(),
             venue: self.venue(ride),
@@ -166,35 +184,33 @@ impl Check<'_> {
         self.show.event_id.as_ref().map(|_| ride.venue.clone())
     }
 
-    /// What the ticket's code says now, with the first ticket that the code stands for.
-    fn present(&self, order: &Order, booking: &Booking) -> Result<(Claims, tickets::Ticket)> {
+    /// What the ticket's code says now, with the first ticket that the code stands for. `None` if
+    /// it is void.
+    fn live_code(&self, order: &Order, booking: &Booking) -> Option<(Claims, tickets::Ticket)> {
+        // The booking may not have followed the cancellation yet.
+        if self.show.trip_state == TripState::Cancelled && !booking.ride.is_on_cancelled_trip() {
+            return None;
+        }
         let own = order.tickets_of(booking.id).find(|ticket| ticket.id == self.id);
         let is_in_group = order.has_group_code(booking.id) && own.is_some_and(|it| !it.is_void());
-        let claims = content::claims(&self.app.config, order, booking, &self.show);
-        let present =
-            claims.into_iter().find(|(claims, _)| is_in_group || claims.n == self.id.number);
-        let has_ended =
-            self.show.trip_state == TripState::Cancelled && !booking.ride.is_on_cancelled_trip();
-        match (present.filter(|_| !has_ended), &self.scanned) {
-            (Some((claims, first)), _) => Ok((claims, first.clone())),
-            (None, Some(code)) => Err(Ticket::from(code.clone()).refusal(TICKET_CANCELLED, VOID)),
-            (None, None) if own.is_some() => Err(TICKET_CANCELLED.error(VOID)),
-            (None, None) => Err(Error::not_found("ticket")),
-        }
+        let mut codes = content::claims(&self.app.config, order, booking, &self.show).into_iter();
+        let (claims, first) =
+            codes.find(|(claims, _)| is_in_group || claims.n == self.id.number)?;
+        Some((claims, first.clone()))
     }
 
-    fn ensure_trip(&self, ticket: &Ticket, ride: &Ride) -> Result<()> {
-        ticket.ensure_valid_on(self.conditions.trip_id.as_deref())?;
+    /// Whether an earlier attempt of this request has checked the ticket in.
+    fn has_admitted(&self, ticket: &tickets::Ticket) -> bool {
+        let request_id = &self.inspector.request_id;
+        request_id.is_some() && ticket.scan.as_ref().is_some_and(|it| it.request_id == *request_id)
+    }
+
+    fn is_for_earlier_trip(&self, ride: &Ride) -> bool {
         let incarnation = self.show.terms.incarnation;
         // When a lost trip is opened again, its bookings get the new incarnation before its show.
         let is_reopening = ride.is_after(incarnation)
             && self.app.cluster.ensure_unblocked(self.show.trip_id.as_str()).is_err();
-        if self.is_replaced || !(is_reopening || ride.is_on(incarnation)) {
-            return Err(
-                ticket.refusal(WRONG_TRIP, "the ticket is for an earlier trip with this id")
-            );
-        }
-        Ok(())
+        self.is_replaced || !(is_reopening || ride.is_on(incarnation))
     }
 
     async fn record(&self, mut locked: Locked<'_>, booking: &Booking) -> Result<Time> {
@@ -226,40 +242,25 @@ impl Check<'_> {
     }
 }
 
-/// Whether the ride starts on the present local date, is boarding or is under way.
-fn is_today(ride: &Ride) -> bool {
-    let now = Time::now();
-    let date = |at: Time| at.timestamp().to_zoned_datetime(ride.origin.zone()).date();
-    let Some(start) = ride.starts_at else { return true };
-    // A trip that is overdue is still boarding, and one that is early is under way.
-    let is_due = start <= now.plus_s(BOARDING_S) || ride.has_started(now);
-    date(start) == date(now) || is_due && !ride.is_over(now)
-}
-
-/// Makes a ticket usable again after it was admitted by mistake. With `only`, no check-in from
-/// another time is undone, and a retry changes nothing.
-pub(super) async fn undo(
-    app: &App,
-    staff: &Member,
-    id: TicketId,
-    only: Option<Time>,
-) -> Result<()> {
+/// Makes a ticket usable again after it was admitted by mistake at the time `expected`. No other
+/// check-in is undone, so a retry changes nothing.
+pub(super) async fn undo(app: &App, staff: &Member, id: TicketId, expected: Time) -> Result<()> {
     let booking = bookings::get(&app.store, id.booking).await?;
     if booking.tenant_id != staff.org.id {
         return Err(Error::not_found("booking"));
     }
-    let mut locked = Locked::begin(app, booking.order_id()).await?;
+    let mut locked = Locked::for_check_in(app, booking.order_id()).await?;
     let is_issued = locked.change.order.tickets_of(id.booking).any(|ticket| ticket.id == id);
     let tickets = locked.change.order.tickets_of_code(id);
-    let at = match (tickets.first().map(|ticket| ticket.checked_in_at), only) {
-        (Some(Some(at)), Some(expected)) if at != expected => {
+    let at = match tickets.first().map(|ticket| ticket.checked_in_at) {
+        Some(Some(at)) if at != expected => {
             let error = TICKET_USED.error("the ticket has been checked in again since then");
             return Err(error.detail("checked_in_at", json!(at)));
         }
-        (Some(Some(at)), _) => at,
-        (Some(None), Some(_)) => return Ok(()),
-        (None, Some(_)) if is_issued => return Err(TICKET_CANCELLED.error(VOID)),
-        _ => return Err(Error::not_found("check-in")),
+        Some(Some(at)) => at,
+        Some(None) => return Ok(()),
+        None if is_issued => return Err(TICKET_CANCELLED.error(VOID)),
+        None => return Err(Error::not_found("check-in")),
     };
     let seats = Vec::from_iter(tickets.iter().filter_map(|ticket| ticket.seat.clone()));
     let details = booking.ride.seat_labels.add_to(json!({ "checked_in_at": at }), &seats);

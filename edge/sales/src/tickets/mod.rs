@@ -1,21 +1,28 @@
 //! The signed codes of tickets, and check-in.
 
 mod boarding;
+pub(crate) mod changes;
 pub mod check_in;
 mod check_in_routes;
 pub(crate) mod code;
 pub mod content;
 mod details;
 mod door;
+mod gate_file;
 pub(crate) mod keys;
 pub mod link;
+mod offline;
 mod passengers;
 mod reissue;
+pub mod replace;
 mod routes;
+mod scans;
+mod validity;
 
 use base::jobs::Policy;
+use identity::accounts::address::AddressCorrected;
 
-use crate::app::Service;
+use crate::app::{App, Service};
 
 pub use self::details::BookingDetails;
 pub use self::link::Link;
@@ -27,8 +34,14 @@ pub const SERVICE: Service = Service {
             .merge(boarding::routes())
             .merge(passengers::routes())
     },
-    // One batch at a time leaves the database to reservations.
-    tasks: |tasks| tasks.jobs(Policy { in_flight: 1, ..Policy::UNTIL_DONE }, reissue::run),
+    tasks: |tasks| {
+        // One batch at a time leaves the database to reservations.
+        tasks.jobs(Policy { in_flight: 1, ..Policy::UNTIL_DONE }, reissue::run);
+        tasks.jobs(Policy::UNTIL_DONE, async |app: App, correction: AddressCorrected| {
+            replace::after_correction(&app, &correction).await
+        });
+    },
+    expired: &[changes::EXPIRED],
     personal: &[keys::TABLE],
     ..Service::NONE
 };

@@ -57,7 +57,8 @@ pub(super) async fn run(app: App, job: Reissue) -> Result<()> {
     for booking in batch {
         if !booking.ride.is_over(Time::now()) {
             RenderTicket(booking.id).job(QUEUE).enqueue(&mut tx).await?;
-            let message = Message::to_user("ticket_replaced", &booking.user_id).tenant(QUEUE);
+            let message =
+                Message::to_user(super::replace::TEMPLATE, &booking.user_id).tenant(QUEUE);
             message.booking(booking.id).enqueue(&app, &mut tx).await?;
         }
     }

@@ -8,12 +8,12 @@ use base::time::Time;
 use identity::audit::Actor;
 use identity::auth::{Admin, SignedIn};
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
 use super::code::Ticket;
 use super::content::{Content, Page};
+use super::gate_file::GateFile;
 use super::{Link, keys};
 use crate::app::{App, Routes};
 use crate::orders::bookings;
@@ -61,8 +61,9 @@ async fn list_booking_tickets(
     Path(id): Path<String>,
 ) -> Result<Data<BookingTickets>> {
     let booking = bookings::get_if(&app.store, &id, |owner| user.is_admin_or(owner)).await?;
-    let Link { path, expires_at } = Link::new(&app, booking.id);
-    let pages = Content::current(&app, booking).await?.pages;
+    let id = booking.id;
+    let Content { pages, code_version, .. } = Content::current(&app, booking).await?;
+    let Link { path, expires_at } = Link::new(&app, id, code_version);
     let tickets = Vec::from_iter(pages.into_iter().map(
         |Page { claims, code, seat_changes, places, is_displaced, checked_in_at, .. }| {
             IssuedTicket {
@@ -78,11 +79,11 @@ async fn list_booking_tickets(
     Ok(BookingTickets { pdf_url: path, pdf_url_expires_at: expires_at, tickets }.into())
 }
 
-/// Get the public keys that verify tickets, as a JWK set
+/// Get the public keys that verify tickets as a JWK set, with the void codes
 #[utoipa::path(get, path = "/.well-known/ticket-keys.json",
     responses((status = 200, body = Object)))]
-async fn get_ticket_keys(State(app): State<App>) -> Result<axum::Json<Value>> {
-    Ok(axum::Json(json!(keys::public(&app.store).await?)))
+async fn get_ticket_keys(State(app): State<App>) -> Result<axum::Json<GateFile>> {
+    GateFile::public(&app).await.map(axum::Json)
 }
 
 #[derive(Deserialize, ToSchema)]

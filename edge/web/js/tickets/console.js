@@ -43,14 +43,13 @@ async function checkInPage({ org, signal }) {
 
   /**
    * @param {(conditions: Conditions) => Promise<{data: Schema<"Admission">}>} send
-   * @param {boolean} anyDay Staff have confirmed a ticket for another day.
+   * @param {boolean} any_time Staff have confirmed a ticket for another day, or whose ride is over.
    */
-  async function admit(send, anyDay = false) {
+  async function admit(send, any_time = false) {
     // The previous passenger's result must not be taken for this one's.
     fill(result, verdict("neutral", "Checking", "Please wait."));
     try {
-      const trip_id = trips.selected();
-      const { data } = await send({ trip_id, today_only: !trip_id && !anyDay });
+      const { data } = await send({ trip_id: trips.selected(), any_time });
       fill(result, admitted(data, showUndone));
       trips.count(data.ticket.admits);
     } catch (error) {
@@ -88,7 +87,7 @@ async function checkInPage({ org, signal }) {
     codeForm(check, trips.element),
     cameraScanner(check, signal),
   );
-  const intro = "Each ticket is admitted once. Refunded tickets are refused.";
+  const intro = "Each ticket is admitted once. Refunded tickets and those for other days are refused.";
   return consolePage("Check-in", { intro }, h("div", "check-in", scanner, result), finder.element);
 }
 

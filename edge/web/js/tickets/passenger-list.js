@@ -4,10 +4,11 @@ import { ApiError } from "../api/http.js";
 import { PASSENGER_LABELS } from "../checkout/passengers.js";
 import { onTheWay, placeTitle } from "../checkout/stretches.js";
 import { staffCommand } from "../console/api.js";
-import { badge, consolePage, table } from "../console/ui.js";
+import { badge, consolePage, openDialog, table } from "../console/ui.js";
 import { read } from "../fleet/api.js";
 import { holderLabel, holderNoun } from "../ui/audience.js";
 import { assign, fill, h, setText } from "../ui/dom.js";
+import { describeError } from "../ui/errors.js";
 import { button, form, submitButton } from "../ui/form.js";
 import { count, dateAndTime, joined, timeOfDay } from "../ui/format.js";
 import { seatPhrase } from "../ui/seats.js";
@@ -140,14 +141,19 @@ class CheckInCells {
     return this.#draw(passenger, state);
   }
 
-  /** @param {Passenger} passenger */
-  async #admit(passenger) {
-    const body = { trip_id: this.#show.trip_id };
+  /** @param {Passenger} passenger @param {boolean} any_time Staff have confirmed a past ride. */
+  async #admit(passenger, any_time = false) {
+    const body = { trip_id: this.#show.trip_id, any_time };
     try {
       const { data } = await staffCommand(`/operator/check-ins/${passenger.ticket_id}`, body);
       this.#set(passenger, data.checked_in_at).focus();
       if (data.ticket.admits > 1) this.#refresh();
     } catch (error) {
+      if (error instanceof ApiError && error.code === "RIDE_ENDED") {
+        const admit = () => this.#admit(passenger, true);
+        const reason = h("p", "muted", describeError(error));
+        return openDialog("Already over", submitButton("Admit anyway"), admit, [reason]);
+      }
       if (!(error instanceof ApiError && error.details.checked_in_at)) throw error;
       this.#set(passenger, error.details.checked_in_at, badge("Already used", "warning")).focus();
     }

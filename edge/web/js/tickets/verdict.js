@@ -20,8 +20,10 @@ const EARLY_MS = 12 * 3_600_000;
 
 /** @type {Record<string, string>} */
 const REFUSALS = {
+  CODE_REPLACED: "Replaced by a newer code",
   FOREIGN_TICKET: "Another operator's ticket",
   INVALID_TICKET: "Not a valid ticket",
+  RIDE_ENDED: "Already over",
   TICKET_CANCELLED: "Cancelled and refunded",
   TICKET_EXPIRED: "Expired",
   TICKET_USED: "Already used",
@@ -49,7 +51,7 @@ export function admitted({ ticket, holder, outdated, ...ride }, onUndone) {
 
 /**
  * @param {unknown} error
- * @param {Child} override Offered for another day's ticket.
+ * @param {Child} override Offered for another day's ticket, and for a ride that is over.
  * @param {() => void} onUndone
  */
 export function refused(error, override, onUndone) {
@@ -60,7 +62,7 @@ export function refused(error, override, onUndone) {
   const reason = checked_in_at
     ? `Checked in on ${dateAndTime(checked_in_at, ride.time_zone)}.`
     : describeError(error);
-  const mayOverride = error.code === "WRONG_DAY";
+  const mayOverride = ["WRONG_DAY", "RIDE_ENDED"].includes(error.code);
   return verdict(
     mayOverride ? "warning" : "danger",
     REFUSALS[error.code],
