@@ -24,7 +24,7 @@ use utoipa_axum::routes;
 use crate::app::{App, Routes, Service};
 use crate::catalog::shows::Show;
 use crate::orders::bookings::{self, Booking};
-use crate::orders::contacts;
+use crate::orders::{self, Order, contacts};
 
 pub use self::link_scope::check_link;
 
@@ -158,8 +158,9 @@ async fn linked_booking(app: &App, link: &GuestLink) -> Result<Booking> {
     };
     let user = users::get(&app.store, &booking.user_id).await?;
     let email = contacts::of(&app.store, &booking).await?.or(user.email);
+    let order = orders::get(&app.store, booking.order_id()).await?;
     let is_genuine = [email, user.phone].iter().flatten().any(|recipient| {
-        let expected = token(app, &link.booking_id, recipient);
+        let expected = token(app, &order, &link.booking_id, recipient);
         verify_slices_are_equal(expected.as_bytes(), link.token.as_bytes()).is_ok()
     });
     if !is_genuine || booking.ride.is_over(Time::now().minus_s(LINK_GRACE_S)) {
@@ -169,16 +170,20 @@ async fn linked_booking(app: &App, link: &GuestLink) -> Result<Booking> {
 }
 
 /// The web shop's route to a booking, for a message to `recipient`.
-pub fn booking_page(app: &App, booking: &str, user: Option<&str>, recipient: &str) -> String {
-    match user.and_then(guests::seller) {
-        Some(_) => format!("guest/{booking}/{}", token(app, booking, recipient)),
+pub fn booking_page(app: &App, order: &Order, booking: &str, recipient: &str) -> String {
+    match guests::seller(order.user_id()) {
+        Some(_) => format!("guest/{booking}/{}", token(app, order, booking, recipient)),
         None => format!("bookings/{booking}"),
     }
 }
 
-/// Depends on the recipient, so that correcting an address revokes the links that were sent to it.
-fn token(app: &App, booking: &str, recipient: &str) -> String {
-    let mut mac = app.store.vault.index(&format!("guest link\n{booking}\n{recipient}"));
+/// Correcting the address, or replacing one of the order's codes, revokes the links sent before.
+fn token(app: &App, order: &Order, booking: &str, recipient: &str) -> String {
+    let subject = match order.code_version() {
+        0 => booking.to_owned(),
+        version => format!("{booking} {version}"),
+    };
+    let mut mac = app.store.vault.index(&format!("guest link\n{subject}\n{recipient}"));
     mac.truncate(TOKEN_CHARS);
     mac
 }

@@ -1,5 +1,6 @@
 //! User accounts and their passwords.
 
+pub mod address;
 pub mod guests;
 pub mod password;
 pub mod reads;

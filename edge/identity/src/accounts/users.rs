@@ -200,7 +200,7 @@ pub(crate) async fn insert_for_rehearsal(
 }
 
 /// A UUID whose end is a signature of its start. See [`is_own_id`].
-fn new_id(store: &Store) -> String {
+pub(super) fn new_id(store: &Store) -> String {
     signed_id(store, &ids::new()[..UNSIGNED_ID_BYTES])
 }
 
@@ -322,12 +322,17 @@ pub(crate) async fn apply_pending_email(
     sql!(update, user.id, index, Time::now()).execute(&mut **tx).await.map(drop)
 }
 
-async fn ensure_login_unused(tx: &mut Transaction, user: &User, index: &str) -> Result<()> {
+pub(super) async fn ensure_login_unused(
+    tx: &mut Transaction,
+    user: &User,
+    index: &str,
+) -> Result<()> {
     // An OIDC account is found by its subject, so it can share an address with another account.
     if !user.has_password {
         return Ok(());
     }
-    match sql!("SELECT COUNT(*) FROM users WHERE login = $1", index).count(&mut **tx).await? {
+    let select = sql!("SELECT COUNT(*) FROM users WHERE login = $1 AND id <> $2", index, user.id);
+    match select.count(&mut **tx).await? {
         0 => Ok(()),
         _ => Err(email_taken()),
     }
@@ -383,7 +388,7 @@ pub async fn lock(tx: &mut Transaction, id: &str) -> Result<()> {
 }
 
 /// Reads an account that then cannot change until `tx` ends. An erased account is not found.
-pub(crate) async fn read_locked(store: &Store, tx: &mut Transaction, id: &str) -> Result<User> {
+pub async fn read_locked(store: &Store, tx: &mut Transaction, id: &str) -> Result<User> {
     let lock = "UPDATE users SET role = role WHERE id = $1 AND login <> 'erased:' || id
         RETURNING *";
     let user = sql!(lock, id).optional::<Record>(&mut **tx).await?;

@@ -4,13 +4,13 @@ use axum::extract::State;
 use base::error::Result;
 use base::http::{Accepted, Created, Data, Empty, Json};
 use base::validate;
-use serde::{Deserialize, Deserializer};
+use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Value, json};
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
 use super::sessions::{self, Session};
-use super::{SignedIn, reset, verification};
+use super::{Caller, SignedIn, reset, verification};
 use crate::accounts::users::{self, Profile, User};
 use crate::app::{App, Routes};
 use crate::message::{self, Channel, Message};
@@ -136,16 +136,25 @@ struct ResetPasswordRequest {
     password: String,
 }
 
+#[derive(Serialize, ToSchema)]
+struct PasswordReset {
+    /// The address was not verified, so it now has a new account without the old one's orders.
+    /// Sending the old account's access token with the request prevents that.
+    new_account: bool,
+}
+
 /// Set a new password and revoke all sessions
 #[utoipa::path(post, path = "/api/v1/auth/reset-password",
-    responses((status = 200, body = Data<Empty>)))]
+    responses((status = 200, body = Data<PasswordReset>)))]
 async fn reset_password(
     State(app): State<App>,
+    caller: Caller,
     Json(body): Json<ResetPasswordRequest>,
-) -> Result<Data<Empty>> {
-    reset::redeem(&app.store, &body.token, body.password).await?;
+) -> Result<Data<PasswordReset>> {
+    let signed_in = caller.user().map(|user| user.id.as_str());
+    let new_account = reset::redeem(&app.store, &body.token, body.password, signed_in).await?;
     app.auth.credentials.reload().await?;
-    Ok(Empty {}.into())
+    Ok(PasswordReset { new_account }.into())
 }
 
 /// Read the profile

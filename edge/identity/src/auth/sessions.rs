@@ -11,7 +11,7 @@ use super::credentials::Credentials;
 use super::signing::TokenKind;
 use super::{Principal, invalid_token};
 use crate::accounts::users::{self, Record, Role, User};
-use crate::accounts::{guests, password};
+use crate::accounts::{address, guests, password};
 use crate::app::App;
 
 #[derive(Serialize, Deserialize)]
@@ -48,12 +48,23 @@ fn wrong_password() -> Error {
     Code::UNAUTHORIZED.error("the e-mail address or password is wrong")
 }
 
-pub(super) async fn log_in(app: &App, email: &str, password: String) -> Result<Session> {
+/// The account with this address and password.
+async fn authenticate(app: &App, email: &str, password: &str) -> Result<Option<User>> {
+    let hash = |user: &Option<User>| user.as_ref().and_then(|user| user.password_hash.clone());
     let user = users::by_email(&app.store, email).await?;
-    let stored = user.as_ref().and_then(|user| user.password_hash.clone());
-    let outdated = stored.as_deref().is_some_and(password::is_bcrypt);
-    let correct = password::verify(password.clone(), stored).await?;
-    let user = user.filter(|_| correct).ok_or_else(wrong_password)?;
+    if password::verify(password.to_owned(), hash(&user)).await? {
+        return Ok(user);
+    }
+    let former = address::released(&app.store, email).await?;
+    if former.is_some() && password::verify(password.to_owned(), hash(&former)).await? {
+        return Ok(former);
+    }
+    Ok(None)
+}
+
+pub(super) async fn log_in(app: &App, email: &str, password: String) -> Result<Session> {
+    let user = authenticate(app, email, &password).await?.ok_or_else(wrong_password)?;
+    let outdated = user.password_hash.as_deref().is_some_and(password::is_bcrypt);
     if !outdated {
         return start(app, &user).await;
     }

@@ -4,6 +4,7 @@
 //! an address could verify a stranger's account by opening a link.
 
 use base::error::{Code, Error, Result};
+use base::jobs::Payload as _;
 use base::store::{Store, Transaction, sql};
 use base::tenant::PLATFORM;
 use base::time::Time;
@@ -11,6 +12,7 @@ use base::{ids, validate};
 use serde_json::json;
 
 use super::{reset, spent_link};
+use crate::accounts::address::AddressCorrected;
 use crate::accounts::users::{self, User};
 use crate::app::App;
 use crate::audit::{self, Actor};
@@ -121,6 +123,11 @@ async fn change_email(app: &App, tx: &mut Transaction, user: &User, index: &str)
     reset::revoke_all(tx, &user.id).await?;
     if user.email.is_none() {
         return Ok(());
+    }
+    if !user.email_verified {
+        // The tickets that went there may have reached a stranger.
+        let job = AddressCorrected { user: user.id.clone(), code_version: Time::now().0 };
+        job.job(PLATFORM).enqueue(tx).await?;
     }
     // An unverified address may be a stranger's, so it is not told the new one.
     let new_email = user.pending_email.as_ref().filter(|_| user.email_verified);

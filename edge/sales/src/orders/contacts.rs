@@ -1,9 +1,9 @@
 //! The address that staff have corrected for an order. It applies to their organisation's bookings
-//! only and never to the account, which they could otherwise take over with a password reset.
+//! only and not to the account, which they could otherwise take over with a password reset.
 
 use base::error::Result;
 use base::store::lists::{List, Lists};
-use base::store::{Sealed, Store, Table, Transaction, row, sql};
+use base::store::{Executor, Sealed, Store, Table, Transaction, row, sql};
 use base::validate;
 
 use super::bookings::Booking;
@@ -27,8 +27,12 @@ fn key(booking: &Booking) -> String {
 
 /// `None` if e-mails about the booking go to its buyer's own address.
 pub async fn of(store: &Store, booking: &Booking) -> Result<Option<String>> {
+    read(store, &store.reader, booking).await
+}
+
+pub async fn read(store: &Store, db: impl Executor, booking: &Booking) -> Result<Option<String>> {
     let select = sql!("SELECT email FROM order_contacts WHERE id = $1", key(booking));
-    let found: Option<(String,)> = select.optional(&store.reader).await?;
+    let found: Option<(String,)> = select.optional(db).await?;
     store.vault.open_optional(found.map(|(email,)| Sealed(email)))
 }
 

@@ -1,42 +1,50 @@
-//! Corrects an order's address and names, and sends its tickets again.
+//! Corrects an order's address and names, replaces a code, and sends its tickets again.
 
 use std::collections::BTreeSet;
 
 use axum::extract::State;
+use base::crash;
 use base::error::{Code, Error, Result};
 use base::http::{Accepted, Data, Empty, Json, Path};
 use base::jobs::Payload as _;
-use base::{crash, validate};
 use identity::accounts::users;
+use identity::audit;
 use identity::message::{Message, sends_email};
-use identity::{audit, auth};
 use sales::ids::TicketId;
 use sales::orders::bookings::{Booking, BookingStatus};
+use sales::orders::holders;
 use sales::orders::jobs::RenderTicket;
 use sales::orders::locked::Locked;
 use sales::orders::tickets::{TICKET_USED, TicketState};
-use sales::orders::{contacts, holders};
-use serde::Deserialize;
+use sales::tickets::{Link, replace};
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
-use super::Seller;
 use super::detail::OrderBuyer;
+use super::{Seller, addresses};
 use crate::app::{App, Routes};
 use crate::notifications::TICKETS_RESENT;
 
 const MAX_NAMES: usize = 100;
 
 pub(super) fn routes() -> Routes {
-    Routes::new().routes(routes!(correct_order)).routes(routes!(resend_tickets))
+    Routes::new()
+        .routes(routes!(correct_order))
+        .routes(routes!(reissue_code))
+        .routes(routes!(resend_tickets))
 }
 
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 struct OrderCorrection {
-    /// Where e-mails about the order go from now on. The buyer's account keeps its address.
+    /// Where e-mails about the order go from now on. The codes and links that went to another
+    /// address end, and the new ones are sent here.
     email: Option<String>,
+    /// Gives `email` to the buyer's account too, and so to its other orders.
+    #[serde(default)]
+    account: bool,
     #[serde(default)]
     #[schema(max_items = 100)]
     names: Vec<TicketName>,
@@ -63,9 +71,14 @@ async fn correct_order(
     let order = super::find(&app, &seller, &id).await?;
     let mut locked = lock(&app, order.first()).await?;
     let mut entries = Vec::new();
+    let mut correction = None;
     if let Some(email) = &body.email {
-        readdress(&app, &mut locked, order.first(), email).await?;
-        entries.push(("order.correct_address", json!({})));
+        correction =
+            addresses::correct(&app, &mut locked, order.first(), email, body.account).await?;
+        let action = if body.account { "order.correct_account" } else { "order.correct_address" };
+        entries.push((action, json!({})));
+    } else if body.account {
+        return Err(Error::invalid("email", "is required to correct the account"));
     }
     if !body.names.is_empty() {
         let details = rename(&app, &mut locked, &order.bookings, &body.names).await?;
@@ -81,7 +94,7 @@ async fn correct_order(
     crash::point("order_corrected");
     locked.commit().await?;
     if body.email.is_some() {
-        app.auth.credentials.reload().await?;
+        addresses::finish(&app, correction).await?;
     }
     Ok(Empty {}.into())
 }
@@ -93,24 +106,6 @@ pub(super) async fn lock<'a>(app: &'a App, booking: &Booking) -> Result<Locked<'
         return Err(Code::CONFLICT.error("the buyer's personal data has been erased"));
     }
     Ok(locked)
-}
-
-async fn readdress(app: &App, locked: &mut Locked<'_>, own: &Booking, typed: &str) -> Result<()> {
-    let email = validate::email(typed)?;
-    let user = users::read(&app.store, &mut *locked.tx, &own.user_id).await?;
-    if user.is_guest {
-        // A link that went to the wrong address may have started a session. The lock waits for one
-        // that is starting now.
-        users::lock(&mut locked.tx, &user.id).await?;
-        auth::revoke_access(&mut locked.tx, &user.id).await?;
-    }
-    match user.email {
-        Some(account) if account == email => contacts::remove(&mut locked.tx, own).await,
-        None if !user.is_guest => {
-            Err(Code::CONFLICT.error("the buyer must first add an address to the account"))
-        }
-        _ => contacts::set(&app.store, &mut locked.tx, own, &email).await,
-    }
 }
 
 /// Names unused tickets of the `allowed` bookings, and returns the details for the audit log. Codes
@@ -147,6 +142,46 @@ pub(super) async fn rename(
         details["seat_labels"] = json!(texts);
     }
     Ok(details)
+}
+
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct ReissueRequest {
+    ticket_id: String,
+}
+
+#[derive(Serialize, ToSchema)]
+struct Reissued {
+    /// The booking's tickets with the new code. A path on this server that needs no sign-in.
+    pdf_url: String,
+}
+
+/// Replace one ticket's code, end the links to the old one, and e-mail the new one
+#[utoipa::path(post, path = "/api/v1/operator/orders/{id}/reissue", request_body = ReissueRequest,
+    security(("token" = ["staff:catalog"])), responses((status = 200, body = Data<Reissued>)))]
+async fn reissue_code(
+    State(app): State<App>,
+    seller: Seller,
+    Path(id): Path<String>,
+    Json(body): Json<ReissueRequest>,
+) -> Result<Data<Reissued>> {
+    let order = super::find(&app, &seller, &id).await?;
+    let id: TicketId = body.ticket_id.parse()?;
+    let booking = order.booking(id.booking)?;
+    let mut locked = lock(&app, booking).await?;
+    let ticket = locked.change.order.tickets.iter().find(|ticket| ticket.id == id);
+    let ticket = ticket.ok_or_else(|| Error::not_found("ticket"))?;
+    if ticket.is_void() {
+        return Err(Code::CONFLICT.error("the ticket is void"));
+    }
+    let details = booking.ride.seat_labels.add_to(json!({}), ticket.seat.as_slice());
+    let version = replace::next_version(&locked.change.order);
+    replace::codes(&app, &mut locked, booking.id, Some(id), version).await?;
+    let subject = order.id().to_string();
+    audit::record(&mut locked.tx, seller.actor(), "order.reissue_code", &subject, details).await?;
+    locked.commit().await?;
+    app.auth.credentials.reload().await?;
+    Ok(Reissued { pdf_url: Link::new(&app, booking.id, version).path }.into())
 }
 
 /// E-mail an order's present tickets again, in one message per confirmed booking

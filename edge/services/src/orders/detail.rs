@@ -15,7 +15,7 @@ use serde::Serialize;
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
-use super::Seller;
+use super::{Seller, addresses};
 use crate::app::{App, Routes};
 
 pub(super) fn routes() -> Routes {
@@ -27,6 +27,8 @@ struct SoldOrder {
     id: String,
     reference: String,
     buyer: OrderBuyer,
+    /// Whether a correction of the address can apply to the buyer's account.
+    can_correct_account: bool,
     /// Only the organisation's own, as are the tickets and refunds.
     bookings: Vec<BookingView>,
     tickets: Vec<NamedTicket>,
@@ -100,7 +102,10 @@ async fn get_sold_order(
     Path(id): Path<String>,
 ) -> Result<Data<SoldOrder>> {
     let order = super::find(&app, &seller, &id).await?;
+    let user = users::get(&app.store, order.user_id()).await?;
+    let obstacle = addresses::account_obstacle(&app.store.reader, &user, seller.tenant()).await?;
     Ok(Data::from(SoldOrder {
+        can_correct_account: obstacle.is_none(),
         id: order.id().to_string(),
         buyer: OrderBuyer::of(&app.store, order.first()).await?,
         bookings: order.views(&app).await?,

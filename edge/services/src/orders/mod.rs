@@ -1,5 +1,6 @@
 //! Orders as a seller works with them: search, history, corrections, export and sinks.
 
+mod addresses;
 mod corrections;
 mod detail;
 mod export;
@@ -16,7 +17,7 @@ use sales::rules::RuleOwner;
 use crate::app::{App, Service};
 
 pub(crate) const SERVICE: Service = Service {
-    routes: || corrections::routes().merge(name_routes::routes()),
+    routes: || corrections::routes().merge(name_routes::routes()).merge(addresses::routes()),
     direct_routes: || {
         search::routes().merge(export::routes()).merge(detail::routes()).merge(history::routes())
     },

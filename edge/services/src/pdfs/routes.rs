@@ -6,10 +6,9 @@ use axum::http::header::{ACCEPT, CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::response::{IntoResponse, Redirect, Response};
 use base::error::Result;
 use base::http::{Path, Query, header};
-use client_sdk::ids::HoldId;
 use sales::orders::bookings;
 use sales::tickets::content::Content;
-use sales::tickets::link;
+use sales::tickets::link::{self, Verified};
 use serde::Deserialize;
 use utoipa::IntoParams;
 use utoipa_axum::routes;
@@ -39,8 +38,9 @@ async fn download_tickets(
     Query(query): Query<LinkQuery>,
     headers: HeaderMap,
 ) -> Result<Response> {
-    let (id, expires_at) = link::verify(&app, &id, &query.token)?;
-    let found = if expires_at.has_passed() { Err(link::expired()) } else { pdf(&app, id).await };
+    let link = link::verify(&app, &id, &query.token)?;
+    let id = link.booking;
+    let found = pdf(&app, &link).await;
     let is_browser = header(&headers, ACCEPT).is_some_and(|types| types.contains("text/html"));
     match found {
         Ok(Download::Content(pdf)) => {
@@ -55,9 +55,16 @@ async fn download_tickets(
     }
 }
 
-async fn pdf(app: &App, id: HoldId) -> Result<Download> {
+async fn pdf(app: &App, link: &Verified) -> Result<Download> {
+    if link.expires_at.has_passed() {
+        return Err(link::expired());
+    }
+    let id = link.booking;
     let booking = bookings::get(&app.store, id).await?;
     let content = Content::current(app, booking).await?;
+    if link.code_version < content.code_version {
+        return Err(link::replaced());
+    }
     if let Some(storage) = &app.pdfs.storage {
         let file = app.pdfs.file_of(&content);
         match storage.download(&file).await {

@@ -5,7 +5,7 @@ import { PASSENGER_LABELS } from "../checkout/passengers.js";
 import { stretchTexts } from "../checkout/stretches.js";
 import { endReason, placeOf, statusBadge } from "../checkout/ticket.js";
 import { staffCommand, staffRequest } from "../console/api.js";
-import { badge, consolePage, openDialog, panel, table, withNote } from "../console/ui.js";
+import { badge, checkbox, consolePage, openDialog, panel, table, withNote } from "../console/ui.js";
 import { reloadPage } from "../router.js";
 import { undoButton } from "../tickets/undo.js";
 import { assign, fill, h } from "../ui/dom.js";
@@ -68,10 +68,20 @@ function buyerPanel(order) {
       h("p", "muted", `The present tickets go to ${email}.`),
     ]);
   const title = email ? "Correct address" : "Add address";
-  const hint = "E-mails about this order go here. The buyer's account keeps its own address.";
+  const hint = email
+    ? "The codes and links sent so far stop working, also on paper. New tickets go to this address."
+    : "E-mails about this order go here.";
+  /** @param {Record<string, string>} values */
+  const save = (values) => correct(order, { email: values.email, account: "account" in values });
   const readdress = () =>
-    openDialog(title, submitButton("Save"), (values) => correct(order, { email: values.email }), [
+    openDialog(title, submitButton("Save"), save, [
       field("E-mail address", { name: "email", type: "email", required: true, value: email }, hint),
+      order.can_correct_account
+        ? checkbox("Also for the buyer's account and other orders", {
+            name: "account",
+            checked: true,
+          })
+        : h("p", "muted", "The buyer's account keeps its own address."),
     ]);
   const canResend = email && order.bookings.some((booking) => booking.status === "confirmed");
   return panel(
@@ -122,9 +132,30 @@ function stretchNotes({ places, displaced }) {
 /** @param {Order} order @param {Ticket} ticket */
 function ticketAction(order, ticket) {
   const { id, state, checked_in_at } = ticket;
-  if (state === "valid") return renameButton(order, ticket);
+  if (state === "void") return null;
   const whose = joined(ticket.name, placeName(ticket));
-  return state === "used" && checked_in_at && undoButton({ id, checked_in_at }, whose, reloadPage);
+  const first = checked_in_at
+    ? undoButton({ id, checked_in_at }, whose, reloadPage)
+    : renameButton(order, ticket);
+  return h("div", "toolbar", first, reissueButton(order, ticket));
+}
+
+/** @param {Order} order @param {Ticket} ticket */
+function reissueButton(order, ticket) {
+  const title = `Replace code: ${placeName(ticket)}`;
+  const { email } = order.buyer;
+  const replace = async () => {
+    const body = { ticket_id: ticket.id };
+    const { data } = await staffCommand(`/operator/orders/${order.id}/reissue`, body);
+    const pdf = h("a", { href: data.pdf_url, target: "_blank" }, "Print the tickets");
+    openDialog("Code replaced", submitButton("Done"), async () => reloadPage(), [h("p", {}, pdf)]);
+  };
+  const open = () =>
+    openDialog(title, submitButton("Replace", "destructive"), replace, [
+      h("p", "muted", "The old code and the links to it stop working. Other codes stay valid."),
+      h("p", "muted", email ? `The new code goes to ${email}.` : "You can print the new code."),
+    ]);
+  return assign(button("Replace code", open), { "aria-label": title });
 }
 
 /** @param {Order} order @param {Ticket} ticket */

@@ -1,7 +1,7 @@
 // Sign-in, registration and password reset. Once a session is stored, the router follows `next`.
 
 import { request } from "../api/http.js";
-import { storeSession } from "../api/session.js";
+import { currentUser, storeSession, userRequest } from "../api/session.js";
 import { emailField, nameField, newPasswordField } from "../ui/account-fields.js";
 import { fill, h } from "../ui/dom.js";
 import { field, form, submitButton } from "../ui/form.js";
@@ -11,12 +11,17 @@ import { guestOption } from "./guest.js";
 /** @import { Schema } from "#api" */
 /** @import { PageContext } from "../router.js" */
 
+const NEW_ACCOUNT =
+  "Your password is set. The address had not been confirmed, so your account starts empty. " +
+  "Tickets that you bought before stay valid, and their seller can send them again.";
+
 /** @param {PageContext} context */
 export async function signInPage({ query }) {
   return formPage(
     "Sign in",
     "Sign in to reserve seats and manage your bookings.",
     query.has("reset") && h("p", "notice success", "Your password has been changed."),
+    query.has("new-account") && h("p", "notice success", NEW_ACCOUNT),
     await guestOption(query),
     form(
       ({ email, password }) =>
@@ -72,9 +77,11 @@ export function resetPage({ query }) {
   /** @param {Record<string, string>} values */
   const submit = async ({ password }) => {
     const body = { token: query.get("token") ?? "", password };
-    await request("POST", "/auth/reset-password", { body });
+    // A session shows that an account with an unverified address is this visitor's.
+    const send = currentUser() ? userRequest : request;
+    const { data } = await send("POST", "/auth/reset-password", { body });
     storeSession(null);
-    location.replace("#/sign-in?reset");
+    location.replace(data.new_account ? "#/sign-in?new-account" : "#/sign-in?reset");
   };
   return formPage(
     "Choose a new password",
