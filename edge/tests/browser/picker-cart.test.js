@@ -253,6 +253,25 @@ test("a buyer who cannot remove one place is told what to do", async (t) => {
   await eventually("the release", async () => (await held()).length === 0);
 });
 
+test("a child's price without a zone is not shown for a zone that has its own", async (t) => {
+  const zones = [...VAN.zones, { name: "VIP" }];
+  const rows = ["Van", "VIP"].map((zone, index) => ({ row: index + 1, zone, pattern: "AB" }));
+  const trip = await newTrip({ ...VAN, zones, rows });
+  const prices = [
+    { amount: 3000 },
+    { zone: "VIP", amount: 9000 },
+    { ticket_type: "child", amount: 1000 },
+  ];
+  const ticket_types = [{ name: "adult" }, { name: "child" }];
+  const grant = { trips: [{ trip_id: trip.trip_id, prices }], ticket_types };
+  const { buyer, page, cart } = await open(t, trip, { grant });
+  for (const name of ["1A", "2A"]) await buyer.seat(name).click();
+  await page.getByLabel("Ticket type: Seat 1A").selectOption({ label: "child · €10.00" });
+  await page.getByLabel("Ticket type: Seat 2A").selectOption({ label: "child · €90.00" });
+  await reserve(buyer);
+  await eventually("the cart", async () => (await cart()).total === 10_000);
+});
+
 test("a reseating that changes the ticket type names the new price", async (t) => {
   const zones = [...VAN.zones, { name: "Car" }];
   const rows = ["Van", "Car"].map((zone, index) => ({ row: index + 1, zone, pattern: "AB" }));

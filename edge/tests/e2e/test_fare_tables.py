@@ -92,7 +92,7 @@ def test_zone_fares_currencies_and_price_rules(route: Route) -> None:
     other = next(zone for zone in trip["zones"] if zone != "Standard")
     ok(route.upload("from,to,zone,fare\nKöln,Trier,,15\nKöln,Trier,standard,12\nKöln,Bonn Süd,,0"))
     assert [route.price(trip, 0, 2), route.price(trip, 0, 2, other)] == [1200, 1500]
-    assert [route.price(trip, 0, 1), route.price(abroad, 0, 2)] == [0, 2500]
+    assert [route.price(trip, 0, 1, other), route.price(abroad, 0, 2)] == [0, 2500]
     ok(route.staff.put("operator/pricing", rules=[{"name": "Half", "price": "price / 2"}]))
     assert route.price(trip, 0, 2) == 600
     saved = route.fares()
@@ -103,32 +103,28 @@ def test_zone_fares_currencies_and_price_rules(route: Route) -> None:
     assert route.fares() == {(0, 2, "Standard"): 900, (0, 2, other): 800}
 
 
-def test_ignored_amounts_are_named(route: Route) -> None:
-    file = "From,To,Fare,First class,Note\nKöln,Trier,15,24,"
-    for dry_run in (True, False):
-        [warning] = ok(route.upload(file, dry_run=dry_run))["warnings"]
-        assert '"First class" is ignored' in warning
-        assert 'line 2 has "24"' in warning
-    assert "warnings" not in ok(route.upload(file.replace(" class", "")))
+def test_a_category_column_gives_the_zone(route: Route) -> None:
+    trip = route.fleet.trip(**route.run)
+    assert "warnings" not in ok(route.upload("From,To,Fare,Category\nKöln,Trier,24,First"))
+    assert [route.price(trip, 0, 2, zone) for zone in ("First", "Standard")] == [2400, 2500]
 
 
-def test_every_ignored_column_with_values_is_named(route: Route) -> None:
-    def warnings(file: str) -> list[str]:
-        return list(ok(route.upload(file, dry_run=True))["warnings"])
-
-    assert warnings("From,To,Fare,Category\nKöln,Trier,24,First") == [
-        'the column "Category" is ignored; line 2 has "First" in it; '
-        'name the column "Zone" if it gives the zone'
-    ]
-    assert warnings("Köln,Bonn Süd,7\n,From,To,Fare,Note\nx,Köln,Trier,9,\n,Trier,Köln,9,new") == [
-        "line 1 is ignored, because it is above the header",
-        'column 1 is ignored; line 3 has "x" in it',
-        'the column "Note" is ignored; line 4 has "new" in it',
-    ]
-    grid = "Fares\n,,Köln,Trier\nSunday,Köln,,15"
-    assert warnings(grid) == ['column 1 is ignored; line 3 has "Sunday" in it']
-    wide = warnings(f"From,To,Fare{',Note' * 103}\nKöln,Trier,9{',x' * 103}")
-    assert wide[100:] == ["3 more columns are ignored"]
+def test_a_value_that_would_be_ignored_is_refused(route: Route) -> None:
+    for file, expected in [
+        ("From,To,Fare,First class\nKöln,Trier,15,24", 'line 2: the column "First class" has "24"'),
+        ("From,To,Fare,Passenger\nKöln,Trier,7,Child", "name any other column Note"),
+        ("From,To,Fare,Category\nKöln,Trier,7,Child", '"Child" is not a zone'),
+        ("From,To,Fare,Note\nKöln,Trier,24,First", "From, To, Zone and Fare"),
+        ("Fares\n,,Köln,Trier\nSunday,Köln,,15", 'line 3: column 1 has "Sunday"'),
+        ("Köln,Bonn Süd,7\nFrom,To,Fare\nKöln,Trier,9", "line 1: it looks like a fare"),
+        ("First class\nFrom,To,Fare\nKöln,Trier,24", "names the zone First"),
+        ("First,Köln,Trier\nKöln,,24", "names the zone First"),
+    ]:
+        for dry_run in (True, False):
+            assert expected in cause(route.upload(file, dry_run=dry_run)), file
+    assert route.fares() == {}
+    saved = ok(route.upload("Saved,1 May\nFrom,To,Fare,Note,Empty\nKöln,Trier,15,new,"))
+    assert saved["warnings"] == ["line 1 is ignored, because it is above the header"]
 
 
 def test_zeros_in_the_unused_half_of_a_grid_need_confirmation(route: Route) -> None:

@@ -2,7 +2,7 @@
 
 from functools import partial
 
-from harness.client import ok, refused, unique
+from harness.client import invalid, ok, refused, unique
 from harness.fleet import Fleet, archive, day, feed
 from harness.season import PRICES as SEASON_PRICES
 from harness.season import season_request, weekly_shows
@@ -101,11 +101,14 @@ def test_a_dispatcher_makes_no_ride_free_through_a_fare_table(sqlite_shop):
     ok(dispatcher.put(path, fares=[free, first, through | {"amount": 1600}]))
     needs_pricing(dispatcher.put(path, fares=[free, through]), "fares")
 
-    # The table's fares are all that keeps the trip and the schedule from being free.
-    needs_pricing(dispatcher.put(path, fares=[free, first]), "fares")
+    # A ride that leaves the table is off sale, not free.
+    ok(dispatcher.put(path, fares=[free, first]))
+    assert ok(dispatcher.get(trip))["min_price"] is None
     needs_pricing(dispatcher.put(trip, use_fare_table=False))
     ok(dispatcher.put(trip, prices=PRICES))
-    ok(dispatcher.put(path, fares=[free, first]))
     body = fleet.schedule_body(route_id=route["id"], prices=FREE)
     schedule = f"operator/schedules/{fleet.schedule(body)['id']}"
-    needs_pricing(dispatcher.put(schedule, **body | {"route_id": fleet.route()["id"]}), "route_id")
+    moved = body | {"route_id": fleet.route()["id"]}
+    assert invalid(owner.put(schedule, **moved))["field"] == "route_id"
+    ok(owner.put(f"operator/routes/{moved['route_id']}/fares", fares=[]))
+    needs_pricing(dispatcher.put(schedule, **moved), "route_id")

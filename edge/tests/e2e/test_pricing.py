@@ -80,14 +80,14 @@ def test_rules_see_the_boarding_stop(new_shop):
     assert fares(shop.public, show)["adult"] == FARE
 
 
-def test_failing_rule_is_skipped_and_prices_stay_payable(sqlite_shop):
+def test_failing_rule_stops_the_sale_and_prices_stay_payable(sqlite_shop):
     org = sqlite_shop.org()
     show = org_show(org)
     free, huge = (
         rule("-5", "passenger == 'child'"),
         rule("price * price * price", "zone == 'First'"),
     )
-    ok(org.owner.put(PATH, rules=[rule("price / (legs - 2)"), free, huge]))
+    ok(org.owner.put(PATH, rules=[rule("price / (legs - 1)"), free, huge]))
     assert fares(sqlite_shop.public, show) | {"student": 0, "senior": 0} == {
         "adult": FARE,
         "child": 0,
@@ -95,6 +95,10 @@ def test_failing_rule_is_skipped_and_prices_stay_payable(sqlite_shop):
         "senior": 0,
     }
     assert fares(sqlite_shop.public, show, "First")["adult"] == 2**32 - 1
+    one_leg = {"from_stop": 0, "to_stop": 1}
+    assert ok(sqlite_shop.public.get(f"shows/{show['id']}/fares", **one_leg)) == []
+    refusal = refused(sqlite_shop.user().reserve(show, "1A", **one_leg), 409, "NOT_FOR_SALE")
+    assert refusal == {"zone": "Standard", "reason": "rule_failed"}
     assert sqlite_shop.edge.metric("rule_failures_total", kind="pricing") > 0
 
 
@@ -137,14 +141,16 @@ def test_saves_are_versioned_bounded_and_audited(shop):
 def test_preview_explains_draft_rules_without_saving(sqlite_shop):
     owner = sqlite_shop.org().owner
     ok(owner.put(PATH, rules=[CHILDREN]))
-    draft = [rule("price + 500", "occupancy_percent >= 80"), rule("1 / (legs - 1)"), CHILDREN]
-    scenarios = [{"base_price": 1000, "passenger": "child", "occupancy_percent": 80}, {}]
-    full, default = ok(owner.post(f"{PATH}/preview", rules=draft, scenarios=scenarios))
+    draft = [rule("price + 500", "occupancy_percent >= 80"), rule("price / (legs - 1)"), CHILDREN]
+    child = {"base_price": 1000, "passenger": "child", "occupancy_percent": 80}
+    scenarios = [child | {"legs": 2}, child, {"legs": 2}]
+    full, failing, default = ok(owner.post(f"{PATH}/preview", rules=draft, scenarios=scenarios))
     assert (full["base_price"], full["current_price"], full["price"]) == (1000, 500, 750)
-    assert [(step["price"], step["error"]) for step in full["steps"]] == [
+    assert [step["price"] for step in full["steps"]] == [1500, 1500, 750]
+    assert (failing["current_price"], failing["price"]) == (500, None)
+    assert [(step["price"], step["error"]) for step in failing["steps"]] == [
         (1500, None),
         (None, "division by zero"),
-        (750, None),
     ]
     assert default["price"] == default["base_price"]
     assert ok(owner.get(PATH))["rules"] == [CHILDREN]

@@ -118,8 +118,10 @@ export class Session {
   /** The types that a zone offers. The first is the default. @param {string} zone */
   ticketTypes(zone) {
     const all = this.client.state?.ticket_types ?? [];
-    const prices = this.#prices.filter((it) => (it.zone ?? zone) === zone);
-    const priced = all.filter(({ name }) => prices.some((it) => (it.ticket_type ?? name) === name));
+    const classes = new Set(this.#prices.map((it) => it.class));
+    const priced = all.filter(({ name }) =>
+      [...classes].some((fareClass) => this.#find(zone, fareClass, 1, name) !== undefined),
+    );
     return priced.length > 0 ? priced : all;
   }
 
@@ -132,13 +134,29 @@ export class Session {
    */
   price(zone, fareClass, legs, type = this.ticketTypes(zone).at(0)?.name) {
     if (this.outdated?.zones.includes(zone)) return undefined;
+    return this.#find(zone, fareClass, legs, type);
+  }
+
+  /**
+   * The rules of the edge: a price without a zone never undercuts a zone that has its own.
+   * @param {string} zone
+   * @param {string | null} fareClass
+   * @param {number} legs
+   * @param {string | undefined} type
+   */
+  #find(zone, fareClass, legs, type) {
+    const total = (/** @type {Price} */ it) => it.amount + it.per_leg * legs;
     const rank = (/** @type {Price} */ it) =>
       (it.ticket_type ? 4 : 0) + (it.zone === null ? 0 : 2) + (it.class === null ? 0 : 1);
-    const price = this.#prices
+    const fitting = this.#prices
       .filter((it) => (it.zone ?? zone) === zone && (it.class ?? fareClass) === fareClass)
       .filter((it) => (it.ticket_type ?? type) === type)
-      .sort((a, b) => rank(b) - rank(a))
-      .at(0);
-    return price && price.amount + price.per_leg * legs;
+      .sort((a, b) => rank(b) - rank(a));
+    if (fitting.length === 0) return undefined;
+    const price = total(fitting[0]);
+    const own = fitting.find((it) => it.zone === zone);
+    if (own) return total(own) >= price ? total(own) : undefined;
+    const undercuts = this.#prices.some((it) => it.zone === zone && price < total(it));
+    return undercuts ? undefined : price;
   }
 }

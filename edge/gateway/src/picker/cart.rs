@@ -19,6 +19,7 @@ use tokio::time::Instant;
 
 use super::contents::{Contents, Layouts};
 use super::places::{CartHold, Place};
+use super::terms::no_price;
 use super::tokens::{Quote, StoredPlace, Token, in_flight};
 use super::updates::terms_outdated;
 use crate::app::App;
@@ -88,12 +89,17 @@ impl Cart {
         }
     }
 
-    /// Refuses to charge for a place that an update has left without a price.
+    /// Refuses to charge for a place without a price, unless the token has no prices at all.
     pub(super) fn check_priced(&self) -> Result<()> {
-        match self.unsold().find(|place| place.outdated) {
-            Some(place) => Err(terms_outdated(&place.trip_id, &place.label)),
-            None => Ok(()),
+        if let Some(place) = self.unsold().find(|place| place.outdated) {
+            return Err(terms_outdated(&place.trip_id, &place.label));
         }
+        if self.token.written.has_prices()
+            && let Some(place) = self.unsold().find(|place| place.price.is_none())
+        {
+            return Err(no_price(&place.label).detail("zone", place.zone.as_str()));
+        }
+        Ok(())
     }
 
     /// The hold of a place that the buyer may change.

@@ -158,14 +158,27 @@ impl<'a> Translation<'a> {
         };
         let ride = old.ride().and_then(|ride| self.mapping.legs(ride));
         outdated.ride = old.ride().is_some() && ride.is_none();
+        let prices = Vec::from_iter(old.prices.iter().filter_map(price));
+        let not_for_sale = Vec::from_iter(old.not_for_sale.iter().filter_map(rename));
+        let mut unpriced = Vec::new();
+        if self.terms.has_prices() {
+            for pb::ZoneTotals { zone, .. } in &read.zones {
+                let is_closed = outdated.zones.contains(zone) || not_for_sale.contains(zone);
+                let own = ZonePrices { types: &self.terms.ticket_types, prices: &prices, zone };
+                if !is_closed && !own.has_any() {
+                    unpriced.push(zone.clone());
+                }
+            }
+        }
         PickerTrip {
             trip_id: old.trip_id.clone(),
             names_id: self.mapping.names_id,
             from_stop: ride.map(|ride| ride.from()),
             to_stop: ride.map(|ride| ride.to()),
-            prices: old.prices.iter().filter_map(price).collect(),
-            not_for_sale: old.not_for_sale.iter().filter_map(rename).collect(),
+            prices,
+            not_for_sale,
             outdated,
+            unpriced,
         }
     }
 

@@ -15,7 +15,7 @@ use tokio::task::spawn_blocking;
 use unicode_normalization::UnicodeNormalization as _;
 
 use super::events;
-use super::fare_tables::{self, FareTable};
+use super::fare_tables::{self, IndexedTable};
 use super::listing::{self, ShowFilter};
 use super::seat_labels::SeatLabels;
 use super::shows::{self, Show, ShowView};
@@ -48,7 +48,7 @@ pub struct ShowCache {
     store: Store,
     shows: Cache<Arc<Show>>,
     lists: Cache<Page<ShowView>>,
-    pub(super) fare_tables: Cache<Arc<FareTable>>,
+    pub(super) fare_tables: Cache<Option<Arc<IndexedTable>>>,
     /// By event.
     descriptions: Cache<String>,
     /// By trip and the show's revision.

@@ -52,6 +52,10 @@ impl<'a> ClassEdit<'a> {
         Ok(Self { app, show, name, before: trip.classes, names_id })
     }
 
+    pub(crate) fn is_new(&self) -> bool {
+        self.zones(&self.name).is_empty()
+    }
+
     pub(super) fn exists_in(&self, zone: Option<&str>) -> bool {
         self.zones(&self.name).iter().any(|own| own == zone.unwrap_or_default())
     }
@@ -84,6 +88,11 @@ impl<'a> ClassEdit<'a> {
         let new_price = amount.filter(|&it| is_new || price != Some(it));
         let mut changes = Vec::new();
         if limit.is_some() && !zones.contains(&zone) {
+            // The amount is meant for the added zone, but would be charged in the others too.
+            if !is_new && price.is_some() && new_price.is_some() {
+                let reason = "a class has one price in all its zones; give this one another name";
+                return Err(Error::invalid("amount", reason));
+            }
             changes.push(entry(&zone).limit(0));
             zones.push(zone.clone());
         }

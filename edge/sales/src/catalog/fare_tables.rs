@@ -1,7 +1,6 @@
-//! Fares by pair of stops. A route's table takes precedence over the prices of its trips, unless
-//! those were edited on the trip.
+//! Stores a route's fares by pair of stops. `base_fares` decides where they apply.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -9,12 +8,11 @@ use base::cache::Cache;
 use base::error::{Code, Result};
 use base::store::{Executor, Transaction, row, sql};
 use base::time::Time;
-use client_sdk::ids::Legs;
 use gateway::inventory::views::Stop;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::pricing::PricedZone;
+use super::free_fares;
 use super::shows::Show;
 use crate::app::App;
 
@@ -29,7 +27,7 @@ pub struct PairFare {
     pub from: String,
     /// The id of a later stop.
     pub to: String,
-    /// If absent, the fare applies to every zone without its own.
+    /// If absent, the fare applies to every zone without a price of its own, here or on the trip.
     pub zone: Option<String>,
     /// In minor units.
     pub amount: u32,
@@ -64,35 +62,73 @@ impl FareTable {
         self.version = upsert.count(&mut **tx).await?;
         Ok(())
     }
+}
 
-    fn names_zone(&self, zone: &str) -> bool {
-        self.fares.iter().any(|fare| fare.zone.as_deref() == Some(zone))
+/// A saved table, prepared for lookups.
+pub(super) struct IndexedTable {
+    /// With the fares sorted by their stops' ids and their zone.
+    table: FareTable,
+    zones: BTreeSet<String>,
+}
+
+impl IndexedTable {
+    fn new(mut table: FareTable) -> Self {
+        table.fares.sort_unstable_by(|a, b| key(a).cmp(&key(b)));
+        let zones = table.fares.iter().filter_map(|fare| fare.zone.clone()).collect();
+        Self { table, zones }
+    }
+
+    pub(super) fn has_fares_in(&self, currency: &str) -> bool {
+        self.table.currency == currency && !self.table.fares.is_empty()
+    }
+
+    pub(super) fn names_zone(&self, zone: &str) -> bool {
+        self.zones.contains(zone)
     }
 
     /// A trip's stop is found by name if it has no id of the route, as before cluster version 4.
-    fn id_of(&self, stop: &Stop) -> Option<&String> {
-        let by_id = self.stops.iter().find(|(id, _)| stop.id.as_ref() == Some(id));
-        by_id.or_else(|| self.stops.iter().find(|(_, name)| *name == stop.name)).map(|(id, _)| id)
+    pub(super) fn position(&self, stop: &Stop) -> Option<usize> {
+        let stops = &self.table.stops;
+        let by_id = stops.iter().position(|(id, _)| stop.id.as_ref() == Some(id));
+        by_id.or_else(|| stops.iter().position(|(_, name)| *name == stop.name))
     }
+
+    /// The stops are results of [`Self::position`].
+    pub(super) fn fare(&self, (from, to): (usize, usize), zone: Option<&str>) -> Option<u32> {
+        let FareTable { stops, fares, .. } = &self.table;
+        let wanted = (stops[from].0.as_str(), stops[to].0.as_str(), zone);
+        let found = fares.binary_search_by(|fare| key(fare).cmp(&wanted));
+        found.ok().map(|index| fares[index].amount)
+    }
+}
+
+fn key(fare: &PairFare) -> (&str, &str, Option<&str>) {
+    (&fare.from, &fare.to, fare.zone.as_deref())
 }
 
 /// Refuses if that would change the price of a trip on sale.
 pub async fn delete(tx: &mut Transaction, route: &str) -> Result<()> {
     let delete = sql!("DELETE FROM fare_tables WHERE route_id = $1 RETURNING *", route);
-    let table: Option<FareTable> = delete.optional(&mut **tx).await?;
-    let on_sale = "SELECT COUNT(*) FROM shows
-        WHERE route_id = $1 AND listed_until > $2 AND trip_state = 'open'";
-    if table.is_some_and(|table| !table.fares.is_empty())
-        && sql!(on_sale, route, Time::now()).count(&mut **tx).await? > 0
-    {
+    let Some(table) = delete.optional::<FareTable>(&mut **tx).await? else { return Ok(()) };
+    let on_sale = "SELECT * FROM shows
+        WHERE route_id = $1 AND listed_until > $2 AND trip_state IN ('open', 'unpriced')";
+    let shows: Vec<Show> = sql!(on_sale, route, Time::now()).all(&mut **tx).await?;
+    // Even an empty table keeps a trip's price of 0 from applying.
+    let depends = |Show { terms, .. }: &Show| {
+        let has_zero = !terms.ignores_fare_table && terms.zones.iter().any(free_fares::is_free);
+        has_zero || !table.fares.is_empty()
+    };
+    if shows.iter().any(depends) {
         return Err(Code::CONFLICT.error("trips on sale use this route's fare table"));
     }
     Ok(())
 }
 
-/// By route, with the fares sorted by their stops' ids.
-pub(super) fn cache() -> Cache<Arc<FareTable>> {
-    let weight = |table: &Arc<FareTable>| (table.fares.len() + table.stops.len()) as u32 + 1;
+/// By route.
+pub(super) fn cache() -> Cache<Option<Arc<IndexedTable>>> {
+    let weight = |found: &Option<Arc<IndexedTable>>| {
+        found.as_ref().map_or(0, |it| it.table.fares.len() + it.table.stops.len()) as u32 + 1
+    };
     Cache::weighted(MAX_CACHED_FARES, Some(TTL), weight)
 }
 
@@ -101,64 +137,30 @@ pub async fn invalidate(app: &App, route: &str) {
     app.shows.invalidate();
 }
 
-/// The fares between two stops of a show, before price rules.
-pub struct BaseFares {
-    legs: u16,
-    by_zone: BTreeMap<String, u32>,
-    other_zones: Option<u32>,
-}
-
-impl BaseFares {
-    pub async fn load(app: &App, show: &Show, legs: Legs) -> Result<Self> {
-        let mut fares = Self { legs: legs.count(), by_zone: BTreeMap::new(), other_zones: None };
-        let Some(table) = table_of(app, show).await? else { return Ok(fares) };
-        let id = |stop: u16| table.id_of(show.terms.stops.get(usize::from(stop))?);
-        let Some(pair) = id(legs.from()).zip(id(legs.to())) else { return Ok(fares) };
-        let first = table.fares.partition_point(|it| (&it.from, &it.to) < pair);
-        for fare in table.fares[first..].iter().take_while(|it| (&it.from, &it.to) == pair) {
-            match &fare.zone {
-                Some(zone) => fares.by_zone.insert(zone.clone(), fare.amount),
-                None => fares.other_zones.replace(fare.amount),
-            };
-        }
-        for (zone, former) in show.terms.known_by_former_name(|name| table.names_zone(name)) {
-            let amount = fares.by_zone.get(former).copied();
-            fares.by_zone.extend(amount.map(|amount| (zone.to_owned(), amount)));
-        }
-        Ok(fares)
-    }
-
-    /// Of one ticket, in minor units.
-    pub fn of(&self, zone: &PricedZone) -> i64 {
-        let listed = self.by_zone.get(&zone.name).copied().or(self.other_zones);
-        listed.map_or_else(|| zone.price(self.legs), i64::from)
-    }
-}
-
 /// Whether a table takes precedence over the show's prices.
 pub(super) async fn applies(app: &App, show: &Show) -> Result<bool> {
-    Ok(table_of(app, show).await?.is_some())
+    Ok(of_show(app, show).await?.is_some_and(|table| table.has_fares_in(&show.terms.currency)))
 }
 
 /// Whether the table that applies to the show has a fare for this zone alone.
 pub(super) async fn names_zone(app: &App, show: &Show, zone: &str) -> Result<bool> {
-    Ok(table_of(app, show).await?.is_some_and(|table| table.names_zone(zone)))
+    let table = of_show(app, show).await?;
+    Ok(table.is_some_and(|it| it.has_fares_in(&show.terms.currency) && it.names_zone(zone)))
 }
 
-async fn table_of(app: &App, show: &Show) -> Result<Option<Arc<FareTable>>> {
-    let route = show.route_id.as_ref().filter(|_| !show.terms.ignores_fare_table);
-    let Some(route) = route else { return Ok(None) };
-    let table = cached(app, route).await?;
-    Ok((table.currency == show.terms.currency && !table.fares.is_empty()).then_some(table))
+/// The table of the show's route, unless the show has left it.
+pub(super) async fn of_show(app: &App, show: &Show) -> Result<Option<Arc<IndexedTable>>> {
+    match &show.route_id {
+        Some(route) if !show.terms.ignores_fare_table => cached(app, route).await,
+        _ => Ok(None),
+    }
 }
 
 #[base::boxed]
-async fn cached(app: &App, route: &str) -> Result<Arc<FareTable>> {
+async fn cached(app: &App, route: &str) -> Result<Option<Arc<IndexedTable>>> {
     let load = async {
         let found = Box::pin(FareTable::find(&app.store.reader, route)).await?;
-        let mut table = found.unwrap_or_default();
-        table.fares.sort_unstable_by(|a, b| (&a.from, &a.to).cmp(&(&b.from, &b.to)));
-        Result::<_>::Ok(Arc::new(table))
+        Result::<_>::Ok(found.map(|table| Arc::new(IndexedTable::new(table))))
     };
     app.shows.fare_tables.get_or_load(route, load).await
 }

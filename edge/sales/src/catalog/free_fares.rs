@@ -56,7 +56,7 @@ pub async fn check_show(
     let new = zones(&offer.prices, names);
     // The show's own prices may be zero only because the table takes precedence.
     let uses_own_zero = offer.ignores_fare_table && new.iter().any(is_free);
-    if uses_own_zero && fare_tables::applies(app, show).await? {
+    if uses_own_zero && fare_tables::of_show(app, show).await?.is_some() {
         return require_pricing(staff, "prices");
     }
     let present = Vec::from_iter(show.terms.zones.iter().map(|zone| zone.name.as_str()));

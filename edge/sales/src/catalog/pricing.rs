@@ -1,5 +1,7 @@
 //! Ticket prices by zone and number of legs.
 
+use std::collections::BTreeSet;
+
 use base::config::Config;
 use base::error::{Error, Result};
 use serde::{Deserialize, Serialize};
@@ -86,6 +88,32 @@ impl PricedZone {
     /// For a pair of stops that no fare table lists.
     pub(crate) fn price(&self, legs: u16) -> i64 {
         i64::from(self.amount) + i64::from(self.per_leg) * i64::from(legs)
+    }
+}
+
+/// The zones that a price list names.
+pub struct NamedZones {
+    names: BTreeSet<String>,
+    /// The console names every zone. If all have one price, that is a price for all zones.
+    has_one_price: bool,
+}
+
+impl NamedZones {
+    pub(super) fn new(prices: &[Price]) -> Self {
+        // A zone that was never for sale has no amounts to compare.
+        let priced = prices.iter().filter(|it| it.is_for_sale() || it.amount > 0 || it.per_leg > 0);
+        let rates = BTreeSet::from_iter(priced.map(|it| (it.amount, it.per_leg)));
+        let has_default = prices.iter().any(|price| price.zone.is_none());
+        let names = prices.iter().filter_map(|price| price.zone.clone()).collect();
+        Self { names, has_one_price: rates.len() <= 1 && !has_default }
+    }
+
+    pub(super) fn has_entry(&self, zone: &str) -> bool {
+        self.names.contains(zone)
+    }
+
+    pub(super) fn has_own_price(&self, zone: &str) -> bool {
+        self.has_entry(zone) && !self.has_one_price
     }
 }
 

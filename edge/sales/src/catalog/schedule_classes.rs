@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::class_edit::{self, ClassEdit};
+use super::pricing::{NamedZones, Price};
 use super::shows::{self, Show};
 use crate::app::App;
 use crate::payments::amounts;
@@ -29,7 +30,7 @@ pub struct ScheduleClass {
     amount: u32,
     /// Places per leg.
     limit: u32,
-    /// Without one, the places of all zones count together.
+    /// Without one, the class is for the zones without a price of their own.
     zone: Option<String>,
 }
 
@@ -81,6 +82,24 @@ pub fn check(
         } else if class.amount > 0 {
             amounts::check_price(config, currency, class.amount, 0)?;
         }
+    }
+    Ok(())
+}
+
+/// Refuses a class for all zones that could apply to none, unless it is among the `old` ones.
+pub fn check_zones(
+    prices: &[Price],
+    zones: &[String],
+    classes: &[ScheduleClass],
+    old: &[ScheduleClass],
+) -> Result<()> {
+    let named = NamedZones::new(prices);
+    let unnamed = classes.iter().find(|class| class.zone.is_none() && !old.contains(class));
+    if let Some(ScheduleClass { name, .. }) = unnamed
+        && zones.iter().all(|zone| named.has_own_price(zone))
+    {
+        let reason = format!("{name} needs a zone, because every zone has a price of its own");
+        return Err(Error::invalid("classes", reason));
     }
     Ok(())
 }

@@ -4,7 +4,8 @@
 //! staff give it one, so its places never become cheaper or go on sale by accident.
 //!
 //! A new zone's *sources* are the old zones that the update has mapped to it, and the vanished
-//! zones whose places it may have. The first rule that applies decides:
+//! zones whose places it may have. For an added zone, they are also the remaining zones whose seats
+//! it has taken. The first rule that applies decides:
 //!
 //! 1. A zone without a source of another name stays as it is. If it is new, it costs the default.
 //! 2. If a source has no price, the zone needs one, unless it has a price of its own.
@@ -52,7 +53,7 @@ struct NewZone {
     name: String,
     /// The old zones that the update has mapped to it.
     mapped: Vec<String>,
-    /// The vanished zones whose places it has, or may have.
+    /// The other old zones whose places it has, or may have.
     inherited: Vec<String>,
 }
 
@@ -92,8 +93,7 @@ impl ZoneChange {
         let is_hall = has_labels && show.terms.stops.len() <= 2;
         // Outside a hall, only a zone that the update has added can inherit.
         let has_added_zone = zones.iter().any(NewZone::is_added);
-        let may_inherit = is_hall || has_added_zone;
-        if !vanished.is_empty() && may_inherit {
+        if has_added_zone || (is_hall && !vanished.is_empty()) {
             let old = definitions::find(&app.store, &show.id).await?.map(|it| it.layout);
             let new = layout.clone();
             let compare = move || {
@@ -288,6 +288,8 @@ fn has_entry(prices: &[Price], zone: &str) -> bool {
 /// A new zone inherits from the vanished zones whose places it has. In a hall, it also inherits
 /// from those with places that cannot be found, because an edit may have relabelled them.
 ///
+/// An added zone also inherits from the remaining zones whose seats it has taken.
+///
 /// A zone that the update has mapped inherits only seats, and only in a hall. In another vehicle,
 /// a seat of the same name is another seat.
 fn find_inherited(
@@ -301,7 +303,9 @@ fn find_inherited(
     let new = Plan::from_layout(new);
     // By what a visitor reads for a seat. All standing places count as the same place.
     let mut former = HashMap::<Option<String>, BTreeSet<&String>>::new();
+    let mut seat_zones = HashMap::<String, &String>::new();
     for (place, zone) in old.iter().flat_map(places) {
+        seat_zones.extend(place.clone().map(|seat| (seat, zone)));
         former.entry(place).or_default().extend(vanished.get(zone));
     }
     let is_added = BTreeMap::from_iter(zones.iter().map(|it| (it.name.clone(), it.is_added())));
@@ -312,6 +316,9 @@ fn find_inherited(
         let is_seat_of_hall = is_hall && place.is_some();
         if is_in_added_zone || is_seat_of_hall {
             inherited.entry(zone).or_default().extend(former.get(&place).into_iter().flatten());
+        }
+        if is_in_added_zone && let Some(seat) = &place {
+            inherited.entry(zone).or_default().extend(seat_zones.get(seat).copied());
         }
         found.insert(place);
     }

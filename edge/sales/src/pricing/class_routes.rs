@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
+use super::classes;
 use crate::app::{App, Routes};
 use crate::catalog::class_edit::{self, ClassEdit};
 use crate::catalog::names::NamesId;
@@ -57,7 +58,8 @@ struct ClassOffer {
     amount: Option<u32>,
     /// Places per leg. Replaces the limits of single legs.
     limit: Option<u32>,
-    /// The zone that `limit` is for. Without one, the places of all zones count together.
+    /// The zone that `limit` is for. A class without one counts the places of all zones together,
+    /// and applies to those without a price of their own.
     zone: Option<String>,
     /// The `names_id` of the show that `zone` was read from.
     if_names: Option<NamesId>,
@@ -97,6 +99,9 @@ async fn set_own_class(
     NamesId::check(body.if_names, NamesId::from_wire(class.names_id))?;
     if body.adds_free_places(&app, &show, &class.name).await? {
         free_fares::require_pricing(&staff, "amount")?;
+    }
+    if class.is_new() && body.zone.as_deref().is_none_or(str::is_empty) {
+        classes::check_for_all_zones(&app, &show).await?;
     }
     let details = json!({"class": class.name, "amount": body.amount, "limit": body.limit,
         "zone": body.zone});

@@ -21,6 +21,11 @@ pub(super) struct Ticket {
     pub(super) minutes_to_departure: i64,
     pub(super) weekday: i64,
     pub(super) hour: i64,
+    /// No rule can read this and the remaining fields.
+    pub(super) has_own_price: bool,
+    /// The earlier names of the two stops that a rule may know.
+    pub(super) former_origins: Vec<String>,
+    pub(super) former_destinations: Vec<String>,
 }
 
 pub(super) static VARIABLES: [Variable<Ticket>; 15] = [

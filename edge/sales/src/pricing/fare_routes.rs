@@ -13,6 +13,7 @@ use utoipa_axum::routes;
 use super::{Passenger, Tariff, free_with_changes, totals_by_zone};
 use crate::app::{App, Routes};
 use crate::catalog::names::{self, NamesId};
+use crate::catalog::no_price::NoPrice;
 use crate::catalog::pricing::PricedZone;
 
 /// Per zone.
@@ -29,7 +30,8 @@ struct ZoneFares {
     /// The seats for a request with `split_seats`. Set if few are `available`, and this is more.
     #[serde(skip_serializing_if = "Option::is_none")]
     available_with_changes: Option<u32>,
-    /// The price of one ticket, by passenger type, in the cheapest fare class that is open.
+    /// The price of one ticket, by passenger type, in the cheapest fare class that is open. A type
+    /// without a price is left out.
     prices: BTreeMap<String, i64>,
     /// The price rules were too much work for this request, so a base fare is shown.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -52,17 +54,21 @@ struct ClassFares {
 }
 
 impl ZoneFares {
-    fn new<'a>(tariff: &mut Tariff<'a>, zone: &'a PricedZone, available: u32) -> Self {
+    /// `None` if an adult's ticket has no price.
+    fn new<'a>(tariff: &mut Tariff<'a>, zone: &'a PricedZone, available: u32) -> Option<Self> {
         let open = Vec::from_iter(tariff.classes_in(zone).take(MAX_LISTED_CLASSES).cloned());
         let mut estimated = None;
         let mut prices_in = |class_price| {
-            BTreeMap::from(Passenger::ALL.map(|passenger| {
-                let price = tariff.price_in(class_price, zone, passenger).unwrap_or_else(|| {
+            let mut prices = BTreeMap::new();
+            for passenger in Passenger::ALL {
+                let mut price = tariff.price_in(class_price, zone, passenger);
+                if price == Err(NoPrice::TooMuchWork) {
                     estimated = Some(true);
-                    tariff.base_in(class_price, zone)
-                });
-                (passenger.name().to_owned(), price)
-            }))
+                    price = tariff.base_in(class_price, zone);
+                }
+                prices.extend(price.map(|price| (passenger.name().to_owned(), price)));
+            }
+            prices
         };
         let classes = Vec::from_iter(open.into_iter().map(|class| ClassFares {
             prices: prices_in(class.amount),
@@ -71,11 +77,14 @@ impl ZoneFares {
             name: class.name,
         }));
         let regular = prices_in(None);
+        if !regular.contains_key(Passenger::Adult.name()) {
+            return None;
+        }
         let (prices, classes, regular_prices) = match classes.first() {
             Some(cheapest) => (cheapest.prices.clone(), Some(classes), Some(regular)),
             None => (regular, None, None),
         };
-        Self {
+        Some(Self {
             zone: zone.name.clone(),
             available,
             available_with_changes: None,
@@ -83,7 +92,7 @@ impl ZoneFares {
             estimated,
             classes,
             regular_prices,
-        }
+        })
     }
 }
 
@@ -95,7 +104,7 @@ struct Seen {
     if_names: Option<NamesId>,
 }
 
-/// List a show's current prices by zone and passenger type
+/// List a show's current prices by zone and passenger type, without the zones that have none
 #[utoipa::path(get, path = "/api/v1/shows/{id}/fares", params(ReadQuery, Seen),
     responses((status = 200, body = Data<Vec<ZoneFares>>)))]
 async fn list_fares(
@@ -116,7 +125,7 @@ async fn list_fares(
         let available = totals.get(zone.name.as_str()).map_or(0, |totals| totals.free);
         let available_with_changes = offers.free.get(&zone.name).copied();
         let own = ZoneFares::new(&mut tariff, zone, available);
-        fares.push(ZoneFares { available_with_changes, ..own });
+        fares.extend(own.map(|own| ZoneFares { available_with_changes, ..own }));
         // A venue can have hundreds of zones.
         tokio::task::coop::consume_budget().await;
     }
@@ -155,12 +164,15 @@ async fn list_zones(
     let totals = totals_by_zone(&read.trip);
     let zones = show.terms.zones.iter().filter_map(|zone| {
         let totals = totals.get(zone.name.as_str())?;
-        let price = tariff.price(zone, Passenger::Adult);
+        let (price, estimated) = match tariff.price(zone, Passenger::Adult) {
+            Err(NoPrice::TooMuchWork) => (tariff.base.of(zone).ok()?, Some(true)),
+            price => (price.ok()?, None),
+        };
         Some(Zone {
             name: zone.name.clone(),
             general_admission: zone.general_admission,
-            price: price.unwrap_or(tariff.base.of(zone)),
-            estimated: price.is_none().then_some(true),
+            price,
+            estimated,
             total: totals.capacity,
             available: totals.free,
         })

@@ -1,18 +1,25 @@
 //! An organisation's price rules. They change a zone's base fare, one ticket at a time.
 
 mod class_routes;
+mod classes;
 mod facts;
 mod fare_routes;
 mod fares;
+mod lowest;
 mod preview;
+mod renamed_stops;
+mod review;
 mod rule_routes;
 mod rule_set;
 pub(crate) mod season;
 mod tariff;
+pub mod upgrade;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 pub use self::fares::{Fare, Fares, Passenger};
+use base::cache::Cache;
 use base::error::Result;
 use base::store::Store;
 
@@ -20,8 +27,13 @@ use self::rule_set::PriceRules;
 use crate::app::Service;
 use crate::rules::RuleSets;
 
+pub(crate) use self::classes::ClassFilter;
+pub use self::classes::{has_only_discounts, wastes_class};
+pub(crate) use self::lowest::lowest_price;
+pub use self::renamed_stops::{RenamedStops, StopName};
+pub use self::review::{Depth, PriceReview};
 pub use self::season::paused_seasons;
-pub use self::tariff::{Places, Tariff, has_only_discounts, minutes_until, wastes_class};
+pub use self::tariff::{Places, Tariff, minutes_until};
 pub use crate::catalog::split_offers::{SplitOffers, free_with_changes, totals_by_zone};
 
 pub const SERVICE: Service = Service {
@@ -33,11 +45,13 @@ pub const SERVICE: Service = Service {
 
 pub struct Pricing {
     rules: RuleSets<PriceRules>,
+    /// By show and its revision.
+    renamed_stops: Cache<Arc<RenamedStops>>,
 }
 
 impl Pricing {
     pub fn new(store: &Store) -> Self {
-        Self { rules: RuleSets::new(store.clone()) }
+        Self { rules: RuleSets::new(store.clone()), renamed_stops: renamed_stops::cache() }
     }
 
     /// Whether one of the organisation's rules has this name of a zone.

@@ -13,7 +13,7 @@ use utoipa_axum::routes;
 
 use super::Passenger;
 use super::facts::Ticket;
-use super::rule_set::{Compiled, PriceRule, PriceRules};
+use super::rule_set::{Compiled, Effect, PriceRule, PriceRules};
 use crate::app::{App, Routes};
 use crate::payments::amounts::Chargeable;
 use crate::rules::{self, RuleOwner};
@@ -41,6 +41,8 @@ struct PriceScenario {
     /// Defaults to the organisation's.
     currency: Option<String>,
     zone: String,
+    /// Whether the zone has a price of its own, which no fixed price for all zones lowers.
+    has_own_price: bool,
     passenger: Passenger,
     legs: u16,
     origin: String,
@@ -58,6 +60,7 @@ impl Default for PriceScenario {
             base_price: 2000,
             currency: None,
             zone: "Standard".into(),
+            has_own_price: false,
             passenger: Passenger::Adult,
             legs: 1,
             origin: String::new(),
@@ -92,6 +95,8 @@ impl PriceScenario {
             minutes_to_departure: self.minutes_to_departure.into(),
             weekday: number("weekday", self.weekday, 1..=7)?,
             hour: number("hour", self.hour, 0..=23)?,
+            has_own_price: self.has_own_price,
+            ..Ticket::default()
         })
     }
 }
@@ -99,9 +104,10 @@ impl PriceScenario {
 #[derive(Serialize, ToSchema)]
 struct PricePreview {
     base_price: i64,
-    price: i64,
+    /// Null if a rule fails. Such a ticket is not sold.
+    price: Option<i64>,
     /// The price under the saved rules.
-    current_price: i64,
+    current_price: Option<i64>,
     steps: Vec<PriceStep>,
 }
 
@@ -110,7 +116,7 @@ struct PriceStep {
     rule: String,
     /// The price after the rule. Null if it did not apply.
     price: Option<i64>,
-    /// Why the rule was skipped.
+    /// Why the rule fails. No step follows.
     error: Option<&'static str>,
 }
 
@@ -119,14 +125,17 @@ fn explain(draft: &Compiled, saved: &Compiled, ticket: Ticket, unit: Chargeable)
     let mut steps = Vec::new();
     let current_price = saved.price(ticket.clone(), |_, _| {});
     let price = draft.price(ticket, |rule, effect| {
-        let price = effect.unwrap_or(None);
-        let error = effect.err();
+        let (price, error) = match *effect {
+            Effect::Sets(price) => (Some(price), None),
+            Effect::DoesNotApply | Effect::Skipped => (None, None),
+            Effect::Fails(error) => (None, Some(error)),
+        };
         steps.push(PriceStep { rule: rule.to_owned(), price, error });
     });
     PricePreview {
         base_price,
-        price: unit.round(price),
-        current_price: unit.round(current_price),
+        price: price.ok().map(|price| unit.round(price)),
+        current_price: current_price.ok().map(|price| unit.round(price)),
         steps,
     }
 }

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::facts::{Ticket, VARIABLES};
+use crate::catalog::no_price::NoPrice;
 use crate::rules::{self, Expression, RuleSet, Type};
 
 const MAX_PRICE: i64 = u32::MAX as i64;
@@ -106,8 +107,16 @@ impl RuleSet for PriceRules {
     }
 }
 
-/// The new price, `None` if the rule's condition is false, or why the rule was skipped.
-pub(super) type Effect = Result<Option<i64>, &'static str>;
+/// What one rule does to a ticket.
+#[derive(PartialEq)]
+pub(super) enum Effect {
+    Sets(i64),
+    /// Its condition is false.
+    DoesNotApply,
+    /// It would replace the zone's own price with a lower one for all zones.
+    Skipped,
+    Fails(&'static str),
+}
 
 impl Compiled {
     pub(super) fn is_empty(&self) -> bool {
@@ -127,23 +136,99 @@ impl Compiled {
         self.reads("occupancy_percent") || self.reads("seats_left")
     }
 
-    /// Applies the rules in order. A rule that fails is skipped, so that sales go on.
-    pub(super) fn price(&self, mut ticket: Ticket, mut observe: impl FnMut(&str, Effect)) -> i64 {
+    pub(super) fn reads_stops(&self) -> bool {
+        self.reads("origin") || self.reads("destination")
+    }
+
+    pub(super) fn names_stop(&self, stop: &str) -> bool {
+        self.rules.iter().any(|rule| rule.names_stop(stop))
+    }
+
+    /// Applies the rules in order. The first that fails or has lost its stop ends the sale.
+    pub(super) fn price(
+        &self,
+        mut ticket: Ticket,
+        mut observe: impl FnMut(&str, &Effect),
+    ) -> Result<i64, NoPrice> {
         ticket.price = ticket.base_price;
         for rule in &self.rules {
             let effect = rule.apply(&ticket);
-            ticket.price = effect.ok().flatten().unwrap_or(ticket.price);
-            observe(&rule.name, effect);
+            observe(&rule.name, &effect);
+            rule.check_stops(&ticket, &effect)?;
+            match effect {
+                Effect::Sets(price) => ticket.price = price,
+                Effect::DoesNotApply | Effect::Skipped => {}
+                Effect::Fails(error) => {
+                    return Err(NoPrice::RuleFailed { rule: rule.name.clone(), error });
+                }
+            }
         }
-        ticket.price
+        Ok(ticket.price)
     }
 }
 
 impl CompiledRule {
     fn apply(&self, ticket: &Ticket) -> Effect {
-        if !self.when.as_ref().map_or(Ok(true), |when| when.test(ticket))? {
-            return Ok(None);
+        match self.when.as_ref().map_or(Ok(true), |when| when.test(ticket)) {
+            Ok(true) => {}
+            Ok(false) => return Effect::DoesNotApply,
+            Err(error) => return Effect::Fails(error),
         }
-        Ok(Some(self.price.compute(ticket)?.clamp(0, MAX_PRICE)))
+        match self.compute(ticket) {
+            Ok(price) if self.undercuts(ticket, price) => Effect::Skipped,
+            Ok(price) => Effect::Sets(price),
+            Err(error) => Effect::Fails(error),
+        }
+    }
+
+    fn compute(&self, ticket: &Ticket) -> Result<i64, &'static str> {
+        Ok(self.price.compute(ticket)?.clamp(0, MAX_PRICE))
+    }
+
+    /// Whether its result is a price for all zones, and below the zone's own.
+    fn undercuts(&self, ticket: &Ticket, price: i64) -> bool {
+        if !ticket.has_own_price || price >= ticket.price || self.reads("zone") {
+            return false;
+        }
+        // A discount follows the fare. A fixed price or a cap is the same in the dearest zone.
+        let dearest = Ticket { price: MAX_PRICE, base_price: MAX_PRICE, ..ticket.clone() };
+        self.compute(&dearest) == Ok(price)
+    }
+
+    /// Fails if it knows a stop only by a former name, and would have another effect under that.
+    fn check_stops(&self, ticket: &Ticket, effect: &Effect) -> Result<(), NoPrice> {
+        let lost = |present: &String, former: &[String]| {
+            let known = former.iter().find(|name| self.names_stop(name))?;
+            if self.names_stop(present) { None } else { Some((known.clone(), present.clone())) }
+        };
+        let origin = lost(&ticket.origin, &ticket.former_origins);
+        let destination = lost(&ticket.destination, &ticket.former_destinations);
+        let Some((former, present)) = destination.clone().or_else(|| origin.clone()) else {
+            return Ok(());
+        };
+        let mut before = ticket.clone();
+        if let Some((name, _)) = origin {
+            before.origin = name;
+        }
+        if let Some((name, _)) = destination {
+            before.destination = name;
+        }
+        if self.apply(&before) == *effect {
+            return Ok(());
+        }
+        Err(NoPrice::LostStop { rule: self.name.clone(), former, present })
+    }
+
+    fn expressions(&self) -> impl Iterator<Item = &Expression<Ticket>> {
+        self.when.iter().chain([&self.price])
+    }
+
+    fn reads(&self, variable: &str) -> bool {
+        self.expressions().any(|it| it.reads().any(|name| name == variable))
+    }
+
+    fn names_stop(&self, stop: &str) -> bool {
+        let reads_stops = self.reads("origin") || self.reads("destination");
+        reads_stops && self.expressions().any(|it| it.quotes(stop))
     }
 }

@@ -15,7 +15,7 @@ use utoipa::ToSchema;
 
 use super::Fares;
 use crate::app::App;
-use crate::catalog::fare_tables::BaseFares;
+use crate::catalog::base_fares::BaseFares;
 use crate::catalog::names::NamesId;
 use crate::catalog::plan::PausedSeason;
 use crate::catalog::pricing;
@@ -57,7 +57,7 @@ impl Terms {
             let base = BaseFares::load(app, show, show.terms.legs(None)?).await?;
             let fare = |price: &SeasonPrice| {
                 let zone = show.terms.zones.iter().find(|zone| zone.name == price.zone);
-                zone.map_or(0, |zone| base.of(zone))
+                zone.map_or(0, |zone| base.weight(zone))
             };
             dates.push(ShowRef {
                 id: show.id.clone(),

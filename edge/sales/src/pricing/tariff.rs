@@ -1,23 +1,28 @@
 //! The prices between two stops of one show at this moment.
+//!
+//! [`Tariff::find`] prices every ticket that the shop shows or sells, or says why it has no price.
+//! It takes the zone's base fare, lowers that to a fare class, and applies the price rules.
 
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use base::error::{Code, Result};
+use base::error::Result;
 use base::time::Time;
 use client_sdk::ids::Legs;
 use client_sdk::{TripView, pb};
 use gateway::inventory::cache::{Audience, Detail, ReadQuery};
 use gateway::inventory::general_sale;
 use metrics::counter;
-use unicode_normalization::UnicodeNormalization as _;
 
+use super::classes::lowers_fare;
 use super::facts::{NO_DEPARTURE_MINUTES, Ticket};
 use super::fares::{Fare, Fares, Passenger};
-use super::rule_set::Compiled;
+use super::renamed_stops::{RenamedStops, StopName};
+use super::rule_set::{Compiled, Effect};
 use crate::app::App;
-use crate::catalog::classes::{REGULAR, is_discount};
-use crate::catalog::fare_tables::BaseFares;
+use crate::catalog::base_fares::BaseFares;
+use crate::catalog::classes::REGULAR;
+use crate::catalog::no_price::NoPrice;
 use crate::catalog::pricing::PricedZone;
 use crate::catalog::shows::Show;
 use crate::catalog::split_offers::SplitOffers;
@@ -40,6 +45,20 @@ struct Kind<'a> {
     zone: &'a str,
     passenger: Passenger,
     seats_left: u32,
+    has_own_price: bool,
+}
+
+#[derive(Clone)]
+pub(super) struct Outcome {
+    pub(super) price: Result<i64, NoPrice>,
+    /// The first rule whose price for all zones was not applied.
+    pub(super) skipped_rule: Option<String>,
+}
+
+impl From<Result<i64, NoPrice>> for Outcome {
+    fn from(price: Result<i64, NoPrice>) -> Self {
+        Self { price, skipped_rule: None }
+    }
 }
 
 /// A fare class that had places when the trip was read. Only prices on display depend on that.
@@ -55,7 +74,7 @@ pub(super) struct OpenClass {
 
 pub struct Tariff<'a> {
     rules: Arc<Compiled>,
-    pub(super) base: BaseFares,
+    pub(crate) base: BaseFares,
     chargeable: Chargeable,
     /// The facts that all tickets share. Empty if there are no rules.
     shared: Ticket,
@@ -63,7 +82,7 @@ pub struct Tariff<'a> {
     seats_left: HashMap<String, u32>,
     /// The former names of the renamed zones that the rules know by no other.
     former_names: HashMap<String, String>,
-    prices: HashMap<Kind<'a>, i64>,
+    prices: HashMap<Kind<'a>, Outcome>,
     steps_left: usize,
     /// Cheapest first.
     classes: Vec<OpenClass>,
@@ -109,10 +128,19 @@ impl<'a> Tariff<'a> {
         Ok(tariff)
     }
 
-    async fn new(app: &App, show: &Show, legs: Legs) -> Result<Self> {
+    /// Without the occupancy and the fare classes.
+    pub(super) async fn new(app: &App, show: &Show, legs: Legs) -> Result<Self> {
         let rules = app.pricing.rules.get(&show.tenant_id).await?;
-        let shared =
+        let mut shared =
             if rules.is_empty() { Ticket::default() } else { timetable_facts(app, show, legs) };
+        if rules.reads_stops() {
+            let renamed = RenamedStops::for_show(app, show).await?;
+            let stops = StopName::of_terms(&show.id, &show.terms);
+            let former =
+                |stop: u16| stops.get(usize::from(stop)).map(|it| renamed.former_names(*it));
+            shared.former_origins = former(legs.from()).unwrap_or_default();
+            shared.former_destinations = former(legs.to()).unwrap_or_default();
+        }
         let base = BaseFares::load(app, show, legs).await?;
         let chargeable = Chargeable::or_any(&app.config, &show.terms.currency);
         let steps_left = MAX_STEPS;
@@ -133,6 +161,10 @@ impl<'a> Tariff<'a> {
             split_zones: Default::default(),
             party,
         })
+    }
+
+    pub(super) fn reads_occupancy(&self) -> bool {
+        self.rules.reads_occupancy()
     }
 
     fn set_occupancy(&mut self, show: &Show, trip: &pb::GetTripResponse, held: &[Places<'_>]) {
@@ -169,132 +201,108 @@ impl<'a> Tariff<'a> {
     }
 
     pub(super) fn classes_in(&self, zone: &PricedZone) -> impl Iterator<Item = &OpenClass> {
-        let fare = self.base.of(zone);
         let in_zone = move |class: &&OpenClass| class.zone.is_empty() || class.zone == zone.name;
         let is_split = self.split_zones.contains(&zone.name);
         let classes = if is_split { &self.split_classes } else { &self.classes };
         // If the cluster chooses a class without a discount, the ride has the ordinary fare.
-        classes.iter().filter(in_zone).take_while(move |class| is_discount(class.amount, fare))
-    }
-
-    /// Before price rules.
-    pub(crate) fn highest_fare(&self, places: &[Places<'_>]) -> i64 {
-        places.iter().map(|it| self.base.of(it.zone)).max().unwrap_or(0)
+        let lowers = move |it: &&OpenClass| lowers_fare(&self.base, zone, &it.zone, it.amount);
+        classes.iter().filter(in_zone).take_while(lowers)
     }
 
     /// A class never costs more than the ordinary fare, which a short ride can have below it.
-    pub(super) fn base_in(&self, class_price: Option<u32>, zone: &PricedZone) -> i64 {
-        self.base.of(zone).min(class_price.map_or(i64::MAX, i64::from))
+    pub(super) fn base_in(
+        &self,
+        class_price: Option<u32>,
+        zone: &PricedZone,
+    ) -> Result<i64, NoPrice> {
+        Ok(self.base.of(zone)?.min(class_price.map_or(i64::MAX, i64::from)))
     }
 
-    /// Of one ticket, in minor units. `None` if the rules would exceed the limit on steps.
-    pub fn price(&mut self, zone: &'a PricedZone, passenger: Passenger) -> Option<i64> {
+    /// Of one ticket, in minor units, in the cheapest class that has room for the party.
+    pub fn price(&mut self, zone: &'a PricedZone, passenger: Passenger) -> Result<i64, NoPrice> {
         let class = self.classes_in(zone).find(|class| class.available >= self.party);
         let class_price = class.and_then(|class| class.amount);
         self.price_in(class_price, zone, passenger)
     }
 
+    /// A sale needs the ordinary price before the cluster grants a class. It keeps that price if a
+    /// rule fails only for the class.
     pub(super) fn price_in(
         &mut self,
         class_price: Option<u32>,
         zone: &'a PricedZone,
         passenger: Passenger,
-    ) -> Option<i64> {
-        let rules = &self.rules;
-        let base_price = self.base_in(class_price, zone);
-        if rules.is_empty() {
-            return Some(self.chargeable.round(base_price));
+    ) -> Result<i64, NoPrice> {
+        let ordinary = self.find(None, zone, passenger).price?;
+        if class_price.is_none() {
+            return Ok(ordinary);
         }
+        match self.find(class_price, zone, passenger).price {
+            Err(NoPrice::RuleFailed { .. } | NoPrice::LostStop { .. }) => Ok(ordinary),
+            in_class => in_class,
+        }
+    }
+
+    /// `class_price` is that of a class that applies to the zone.
+    pub(super) fn find(
+        &mut self,
+        class_price: Option<u32>,
+        zone: &'a PricedZone,
+        passenger: Passenger,
+    ) -> Outcome {
+        let rules = &self.rules;
+        let base_price = match self.base_in(class_price, zone) {
+            Ok(price) if !rules.is_empty() => price,
+            found => return found.map(|price| self.chargeable.round(price)).into(),
+        };
         let kind = Kind {
             base_price,
             zone: if rules.reads("zone") { &zone.name } else { "" },
             passenger: if rules.reads("passenger") { passenger } else { Passenger::Adult },
             seats_left: self.seats_left.get(&zone.name).copied().unwrap_or(0),
+            has_own_price: self.base.has_own_price(&zone.name),
         };
-        if let Some(&known) = self.prices.get(&kind) {
-            return Some(known);
+        if let Some(known) = self.prices.get(&kind) {
+            return known.clone();
         }
-        self.steps_left = self.steps_left.checked_sub(rules.steps)?;
-        let zone = self.former_names.get(kind.zone).map_or(kind.zone, String::as_str).to_owned();
-        let seats_left = kind.seats_left.into();
-        let ticket = Ticket { base_price, zone, passenger, seats_left, ..self.shared.clone() };
-        let price = rules.price(ticket, |_, effect| {
-            if effect.is_err() {
-                counter!("rule_failures_total", "kind" => "pricing").increment(1);
+        let Some(steps_left) = self.steps_left.checked_sub(rules.steps) else {
+            return Err(NoPrice::TooMuchWork).into();
+        };
+        self.steps_left = steps_left;
+        let ticket = Ticket {
+            base_price,
+            zone: self.former_names.get(kind.zone).map_or(kind.zone, String::as_str).to_owned(),
+            passenger,
+            seats_left: kind.seats_left.into(),
+            has_own_price: kind.has_own_price,
+            ..self.shared.clone()
+        };
+        let mut skipped_rule = None;
+        let price = rules.price(ticket, |rule, effect| {
+            if *effect == Effect::Skipped && skipped_rule.is_none() {
+                skipped_rule = Some(rule.to_owned());
             }
         });
-        let price = self.chargeable.round(price);
-        self.prices.insert(kind, price);
-        Some(price)
+        if price.is_err() {
+            counter!("rule_failures_total", "kind" => "pricing").increment(1);
+        }
+        let outcome = Outcome { price: price.map(|it| self.chargeable.round(it)), skipped_rule };
+        self.prices.insert(kind, outcome.clone());
+        outcome
     }
 
     /// `class_price` is that of the class that the cluster has granted.
-    pub fn fares(mut self, places: &[Places<'a>], class_price: Option<u32>) -> Result<Fares> {
-        let too_many = || {
-            let message = "too many zones and passenger types to price at once; reserve fewer";
-            Code::from(pb::Code::TooLarge).error(message)
-        };
+    pub fn fares(&mut self, places: &[Places<'a>], class_price: Option<u32>) -> Result<Fares> {
         let runs = places.chunk_by(|a, b| a.zone.name == b.zone.name && a.passenger == b.passenger);
         let fares = runs.map(|run| {
             let Places { zone, passenger, .. } = run[0];
-            let price = self.price_in(class_price, zone, passenger).ok_or_else(too_many)?;
+            let price = self.price_in(class_price, zone, passenger);
+            let price = price.map_err(|cause| cause.refusal(&zone.name))?;
             let quantity = run.iter().map(|places| places.quantity).sum();
             Ok(Fare { passenger, zone: zone.name.clone(), quantity, price, single_price: None })
         });
         fares.collect::<Result<_>>().map(Fares)
     }
-}
-
-/// Whether the ride has fare classes and each lowers its fare, in the named zone or else in all
-/// numbered ones. The cluster may then choose any class for it.
-pub async fn has_only_discounts(
-    app: &App,
-    show: &Show,
-    legs: Legs,
-    zone: Option<&str>,
-) -> Result<bool> {
-    if !show.terms.sells_by_class {
-        return Ok(false);
-    }
-    let fares = BaseFares::load(app, show, legs).await?;
-    let read =
-        app.trips.get(&show.trip_id, ReadQuery::default(), Detail::Totals, Audience::Gateway);
-    let read = read.await?;
-    let mut has_class = false;
-    let is_wanted = |it: &&PricedZone| zone.map_or(!it.general_admission, |name| name == it.name);
-    for zone in show.terms.zones.iter().filter(is_wanted) {
-        let classes = read.trip.classes.iter().filter(|class| class.name != REGULAR);
-        for class in classes.filter(|class| class.zone.is_empty() || class.zone == zone.name) {
-            if !is_discount(show.class_prices.of(&class.name), fares.of(zone)) {
-                return Ok(false);
-            }
-            has_class = true;
-        }
-    }
-    Ok(has_class)
-}
-
-/// Whether a hold on these legs has places of a limited class that does not lower their fare.
-#[base::boxed]
-pub async fn wastes_class(
-    app: &App,
-    show: &Show,
-    legs: Legs,
-    hold: &pb::GetHoldResponse,
-) -> Result<bool> {
-    if hold.fare_class.is_empty() || hold.fare_class == REGULAR {
-        return Ok(false);
-    }
-    let fares = BaseFares::load(app, show, legs).await?;
-    let zones = &show.terms.zones;
-    let highest = if hold.seats.is_empty() {
-        zones.iter().find(|zone| zone.name == hold.zone).map(|zone| fares.of(zone))
-    } else {
-        let indexes = app.shows.seat_zones(&app.cluster, show).await?;
-        let zone = |seat: &String| zones.get(*indexes.get(&String::from_iter(seat.nfc()))?);
-        hold.seats.iter().filter_map(zone).map(|zone| fares.of(zone)).max()
-    };
-    Ok(highest.is_some_and(|fare| !is_discount(show.class_prices.of(&hold.fare_class), fare)))
 }
 
 fn open_classes(show: &Show, classes: &[pb::FareClass]) -> Vec<OpenClass> {
@@ -317,8 +325,8 @@ fn timetable_facts(app: &App, show: &Show, legs: Legs) -> Ticket {
     let name = |stop: u16| terms.stops.get(usize::from(stop)).map(|stop| stop.name.clone());
     let origin = name(legs.from()).unwrap_or_default();
     let departure = terms.boarding_ends(legs.from());
-    let zone = show.time_zone(&origin, &app.config);
-    let local = departure.map(|at| zone.to_datetime(at.timestamp()));
+    let zone = terms.stops.get(usize::from(legs.from())).map(|it| show.time_zone(it, &app.config));
+    let local = departure.zip(zone).map(|(at, zone)| zone.to_datetime(at.timestamp()));
     Ticket {
         currency: terms.currency.clone(),
         legs: legs.count().into(),

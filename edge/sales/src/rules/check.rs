@@ -37,18 +37,51 @@ pub(super) struct Mistake {
 const FUNCTIONS: [&str; 8] =
     ["min", "max", "int", "double", "size", "contains", "startsWith", "endsWith"];
 
+/// A text in an expression, and how it is compared.
+pub(super) enum Quoted {
+    Whole(String),
+    Start(String),
+    End(String),
+    Part(String),
+}
+
+impl Quoted {
+    /// The argument of a string method.
+    fn of_call(call: &CallExpr) -> Option<Self> {
+        let [argument] = &call.args[..] else { return None };
+        let Expr::Literal(LiteralValue::String(text)) = &argument.expr else { return None };
+        let text: &str = text.inner();
+        match call.func_name.as_str() {
+            "startsWith" => Some(Self::Start(text.to_owned())),
+            "endsWith" => Some(Self::End(text.to_owned())),
+            "contains" => Some(Self::Part(text.to_owned())),
+            _ => None,
+        }
+    }
+
+    pub(super) fn matches(&self, name: &str) -> bool {
+        match self {
+            Self::Whole(text) => name == text,
+            Self::Start(text) => name.starts_with(text),
+            Self::End(text) => name.ends_with(text),
+            Self::Part(text) => name.contains(text),
+        }
+    }
+}
+
 pub(super) struct Checker<T: 'static> {
     variables: &'static [Variable<T>],
     /// The variables that the checked expression reads.
     pub(super) reads: Vec<&'static Variable<T>>,
     pub(super) nodes: usize,
+    pub(super) quoted: Vec<Quoted>,
     /// The first comparison of a variable with a value that it never has.
     pub(super) unknown_value: Option<Mistake>,
 }
 
 impl<T: 'static> Checker<T> {
     pub(super) fn new(variables: &'static [Variable<T>]) -> Self {
-        Self { variables, reads: Vec::new(), nodes: 0, unknown_value: None }
+        Self { variables, reads: Vec::new(), nodes: 0, quoted: Vec::new(), unknown_value: None }
     }
 
     /// The parser has bounded the depth of this recursion.
@@ -58,7 +91,11 @@ impl<T: 'static> Checker<T> {
             Expr::Literal(LiteralValue::Boolean(_)) => Ok(Type::Bool),
             Expr::Literal(LiteralValue::Int(_)) => Ok(Type::Int),
             Expr::Literal(LiteralValue::Double(_)) => Ok(Type::Double),
-            Expr::Literal(LiteralValue::String(_)) => Ok(Type::String),
+            Expr::Literal(LiteralValue::String(text)) => {
+                let text: &str = text.inner();
+                self.quoted.push(Quoted::Whole(text.to_owned()));
+                Ok(Type::String)
+            }
             Expr::Literal(_) => Err("null, bytes and uint are not supported".into()),
             Expr::Ident(name) => self.variable(name),
             Expr::List(list) => list_type(&self.check_all(list.elements.iter())?),
@@ -69,6 +106,7 @@ impl<T: 'static> Checker<T> {
                 {
                     self.unknown_value = self.compare(a, b).or_else(|| self.compare(b, a));
                 }
+                self.quoted.extend(Quoted::of_call(call));
                 let operands = call.target.as_deref().into_iter().chain(&call.args);
                 call_type(call, &self.check_all(operands)?)
             }

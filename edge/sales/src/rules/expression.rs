@@ -7,7 +7,7 @@ use cel::common::ast::SourceInfo;
 use cel::parser::Parser;
 use cel::{Context, Env, ExecutionError, IdedExpr, ParseErrors, Value};
 
-use super::check::{Checker, Type};
+use super::check::{Checker, Quoted, Type};
 use super::limits::{MAX_DEPTH, MAX_EXPRESSION_CHARS};
 use super::variables::Variable;
 
@@ -25,6 +25,7 @@ pub struct Expression<T: 'static> {
     tree: IdedExpr,
     nodes: usize,
     reads: Vec<&'static Variable<T>>,
+    quoted: Vec<Quoted>,
     /// Set if it compares a variable with a value that the variable never has.
     pub(crate) unknown_value: Option<Error>,
 }
@@ -67,9 +68,12 @@ impl<T: 'static> Expression<T> {
             let message = format!("the result must be {expected}, not {found}");
             return Err((locate(&info, tree.id), message));
         }
-        let unknown_value =
-            checker.unknown_value.map(|it| invalid(field, locate(&info, it.node), &it.message));
-        Ok(Self { tree, nodes: checker.nodes, reads: checker.reads, unknown_value })
+        let unknown_value = checker
+            .unknown_value
+            .take()
+            .map(|it| invalid(field, locate(&info, it.node), &it.message));
+        let Checker { nodes, reads, quoted, .. } = checker;
+        Ok(Self { tree, nodes, reads, quoted, unknown_value })
     }
 
     /// The most steps that an evaluation takes: one per operator, value and variable.
@@ -80,6 +84,11 @@ impl<T: 'static> Expression<T> {
     /// The names of the variables that it reads.
     pub fn reads(&self) -> impl Iterator<Item = &'static str> {
         self.reads.iter().map(|variable| variable.name)
+    }
+
+    /// Whether it has this text, or a string method that the text satisfies.
+    pub fn quotes(&self, text: &str) -> bool {
+        self.quoted.iter().any(|quoted| quoted.matches(text))
     }
 
     /// The value of a `bool` expression. Only arithmetic can fail.

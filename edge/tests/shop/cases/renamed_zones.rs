@@ -141,6 +141,17 @@ fn the_seats_of_a_vanished_zone_do_not_get_the_default_price() -> Result<()> {
 }
 
 #[test]
+fn a_new_zone_with_seats_of_a_dearer_one_needs_a_price() -> Result<()> {
+    run(async |app| {
+        let coach = Coach::open(app, &["VIP", "VIP", "Stalls", "Stalls"], prices()).await?;
+        coach.update(&["VIP", "VIP", "Stalls", "Rear"], json!({})).await?;
+        assert_eq!(coach.price("4A").await?, 2000);
+        coach.update(&["VIP", "Balcony", "Stalls", "Rear"], json!({})).await?;
+        coach.assert_unpriced(&["Balcony"]).await
+    })
+}
+
+#[test]
 fn a_new_zone_of_another_vehicle_costs_the_default() -> Result<()> {
     run(async |app| {
         let coach = Coach::open(app, &["Std", "Std", "VIP"], prices()).await?;

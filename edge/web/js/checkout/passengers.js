@@ -36,6 +36,6 @@ export function offeredTypes(fares, chosen) {
     (type) =>
       type === "adult" ||
       chosen.includes(type) ||
-      fares.some(({ prices }) => prices[type] !== prices.adult),
+      fares.some(({ prices }) => type in prices && prices[type] !== prices.adult),
   );
 }

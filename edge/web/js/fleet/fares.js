@@ -68,7 +68,7 @@ export async function faresPage({ id, query }) {
     {
       back: { label: route.name, href: `#/console/routes/${id}` },
       intro:
-        "A trip uses these fares unless its page says otherwise. Where a field is empty, its own price applies.",
+        "A trip uses these fares unless its page says otherwise. Where a field is empty, its own price applies, unless that is 0.",
       actions: [form(saveFile, submitButton("Download CSV", "secondary"))],
     },
     saved,
@@ -106,7 +106,8 @@ class FareEditor {
       label: value || "All zones",
     }));
     let zone = used[0] ?? "";
-    const hint = "A zone’s own fare takes precedence over the one for all zones.";
+    const hint =
+      "The fares for all zones do not apply to a zone with a price of its own, here or on the trip.";
     const choice = select("Zone", { name: "zone", value: zone }, options, hint);
     const [control, groups] = [choice.getElementsByTagName("select")[0], h("div", "stack")];
     const draw = () =>

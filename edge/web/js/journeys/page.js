@@ -109,12 +109,14 @@ function zoneOption(plan, part, zone, index) {
   const input = h("input", { type: "radio", name: `zone-${index}`, onchange });
   const [stock, price] = [h("small"), h("strong")];
   plan.subscribe(() => {
-    const available = part.fares.find((fare) => fare.zone === zone)?.available ?? 0;
-    input.disabled = available < plan.passengers.length;
+    const fare = part.fares.find((it) => it.zone === zone);
+    const available = fare?.available ?? 0;
+    const hasPrices = fare !== undefined && plan.hasPrices(fare);
+    input.disabled = !hasPrices || available < plan.passengers.length;
     input.checked = !input.disabled && part.zone === zone;
     const few = available < FEW_PLACES ? `${available} left` : "";
     setText(stock, available ? few : "Sold out");
-    setText(price, money(plan.price(part, zone), part.show.currency));
+    setText(price, hasPrices ? money(plan.price(part, zone), part.show.currency) : "Not for sale");
   });
   return h("label", "zone-option", input, h("span", {}, zone, " ", stock), price);
 }
@@ -150,7 +152,8 @@ function summary(plan, signal) {
   const totalLine = h("p", { class: "spread total", role: "status" }, size, total);
   plan.subscribe(() => {
     const lines = plan.parts.map((part) => {
-      const price = money(plan.price(part, part.zone), part.show.currency);
+      const isPriced = part.fares.some((it) => it.zone === part.zone && plan.hasPrices(it));
+      const price = isPriced && money(plan.price(part, part.zone), part.show.currency);
       return h("li", "spread", h("span", {}, route(part)), h("span", {}, price));
     });
     fill(items, ...lines);

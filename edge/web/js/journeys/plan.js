@@ -62,13 +62,20 @@ export class Plan extends Observable {
     if (this.parts.some(({ show }) => show.currency !== this.currency)) {
       return "These trips are sold in different currencies. Please book them separately.";
     }
+    const unpriced = this.parts.findIndex((part) => !part.fares.some((it) => this.hasPrices(it)));
+    if (unpriced >= 0) return `These tickets for trip ${unpriced + 1} are not for sale.`;
     const full = this.parts.findIndex((part) => !part.fares.some((fare) => this.fits(fare)));
     return full < 0 ? "" : `Trip ${full + 1} does not have enough free places.`;
   }
 
   /** @param {ZoneFares} fare */
-  fits({ available }) {
-    return available >= this.passengers.length;
+  fits(fare) {
+    return fare.available >= this.passengers.length && this.hasPrices(fare);
+  }
+
+  /** For all passengers. @param {ZoneFares} fare */
+  hasPrices({ prices }) {
+    return this.passengers.every((type) => type in prices);
   }
 
   /** For all passengers. @param {Part} part @param {string} zone */
@@ -140,7 +147,8 @@ export class Plan extends Observable {
     for (const part of this.parts) {
       const zones = part.fares.filter((fare) => this.fits(fare)).map(({ zone }) => zone);
       zones.sort((a, b) => this.price(part, a) - this.price(part, b));
-      if (!zones.includes(part.zone)) part.zone = zones[0] ?? part.zone ?? part.fares[0].zone;
+      if (!zones.includes(part.zone))
+        part.zone = zones[0] ?? part.zone ?? part.fares.at(0)?.zone ?? "";
     }
   }
 

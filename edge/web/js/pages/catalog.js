@@ -94,11 +94,12 @@ function listing(show) {
       show.waiting_room_active && h("span", "badge warning", "Waiting room"),
     ),
   );
+  const { min_price, currency } = show;
   const price = h(
     "p",
     "listing-price",
-    h("small", {}, "from "),
-    h("strong", {}, money(show.min_price, show.currency)),
+    min_price !== null && h("small", {}, "from "),
+    min_price !== null && h("strong", {}, money(min_price, currency)),
   );
   const tile = dateTile(show.starts_at, show.time_zones[0]);
   return h("li", "card listing", tile, title, schedule(show), price);

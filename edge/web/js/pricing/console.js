@@ -38,7 +38,8 @@ async function pricingPage(context) {
   };
   const explanation =
     "Each ticket starts at its zone's price. Every rule whose condition holds then sets a new" +
-    " price, from top to bottom.";
+    " price, from top to bottom. A fixed price lowers a zone's own price only if the rule names" +
+    " the zone. If a rule fails, the ticket is not sold.";
   return consolePage(
     scope.title("Pricing"),
     {

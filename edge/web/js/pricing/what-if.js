@@ -1,7 +1,7 @@
 // What a ticket would cost under the rules in the editor, whether they are saved or not.
 
 import { PASSENGER_LABELS, PASSENGER_TYPES } from "../checkout/passengers.js";
-import { badge, fieldRow, panel, select, stats, table } from "../console/ui.js";
+import { badge, checkbox, fieldRow, panel, select, stats, table } from "../console/ui.js";
 import { amountField, parseDecimal, readAmount } from "../ui/amount.js";
 import { fill, h } from "../ui/dom.js";
 import { field, form, submitButton } from "../ui/form.js";
@@ -66,6 +66,7 @@ function scenarioFields(currency) {
     field("Origin", { name: "origin" }),
     field("Destination", { name: "destination" }),
   );
+  const ownPrice = checkbox("The zone has a price of its own", { name: "own" });
   return h(
     "div",
     "stack",
@@ -80,29 +81,36 @@ function scenarioFields(currency) {
         required: true,
       }),
     ),
-    h("details", "rule-help", h("summary", {}, "More details"), more),
+    h("details", "rule-help", h("summary", {}, "More details"), more, ownPrice),
   );
 }
 
 /** @param {Record<string, string>} values @param {string} currency */
-function scenarioOf({ fare, days, zone, passenger, origin, destination, ...numbers }, currency) {
+function scenarioOf(values, currency) {
+  const { fare, days, zone, own, passenger, origin, destination, ...numbers } = values;
   return {
     ...Object.fromEntries(Object.entries(numbers).map(([name, value]) => [name, Number(value)])),
     base_price: readAmount(fare, currency),
     minutes_to_departure: Math.round((parseDecimal(days, 3) / 1000) * 24 * 60),
     currency,
     zone,
+    has_own_price: Boolean(own),
     passenger: /** @type {Input<"Passenger">} */ (passenger),
     origin,
     destination,
   };
 }
 
+/** @param {number | null} price @param {string} currency */
+function priceText(price, currency) {
+  return price === null ? "Not for sale" : money(price, currency);
+}
+
 /** @param {Preview} preview @param {string} currency */
 function explanation({ base_price, price, current_price, steps }, currency) {
   /** @param {Step} step */
   const effect = ({ price, error }) => {
-    if (error) return badge(`Skipped: ${error}`, "danger");
+    if (error) return badge(`Fails: ${error}`, "danger");
     return price === null ? badge("Does not apply") : badge("Applies", "success");
   };
   /** @param {Step} step */
@@ -115,8 +123,8 @@ function explanation({ base_price, price, current_price, steps }, currency) {
   return [
     stats([
       { label: "Base price", value: money(base_price, currency) },
-      { label: "With the saved rules", value: money(current_price, currency) },
-      { label: "With the rules above", value: money(price, currency) },
+      { label: "With the saved rules", value: priceText(current_price, currency) },
+      { label: "With the rules above", value: priceText(price, currency) },
     ]),
     steps.length > 0 && table("Steps", columns, steps),
   ];
@@ -124,14 +132,15 @@ function explanation({ base_price, price, current_price, steps }, currency) {
 
 /**
  * @param {Preview[]} cells By hours, then by occupancy.
- * @param {number} reference Cells with another price are highlighted.
+ * @param {number | null} reference Cells with another price are highlighted.
  * @param {string} currency
  */
 function priceGrid(cells, reference, currency) {
   /** @param {Preview} cell */
   const price = ({ price }) => {
-    const tone = price === reference ? "" : price > reference ? "warning" : "success";
-    return h("td", `numeric ${tone}`, money(price, currency));
+    const isDearer = price === null || (reference !== null && price > reference);
+    const tone = price === reference ? "" : isDearer ? "warning" : "success";
+    return h("td", `numeric ${tone}`, priceText(price, currency));
   };
   const rows = GRID_HOURS.map((hours, row) =>
     h(

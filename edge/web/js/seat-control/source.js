@@ -11,6 +11,7 @@ import { generalSale, legsQuery, readPlan, seatsOf } from "../show/source.js";
 
 /** Every seat in its actual state, without prices or a buyer's limits. @type {Source} */
 export const ALL_SEATS = {
+  withoutPrices: true,
   fares: async () => [],
   async map(show, legs) {
     const map = await readMap(show, legs);

@@ -106,9 +106,15 @@ export class Availability extends Observable {
     this.notify();
   }
 
-  /** A source without any fares is one for staff. @param {string} zone */
+  /** @param {string} zone */
   isForSale(zone) {
-    return this.fares.length === 0 || this.fares.some((fare) => fare.zone === zone);
+    return Boolean(this.source.withoutPrices) || this.fares.some((fare) => fare.zone === zone);
+  }
+
+  /** @param {{zone: string, passenger: Passenger}} ticket */
+  hasPrice({ zone, passenger }) {
+    const prices = this.fares.find((fare) => fare.zone === zone)?.prices;
+    return Boolean(this.source.withoutPrices) || prices?.[passenger] !== undefined;
   }
 
   get zonesForSale() {
@@ -207,6 +213,7 @@ export class Availability extends Observable {
       return `On sale from ${dateAndTime(rules.sale_opens_at, this.show.time_zones[this.legs.from_stop])}.`;
     }
     if (frozen) return "Sales are paused.";
+    if (this.zonesForSale.length === 0) return "Tickets for this ride are not for sale.";
     const isFull = totals.free === 0 && !this.offersSeatChanges;
     return isFull ? "No tickets are available right now." : "";
   }

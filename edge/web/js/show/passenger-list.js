@@ -20,9 +20,13 @@ export function passengerList(selection) {
     const prices = types.map((passenger) =>
       selection.pricesOf(tickets.map(({ zone }) => ({ zone, passenger }))),
     );
-    const rows = tickets.map(({ seat }, index) => ({
+    const rows = tickets.map(({ seat, zone }, index) => ({
       label: seat ? `${holder} in ${availability.seatText(seat)}` : `${holder} ${index + 1}`,
-      prices: prices.map((each) => money(each[index], availability.show.currency)),
+      prices: prices.map((each, at) =>
+        each[index] > 0 || availability.hasPrice({ zone, passenger: types[at] })
+          ? money(each[index], availability.show.currency)
+          : "Not for sale",
+      ),
     }));
     card.hidden = types.length < 2 || rows.length === 0;
     // Drawing again would close an open list.

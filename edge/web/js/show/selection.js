@@ -94,7 +94,13 @@ export class Selection extends Observable {
 
   /** What the buyer should know before submitting it, or an empty string. */
   get status() {
+    if (this.lacksPrice) return "A selected ticket is not for sale. Choose another.";
     return this.availability.saleNotice;
+  }
+
+  /** A ticket that the buyer holds already keeps its price. */
+  get lacksPrice() {
+    return this.tickets.some((it) => it.price === 0 && !this.availability.hasPrice(it));
   }
 
   get total() {

@@ -13,6 +13,7 @@ import { API_ROOT, request } from "../api/http.js";
  * @typedef {object} Source
  * @property {(show: Show, legs: Legs, minVersion: number) => Promise<SeatMap>} map
  * @property {(show: Show, legs: Legs, minVersion?: number) => Promise<ZoneFares[]>} fares
+ * @property {boolean} [withoutPrices] For staff, who see every zone.
  * @property {boolean} [wheelchair] The party has stated the need for a wheelchair place.
  * @property {string | null} [namesId] Replaces the show's in requests.
  * @property {string} [channel] Only this channel's places are offered.

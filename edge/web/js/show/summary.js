@@ -71,9 +71,9 @@ export function selectionSummary(selection, pass, signal, page) {
     setText(notice, selection.notice || selection.status);
     setText(submit, mustQueue() ? "Join the waiting room" : selection.action);
     setText(size, count(selection.size, "ticket"));
-    setText(total, money(selection.total, show.currency));
+    setText(total, selection.lacksPrice ? "" : money(selection.total, show.currency));
     fill(items, ...lineItems(selection));
-    submit.disabled = !mustQueue() && selection.size === 0;
+    submit.disabled = selection.lacksPrice || (!mustQueue() && selection.size === 0);
   });
   return h(
     "section",
@@ -86,14 +86,14 @@ export function selectionSummary(selection, pass, signal, page) {
 }
 
 /** @param {Selection} selection @param {string} [party] What the page calls the passengers. */
-export function lineItems({ availability, choice, tickets, total }, party = "You") {
+export function lineItems({ availability, choice, tickets, total, lacksPrice }, party = "You") {
   /** @param {string} label @param {number} price */
   const item = (label, price) =>
     h(
       "li",
       "spread",
       h("span", {}, label),
-      h("span", {}, money(price, availability.show.currency)),
+      !lacksPrice && h("span", {}, money(price, availability.show.currency)),
     );
   const { zone, quantity } = choice;
   if (tickets.length === 0) return [h("li", "muted", "Nothing selected yet.")];

@@ -13,14 +13,22 @@ export function zoneList(selection) {
   const { zones, seats } = availability.map;
   const picks = seats.length > 0 && own.seats.length + own.quantity === 0;
   const hint = picks && "Add tickets here to get the best available seats.";
-  const rows = zones.map((zone) =>
-    availability.isForSale(zone.name) ? zoneRow(zone, selection) : offSaleRow(zone.name),
-  );
+  const rows = zones.map((zone) => ({
+    name: zone.name,
+    onSale: zoneRow(zone, selection),
+    offSale: offSaleRow(zone.name),
+  }));
+  const list = h("ul", "stack");
+  // A zone can have a price on one ride and none on another.
+  availability.subscribe(() => {
+    const shown = rows.map((row) => (availability.isForSale(row.name) ? row.onSale : row.offSale));
+    if (shown.some((row, index) => list.children[index] !== row)) list.replaceChildren(...shown);
+  });
   return h(
     "section",
     "card stack",
     h("div", {}, h("h2", {}, "Prices"), h("small", {}, hint)),
-    h("ul", "stack", ...rows),
+    list,
   );
 }
 

@@ -8,8 +8,7 @@ use sales::catalog::fare_tables::PairFare;
 use sales::catalog::spelling;
 
 use super::sheet::{self, Row};
-use super::unused::Unused;
-use super::{MAX_FARES, amount};
+use super::{MAX_FARES, amount, unused};
 
 /// The header must be among this many rows.
 const MAX_HEADER_ROW: usize = 20;
@@ -20,7 +19,9 @@ const MAX_ENTRIES: usize = 20 * MAX_FARES;
 const FROM: &[&str] = &["from", "fromstop", "origin", "von", "start"];
 const TO: &[&str] = &["to", "tostop", "destination", "nach", "bis", "ziel"];
 const FARE: &[&str] = &["fare", "price", "amount", "preis", "fahrpreis", "betrag"];
-const ZONE: &[&str] = &["zone", "class", "klasse"];
+const ZONE: &[&str] = &["zone", "class", "klasse", "category", "kategorie"];
+const NOTE: &[&str] =
+    &["note", "notes", "comment", "comments", "remark", "remarks", "bemerkung", "hinweis"];
 const CURRENCY: &[&str] = &["currency", "wahrung"];
 
 /// The fares of a file, and its probable mistakes.
@@ -45,7 +46,7 @@ pub fn read_fares(
         zones: Names::new(zones.iter(), "is not a zone of any vehicle"),
         fares: BTreeMap::new(),
         entries: 0,
-        unused: Unused::default(),
+        above_header: Vec::new(),
     };
     reader.read(&sheet::decode(file)?)?;
     if reader.fares.is_empty() {
@@ -66,7 +67,7 @@ pub fn read_fares(
             amount,
         });
     }
-    let mut warnings = reader.unused.into_warnings();
+    let mut warnings = unused::warnings(&reader.above_header);
     let all_free = fares.values().all(|fare| fare.amount == 0);
     warnings.extend(all_free.then(|| "every ride in this table is free".to_owned()));
     warnings.extend(free_one_way.clone());
@@ -84,7 +85,7 @@ struct Reader<'a> {
     /// The amount, and the line that gave it.
     fares: BTreeMap<Ride, (u32, u64)>,
     entries: usize,
-    unused: Unused,
+    above_header: Vec<Row>,
 }
 
 /// The columns of a table.
@@ -107,14 +108,15 @@ impl Reader<'_> {
         for find_header in [Self::list_header, Self::grid_header] {
             for separator in sheet::SEPARATORS {
                 let mut rows = sheet::rows(text, separator);
-                let mut unused = Unused::default();
+                let mut above_header = Vec::new();
                 for _ in 0..MAX_HEADER_ROW {
                     let Some(row) = rows.next() else { break };
                     if let Some(header) = find_header(self, row.clone())? {
-                        self.unused = unused;
+                        self.check_titles(&header, &above_header)?;
+                        self.above_header = above_header;
                         return rows.try_for_each(|row| self.add_row(&header, &row));
                     }
-                    unused.add_row_above_header(&row);
+                    above_header.push(row);
                 }
             }
         }
@@ -196,7 +198,7 @@ impl Reader<'_> {
             let reason = format!("is not the table's currency, {}", self.currency.code());
             return Err(row.invalid_cell(at, &reason));
         }
-        self.note_ignored_cells(header, row);
+        self.check_ignored_cells(header, row)?;
         let origins = self.stops.in_cell(row, header.from)?;
         let zone = header.zone.filter(|&at| !row.cell(at).is_empty());
         let zone = zone.map(|at| self.zones.in_cell(row, at)).transpose()?.map(|found| found[0]);
@@ -221,18 +223,44 @@ impl Reader<'_> {
         Ok(())
     }
 
-    fn note_ignored_cells(&mut self, header: &Header, row: &Row) {
+    fn check_ignored_cells(&self, header: &Header, row: &Row) -> Result<()> {
         for &at in header.ignored.iter().take_while(|&&at| at < row.cells.len()) {
-            self.unused.add_cell(&header.row, row, at, |cell| {
-                if header.zone.is_none() && !self.zones.find(cell).is_empty() {
-                    "; name the column \"Zone\" if it gives the zone"
-                } else if header.to.is_some() && looks_like_amount(cell, self.currency) {
-                    "; a column of fares needs the name of a vehicle's zone"
-                } else {
-                    ""
-                }
-            });
+            if !row.cell(at).is_empty() {
+                let is_note = NOTE.contains(&&*key(header.row.cell(at)));
+                let is_zone = !self.zones.find(row.cell(at)).is_empty();
+                unused::check_cell(&header.row, row, at, is_note, is_zone)?;
+            }
         }
+        Ok(())
+    }
+
+    /// Refuses a fare above the header, and a title that limits fares for all zones to one.
+    fn check_titles(&self, header: &Header, above_header: &[Row]) -> Result<()> {
+        for row in above_header {
+            let has_stop = row.cells.iter().any(|cell| !self.stops.find(cell).is_empty());
+            if has_stop && row.cells.iter().any(|cell| looks_like_amount(cell, self.currency)) {
+                return Err(row.invalid("it looks like a fare; move it below the header"));
+            }
+        }
+        let names_zones = header.zone.is_some() || header.fares.iter().any(|it| it.1.is_some());
+        // In an organisation with one zone, that zone is all zones.
+        if names_zones || self.zones.all.len() < 2 {
+            return Ok(());
+        }
+        let titles =
+            above_header.iter().flat_map(|row| (0..row.cells.len()).map(move |at| (row, at)));
+        let corner = header.to.is_none().then_some((&header.row, header.from));
+        for (row, at) in titles.chain(corner) {
+            let title = words(row.cell(at));
+            if let Some(zone) = self.zones.all.iter().find(|zone| title.contains(&words(zone))) {
+                let reason = format!(
+                    "names the zone {zone}, but the fares would be for all zones; remove the name, \
+                     or list the fares with the columns From, To, Zone and Fare"
+                );
+                return Err(row.invalid_cell(at, &reason));
+            }
+        }
+        Ok(())
     }
 
     /// Names the first ride that is free although its opposite direction has a price.
@@ -326,4 +354,11 @@ fn looks_like_amount(cell: &str, currency: Currency) -> bool {
 
 fn key(name: &str) -> String {
     spelling::fold(name).replace(|c: char| !c.is_alphanumeric(), "")
+}
+
+/// With a space before and after each word, so that a search finds only whole words.
+fn words(text: &str) -> String {
+    let folded = spelling::fold(text);
+    let words = folded.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty());
+    format!(" {} ", Vec::from_iter(words).join(" "))
 }

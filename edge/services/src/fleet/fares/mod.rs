@@ -10,14 +10,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use base::error::{Code, Error, Result};
 use base::store::{Store, Transaction, row, sql};
-use base::time::Time;
 use base::{crash, money};
 use identity::audit;
 use identity::orgs::{self, Member, Org};
 use sales::catalog::fare_tables::{self, FareTable, PairFare};
 use sales::catalog::free_fares;
 use sales::catalog::pricing::{self, Price};
-use sales::catalog::shows::Show;
 use serde_json::json;
 
 use super::lines::{self, Line};
@@ -102,23 +100,9 @@ async fn adds_free_fares(tx: &mut Transaction, route: &str, new: &FareTable) -> 
     }
     let before = amounts(&old, &old.currency);
     let after = amounts(new, &old.currency);
-    let mut uses_trip_prices = false;
-    for ((from, to, zone), amount) in before {
-        let replacement = after.get(&(from, to, zone)).or(after.get(&(from, to, None))).copied();
-        if amount > 0 && replacement == Some(0) {
-            return Ok(true);
-        }
-        uses_trip_prices |= amount > 0 && replacement.is_none();
-    }
-    if !uses_trip_prices {
-        return Ok(false);
-    }
-    let select = "SELECT * FROM shows
-        WHERE route_id = $1 AND listed_until > $2 AND trip_state = 'open'";
-    let shows: Vec<Show> = sql!(select, route, Time::now()).all(&mut **tx).await?;
-    Ok(shows.iter().any(|Show { terms, .. }| {
-        let uses_table = !terms.ignores_fare_table && terms.currency == old.currency;
-        uses_table && terms.zones.iter().any(free_fares::is_free)
+    Ok(before.into_iter().any(|((from, to, zone), amount)| {
+        let replacement = after.get(&(from, to, zone)).or(after.get(&(from, to, None)));
+        amount > 0 && replacement == Some(&0)
     }))
 }
 

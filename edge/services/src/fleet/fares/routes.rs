@@ -111,7 +111,7 @@ struct ImportedFareTable {
     version: i64,
     currency: String,
     fares: Vec<PairFare>,
-    /// Probable mistakes in the file: ignored columns and rows, and free rides.
+    /// Probable mistakes in the file: ignored rows, and free rides.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     warnings: Vec<String>,
 }
