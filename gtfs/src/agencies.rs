@@ -4,6 +4,7 @@ use std::collections::HashMap;
 
 use jiff::tz::TimeZone;
 
+use super::doubts::{Doubt, Guess};
 use super::error::GtfsError;
 use super::report::{Reason, Report};
 use super::source::Source;
@@ -20,6 +21,9 @@ pub(super) struct Agencies {
     pub(super) zones: Vec<TimeZone>,
     /// Index into `zones` by agency id.
     zone_by_id: HashMap<String, usize>,
+    /// Set if no agency has a time zone.
+    doubt_of_all: Option<Doubt>,
+    doubt_by_id: HashMap<String, Doubt>,
 }
 
 impl Agencies {
@@ -37,13 +41,17 @@ impl Agencies {
             if fields.shifted {
                 report.note(FILE, line, &fields.get(2), Reason::ExtraValues);
             }
-            if forced.is_some() || name.is_empty() || unknown.is_some() {
+            if forced.is_some() || unknown.is_some() {
                 return;
+            }
+            let id = fields.get(1);
+            if name.is_empty() {
+                return agencies.add_doubt(&id, Guess::NoTimeZone, line);
             }
             match time_zones::get(&name) {
                 Ok(zone) => {
-                    let id = fields.get(1);
                     if !agencies.add(&id, zone) {
+                        agencies.add_doubt(&id, Guess::ConflictingRows, line);
                         report.skip(FILE, line, &format!("agency {id}"), Reason::DuplicateId);
                     }
                 }
@@ -54,6 +62,7 @@ impl Agencies {
         if agencies.zones.is_empty() {
             report.note(FILE, 1, "no agency_timezone", Reason::NoTimeZone);
             agencies.zones.push(TimeZone::UTC);
+            agencies.doubt_of_all = Some(Doubt::new(Guess::NoTimeZone, FILE, 1, "agency_timezone"));
         }
         unknown.map_or(Ok(agencies), Err)
     }
@@ -61,6 +70,19 @@ impl Agencies {
     /// The index of an agency's time zone. The id matters only if there are several zones.
     pub(super) fn zone(&self, id: &str) -> Option<usize> {
         if self.zones.len() == 1 { Some(0) } else { self.zone_by_id.get(id).copied() }
+    }
+
+    /// Why an agency's time zone is a guess.
+    pub(super) fn doubt(&self, id: &str) -> Option<&Doubt> {
+        self.doubt_of_all.as_ref().or_else(|| self.doubt_by_id.get(id))
+    }
+
+    fn add_doubt(&mut self, id: &str, guess: Guess, line: u64) {
+        // No route can refer to a row without an id.
+        if !id.is_empty() {
+            let doubt = Doubt::new(guess, FILE, line, &format!("agency {id}"));
+            self.doubt_by_id.entry(id.to_owned()).or_insert(doubt);
+        }
     }
 
     /// Returns `false` if the id already has another time zone, which it keeps.

@@ -1,13 +1,16 @@
 //! Service calendars: weekly patterns and date exceptions.
 
+use std::collections::HashMap;
 use std::ops::{Range, RangeInclusive};
 
 use jiff::civil::Date;
 
+use super::doubts::{Doubt, Guess};
 use super::error::GtfsError;
 use super::ids::{Ids, Indexed};
 use super::report::{Reason, Report};
 use super::source::Source;
+use super::spelling::intended_ids;
 use super::table::Column::{Optional, Required};
 use super::table::{Column, Fields, for_each_row};
 use super::time::{add_days, days_between, parse_date};
@@ -27,12 +30,19 @@ const CALENDAR: [Column; 10] = [
 const CALENDAR_DATES: [Column; 3] =
     [Required("service_id"), Required("date"), Optional("exception_type")];
 
+/// Bounds the memory for mistyped service ids. Beyond it, all weekly patterns are in doubt.
+const MAX_DISPUTED_DAYS: usize = 100_000;
+
 /// The days of one service.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Service {
     regular: Option<Regular>,
     /// Includes every day of the service's further rows in `calendar.txt`, which are skipped.
     skipped: Option<Regular>,
+    /// The days that all those further rows have, and the doubt about the service's other days.
+    confirmed: Option<(Regular, Doubt)>,
+    /// The days that a skipped row of `calendar_dates.txt` may remove.
+    disputed: HashMap<Date, Doubt>,
     /// Exceptions to the weekly pattern, sorted and unique by day.
     exceptions: Vec<Exception>,
     /// One of its rows is unreadable, so its days are not known.
@@ -68,6 +78,12 @@ impl Regular {
         Self { weekdays, start: self.start.min(other.start), end: self.end.max(other.end) }
     }
 
+    /// The days that both have.
+    fn intersection(self, other: Self) -> Self {
+        let weekdays = std::array::from_fn(|day| self.weekdays[day] && other.weekdays[day]);
+        Self { weekdays, start: self.start.max(other.start), end: self.end.min(other.end) }
+    }
+
     fn count(&self, range: &Range<Date>) -> u64 {
         let start = self.start.max(range.start);
         let end = add_days(self.end, 1).min(range.end);
@@ -90,6 +106,21 @@ impl Service {
             Some(exception) => exception.runs || exception.contradicted,
             None => [self.regular, self.skipped].iter().flatten().any(|own| own.runs_on(day)),
         }
+    }
+
+    /// Why it is a guess that the service runs on `day`, which is one of its days.
+    pub(super) fn doubt_on(&self, day: Date) -> Option<&Doubt> {
+        if let Some(doubt) = self.disputed.get(&day) {
+            return Some(doubt);
+        }
+        let (confirmed, doubt) = self.confirmed.as_ref()?;
+        // An exception adds its day to either pattern.
+        if confirmed.runs_on(day) || self.exception(day).is_some() { None } else { Some(doubt) }
+    }
+
+    /// Whether the service has days that a lost row of `calendar_dates.txt` could remove.
+    pub(super) fn has_pattern(&self) -> bool {
+        self.regular.is_some()
     }
 
     /// Whether a row was skipped because it repeats the service or one of its exceptions.
@@ -149,7 +180,7 @@ impl Service {
 
     /// Reports the exceptions of a service that no trip uses, unless `calendar.txt` has it. Its id
     /// may be a typo.
-    pub(super) fn report_unused(&self, id: &str, report: &mut Report) {
+    fn report_unused(&self, id: &str, report: &mut Report) {
         for Exception { day, line, .. } in self.exceptions.iter().filter(|_| self.regular.is_none())
         {
             report.skip(
@@ -186,6 +217,10 @@ pub(super) fn read(
             let id = fields.get(0);
             if id.is_empty() {
                 report.lost_ids = true;
+                // A lost addition only leaves a day unsold.
+                if fields.number(2) != Some(1) {
+                    report.lose(file, fields.line, "a row without a service_id");
+                }
                 return report.skip(file, fields.line, "service_id", Reason::MissingField);
             }
             let service = slot(&mut ids, &mut services, &id);
@@ -206,14 +241,49 @@ pub(super) fn read(
         service.exceptions.dedup_by(|later, earlier| {
             let same = later.day == earlier.day;
             if same {
-                earlier.contradicted |= later.runs != earlier.runs;
                 let what = format!("date {}", later.day);
+                if later.runs != earlier.runs {
+                    earlier.contradicted = true;
+                    let doubt =
+                        Doubt::new(Guess::ConflictingRows, "calendar_dates.txt", later.line, &what);
+                    service.disputed.insert(later.day, doubt);
+                }
                 report.skip("calendar_dates.txt", later.line, &what, Reason::DuplicateId);
             }
             same
         });
     }
     Ok(Indexed { ids, rows: services })
+}
+
+/// Reports the exceptions of services that no other file has. If such an id resembles that of a
+/// service with trips, the days that it removes are in doubt for that service.
+pub(super) fn check_unused(services: &mut Indexed<Service>, used: &[bool], report: &mut Report) {
+    let ids = services.ids.list();
+    let mut strays = Vec::new();
+    for (index, service) in services.rows.iter().enumerate().filter(|(index, _)| !used[*index]) {
+        service.report_unused(ids[index], report);
+        if service.lacks_pattern() {
+            strays.push(index);
+        }
+    }
+    let stray_ids = Vec::from_iter(strays.iter().map(|index| ids[*index]));
+    let mut disputes = 0;
+    for (stray, intended) in intended_ids(&stray_ids, &ids) {
+        if !used[intended] {
+            continue;
+        }
+        let what = format!("service {} instead of {}", stray_ids[stray], ids[intended]);
+        let exceptions = services.rows[strays[stray]].exceptions.clone();
+        disputes += exceptions.len();
+        for Exception { day, line, .. } in exceptions.into_iter().filter(|own| !own.runs) {
+            if disputes > MAX_DISPUTED_DAYS {
+                return report.lose("calendar_dates.txt", line, &what);
+            }
+            let doubt = Doubt::new(Guess::MisspeltId, "calendar_dates.txt", line, &what);
+            services.rows[intended].disputed.insert(day, doubt);
+        }
+    }
 }
 
 /// The days for which `feed_info.txt` declares the feed complete. No trip depends on this file, so
@@ -259,6 +329,10 @@ fn read_regular(fields: &Fields<'_>, service: &mut Service) -> Result<(), RowErr
     if service.regular.is_some() {
         let row = Regular { weekdays, start: start.min(end), end: start.max(end) };
         service.skipped = Some(service.skipped.map_or(row, |earlier| earlier.union(row)));
+        let confirmed = service.confirmed.take().map_or(row, |(days, _)| days.intersection(row));
+        let what = format!("service {}", fields.get(0));
+        let doubt = Doubt::new(Guess::ConflictingRows, "calendar.txt", fields.line, &what);
+        service.confirmed = Some((confirmed, doubt));
         return Err((Reason::DuplicateId, format!("{start} to {end}")));
     }
     if end < start {

@@ -1,13 +1,16 @@
 //! Expands `frequencies.txt` into departures.
 
+use std::collections::BTreeMap;
 use std::iter::StepBy;
 use std::ops::Range;
 
+use super::doubts::{Doubt, Guess};
 use super::error::GtfsError;
 use super::ids::Ids;
 use super::limits::{MAX_DEPARTURES, MAX_DEPARTURES_PER_DAY};
 use super::report::{Reason, Report};
 use super::source::Source;
+use super::spelling::intended_ids;
 use super::table::Column::Required;
 use super::table::{Column, Fields, for_each_row};
 use super::time::{format_seconds, parse_seconds};
@@ -30,10 +33,16 @@ pub(super) fn read(
     let mut of_trips: Vec<Option<Vec<i32>>> = vec![None; trips.len()];
     let mut total = 0;
     let mut overflow = None;
+    let mut unknown = BTreeMap::new();
     for_each_row(source, FILE, &COLUMNS, report, |fields, report| {
         let id = fields.get(0);
         let line = fields.line;
         let Some(trip) = trip_ids.get(&id) else {
+            if id.is_empty() {
+                report.lose(FILE, line, "a row without a trip_id");
+            } else {
+                unknown.entry(id.to_string()).or_insert(line);
+            }
             return report.skip(FILE, line, &format!("trip {id}"), Reason::UnknownTrip);
         };
         if trips[trip as usize].skipped.is_some_and(|reason| reason != Reason::DamagedTrip) {
@@ -64,6 +73,23 @@ pub(super) fn read(
             }
         }
     })?;
+    // A trip that has lost its rows would run once, at times that are only a template.
+    let unknown_ids = Vec::from_iter(unknown.keys().map(String::as_str));
+    let known_ids = trip_ids.list();
+    for (stray, intended) in intended_ids(&unknown_ids, &known_ids) {
+        if of_trips[intended].is_none() {
+            let id = unknown_ids[stray];
+            let what = format!("trip {id} instead of {}", known_ids[intended]);
+            trips[intended].doubts.push(Doubt::new(Guess::MisspeltId, FILE, unknown[id], &what));
+        }
+    }
+    if let Some(doubt) = report.losses.get(FILE) {
+        for (trip, departures) in trips.iter_mut().zip(&of_trips) {
+            if departures.is_none() {
+                doubt.clone().add_to(&mut trip.doubts);
+            }
+        }
+    }
     overflow.map_or(Ok(of_trips), Err)
 }
 

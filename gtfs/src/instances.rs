@@ -3,8 +3,10 @@
 use std::sync::Arc;
 
 use jiff::civil::Date;
+use jiff::tz::TimeZone;
 
 use super::Feed;
+use super::doubts::Doubt;
 use super::location::Location;
 use super::names::trip_key;
 use super::time::{Shift, add_days, day_start_ms};
@@ -27,9 +29,11 @@ pub struct TripInstance {
     pub service_date: Date,
     /// In the order of travel; at least two.
     pub stops: Vec<StopCall>,
+    /// The guesses on which this departure rests. What they concern must not be sold.
+    pub doubts: Vec<Doubt>,
 }
 
-/// Compares the public fields.
+/// Compares the key, the title, the day and the stops.
 impl PartialEq for TripInstance {
     fn eq(&self, other: &Self) -> bool {
         let [a, b] = [self, other].map(|it| (&it.trip_key, &it.title, it.service_date, &it.stops));
@@ -50,6 +54,8 @@ pub struct StopCall {
     /// The stop's `platform_code`, or empty.
     pub(crate) platform: Arc<str>,
     pub(crate) location: Location,
+    /// The zone in which passengers read the times of this call.
+    pub time_zone: TimeZone,
     /// Arrival in Unix milliseconds; `None` at the first stop.
     pub arrival_ms: Option<i64>,
     /// Departure in Unix milliseconds; `None` at the last stop.
@@ -60,7 +66,7 @@ pub struct StopCall {
     pub alighting: bool,
 }
 
-/// Compares the public fields.
+/// Compares the public fields, except for the time zone.
 impl PartialEq for StopCall {
     fn eq(&self, other: &Self) -> bool {
         let [a, b] = [self, other].map(|it| {
@@ -125,7 +131,11 @@ impl Iterator for Instances<'_> {
                 continue;
             }
             self.departure += 1;
-            return Some(instance(self.feed, self.trip, departure, *sold, starts_ms[trip.zone]));
+            let mut dated = instance(self.feed, self.trip, departure, *sold, starts_ms[trip.zone]);
+            if let Some(doubt) = self.feed.services[trip.service as usize].doubt_on(self.day) {
+                doubt.clone().add_to(&mut dated.doubts);
+            }
+            return Some(dated);
         }
     }
 }
@@ -146,6 +156,7 @@ fn instance(feed: &Feed, index: usize, departure: usize, day: Date, start_ms: i6
             station: stop.station.clone(),
             platform: stop.platform.clone(),
             location: stop.location,
+            time_zone: stop.time_zone.as_ref().unwrap_or(&feed.time_zones[trip.zone]).clone(),
             arrival_ms: if index == 0 { None } else { ms(call.arrival) },
             departure_ms: if index == last { None } else { ms(call.departure) },
             boarding: call.boarding,
@@ -159,5 +170,6 @@ fn instance(feed: &Feed, index: usize, departure: usize, day: Date, start_ms: i6
         trip: index,
         service_date: day,
         stops: stops.collect(),
+        doubts: trip.doubts.clone(),
     }
 }

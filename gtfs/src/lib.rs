@@ -3,7 +3,7 @@
 //! [`read`] loads a zip archive or directory into a [`Feed`], and [`Feed::instances`] yields the
 //! trips in a date range. Only an unreadable feed is an error. Invalid rows are skipped or
 //! corrected, and [`Feed::report`] counts them by reason, with examples. A trip that depends on an
-//! unreadable row is skipped as a whole.
+//! unreadable row is skipped as a whole. One that depends on a guess carries its [`doubts`].
 //!
 //! The reader uses `agency`, `stops`, `routes`, `calendar`, `calendar_dates`, `trips`,
 //! `stop_times`, `frequencies` and `feed_info`. Only `trips` and `stop_times` are required, but no
@@ -16,6 +16,7 @@ mod agencies;
 mod calendar;
 mod conflicts;
 mod digits;
+pub mod doubts;
 pub mod error;
 pub mod fleet;
 mod frequencies;
@@ -27,7 +28,9 @@ mod names;
 mod records;
 pub mod report;
 mod source;
+mod spelling;
 mod stop_times;
+mod stops;
 pub mod sync;
 mod table;
 mod time;
@@ -42,6 +45,7 @@ use std::sync::Arc;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 
+pub use self::doubts::{Doubt, Guess};
 pub use self::instances::TripInstance;
 pub use self::time::{Shift, add_days};
 
@@ -53,7 +57,7 @@ use self::instances::Instances;
 use self::report::{Reason, Report};
 use self::source::Source;
 use self::stop_times::Call;
-use self::trips::Stop;
+use self::stops::Stop;
 
 /// A timetable in memory.
 #[derive(Debug)]
@@ -88,6 +92,8 @@ struct Trip {
     route: Arc<str>,
     /// The route's `route_long_name`, or empty.
     route_long_name: Arc<str>,
+    /// The route's `route_type`.
+    route_type: Option<u32>,
     /// Its `trip_short_name`, or empty.
     number: Box<str>,
     service: u32,
@@ -97,6 +103,8 @@ struct Trip {
     calls: Range<usize>,
     /// Departure times, if the trip is frequency-based.
     departures: Option<Vec<i32>>,
+    /// The doubts that concern all its days.
+    doubts: Vec<Doubt>,
 }
 
 #[derive(Debug)]
@@ -152,11 +160,11 @@ fn read_source(mut source: Source, options: &Options) -> Result<Feed, GtfsError>
     table::check_sizes(&mut source)?;
     let mut report = Report::default();
     let agencies = Agencies::read(&mut source, &mut report, options.time_zone.as_ref())?;
-    let mut stops = trips::read_stops(&mut source, &mut report)?;
+    let mut stops = stops::read(&mut source, &mut report)?;
     let routes = trips::read_routes(&mut source, &mut report)?;
-    let services = calendar::read(&mut source, &mut report)?;
+    let mut services = calendar::read(&mut source, &mut report)?;
     let (trip_ids, mut rows) =
-        trips::read_trips(&mut source, &mut report, &services, &routes, &agencies)?;
+        trips::read_trips(&mut source, &mut report, &mut services, &routes, &agencies)?;
     let calls = stop_times::read(&mut source, &mut report, &trip_ids, &mut rows, &mut stops)?;
     let departures = frequencies::read(&mut source, &mut report, &trip_ids, &mut rows)?;
 
@@ -167,6 +175,10 @@ fn read_source(mut source: Source, options: &Options) -> Result<Feed, GtfsError>
     let mut conflicts = HashMap::new();
     let has_skipped_rows = Vec::from_iter(services.rows.iter().map(Service::has_skipped_rows));
     for ((mut row, own), departures) in rows.into_iter().zip(calls.of_trips).zip(departures) {
+        // Such a trip has nothing to sell, and is no sign of a damaged feed.
+        if row.skipped == Some(Reason::OnDemand) {
+            continue;
+        }
         let key_base = base_of(&row.id);
         if let Some(service) = row.service.filter(|service| has_skipped_rows[*service as usize]) {
             let days = Days::SkippedOfService(service);
@@ -179,6 +191,11 @@ fn read_source(mut source: Source, options: &Options) -> Result<Feed, GtfsError>
         if let Some(reason) = row.skipped {
             skipped.insert(key_base, SkippedTrip { reason, route: row.route, service });
         } else if let Some(service) = service {
+            if let Some(doubt) = report.losses.get("calendar_dates.txt")
+                && services.rows[service as usize].has_pattern()
+            {
+                doubt.clone().add_to(&mut row.doubts);
+            }
             let end = &stops.list[calls.list[own.end - 1].stop as usize].name;
             let headsign = if row.headsign.is_empty() { end } else { row.headsign.as_str() };
             let title = names::title(&row.route, &row.number, headsign).into();
@@ -189,11 +206,13 @@ fn read_source(mut source: Source, options: &Options) -> Result<Feed, GtfsError>
                 route_id,
                 route,
                 route_long_name,
+                route_type: row.route_type,
                 number: number.into(),
                 service,
                 zone,
                 calls: own,
                 departures,
+                doubts: row.doubts,
             });
         }
     }
@@ -228,17 +247,17 @@ impl Feed {
         Vec::from_iter(self.time_zones.iter().filter_map(TimeZone::iana_name)).join(", ")
     }
 
-    /// The local time zone of each stop that a trip serves, by stop name.
-    pub fn stop_time_zones(&self) -> HashMap<&str, &TimeZone> {
+    /// The local time zone of each stop that a trip serves, by the id that it has in a cluster.
+    pub fn stop_time_zones(&self) -> HashMap<String, &TimeZone> {
         let mut zones = HashMap::new();
         for trip in &self.trips {
             for call in &self.calls[trip.calls.clone()] {
                 let stop = &self.stops[call.stop as usize];
                 let zone = stop.time_zone.as_ref().unwrap_or(&self.time_zones[trip.zone]);
-                zones.entry(&*stop.name).or_insert(zone);
+                zones.entry(&*stop.id).or_insert(zone);
             }
         }
-        zones
+        zones.into_iter().map(|(id, zone)| (names::stop_key(id), zone)).collect()
     }
 
     /// Whether the feed's calendar overlaps the `days` days from `from`.

@@ -47,6 +47,10 @@ pub const MAX_BACKSTEP_S: i32 = 3 * 3600;
 /// Largest backward step in stop times that is attributed to rounding.
 pub const MAX_ROUNDING_S: i32 = 5 * 60;
 
+/// A clock that wraps at midnight has only one reading if the next stop is at most this far away.
+/// After a longer gap, the time may as well be mistyped or from a 12-hour clock.
+pub const MAX_WRAPPED_GAP_S: i32 = 6 * 3600;
+
 /// Maximum length of a trip key.
 pub const MAX_TRIP_KEY_BYTES: usize = 128;
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use super::doubts::{Doubt, Guess};
 use super::limits::{
     MAX_DEPARTURES_PER_DAY, MAX_EXAMPLES_PER_REASON, MAX_HOURS, MAX_STOPS_PER_TRIP,
 };
@@ -34,6 +35,8 @@ pub struct Report {
     pub(super) empty: Vec<&'static str>,
     /// Files that end in the middle of a row.
     pub(super) cut_off: Vec<&'static str>,
+    /// The first sign of lost rows in each file.
+    pub(super) losses: BTreeMap<&'static str, Doubt>,
 }
 
 /// Row count of one file.
@@ -114,6 +117,8 @@ pub enum Reason {
     BadFrequency,
     /// Skipped: the frequency yields too many departures.
     TooManyDepartures,
+    /// Skipped: an on-demand stop, which has no time to sell, or a trip that consists of them.
+    OnDemand,
     /// Changed: unreadable characters were replaced.
     NotUtf8,
     /// Changed: the time zone is missing or unknown, so UTC is used.
@@ -174,6 +179,7 @@ impl Reason {
             }
             Self::BadFrequency => "not a window of time with a headway",
             Self::TooManyDepartures => "more than 1,440 departures a day",
+            Self::OnDemand => "an on-demand service without fixed times",
             Self::NotUtf8 => "not UTF-8: unreadable characters were replaced",
             Self::NoTimeZone => "no known time zone: UTC is used",
             Self::UnknownStopTimeZone => "an unknown stop_timezone: that of the agency is used",
@@ -220,6 +226,11 @@ impl Report {
     /// Records a skipped row.
     pub(super) fn skip(&mut self, file: &'static str, line: u64, what: &str, reason: Reason) {
         self.skipped.add(file, line, what, reason);
+    }
+
+    /// Records that `file` has lost a row, or a part of one.
+    pub(super) fn lose(&mut self, file: &'static str, line: u64, what: &str) {
+        self.losses.entry(file).or_insert_with(|| Doubt::new(Guess::LostRows, file, line, what));
     }
 
     /// Records a corrected row.

@@ -72,6 +72,14 @@ impl Source {
         Ok(Self::Archive(path.to_owned(), Box::new(archive), chosen))
     }
 
+    /// Whether the feed has one of [`FILES`].
+    pub(super) fn has(&self, file: &str) -> bool {
+        match self {
+            Self::Directory(files) => files.contains_key(file),
+            Self::Archive(_, _, entries) => entries.contains_key(file),
+        }
+    }
+
     /// Opens a size-limited reader for one of [`FILES`]. Returns `None` if the file is missing.
     pub(super) fn read(&mut self, file: &'static str) -> Result<Option<impl BufRead>, GtfsError> {
         let (size, inner): (u64, Box<dyn Read + '_>) = match self {

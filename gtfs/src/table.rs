@@ -3,12 +3,14 @@
 use std::borrow::Cow;
 use std::io::{self, BufRead};
 
+use super::doubts::{Doubt, Guess};
 use super::error::GtfsError;
 use super::limits::{MAX_HEADER_SEARCH_LINES, max_lines};
 use super::names::display_name;
 use super::records::{Quoting, Reader, Record};
 use super::report::{FileCount, Reason, Report};
 use super::source::{FILES, REQUIRED_FILES, Source};
+use super::spelling::resembles;
 use super::time::without_zero_fraction;
 
 const DELIMITERS: &[u8] = b",;\t|";
@@ -27,8 +29,10 @@ const MAX_HEADING_BYTES: usize = 64;
 pub(super) enum Column {
     /// A missing column is an error.
     Required(&'static str),
-    /// A missing column yields empty fields.
+    /// A missing column yields empty fields. A heading that resembles it causes a doubt.
     Optional(&'static str),
+    /// Like `Optional`, but no ticket is wrong if the column is overlooked.
+    Descriptive(&'static str),
 }
 
 /// One row.
@@ -36,6 +40,8 @@ pub(super) struct Fields<'a> {
     record: &'a Record,
     /// Position of each requested column in the record.
     columns: &'a [Option<usize>],
+    /// The position of each column that seems to be misspelt, and the doubt that it causes.
+    misspelt: &'a [(usize, Doubt)],
     /// First line of the row, starting at 1.
     pub(super) line: u64,
     /// The row has values beyond the header, so its fields may be in the wrong columns.
@@ -55,6 +61,12 @@ impl<'a> Fields<'a> {
     /// Parses the field of the `n`th requested column as an unsigned number.
     pub(super) fn number(&self, n: usize) -> Option<u32> {
         without_zero_fraction(&self.get(n)).parse().ok()
+    }
+
+    /// A doubt if the row has a value under a misspelt heading. In GTFS, 0 means the same as blank.
+    pub(super) fn misspelt(&self) -> Option<Doubt> {
+        let has_value = |at: usize| !matches!(self.record.get(at), b"" | b"0");
+        self.misspelt.iter().find(|(at, _)| has_value(*at)).map(|(_, doubt)| doubt.clone())
     }
 }
 
@@ -97,6 +109,7 @@ pub(super) fn for_each_row(
     let mut shortest = width;
     let mut last_is_shortest = false;
     let mut has_values = vec![false; width];
+    let misspelt = header.misspelt_columns(file, columns);
     loop {
         let next = reader.next_record(&mut record, header.delimiter, header.names.len());
         let Some(line) = next.map_err(unreadable(file, reader.line + 1))? else { break };
@@ -111,13 +124,21 @@ pub(super) fn for_each_row(
         }
         last_is_shortest = record.len() < shortest;
         shortest = shortest.min(record.len());
-        let fields =
-            Fields { record: &record, columns: &header.columns, line, shifted: filled > width };
+        let fields = Fields {
+            record: &record,
+            columns: &header.columns,
+            misspelt: &misspelt,
+            line,
+            shifted: filled > width,
+        };
         note_irregularities(file, &fields, &header.names, report);
         each(&fields, report);
     }
     report.empty.extend((rows == 0).then_some(file));
-    report.cut_off.extend((reader.unterminated && last_is_shortest).then_some(file));
+    if reader.unterminated && last_is_shortest {
+        report.cut_off.push(file);
+        report.lose(file, reader.line, "the file ends within a row");
+    }
     report.files.push(FileCount { file, rows });
     let unused = header.unused_columns(&has_values);
     report.unused_columns.extend((!unused.is_empty()).then_some((file, unused)));
@@ -187,8 +208,10 @@ impl Header {
                 report.skip(file, title.line, &what, Reason::AboveHeader);
                 // Sorting a sheet together with its header moves rows above it.
                 title.names.split(&text, header.delimiter);
-                report.lost_ids |=
-                    FILES_OF_DEPARTURES.contains(&file) && title.names.filled() >= MIN_ROW_VALUES;
+                if FILES_OF_DEPARTURES.contains(&file) && title.names.filled() >= MIN_ROW_VALUES {
+                    report.lost_ids = true;
+                    report.lose(file, title.line, "a row above the header");
+                }
             }
             return header.check(file, columns).map(Some);
         }
@@ -211,6 +234,25 @@ impl Header {
 
     fn known(&self) -> usize {
         self.columns.iter().flatten().count()
+    }
+
+    /// Finds the columns that are not read, but resemble an optional one that is missing.
+    fn misspelt_columns(&self, file: &'static str, columns: &[Column]) -> Vec<(usize, Doubt)> {
+        let mut missing = Vec::new();
+        for (column, position) in columns.iter().zip(&self.columns) {
+            if let (Column::Optional(name), None) = (column, position) {
+                missing.push(name);
+            }
+        }
+        let mut misspelt = Vec::new();
+        for at in (0..self.names.len()).filter(|at| !self.columns.contains(&Some(*at))) {
+            let heading = String::from_utf8_lossy(self.names.get(at));
+            if let Some(name) = missing.iter().find(|name| resembles(&heading, name)) {
+                let what = format!("{heading} instead of {name}");
+                misspelt.push((at, Doubt::new(Guess::MisspeltColumn, file, self.line, &what)));
+            }
+        }
+        misspelt
     }
 
     fn unused_columns(&self, has_values: &[bool]) -> Vec<String> {
@@ -252,7 +294,7 @@ impl Header {
 
 impl Column {
     pub(super) fn name(self) -> &'static str {
-        let (Self::Required(name) | Self::Optional(name)) = self;
+        let (Self::Required(name) | Self::Optional(name) | Self::Descriptive(name)) = self;
         name
     }
 

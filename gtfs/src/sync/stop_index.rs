@@ -22,7 +22,7 @@ use super::stops::share_time;
 use crate::Feed;
 use crate::location::{Location, METRES_PER_STEP};
 use crate::names::stop_key;
-use crate::trips::Stop;
+use crate::stops::Stop;
 
 /// Within this distance, coordinates alone identify a stop.
 const SAME_PLACE_METRES: f64 = 30.0;

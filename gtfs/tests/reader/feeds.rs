@@ -1,11 +1,12 @@
 //! Checks third-party feeds and the bundled sample against known counts.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use jiff::civil::{Date, date};
 
 use crate::gtfs::report::Reason;
-use crate::gtfs::{Feed, Shift, TripInstance};
+use crate::gtfs::{Feed, Guess, Shift, TripInstance};
 use crate::gtfs_support::read;
 
 /// Loads a third-party feed.
@@ -23,6 +24,19 @@ fn sample() -> Feed {
 fn nothing_changed(feed: &Feed) {
     let report = feed.report();
     assert_eq!((report.skipped.total(), report.notes.total()), (0, 0), "{report}");
+    assert_eq!(doubted(feed), BTreeMap::new());
+}
+
+/// The number of departures with each guess, and whether that concerns the whole trip.
+fn doubted(feed: &Feed) -> BTreeMap<(Guess, bool), u32> {
+    let mut counts = BTreeMap::new();
+    for trip in feed.instances(Date::MIN, u32::MAX, Shift::default()) {
+        let kinds = trip.doubts.iter().map(|doubt| (doubt.guess, doubt.stop.is_none()));
+        for kind in BTreeSet::from_iter(kinds) {
+            *counts.entry(kind).or_default() += 1;
+        }
+    }
+    counts
 }
 
 /// Keys are unique and safe, calls are in order of time.
@@ -106,6 +120,7 @@ fn real_feed_of_a_year_of_long_distance_trains() {
     assert_eq!(a_day.iter().max(), Some(&840));
     assert_eq!(a_day.windows(30).map(|days| days.iter().sum::<u64>()).max(), Some(22_116));
     assert_eq!(feed.instances(first, 371, Shift::default()).count(), 268_033);
+    assert_eq!(doubted(&feed), BTreeMap::from([((Guess::TimeRunsBack, true), 66)]));
 }
 
 #[test]
@@ -134,6 +149,8 @@ fn real_feed_of_city_buses_by_frequency() {
     assert_eq!(report.skipped.totals[&Reason::TripLeftOut], 48, "{report}");
     assert_eq!(report.skipped.total(), 90, "{report}");
     assert_eq!(report.trips, 99 - 36 - 6);
+    let first_days = feed.instances(date(2014, 12, 11), 7, Shift::default());
+    assert_eq!(first_days.flat_map(|trip| trip.doubts).next(), None);
     check(&feed.instances(date(2014, 12, 11), 2, Shift::default()).collect::<Vec<_>>());
 
     let feed = real("quirk-chaco-frequencies");
@@ -143,6 +160,9 @@ fn real_feed_of_city_buses_by_frequency() {
     // Every half hour from 06:00 to before 23:00, and the three trips that run once.
     let trips: Vec<TripInstance> = feed.instances(date(2009, 5, 18), 1, Shift::default()).collect();
     assert_eq!(trips.len(), 34 + 3);
+    for doubt in trips.iter().flat_map(|trip| &trip.doubts) {
+        assert!(doubt.guess == Guess::BlankTime && doubt.stop.is_some(), "{doubt}");
+    }
     assert_eq!(feed.count(date(2019, 1, 1), 1), 0, "taken out by calendar_dates.txt");
     check(&trips);
 }

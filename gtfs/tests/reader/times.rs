@@ -150,8 +150,36 @@ fn a_stop_has_the_time_zone_of_its_station_or_agency() {
     let files = Files::whole().with("stops.txt", stops);
     let feed = files.read().expect("the feed is readable");
     let zones = feed.stop_time_zones();
-    let names = ["Aach", "Bern", "Celle"].map(|stop| zones[stop].iana_name().unwrap());
+    let names = ["a", "b", "c"].map(|stop| zones[stop].iana_name().unwrap());
     assert_eq!(names, ["Europe/Berlin", "Europe/Zurich", "Europe/London"]);
     assert_eq!(feed.report().notes.examples[0].what, "Mars/Olympus");
     assert_eq!(files.day(), Files::whole().day(), "stop times are in the agency's zone");
+}
+
+fn local_zones(stops: &str) -> Vec<String> {
+    let stops = format!("stop_id,stop_name,stop_timezone,parent_station\n{stops}");
+    let files = Files::whole().with("stops.txt", stops);
+    let feed = files.read().expect("the feed is readable");
+    let by_id = feed.stop_time_zones();
+    let trip = &files.day()[0];
+    assert_eq!(trip.doubts, []);
+    let mut names = Vec::new();
+    for stop in &trip.stops {
+        assert_eq!(*by_id[&*stop.stop_id], stop.time_zone);
+        names.push(stop.time_zone.iana_name().unwrap().to_owned());
+    }
+    names
+}
+
+#[test]
+fn a_platform_never_has_a_time_zone_of_its_own() {
+    let stops = "a,Aach,Asia/Tokyo,plain\nb,Bern,Asia/Tokyo,west\nc,Celle,Mars/Olympus,plain\n\
+        plain,Station,,\nwest,West,Europe/London,\n";
+    assert_eq!(local_zones(stops), ["Europe/Berlin", "Europe/London", "Europe/Berlin"]);
+}
+
+#[test]
+fn stops_with_the_same_name_keep_their_own_time_zones() {
+    let stops = "a,Portland,America/Los_Angeles,\nb,Bern,,\nc,Portland,America/New_York,\n";
+    assert_eq!(local_zones(stops), ["America/Los_Angeles", "Europe/Berlin", "America/New_York"]);
 }
