@@ -9,6 +9,7 @@ import pytest
 
 from harness.client import invalid, ok, refused, unique
 from harness.fleet import BERLIN, Fleet, day, feed
+from harness.shop import Shop
 from harness.waiting import until, until_equal
 
 ZONES = {"Dover": "Europe/London", "Faro": "Europe/Lisbon"}
@@ -214,3 +215,18 @@ def test_autocomplete_tolerates_typos_and_accents(new_shop):
     assert ok(search(shop.public, "Munster", "Münster (Westf)")) == []
     details = refused(search(shop.public, "Gießen", "Frankfurt"), 404, "NOT_FOUND")
     assert (details["field"], sorted(details["suggestions"])) == ("to", sorted(names[6:8]))
+
+
+def test_distant_stops_of_a_feed_with_one_name_do_not_connect(shop: Shop) -> None:
+    origin, near, far, change = (unique(name) for name in ("A", "B", "C", "Springfield"))
+    trips = {"in": [(origin, "08:00"), ("X", "09:00")]}
+    trips["near"] = [("Y", "10:00"), (near, "11:00")]
+    trips["far"] = [("Z", "10:00"), (far, "11:00")]
+    ends = [f"{n},{name},," for n, name in enumerate([origin, near, far])]
+    places = ["39.80,-89.65", "39.81,-89.65", "37.21,-93.29"]
+    changes = [f"{n},{change},{place}" for n, place in enumerate(places, start=3)]
+    stops = "\n".join(["stop_id,stop_name,stop_lat,stop_lon", *ends, *changes])
+    Fleet(shop.org().owner).import_feed(feed(trips) | {"stops.txt": stops}, days=1)
+    until(lambda: found(shop.public, change, far))
+    until(lambda: found(shop.public, origin, near, max_changes=1))
+    assert found(shop.public, origin, far, max_changes=1) == []

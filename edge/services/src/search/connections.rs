@@ -5,6 +5,7 @@ use std::collections::HashMap;
 
 use base::time::Time;
 
+use super::rejected::Rejected;
 use super::timetable::{CallId, Ride, StationId, Timetable, Trip, Wanted};
 
 /// The longest wait at the station of the change.
@@ -20,11 +21,13 @@ struct Onward<'a> {
 }
 
 /// The connections for which no other, and no `direct` ride, leaves as late and arrives as early.
+/// What is `rejected` is left out first, so it hides nothing.
 pub(super) fn find(
     timetable: &Timetable,
     wanted: &Wanted<'_>,
     min_transfer_minutes: u32,
     direct: &[Ride],
+    rejected: &Rejected,
 ) -> Vec<[Ride; 2]> {
     let departures = timetable.departures(wanted);
     let times =
@@ -33,7 +36,7 @@ pub(super) fn find(
     let onward = onward_rides(timetable, wanted, first, last.plus_s(MAX_JOURNEY_S));
     let mut found = Vec::new();
     for (call, trip) in departures {
-        found.extend(fastest(call, trip, wanted, &onward, min_transfer_minutes));
+        found.extend(fastest(call, trip, wanted, &onward, min_transfer_minutes, rejected));
     }
     // The ids make the choice between equals the same in every process.
     found.sort_by_cached_key(|[first, second]| {
@@ -86,6 +89,7 @@ fn fastest(
     wanted: &Wanted<'_>,
     onward: &HashMap<StationId, Vec<Onward<'_>>>,
     min_transfer_minutes: u32,
+    rejected: &Rejected,
 ) -> Option<[Ride; 2]> {
     let mut options = Vec::new();
     for (index, call) in trip.calls.iter().enumerate().skip(from + 1) {
@@ -93,12 +97,15 @@ fn fastest(
         if call.station == wanted.to {
             break;
         }
-        let rides = rides.map_or(&[][..], Vec::as_slice);
+        let Some(rides) = rides else { continue };
+        let Some(first) = trip.ride(from, index) else { continue };
         let ready = arrival.plus_s(min_transfer_minutes * 60);
         let reachable = rides[rides.partition_point(|next| next.ride.departure < ready)..]
             .iter()
             .take_while(|next| next.ride.departure <= arrival.plus_s(MAX_TRANSFER_MINUTES * 60))
-            .filter(|next| next.number != number && next.trip.currency == trip.currency);
+            .filter(|next| next.number != number && next.trip.currency == trip.currency)
+            .filter(|next| trip.meets(index, arrival, next.trip, next.ride.from_stop.into()))
+            .filter(|next| !rejected.has_connection(&first, &next.ride));
         options.extend(reachable.map(|next| (index, arrival, &next.ride)));
     }
     let (to, _, second) = options.into_iter().min_by_key(|&(index, arrival, ride)| {

@@ -7,6 +7,7 @@ mod connections;
 mod names;
 mod offers;
 mod places;
+mod rejected;
 mod routes;
 mod stations;
 mod timetable;

@@ -1,6 +1,6 @@
 //! Completes timetable results with free seats and prices.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,8 +11,9 @@ use client_sdk::ids::Legs;
 use client_sdk::pb;
 use futures::future::try_join_all;
 use identity::orgs;
-use sales::catalog::fare_tables::BaseFares;
+use sales::catalog::base_fares::BaseFares;
 use sales::catalog::names::NamesId;
+use sales::catalog::no_price::NoPrice;
 use sales::catalog::pricing::PricedZone;
 use sales::catalog::shows::Show;
 use sales::catalog::time_zones;
@@ -53,13 +54,13 @@ pub(super) struct Itinerary {
     pub(super) price: i64,
     /// The free places of the fullest part.
     free: Option<u32>,
-    pub(super) availability: Availability,
+    availability: Availability,
     parts: Vec<Part>,
 }
 
 #[derive(Serialize, ToSchema)]
 #[schema(as = ItineraryPart)]
-struct Part {
+pub(super) struct Part {
     show_id: String,
     trip_id: String,
     /// What the stops' indexes and the zones' names refer to.
@@ -71,10 +72,10 @@ struct Part {
     from: Call,
     to: Call,
     currency: String,
-    price: i64,
+    pub(super) price: i64,
     /// Places that are free on every leg between the two stops.
     free: Option<u32>,
-    availability: Availability,
+    pub(super) availability: Availability,
     /// The part is sold out, but by itself it has seats for a party that changes them on the way.
     with_seat_changes: bool,
     waiting_room: bool,
@@ -112,27 +113,44 @@ pub(super) struct Party<'a> {
 }
 
 impl Party<'_> {
+    /// Whether the show has a zone that the party accepts.
+    pub(super) fn accepts(&self, show: &Show) -> bool {
+        !wanted_zones(show, None, self).is_empty()
+    }
+
     fn fits(&self, free: Option<u32>) -> bool {
         free.is_some_and(|free| free >= self.passengers)
     }
 }
 
-/// Keeps the order. Leaves out journeys with a trip that has just ended or lacks the zone.
+/// Keeps the order. Leaves out journeys with a trip that has just ended, lacks the zone, or has no
+/// price for the ride.
 pub(super) async fn complete(
     app: &App,
     journeys: &[Vec<Ride>],
     party: &Party<'_>,
 ) -> Result<Vec<Itinerary>> {
-    let mut all = Vec::new();
     let trips = journeys.iter().map(Vec::len).sum();
+    Ok(parts(app, journeys, party, trips).await?.into_iter().filter_map(Itinerary::new).collect())
+}
+
+/// The parts of each journey, or `None` for one whose trip has just ended, lacks the zone, or has no
+/// price for the ride.
+/// `trips` is the number of trips that the whole search has priced, with these.
+pub(super) async fn parts(
+    app: &App,
+    journeys: &[Vec<Ride>],
+    party: &Party<'_>,
+    trips: usize,
+) -> Result<Vec<Vec<Option<Part>>>> {
+    let mut all = Vec::new();
     for batch in journeys.chunks(ITINERARIES_IN_FLIGHT) {
-        let mut read = read_rides(app, batch).await?.into_iter();
-        let mut itineraries = Vec::new();
+        let read = read_rides(app, batch).await?;
+        let parts = Vec::from_iter(read.into_iter().map(|ride| part(app, ride, party, trips)));
+        let mut parts = try_join_all(parts).await?.into_iter();
         for rides in batch {
-            let own = Vec::from_iter(read.by_ref().take(rides.len()));
-            itineraries.push(itinerary(app, own, party, trips));
+            all.push(parts.by_ref().take(rides.len()).collect());
         }
-        all.extend(try_join_all(itineraries).await?.into_iter().flatten());
     }
     Ok(all)
 }
@@ -161,28 +179,23 @@ async fn read_rides<'a>(app: &App, journeys: &'a [Vec<Ride>]) -> Result<Vec<Read
     Ok(read)
 }
 
-/// `trips` is the number of trips that the whole search prices.
-async fn itinerary(
-    app: &App,
-    rides: Vec<ReadRide<'_>>,
-    party: &Party<'_>,
-    trips: usize,
-) -> Result<Option<Itinerary>> {
-    let parts = Vec::from_iter(rides.into_iter().map(|ride| part(app, ride, party, trips)));
-    let parts = try_join_all(parts).await?;
-    let parts: Vec<Part> = parts.into_iter().collect::<Option<_>>().unwrap_or_default();
-    let (Some(first), Some(last)) = (parts.first(), parts.last()) else { return Ok(None) };
-    let worst = parts.iter().map(|part| part.availability).max();
-    Ok(Some(Itinerary {
-        departs_at: first.from.time,
-        arrives_at: last.to.time,
-        minutes: (last.to.time.0 - first.from.time.0) / 60_000,
-        currency: first.currency.clone(),
-        price: parts.iter().map(|part| part.price).sum(),
-        free: parts.iter().map(|part| part.free).min().flatten(),
-        availability: worst.unwrap_or(Availability::Unknown),
-        parts,
-    }))
+impl Itinerary {
+    /// `None` if a part is missing.
+    pub(super) fn new(parts: Vec<Option<Part>>) -> Option<Self> {
+        let parts: Vec<Part> = parts.into_iter().collect::<Option<_>>()?;
+        let first = parts.first()?;
+        let last = parts.last()?;
+        Some(Self {
+            departs_at: first.from.time,
+            arrives_at: last.to.time,
+            minutes: (last.to.time.0 - first.from.time.0) / 60_000,
+            currency: first.currency.clone(),
+            price: parts.iter().map(|part| part.price).sum(),
+            free: parts.iter().map(|part| part.free).min().flatten(),
+            availability: parts.iter().map(|part| part.availability).max()?,
+            parts,
+        })
+    }
 }
 
 async fn part(
@@ -207,12 +220,12 @@ async fn part(
         Some(trip) => Some(Tariff::with_read(app, &show, legs, trip).await?.one_of(trips)),
         None => None,
     };
-    let wanted = wanted_zones(&show, trip, party);
+    let mut wanted = wanted_zones(&show, trip, party);
     let is_full = !wanted.iter().any(|&(_, free)| party.fits(free));
     let split = split_offers(app, &show, legs, trip.filter(|_| is_full)).await;
     let fits_with_changes = |zone: &str| party.fits(split.free.get(zone).copied());
     let tariff = tariff.map(|it| it.for_party(party.passengers).with_changes(&show, &split));
-    let zones = price_zones(&wanted, &BaseFares::load(app, &show, legs).await?, tariff, party);
+    let zones = price_zones(&mut wanted, &BaseFares::load(app, &show, legs).await?, tariff, party);
     let rank = |zone: &&Zone| {
         (!party.fits(zone.free), !fits_with_changes(&zone.name), zone.estimated, zone.price)
     };
@@ -270,7 +283,7 @@ fn call(app: &App, show: &Show, ride: &Ride, boards: bool) -> Option<Call> {
     if !show.is_listed() || has_left || ![stop.arrival, stop.departure].contains(&Some(time)) {
         return None;
     }
-    let zone = show.time_zone(&stop.name, &app.config);
+    let zone = show.time_zone(stop, &app.config);
     Some(Call {
         stop: index,
         name: stop.name.clone(),
@@ -300,27 +313,38 @@ fn wanted_zones<'a>(
 }
 
 /// Prices the most likely choices first, and keeps the order. Without a tariff, base fares apply.
+/// Removes the zones without a price from `wanted`.
 fn price_zones<'a>(
-    wanted: &[(&'a PricedZone, Option<u32>)],
+    wanted: &mut Vec<(&'a PricedZone, Option<u32>)>,
     base: &BaseFares,
     mut tariff: Option<Tariff<'a>>,
     party: &Party<'_>,
 ) -> Vec<Zone> {
-    let mut ranked = Vec::from_iter(
-        wanted
-            .iter()
-            .enumerate()
-            .map(|(index, &(zone, free))| (!party.fits(free), base.of(zone), index)),
-    );
+    let mut ranked = Vec::new();
+    let mut unpriced = BTreeSet::new();
+    for (index, &(zone, free)) in wanted.iter().enumerate() {
+        match base.of(zone) {
+            Ok(fare) => ranked.push((!party.fits(free), fare, index)),
+            Err(_) => unpriced.extend([&zone.name]),
+        }
+    }
     ranked.sort_unstable();
-    let priced = ranked.into_iter().take(MAX_ZONES_PER_PART).map(|(_, base_price, index)| {
+    let mut priced = BTreeMap::new();
+    for (_, fare, index) in ranked.into_iter().take(MAX_ZONES_PER_PART) {
         let (zone, free) = wanted[index];
-        let price = tariff.as_mut().map_or(Some(base_price), |it| it.price(zone, Passenger::Adult));
-        let estimated = price.is_none().then_some(true);
-        let price = price.unwrap_or(base_price);
-        (index, Zone { name: zone.name.clone(), price, estimated, free })
-    });
-    BTreeMap::from_iter(priced).into_values().collect()
+        let found = tariff.as_mut().map_or(Ok(fare), |it| it.price(zone, Passenger::Adult));
+        let (price, estimated) = match found {
+            Ok(price) => (price, None),
+            Err(NoPrice::TooMuchWork) => (fare, Some(true)),
+            Err(_) => {
+                unpriced.insert(&zone.name);
+                continue;
+            }
+        };
+        priced.insert(index, Zone { name: zone.name.clone(), price, estimated, free });
+    }
+    wanted.retain(|(zone, _)| !unpriced.contains(&zone.name));
+    priced.into_values().collect()
 }
 
 async fn operator_name(app: &App, id: Option<&str>) -> Result<Option<String>> {

@@ -1,5 +1,6 @@
 //! The search routes.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use axum::extract::State;
@@ -14,13 +15,16 @@ use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
 
 use super::connections::{self, MAX_TRANSFER_MINUTES};
-use super::offers::{self, Availability, Itinerary, Party};
+use super::offers::{self, Availability, Itinerary, Part, Party};
+use super::rejected::Rejected;
 use super::stations::{Station, Suggester};
 use super::timetable::{Ride, Timetable, Wanted};
 use crate::app::{App, Routes};
 
 /// Filters on seats and prices read every match from the cluster.
 const MAX_COMPARED: usize = 500;
+/// The same with the connections that take the place of rejected matches.
+const MAX_READ: usize = 2000;
 
 pub(super) fn routes() -> Routes {
     Routes::new().routes(routes!(search_trips)).routes(routes!(suggest_stations))
@@ -81,29 +85,15 @@ async fn search_trips(
     Query(paging): Query<Paging>,
 ) -> Result<Page<Itinerary>> {
     query.validate()?;
-    let suggester = app.search.loaded().await?;
-    let found = query.journeys(&app.search.timetable.read());
-    let mut journeys = match found {
-        Ok(journeys) => journeys,
-        Err((field, name)) => return Err(unknown_station(suggester, field, name).await?),
-    };
-    query.arrange(&mut journeys);
     let party = Party { passengers: query.passengers.unwrap_or(1), zone: query.zone.as_deref() };
-    let only_available = query.available == Some(true);
     let by_price = query.sort == Some(SearchOrder::Price);
-    if !only_available && !by_price && query.max_price.is_none() && query.zone.is_none() {
-        let page = paging.slice(journeys)?;
+    let is_filtered =
+        query.available == Some(true) || query.max_price.is_some() || query.zone.is_some();
+    if !is_filtered && !by_price {
+        let page = paging.slice(query.find(&app, &Rejected::default()).await?)?;
         return Ok(page.with(offers::complete(&app, &page.data, &party).await?));
     }
-    if journeys.len() > MAX_COMPARED {
-        let reason = format!("more than {MAX_COMPARED} trips to compare; choose a time of day");
-        return Err(Error::invalid("departs_after", reason));
-    }
-    let mut all = offers::complete(&app, &journeys, &party).await?;
-    all.retain(|one| {
-        (!only_available || one.availability == Availability::Available)
-            && query.max_price.is_none_or(|max| one.price <= max.into())
-    });
+    let mut all = query.find_accepted(&app, &party).await?;
     if by_price {
         all.sort_by_key(|one| one.price);
     }
@@ -111,6 +101,71 @@ async fn search_trips(
 }
 
 impl SearchQuery {
+    /// The best journeys that are not `rejected`, in order.
+    async fn find(&self, app: &App, rejected: &Rejected) -> Result<Vec<Vec<Ride>>> {
+        let suggester = app.search.loaded().await?;
+        let found = self.journeys(&app.search.timetable.read(), rejected);
+        let mut journeys = match found {
+            Ok(journeys) => journeys,
+            Err((field, name)) => return Err(unknown_station(suggester, field, name).await?),
+        };
+        self.arrange(&mut journeys);
+        Ok(journeys)
+    }
+
+    /// The best journeys that pass the filters. A journey hides the slower connections around it,
+    /// so the search is repeated without each one that the filters reject.
+    async fn find_accepted(&self, app: &App, party: &Party<'_>) -> Result<Vec<Itinerary>> {
+        let mut rejected = Rejected::default();
+        let mut accepted = HashMap::new();
+        let mut read_journeys = 0;
+        let mut read_trips = 0;
+        loop {
+            let journeys = self.find(app, &rejected).await?;
+            let mut unread = journeys.clone();
+            unread.retain(|rides| !accepted.contains_key(rides));
+            if unread.is_empty() {
+                return Ok(journeys.iter().filter_map(|rides| accepted.remove(rides)).collect());
+            }
+            read_journeys += unread.len();
+            read_trips += unread.iter().map(Vec::len).sum::<usize>();
+            if journeys.len() > MAX_COMPARED || read_journeys > MAX_READ {
+                let reason =
+                    format!("more than {MAX_COMPARED} trips to compare; choose a time of day");
+                return Err(Error::invalid("departs_after", reason));
+            }
+            let read = offers::parts(app, &unread, party, read_trips).await?;
+            for (rides, parts) in unread.into_iter().zip(read) {
+                for (ride, part) in rides.iter().zip(&parts) {
+                    if !part.as_ref().is_some_and(|part| self.accepts(part)) {
+                        rejected.rides.insert(ride.clone());
+                    }
+                    if part.is_none() && !party.accepts(&*app.shows.get(&ride.show_id).await?) {
+                        rejected.shows.insert(ride.show_id.clone());
+                    }
+                }
+                let are_rides_accepted = !rides.iter().any(|ride| rejected.has_ride(ride));
+                match Itinerary::new(parts) {
+                    Some(itinerary) if are_rides_accepted && self.affords(itinerary.price) => {
+                        accepted.insert(rides, itinerary);
+                    }
+                    _ => {
+                        rejected.journeys.insert(rides);
+                    }
+                }
+            }
+        }
+    }
+
+    fn accepts(&self, part: &Part) -> bool {
+        let is_available = part.availability == Availability::Available;
+        (is_available || self.available != Some(true)) && self.affords(part.price)
+    }
+
+    fn affords(&self, price: i64) -> bool {
+        self.max_price.is_none_or(|max| price <= max.into())
+    }
+
     fn validate(&self) -> Result<()> {
         validate::line("from", &self.from, 1..=128)?;
         validate::line("to", &self.to, 1..=128)?;
@@ -121,7 +176,11 @@ impl SearchQuery {
     }
 
     /// Fails with the field and the name of an unknown station.
-    fn journeys(&self, timetable: &Timetable) -> Result<Vec<Vec<Ride>>, (&'static str, String)> {
+    fn journeys(
+        &self,
+        timetable: &Timetable,
+        rejected: &Rejected,
+    ) -> Result<Vec<Vec<Ride>>, (&'static str, String)> {
         let find = |field, name: &String| {
             timetable.find_station(name).ok_or_else(|| (field, name.clone()))
         };
@@ -138,11 +197,12 @@ impl SearchQuery {
             now,
             operator: self.operator.as_deref(),
         };
-        let direct = timetable.direct(&wanted);
+        let mut direct = timetable.direct(&wanted);
+        direct.retain(|ride| !rejected.has_ride(ride));
         let mut journeys = Vec::new();
         if self.max_changes == Some(1) && from != to {
             let transfer = self.min_transfer_minutes.unwrap_or(10);
-            let found = connections::find(timetable, &wanted, transfer, &direct);
+            let found = connections::find(timetable, &wanted, transfer, &direct, rejected);
             journeys.extend(found.into_iter().map(Vec::from));
         }
         journeys.extend(direct.into_iter().map(|ride| vec![ride]));

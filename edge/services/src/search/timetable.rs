@@ -56,10 +56,13 @@ pub(super) struct Call {
     pub(super) arrival: Option<Time>,
     /// With its local time. `None` if passengers cannot board.
     pub(super) departure: Option<(Time, DateTime)>,
+    time_zone: TimeZone,
+    /// The stop's `station`.
+    code: Option<Box<str>>,
 }
 
 /// A ride on one trip between two of its stops.
-#[derive(Clone)]
+#[derive(Clone, PartialEq, Eq, Hash)]
 pub(super) struct Ride {
     pub(super) show_id: Arc<str>,
     pub(super) from_stop: u16,
@@ -89,6 +92,22 @@ impl Trip {
         Some(Ride { show_id: self.show_id.clone(), from_stop, to_stop, departure, arrival })
     }
 
+    /// Whether a passenger who alights at `stop` at this time is at `next_stop` of the `next` trip,
+    /// given that both have the same name.
+    pub(super) fn meets(&self, stop: usize, at: Time, next: &Self, next_stop: usize) -> bool {
+        let own = &self.calls[stop];
+        let other = &next.calls[next_stop];
+        let offset = |call: &Call| call.time_zone.to_offset(at.timestamp());
+        if offset(own) != offset(other) {
+            return false;
+        }
+        if let (Some(own), Some(other)) = (&own.code, &other.code) {
+            return own == other;
+        }
+        // A seller can tell its own stops apart by their names, but does not know those of others.
+        self.tenant_id == next.tenant_id
+    }
+
     pub(super) fn is_run_by(&self, operator: Option<&str>) -> bool {
         operator.is_none_or(|operator| operator == self.tenant_id)
     }
@@ -106,19 +125,20 @@ impl Timetable {
         self.next_number += 1;
         let number = self.next_number;
         let calls = stops.iter().enumerate().map(|(index, stop)| {
-            let zone = show.time_zone(&stop.name, config);
+            let zone = show.time_zone(stop, config);
             let boards = !stop.no_boarding && index + 1 < stops.len();
             let departure = stop.departure.or(stop.arrival).filter(|_| boards);
             let departure = departure.map(|time| (time, zone.to_datetime(time.timestamp())));
             let arrival =
                 stop.arrival.or(stop.departure).filter(|_| !stop.no_alighting && index > 0);
-            let id = self.station_named(&stop.name, zone);
+            let id = self.station_named(&stop.name, zone.clone());
             let station = &mut self.stations[id];
             self.stations_indexed &= station.calls > 0;
             station.calls += 1;
             station.departures.extend(departure.map(|(_, local)| (local, (number, index))));
             station.arrivals.extend(arrival.map(|time| (time, (number, index))));
-            Call { station: id, arrival, departure }
+            let code = stop.station.as_deref().map(Box::from);
+            Call { station: id, arrival, departure, time_zone: zone, code }
         });
         let trip = Trip {
             calls: calls.collect(),
