@@ -37,6 +37,10 @@ impl ParseError {
         Self { at, problem: Box::new(problem) }
     }
 
+    pub(super) fn problem(&self) -> &Problem {
+        &self.problem
+    }
+
     /// Resolves the location in `text` and builds the public error.
     pub(super) fn into_error(self, file: &str, text: &str) -> LayoutError {
         let at = match &self.at {

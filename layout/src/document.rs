@@ -45,6 +45,15 @@ impl LayoutDocument {
     /// # Errors
     /// Fails if the file cannot be read or is not a valid layout.
     pub fn read(path: impl AsRef<Path>) -> Result<Self, LayoutError> {
+        Self::read_mapped(path, "")
+    }
+
+    /// Like [`Self::read`], with a mapping that says what the columns of a seat list mean, such as
+    /// `Wagon=coach, Note=ignore, Status:held=blocked`. See `docs/booking/layout-imports.md`.
+    ///
+    /// # Errors
+    /// A column or value that is still unknown gives [`Problem::OpenMapping`].
+    pub fn read_mapped(path: impl AsRef<Path>, columns: &str) -> Result<Self, LayoutError> {
         let path = path.as_ref();
         let file = path.display().to_string();
         let refuse = |problem| refused(&file, Location::default(), problem);
@@ -59,7 +68,7 @@ impl LayoutDocument {
                 found_bytes: size.max(bytes.len() as u64),
             }));
         }
-        Self::from_bytes(&file, &bytes)
+        Self::from_bytes_mapped(&file, &bytes, columns)
     }
 
     /// Parses the content of a file in UTF-8, UTF-16 with a byte order mark, or Windows-1252.
@@ -68,12 +77,20 @@ impl LayoutDocument {
     /// # Errors
     /// Fails if the content is not a valid layout.
     pub fn from_bytes(file: &str, bytes: &[u8]) -> Result<Self, LayoutError> {
+        Self::from_bytes_mapped(file, bytes, "")
+    }
+
+    /// Like [`Self::from_bytes`], with the mapping of [`Self::read_mapped`].
+    ///
+    /// # Errors
+    /// Fails if the content is not a valid layout.
+    pub fn from_bytes_mapped(file: &str, bytes: &[u8], columns: &str) -> Result<Self, LayoutError> {
         check_file(file, bytes)?;
         let Some(text) = text_encoding::decode(bytes) else {
             let offset = utf8_text_length(bytes);
             return Err(refused(file, Location::default(), Problem::NotText { offset }));
         };
-        Self::parse(file, &text)
+        Self::parse_mapped(file, &text, columns, MAX_SEATS)
     }
 
     /// Parses a layout from a string. `file` is used only in error messages.
@@ -89,34 +106,83 @@ impl LayoutDocument {
     /// # Errors
     /// Too many seats give [`Problem::OutOfRange`] for `"seats"`.
     pub fn parse_limited(file: &str, text: &str, max_seats: usize) -> Result<Self, LayoutError> {
+        Self::parse_mapped(file, text, "", max_seats)
+    }
+
+    /// Like [`Self::parse_limited`], with the mapping of [`Self::read_mapped`].
+    ///
+    /// # Errors
+    /// Fails if the text is not a valid layout.
+    pub fn parse_mapped(
+        file: &str,
+        text: &str,
+        columns: &str,
+        max_seats: usize,
+    ) -> Result<Self, LayoutError> {
         check_file(file, text.as_bytes())?;
-        let text = text.strip_prefix('\u{feff}').unwrap_or(text);
+        let text = normalized(text);
         if text.trim().is_empty() {
             return Err(refused(file, Location::default(), Problem::EmptyFile));
         }
-        let text = with_line_feeds(text);
         // A title can make a seat list begin like any other format, so it is tried last.
-        parse_json_or_drawing(file, &text, max_seats)
-            .or_else(|error| parse_seat_list(file, &text, max_seats).unwrap_or(Err(error)))
+        match parse_json_or_drawing(file, &text, max_seats) {
+            Ok(document) if columns.trim().is_empty() => Ok(document),
+            Ok(_) => {
+                let found = "a column mapping".into();
+                let allowed = "none, because the file is not a seat list";
+                Err(refused(file, Location::default(), Problem::WrongType { found, allowed }))
+            }
+            Err(error) => match seat_list::read(&text, columns, max_seats) {
+                Some(list) => list.map_err(|error| error.into_error(file, &text)),
+                None => Err(error),
+            },
+        }
+    }
+
+    /// The text to store for a file from which this document was parsed with the mapping `columns`.
+    /// [`Self::parse_stored`] and [`Self::parse`] both read it as this document.
+    #[must_use]
+    pub fn text_to_store(&self, text: &str, columns: &str) -> String {
+        let zones = Vec::from_iter(self.layout.zones.iter().map(|zone| zone.name.clone()));
+        let is_read_alike =
+            || Self::parse_stored(text, self.places(), &zones).is_ok_and(|stored| stored == *self);
+        if columns.trim().is_empty() && is_read_alike() {
+            return text.to_owned();
+        }
+        // Even an empty mapping shows that no earlier release stored the file.
+        seat_list::with_mapping(&normalized(text), columns)
     }
 
     /// Parses a file that had this many places and these zones when it was stored. A seat list
     /// keeps them even if the release that stored it read its columns or cells differently.
+    /// [`Self::text_to_store`] gives the text for a new file.
     ///
     /// # Errors
     /// As for [`Self::parse`].
     pub fn parse_stored(text: &str, places: u64, zones: &[String]) -> Result<Self, LayoutError> {
-        let is_unchanged = |Self { layout, .. }: &Self| {
-            layout.seat_count() as u64 + layout.general_admission_capacity() == places
-                && layout.zones.iter().map(|zone| &zone.name).eq(zones)
+        let is_unchanged = |document: &Self| {
+            document.places() == places && document.layout.zones.iter().map(|it| &it.name).eq(zones)
         };
-        let parsed = Self::parse("file", text);
+        let text = normalized(text);
+        if seat_list::has_mapping(&text)
+            && let Ok(document) = Self::parse("file", &text)
+            && is_unchanged(&document)
+        {
+            return Ok(document);
+        }
+        let parsed = parse_json_or_drawing("file", &text, MAX_SEATS).or_else(|error| {
+            let list = seat_list::read_as_0_5(&text, MAX_SEATS).ok_or(error)?;
+            list.map_err(|error| error.into_error("file", &text))
+        });
         if parsed.as_ref().is_ok_and(is_unchanged) {
             return parsed;
         }
-        let text = with_line_feeds(text.strip_prefix('\u{feff}').unwrap_or(text));
         let earlier = seat_list::read_as_0_3(&text, MAX_SEATS).filter(is_unchanged);
         earlier.or_else(|| seat_list::read_as_0_2(&text, MAX_SEATS)).map_or(parsed, Ok)
+    }
+
+    fn places(&self) -> u64 {
+        self.layout.seat_count() as u64 + self.layout.general_admission_capacity()
     }
 
     /// Converts the layout and its geometry to protobuf, for opening or updating a trip.
@@ -145,8 +211,9 @@ fn utf8_text_length(bytes: &[u8]) -> usize {
     valid.find('\0').unwrap_or(valid.len())
 }
 
-/// Converts a text whose lines end in carriage returns alone.
-fn with_line_feeds(text: &str) -> Cow<'_, str> {
+/// Drops a byte order mark, and converts a text whose lines end in carriage returns alone.
+fn normalized(text: &str) -> Cow<'_, str> {
+    let text = text.strip_prefix('\u{feff}').unwrap_or(text);
     if !text.contains('\n') && text.contains('\r') {
         text.replace('\r', "\n").into()
     } else {
@@ -168,16 +235,6 @@ fn parse_json_or_drawing(
         text::read(&text, Builder::new(max_seats))
     };
     document.map_err(|error| error.into_error(file, &text))
-}
-
-/// `None` if the text has no header of a seat list.
-fn parse_seat_list(
-    file: &str,
-    text: &str,
-    max_seats: usize,
-) -> Option<Result<LayoutDocument, LayoutError>> {
-    let document = seat_list::read(text, max_seats)?;
-    Some(document.map_err(|error| error.into_error(file, text)))
 }
 
 fn refused(file: &str, at: Location, problem: Problem) -> LayoutError {

@@ -6,6 +6,7 @@ use strsim::levenshtein;
 
 use super::attribute::Attribute;
 use super::limits::MAX_FILE_BYTES;
+use super::seat_list::OpenMapping;
 
 /// Maximum items of a list in a message.
 const MAX_LISTED: usize = 5;
@@ -181,6 +182,9 @@ pub enum Problem {
     /// The layout has no seats and no general-admission zone.
     #[error("has neither a numbered seat nor a general-admission zone")]
     Empty,
+    /// A seat list has columns or values whose meaning the caller has to state.
+    #[error("{0}")]
+    OpenMapping(OpenMapping),
 }
 
 /// A seat name that is used more than once.
@@ -201,6 +205,7 @@ impl Problem {
             Self::DuplicateSeats(_) => Some(
                 "a `seat_name` such as \"{deck}-{row}{place}\" makes names unique across decks".into(),
             ),
+            Self::OpenMapping(open) => Some(open.hint().into()),
             Self::NotText { .. } => Some("save the file as UTF-8".into()),
             Self::NoZone(_) => {
                 Some("set `zone` on the row, on its deck, or at the top level".into())

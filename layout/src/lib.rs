@@ -6,7 +6,8 @@
 //! - Seatgrid JSON, with row patterns such as `{"from": 1, "to": 12, "pattern": "AB_CD"}`;
 //! - a text drawing, with rows such as `1A 1B _ 1C 1D`;
 //! - a pretix seating plan, recognized by its `categories` key;
-//! - a seat list saved from a spreadsheet, with the columns section, row, seat and zone.
+//! - a seat list saved from a spreadsheet, with the columns section, row, seat and zone, or
+//!   with any others and a mapping: see [`LayoutDocument::read_mapped`].
 //!
 //! Each yields a [`LayoutDocument`], which is a [`Layout`] and its geometry, or a [`LayoutError`]
 //! with the location and the expected value. [`plan`] draws a document.
@@ -67,6 +68,7 @@ pub use self::error::{DuplicateSeat, LayoutError, Location, Problem};
 #[doc(hidden)]
 pub use self::json::without_comments as json_without_comments;
 pub use self::model::{Layout, Row, Seat, Zone, ZoneKind};
+pub use self::seat_list::{ListColumn, OpenMapping};
 pub use self::wire::{attribute_bits, attribute_names, layout_seats, wire_layout};
 
 impl Layout {

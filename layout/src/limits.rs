@@ -36,6 +36,12 @@ pub const MAX_ROW_NAME_BYTES: usize = 64;
 /// Longest name of a layout in bytes.
 pub const MAX_LAYOUT_NAME_BYTES: usize = 128;
 
+/// Maximum columns of a seat list.
+pub const MAX_COLUMNS: usize = 500;
+
+/// Longest column mapping of a seat list in bytes.
+pub const MAX_MAPPING_BYTES: usize = 16 * 1024;
+
 /// Longest label of a seat, row, deck or shape in bytes.
 pub(super) const MAX_DISPLAY_LABEL_BYTES: usize = 64;
 

@@ -1,27 +1,27 @@
-//! Reads the words in the attribute columns of a seat list.
+//! The words in the attribute columns of a seat list, and how stored files are read with them.
+//! [`super::marks`] reads new files.
 
 use super::cells::{self, is_among, keyword};
 use super::columns::Columns;
 use super::header::Header;
-use super::records::Records;
 use super::totals::ends_in_total;
 use super::warnings::{Warnings, quoted};
 use crate::attribute::Attribute::{Aisle, BerthLower, BerthMiddle, BerthUpper, Window};
 use crate::attribute::{Attribute, Attributes};
 use crate::cursor::ParseError;
 
-const YES: &str = "yes y x 1 true ja j wahr oui sí si ✓ ✔";
+pub(super) const YES: &str = "yes y x 1 true ja j wahr oui sí si ✓ ✔";
 pub(super) const NO: &str = "no n 0 false nein falsch non - none standard regular normal seat";
-const MIDDLE: &str = "middle middleseat centre center mitte milieu";
+pub(super) const MIDDLE: &str = "middle middleseat centre center mitte milieu";
 /// Words that are clear only in a column of positions.
-const POSITIONS: &[(&str, &[Attribute])] = &[
+pub(super) const POSITIONS: &[(&str, &[Attribute])] = &[
     ("w", &[Window]),
     ("a", &[Aisle]),
     ("m", &[]),
     ("single solo windowaisle einzelplatz isolée", &[Window, Aisle]),
 ];
 /// Words that are clear only in a column of berths. A side berth lies along the aisle.
-const LEVELS: &[(&str, &[Attribute])] = &[
+pub(super) const LEVELS: &[(&str, &[Attribute])] = &[
     ("lower lb bottom unten bas basse", &[BerthLower]),
     ("middle mb mitte milieu", &[BerthMiddle]),
     ("upper ub top oben haut haute", &[BerthUpper]),
@@ -79,7 +79,7 @@ pub(super) fn without_misread_columns<'a>(
         return Ok(checked);
     }
     let kept = &mut checked.columns.attributes;
-    let mut records = Records::new(header);
+    let mut records = header.records();
     while let Some((line, record)) = records.read()? {
         for column in ambiguous.into_iter().flatten() {
             let Some(index) = kept.iter().position(|(it, _)| *it == column) else { continue };

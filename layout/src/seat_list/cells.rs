@@ -113,6 +113,30 @@ pub(super) fn value(cell: &str) -> &str {
     cell.strip_suffix(".0").filter(|digits| number(digits).is_some()).unwrap_or(cell)
 }
 
+/// Divides a name such as `14A`, `C12` or `AA-7` into its row and its label in that row.
+pub(super) fn row_and_label(seat: &str) -> Option<(&str, &str)> {
+    let is_digit = |it: char| it.is_ascii_digit();
+    let starts_with_digit = seat.starts_with(is_digit);
+    let end =
+        seat.find(|it: char| if starts_with_digit { !is_digit(it) } else { !it.is_alphabetic() })?;
+    let (row, rest) = seat.split_at(end);
+    let label = rest.strip_prefix(['-', ' ', '_']).unwrap_or(rest);
+    let are_letters = |it: &str, max| {
+        (1..=max).contains(&it.chars().count()) && it.chars().all(char::is_alphabetic)
+    };
+    let is_pair = if starts_with_digit {
+        are_letters(label, 1)
+    } else {
+        are_letters(row, 2) && number(label).is_some()
+    };
+    is_pair.then_some((row, label))
+}
+
+/// Whether a name has a digit, and how many words it has.
+pub(super) fn form(name: &str) -> (bool, usize) {
+    (name.contains(|it: char| it.is_ascii_digit()), name.split_whitespace().count())
+}
+
 /// The labels of the seats that a cell names.
 pub(super) fn seats(cell: &str, at: &Place) -> Result<Vec<String>, ParseError> {
     if let Some(range) = Range::parse(cell) {

@@ -3,10 +3,12 @@
 //! A list that is valid with the basic headings is read with them, because earlier releases did so
 //! and bookings refer to its seat names. Any other list is read with the extended headings.
 //!
+//! Stored files are read with these spellings, so add new ones to [`super::recognition`].
+//!
 //! # Example
 //! `Coach,Deck,Row,Seat` gives `Lower-1-4` if that is unique, and otherwise `2-Lower-1-4`.
 
-use super::cells::{AISLES, attribute, is_among, keyword};
+use super::cells::{AISLES, attribute, is_among};
 use crate::attribute::Attribute;
 
 // The headings of each column as keywords, the preferred one first.
@@ -14,7 +16,7 @@ pub(super) const SECTION: &str = "section sectionname block deck coach";
 pub(super) const OTHER_SECTION: &str = "sec sect sector area level car carriage bereich wagen \
     secteur rang";
 pub(super) const ROW: &str = "row rownumber rowno rowname rowlabel";
-const OTHER_ROW: &str = "rownum rownr rowletter reihe rangée rang fila rij";
+pub(super) const OTHER_ROW: &str = "rownum rownr rowletter reihe rangée rang fila rij";
 pub(super) const TABLE: &str = "table tablenumber tisch";
 pub(super) const SEAT: &str = "seat seatnumber seatno seatlabel";
 const OTHER_SEAT: &str = "seatnum seatnr firstseat fromseat seatfrom startseat seatnumbers platz \
@@ -23,27 +25,30 @@ const LAST_SEAT: &str = "lastseat toseat seatto endseat to bis";
 // Headings that name the first and the last seat only if both are present.
 const RANGE_ENDS: &str = "start-end first-last begin-end seatstart-seatend startnumber-endnumber \
     anfang-ende début-fin de-à desde-hasta da-a van-tot";
-const ZONE: &str = "zone zonename category pricezone pricecategory pricelevel priceband pricetier \
+pub(super) const ZONE: &str = "zone zonename category pricezone pricecategory pricelevel priceband pricetier \
     pricecode seatcategory seatclass class kategorie preiskategorie preisgruppe klasse catégorie \
     categoría categoria zona";
-const CAPACITY: &str = "capacity standingplaces places quantity qty kapazität anzahl capacité";
-const ATTRIBUTES: &str = "attributes features seattype type";
-const POSITION: &str = "position seatposition windowaisle lage platzlage platzart emplacement \
+pub(super) const CAPACITY: &str =
+    "capacity standingplaces places quantity qty kapazität anzahl capacité";
+pub(super) const ATTRIBUTES: &str = "attributes features seattype type";
+pub(super) const POSITION: &str = "position seatposition windowaisle lage platzlage platzart emplacement \
     posición";
-const BERTH_LEVEL: &str = "berthtype berthposition berthlevel berth bunk liege bett couchette";
-const COACH: &str = "coach coachnumber coachno coachletter car carnumber carno carriage \
+pub(super) const BERTH_LEVEL: &str =
+    "berthtype berthposition berthlevel berth bunk liege bett couchette";
+pub(super) const COACH: &str = "coach coachnumber coachno coachletter car carnumber carno carriage \
     carriagenumber carriageno wagen wagennummer wagennr wagon voiture nvoiture numérodevoiture \
     coche carrozza rijtuig vagn";
 // A hall uses these words for other things, so they are a deck only beside a coach.
 const OTHER_DECK: &str = "level floor ebene etage stock étage niveau salle piso piano";
-const COMPARTMENT: &str = "compartment compartmentnumber compartmentno cabin cabinnumber cabinno \
+pub(super) const COMPARTMENT: &str = "compartment compartmentnumber compartmentno cabin cabinnumber cabinno \
     bay abteil abteilnummer abteilnr kabine compartiment cabine compartimento coupé";
 // Only the extended headings have the following.
 const BERTH: &str = "berthnumber berthno berth bed bunk liegeplatz liege bett couchette";
 const TRAIN_SEAT: &str = "sitzplatznummer sitzplatznr nplace numérodeplace plaza plaats zitplaats \
     plats";
 pub(super) const NUMBER: &str = "number nummer numéro número numero no nr";
-const TRAIN_ZONE: &str = "travelclass wagenklasse classe clase";
+pub(super) const TRAIN_ZONE: &str = "travelclass wagenklasse classe clase";
+pub(super) const SEAT_LISTS: [&str; 3] = [SEAT, OTHER_SEAT, TRAIN_SEAT];
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Vocabulary {
@@ -51,6 +56,8 @@ pub(super) enum Vocabulary {
     Basic,
     /// Adds coaches with decks, compartments, and lists without rows.
     Extended,
+    /// Adds lists that have neither rows nor coaches, such as `Seat,Class`.
+    Rowless,
 }
 
 /// The indexes of the columns that are used.
@@ -84,10 +91,10 @@ pub(super) struct Columns {
 }
 
 impl Columns {
-    /// `None` if the cells are not the headings of a seat list.
-    pub(super) fn find(cells: &[String], vocabulary: Vocabulary) -> Option<Self> {
-        let is_extended = vocabulary == Vocabulary::Extended;
-        let headings = Headings(cells.iter().map(|cell| keyword(cell)).collect());
+    /// `None` if the keywords are not the headings of a seat list.
+    pub(super) fn find(keywords: &[String], vocabulary: Vocabulary) -> Option<Self> {
+        let is_extended = vocabulary != Vocabulary::Basic;
+        let headings = Headings(keywords);
         let find = |names| headings.find(&[names], None);
         let (seat, last_seat, has_range_ends) = headings.find_seats(is_extended)?;
         let berth = headings.find_berth_level(seat);
@@ -99,7 +106,8 @@ impl Columns {
         let is_train = is_extended && coach.is_some();
         // In a train, `Table` says whether a seat has one.
         let row = find(ROW).or(find(OTHER_ROW)).or(find(TABLE).filter(|_| !is_train));
-        let may_lack_rows = is_extended && !dividers.is_empty();
+        let may_lack_rows =
+            vocabulary == Vocabulary::Rowless || is_extended && !dividers.is_empty();
         if row.is_none() && !may_lack_rows {
             return None;
         }
@@ -148,9 +156,9 @@ impl Columns {
 }
 
 /// The keyword of each column.
-struct Headings(Vec<String>);
+struct Headings<'a>(&'a [String]);
 
-impl Headings {
+impl Headings<'_> {
     fn find(&self, lists: &[&str], besides: Option<usize>) -> Option<usize> {
         let names = lists.iter().flat_map(|list| list.split(' '));
         let mut found = names.filter_map(|name| self.0.iter().position(|it| it == name));

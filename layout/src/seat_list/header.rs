@@ -2,13 +2,15 @@
 
 use super::cells::{is_among, keyword};
 use super::columns::{Columns, OTHER_SECTION, ROW, SEAT, SECTION, Vocabulary};
-use super::records::cells;
+use super::records::{Records, cells};
+use super::resolve::Resolved;
+use super::table::Table;
 use crate::limits::{MAX_LAYOUT_NAME_BYTES, MAX_STRING_BYTES};
 
 /// The header must be within this many lines that are not blank.
-const HEADER_LINES: usize = 20;
+pub(super) const HEADER_LINES: usize = 20;
 
-const DELIMITERS: [u8; 3] = *b",;\t";
+pub(super) const DELIMITERS: [u8; 3] = *b",;\t";
 
 /// The headings of a zone that release 0.2.0 read.
 const LEGACY_ZONE: &str = "zone zonename category pricezone pricecategory";
@@ -20,6 +22,8 @@ pub(super) enum Release {
     V0_2,
     /// Reads `1 à 12` as one seat, and `Total capacity` as a standing area.
     V0_3,
+    /// Drops unknown columns and values with a warning.
+    V0_5,
     Current,
 }
 
@@ -34,19 +38,44 @@ pub(super) struct Header<'a> {
     pub(super) unused_lines: Vec<u32>,
     pub(super) delimiter: u8,
     pub(super) headings: Vec<String>,
+    /// `false` if the table's first line is a seat. The headings are then empty texts.
+    pub(super) has_headings: bool,
     pub(super) columns: Columns,
     pub(super) release: Release,
+    /// `None` under the rules of an earlier release.
+    pub(super) resolved: Option<Resolved<'a>>,
 }
 
 impl<'a> Header<'a> {
-    /// Looks for a line with the headings of a seat list.
+    /// The header of a table under today's rules.
+    pub(super) fn of(table: &Table<'a>, columns: Columns, resolved: Resolved<'a>) -> Self {
+        let mut header = Self {
+            table: table.text,
+            line: table.line,
+            title: None,
+            unused_lines: Vec::new(),
+            delimiter: table.delimiter,
+            headings: table.headings.clone(),
+            has_headings: table.has_headings(),
+            columns,
+            release: Release::Current,
+            resolved: Some(resolved),
+        };
+        // The mapping may name a column beyond the last heading.
+        let width = header.columns.used().into_iter().max().map_or(0, |last| last + 1);
+        header.headings.resize(header.headings.len().max(width), String::new());
+        table.above.iter().for_each(|(number, line)| header.read_title(*number, line));
+        header
+    }
+
+    /// Looks for a line with the headings that release 0.5.0 knew.
     pub(super) fn find(text: &'a str, vocabulary: Vocabulary) -> Option<Self> {
         let mut offset = 0;
         let mut above = Vec::new();
         for (number, line) in (1..).zip(text.split_inclusive('\n')) {
             let table = &text[offset..];
             offset += line.len();
-            if line.chars().all(|it| it.is_whitespace() || matches!(it, ',' | ';' | '"')) {
+            if is_blank(line) {
                 continue;
             }
             if above.len() == HEADER_LINES || line.len() > MAX_STRING_BYTES {
@@ -70,16 +99,23 @@ impl<'a> Header<'a> {
         headings: Vec<String>,
         vocabulary: Vocabulary,
     ) -> Option<Self> {
+        let keywords = Vec::from_iter(headings.iter().map(|cell| keyword(cell)));
         Some(Self {
             table,
             line,
             title: None,
             unused_lines: Vec::new(),
             delimiter,
-            columns: Columns::find(&headings, vocabulary)?,
+            columns: Columns::find(&keywords, vocabulary)?,
             headings,
-            release: Release::Current,
+            has_headings: true,
+            release: Release::V0_5,
+            resolved: None,
         })
+    }
+
+    pub(super) fn records(&self) -> Records<'a> {
+        Records::new(self.table, self.delimiter, self.line)
     }
 
     /// With only the columns that release 0.2.0 read.
@@ -142,4 +178,13 @@ impl<'a> Header<'a> {
     pub(super) fn is_headed(&self, column: usize, names: &str) -> bool {
         is_among(names, &keyword(&self.headings[column]))
     }
+
+    /// Whether the user has stated the meaning of a column.
+    pub(super) fn is_mapped(&self, column: usize) -> bool {
+        self.resolved.as_ref().and_then(|it| it.column(column)).is_some_and(|it| it.is_mapped)
+    }
+}
+
+pub(super) fn is_blank(line: &str) -> bool {
+    line.chars().all(|it| it.is_whitespace() || matches!(it, ',' | ';' | '"'))
 }

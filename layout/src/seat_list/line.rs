@@ -9,21 +9,29 @@ use super::attributes::{self, NO};
 use super::cells::{self, is_among, keyword, number};
 use super::columns::Vocabulary;
 use super::header::{Header, Release};
+use super::marks::{EMPTY, Mark, WomenOnlyCompartments};
+use super::open_mapping::UnknownValues;
+use super::resolve::Resolved;
 use super::totals;
 use super::warnings::{Warnings, quoted};
 use crate::attribute::{Attribute, Attributes};
 use crate::builder::check_name;
 use crate::cursor::{ParseError, Place};
 use crate::error::Problem;
-use crate::limits::{MAX_CAPACITY, MAX_DISPLAY_LABEL_BYTES, MAX_SEAT_NAME_BYTES};
+use crate::limits::{
+    MAX_CAPACITY, MAX_COLUMNS, MAX_DISPLAY_LABEL_BYTES, MAX_PLACES_PER_ROW, MAX_SEAT_NAME_BYTES,
+};
 
 const STANDING: &str = "standing ga generaladmission stehplatz stehplätze";
+const NOT_FOR_SALE: &str = "places that are not for sale are left out";
 
 pub(super) struct Line<'a> {
     pub(super) number: u32,
     pub(super) section: &'a str,
     pub(super) deck: &'a str,
     pub(super) row: &'a str,
+    /// The cell such as `14A` from which `row` was taken, in a list without rows.
+    pub(super) seat_name: Option<&'a str>,
     /// Whether `row` is a compartment.
     pub(super) is_compartment: bool,
     /// The cells that name its coach, deck and compartment.
@@ -33,21 +41,38 @@ pub(super) struct Line<'a> {
 }
 
 pub(super) enum Content {
-    Seats { labels: Vec<String>, attributes: Attributes },
+    Seats {
+        labels: Vec<String>,
+        mark: Mark,
+    },
     Gap,
-    Standing { capacity: u32 },
+    Standing {
+        capacity: u32,
+        /// Whether its row or seat says so, as `GA` does.
+        is_marked: bool,
+    },
 }
 
 pub(super) struct LineReader<'a> {
     header: &'a Header<'a>,
     used: Vec<usize>,
-    /// The columns that have been reported as unused.
+    /// The columns that have been reported as unused, or that the mapping ignores.
     reported: HashSet<usize>,
+    pub(super) unknown: UnknownValues,
+    compartments: WomenOnlyCompartments,
 }
 
 impl<'a> LineReader<'a> {
     pub(super) fn new(header: &'a Header<'a>) -> Self {
-        Self { header, used: header.columns.used(), reported: HashSet::new() }
+        let is_ignored =
+            |it: &usize| header.resolved.as_ref().is_some_and(|all| all.is_ignored(*it));
+        Self {
+            header,
+            used: header.columns.used(),
+            reported: (0..MAX_COLUMNS).filter(is_ignored).collect(),
+            unknown: UnknownValues::default(),
+            compartments: WomenOnlyCompartments::default(),
+        }
     }
 
     /// `None` for a line that adds nothing to the layout.
@@ -58,11 +83,19 @@ impl<'a> LineReader<'a> {
         warnings: &mut Warnings,
     ) -> Result<Option<Line<'r>>, ParseError> {
         let header = self.header;
-        let cells = Cells { header, record, line, warnings };
+        let Self { unknown, compartments, .. } = self;
+        let cells = Cells { header, record, line, warnings, unknown, compartments };
         // The header may be repeated on each page.
         let is_heading = |column: usize| cells.get(column) == header.headings[column];
         let columns = &header.columns;
-        if line == header.line || columns.row.is_none_or(is_heading) && is_heading(columns.seat) {
+        let is_repeated = columns.row.is_none_or(is_heading)
+            && is_heading(columns.seat)
+            && !header.headings[columns.seat].is_empty();
+        if line == header.line && header.has_headings || is_repeated {
+            return Ok(None);
+        }
+        let is_selected = header.resolved.as_ref().map_or(Some(true), |it| it.selects(record));
+        if is_selected == Some(false) {
             return Ok(None);
         }
         let mut has_content = false;
@@ -84,7 +117,13 @@ impl<'a> LineReader<'a> {
                 cells.warnings.add(line, &message);
             }
         }
-        if has_content { cells.into_line() } else { Ok(None) }
+        let read = if has_content { cells.into_line()? } else { None };
+        if read.is_some() && is_selected.is_none() {
+            let found = "an empty cell in a column that selects lines".into();
+            let allowed = "a value on every line; fill in merged cells";
+            return Err(ParseError::new(Place::Line(line), Problem::WrongType { found, allowed }));
+        }
+        Ok(read)
     }
 }
 
@@ -93,6 +132,8 @@ struct Cells<'a, 'r> {
     record: &'r StringRecord,
     line: u32,
     warnings: &'a mut Warnings,
+    unknown: &'a mut UnknownValues,
+    compartments: &'a mut WomenOnlyCompartments,
 }
 
 impl<'r> Cells<'_, 'r> {
@@ -149,8 +190,10 @@ impl<'r> Cells<'_, 'r> {
         for cell in [section, row, zone].into_iter().filter(|it| cells::is_formula_error(it)) {
             self.warn(&format!("the formula error {} is read as a name", quoted(cell)));
         }
-        let content = if is_standing {
-            self.standing(capacity, at)?
+        let mut content = if is_standing {
+            let is_marked = [row, seat].iter().any(|it| is_among(STANDING, &keyword(it)));
+            let Some(capacity) = self.standing(capacity, at)? else { return Ok(None) };
+            Content::Standing { capacity, is_marked }
         } else {
             self.check_names(row, is_compartment, seat, at)?;
             self.seats(row, seat, at)?
@@ -159,14 +202,108 @@ impl<'r> Cells<'_, 'r> {
         let deck = self.get(columns.deck);
         let deck = if cells::is_placeholder(deck) { "" } else { deck };
         let parts = Vec::from_iter(columns.dividers.iter().map(|it| self.get_part(*it)));
+        let mut row = row;
+        let mut seat_name = None;
+        if let Content::Seats { labels, mark } = &mut content
+            && let Some(resolved) = &self.header.resolved
+        {
+            self.check_divisions([section, row], at)?;
+            self.check_compartment(resolved, *mark)?;
+            if columns.vocabulary == Vocabulary::Rowless
+                && *labels == [seat]
+                && let Some((own_row, label)) = self.split_seat(resolved, seat, at)?
+            {
+                row = own_row;
+                seat_name = Some(seat);
+                *labels = vec![label.to_owned()];
+            }
+        }
         let number = self.line;
-        Ok(Some(Line { number, section, deck, row, is_compartment, parts, zone, content }))
+        Ok(Some(Line {
+            number,
+            section,
+            deck,
+            row,
+            seat_name,
+            is_compartment,
+            parts,
+            zone,
+            content,
+        }))
     }
 
-    fn standing(&mut self, capacity: &str, at: &Place) -> Result<Content, ParseError> {
+    /// Refuses a seat whose section, row, coach, deck or compartment is not a name.
+    fn check_divisions(&self, names: [&str; 2], at: &Place) -> Result<(), ParseError> {
+        if let Some(name) = names.into_iter().find(|it| totals::is_label(it)) {
+            let why = "marks a total, but the line has a seat; delete the line or change the cell";
+            return Err(cells::bad_cell("cell", name, why, at));
+        }
+        let mut divisions = self.header.columns.dividers.iter().map(|it| self.get(*it));
+        if let Some(cell) = divisions.find(|it| cells::is_formula_error(it)) {
+            let why = "is a formula error; expected a coach, deck or compartment";
+            return Err(cells::bad_cell("cell", cell, why, at));
+        }
+        Ok(())
+    }
+
+    /// The row and the label of a seat in a list that has neither rows nor coaches.
+    fn split_seat(
+        &self,
+        resolved: &Resolved<'_>,
+        seat: &'r str,
+        at: &Place,
+    ) -> Result<Option<(&'r str, &'r str)>, ParseError> {
+        let parts = cells::row_and_label(seat);
+        // Without a row, only its form tells a seat from a note below the table.
+        let first = resolved.column(self.header.columns.seat).and_then(|it| it.values.first());
+        let has_other_form = first.is_some_and(|it| cells::form(it) != cells::form(seat));
+        if parts.is_none() && has_other_form {
+            let why =
+                "does not look like the seats above; delete the line, or add a column of rows";
+            return Err(cells::bad_cell("seat", seat, why, at));
+        }
+        Ok(parts)
+    }
+
+    fn check_compartment(&mut self, resolved: &Resolved<'_>, mark: Mark) -> Result<(), ParseError> {
+        let is_compartment = |it: &usize| resolved.is_compartment(*it);
+        let dividers = &self.header.columns.dividers;
+        if self.get_part(dividers.iter().copied().find(is_compartment)).is_empty() {
+            return Ok(());
+        }
+        let mut parts = Vec::from_iter(dividers.iter().map(|it| self.get(*it)));
+        parts.push(self.get(self.header.columns.section));
+        let mut flags = resolved.marks.iter().filter(|it| it.may_merge_women_only());
+        let is_cell_empty = flags.any(|it| self.get(it.column).is_empty());
+        self.compartments.check(&parts, self.line, mark, is_cell_empty)
+    }
+
+    /// The capacity of a standing area. `None` if it is not for sale.
+    fn standing(&mut self, capacity: &str, at: &Place) -> Result<Option<u32>, ParseError> {
         let columns = &self.header.columns;
-        let attributes = columns.attributes.iter().map(|(column, _)| Some(*column));
-        for column in [columns.last_seat, columns.rank].into_iter().chain(attributes) {
+        let mut unused = vec![columns.last_seat, columns.rank];
+        if let Some(resolved) = &self.header.resolved {
+            let mark = self.marks(resolved, at)?;
+            if mark.is_blocked {
+                self.warn(NOT_FOR_SALE);
+                return Ok(None);
+            }
+            if mark.attributes.contains(Attribute::WomenOnly) {
+                let found = "a standing area for women only".into();
+                let problem =
+                    Problem::WrongType { found, allowed: "numbered seats with that mark" };
+                return Err(ParseError::new(at.clone(), problem));
+            }
+            if !mark.attributes.is_empty() {
+                self.warn(&format!(
+                    "a standing area has no attributes, such as {}",
+                    mark.attributes
+                ));
+            }
+        } else {
+            unused.extend(columns.attributes.iter().map(|(column, _)| Some(*column)));
+        }
+        for column in unused {
             let cell = self.get(column);
             if !is_among(NO, cell) && !is_among(STANDING, &keyword(cell)) {
                 self.warn_unused(column, cell);
@@ -174,8 +311,7 @@ impl<'r> Cells<'_, 'r> {
         }
         let why = format!("is not a number from 1 to {MAX_CAPACITY} without separators");
         let places = number(capacity).filter(|it| (1..=MAX_CAPACITY).contains(it));
-        let capacity = places.ok_or_else(|| cells::bad_cell("capacity", capacity, &why, at))?;
-        Ok(Content::Standing { capacity })
+        places.map(Some).ok_or_else(|| cells::bad_cell("capacity", capacity, &why, at))
     }
 
     fn check_names(
@@ -235,21 +371,33 @@ impl<'r> Cells<'_, 'r> {
         if labels.len() > 1 && columns.attributes.iter().any(is_one) {
             self.warn("a 1 marks every seat of the range; it is not read as a count");
         }
-        let mut attributes = self.attributes();
+        let mut mark = match &self.header.resolved {
+            Some(resolved) => self.marks(resolved, at)?,
+            None => Mark { attributes: self.stored_attributes(), is_blocked: false },
+        };
+        if mark.is_blocked {
+            self.warn(NOT_FOR_SALE);
+        }
         let rank = self.get(columns.rank);
-        attributes.rank = number(rank).and_then(|it| it.try_into().ok()).unwrap_or(0);
-        if attributes.rank == 0 {
+        mark.attributes.rank = number(rank).and_then(|it| it.try_into().ok()).unwrap_or(0);
+        if mark.attributes.rank == 0 {
             self.warn_unused(columns.rank, rank);
         }
-        Ok(Content::Seats { labels, attributes })
+        Ok(Content::Seats { labels, mark })
     }
 
     fn with_hyphen<'c>(&self, cell: &'c str) -> Cow<'c, str> {
-        if self.header.release == Release::Current { cells::with_hyphen(cell) } else { cell.into() }
+        if self.header.release >= Release::V0_5 { cells::with_hyphen(cell) } else { cell.into() }
     }
 
     fn labels(&mut self, seat: &str, at: &Place) -> Result<Vec<String>, ParseError> {
         let header = self.header;
+        if header.resolved.as_ref().is_some_and(Resolved::counts_seats) {
+            let why = format!("is not a number from 1 to {MAX_PLACES_PER_ROW}");
+            let count = number(seat).filter(|it| (1..=MAX_PLACES_PER_ROW as u32).contains(it));
+            let count = count.ok_or_else(|| cells::bad_cell("seat count", seat, &why, at))?;
+            return Ok(Vec::from_iter((1..=count).map(|it| it.to_string())));
+        }
         let last = self.get(header.columns.last_seat);
         if !last.is_empty() && last != seat {
             let range = format!("{seat}-{last}");
@@ -264,14 +412,40 @@ impl<'r> Cells<'_, 'r> {
         }
         let is_word = (seat.chars().count() > 3 || seat.starts_with('.'))
             && !seat.contains(|it: char| it.is_ascii_digit());
-        let may_be_count = header.headings[header.columns.seat].eq_ignore_ascii_case("seats");
+        let may_be_count = header.headings[header.columns.seat].eq_ignore_ascii_case("seats")
+            && !header.is_mapped(header.columns.seat);
         if labels.len() == 1 && (is_word || may_be_count || is_among(STANDING, seat)) {
             self.warn(&format!("{} is read as the name of one seat", quoted(seat)));
         }
         Ok(labels)
     }
 
-    fn attributes(&mut self) -> Attributes {
+    /// Reads the line's attributes and status, and notes the values that are unknown.
+    fn marks(&mut self, resolved: &Resolved<'_>, at: &Place) -> Result<Mark, ParseError> {
+        let mut all = Mark::default();
+        for column in &resolved.marks {
+            let words = Vec::from_iter(attributes::words(self.get(column.column)));
+            let mut marks = Vec::from_iter(words.iter().map(|word| (*word, column.read(word))));
+            if words.is_empty() {
+                marks.push((EMPTY, column.read_empty()));
+            }
+            for (word, mark) in marks {
+                match mark {
+                    Some(mark) => all = all.union(mark),
+                    None => self.unknown.add(column.column, word),
+                }
+            }
+        }
+        if attributes::berth_levels(all.attributes) > 1 {
+            let found = format!("a berth that is {}", all.attributes);
+            let problem = Problem::WrongType { found, allowed: "one level" };
+            return Err(ParseError::new(at.clone(), problem));
+        }
+        Ok(all)
+    }
+
+    /// Reads the attributes as releases up to 0.5.0 did.
+    fn stored_attributes(&mut self) -> Attributes {
         let columns = &self.header.columns;
         let mut result = Attributes::NONE;
         for &(column, own) in &columns.attributes {

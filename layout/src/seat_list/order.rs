@@ -15,11 +15,15 @@ pub(super) struct Listed {
     /// Its coach, deck and compartment.
     pub(super) parts: Vec<String>,
     pub(super) gap_follows: bool,
+    /// It takes part in ordering its row, and then becomes a gap.
+    pub(super) is_blocked: bool,
 }
 
 #[derive(Default)]
 pub(super) struct ListedRow {
     pub(super) is_compartment: bool,
+    /// Whether its name was taken from seats such as `14A`.
+    pub(super) is_in_seat_names: bool,
     pub(super) seats: Vec<Listed>,
 }
 

@@ -4,7 +4,6 @@ use std::io::{Read, Take};
 
 use csv::StringRecord;
 
-use super::header::Header;
 use crate::cursor::{ParseError, Place};
 use crate::error::Problem;
 use crate::limits::MAX_STRING_BYTES;
@@ -19,10 +18,11 @@ pub(super) struct Records<'a> {
 }
 
 impl<'a> Records<'a> {
-    pub(super) fn new(header: &Header<'a>) -> Self {
-        let table = header.table.as_bytes();
-        let reader = reader(table.take(0), header.delimiter);
-        Self { table, reader, record: StringRecord::new(), offset: 0, line: header.line }
+    /// `line` is the number of the table's first line.
+    pub(super) fn new(table: &'a str, delimiter: u8, line: u32) -> Self {
+        let table = table.as_bytes();
+        let reader = reader(table.take(0), delimiter);
+        Self { table, reader, record: StringRecord::new(), offset: 0, line }
     }
 
     /// The next record and the line on which it begins.

@@ -4,11 +4,13 @@ use std::collections::HashMap;
 
 use super::cells::{bad_cell, folded};
 use super::columns::Columns;
+use super::header::Release;
 use super::line::{Content, Line};
+use super::marks::Mark;
 use super::order::{Listed, ListedRow};
 use super::rows::RowWriter;
+use super::spellings::{self, ZoneUse};
 use super::warnings::{Warnings, quoted};
-use crate::attribute::Attributes;
 use crate::builder::{Builder, canonical, check_count, check_name};
 use crate::cursor::{ParseError, Place};
 use crate::document::LayoutDocument;
@@ -19,11 +21,12 @@ use crate::model::{Seat, ZoneKind};
 
 pub(super) struct Sections<'a> {
     columns: &'a Columns,
+    release: Release,
     builder: Builder,
     /// By folded name.
     sections: Groups<Section>,
-    /// The first spelling of each numbered zone, by folded name.
-    zones: HashMap<String, String>,
+    /// Each numbered zone in its first spelling, by folded name.
+    zones: HashMap<String, ZoneUse>,
     /// The capacity and last line of each standing area, by folded name.
     standing: Groups<(u32, u32)>,
     /// The line of each seat name, by canonical form.
@@ -62,9 +65,10 @@ impl<T: Default> Groups<T> {
 }
 
 impl<'a> Sections<'a> {
-    pub(super) fn new(columns: &'a Columns, builder: Builder) -> Self {
+    pub(super) fn new(columns: &'a Columns, release: Release, builder: Builder) -> Self {
         Self {
             columns,
+            release,
             builder,
             sections: Groups::default(),
             zones: HashMap::new(),
@@ -80,11 +84,15 @@ impl<'a> Sections<'a> {
         warnings: &mut Warnings,
     ) -> Result<(), ParseError> {
         match &line.content {
-            Content::Seats { labels, attributes } => {
+            Content::Seats { labels, mark } => {
                 self.check_deck(line, warnings);
-                labels.iter().try_for_each(|label| self.add_seat(line, label, *attributes))
+                labels.iter().try_for_each(|label| self.add_seat(line, label, *mark))?;
+                if let Some(zone) = self.zones.get_mut(&folded(zone_name(line))) {
+                    zone.lines += 1;
+                }
+                Ok(())
             }
-            Content::Standing { capacity } => self.add_standing(line, *capacity, warnings),
+            Content::Standing { capacity, .. } => self.add_standing(line, *capacity, warnings),
             Content::Gap => {
                 let section = self.sections.get_mut(&folded(&section_name(line)));
                 let row = section.and_then(|it| it.rows.get_mut(&canonical(line.row)));
@@ -129,9 +137,9 @@ impl<'a> Sections<'a> {
         &mut self,
         listed: &Line<'_>,
         label: &str,
-        attributes: Attributes,
+        Mark { attributes, is_blocked }: Mark,
     ) -> Result<(), ParseError> {
-        let &Line { number: line, row, zone, .. } = listed;
+        let &Line { number: line, row, seat_name, .. } = listed;
         let section = &*section_name(listed);
         let at = &Place::Line(line);
         check_count("seats", self.lines.len() + 1, self.builder.max_seats(), at)?;
@@ -145,17 +153,17 @@ impl<'a> Sections<'a> {
         if !section.is_empty() {
             check_name("section", section, MAX_DISPLAY_LABEL_BYTES, at)?;
         }
-        let zone = if zone.is_empty() { "Standard" } else { zone };
-        let zone = self.zones.entry(folded(zone)).or_insert_with(|| zone.to_owned());
-        let zone = self.builder.numbered_or_new(zone, at)?;
+        // A zone whose seats are all blocked does not exist.
+        let zone = if is_blocked { 0 } else { self.zone(zone_name(listed), line)? };
         let (index, (section, group)) = self.sections.entry(folded(section), section);
         if group.rows.groups.is_empty() {
             group.label = section_label(self.columns.section_noun, listed);
             group.line = line;
         }
-        let mut name = joined(&[section, row, label]);
+        let in_section = seat_name.map_or_else(|| joined(&[row, label]), str::to_owned);
+        let mut name = joined(&[section, &in_section]);
         if !section.is_empty() && name.len() > MAX_SEAT_NAME_BYTES {
-            name = joined(&[&format!("S{}", index + 1), row, label]);
+            name = joined(&[&format!("S{}", index + 1), &in_section]);
         }
         check_name("seat name", &name, MAX_SEAT_NAME_BYTES, at)?;
         if let Some(first) = self.lines.insert(canonical(&name).into_owned(), line) {
@@ -164,11 +172,32 @@ impl<'a> Sections<'a> {
         let (_, (_, row)) = group.rows.entry(canonical(row).into_owned(), row);
         if row.seats.is_empty() {
             row.is_compartment = listed.is_compartment;
+            row.is_in_seat_names = seat_name.is_some();
         }
         let seat = Seat { name, zone, attributes };
         let parts = parts_in_row(listed, row);
-        row.seats.push(Listed { seat, label: label.to_owned(), line, parts, gap_follows: false });
+        let label = label.to_owned();
+        row.seats.push(Listed { seat, label, line, parts, gap_follows: false, is_blocked });
         Ok(())
+    }
+
+    fn zone(&mut self, name: &str, line: u32) -> Result<u16, ParseError> {
+        let first_use = || ZoneUse { name: name.to_owned(), line, lines: 0 };
+        let zone = self.zones.entry(folded(name)).or_insert_with(first_use);
+        self.builder.numbered_or_new(&zone.name, &Place::Line(line))
+    }
+
+    fn check_spellings(&self, warnings: &mut Warnings) -> Result<(), ParseError> {
+        let mut zones = Vec::from_iter(self.zones.values());
+        zones.sort_by_key(|zone| zone.line);
+        let numbered = zones.iter().map(|zone| (&zone.name, zone.line));
+        let standing = self.standing.groups.iter().map(|(name, (_, line))| (name, *line));
+        spellings::check("zone", numbered.chain(standing), self.release, warnings)?;
+        if self.release == Release::Current {
+            spellings::check_typos(&zones)?;
+        }
+        let sections = self.sections.groups.iter().map(|(name, section)| (name, section.line));
+        spellings::check("section", sections, self.release, warnings)
     }
 
     pub(super) fn finish(
@@ -176,29 +205,36 @@ impl<'a> Sections<'a> {
         title: &str,
         warnings: &mut Warnings,
     ) -> Result<LayoutDocument, ParseError> {
-        let mut builder = self.builder;
-        builder.geometry.source = Source::Import;
-        for (name, (capacity, line)) in self.standing.groups {
-            let key = folded(&name);
-            let at = &Place::Line(line);
+        for (name, (_, line)) in &self.standing.groups {
+            let key = folded(name);
             // The line may be the total of those seats.
             if self.zones.contains_key(&key) || self.sections.index.contains_key(&key) {
                 let why = "also has numbered seats; give it a zone with another name";
-                return Err(bad_cell("standing area", &name, why, at));
+                return Err(bad_cell("standing area", name, why, &Place::Line(*line)));
             }
+        }
+        self.check_spellings(warnings)?;
+        let mut builder = self.builder;
+        builder.geometry.source = Source::Import;
+        for (name, (capacity, line)) in self.standing.groups {
+            let at = &Place::Line(line);
             builder.declare(&name, ZoneKind::GeneralAdmission { capacity }, at)?;
         }
-        let names = self.sections.groups.iter().map(|(name, section)| (name, section.line));
-        warnings.add_spellings("section", names);
+        let release = self.release;
         let has_coaches = self.columns.has_coaches;
         for (deck, Section { label, line, rows }) in self.sections.groups {
-            let writer = RowWriter { builder: &mut builder, warnings, deck: &deck, has_coaches };
+            let writer =
+                RowWriter { builder: &mut builder, warnings, deck: &deck, has_coaches, release };
             writer.push_rows(rows.groups, line)?;
             let geometry = DeckGeometry { label, ..DeckGeometry::default() };
             builder.geometry.end_deck(&deck, &geometry, &Place::File)?;
         }
         builder.finish(title, &Place::File)
     }
+}
+
+fn zone_name<'a>(line: &Line<'a>) -> &'a str {
+    if line.zone.is_empty() { "Standard" } else { line.zone }
 }
 
 /// The folded coach, deck and compartment of the next seat of a row.

@@ -1,9 +1,10 @@
 //! Tells the lines that add up other lines from seats and standing areas.
 
-use super::cells::is_among;
+use super::cells::{bad_cell, is_among};
 use super::line::{Content, Line};
 use super::warnings::{Warnings, quoted};
 use crate::builder::canonical;
+use crate::cursor::{ParseError, Place};
 
 pub(super) const NOT_USED: &str = "a total is not used";
 
@@ -17,6 +18,9 @@ const OTHER_TOTALS: &str = "insgesamt gesamtkapazität gesamtzahl gesamtanzahl g
 const QUALIFIERS: &str = "grand sub all of in number no count seat seats seating place places \
     capacity kapazität plätze sitzplätze anzahl général sous de des nombre capacité sièges general \
     capacidad aforo plazas asientos capienza posti capaciteit plaatsen";
+
+/// A standing area with one of these in its name is no total.
+const STANDING: &str = "standing ga admission stehplatz stehplätze debout staanplaatsen";
 
 /// Whether the last word of a cell, apart from `seats`, announces a total.
 pub(super) fn ends_in_total(cell: &str) -> bool {
@@ -52,6 +56,18 @@ pub(super) struct Totals {
     standing: u64,
     seats_since_standing: u64,
     places_since_total: u64,
+    /// The seats that are listed and not for sale. A total may count them or not.
+    blocked: u64,
+    /// The standing areas that are kept, and that nothing marks as such.
+    unmarked: Vec<Area>,
+}
+
+struct Area {
+    name: String,
+    line: u32,
+    capacity: u64,
+    /// Why it may be a total of the lines above.
+    doubt: Option<&'static str>,
 }
 
 impl Totals {
@@ -59,7 +75,10 @@ impl Totals {
     pub(super) fn keeps(&mut self, line: &Line<'_>, warnings: &mut Warnings) -> bool {
         let places = match &line.content {
             Content::Gap => return true,
-            Content::Seats { labels, .. } => {
+            Content::Seats { labels, mark } => {
+                if mark.is_blocked {
+                    self.blocked += labels.len() as u64;
+                }
                 if let Some(name) = [line.section, line.row].into_iter().find(|it| is_label(it)) {
                     warn_of_name(name, line, warnings);
                 }
@@ -67,8 +86,11 @@ impl Totals {
                 self.seats_since_standing += labels.len() as u64;
                 labels.len() as u64
             }
-            &Content::Standing { capacity } => {
+            &Content::Standing { capacity, is_marked } => {
                 let is_total = self.is_total(line, capacity.into(), warnings);
+                if !is_total && !is_marked {
+                    self.note_unmarked(line, capacity.into());
+                }
                 self.seats_since_standing = 0;
                 if is_total {
                     warnings.add(line.number, NOT_USED);
@@ -88,17 +110,66 @@ impl Totals {
     fn is_total(&self, line: &Line<'_>, capacity: u64, warnings: &mut Warnings) -> bool {
         let equals_seats = [self.seats, self.seats_since_standing].contains(&capacity);
         let sums = [self.seats + self.standing, self.standing, self.places_since_total];
+        let is_marked = matches!(line.content, Content::Standing { is_marked: true, .. });
         if let Some(name) = [line.section, line.zone].into_iter().find(|it| mentions_total(it)) {
             if equals_seats || sums.contains(&capacity) || self.lines > 0 && is_label(name) {
                 return true;
             }
             warn_of_name(name, line, warnings);
-        } else if equals_seats || self.lines > 1 && capacity == self.seats + self.standing {
+        } else if !is_marked
+            && (equals_seats || self.lines > 1 && capacity == self.seats + self.standing)
+        {
             let noun = if equals_seats { "seats" } else { "places" };
             let fix = "delete the line if it is a total";
             warnings.add(line.number, &format!("the capacity equals the {noun} above; {fix}"));
         }
         false
+    }
+
+    fn note_unmarked(&mut self, line: &Line<'_>, capacity: u64) {
+        let names = [line.section, line.zone];
+        let all_words = Vec::from_iter(names.into_iter().flat_map(words));
+        if all_words.iter().any(|it| is_among(STANDING, it)) {
+            return;
+        }
+        // `General` alone is a usual name for general admission.
+        let is_summary = !all_words.is_empty()
+            && all_words != ["general"]
+            && all_words.iter().all(|it| is_among(QUALIFIERS, it));
+        let doubt = if [self.seats, self.seats_since_standing].contains(&capacity) {
+            Some("its capacity equals the seats above")
+        } else if self.lines > 1 && capacity == self.seats + self.standing {
+            Some("its capacity equals the places above")
+        } else if is_summary || names.into_iter().any(mentions_total) {
+            Some("its name says so")
+        } else {
+            None
+        };
+        let name = names.into_iter().find(|it| !it.is_empty()).unwrap_or_default().to_owned();
+        self.unmarked.push(Area { name, line: line.number, capacity, doubt });
+    }
+
+    /// Refuses a standing area that may be a total of the other lines, wherever it is listed.
+    pub(super) fn check(&self) -> Result<(), ParseError> {
+        for Area { name, line, capacity, doubt } in &self.unmarked {
+            let others = self.seats + self.standing - capacity;
+            // Two standing areas of one size are usual.
+            let is_sum = (self.seats > 0 || self.lines > 2)
+                && [self.seats, others]
+                    .iter()
+                    .any(|it| [*it, it - self.blocked].contains(capacity));
+            let cause = match doubt {
+                Some(cause) if self.lines > 1 => cause,
+                _ if is_sum => "its capacity equals the other places",
+                _ => continue,
+            };
+            let why = format!(
+                "may be a total, because {cause}; delete the line, or write GA as its seat to sell \
+                it"
+            );
+            return Err(bad_cell("standing area", name, &why, &Place::Line(*line)));
+        }
+        Ok(())
     }
 }
 

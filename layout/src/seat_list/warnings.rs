@@ -1,9 +1,5 @@
 //! Collects what a seat list's reader did not use or had to assume.
 
-use std::collections::HashMap;
-
-use super::cells::folded;
-
 const MAX_MESSAGES: usize = 100;
 const MAX_RANGES: usize = 10;
 const MAX_QUOTED_CHARS: usize = 64;
@@ -30,24 +26,6 @@ impl Warnings {
             Some([_, last]) if (*last..=*last + 1).contains(&line) => *last = line,
             _ if has_room => ranges.push([line; 2]),
             _ => {}
-        }
-    }
-
-    /// Reports names, with their lines, that differ only in case, leading zeros or a final dot.
-    pub(super) fn add_spellings<'a>(
-        &mut self,
-        noun: &str,
-        names: impl Iterator<Item = (&'a String, u32)>,
-    ) {
-        let mut spellings = HashMap::new();
-        for (name, line) in names {
-            let key = folded(name).trim_start_matches('0').trim_end_matches('.').to_owned();
-            let first = *spellings.entry(key).or_insert(name);
-            if first != name {
-                let name = quoted(name);
-                let first = quoted(first);
-                self.add(line, &format!("{name} and {first} are sold as two different {noun}s"));
-            }
         }
     }
 

@@ -4,6 +4,7 @@
 
 mod formats;
 mod geometry;
+mod mappings;
 mod plan;
 mod refusals;
 mod samples;

@@ -65,7 +65,7 @@ fn every_way_of_saving_it_gives_the_same_layout() {
         utf16(u16::to_le_bytes),
         utf16(u16::to_be_bytes),
         LIST.chars().map(|it| if it == '€' { 0x80 } else { it as u8 }).collect(),
-        "ZONE,Note,\"Seat no.\",row,block\nCafé €,\"a,\nb\",1,A,Bühne\nCafé €,,2,A,Bühne\n,,1,1,7"
+        "columns: Note=ignore\nZONE,Note,\"Seat no.\",row,block\nCafé €,\"a,\nb\",1,A,Bühne\nCafé €,,2,A,Bühne\n,,1,1,7"
             .into(),
     ];
     for variant in variants {
@@ -203,13 +203,28 @@ fn describe(document: &LayoutDocument) -> Value {
     json!({"zones": zones, "rows": rows, "warnings": document.warnings})
 }
 
+/// A list that release 0.5.0 stored has the seats in `stored`, or else those that it has today.
+fn check_stored(file: &Path, stored: Option<Value>) {
+    let text = std::fs::read_to_string(file).unwrap();
+    if let Some(stored) = stored {
+        let zones: Vec<String> = serde_json::from_value(stored["zones"].clone()).unwrap();
+        let document =
+            LayoutDocument::parse_stored(&text, stored["places"].as_u64().unwrap(), &zones);
+        assert_eq!(describe(&document.unwrap())["rows"], stored["rows"], "{}", file.display());
+    } else if let Ok(document) = LayoutDocument::read(file) {
+        assert_eq!(document.text_to_store(&text, ""), text, "{}", file.display());
+    }
+}
+
 #[test]
 fn the_corpus_of_all_sdks_is_read_as_expected() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../client-sdk/conformance/seat-lists");
     let cases = std::fs::read(folder.join("expected.json")).unwrap();
     let cases: Map<String, Value> = serde_json::from_slice(&cases).unwrap();
     assert_eq!(folder.read_dir().unwrap().count(), cases.len() + 1);
-    for (file, expected) in cases {
+    for (file, mut expected) in cases {
+        let stored = expected.as_object_mut().unwrap().remove("stored");
+        check_stored(&folder.join(&file), stored);
         match LayoutDocument::read(folder.join(&file)) {
             Ok(document) => assert_eq!(describe(&document), expected, "{file}"),
             Err(error) => {
@@ -230,9 +245,13 @@ fn lines_and_warnings_are_limited() {
     for line in [",".repeat(262_145), "€".repeat(100_000), quoted_breaks] {
         assert!(refusal(list(line)).starts_with("x:3: found a line of more than 262144 bytes"));
     }
-    let warnings = read(list(format!("{},{}", "A,-\n\n".repeat(12), ",x".repeat(150)))).warnings;
+    let words = String::from_iter(
+        ('a'..='j').flat_map(|a| ('a'..='o').map(move |b| format!("B,seat{a}{b}\n"))),
+    );
+    let warnings = read(list("A,-\n\n".repeat(12) + &words)).warnings;
     assert!(warnings[0].starts_with("lines 3, 5, 7, 9, 11, 13, 15, 17, 19, 21 and more: "));
     assert_eq!(warnings[100..], ["and 51 more"]);
+    assert!(refusal(list(",x".repeat(500))).starts_with("x:3: columns: found 501"));
 }
 
 #[test]
