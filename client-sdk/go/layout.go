@@ -40,6 +40,17 @@ func ReadLayout(path string) (*pb.Layout, error) {
 	return &pb.Layout{File: file}, nil
 }
 
+// ReadSeatList is [ReadLayout] with a mapping that says what the columns of a seat list mean, such
+// as "Wagon=coach, Note=ignore". The error for an unknown column has the mapping to complete.
+func ReadSeatList(path, columns string) (*pb.Layout, error) {
+	layout, err := ReadLayout(path)
+	if err != nil {
+		return nil, err
+	}
+	layout.File.Columns = columns
+	return layout, nil
+}
+
 // InspectLayout has a node read the File of a layout, and changes nothing. Only this call returns
 // the warnings about the parts of a seat list that are not used.
 func (c *Client) InspectLayout(
@@ -132,7 +143,8 @@ func encodeReadLayout(file *pb.LayoutFile) (*encoded, *failure) {
 		return nil, f
 	}
 	chunks := fileChunks(file)
-	parts := []proto.Message{&pb.ReadLayoutRequest{File: &pb.LayoutFile{Name: file.Name, Content: chunks[0]}}}
+	first := &pb.LayoutFile{Name: file.Name, Columns: file.Columns, Content: chunks[0]}
+	parts := []proto.Message{&pb.ReadLayoutRequest{File: first}}
 	for _, chunk := range chunks[1:] {
 		parts = append(parts, &pb.ReadLayoutRequest{File: &pb.LayoutFile{Content: chunk}})
 	}

@@ -49,6 +49,7 @@ func TestLayoutFiles(t *testing.T) {
 		})
 	}
 	t.Run("seat-list", func(t *testing.T) { aSeatListHasWarnings(t, c) })
+	t.Run("mapping", func(t *testing.T) { aMappingNamesTheColumns(t, c) })
 	t.Run("other-fields", func(t *testing.T) {
 		layout := fileLayout(comments)
 		layout.Name = "Van"
@@ -111,7 +112,7 @@ func everyCallLocatesAnError(t *testing.T, c *seatgrid.Client, trip string, layo
 
 func aSeatListHasWarnings(t *testing.T, c *seatgrid.Client) {
 	path := filepath.Join(t.TempDir(), "hall.csv")
-	check(t, os.WriteFile(path, []byte("row,seat,supplier\nA,1,x\nA,2,y\n"), 0o600))
+	check(t, os.WriteFile(path, []byte("row,seat,price\nA,1,20\nA,2,25\n"), 0o600))
 	layout, err := seatgrid.ReadLayout(path)
 	check(t, err)
 	parsed, err := c.InspectLayout(ctx, layout)
@@ -122,6 +123,23 @@ func aSeatListHasWarnings(t *testing.T, c *seatgrid.Client) {
 	check(t, openHall(ctx, c, "hall", path))
 	_, err = c.Hold(ctx, hold("hall", "A-2"))
 	check(t, err)
+}
+
+func aMappingNamesTheColumns(t *testing.T, c *seatgrid.Client) {
+	path := filepath.Join(t.TempDir(), "hall.csv")
+	check(t, os.WriteFile(path, []byte("R,S,Crew\nA,1,yes\nA,2,\n"), 0o600))
+	if err := openHall(ctx, c, "mapped", path); !strings.Contains(asInvalid(t, err).Error(), "R=?, S=?, Crew=?") {
+		t.Errorf("got %v", err)
+	}
+	layout, err := seatgrid.ReadSeatList(path, "R=row, S=seat, Crew=blocked")
+	check(t, err)
+	_, err = c.InspectLayout(ctx, layout)
+	check(t, err)
+	opened, err := c.OpenTrip(ctx, &pb.OpenTripRequest{TripId: "mapped", Layout: layout})
+	check(t, err)
+	if opened.Places != 1 {
+		t.Errorf("got %v", opened)
+	}
 }
 
 func TestAMissingOrOversizedFileIsNotLoaded(t *testing.T) {

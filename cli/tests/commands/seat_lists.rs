@@ -39,3 +39,15 @@ async fn a_coach_that_is_not_in_the_seat_names_still_separates_seats() {
         hold t --best 2 --adjacent | 4 | adjacent")
     .await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_unknown_column_is_refused_until_it_is_mapped() {
+    run("layout lint corpus/end-without-start.csv | 1 | End=? | --columns
+        layout lint corpus/end-without-start.csv --columns End=last_seat | 0 | 4 seats
+        layout show corpus/end-without-start.csv --columns End=ignore | 0 | A-1 | !A-4
+        trip open t --layout corpus/end-without-start.csv | 1 | End=?
+        trip open t --layout corpus/end-without-start.csv --columns End=ignore | 0 | places 1
+        trip swap-vehicle t --layout corpus/end-without-start.csv --columns End=last_seat
+        hold t A-4")
+    .await;
+}

@@ -60,9 +60,9 @@ def test_a_file_is_read_without_a_trip(client, write, padding):
 
 @pytest.mark.parametrize("encoding", ["utf-8", "cp1252", "utf-16"])
 def test_a_seat_list_keeps_its_encoding_and_has_warnings(client, write, encoding):
-    read = client.read_layout(layout_file=write("zone,row,seat,buyer\nÉté €,A,1,Ada", encoding))
+    read = client.read_layout(layout_file=write("zone,row,seat,price\nÉté €,A,1,20", encoding))
     assert (read.zones, read.rows) == (["Été €"], [["A-1"]])
-    assert ["buyer" in it for it in read.warnings] == [True]
+    assert ["price" in it for it in read.warnings] == [True]
 
 
 @each_size

@@ -21,14 +21,16 @@ import (
 const _ = grpc.SupportPackageIsVersion8
 
 const (
-	Cluster_GetTopology_FullMethodName    = "/seatgrid.v1.Cluster/GetTopology"
-	Cluster_GetStatus_FullMethodName      = "/seatgrid.v1.Cluster/GetStatus"
-	Cluster_TransferLeader_FullMethodName = "/seatgrid.v1.Cluster/TransferLeader"
-	Cluster_SnapshotNow_FullMethodName    = "/seatgrid.v1.Cluster/SnapshotNow"
-	Cluster_StartAudit_FullMethodName     = "/seatgrid.v1.Cluster/StartAudit"
-	Cluster_GetAudit_FullMethodName       = "/seatgrid.v1.Cluster/GetAudit"
-	Cluster_Reopen_FullMethodName         = "/seatgrid.v1.Cluster/Reopen"
-	Cluster_ReportEdge_FullMethodName     = "/seatgrid.v1.Cluster/ReportEdge"
+	Cluster_GetTopology_FullMethodName       = "/seatgrid.v1.Cluster/GetTopology"
+	Cluster_GetStatus_FullMethodName         = "/seatgrid.v1.Cluster/GetStatus"
+	Cluster_TransferLeader_FullMethodName    = "/seatgrid.v1.Cluster/TransferLeader"
+	Cluster_SnapshotNow_FullMethodName       = "/seatgrid.v1.Cluster/SnapshotNow"
+	Cluster_StartAudit_FullMethodName        = "/seatgrid.v1.Cluster/StartAudit"
+	Cluster_GetAudit_FullMethodName          = "/seatgrid.v1.Cluster/GetAudit"
+	Cluster_Reopen_FullMethodName            = "/seatgrid.v1.Cluster/Reopen"
+	Cluster_ReportEdge_FullMethodName        = "/seatgrid.v1.Cluster/ReportEdge"
+	Cluster_GetImportSettings_FullMethodName = "/seatgrid.v1.Cluster/GetImportSettings"
+	Cluster_SetImportSettings_FullMethodName = "/seatgrid.v1.Cluster/SetImportSettings"
 )
 
 // ClusterClient is the client API for Cluster service.
@@ -59,6 +61,12 @@ type ClusterClient interface {
 	// Makes an edge known to the cluster, and says which history it has reconciled. `Reopen` waits
 	// for every known edge. The record is part of a backup.
 	ReportEdge(ctx context.Context, in *ReportEdgeRequest, opts ...grpc.CallOption) (*ReportEdgeResponse, error)
+	// Reads what `SetImportSettings` has stored for the caller's tenant.
+	GetImportSettings(ctx context.Context, in *GetImportSettingsRequest, opts ...grpc.CallOption) (*GetImportSettingsResponse, error)
+	// Stores how a timetable is imported, so that its next version is imported in the same way. The
+	// settings belong to the caller's tenant, and are part of a backup. Fails with TOO_LARGE beyond
+	// 256 KiB for a tenant, or 2 MiB for the cluster.
+	SetImportSettings(ctx context.Context, in *SetImportSettingsRequest, opts ...grpc.CallOption) (*SetImportSettingsResponse, error)
 }
 
 type clusterClient struct {
@@ -149,6 +157,26 @@ func (c *clusterClient) ReportEdge(ctx context.Context, in *ReportEdgeRequest, o
 	return out, nil
 }
 
+func (c *clusterClient) GetImportSettings(ctx context.Context, in *GetImportSettingsRequest, opts ...grpc.CallOption) (*GetImportSettingsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(GetImportSettingsResponse)
+	err := c.cc.Invoke(ctx, Cluster_GetImportSettings_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *clusterClient) SetImportSettings(ctx context.Context, in *SetImportSettingsRequest, opts ...grpc.CallOption) (*SetImportSettingsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(SetImportSettingsResponse)
+	err := c.cc.Invoke(ctx, Cluster_SetImportSettings_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // ClusterServer is the server API for Cluster service.
 // All implementations must embed UnimplementedClusterServer
 // for forward compatibility
@@ -177,6 +205,12 @@ type ClusterServer interface {
 	// Makes an edge known to the cluster, and says which history it has reconciled. `Reopen` waits
 	// for every known edge. The record is part of a backup.
 	ReportEdge(context.Context, *ReportEdgeRequest) (*ReportEdgeResponse, error)
+	// Reads what `SetImportSettings` has stored for the caller's tenant.
+	GetImportSettings(context.Context, *GetImportSettingsRequest) (*GetImportSettingsResponse, error)
+	// Stores how a timetable is imported, so that its next version is imported in the same way. The
+	// settings belong to the caller's tenant, and are part of a backup. Fails with TOO_LARGE beyond
+	// 256 KiB for a tenant, or 2 MiB for the cluster.
+	SetImportSettings(context.Context, *SetImportSettingsRequest) (*SetImportSettingsResponse, error)
 	mustEmbedUnimplementedClusterServer()
 }
 
@@ -207,6 +241,12 @@ func (UnimplementedClusterServer) Reopen(context.Context, *ReopenRequest) (*Reop
 }
 func (UnimplementedClusterServer) ReportEdge(context.Context, *ReportEdgeRequest) (*ReportEdgeResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method ReportEdge not implemented")
+}
+func (UnimplementedClusterServer) GetImportSettings(context.Context, *GetImportSettingsRequest) (*GetImportSettingsResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method GetImportSettings not implemented")
+}
+func (UnimplementedClusterServer) SetImportSettings(context.Context, *SetImportSettingsRequest) (*SetImportSettingsResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method SetImportSettings not implemented")
 }
 func (UnimplementedClusterServer) mustEmbedUnimplementedClusterServer() {}
 
@@ -365,6 +405,42 @@ func _Cluster_ReportEdge_Handler(srv interface{}, ctx context.Context, dec func(
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Cluster_GetImportSettings_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GetImportSettingsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClusterServer).GetImportSettings(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Cluster_GetImportSettings_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClusterServer).GetImportSettings(ctx, req.(*GetImportSettingsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Cluster_SetImportSettings_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SetImportSettingsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClusterServer).SetImportSettings(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Cluster_SetImportSettings_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClusterServer).SetImportSettings(ctx, req.(*SetImportSettingsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Cluster_ServiceDesc is the grpc.ServiceDesc for Cluster service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -403,6 +479,14 @@ var Cluster_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ReportEdge",
 			Handler:    _Cluster_ReportEdge_Handler,
+		},
+		{
+			MethodName: "GetImportSettings",
+			Handler:    _Cluster_GetImportSettings_Handler,
+		},
+		{
+			MethodName: "SetImportSettings",
+			Handler:    _Cluster_SetImportSettings_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -18,7 +18,7 @@ SAMPLES = sorted((Path(__file__).resolve().parents[3] / "samples" / "layouts").i
 MISSPELLED = """{"name": "X", /* two
         zones */ "zones": [{"name": "First"}, {"name": "Second"},],
         "rows": [[], {"pattern": "AB", "zone": "Frist"}]}"""
-SEAT_LIST = "section,row,seat,buyer\nThéâtre €,A,1,Ada\nThéâtre €,A,2,Bob\n"
+SEAT_LIST = "section,row,seat,price\nThéâtre €,A,1,20\nThéâtre €,A,2,25\n"
 #: More than one request can carry.
 PADDING = f"# {'x' * 97}\n" * 50_000
 each_size = pytest.mark.parametrize("padding", ["", PADDING], ids=["small", "large"])
@@ -91,7 +91,18 @@ def test_a_seat_list_keeps_its_bytes_and_returns_its_warnings(client, tmp_path, 
     layout = client.read_layout(Layout.read(path))
     assert layout == client.read_layout(Layout.parse(SEAT_LIST))
     assert "Théâtre €" in repr(layout)
-    assert ["buyer" in it for it in layout.warnings] == [True]
+    assert ["price" in it for it in layout.warnings] == [True]
+
+
+def test_a_mapping_says_what_the_columns_of_a_seat_list_mean(client, name, tmp_path):
+    text, columns = "R,S,Crew\nA,1,yes\nA,2,\n", "R=row, S=seat, Crew=blocked"
+    (path := tmp_path / "list.csv").write_bytes(text.encode("utf-16"))
+    with pytest.raises(LayoutError, match=r'mapping "R=\?, S=\?, Crew=\?"'):
+        client.open_trip(name, Layout.read(path))
+    layout = Layout.read(path, columns=columns)
+    assert pickle.loads(pickle.dumps(layout)) == layout != Layout.read(path)
+    assert client.read_layout(layout) == client.read_layout(Layout.parse(text, columns=columns))
+    assert client.open_trip(name, layout).places == 1
 
 
 def test_a_layout_that_is_no_file_is_read_as_it_is(client):

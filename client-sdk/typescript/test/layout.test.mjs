@@ -74,6 +74,18 @@ test("a seat list is read in the encodings of spreadsheets", async () => {
   }
 });
 
+test("a mapping says what the columns of a seat list mean", async () => {
+  const text = "R,S,Crew\nA,1,yes\nA,2,\n";
+  await assert.rejects(client.readLayout(parseLayout(text)), /mapping "R=\?, S=\?, Crew=\?"/);
+  const layout = parseLayout(text, "list.csv", { columns: "R=row, S=seat, Crew=blocked" });
+  const { rows } = await client.readLayout(layout);
+  assert.deepEqual(
+    rows[0].places.map((place) => place?.seat),
+    [undefined, "A-2"],
+  );
+  assert.equal((await client.openTrip({ tripId: "mapped", layout })).places, 1);
+});
+
 test("a layout keeps its bytes when the caller reuses the buffer", async () => {
   const bytes = Buffer.from(DRAWING);
   const layout = parseLayout(bytes);

@@ -30,6 +30,7 @@ function describe({ zones, rows, warnings }) {
 for (const [file, expected] of Object.entries(EXPECTED)) {
   test(`${file} is read as expected`, async () => {
     const { line, error } = expected;
+    delete expected.stored;
     const read = client.readLayout(await readLayout(new URL(file, CORPUS)));
     if (error) await assert.rejects(read, { location: { line }, message: new RegExp(error) });
     else assert.deepEqual(describe(await read), expected);

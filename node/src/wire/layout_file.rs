@@ -1,6 +1,7 @@
 //! Reads the layout file that a request carries. A large file takes seconds, so callers run this
 //! off the async workers.
 
+use actors::seat_map::FileHash;
 use bytes::{Bytes, BytesMut};
 use layout::limits::MAX_FILE_BYTES;
 use layout::{LayoutDocument, LayoutError};
@@ -15,7 +16,16 @@ pub(crate) fn size(layout: Option<&pb::Layout>) -> Option<usize> {
 }
 
 pub(super) fn parse(file: &pb::LayoutFile) -> Result<LayoutDocument, Problem> {
-    LayoutDocument::from_bytes(name(file), &file.content).map_err(|error| reader_problem(&error))
+    LayoutDocument::from_bytes_mapped(name(file), &file.content, &file.columns)
+        .map_err(|error| reader_problem(&error))
+}
+
+/// Identifies a file in a retry. The same bytes with another mapping are another layout.
+pub(super) fn hash(file: &pb::LayoutFile) -> FileHash {
+    if file.columns.is_empty() {
+        return FileHash::of(&file.content);
+    }
+    FileHash::of(&[file.columns.as_bytes(), b"\0", &file.content].concat())
 }
 
 fn name(file: &pb::LayoutFile) -> &str {

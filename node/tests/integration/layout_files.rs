@@ -21,7 +21,7 @@ const BUS: &str = "name: Bus\nzone: Standard\n1A 1B _ 1C\n";
 const MINIBUS: &str = "name: Minibus\nzone: Standard\n1A 1B\n";
 
 fn file(content: impl Into<Bytes>) -> pb::LayoutFile {
-    pb::LayoutFile { name: "bus.txt".into(), content: content.into() }
+    pb::LayoutFile { name: "bus.txt".into(), content: content.into(), columns: String::new() }
 }
 
 fn carrying(content: impl Into<Bytes>) -> pb::Layout {
@@ -203,10 +203,10 @@ async fn cluster_version_7_reads_a_file_but_logs_none() {
     let mut pinned = StartOptions::default();
     pinned.max_cluster_version = Some(7);
     let mut cluster = Cluster::with_options("", pinned).await.with_coach().await;
-    let list = &b"Row,Seat,Zone,Note\nA,1,Caf\xe9,broken\n"[..];
+    let list = &b"Row,Seat,Zone,Price\nA,1,Caf\xe9,20\n"[..];
     let read = read_layout(&cluster, list).await.unwrap();
     assert_eq!(read.layout.unwrap().zones[0].name, "Café");
-    assert!(matches!(&read.warnings[..], [warning] if warning.contains("Note")));
+    assert!(matches!(&read.warnings[..], [warning] if warning.contains("Price")));
 
     let names_version =
         |status: &tonic::Status| status.message().contains("needs cluster version 8");

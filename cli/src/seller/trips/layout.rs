@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
-use client_sdk::layout::{LayoutDocument, ZoneKind};
+use client_sdk::layout::{LayoutDocument, Problem, ZoneKind};
 use serde::Serialize;
 
 use crate::base::failure::Failure;
@@ -19,13 +19,30 @@ pub(crate) enum LayoutCommand {
         /// Write the seat plan as an SVG image.
         #[arg(long)]
         svg: bool,
+        #[command(flatten)]
+        columns: Columns,
     },
     /// Validate layout files.
     Lint {
         /// Layout files.
         #[arg(required = true)]
         files: Vec<PathBuf>,
+        #[command(flatten)]
+        columns: Columns,
     },
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Columns {
+    /// What the columns of a seat list mean, such as "Wagon=coach, Note=ignore".
+    #[arg(long, value_name = "MAPPING")]
+    columns: Option<String>,
+}
+
+impl Columns {
+    pub(crate) fn mapping(&self) -> &str {
+        self.columns.as_deref().unwrap_or_default()
+    }
 }
 
 #[derive(Debug, Serialize)]
@@ -72,26 +89,50 @@ impl Show for Lint {
 
 pub(crate) fn run(context: &Context, command: LayoutCommand) -> Result<(), Failure> {
     match command {
-        LayoutCommand::Show { file, svg } => context.print(&summary(context, &file, svg)?),
-        LayoutCommand::Lint { files } => {
-            let layouts =
-                files.iter().map(|file| summary(context, file, false)).collect::<Result<_, _>>()?;
-            context.print(&Lint { layouts })
+        LayoutCommand::Show { file, svg, columns } => {
+            context.print(&summary(context, &file, &columns, svg)?)
+        }
+        LayoutCommand::Lint { files, columns } => {
+            let layouts = files.iter().map(|file| summary(context, file, &columns, false));
+            context.print(&Lint { layouts: layouts.collect::<Result<_, _>>()? })
         }
     }
 }
 
-/// Reads a layout file and prints its warnings.
-pub(crate) fn load(context: &Context, file: &Path) -> Result<LayoutDocument, Failure> {
-    let document = LayoutDocument::read(file)?;
+/// Reads a layout file with the mapping of `--columns`, and prints its warnings.
+pub(crate) fn load(
+    context: &Context,
+    file: &Path,
+    columns: &str,
+) -> Result<LayoutDocument, Failure> {
+    load_with_advice(context, file, columns, "pass it as --columns")
+}
+
+/// `advice` says where the user gives a mapping.
+pub(crate) fn load_with_advice(
+    context: &Context,
+    file: &Path,
+    columns: &str,
+    advice: &str,
+) -> Result<LayoutDocument, Failure> {
+    let document = LayoutDocument::read_mapped(file, columns).map_err(|error| {
+        let Problem::OpenMapping(open) = &*error.problem else { return Failure::from(error) };
+        let hint = format!("replace each ? and {advice}; {}", error.hint().unwrap_or_default());
+        Failure::new(error.to_string()).hint(hint).with_field("open_mapping", open)
+    })?;
     for warning in &document.warnings {
         context.output.warn(&format!("{}: {warning}", file.display()));
     }
     Ok(document)
 }
 
-fn summary(context: &Context, file: &Path, svg: bool) -> Result<Summary, Failure> {
-    let document = load(context, file)?;
+fn summary(
+    context: &Context,
+    file: &Path,
+    columns: &Columns,
+    svg: bool,
+) -> Result<Summary, Failure> {
+    let document = load(context, file, columns.mapping())?;
     let layout = &document.layout;
     let zones = layout.zones.iter().map(|zone| match zone.kind {
         ZoneKind::Numbered => zone.name.clone(),

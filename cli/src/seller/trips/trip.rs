@@ -21,6 +21,8 @@ pub(crate) struct OpenArgs {
     /// Layout file.
     #[arg(long)]
     layout: PathBuf,
+    #[command(flatten)]
+    columns: super::layout::Columns,
     /// Display name.
     #[arg(long, default_value = "")]
     title: String,
@@ -65,7 +67,7 @@ pub(crate) async fn open(context: &Context, args: OpenArgs) -> Result<(), Failur
     let stops = args.stops.apply_to(&[], false)?;
     let warnings = [args.stops.ambiguities(&stops), backward_times(&stops)].concat();
     warnings.iter().for_each(|warning| context.output.status(warning));
-    let layout = super::layout::load(context, &args.layout)?;
+    let layout = super::layout::load(context, &args.layout, args.columns.mapping())?;
     let client = context.client().await?;
     let request = OpenTrip::from_document(&args.trip, &layout)
         .title(args.title)

@@ -55,6 +55,8 @@ pub(crate) struct SwapArgs {
     /// Layout file of the new vehicle.
     #[arg(long)]
     layout: PathBuf,
+    #[command(flatten)]
+    columns: super::layout::Columns,
     /// The new zone that replaces an old one, where names do not decide. Repeatable.
     #[arg(long, value_name = "OLD=NEW", value_parser = value::named_text)]
     map_zone: Vec<(String, String)>,
@@ -132,7 +134,7 @@ pub(crate) async fn update(context: &Context, args: UpdateArgs) -> Result<(), Fa
 }
 
 pub(crate) async fn swap_vehicle(context: &Context, args: SwapArgs) -> Result<(), Failure> {
-    let document = super::layout::load(context, &args.layout)?;
+    let document = super::layout::load(context, &args.layout, args.columns.mapping())?;
     let mapping = |(old_zone, new_zone)| pb::ZoneMapping { old_zone, new_zone };
     let client = context.client().await?;
     let old = client.trip(&args.target.trip, TripView::default()).await?;

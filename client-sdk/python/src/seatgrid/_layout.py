@@ -67,39 +67,44 @@ class Layout:
 
     @staticmethod
     @checked
-    def read(path: str | PathLike[str]) -> "Layout":
+    def read(path: str | PathLike[str], *, columns: str = "") -> "Layout":
         """Loads a JSON layout, drawing, pretix seating plan or seat list, for a node to read.
 
         Raises `LayoutError` if the file cannot be loaded. If its content is invalid, the call that
         takes the layout raises that. `read_layout` returns the rows, zones and warnings.
+
+        `columns` says what the columns of a seat list mean, as in `"Wagon=coach, Note=ignore"`.
+        The error for an unknown column has the mapping to complete.
         """
         try:
             with Path(path).open("rb") as file:
-                return FileLayout(str(path), file.read(_MAX_FILE_BYTES + 1))
+                return FileLayout(str(path), file.read(_MAX_FILE_BYTES + 1), columns)
         except OSError as error:
             raise _file_error(str(path), f"cannot be read: {error.strerror}") from None
 
     @staticmethod
     @checked
-    def parse(text: str, file: str = "layout") -> "Layout":
+    def parse(text: str, file: str = "layout", *, columns: str = "") -> "Layout":
         """Like `read`, for a file's content. `file` is used only in errors."""
-        return FileLayout(file, text.encode())
+        return FileLayout(file, text.encode(), columns)
 
 
 class FileLayout(Layout):
     """A layout file that no node has read yet. It has none of the attributes of a `Layout`."""
 
-    __slots__ = ("content", "file")
+    __slots__ = ("columns", "content", "file")
     #: The name in error messages.
     file: str
     content: bytes
+    columns: str
 
-    def __init__(self, file: str, content: bytes) -> None:
+    def __init__(self, file: str, content: bytes, columns: str) -> None:
         if len(content) > _MAX_FILE_BYTES:
             raise _file_error(file, f"the file exceeds the limit of {_MAX_FILE_BYTES} bytes")
         # A path can have bytes that are not UTF-8, which a request cannot carry as text.
         object.__setattr__(self, "file", file.encode(errors="replace").decode())
         object.__setattr__(self, "content", content)
+        object.__setattr__(self, "columns", columns)
 
     def __getattr__(self, name: str) -> NoReturn:
         if name not in (it.name for it in fields(Layout)):
@@ -111,7 +116,9 @@ class FileLayout(Layout):
 
     # Those of the dataclass would read the missing attributes.
     def __eq__(self, other: object) -> bool:
-        return isinstance(other, FileLayout) and self.content == other.content
+        if not isinstance(other, FileLayout):
+            return False
+        return self.content == other.content and self.columns == other.columns
 
     def __hash__(self) -> int:
         return hash(self.content)
@@ -119,8 +126,8 @@ class FileLayout(Layout):
     def __repr__(self) -> str:
         return f"<Layout from {self.file!r}, {len(self.content)} bytes>"
 
-    def __reduce__(self) -> tuple[type[Self], tuple[str, bytes]]:
-        return type(self), (self.file, self.content)
+    def __reduce__(self) -> tuple[type[Self], tuple[str, bytes, str]]:
+        return type(self), (self.file, self.content, self.columns)
 
 
 def _file_error(file: str, reason: str) -> LayoutError:
@@ -131,7 +138,10 @@ def _file_error(file: str, reason: str) -> LayoutError:
 
 def to_layout(layout: Layout) -> types_pb2.Layout:
     if isinstance(layout, FileLayout):
-        return types_pb2.Layout(file=types_pb2.LayoutFile(name=layout.file, content=layout.content))
+        file = types_pb2.LayoutFile(
+            name=layout.file, content=layout.content, columns=layout.columns
+        )
+        return types_pb2.Layout(file=file)
     indexes: dict[str | None, int] = {zone.name: at for at, zone in enumerate(layout.zones)}
     indexes[None] = 0
 

@@ -40,6 +40,7 @@ async def fit_update(session: Session, update: pb.TripUpdate) -> None:
 async def _read(session: Session, file: LayoutFile) -> pb.ReadLayoutResponse:
     requests = [pb.ReadLayoutRequest(file=LayoutFile(content=it)) for it in split(file.content)]
     requests[0].file.name = file.name
+    requests[0].file.columns = file.columns
     return await session.call(
         0,
         _READ_LAYOUT,

@@ -14,6 +14,14 @@ const MAX_FILE_BYTES = 64 << 20;
 
 const FIELDS: (keyof Layout)[] = ["name", "zones", "rows", "geometry", "warnings"];
 
+export interface LayoutFileOptions {
+  /**
+   * What the columns of a seat list mean, such as `"Wagon=coach, Note=ignore"`. The error for an
+   * unknown column has the mapping to complete.
+   */
+  columns?: string;
+}
+
 const files = new WeakMap<object, LayoutFile>();
 
 /**
@@ -22,7 +30,10 @@ const files = new WeakMap<object, LayoutFile>();
  *
  * The result has no readable fields: `Client.readLayout` returns them.
  */
-export async function readLayout(path: string | URL): Promise<Layout> {
+export async function readLayout(
+  path: string | URL,
+  options: LayoutFileOptions = {},
+): Promise<Layout> {
   const name = String(path);
   let content: Buffer;
   try {
@@ -31,14 +42,22 @@ export async function readLayout(path: string | URL): Promise<Layout> {
   } catch (error) {
     throw new LayoutError(`${name}: cannot be read: ${messageOf(error)}`, { file: name });
   }
-  return fileLayout({ name, content });
+  return fileLayout({ name, content, columns: columnsOf(options) });
 }
 
 /** Like `readLayout`, for the content of a file. `file` is used only in error messages. */
-export function parseLayout(content: string | Uint8Array, file = "layout"): Layout {
+export function parseLayout(
+  content: string | Uint8Array,
+  file = "layout",
+  options: LayoutFileOptions = {},
+): Layout {
   // This copies the bytes, so that the caller can reuse its buffer.
   const bytes = Buffer.from(ArrayBuffer.isView(content) ? content : wireText("content", content));
-  return fileLayout({ name: file, content: bytes });
+  return fileLayout({ name: file, content: bytes, columns: columnsOf(options) });
+}
+
+function columnsOf({ columns = "" }: LayoutFileOptions): string {
+  return wireText("columns", columns);
 }
 
 /** Returns undefined unless the layout is a result of `readLayout` or `parseLayout`. */

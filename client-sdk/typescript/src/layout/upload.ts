@@ -44,7 +44,8 @@ function readOnNode(
   options?: CallOptions,
 ): Promise<ReadLayoutResponse> {
   const [first, ...rest] = fileChunks(file);
-  const parts = [{ ...file, content: first }, ...rest.map((content) => ({ name: "", content }))];
+  const later = rest.map((content) => ({ name: "", columns: "", content }));
+  const parts = [{ ...file, content: first }, ...later];
   const rpc = { shard: 0, anyNode: true, ...uploadPolicy(dispatcher, file) };
   const requests = parts.map((part) => ({ file: part }));
   return dispatcher.call(methods.readLayout, requests, rpc, options);
