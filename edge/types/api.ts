@@ -108,11 +108,27 @@ export type Command = <P extends string>(
   body?: Body<"POST", P>,
 ) => Promise<Reply<"POST", P>>;
 
+/** The columns of a seat list that was refused because some of them are unknown. */
+export interface OpenMapping {
+  lacks_seat: boolean;
+  columns: ListColumn[];
+  column_meanings: string[];
+  value_meanings: string[];
+}
+
+export interface ListColumn {
+  name: string;
+  examples: string[];
+  meaning: string | null;
+  unknown_values: string[];
+}
+
 /** The entries of an error's `details` that the shop reads. The document leaves them open. */
 export interface ErrorDetails {
   field?: string;
   line?: number;
   column?: number;
+  open_mapping?: OpenMapping;
   show_id?: string;
   trip?: number;
   version?: number;

@@ -208,8 +208,8 @@ test("a seat list is read in the encodings of spreadsheets, and is not editable"
   await owner.submit("Save names", { "New name for Ложа": "Box <b>" });
   await owner.page.locator("seatgrid-picker").getByText("Box <b>").first().waitFor();
 
-  const buffer = Buffer.from("Row,Seat,Price Level,<b>Note\nA,1-4,P1,x\nA,aisle\nA,5-8\n");
-  const warning = 'line 1: column 4 ("<b>Note") is not used';
+  const buffer = Buffer.from("Row,Seat,Price Level,<Price>\nA,1-4,P1,20\nA,aisle\nA,5-8\n");
+  const warning = 'line 1: column 4 ("<Price>") is not used';
   await owner.press("Replace file");
   await upload(buffer);
   await owner.assertSees(warning);
@@ -221,6 +221,52 @@ test("a seat list is read in the encodings of spreadsheets, and is not editable"
   await input(owner, "Layout file").setInputFiles({ name: "a.csv", mimeType: "", buffer });
   await owner.assertSees(warning);
   await owner.audit("show-file-warnings");
+});
+
+test("a form asks what the unknown columns and values of a seat list mean", async (t) => {
+  const { api, owner } = await theatre(t, "annex");
+  const list = "Sali,Rivi,Paikka,Status\n1,A,1,free\n1,A,2,<b>held\n1,A,3,free\n2,A,1,free\n";
+  const file = { name: "a.csv", mimeType: "", buffer: Buffer.from(list) };
+  const choose = (label, option) => input(owner, label).selectOption({ label: option });
+  const mapColumns = async () => {
+    await choose("Column Sali", "Read only the lines of 1");
+    await choose("Column Rivi", "Row");
+    await choose("Column Paikka", "Seat");
+  };
+  const mapValue = () => choose("“b held” in Status", "Not for sale");
+  await owner.press("Upload hall");
+  await fill(owner, { "Hall name": "Annex" });
+  await input(owner, "Layout file").setInputFiles(file);
+  await owner.press("Save hall");
+  await owner.assertSees("One of them must be the seat");
+  await mapColumns();
+  await owner.press("Save hall");
+  await input(owner, "“b held” in Status").waitFor();
+  await owner.audit("hall-columns");
+  await mapValue();
+  await owner.press("Save hall");
+  await owner.assertSees("2 places");
+
+  await owner.page.goto("/#/console/events");
+  await owner.follow("Gala annex");
+  await owner.press("Add show");
+  await input(owner, "Hall").selectOption("Upload a file");
+  await input(owner, "Layout file").setInputFiles(file);
+  await mapColumns();
+  await mapValue();
+  await owner.assertSees("places that are not for sale are left out");
+  await owner.audit("show-columns");
+
+  await owner.page.goto("/#/console/fleet/new");
+  await fill(owner, { Plate: "AN 1" });
+  await input(owner, "Layout file").setInputFiles(file);
+  await mapColumns();
+  await mapValue();
+  await owner.assertSees("places that are not for sale are left out");
+  await owner.audit("vehicle-columns");
+  await owner.press("Save vehicle");
+  await owner.page.getByRole("link", { name: "AN 1" }).waitFor();
+  assert.equal((await api("/operator/buses"))[0].capacity, 2);
 });
 
 test("saved seats keep their names, and other seats do not get them", () => {

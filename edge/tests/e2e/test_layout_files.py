@@ -127,7 +127,7 @@ def test_stage_ranks_do_not_count_when_a_trip_is_opened_again(
 
 def test_every_interface_names_an_unused_column(sqlite_shop: Shop, tmp_path: Path) -> None:
     shop, staff, trip = sqlite_shop, sqlite_shop.org().owner, unique("trip")
-    layout, warning = "Row,Seat,Note\nA,1,x\n", 'line 1: column 3 ("Note") is not used'
+    layout, warning = "Row,Seat,Price\nA,1,20\n", 'line 1: column 3 ("Price") is not used'
     (file := tmp_path / "seats.csv").write_text(layout)
     hall = ok(staff.post("catalog/halls", name="Hall", layout=layout), 201)
     bus = ok(staff.post("operator/buses", plate=unique("B"), layout=layout), 201)
@@ -151,6 +151,50 @@ def test_every_interface_names_an_unused_column(sqlite_shop: Shop, tmp_path: Pat
         json.loads(cli(shop, "trip", "swap-vehicle", trip, "--layout", file).stderr),
     ]:
         assert answer["warning"].endswith(warning)
+
+
+def test_every_route_takes_a_column_mapping_and_stores_it(sqlite_shop: Shop) -> None:
+    shop, staff, trip = sqlite_shop, sqlite_shop.org().owner, unique("trip")
+    text = "R,S,Crew\nA,1,yes\nA,2,\n"
+    refused = staff.post("catalog/halls", name="Hall", layout=text)
+    assert refused.status_code == 400
+    assert refused.json()["error"]["details"]["open_mapping"]["mapping"] == "R=?, S=?, Crew=?"
+    layout = {"seat_list": text, "columns": "R=row, S=seat, Crew=blocked"}
+    hall, show = show_in(staff, layout)
+    assert hall["capacity"] == 1
+    Order(shop, show, seat="A-2").buy()
+    saved = ok(staff.get(f"catalog/halls/{hall['id']}"))["layout"]
+    assert saved == f"columns:R=row,S=seat,Crew=blocked\n{text}"
+    assert ok(staff.put(f"catalog/halls/{hall['id']}", if_version=1, layout=saved))["capacity"] == 1
+    bus = ok(staff.post("operator/buses", plate=unique("B"), layout=layout), 201)
+    assert ok(staff.get(f"operator/buses/{bus['id']}"))["plan"]["capacity"] == 1
+    assert ok(shop.gateway.post("trips", trip_id=trip, layout=layout), 201)["places"] == 1
+    ok(shop.gateway.post(f"trips/{trip}/update", layout=layout))
+
+
+def test_a_restriction_is_read_from_a_new_vehicle_and_not_added_to_an_old_one(
+    sqlite_shop: Shop,
+) -> None:
+    staff, text = sqlite_shop.org().owner, "Row,Seat,Women only\nA,1,yes\n"
+    bus = ok(staff.post("operator/buses", plate=unique("B"), layout=text), 201)
+
+    def attributes() -> Any:
+        plan = ok(staff.get(f"operator/buses/{bus['id']}"))["plan"]
+        return plan["rows"][0]["places"][0]["attributes"]
+
+    assert attributes() == ["women_only"]
+    sqlite_shop.db.query("UPDATE buses SET layout = ? WHERE id = ?", text, bus["id"])
+    assert attributes() == []
+
+
+def test_a_hall_that_would_be_refused_today_is_still_drawn(sqlite_shop: Shop) -> None:
+    staff, saved = sqlite_shop.org().owner, "Row,Seat,Note\nA,1,x\n"
+    hall = ok(staff.post("catalog/halls", name="Hall", layout="Row,Seat\nA,1\n"), 201)
+    sqlite_shop.db.query("UPDATE halls SET layout = ? WHERE id = ?", saved, hall["id"])
+    plan = ok(staff.post("catalog/layouts/plan", hall_id=hall["id"]))
+    assert plan["warnings"] == ['line 1: column 3 ("Note") is not used']
+    stranger = sqlite_shop.org().owner
+    assert stranger.post("catalog/layouts/plan", hall_id=hall["id"]).status_code == 400
 
 
 def test_files_saved_by_an_earlier_release_keep_their_seats_and_zones(sqlite_shop: Shop) -> None:

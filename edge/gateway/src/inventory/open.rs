@@ -21,7 +21,8 @@ pub(super) fn routes() -> Routes {
     Routes::new().routes(routes!(open_trip))
 }
 
-/// A layout file: its JSON object, or its text.
+/// A layout file: its JSON object, or its text. A seat list with a column mapping is
+/// `{"seat_list": TEXT, "columns": "Wagon=coach, Note=ignore"}`.
 #[derive(Deserialize, ToSchema)]
 #[schema(value_type = Value, example = json!({
     "name": "Minibus",
@@ -30,10 +31,38 @@ pub(super) fn routes() -> Routes {
 }))]
 pub struct LayoutFile(Box<serde_json::value::RawValue>);
 
+/// The text of a layout file, and what its columns mean if it is a seat list.
+#[derive(Clone, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct LayoutText {
+    #[serde(rename = "seat_list")]
+    text: String,
+    #[serde(default)]
+    columns: String,
+}
+
+impl From<String> for LayoutText {
+    fn from(text: String) -> Self {
+        Self { text, columns: String::new() }
+    }
+}
+
+impl LayoutText {
+    /// Returns the document that was parsed from this, and the text that gives it again later.
+    pub async fn into_stored(self, document: LayoutDocument) -> Result<(LayoutDocument, String)> {
+        let convert = move || {
+            let text = document.text_to_store(&self.text, &self.columns);
+            (document, text)
+        };
+        tokio::task::spawn_blocking(convert).await.map_err(Error::internal)
+    }
+}
+
 impl LayoutFile {
-    /// The file's text, in the form that [`LayoutDocument::parse`] reads.
-    pub fn text(&self) -> String {
-        serde_json::from_str(self.0.get()).unwrap_or_else(|_| self.0.get().to_owned())
+    pub fn text(&self) -> LayoutText {
+        let json = self.0.get();
+        let plain = || serde_json::from_str(json).unwrap_or_else(|_| json.to_owned());
+        serde_json::from_str(json).unwrap_or_else(|_| LayoutText::from(plain()))
     }
 
     pub async fn parse(&self, app: &App, org: Option<&Org>) -> Result<LayoutDocument> {
@@ -48,11 +77,11 @@ pub async fn parse_layout(
     app: &App,
     org: Option<&Org>,
     file: &'static str,
-    text: String,
+    LayoutText { text, columns }: LayoutText,
 ) -> Result<LayoutDocument> {
     let plan = org.map(|org| plans::of(app, org)).transpose()?.unwrap_or_default();
     let max_seats = plan.places.unwrap_or(u32::MAX) as usize;
-    let parse = move || LayoutDocument::parse_limited(file, &text, max_seats);
+    let parse = move || LayoutDocument::parse_mapped(file, &text, &columns, max_seats);
     let parsed = tokio::task::spawn_blocking(parse).await.map_err(Error::internal)?;
     let places = match parsed.as_ref().map_err(|error| &*error.problem) {
         Ok(LayoutDocument { layout, .. }) => {
@@ -65,7 +94,10 @@ pub async fn parse_layout(
         plans::check(app, org, Resource::Places, places)?;
     }
     parsed.map_err(|error| {
-        let invalid = Error::invalid("layout", &error);
+        let mut invalid = Error::invalid("layout", &error);
+        if let Problem::OpenMapping(open) = &*error.problem {
+            invalid = invalid.detail("open_mapping", serde_json::json!(open));
+        }
         error.hint().into_iter().fold(invalid, |invalid, hint| invalid.detail("hint", hint))
     })
 }

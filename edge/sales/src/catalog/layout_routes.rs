@@ -39,15 +39,30 @@ async fn list_layout_zones(
     Ok(Vec::from_iter(layout.zones.into_iter().map(|zone| zone.name)).into())
 }
 
+/// One of the two fields is required.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(example = json!({"layout": "Row,Seat\nA,1-12"}))]
+struct LayoutPlanRequest {
+    layout: Option<LayoutFile>,
+    /// A saved hall, as a show would get it.
+    hall_id: Option<String>,
+}
+
 /// Check a layout file and return its seat plan
 #[utoipa::path(post, path = "/api/v1/catalog/layouts/plan",
     security(("token" = ["staff:catalog"])), responses((status = 200, body = Data<PlanDocument>)))]
 async fn preview_layout_plan(
     State(app): State<App>,
     staff: Staff<can::Catalog>,
-    Json(body): Json<LayoutZonesRequest>,
+    Json(body): Json<LayoutPlanRequest>,
 ) -> Result<Data<PlanDocument>> {
-    let document = body.layout.parse(&app, Some(&staff.org)).await?;
+    let document = match (body.layout, body.hall_id) {
+        (Some(file), None) => file.parse(&app, Some(&staff.org)).await?,
+        // The release that saved a hall may have accepted a file that is refused today.
+        (None, Some(id)) => super::halls::layout(&app, &staff.org, &id).await?.0,
+        _ => return Err(Error::invalid("layout", "give a layout or a hall_id")),
+    };
     let plan = tokio::task::spawn_blocking(move || PlanDocument::of_file(&document));
     Ok(plan.await.map_err(Error::internal)?.into())
 }

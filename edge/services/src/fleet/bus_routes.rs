@@ -5,7 +5,7 @@ use base::error::{Code, Error, Result};
 use base::http::{Created, Data, Json, Page, Paging, Path, Query};
 use base::store::{Transaction, sql};
 use base::{ids, validate};
-use gateway::inventory::open::LayoutFile;
+use gateway::inventory::open::{LayoutFile, LayoutText};
 use identity::audit;
 use identity::orgs::plans::{self, Resource};
 use identity::orgs::{self, Org, Staff, can};
@@ -39,11 +39,12 @@ struct BusRequest {
     capacity: Option<u32>,
 }
 
-fn layout_text(layout: Option<&LayoutFile>, capacity: Option<u32>) -> Result<Option<String>> {
+fn layout_text(layout: Option<&LayoutFile>, capacity: Option<u32>) -> Result<Option<LayoutText>> {
     match (layout, capacity) {
         (Some(_), Some(_)) => Err(Error::invalid("capacity", "give a layout or a capacity")),
         (Some(file), None) => Ok(Some(file.text())),
-        (None, seats) => seats.map(layouts::standard_coach).transpose(),
+        (None, Some(seats)) => Ok(Some(layouts::standard_coach(seats)?.into())),
+        (None, None) => Ok(None),
     }
 }
 
@@ -63,6 +64,7 @@ impl BusRequest {
         bus.name = validate::line("name", &self.name.unwrap_or(bus.name), 0..=100)?;
         if let Some(text) = layout_text(self.layout.as_ref(), self.capacity)? {
             let file = layouts::parse_new(app, org, text.clone()).await?;
+            let (file, text) = text.into_stored(file).await?;
             bus.layout = text;
             bus.capacity = layouts::capacity(&file.layout);
             bus.zones = file.layout.zones.into_iter().map(|zone| zone.name).collect();

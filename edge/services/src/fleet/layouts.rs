@@ -3,7 +3,7 @@
 use base::error::{Error, Result};
 use base::validate;
 use client_sdk::layout::{Attribute, Layout, LayoutDocument, ZoneKind};
-use gateway::inventory::open::parse_layout;
+use gateway::inventory::open::{LayoutText, parse_layout};
 use gateway::inventory::seating::PlanDocument;
 use identity::orgs::Org;
 use serde::Serialize;
@@ -26,7 +26,7 @@ pub(super) async fn parse(bus: &Bus) -> Result<LayoutDocument> {
 }
 
 /// A layout from a request, within the limits of the plan and of a vehicle.
-pub(super) async fn parse_new(app: &App, org: &Org, text: String) -> Result<LayoutDocument> {
+pub(super) async fn parse_new(app: &App, org: &Org, text: LayoutText) -> Result<LayoutDocument> {
     let file = parse_layout(app, Some(org), "file", text).await?;
     if capacity(&file.layout) > MAX_PLACES {
         return Err(Error::invalid("layout", format!("a vehicle has at most {MAX_PLACES} places")));

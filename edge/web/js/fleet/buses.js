@@ -1,6 +1,7 @@
 // The list of vehicles, and the form that adds or edits one.
 
 import { staffRequest } from "../console/api.js";
+import { ColumnForm } from "../console/column-form.js";
 import { confirmAction, consolePage, fieldRow, fileField, panel, table } from "../console/ui.js";
 import { fill, h } from "../ui/dom.js";
 import { alertBox, describeError } from "../ui/errors.js";
@@ -9,10 +10,11 @@ import { field, form, linkButton, submitButton } from "../ui/form.js";
 import { go, read, readAll, write } from "./api.js";
 import { seatingPlan } from "./plan.js";
 
+/** @import { MappedLayout } from "../console/column-form.js" */
 /** @import { ConsoleContext } from "../console/frame.js" */
 /** @import { Plan } from "./plan.js" */
 
-/** @typedef {Promise<{layout?: string, capacity?: number}>} Choice */
+/** @typedef {Promise<{layout?: MappedLayout, capacity?: number}>} Choice */
 
 const DEFAULT_SEATS = 48;
 
@@ -41,7 +43,8 @@ export async function busPage({ id }) {
   const editor = form(
     async ({ plate, name }) => {
       const body = { plate, name, ...(await seats.chosen()) };
-      await (bus ? write("PUT", path, body) : write("POST", "/operator/buses", body));
+      const saved = bus ? write("PUT", path, body) : write("POST", "/operator/buses", body);
+      await saved.catch((error) => Promise.reject(seats.columns.offer(error)));
       go("/fleet");
     },
     fieldRow(
@@ -49,6 +52,7 @@ export async function busPage({ id }) {
       field("Name (optional)", { name: "name", maxlength: 100, value: bus?.name }),
     ),
     seats.fields,
+    seats.columns.element,
     submitButton("Save vehicle"),
   );
   const remove = () => write("DELETE", path).then(() => go("/fleet"));
@@ -71,6 +75,7 @@ function layoutChooser(present) {
   const [preview, alert] = [h("div", {}, present && seatingPlan(present)), alertBox()];
   /** @type {Choice} */
   let choice = Promise.resolve({});
+  const columns = new ColumnForm(() => chooseFile(fileInput.files?.[0]));
   /** @param {Choice} next */
   async function choose(next) {
     choice = next;
@@ -82,25 +87,31 @@ function layoutChooser(present) {
       fill(preview, seatingPlan(data));
     } catch (error) {
       if (choice !== next) return;
-      fill(alert, describeError(error));
+      fill(alert, describeError(columns.offer(error)));
       fill(preview);
     }
   }
   const range = { name: "capacity", type: "number", min: 1, max: 200 };
   const number = field("Seats", { ...range, value: !present && DEFAULT_SEATS }, "Four in a row.");
-  const hint = "Instead: Seatgrid JSON, a text drawing or a pretix plan.";
+  const hint = "Instead: a CSV seat list, Seatgrid JSON, a text drawing or a pretix plan.";
   const file = fileField("Layout file", { name: "layout" }, onFile, hint);
   const [numberInput, fileInput] = [number, file].map((it) => it.getElementsByTagName("input")[0]);
   /** @param {File | undefined} chosen */
   function onFile(chosen) {
+    columns.reset();
+    chooseFile(chosen);
+  }
+  /** @param {File | undefined} chosen */
+  function chooseFile(chosen) {
     if (!chosen) return;
     numberInput.value = "";
-    choose(readText(chosen).then((layout) => ({ layout })));
+    choose(readText(chosen).then((text) => ({ layout: columns.layout(text) })));
   }
   numberInput.addEventListener("input", () => {
     fileInput.value = "";
+    columns.reset();
     if (numberInput.value) choose(Promise.resolve({ capacity: Number(numberInput.value) }));
   });
   if (!present) choose(Promise.resolve({ capacity: DEFAULT_SEATS }));
-  return { fields: fieldRow(number, file), preview, alert, chosen: () => choice };
+  return { fields: fieldRow(number, file), columns, preview, alert, chosen: () => choice };
 }

@@ -194,7 +194,7 @@ class SavedFile {
       fill(
         dialog,
         top,
-        planPreview(() => this.#validText()),
+        planPreview(() => ({ layout: this.#validText() })),
       ),
     );
     dialog.showModal();

@@ -17,9 +17,9 @@ import { isBlock, rowNames } from "./model.js";
 const PAUSE_MS = 300;
 const SEAT_MARGIN = 15;
 
-/** @param {string} layout The text of a layout file. */
-export async function previewPlan(layout) {
-  const options = { body: { layout }, idempotent: true };
+/** @param {{layout: string} | {hall_id: string}} body A layout file's text, or a saved hall. */
+export async function previewPlan(body) {
+  const options = { body, idempotent: true };
   return (await staffRequest("POST", "/catalog/layouts/plan", options)).data;
 }
 
@@ -122,7 +122,7 @@ export class Geometry {
     if (forms.size === 0) return;
     const rows = [...forms.values()].map((form) => rowObject(form));
     const file = { name: "Blocks", zones: [{ name: "Seats" }], seat_name: "{number}", rows };
-    const plan = new Plan(await previewPlan(JSON.stringify(file)));
+    const plan = new Plan(await previewPlan({ layout: JSON.stringify(file) }));
     const seats = plan.rows.map((row) => row.seats);
     const tables = plan.shapes.map((shape) => shape.points);
     for (const [key, form] of forms) {

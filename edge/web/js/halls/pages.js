@@ -1,6 +1,7 @@
 // The list of halls, and one hall with its plan and its shows.
 
 import { hasCode } from "../api/http.js";
+import { ColumnForm } from "../console/column-form.js";
 import {
   badge,
   confirmAction,
@@ -22,6 +23,7 @@ import { openFile } from "./file.js";
 import { SHOWS_KEEP_PLAN, notEditable, planPreview, saveLayout } from "./parts.js";
 
 /** @import { Input, Schema } from "#api" */
+/** @import { MappedLayout } from "../console/column-form.js" */
 /** @import { ConsoleContext } from "../console/frame.js" */
 
 /** @typedef {Schema<"HallDetails">} Hall */
@@ -49,25 +51,34 @@ export async function hallsPage({ org }) {
   );
 }
 
-/** A file field, and a function that reads the chosen file. */
+/** A file field, the form for its columns, and a function that sends the chosen file. */
 function layoutField() {
   /** @type {File | undefined} */
   let chosen;
-  const hint =
-    "A CSV seat list with the columns section, row, seat and zone, a pretix plan, Seatgrid JSON or a text drawing.";
+  const hint = "A CSV seat list, a pretix plan, Seatgrid JSON or a text drawing.";
   const attributes = { name: "layout", required: "" };
-  const element = fileField("Layout file", attributes, (file) => (chosen = file), hint);
-  return { element, text: () => readText(chosen ?? new Blob()) };
+  const columns = new ColumnForm();
+  /** @param {File | undefined} file */
+  const onChoose = (file) => {
+    chosen = file;
+    columns.reset();
+  };
+  /** @template T @param {(layout: MappedLayout) => Promise<T>} request */
+  const send = async (request) => {
+    const layout = columns.layout(await readText(chosen ?? new Blob()));
+    return request(layout).catch((error) => Promise.reject(columns.offer(error)));
+  };
+  return { fields: [fileField("Layout file", attributes, onChoose, hint), columns.element], send };
 }
 
 function upload() {
   const file = layoutField();
   /** @param {Record<string, string>} values */
   const submit = async ({ name }) => {
-    const hall = await write("POST", "/catalog/halls", { name, layout: await file.text() });
+    const hall = await file.send((layout) => write("POST", "/catalog/halls", { name, layout }));
     go(`/halls/${hall.id}`);
   };
-  const fields = [field("Hall name", NAME), file.element];
+  const fields = [field("Hall name", NAME), ...file.fields];
   openDialog("Upload hall", submitButton("Save hall"), submit, fields);
 }
 
@@ -91,7 +102,7 @@ export async function hallPage({ id, org }) {
     "reason" in opened && notEditable(opened.reason),
     panel(
       "Plan",
-      planPreview(() => hall.layout, hall.renamed_zones),
+      planPreview(() => ({ hall_id: hall.id })),
     ),
     panel("Upcoming shows", h("p", "muted", SHOWS_KEEP_PLAN), ...showTable(hall, org.time_zone)),
   );
@@ -141,8 +152,8 @@ function renameZones(hall) {
 /** @param {Hall} hall */
 function replaceFile(hall) {
   const file = layoutField();
-  const submit = async () => save(hall, { layout: await file.text() });
-  const fields = [h("p", "muted", SHOWS_KEEP_PLAN), file.element];
+  const submit = () => file.send((layout) => save(hall, { layout }));
+  const fields = [h("p", "muted", SHOWS_KEEP_PLAN), ...file.fields];
   openDialog("Replace file", submitButton("Save hall"), submit, fields);
 }
 

@@ -18,18 +18,15 @@ export function notEditable(reason) {
 }
 
 /**
- * The plan and the warnings of a layout file, or its error.
- * @param {() => string} layout
- * @param {Record<string, string>} [renamed] The names of zones, by their name in the file.
+ * The plan and the warnings of a layout file or a saved hall, or its error.
+ * @param {() => {layout: string} | {hall_id: string}} source
  */
-export function planPreview(layout, renamed = {}) {
+export function planPreview(source) {
   const element = h("div", "stack", h("p", "muted", "Drawing the plan…"));
   const show = async () => {
     const picker = document.createElement("seatgrid-picker");
     picker.toggleAttribute("readonly");
-    const plan = await previewPlan(layout());
-    const names = new Map(Object.entries(renamed));
-    for (const zone of plan.zones) zone.name = names.get(zone.name) ?? zone.name;
+    const plan = await previewPlan(source());
     fill(element, fileWarnings(plan.warnings), Object.assign(picker, { plan }));
   };
   show().catch((error) => fill(element, alertBox(describeError(error))));

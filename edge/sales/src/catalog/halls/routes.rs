@@ -43,7 +43,7 @@ struct CheckedFile {
 impl CheckedFile {
     async fn new(app: &App, org: &Org, file: &LayoutFile) -> Result<Self> {
         let document = file.parse(app, Some(org)).await?;
-        let text = file.text();
+        let (document, text) = file.text().into_stored(document).await?;
         let (capacity, zones) = super::summary(&document.layout);
         Ok(Self { text, capacity, zones, warnings: document.warnings })
     }
