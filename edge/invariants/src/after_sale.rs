@@ -40,7 +40,12 @@ fn fees_are_within_the_policy(order: &Value, booking: &Booking) -> Result<()> {
     let has_added =
         rows(&order["bookings"]).any(|it| it["exchange"]["added_refund_policy"].is_object());
     let charged = void + waived_savings(order, &booking.id);
-    let most = if has_added { void } else { void.min(fixed + charged * percent / 100) };
+    // The price of a transferred booking stays with its places.
+    let most = if has_added || booking.was_transferred() {
+        void
+    } else {
+        void.min(fixed + charged * percent / 100)
+    };
     ensure!(sum(own(), "fee") <= most, "the fees of {booking:?} exceed {most} in {order}");
     Ok(())
 }

@@ -83,8 +83,10 @@ pub struct Exchange {
     pub completed: bool,
 }
 
+/// A time that the trip does not have never comes.
 fn unix_ms<'de, D: Deserializer<'de>>(value: D) -> Result<i64, D::Error> {
-    let time = String::deserialize(value)?.parse::<Timestamp>();
+    let Some(text) = Option::<String>::deserialize(value)? else { return Ok(i64::MAX) };
+    let time = text.parse::<Timestamp>();
     time.map(Timestamp::as_millisecond).map_err(serde::de::Error::custom)
 }
 
@@ -100,6 +102,10 @@ impl Booking {
 
     pub fn is_confirmed(&self) -> bool {
         self.status == "confirmed"
+    }
+
+    pub fn was_transferred(&self) -> bool {
+        self.end_reason.as_deref() == Some("the booking was transferred to another buyer")
     }
 
     pub fn paid_places(&self) -> u32 {

@@ -21,6 +21,7 @@ use crate::catalog::offsets::{self, Checkpoint};
 use crate::catalog::sync::{self, FollowShow};
 use crate::catalog::{definitions, shows};
 use crate::orders::bookings;
+use crate::orders::issues::unconfirmed_trip;
 use crate::orders::jobs::FollowBooking;
 use crate::orders::successors::Link;
 
@@ -44,6 +45,7 @@ fn tasks(tasks: &mut Tasks<'_>) {
 
 /// Runs until an error occurs or a reconciliation begins.
 async fn follow(app: App, shard: u32) -> Result<()> {
+    app.cluster.until_agreed().await;
     let gate = app.cluster.gate();
     let follower = Follower { app: &app, shard, gate: gate.clone(), outdated: BTreeSet::new() };
     tokio::select! {
@@ -94,6 +96,7 @@ impl Follower<'_> {
             app.hooks()?.changed(&read.changes).await?;
             for record in &read.changes {
                 follow_booking(app, record).await?;
+                follow_trip_cancellation(app, record).await?;
             }
             start = FeedStart::Offset(read.next_offset);
             if let Some(last) = read.changes.last().and_then(|record| record.change.as_ref())
@@ -172,16 +175,32 @@ async fn follow_booking(app: &App, record: &pb::FeedChange) -> Result<()> {
     let id = if record.split_of.is_empty() { &change.hold_id } else { &record.split_of };
     let Ok(hold) = HoldId::from_slice(id) else { return Ok(()) };
     let row = bookings::by_hold(&app.store, &shows::id_of(&record.trip_id), hold).await?;
-    let Some(row) = row.filter(|row| !row.has_ended()) else { return Ok(()) };
+    let Some(row) = row else { return Ok(()) };
+    let replaced_by = Link::of_change(record);
+    // The shop keeps the money of a transferred booking, which counts only while it has places.
+    let is_cancellation = change.kind() == ChangeKind::Cancelled && replaced_by.is_none();
+    let ends_transfer = row.was_transferred() && is_cancellation;
+    if row.has_ended() && !ends_transfer {
+        return Ok(());
+    }
     // An archived trip has run, unless its times say otherwise.
     let has_run = row.ride.starts_at.is_none()
         || Time::from_wire(change.at_ms).is_some_and(|at| row.ride.has_started(at));
     if change.kind() == ChangeKind::Archived && has_run {
         return Ok(());
     }
-    let replaced_by = Link::new(record.exchange.as_deref());
     let job = FollowBooking { booking: row.id, ended_at_ms, replaced_by };
     job.job(&row.tenant_id).submit(&app.store).await
+}
+
+async fn follow_trip_cancellation(app: &App, record: &pb::FeedChange) -> Result<()> {
+    if let Some(change) = &record.change
+        && change.kind() == ChangeKind::TripCancelled
+        && let Some(at) = Time::from_wire(change.at_ms)
+    {
+        unconfirmed_trip::ask(app, &record.trip_id, at).await?;
+    }
+    Ok(())
 }
 
 /// An opened trip has no show yet, or one that the deletion of its predecessor has ended.

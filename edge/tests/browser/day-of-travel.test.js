@@ -1,4 +1,4 @@
-// Staff correct a trip's position, end it early, and refund one that never came.
+// Staff correct a trip's position, end it early, and answer what the shop cannot know.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -18,8 +18,9 @@ async function soldTrip(t) {
   await owner.page.getByRole("navigation", { name: "Console" }).waitFor();
   const names = ["Ash", "Birch", "Cedar", "Dale"];
   const stops = names.map((name, index) => ({ name, minutes: 60 * index }));
+  const route = await api("/operator/routes", { name: "Valley line", stops });
   const trip = await api("/catalog/trips", {
-    route_id: (await api("/operator/routes", { name: "Valley line", stops })).id,
+    route_id: route.id,
     bus_id: (await api("/operator/buses", { plate: "B-SG 1", capacity: 8 })).id,
     date: DAY,
     departure: "08:00",
@@ -32,7 +33,7 @@ async function soldTrip(t) {
   await call(`${payment}/sandbox`, { outcome: "succeed" });
   await call(`/bookings/${id}/confirm`, {});
   await owner.page.goto(`/#/console/trips/${trip.id}`);
-  return { owner, trip, account, booking: id, readPayment: () => call(payment) };
+  return { owner, api, route, trip, account, booking: id, readPayment: () => call(payment) };
 }
 
 async function correctPosition(owner, position) {
@@ -82,4 +83,44 @@ test("a cancellation lists the bookings without a refund, and staff refund them"
   await owner.press("Yes, refund them");
   await owner.assertSees("Passengers are notified, and refunded unless rebooked.");
   await eventually("the refund", async () => (await readPayment()).status === "refunded");
+});
+
+test("staff decide on the refund of a transferred booking", async (t) => {
+  const { owner, api, trip, booking, readPayment } = await soldTrip(t);
+  const hold = `/trips/${encodeURIComponent(trip.trip_id)}/holds/${booking}`;
+  await shop.api(`${hold}/transfer`, { buyer_id: "ann" });
+  await eventually("the issue", async () => (await api("/operator/payment-issues")).length === 1);
+  await owner.page.goto("/#/console/payments");
+  await owner.assertSees("Refund or keep the money?");
+  await owner.audit("payment-issue-transfer");
+  assert.equal((await readPayment()).refunded_amount, 0);
+  await owner.press("Send refund");
+  await owner.press("Confirm");
+  await owner.assertSees("No payment needs attention.");
+  await eventually("the refund", async () => (await readPayment()).refunded_amount === 900);
+});
+
+test("a trip under way is cancelled only with an answer on whether it left", async (t) => {
+  const { owner, readPayment } = await soldTrip(t);
+  await correctPosition(owner, "Has left Ash");
+  await owner.page.getByRole("cell", { name: "Left", exact: true }).waitFor();
+  await owner.press("Cancel trip");
+  await owner.page.getByLabel("Did the vehicle leave?").selectOption("yes");
+  await owner.audit("trip-cancel-under-way");
+  await owner.press("Yes, cancel trip");
+  await eventually("the refund", async () => (await readPayment()).status === "refunded");
+});
+
+test("staff say whether a stop with a new name is the same place", async (t) => {
+  const { owner, route, api } = await soldTrip(t);
+  await owner.page.goto(`/#/console/routes/${route.id}`);
+  await owner.submit("Save route", { "Stop 2": "Birch Green", "Stop 4": "Dale Airport" });
+  await owner.page.getByLabel("Birch becomes Birch Green").selectOption("same");
+  await owner.page.getByLabel("Dale becomes Dale Airport").selectOption("other");
+  await owner.audit("route-renamed-stops");
+  await owner.press("Continue");
+  await owner.assertSees("Ash → Birch Green → Cedar → Dale Airport");
+  const { stops } = await api(`/operator/routes/${route.id}`);
+  const kept = stops.map((stop, index) => stop.id === route.stops[index].id);
+  assert.deepEqual(kept, [true, true, true, false]);
 });

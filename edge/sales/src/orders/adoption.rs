@@ -117,11 +117,16 @@ impl Change {
             withhold the refund if the buyer travels on the new booking",
             old.id
         );
+        self.leave_refunds_to_staff(known, &detail);
+        self.end_stale_exchanges();
+    }
+
+    /// Sends none of the refunds after the first `known` until staff decide.
+    pub(super) fn leave_refunds_to_staff(&mut self, known: usize, detail: &str) {
         for id in Vec::from_iter(self.order.refunds[known..].iter().map(|it| it.payment_id)) {
             if let Some(payment) = self.order.payment(id).cloned() {
-                self.open_debt(&payment, IssueKind::LostAction, &detail);
+                self.open_debt(&payment, IssueKind::LostAction, detail);
             }
         }
-        self.end_stale_exchanges();
     }
 }

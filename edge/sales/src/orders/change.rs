@@ -12,6 +12,7 @@ use super::bookings::BookingStatus::{
     self, Cancelled, Confirmed, Confirming, Expired, Paying, Reserved, Review,
 };
 use super::events::{EventKind, OrderEvent};
+use super::issues::questions::Question;
 use super::ledger::Kind;
 use super::notices::Notice;
 use super::repayment::Retained;
@@ -332,6 +333,7 @@ impl Change {
             Confirmed => {
                 self.effects.push(Effect::RenderTickets(booking.id));
                 self.close_shortened_issue(booking.id);
+                self.withdraw_questions(booking.id, &Question::ALL);
             }
             _ => {}
         }

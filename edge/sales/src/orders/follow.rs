@@ -12,6 +12,7 @@ use super::bookings::{Booking, BookingStatus, TRANSFERRED};
 use super::change::{Change, Effect};
 use super::disruption::record::{Placed, Recorder, RideState};
 use super::events::EventKind;
+use super::issues::questions::Question;
 use super::notices::Notice;
 use super::repayment::Retained;
 use super::ride::Ride;
@@ -27,8 +28,6 @@ const PLACES_CANCELLED: &str = "the operator cancelled part of the booking";
 const LOST_IN_RESTORE: &str = "the booking was lost when the operator corrected a mistake";
 /// A restored database cannot tell whether the buyer or the operator gave the places up.
 const GIVEN_UP: &str = "the places had been returned, exchanged or cancelled";
-/// Passengers who have checked in wait out a shorter delay. After this one they come again.
-const POSTPONEMENT_S: u32 = 6 * 3600;
 
 /// What the cluster has of one booking.
 pub(super) struct Observation {
@@ -77,9 +76,10 @@ impl Change {
     /// Voids, reissues, refunds and announces whatever differs from the cluster. A second call
     /// with the same observation changes nothing.
     pub(super) fn follow(&mut self, id: HoldId, seen: &Observation) {
-        let Some(old) = self.order.booking(id).ok().filter(|it| !it.has_ended()).cloned() else {
-            return;
-        };
+        let Ok(old) = self.order.booking(id).cloned() else { return };
+        if old.has_ended() {
+            return self.follow_ended(&old, seen);
+        }
         let whole = if seen.is_event { SHOW_CANCELLED } else { TRIP_CANCELLED };
         let cancelled = |whole_trip, explanation| Notice::Cancelled { whole_trip, explanation };
         let is_ticketed = old.status == BookingStatus::Confirmed;
@@ -89,15 +89,27 @@ impl Change {
                 let seat_changes = seat_changes.clone();
                 let new = Booking { from_stop, to_stop, ride, seat_changes, ..old.clone() };
                 if is_ticketed {
+                    // A restore of the trip can have brought it back.
+                    let gone = [Question::CancelledAfterRide, Question::DeletedUnderWay];
+                    self.withdraw_questions(id, &gone);
                     return self.move_tickets(old, new, places, seen);
                 }
                 return self.move_reservation(&old, new, places, seen);
             }
             Hold::Missing => return,
+            // The cancellation may clear it away, or say that it was not served.
+            Hold::Cancelled if is_ticketed && seen.ride.is_over(seen.at) => {
+                return self.ask_staff(&old, Question::CancelledAfterRide, old.amount);
+            }
             // A ride that has taken place stays paid.
             _ if is_ticketed && seen.ride.is_over(seen.at) => return,
-            // Deleting a trip that has left only clears it away.
-            Hold::TripDeleted if is_ticketed && seen.ride.has_started(seen.at) => return,
+            Hold::TripDeleted if is_ticketed && seen.ride.has_started(seen.at) => {
+                // Without an end time, nothing suggests that the deletion has cut the ride short.
+                if seen.ride.ends_at.is_some() {
+                    self.ask_staff(&old, Question::DeletedUnderWay, old.amount);
+                }
+                return;
+            }
             // The ride had begun before the deletion, and has ended since.
             Hold::LostInRestore
                 if seen.ride.has_started(seen.at) && seen.ride.is_over(self.now) =>
@@ -114,12 +126,44 @@ impl Change {
                 (GIVEN_UP, Notice::voided(&old, GIVEN_UP))
             }
             Hold::Cancelled => (ALL_CANCELLED, cancelled(false, None)),
-            Hold::Transferred => (TRANSFERRED, Notice::voided(&old, TRANSFERRED)),
+            Hold::Transferred => return self.follow_transfer(&old),
         };
         if !old.is_unpaid() && !old.is_open_exchange() {
             self.effects.push(Effect::Announce(id, notice));
         }
         self.cancel(Some(id), reason);
+    }
+
+    /// The places stay sold, so their money stays too, unless staff refund it.
+    fn follow_transfer(&mut self, old: &Booking) {
+        if old.is_unpaid() || old.is_open_exchange() {
+            return self.cancel(Some(old.id), TRANSFERRED);
+        }
+        self.effects.push(Effect::Announce(old.id, Notice::voided(old, TRANSFERRED)));
+        if old.status != BookingStatus::Confirmed {
+            // An order without tickets ends whole, and the shop cannot keep its money as a sale.
+            let known = self.order.refunds.len();
+            self.cancel(Some(old.id), TRANSFERRED);
+            let detail = format!(
+                "booking {} was transferred before it had tickets, and its places stay sold; \
+                withhold the refund unless the new owner has paid you for them",
+                old.id
+            );
+            return self.leave_refunds_to_staff(known, &detail);
+        }
+        let price = Retained { fee: old.amount, ..Retained::default() };
+        self.end_booking(old.clone(), BookingStatus::Cancelled, price, TRANSFERRED);
+        self.end_stale_exchanges();
+        self.ask_staff(old, Question::Transferred, old.amount);
+    }
+
+    /// Only a transferred booking still has places and money that can part.
+    fn follow_ended(&mut self, old: &Booking, seen: &Observation) {
+        let has_lost_places =
+            matches!(seen.hold, Hold::Cancelled | Hold::TripCancelled { .. } | Hold::TripDeleted);
+        if old.was_transferred() && has_lost_places && !seen.ride.is_over(seen.at) {
+            self.ask_again_after_transfer(old);
+        }
     }
 
     /// A booking that was partly cancelled while it is unpaid stays as it was priced, as does an
@@ -172,7 +216,7 @@ impl Change {
         }
         for ticket in &mut kept {
             let came_for = ticket.scan.as_ref().and_then(|scan| scan.starts_at);
-            if came_for.is_some_and(|at| new.ride.starts_at >= Some(at.plus_s(POSTPONEMENT_S))) {
+            if tickets::is_postponed(came_for, new.ride.starts_at) {
                 ticket.undo_check_in();
             }
         }

@@ -47,6 +47,7 @@ pub mod reference;
 pub mod refunds;
 pub mod reminders;
 mod repayment;
+mod reported_links;
 pub mod restore;
 mod retake;
 pub mod retention;
@@ -202,6 +203,7 @@ fn tasks(tasks: &mut Tasks<'_>) {
 }
 
 async fn reconcile_if_due(app: App) -> Result<()> {
+    app.cluster.until_agreed().await;
     let interval_s = app.config.saga.reconcile_interval_s.get();
     if timers::claim(&app.store, "reconcile", interval_s).await? {
         reconcile::run(&app).await?.log();

@@ -21,6 +21,7 @@ use super::change::Change;
 use super::follow::Observation;
 use super::observe::Read;
 use super::ride::Ride;
+use super::tickets::Ticket;
 use super::{restore, saga, split};
 use crate::app::App;
 use crate::catalog::shows::{self, Show};
@@ -33,18 +34,37 @@ pub struct Link {
     hold: HoldId,
     trips: Vec<String>,
     /// Staff have moved the passengers, who did not ask for it.
-    is_rebooking: bool,
+    pub(super) is_rebooking: bool,
+    /// The seats that it has replaced, if the feed has named them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    seats: Vec<String>,
 }
 
 impl Link {
     /// `None` unless an exchange has replaced places of the booking that has these links.
-    pub(crate) fn new(links: Option<&pb::ExchangeLinks>) -> Option<Self> {
+    fn new(links: Option<&pb::ExchangeLinks>) -> Option<Self> {
         let links = links?;
         Some(Self {
             hold: HoldId::from_slice(&links.replaced_by.first()?.hold_id).ok()?,
             trips: links.replaced_by.iter().map(|link| link.trip_id.clone()).collect(),
             is_rebooking: links.rebooked,
+            seats: Vec::new(),
         })
+    }
+
+    pub(crate) fn of_change(record: &pb::FeedChange) -> Option<Self> {
+        let link = Self::new(record.exchange.as_deref())?;
+        Some(Self { seats: record.seat_names.clone(), ..link })
+    }
+
+    /// Those of the `lost` tickets that had its seats. If the seats do not tell, any may have.
+    fn tickets_among(&self, mut lost: Vec<Ticket>) -> Vec<Ticket> {
+        let is_named = |it: &Ticket| it.seat.as_ref().is_some_and(|seat| self.seats.contains(seat));
+        let named = lost.iter().filter(|ticket| is_named(ticket)).count();
+        if named > 0 && named == self.seats.len() {
+            lost.retain(is_named);
+        }
+        lost
     }
 
     pub(super) fn of_hold(hold: &pb::GetHoldResponse) -> Option<Self> {
@@ -77,7 +97,7 @@ pub(super) async fn follow(
         change.complete_exchange(own);
         return Ok(());
     }
-    let replaced = change.tickets_without_place(old, seen);
+    let replaced = link.tickets_among(change.tickets_without_place(old, seen));
     if replaced.is_empty() {
         return Ok(());
     }

@@ -16,10 +16,11 @@ use super::bookings::{self, Booking, BookingStatus};
 use super::change::Change;
 use super::driver::Driver;
 use super::follow::{Hold, Observation};
+use super::issues::unconfirmed_trip;
 use super::observe::Read;
 use super::ride::Ride;
 use super::successors::{self, Link};
-use super::{Order, payment_sync, trip_restore};
+use super::{Order, payment_sync, reported_links, trip_restore};
 use crate::app::App;
 use crate::catalog::sync::FollowShow;
 
@@ -136,13 +137,39 @@ async fn follow_exchanges(
         return Ok(());
     }
     let latest = hold.and_then(Link::of_hold);
-    for link in reported.into_iter().chain(&latest) {
-        successors::follow(app, change, booking, seen, link).await?;
+    if reported.is_none() && latest.is_none() {
+        return Ok(());
+    }
+    // A rebooking moves many bookings at once, which must not all read the feed.
+    let rebooking = latest.iter().filter(|link| link.is_rebooking);
+    let known = Vec::from_iter(reported.into_iter().chain(rebooking).cloned());
+    if follow_any(app, change, booking, seen, &known).await? {
+        return Ok(());
+    }
+    let mut links = Vec::new();
+    if !change.tickets_without_place(booking, seen).is_empty() {
+        links = reported_links::read(app, &read.show.trip_id, booking).await?;
+    }
+    // It comes last, because only the feed says which seats an exchange has replaced.
+    links.extend(latest);
+    follow_any(app, change, booking, seen, &links).await.map(drop)
+}
+
+/// Records the first of these exchanges that the order lacks. Returns whether there was one.
+async fn follow_any(
+    app: &App,
+    change: &mut Change,
+    booking: &Booking,
+    seen: &Observation,
+    links: &[Link],
+) -> Result<bool> {
+    for link in links {
+        Box::pin(successors::follow(app, change, booking, seen, link)).await?;
         if !change.effects.is_empty() {
-            break;
+            return Ok(true);
         }
     }
-    Ok(())
+    Ok(false)
 }
 
 pub(super) async fn show(app: App, FollowShow(show): FollowShow) -> Result<()> {
@@ -153,6 +180,7 @@ pub(super) async fn show(app: App, FollowShow(show): FollowShow) -> Result<()> {
     let app = &app;
     let each = |(id,): (String,)| async move { run(app, id.parse()?, None).await.map(drop) };
     stream::iter(ids).map(Ok).try_for_each_concurrent(BOOKINGS_IN_FLIGHT, each).await?;
+    unconfirmed_trip::follow(app, &show).await?;
     trip_restore::release_unticketed(app, &show).await
 }
 

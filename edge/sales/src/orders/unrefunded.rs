@@ -40,19 +40,10 @@ impl Unrefunded {
     /// `None` unless the trip is cancelled and has such bookings.
     #[base::boxed]
     pub async fn of(app: &App, show: &Show) -> Result<Option<Self>> {
-        if show.trip_state != TripState::Cancelled || !show.has_departed(0) {
+        if show.trip_state != TripState::Cancelled {
             return Ok(None);
         }
-        let select = "SELECT * FROM bookings WHERE show_id = $1 AND status = 'confirmed'
-            ORDER BY created_at, id";
-        let mut bookings: Vec<Booking> = sql!(select, show.id).all(&app.store.reader).await?;
-        let now = Time::now();
-        // The others are confirmed only until their job has run, or have outlived the trip.
-        bookings.retain(|booking| {
-            booking.ride.is_on(show.terms.incarnation)
-                && !booking.ride.is_on_cancelled_trip()
-                && booking.present_ride(show, &app.config).is_over(now)
-        });
+        let bookings = finished_rides(app, show, Time::now()).await?;
         if bookings.is_empty() {
             return Ok(None);
         }
@@ -86,4 +77,22 @@ impl Unrefunded {
             if it never took place, cancel it again with not_departed"
         )
     }
+}
+
+/// The show's confirmed bookings whose ride is over at this time, oldest first.
+pub(super) async fn finished_rides(app: &App, show: &Show, at: Time) -> Result<Vec<Booking>> {
+    if !show.has_departed(0) {
+        return Ok(Vec::new());
+    }
+    let select = "SELECT * FROM bookings WHERE show_id = $1 AND status = 'confirmed'
+        ORDER BY created_at, id";
+    let mut bookings: Vec<Booking> = sql!(select, show.id).all(&app.store.reader).await?;
+    // After a cancellation, the others are confirmed only until their job has run, or have
+    // outlived the trip.
+    bookings.retain(|booking| {
+        booking.ride.is_on(show.terms.incarnation)
+            && !booking.ride.is_on_cancelled_trip()
+            && booking.present_ride(show, &app.config).is_over(at)
+    });
+    Ok(bookings)
 }

@@ -109,7 +109,8 @@ fn a_cancellation_names_the_bookings_without_a_refund_and_can_be_corrected() -> 
         let arrived = Purchase::new(app, leg(&show, &["1A"], 0)).await?;
         let aboard = Purchase::new(app, show.seats(&["1B"])).await?;
         app.advance_to(at(1, "09:30")).await?;
-        let trip = staff(app, &org, show.console("/cancel"), json!({"reason": "Storm"})).await?;
+        let body = json!({"reason": "Storm", "ran": true});
+        let trip = staff(app, &org, show.console("/cancel"), body).await?;
         let listed = &trip["unrefunded"]["bookings"][0];
         assert_eq!(trip["unrefunded"]["count"], 1);
         assert_eq!(
@@ -422,7 +423,8 @@ fn a_partial_refund_for_a_shortened_ride_counts_towards_a_later_cancellation() -
         let sold = Purchase::new(app, show.seats(&["1A"])).await?;
         staff(app, &org, show.console("/end"), json!({"last_stop": 1})).await?;
         let path = format!("operator/bookings/{}/refunds", sold.booking.id);
-        staff(app, &org, path, json!({"amount": 250})).await?;
+        org.staff.keyed().post(&path, json!({"amount": 250})).await?.ok()?;
+        app.settle().await?;
         assert_eq!(sold.refunded().await?, 250);
         staff(app, &org, show.console("/cancel"), json!({})).await?;
         app.advance_to(at(1, "10:05")).await?;

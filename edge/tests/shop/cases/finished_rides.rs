@@ -38,8 +38,11 @@ fn cancelling_a_trip_halfway_refunds_only_the_unfinished_rides() -> Result<()> {
         let arrived = Purchase::new(app, first_leg).await?;
         let aboard = Purchase::new(app, show.seats(&["1B"])).await?;
         app.advance_to(at(1, "09:30")).await?;
-        org.staff.post(&show.console("/cancel"), json!({"reason": "Breakdown"})).await?.ok()?;
+        let cancel = async |body| org.staff.post(&show.console("/cancel"), body).await;
+        assert_eq!(cancel(json!({})).await?.error["details"]["field"], "ran");
+        cancel(json!({"reason": "Breakdown", "ran": true})).await?.ok()?;
         app.settle().await?;
+        assert_eq!(org.issues().await?.len(), 0);
 
         assert_eq!((arrived.refunded().await?, aboard.refunded().await?), (0, FARE));
         assert_eq!(arrived.current().await?, arrived.booking);
@@ -88,6 +91,17 @@ fn a_payment_that_finishes_after_the_arrival_is_refunded() -> Result<()> {
         assert_eq!(app.database.ledger([&payment]).await?, all);
         assert!(!buyer.booking(&booking.id).await?.is_confirmed());
         assert_eq!(app.holds(&show).await?, []);
+        Ok(())
+    })
+}
+
+#[test]
+fn a_trip_that_was_opened_over_http_holds_no_seat_after_its_arrival() -> Result<()> {
+    run(async |app| {
+        let (_, show) = morning_trip(app).await?;
+        app.advance_to(at(1, "10:30")).await?;
+        let hold = app.gateway.post(&show.inventory("/holds"), json!({"seats": ["1A"]})).await?;
+        assert_eq!(hold.code(), "SALE_CLOSED");
         Ok(())
     })
 }

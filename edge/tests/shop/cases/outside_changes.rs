@@ -89,7 +89,7 @@ fn a_transfer_voids_the_ticket_and_the_former_buyer_cannot_free_the_seat() -> Re
 
         let owners = Vec::from_iter(app.holds(&show).await?.into_iter().map(|hold| hold.buyer_id));
         assert_eq!(owners, ["ann"]);
-        assert_eq!(sold.refunded().await?, FARE);
+        assert_eq!(sold.refunded().await?, 0);
         assert!(sold.new_mail()?.contains(id));
         Ok(())
     })

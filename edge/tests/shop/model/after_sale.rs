@@ -159,7 +159,7 @@ impl AfterSaleAction {
             Self::RefundAmount { nth, amount } => {
                 let booking = world.pick(nth, Booking::is_confirmed)?.booking;
                 let path = format!("operator/bookings/{}/refunds", booking.id);
-                staff.post(&path, json!({"amount": amount})).await?.ok()?;
+                staff.keyed().post(&path, json!({"amount": amount})).await?.ok()?;
                 *world.goodwill.entry(booking.order_id().to_owned()).or_default() += amount;
             }
         }

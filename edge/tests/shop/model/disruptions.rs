@@ -133,8 +133,11 @@ pub(super) async fn are_compensated(world: &World<'_>, now: &Observation) -> Res
         {
             let is_repriced = old.booking.amount != booking.amount + paid;
             let promised = old.booking.refund_due();
+            // Staff decide on the legs without a place if the passenger has boarded since.
+            let is_partly_undecided = (1..promised).contains(&paid)
+                && has_issue(world, &booking.id, "undecided_refund").await?;
             ensure!(
-                paid == 0 || is_repriced || paid == promised,
+                paid == 0 || is_repriced || paid == promised || is_partly_undecided,
                 "{booking:?} got {paid}, not {promised}"
             );
         }
@@ -145,7 +148,7 @@ pub(super) async fn are_compensated(world: &World<'_>, now: &Observation) -> Res
         if booking.booked_to_stop.is_some() && booking.amount > 0 {
             let is_refunded = booking.refund_due() > 0 || sale.compensation > 0;
             ensure!(
-                is_refunded || has_issue(world, &booking.id).await?,
+                is_refunded || has_issue(world, &booking.id, "shortened_ride").await?,
                 "{booking:?} gets nothing"
             );
         }
@@ -153,7 +156,7 @@ pub(super) async fn are_compensated(world: &World<'_>, now: &Observation) -> Res
     Ok(())
 }
 
-async fn has_issue(world: &World<'_>, booking: &str) -> Result<bool> {
+async fn has_issue(world: &World<'_>, booking: &str, kind: &str) -> Result<bool> {
     let mut issues = Vec::<Value>::new();
     for closed in [false, true] {
         let path = format!("operator/payment-issues?per_page=100&closed={closed}");
@@ -161,7 +164,5 @@ async fn has_issue(world: &World<'_>, booking: &str) -> Result<bool> {
     }
     // Only staff may close the issue of a ride that is still short.
     issues.retain(|it| it["closed_at"].is_null() || it["resolution"] == "dismiss");
-    Ok(issues
-        .iter()
-        .any(|it| it["kind"] == "shortened_ride" && it["detail"].to_string().contains(booking)))
+    Ok(issues.iter().any(|it| it["kind"] == kind && it["detail"].to_string().contains(booking)))
 }

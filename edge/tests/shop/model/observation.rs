@@ -26,8 +26,10 @@ pub(super) struct Observation {
     pub(super) sales: Vec<Sale>,
     /// By order.
     pub(super) ledgers: BTreeMap<String, Ledger>,
-    /// The first code of every ticket that was ever listed.
+    /// The first code of every ticket that was ever listed, or the first since its address changed.
     pub(super) first_codes: BTreeMap<String, String>,
+    /// The corrected addresses, by order.
+    addresses: BTreeMap<String, String>,
 }
 
 /// A booking of the shop.
@@ -63,7 +65,12 @@ impl Observation {
     pub(super) async fn read(world: &World<'_>) -> Result<Self> {
         let time_ms = world.app.clock.now_ms();
         let first_codes = world.before.first_codes.clone();
-        let mut now = Self { time_ms, first_codes, ..Self::default() };
+        let mut now = Self {
+            time_ms,
+            first_codes,
+            addresses: world.addresses.borrow().clone(),
+            ..Self::default()
+        };
         for trip in 0..world.shows.len() {
             now.read_trip(world, trip).await?;
         }
@@ -83,7 +90,9 @@ impl Observation {
                 ledger = ledger.with_records(&view, &issues).context("owed money is shown")?;
             }
             let goodwill = world.goodwill.get(order).copied().unwrap_or(0);
-            let is_plain = |it: &Booking| it.refund_policy.is_none() && it.exchange.is_none();
+            let is_plain = |it: &Booking| {
+                it.refund_policy.is_none() && it.exchange.is_none() && !it.was_transferred()
+            };
             if goodwill > 0 || !now.order(order).all(|sale| is_plain(&sale.booking)) {
                 let view = world.app.admin.get(&format!("orders/{order}")).await?.ok()?;
                 let adjusted = ledger.with_adjustments(&view, goodwill);
@@ -122,8 +131,13 @@ impl Observation {
         let buyer = &world.buyers[index];
         let mail = world.app.mail(buyer)?;
         for booking in buyer.bookings().await? {
+            let order = booking.order_id();
+            let is_readdressed = self.addresses.get(order) != world.before.addresses.get(order);
+            if is_readdressed {
+                self.first_codes.retain(|ticket, _| !ticket.starts_with(&booking.id));
+            }
             let tickets = match world.before.sale(&booking.id) {
-                Some(known) if known.booking == booking => known.tickets.clone(),
+                Some(known) if known.booking == booking && !is_readdressed => known.tickets.clone(),
                 _ if booking.is_confirmed() => buyer.tickets(&booking.id).await?,
                 _ => Vec::new(),
             };

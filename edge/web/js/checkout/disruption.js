@@ -19,6 +19,7 @@ export function disruptionNotice({ disruption, status, currency, booked_to_stop 
     booked_zones.length > 0 && "A seat is in another zone than you booked.",
     full_refund && "You can return your tickets for a full refund until you board.",
     refund_due > 0 && `As things stand, we refund ${money(refund_due, currency)} afterwards.`,
+    served && displaced && "If you board without a seat, the seller decides on the refund for it.",
   ].filter(Boolean);
   return sentences.length > 0 && h("p", "notice warning", sentences.join(" "));
 }

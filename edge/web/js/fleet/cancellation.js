@@ -27,10 +27,10 @@ export function cancelButton(trip) {
   return confirmAction(
     trip.event_id ? "Cancel show" : "Cancel trip",
     `This cannot be undone. The shop's tickets (${trip.shop_tickets}) are refunded unless the ride or show is over, and their holders are notified.${others}`,
-    ({ reason, not_departed, answer, keep }) =>
+    ({ reason, answer, keep }) =>
       cancel(trip, {
         reason,
-        not_departed: Boolean(not_departed) || answer === "no",
+        not_departed: answer === "no",
         ran: answer === "yes",
         keep_bookings: Boolean(keep),
       }),
@@ -55,14 +55,16 @@ export function refundRestButton(trip) {
   );
 }
 
-/** Once all its times have passed, they do not tell whether the trip ran. @param {Trip} trip */
+/** Times that have passed do not tell whether the trip ran. @param {Trip} trip */
 function progressQuestion(trip) {
   const never = `${neverLeft(trip)}: refund every ticket`;
-  if (trip.departed_stops < trip.stops.length) return checkbox(never, { name: "not_departed" });
-  const question = trip.event_id ? "Did the show take place?" : "Did the trip run?";
-  return select(question, { name: "answer", required: "" }, [
+  const isOver = trip.departed_stops === trip.stops.length;
+  const [whole, start] = trip.event_id
+    ? ["Did the show take place?", "Did the show begin?"]
+    : ["Did the trip run?", "Did the vehicle leave?"];
+  return select(isOver ? whole : start, { name: "answer", required: "" }, [
     { value: "", label: "Choose" },
-    { value: "yes", label: "Yes: refund no ticket" },
+    { value: "yes", label: isOver ? "Yes: refund no ticket" : "Yes: refund what is not over" },
     { value: "no", label: never },
   ]);
 }

@@ -42,7 +42,22 @@ const KINDS = {
     "The buyer has booked a longer ride. The shop refunds nothing by itself. " +
       "Arrange the rest of the journey, or refund a part on the order's page. Then dismiss this.",
   ],
+  undecided_refund: [
+    "Refund or keep the money?",
+    "The shop cannot know what happened, so it has refunded nothing. " +
+      "To refund only a part, use the order's page, and then dismiss this.",
+  ],
+  unconfirmed_trip: [
+    "Did it take place?",
+    "If it did, dismiss this. If not, send the refund: every booking then ends and is refunded.",
+  ],
 };
+
+/** These are about a booking, and staff can settle them on the order's page. */
+const BOOKING_KINDS = ["shortened_ride", "undecided_refund"];
+
+/** @type {Partial<Record<Issue["kind"], string>>} */
+const SUBJECTS = { unknown_booking: "Trip and hold", unconfirmed_trip: "Trip" };
 
 /** @type {Record<Schema<"Resolution">, {action: string, effect: string, outcome: string}>} */
 const RESOLUTIONS = {
@@ -103,10 +118,10 @@ export async function issuesPage(context) {
   );
 }
 
-/** Staff refund a shortened ride on the order's page. @param {Issue} issue */
+/** @param {Issue} issue */
 function orderLink({ kind, bookings }) {
   const reference = bookings[0]?.order_reference;
-  if (kind !== "shortened_ride" || !reference) return reference;
+  if (!BOOKING_KINDS.includes(kind) || !reference) return reference;
   return h("a", { href: `#/console/orders/${reference}` }, reference);
 }
 
@@ -118,7 +133,7 @@ function issueCard(issue, scope, timeZone) {
     Order: orderLink(issue),
     Bookings: issue.bookings.map((booking) => `${booking.title} (${booking.status})`).join(", "),
     Noticed: dateAndTime(issue.created_at, timeZone),
-    [issue.kind === "unknown_booking" ? "Trip and hold" : "At the provider"]: issue.transaction_id,
+    [SUBJECTS[issue.kind] ?? "At the provider"]: issue.transaction_id,
   }).map(([term, value]) => value && h("div", {}, h("dt", {}, term), h("dd", {}, value)));
   return h(
     "article",
@@ -160,7 +175,8 @@ function history(issues, timeZone) {
   /** @param {Issue} issue */
   const outcome = ({ resolution, kind }) => {
     if (resolution) return badge(RESOLUTIONS[resolution].outcome, "info");
-    return badge(kind === "shortened_ride" ? "The booking has changed" : "Ended at the provider");
+    const isAboutBooking = BOOKING_KINDS.includes(kind);
+    return badge(isAboutBooking ? "The booking has changed" : "Ended at the provider");
   };
   return table(
     "Closed payment issues",

@@ -18,6 +18,7 @@ use serde_json::json;
 use utoipa::ToSchema;
 
 use self::overrides::Aspect;
+use super::facilities::{self, Facility, Need};
 use super::names::NamesId;
 use super::plan::{self, ChangePlan};
 use super::pricing::{self, Price};
@@ -26,6 +27,7 @@ use super::shows::{self, Offer, Show, TripState};
 use super::sync::{self, FollowShow};
 use super::{fare_tables, free_fares};
 use crate::app::App;
+use crate::orders::issues::unconfirmed_trip;
 
 /// Absent fields keep their value. Amounts that buyers have agreed to stay.
 #[derive(Deserialize, ToSchema)]
@@ -48,6 +50,18 @@ pub struct ShowEdit {
     /// replace the table.
     use_fare_table: Option<bool>,
     waiting_room: Option<bool>,
+    /// The time zone in which all its times are shown. They keep their instants. A trip of a
+    /// schedule has the zones of its route.
+    #[schema(example = "Europe/Berlin")]
+    time_zone: Option<String>,
+    /// Fails with `VEHICLE_BUSY` if the vehicle has another trip at the same time.
+    /// False allows that.
+    #[schema(default = true)]
+    if_vehicle_free: Option<bool>,
+    /// Fails with `HALL_BUSY` if the hall has another show at the same time.
+    /// False allows that.
+    #[schema(default = true)]
+    if_hall_free: Option<bool>,
     /// Consents to the preview's losses. Bookings that do not fit the new stops are kept, with a
     /// shorter ride or none. Unpaid reservations that do not fit end.
     #[serde(default)]
@@ -62,6 +76,18 @@ pub struct ShowEdit {
 }
 
 impl ShowEdit {
+    /// What the show needs for the `new` stops. `None` if they are empty, or if the request allows
+    /// an overlap.
+    fn need<'a>(&self, show: &'a Show, old: &[pb::Stop], new: &[pb::Stop]) -> Option<Need<'a>> {
+        let facility = Facility::of(show)?;
+        let if_free = match facility {
+            Facility::Vehicle(_) => self.if_vehicle_free,
+            Facility::Hall(_) => self.if_hall_free,
+        };
+        let is_checked = !new.is_empty() && if_free != Some(false);
+        is_checked.then(|| Need::of_change(facility, show, old, new))
+    }
+
     fn to_update(&self, event: bool, trip: &pb::GetTripResponse) -> Result<pb::TripUpdate> {
         let mut stops = Vec::new();
         let stop_patches = self.stop_patches.iter().map(StopPatch::to_wire);
@@ -133,7 +159,11 @@ pub async fn preview(app: &App, show: &Show, edit: &ShowEdit) -> Result<ChangePl
     let mut change = edit.to_update(show.event_id.is_some(), &trip)?;
     // An edit of prices alone would be an empty update.
     change.title.get_or_insert(trip.title);
-    let plan = ChangePlan::from(plan::preview(app, &show.trip_id, change).await?);
+    let plan = plan::preview(app, &show.trip_id, change).await?;
+    if let Some(need) = edit.need(show, &trip.stops, &plan.stops) {
+        need.check(app).await?;
+    }
+    let plan = ChangePlan::from(plan);
     plan.labelled(app, show, None).await
 }
 
@@ -173,17 +203,27 @@ pub async fn apply(
     }
     offer.ignores_fare_table = ignores_fare_table(app, show, &trip, &edit).await?;
     offer.waiting_room = edit.waiting_room.unwrap_or(offer.waiting_room);
+    if let Some(zone) = &edit.time_zone {
+        if show.schedule_id.is_some() {
+            return Err(Error::invalid("time_zone", "change it in the stops of the trip's route"));
+        }
+        offer = offer.time_zone(zone)?;
+        details["time_zone"] = zone.as_str().into();
+    }
     let aspects = changed_aspects(show, &trip, change.title.as_ref(), &new_stops, &offer);
     let is_repriced = edit.prices.is_some() || edit.use_fare_table.is_some();
     if let Some(staff) = staff.filter(|_| is_repriced) {
         let zones = Vec::from_iter(trip.zones.iter().map(|zone| zone.zone.clone()));
         free_fares::check_show(app, staff, show, &offer, &zones, &[]).await?;
     }
-    let offer = (is_repriced || edit.waiting_room.is_some()).then_some(&offer);
+    let offer =
+        (is_repriced || edit.waiting_room.is_some() || edit.time_zone.is_some()).then_some(&offer);
     let request =
         UpdateTrip::new(&show.trip_id, change).displace(edit.force).if_names(trip.names_id);
     let request = request.if_plan(plan::parse_id(edit.plan_id.as_deref())?);
-    update_alone(app, show, request, offer, &aspects).await?;
+    let need = edit.need(show, &trip.stops, &new_stops);
+    let change = update_alone(app, show, request, offer, &aspects);
+    facilities::if_free(app, need, Box::pin(change)).await?;
     audit::submit(&app.store, actor, "show.update", &show.id, details).await
 }
 
@@ -288,8 +328,8 @@ pub struct ShowCancellation {
     /// refunded too. It can follow a cancellation without it.
     #[serde(default)]
     not_departed: bool,
-    /// The trip has run, so the rides that are over get no refund. Once its times have passed, a
-    /// trip with bookings needs this or `not_departed`.
+    /// The trip has run, so the rides that are over get no refund. Once a booking's ride or
+    /// show is over by its times, a cancellation needs this or `not_departed`.
     #[serde(default)]
     ran: bool,
     /// Keeps the bookings without a place, so that staff can rebook them. Those that are left are
@@ -299,20 +339,29 @@ pub struct ShowCancellation {
 }
 
 impl ShowCancellation {
-    /// The cluster has the same rule, but would refuse only after the cancellation was recorded.
+    pub(crate) fn never_departed() -> Self {
+        Self { reason: None, not_departed: true, ran: false, keep_bookings: false }
+    }
+
+    /// Refuses to keep money only because the timetable says that rides were over.
     async fn check(&self, app: &App, show: &Show) -> Result<()> {
         if self.ran && self.not_departed {
             return Err(Error::invalid("ran", "cannot be combined with not_departed"));
         }
-        let has_arrived = show.has_departed(show.terms.leg_count());
         let is_known = show.terms.correction().is_some() || show.trip_state == TripState::Cancelled;
-        if self.ran || self.not_departed || !has_arrived || is_known {
+        if self.ran || self.not_departed || is_known {
             return Ok(());
         }
-        let (_, holds) = app.cluster.trip_with_holds(&show.trip_id).await?;
-        if holds.iter().any(|hold| hold.state() == pb::HoldState::Confirmed) {
-            let reason = "the trip's times have passed; set ran if it took place, or not_departed \
-                to refund its bookings";
+        let needs_answer = if show.has_departed(show.terms.leg_count()) {
+            // The cluster has this rule, but would refuse only after the cancellation was recorded.
+            let (_, holds) = app.cluster.trip_with_holds(&show.trip_id).await?;
+            holds.iter().any(|hold| hold.state() == pb::HoldState::Confirmed)
+        } else {
+            unconfirmed_trip::question(app, show, Time::now()).await?.is_some()
+        };
+        if needs_answer {
+            let reason = "the times of booked rides have passed; set ran if the trip or show took \
+                place, or not_departed to refund its bookings";
             return Err(Error::invalid("ran", reason));
         }
         Ok(())
@@ -338,6 +387,7 @@ pub async fn cancel(
     let mut details = json!({"reason": reason});
     if body.ran {
         details["ran"] = true.into();
+        unconfirmed_trip::answer_as_run(app, show).await?;
     }
     if body.not_departed {
         details["not_departed"] = true.into();
@@ -375,6 +425,7 @@ pub async fn assign_vehicle(app: &App, before: &Show, bus: &str) -> Result<()> {
     let update = "UPDATE shows SET bus_id = $2 WHERE id = $1 AND (bus_id IS NULL OR bus_id <> $2)";
     let mut tx = app.store.begin().await?;
     let assigned = sql!(update, show.id, bus).execute(&mut *tx).await? == 1;
+    sql!("UPDATE shows SET has_own_vehicle = 1 WHERE id = $1", show.id).execute(&mut *tx).await?;
     // The sync announces another layout. It cannot see a swap between vehicles of the same type.
     if assigned && before.bus_id.is_some() && !before.terms.was_swapped(&show.terms) {
         sql!("UPDATE shows SET swaps = swaps + 1 WHERE id = $1", show.id).execute(&mut *tx).await?;

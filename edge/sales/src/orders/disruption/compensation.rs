@@ -4,6 +4,8 @@
 //! or on which the ticket had no place, loses its share. A leg in a cheaper zone loses the part by
 //! which that zone's fare was lower. The ticket then costs the rest.
 //!
+//! A passenger who has boarded may have travelled without a place, so staff decide on those legs.
+//!
 //! For example, Ann pays 36.00 for three legs in First. She travels two of them in Standard, which
 //! costs half as much, and the trip ends before the third. She gets 6.00 + 6.00 + 12.00 back.
 
@@ -21,6 +23,7 @@ use crate::orders::bookings::{Booking, BookingStatus};
 use crate::orders::change::{Change, Effect};
 use crate::orders::driver::Driver;
 use crate::orders::events::EventKind;
+use crate::orders::issues::questions::Question;
 use crate::orders::jobs::CompensateRide;
 use crate::orders::refunds::{Refund, RefundKind};
 use crate::orders::ride::Ride;
@@ -36,9 +39,10 @@ const DOWNGRADED: &str = "your places were in a cheaper class than you had booke
 const PRECISION: i128 = 1 << 32;
 
 impl Group {
-    fn loss(&self, price: i64, lost_legs: u16) -> i64 {
+    /// Leaves out the legs without a place if the passenger `may_have_stood` on them.
+    fn loss(&self, price: i64, lost_legs: u16, may_have_stood: bool) -> i64 {
         let share = |service: &Service| match *service {
-            Service::NoPlace => PRECISION,
+            Service::NoPlace if !may_have_stood => PRECISION,
             Service::OtherZone { fare, booked_fare, .. } if fare < booked_fare => {
                 PRECISION * i128::from(booked_fare - fare) / i128::from(booked_fare)
             }
@@ -52,6 +56,11 @@ impl Group {
 }
 
 impl Ride {
+    /// Whether the passenger has boarded a trip that runs, and so can travel without a place.
+    fn may_have_stood(&self, ticket: &Ticket) -> bool {
+        ticket.state == TicketState::Used && self.is_served()
+    }
+
     /// When the ride is over, but not before the arrival that was booked: until then a line can
     /// reopen. `None` if no time tells.
     fn settles_at(&self) -> Option<Time> {
@@ -81,14 +90,36 @@ impl Order {
         };
         let loss = |ticket: Ticket| {
             let group = disruption.group_of(ticket.id.number)?;
-            let loss = group.loss(ticket.price, disruption.lost_legs);
+            let may_have_stood = booking.ride.may_have_stood(&ticket);
+            let loss = group.loss(ticket.price, disruption.lost_legs, may_have_stood);
             (loss > 0).then_some((ticket, loss))
         };
         self.live_tickets(booking).into_iter().filter_map(loss).collect()
     }
 
+    /// The price of the legs on which passengers may have stood, until staff are asked about it.
+    fn undecided_loss(&self, booking: &Booking) -> i64 {
+        let Some(disruption) = &booking.ride.disruption else { return 0 };
+        let is_open = booking.status == BookingStatus::Confirmed
+            && !self.is_compensated(booking.id)
+            && !self.has_asked(booking.id, Question::BoardedWithoutPlace);
+        if !is_open {
+            return 0;
+        }
+        let undecided = |ticket: &Ticket| {
+            let group = disruption.group_of(ticket.id.number)?;
+            let loss =
+                |may_have_stood| group.loss(ticket.price, disruption.lost_legs, may_have_stood);
+            Some(loss(false) - loss(booking.ride.may_have_stood(ticket)))
+        };
+        self.live_tickets(booking).iter().filter_map(undecided).sum()
+    }
+
     fn compensation_time(&self, booking: &Booking) -> Option<Time> {
-        booking.ride.settles_at().filter(|_| !self.losses(booking).is_empty())
+        if self.losses(booking).is_empty() && self.undecided_loss(booking) == 0 {
+            return None;
+        }
+        booking.ride.settles_at()
     }
 }
 
@@ -111,8 +142,19 @@ impl Change {
             let reason = if booking.ride.is_served() { NO_PLACE } else { NOT_RUN };
             return self.cancel(Some(id), reason);
         }
-        let losses = self.order.losses(&booking).into_iter();
-        let cuts = losses.map(|(it, loss)| (it.id, chargeable.round(loss).min(it.price)));
+        let undecided = self.order.undecided_loss(&booking);
+        // The job would run again for an amount that is rounded to nothing.
+        let amount = match chargeable.round(undecided) {
+            0 => undecided,
+            rounded => rounded,
+        };
+        self.ask_staff(&booking, Question::BoardedWithoutPlace, amount);
+        let losses = self.order.losses(&booking);
+        if losses.is_empty() {
+            return;
+        }
+        let cuts =
+            losses.into_iter().map(|(it, loss)| (it.id, chargeable.round(loss).min(it.price)));
         self.lower_prices(booking, cuts.collect());
     }
 

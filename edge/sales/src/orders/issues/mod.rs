@@ -1,9 +1,11 @@
 //! Payment issues: money that needs a decision by staff.
 
 mod detect;
+pub(super) mod questions;
 pub mod resolve;
 pub(super) mod routes;
 mod shortened;
+pub(crate) mod unconfirmed_trip;
 
 use base::error::{Error, Result};
 use base::store::{Step, Store, Transaction, Write, Writes, fields, row, sql, text_enum};
@@ -30,7 +32,8 @@ pub struct PaymentIssue {
     pub(super) order_id: Option<OrderId>,
     #[schema(value_type = Option<String>)]
     pub(super) payment_id: Option<PaymentId>,
-    /// The provider's id for the payment. For an unknown booking, `TRIP/HOLD`.
+    /// The provider's id for the payment. For an unknown booking, `TRIP/HOLD`, and for an
+    /// unconfirmed trip, `TRIP`.
     pub transaction_id: String,
     /// What is owed, disputed or overpaid, in minor units.
     pub amount: i64,
@@ -85,6 +88,12 @@ pub enum IssueKind {
     /// The trip ends before a booking's destination. Its tickets stay valid, and nothing is
     /// refunded unless staff do so.
     ShortenedRide,
+    /// The shop cannot know whether a booking's money should go back, as after a transfer. It keeps
+    /// the money unless staff refund it.
+    UndecidedRefund,
+    /// A trip was cancelled, and only its timetable says that some rides were over. They are not
+    /// refunded unless staff do so.
+    UnconfirmedTrip,
 }
 text_enum!(IssueKind);
 
@@ -112,7 +121,9 @@ impl IssueKind {
     pub fn resolutions(self) -> &'static [Resolution] {
         match self {
             _ if self.is_debt() => &[Resolution::Refund, Resolution::Paid, Resolution::Withhold],
-            Self::UnknownPayment => &[Resolution::Refund, Resolution::Dismiss],
+            Self::UnknownPayment | Self::UndecidedRefund | Self::UnconfirmedTrip => {
+                &[Resolution::Refund, Resolution::Dismiss]
+            }
             Self::UnknownBooking => &[Resolution::Release, Resolution::Dismiss],
             _ => &[Resolution::Dismiss],
         }

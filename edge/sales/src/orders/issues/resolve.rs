@@ -5,19 +5,20 @@ use base::jobs::{self, JobState, Payload as _};
 use base::store::Transaction;
 use base::time::Time;
 use base::{money, validate};
+use gateway::history::counter;
 use identity::audit::{self, Actor};
 use serde::Deserialize;
 use serde_json::json;
 use utoipa::ToSchema;
 
-use super::{IssueKind, PaymentIssue, Resolution};
+use super::{IssueKind, PaymentIssue, Resolution, unconfirmed_trip};
 use crate::app::App;
 use crate::ids::PaymentId;
 use crate::orders::change::{Change, Effect};
 use crate::orders::jobs::RefundPayment;
 use crate::orders::ledger::Kind;
 use crate::orders::locked::Locked;
-use crate::orders::payment_sync::sync_payment;
+use crate::orders::payment_sync::{self, sync_payment};
 use crate::orders::refunds::{Refund, RefundKind, RefundState};
 use crate::orders::{self, driver, restore, unknown};
 use crate::payments::failure::ProviderFailure;
@@ -73,6 +74,7 @@ pub(super) async fn run(
     issue: &PaymentIssue,
     mut decision: Decision,
 ) -> Result<PaymentIssue> {
+    counter::raise(app).await?;
     let allowed = issue.kind.resolutions();
     if !allowed.contains(&decision.resolution) {
         let names = Vec::from_iter(allowed.iter().map(ToString::to_string)).join(", ");
@@ -106,6 +108,9 @@ async fn apply(
     let Some((order, payment)) = issue.order_id.zip(issue.payment_id) else {
         let closed = decision.close(issue)?;
         match decision.resolution {
+            Resolution::Refund if issue.kind == IssueKind::UnconfirmedTrip => {
+                unconfirmed_trip::refund(app, actor, issue).await?;
+            }
             Resolution::Refund => drop(unknown::send_back(app, &issue.transaction_id).await?),
             Resolution::Release => restore::inventory::release(app, &issue.transaction_id).await?,
             _ => {}
@@ -125,6 +130,12 @@ async fn apply(
         }
         refresh(app, payment).await?;
     }
+    let grants_refund =
+        issue.kind == IssueKind::UndecidedRefund && decision.resolution == Resolution::Refund;
+    if grants_refund {
+        // A restore may have lost the same decision.
+        payment_sync::recover(app, order).await?;
+    }
     let mut locked = Locked::begin(app, order).await?;
     let issues = &mut locked.change.order.issues;
     let Some(stored) = issues.iter_mut().find(|it| it.id == issue.id && it.is_open()) else {
@@ -135,6 +146,9 @@ async fn apply(
     if issue.kind.is_debt() {
         locked.change.resolve_debt(payment, decision.resolution)?;
         jobs::discard_dead(&mut locked.tx, RefundPayment::KIND, &payment.to_string()).await?;
+    }
+    if grants_refund {
+        locked.change.refund_as_decided(issue)?;
     }
     locked.commit().await
 }

@@ -41,6 +41,7 @@ async fn view(app: &App, issue: PaymentIssue) -> Result<PaymentIssueView> {
         let mut order = orders::get(&app.store, order).await?;
         let payment = issue.payment_id.and_then(|id| order.payment(id));
         if payment.is_some_and(|it| it.method.is_at_counter())
+            && issue.kind.is_debt()
             && issue.kind != IssueKind::LostAction
         {
             resolutions.retain(|it| *it != Resolution::Refund);

@@ -1,6 +1,6 @@
 //! Lists the bookings whose ride ends early for staff, if the shop does not refund them by itself.
-//! It is pure. That concerns rides that were shortened before cluster version 8, or after their
-//! compensation.
+//! It is pure. That concerns rides that have no times, and those that were shortened before
+//! cluster version 8 or after their compensation.
 //!
 //! Such an issue is about a booking, and not about its payment. It therefore needs no payment, and
 //! goes to the booking's seller even if one payment covers the trips of several.
@@ -20,7 +20,9 @@ impl Change {
     pub(in crate::orders) fn update_shortened_issue(&mut self, booking: &Booking) {
         self.close_shortened_issue(booking.id);
         let Some(booked_to) = &booking.ride.booked_to else { return };
-        if booking.ride.has_lost_legs() && !self.order.is_compensated(booking.id) {
+        let will_be_compensated =
+            booking.ride.planned_end().is_some() && !self.order.is_compensated(booking.id);
+        if booking.ride.has_lost_legs() && will_be_compensated {
             return;
         }
         let id = issue_id(booking.id, self.count_shortened_issues(booking.id));

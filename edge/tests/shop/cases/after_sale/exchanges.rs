@@ -205,7 +205,7 @@ async fn staff_settle_in_cash_or_waive(app: &TestApp) -> Result<()> {
         let theatre = Theatre::open(app, fees()).await?;
         let staff = &theatre.org.staff;
         let sale = json!({"places": theatre.usual.seats(&["1A"]), "method": method});
-        let sold = staff.post("operator/counter/sales", sale).await?.ok()?;
+        let sold = staff.keyed().post("operator/counter/sales", sale).await?.ok()?;
         let id = sold["booking"]["id"].as_str().context("no booking")?;
         let request = with(tickets(id, &[1]), "show_id", &*theatre.dear.id);
         let new = theatre.act(id, "exchanges", request).await?.text("id")?;

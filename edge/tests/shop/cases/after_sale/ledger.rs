@@ -154,7 +154,7 @@ async fn the_export_and_the_totals_agree_by_method(app: &TestApp) -> Result<()> 
     payout["method"] = json!("terminal");
     staff.post("operator/counter/payouts", payout).await?.ok()?;
     let sale = json!({"places": theatre.cheap.seats(&["1A"]), "method": "terminal"});
-    staff.post("operator/counter/sales", sale).await?.ok()?;
+    staff.keyed().post("operator/counter/sales", sale).await?.ok()?;
     assert_eq!(net().await?, [2100, 1100, 1000]);
     let totals = staff.get("operator/counter/totals").await?.ok()?;
     let names = [

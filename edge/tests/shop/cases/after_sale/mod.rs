@@ -79,7 +79,7 @@ impl Theatre {
     }
 
     async fn act(&self, booking: &str, route: &str, body: Value) -> Result<Reply> {
-        self.org.staff.post(&format!("operator/bookings/{booking}/{route}"), body).await
+        self.org.staff.keyed().post(&format!("operator/bookings/{booking}/{route}"), body).await
     }
 }
 

@@ -2,7 +2,7 @@
 
 use anyhow::{Context as _, Result};
 use client_sdk::ids::HoldId;
-use client_sdk::{Cancel, pb};
+use client_sdk::{Cancel, Exchange, Hold, ReplacedBooking, pb};
 use serde_json::{Value, json};
 
 use super::{Purchase, taken, tickets};
@@ -26,6 +26,40 @@ fn tickets_follow_an_exchange_by_another_client() -> Result<()> {
         Box::pin(changes_made_while_the_edge_is_stopped_are_followed(app)).await?;
         Box::pin(one_ticket_of_a_party_becomes_a_connection(app)).await?;
         Box::pin(staff_decide_if_the_new_booking_can_have_no_tickets(app)).await
+    })
+}
+
+#[test]
+fn several_exchanges_of_one_booking_refund_only_its_cancelled_seat() -> Result<()> {
+    app::run(async |app| {
+        let (org, first) = morning_trip(app).await?;
+        org.halve_child_fares().await?;
+        let mut request = first.seats(&["1A", "1B", "2A", "2B"]);
+        request["passengers"] = json!(["adult", "child", "adult", "child"]);
+        let order = Purchase::new(app, request).await?;
+        let mut later = Vec::new();
+        for departure in ["11:00", "14:00", "17:00"] {
+            later.push(org.show(app, at(1, departure)).await?.trip_id);
+        }
+
+        // The edge then finds all four changes at once, and a lookup has only the last exchange.
+        app.edge.stop().await?;
+        let trip = first.trip_id.parse()?;
+        let id: HoldId = order.booking.hold_id().parse()?;
+        app.cluster.cancel(Cancel { seats: vec!["1B".into()], ..Cancel::all(&trip, id) }).await?;
+        for (seat, to) in ["2B", "2A", "1A"].into_iter().zip(&later) {
+            let replaced = ReplacedBooking::new(&trip, id).seats([seat]);
+            let hold = Hold::seats(&to.parse()?, ["3A"]).buyer(order.buyer.id.parse()?);
+            app.cluster.exchange(Exchange::new([replaced], [hold])).await?;
+        }
+        app.edge.start().await?;
+
+        let mut bookings = order.confirmed().await?;
+        bookings.sort_by_key(|booking| booking.departs_at);
+        let prices = Vec::from_iter(bookings.iter().map(|it| (&it.trip_id, it.amount)));
+        assert_eq!(prices, [(&later[0], FARE / 2), (&later[1], FARE), (&later[2], FARE)]);
+        assert_eq!(order.refunded().await?, FARE / 2);
+        Ok(())
     })
 }
 

@@ -88,3 +88,38 @@ fn a_ride_that_was_shortened_before_the_upgrade_moves_no_money() -> Result<()> {
         Ok(())
     })
 }
+
+#[test]
+fn a_ride_that_ends_early_refunds_only_the_legs_that_were_not_run() -> Result<()> {
+    run(async |app| {
+        let coach = Coach::open(app, vehicle(0, 1, 0)).await?;
+        let seated = coach.sell(&["1A"]).await?;
+        let standing = coach.sell(&["1B"]).await?;
+        coach.break_seats(&["1B"], 0, 3).await?;
+        for sold in [&seated, &standing] {
+            assert_eq!(sold.scan(&coach.org, &coach.show).await?, ["OK"]);
+        }
+        app.advance_to(at(1, "08:10")).await?;
+        coach.staff("/end", json!({"last_stop": 1, "force": true})).await?;
+        coach.arrive().await?;
+
+        assert_eq!((seated.refunded().await?, standing.refunded().await?), (1333, 1333));
+        let issues = coach.org.issues().await?;
+        let issues = Vec::from_iter(issues.iter().map(|it| json!([it["kind"], it["amount"]])));
+        assert_eq!(issues, [json!(["undecided_refund", 667])]);
+        Ok(())
+    })
+}
+
+#[test]
+fn staff_decide_on_a_shortened_ride_without_times() -> Result<()> {
+    run(async |app| {
+        let coach = Coach::open(app, vehicle(0, 1, 0)).await?;
+        let untimed = json!(["Ash", "Birch", "Cedar", "Dale"].map(|name| json!({"name": name})));
+        coach.outside("/update", json!({"stops": untimed})).await?;
+        coach.sell(&["1A"]).await?;
+        coach.staff("/end", json!({"last_stop": 1})).await?;
+        assert_eq!(coach.org.issues().await?[0]["kind"], "shortened_ride");
+        Ok(())
+    })
+}

@@ -80,7 +80,13 @@ fn a_displaced_buyer_gets_a_full_refund_whatever_the_policy_until_boarding() -> 
         for sold in [&early, &late] {
             assert_eq!(sold.refunds().await?, [json!(["places", 2000])]);
         }
-        assert_eq!(boarded.refunds().await?, [json!(["compensation", 2000])]);
+        // This passenger has travelled, so staff decide.
+        let issues = coach.org.issues().await?;
+        assert_eq!((issues.len(), &issues[0]["amount"]), (1, &json!(2000)));
+        assert_eq!(boarded.refunded().await?, 0);
+        coach.org.resolve(&issues[0], "refund").await?.ok()?;
+        app.settle().await?;
+        assert_eq!(boarded.refunded().await?, 2000);
         assert_eq!(seated.refunded().await?, 0);
         Ok(())
     })
