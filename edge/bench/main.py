@@ -20,6 +20,9 @@ PARTS: dict[str, Callable[[Deployment, argparse.Namespace], Awaitable[None]]] = 
     "queue": lambda edge, args: arrivals.run(edge, args.arrivals, args.connections),
 }
 
+# The buyers never pay. The limit is still checked for each reservation.
+SETTINGS = "fraud.unpaid_places_per_trip = 1_000_000\n"
+
 
 def positive(text: str) -> int:
     if int(text) < 1:
@@ -48,7 +51,7 @@ async def main(args: argparse.Namespace) -> None:
     print(f"3 nodes, 1 edge (SQLite) and the load generator share {cpus} CPUs")
     for part in args.parts:
         print(f"\n== {part}")
-        async with deploy(args.binary.resolve()) as edge:
+        async with deploy(args.binary.resolve(), settings=SETTINGS) as edge:
             await PARTS[part](edge, args)
 
 

@@ -41,6 +41,14 @@ def over(response):
     return refused(response, 409, "BUYER_LIMIT_EXCEEDED")["limit"]
 
 
+def test_unpaid_places_of_a_trip_are_limited_by_default(shop):
+    show, user = shop.show(), shop.user()
+    reserve = partial(user.reserve, show, zone="Standard", quantity=4)
+    responses = concurrently(*[reserve] * 7)
+    assert sorted(response.status_code for response in responses) == [201] * 5 + [409] * 2
+    assert over(user.at(shop.other_edge).reserve(show, "9A")) == "unpaid_places_per_trip"
+
+
 def test_unpaid_tickets_are_limited_across_trips_and_processes(shop):
     org, user = guarded_org(shop, unpaid_tickets=3), shop.user()
     shows = [org_show(org), org_show(org)]

@@ -90,7 +90,7 @@ def test_busy_database_does_not_admit_a_cancelled_ticket(sqlite_shop):
         shop.cluster.cli("cancel", show["trip_id"], booking, "1A")
         Timer(2.5, database.rollback).start()
         answer = until(
-            lambda: shop.gateway.post("check-ins", code=ticket["code"]),
+            lambda: shop.gate.post("check-ins", code=ticket["code"], any_time=True),
             lambda it: it.status_code < 500,
         )
     refused(answer, 410, "TICKET_CANCELLED")
@@ -101,7 +101,7 @@ def test_change_offers_no_refund_after_check_in(sqlite_shop):
     user, booking, _ = buy(shop, show, "1A")
     shop.mail.wait(user.email)
     [ticket] = ok(user.get(f"bookings/{booking}/tickets"))["tickets"]
-    ok(shop.gateway.post("check-ins", code=ticket["code"]))
+    ok(shop.gate.post("check-ins", code=ticket["code"], any_time=True))
     ok(shop.inventory(show).command({"hold_id": booking}, "swap", give=["1A"], take=["2A"]))
     text = shop.mail.wait(user.email, 2).get_body(["plain"]).get_content()
     assert "2A (were 1A)" in text
@@ -109,16 +109,19 @@ def test_change_offers_no_refund_after_check_in(sqlite_shop):
 
 
 def test_group_code_admits_only_the_places_that_are_left(shop):
-    trip = shop.trip(layout=standing(200), rules={"max_seats_per_hold": 200})
+    org = shop.org()
+    ok(org.owner.put("operator/fraud", limits={"unpaid_tickets": 101}))
+    trip_id = org.trip_prefix + "group"
+    trip = shop.trip(trip_id=trip_id, layout=standing(200), rules={"max_seats_per_hold": 200})
     show = ok(
         shop.admin.post("shows", trip_id=trip.id, currency="EUR", prices=[{"amount": 90}]), 201
     )
     user, booking, payment = buy(shop, show, quantity=101)
     [ticket] = ok(user.get(f"bookings/{booking}/tickets"))["tickets"]
     ok(trip.keyed().command({"hold_id": booking}, "cancel", quantity=11))
-    admitted = ok(shop.gateway.post("check-ins", code=ticket["code"]))
+    admitted = ok(shop.gate.post("check-ins", code=ticket["code"], any_time=True))
     assert (admitted["ticket"]["admits"], admitted["outdated"]) == (90, True)
-    refused(shop.gateway.post("check-ins", code=ticket["code"]), 409, "TICKET_USED")
+    refused(shop.gate.post("check-ins", code=ticket["code"], any_time=True), 409, "TICKET_USED")
     until_equal(lambda: shop.stripe.refunds(payment), [990])
 
 

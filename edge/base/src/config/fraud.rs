@@ -10,6 +10,9 @@ use super::sections::{positive, section};
 use crate::text_enum;
 
 section!(Fraud {
+    // The most unpaid places that one buyer can have on one trip. It does not apply to staff, nor
+    // to an organisation that has set its own limit `unpaid_tickets`.
+    unpaid_places_per_trip: NonZeroU32 = positive::<20>(),
     // The URL of a risk hook that decides about paid orders. Redirects are not followed.
     hook_url: Option<SecretString> = None,
     // Required with `hook_url`: `whsec_` and 24 to 64 bytes in base64. Signs the hook's requests.

@@ -126,6 +126,8 @@ pub struct Writes {
     parts: BTreeMap<(Step, &'static str, &'static str), Part>,
     /// The rows that start with an `id`, which is in JSON.
     keys: Vec<(&'static Write, Vec<u8>)>,
+    /// See [`Self::count_rows_of`].
+    owners: Vec<(&'static str, Vec<u8>)>,
 }
 
 struct Part {
@@ -162,6 +164,12 @@ impl Writes {
         part.count += 1;
     }
 
+    /// Says that a condition counts the rows that belong to this row of `table`. A statement does
+    /// not see its own rows, so requests for the same owner then go into separate batches.
+    pub fn count_rows_of(&mut self, table: &'static str, id: &str) {
+        self.owners.push((table, to_json(&id).into_bytes()));
+    }
+
     fn part(&mut self, write: &'static Write) -> &mut Part {
         let entry = self.parts.entry((write.step, write.table, write.template));
         entry.or_insert(Part { write, rows: Vec::new(), count: 0 })
@@ -183,7 +191,8 @@ impl Writes {
     }
 
     pub(super) fn keys(&self) -> impl Iterator<Item = (&'static str, &[u8])> {
-        self.keys.iter().map(|(write, id)| (write.table, id.as_slice()))
+        let rows = self.keys.iter().map(|(write, id)| (write.table, id.as_slice()));
+        rows.chain(self.owners.iter().map(|(table, id)| (*table, id.as_slice())))
     }
 
     pub(super) fn has_table(&self, table: &str) -> bool {

@@ -1,5 +1,6 @@
 //! A buyer's limits at an organisation, an event or a show. Guests with one address are one buyer.
 
+use std::mem::discriminant;
 use std::time::Duration;
 
 use base::cache::Cache;
@@ -31,6 +32,8 @@ pub(super) const QUANTITY: &str = "quantity + added_quantity";
 const LIVE: &str = "(status IN ('confirming', 'review', 'confirmed')
     OR status IN ('reserved', 'paying') AND expires_at > $3)";
 
+const UNPAID: &str = "(status IN ('reserved', 'paying') AND expires_at > $3)";
+
 /// A limit that is absent or null does not apply.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -39,7 +42,8 @@ pub struct BuyerLimits {
     orders_per_hour: Option<u32>,
     /// Tickets reserved in the last 24 hours that are paid or still held.
     pub(super) tickets_per_day: Option<u32>,
-    /// Tickets that are held and unpaid at the same time.
+    /// Tickets that are held and unpaid at the same time. Without it, the edge's limit for each
+    /// trip applies, which is 20 by default.
     unpaid_tickets: Option<u32>,
     /// Tickets times the minutes for which they were held without being paid, in 24 hours.
     unpaid_seat_minutes_per_day: Option<u32>,
@@ -108,8 +112,8 @@ impl Activity {
                 AS orders_last_hour,
             CAST(COALESCE(SUM(CASE WHEN {COUNTED} THEN {QUANTITY} END), 0)
                 AS BIGINT) AS tickets_last_day,
-            CAST(COALESCE(SUM(CASE WHEN status IN ('reserved', 'paying') AND expires_at > $3
-                THEN {QUANTITY} END), 0) AS BIGINT) AS unpaid_tickets,
+            CAST(COALESCE(SUM(CASE WHEN {UNPAID} THEN {QUANTITY} END), 0)
+                AS BIGINT) AS unpaid_tickets,
             CAST(COALESCE(SUM(CASE WHEN status IN ('reserved', 'paying', 'cancelled')
                 AND refund_status IS NULL
                 THEN quantity * (CASE WHEN expires_at < $3 THEN expires_at ELSE $3 END - created_at)
@@ -138,12 +142,19 @@ enum Limit {
         allowed: u32,
         incarnation: Option<u64>,
     },
+    /// The default for an organisation without `unpaid_tickets`. It counts one show, so that it
+    /// also suits journeys and season tickets.
+    UnpaidOfShow {
+        allowed: u32,
+        is_guest: bool,
+    },
 }
 
 /// The most tickets of a show that the shop's own limits allow a buyer who has none yet.
 pub async fn most_tickets(app: &App, show: &Show) -> Result<Option<u32>> {
     let limits = app.hooks()?.buyer_limits(&show.tenant_id).await?;
-    let all = [limits.tickets_per_day, limits.unpaid_tickets, show.max_total_per_user];
+    let unpaid = limits.unpaid_tickets.unwrap_or(app.config.fraud.unpaid_places_per_trip.get());
+    let all = [limits.tickets_per_day, Some(unpaid), show.max_total_per_user];
     Ok(all.into_iter().flatten().min())
 }
 
@@ -170,6 +181,16 @@ pub(super) async fn demands(
         }
         if limits != BuyerLimits::default() {
             add(&mut demands, &item.show.tenant_id, tickets, Limit::Organisation(limits));
+        }
+        // An exchange holds no more places than its buyer has paid for.
+        if limits.unpaid_tickets.is_none() && !item.replaces && !by_staff {
+            let allowed = app.config.fraud.unpaid_places_per_trip.get();
+            // This needs no SQL, and keeps the request from holding the places even briefly.
+            if tickets > allowed {
+                return Err(in_trip(too_many_unpaid(allowed), position, items.len()));
+            }
+            let limit = Limit::UnpaidOfShow { allowed, is_guest: guests::seller(user).is_some() };
+            add(&mut demands, &item.show.id, tickets, limit);
         }
         if !item.replaces_in_show && !by_staff {
             let added = add_for_show(app, &mut demands, user, &item.show, tickets).await;
@@ -210,7 +231,9 @@ pub(super) async fn add_for_show(
 }
 
 fn add(demands: &mut Vec<Demand>, scope: &str, tickets: u32, limit: Limit) {
-    match demands.iter_mut().find(|demand| demand.scope == scope) {
+    let is_same =
+        |it: &&mut Demand| it.scope == scope && discriminant(&it.limit) == discriminant(&limit);
+    match demands.iter_mut().find(is_same) {
         Some(known) => known.tickets += i64::from(tickets),
         None => demands.push(Demand { scope: scope.to_owned(), tickets: tickets.into(), limit }),
     }
@@ -220,7 +243,30 @@ fn exceeded(limit: &str, allowed: u32, advice: &str) -> Error {
     BUYER_LIMIT_EXCEEDED.error(advice).detail("limit", limit).detail("allowed", allowed)
 }
 
+fn too_many_unpaid(allowed: u32) -> Error {
+    let advice = format!(
+        "one buyer can have {allowed} unpaid places at a time; choose fewer, or pay for or cancel \
+        a reservation first"
+    );
+    exceeded("unpaid_places_per_trip", allowed, &advice)
+}
+
 impl Demand {
+    /// The insert counts the bookings of one user, but several guests can be one buyer.
+    pub(super) fn is_condition_of_insert(&self) -> bool {
+        matches!(self.limit, Limit::UnpaidOfShow { is_guest: false, .. })
+    }
+
+    /// How many unpaid places of this show the buyer may have besides the order's.
+    pub(super) fn most_other_unpaid(&self, show: &str) -> Option<i64> {
+        match self.limit {
+            Limit::UnpaidOfShow { allowed, .. } if self.scope == show => {
+                Some(i64::from(allowed) - self.tickets)
+            }
+            _ => None,
+        }
+    }
+
     /// The error for the first limit that the order would exceed.
     pub(super) async fn refusal(&self, db: impl Executor, user: &str) -> Result<Option<Error>> {
         Ok(match self.limit {
@@ -239,6 +285,10 @@ impl Demand {
                 let total = self.total(db, user, event, None).await?;
                 (total > i64::from(allowed))
                     .then(|| exceeded("max_total_per_user", allowed, advice))
+            }
+            Limit::UnpaidOfShow { allowed, .. } => {
+                let total = self.total(db, user, "show_id || ''", None).await?;
+                (total > i64::from(allowed)).then(|| too_many_unpaid(allowed))
             }
             Limit::Show { allowed, incarnation } => {
                 // `|| ''` keeps a planner from scanning all of the show's bookings.
@@ -259,8 +309,12 @@ impl Demand {
         scope: &str,
         incarnation: Option<u64>,
     ) -> Result<i64> {
-        // An open exchange may replace tickets of another show, which do not count for this one.
-        let counted = if matches!(self.limit, Limit::Show { .. }) { LIVE } else { COUNTED };
+        let counted = match self.limit {
+            // An open exchange may replace tickets of another show, which do not count for this one.
+            Limit::Show { .. } => LIVE,
+            Limit::UnpaidOfShow { .. } => UNPAID,
+            Limit::Organisation(_) | Limit::Event(_) => COUNTED,
+        };
         let select = format!(
             "SELECT {QUANTITY} AS quantity, ride FROM bookings
             WHERE user_id IN ({}) AND {scope} = $2 AND {counted}",

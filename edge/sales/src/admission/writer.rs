@@ -1,4 +1,7 @@
 //! Writes new orders in batches. An order's bookings and events share one transaction.
+//!
+//! The default limit of unpaid places applies to nearly every order, so it is a condition of the
+//! insert and costs no further statement. Other limits are checked under a lock on the buyer.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -46,20 +49,28 @@ impl BookingWriter {
 
     /// Taken before the holds, so that overload holds no seats.
     pub(super) fn slot(&self, demands: &[Demand]) -> Result<Slot<'_>> {
-        match demands {
-            [] => self.store.commits.slot().map(Slot::Plain),
-            _ => self.limited.slot().map(Slot::Limited),
+        if demands.iter().all(Demand::is_condition_of_insert) {
+            self.store.commits.slot().map(Slot::Plain)
+        } else {
+            self.limited.slot().map(Slot::Limited)
         }
     }
 
     pub(super) async fn write(&self, slot: Slot<'_>, new: NewOrder) -> Result<Written> {
-        match slot {
-            Slot::Limited(slot) => self.limited.progress.record(slot.write(new).await),
+        let slot = match slot {
+            Slot::Limited(slot) => slot,
             Slot::Plain(slot) => {
-                let is_new = slot.write(insert(&new.order, self.store.is_sqlite)).await?;
-                Ok(if is_new { Written::New } else { Written::Existed })
+                if slot.write(insert(&new.order, &new.demands, self.store.is_sqlite)).await? {
+                    return Ok(Written::New);
+                }
+                if new.demands.is_empty() {
+                    return Ok(Written::Existed);
+                }
+                // The insert does not tell whether the order exists or is over the limit.
+                self.limited.slot()?
             }
-        }
+        };
+        self.limited.progress.record(slot.write(new).await)
     }
 
     /// Fails if a batch has been running for `limit`, or the last write failed within that time.
@@ -120,14 +131,16 @@ async fn insert_limited(tx: &mut Transaction, new: &NewOrder) -> Result<Written>
             return Ok(Written::OverLimit(refusal));
         }
     }
-    insert(&new.order, tx.is_sqlite()).run(tx).await.map(|()| Written::New)
+    insert(&new.order, &[], tx.is_sqlite()).run(tx).await.map(|()| Written::New)
 }
 
-/// Its condition is that all bookings are new, so a reused key cannot extend an order.
-fn insert(order: &Order, is_sqlite: bool) -> Writes {
+/// Its condition is that all bookings are new, so a reused key cannot extend an order. They must
+/// also meet the `demands`.
+fn insert(order: &Order, demands: &[Demand], is_sqlite: bool) -> Writes {
     let mut writes = Writes::default();
     for booking in &order.bookings {
-        bookings::insert(&mut writes, booking);
+        let most_unpaid = demands.iter().find_map(|it| it.most_other_unpaid(&booking.show_id));
+        bookings::insert(&mut writes, booking, most_unpaid);
         let reserved = OrderEvent::new(EventKind::Reserved, booking, booking.created_at);
         events::append(&mut writes, is_sqlite, &[reserved]);
     }

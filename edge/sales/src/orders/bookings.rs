@@ -169,6 +169,11 @@ impl Booking {
         hold.buyer_id == self.user_id
     }
 
+    /// Whether it has ended because its hold got another buyer.
+    pub(crate) fn was_transferred(&self) -> bool {
+        self.end_reason.as_deref() == Some(TRANSFERRED)
+    }
+
     pub fn visible_status(&self) -> BookingStatus {
         if self.is_unpaid() && self.expires_at.has_passed() {
             BookingStatus::Expired
@@ -180,7 +185,7 @@ impl Booking {
     pub fn ensure_live(&self) -> Result<()> {
         match self.visible_status() {
             BookingStatus::Expired => Err(expired()),
-            BookingStatus::Cancelled if self.end_reason.as_deref() == Some(TRANSFERRED) => {
+            BookingStatus::Cancelled if self.was_transferred() => {
                 Err(Code::SUPERSEDED.error(TRANSFERRED))
             }
             BookingStatus::Cancelled => Err(cancelled()),
@@ -225,7 +230,17 @@ pub async fn exists(db: impl Executor, id: HoldId) -> Result<bool> {
     Ok(sql!("SELECT COUNT(*) FROM bookings WHERE id = $1", id).count(db).await? > 0)
 }
 
-static INSERT: Write = Write::new(Step::Condition, "bookings", "{insert} ON CONFLICT DO NOTHING");
+/// `|| ''` and `+ 0` keep a planner on the index by user.
+static INSERT: Write = Write::new(
+    Step::Condition,
+    "bookings",
+    "{insert} AND given.if_most_unpaid >= (
+        SELECT COALESCE(SUM(other.quantity + other.added_quantity), 0) FROM bookings other
+        WHERE other.user_id = given.user_id AND other.created_at > given.created_at - 86400000
+            AND other.show_id || '' = given.show_id AND other.expires_at + 0 > given.created_at
+            AND other.status IN ('reserved', 'paying'))
+    ON CONFLICT DO NOTHING",
+);
 static INSERT_EXCHANGE: Write =
     Write::new(Step::Condition, "bookings", "{insert} ON CONFLICT (id) DO NOTHING");
 /// A reservation has no version, and can be purged.
@@ -236,14 +251,18 @@ static UPDATE: Write = Write::new(
     WHERE bookings.id = given.id AND COALESCE(bookings.journey_id, bookings.id) = if_order",
 );
 
-/// Its condition is that the id is new.
-pub(crate) fn insert(writes: &mut Writes, booking: &Booking) {
+/// Its condition is that the id is new, and that the buyer has at most `most_unpaid` other unpaid
+/// places of the show.
+pub(crate) fn insert(writes: &mut Writes, booking: &Booking, most_unpaid: Option<i64>) {
+    if most_unpaid.is_some() {
+        writes.count_rows_of("users", &booking.user_id);
+    }
     writes.add(
         &INSERT,
         fields!(booking: id, tenant_id, journey_id, user_id, show_id, fingerprint, fence, seats,
             zone, quantity, from_stop, to_stop, fares, amount, currency, expires_at, created_at,
             hold_id, traceparent, ride, fare_class, seat_changes, refund_policy, season_title,
-            wheelchair),
+            wheelchair; if_most_unpaid = most_unpaid.unwrap_or(i64::MAX)),
     );
 }
 

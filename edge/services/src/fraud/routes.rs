@@ -44,13 +44,16 @@ struct PolicyView {
     variables: Vec<VariableView>,
     /// Whether the edge also asks an external risk service.
     has_hook: bool,
+    /// The limit that applies while `limits` has no `unpaid_tickets`.
+    unpaid_places_per_trip: u32,
 }
 
 fn policy_view(app: &App, Saved { version, set }: Saved<Policy>) -> Data<PolicyView> {
     let Policy { limits, rules } = set;
     let has_hook = app.fraud.hook.is_some();
     let variables = VARIABLES.iter().map(Variable::view).collect();
-    PolicyView { version, limits, rules, variables, has_hook }.into()
+    let unpaid_places_per_trip = app.config.fraud.unpaid_places_per_trip.get();
+    PolicyView { version, limits, rules, variables, has_hook, unpaid_places_per_trip }.into()
 }
 
 /// Read the organisation's buyer limits and risk rules

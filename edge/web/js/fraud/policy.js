@@ -59,10 +59,12 @@ export async function policyPage(context) {
     const body = { ...policy, if_version: saved.version };
     saved = (await scope.request("PUT", "/operator/fraud", body).catch(editor.locate)).data;
   };
-  const range = { type: "number", min: 1, max: 1_000_000, placeholder: "No limit" };
-  const fields = LIMITS.map(([name, label, hint]) =>
-    field(label, { name, value: saved.limits[name], ...range }, hint),
-  );
+  const range = { type: "number", min: 1, max: 1_000_000 };
+  const fields = LIMITS.map(([name, label, hint]) => {
+    const placeholder =
+      name === "unpaid_tickets" ? `${saved.unpaid_places_per_trip} per trip` : "No limit";
+    return field(label, { name, value: saved.limits[name], placeholder, ...range }, hint);
+  });
   const order =
     "After a payment, the first rule whose condition holds decides. Without one, the order is allowed.";
   const hook = "This shop also asks an external risk service. The stricter decision applies.";
