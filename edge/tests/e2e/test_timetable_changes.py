@@ -7,7 +7,7 @@ from datetime import datetime
 import httpx
 import pytest
 
-from harness.client import ok, refused
+from harness.client import invalid, ok, refused
 from harness.fleet import BERLIN, STOPS, Fleet, day
 from harness.order import Order, await_idle
 from harness.shop import PRICES, REPLACEMENT, standing
@@ -78,22 +78,27 @@ def test_stop_with_its_id_keeps_its_bookings_under_any_name(shop, line):
 
 
 @pytest.mark.parametrize(
-    ("old", "new", "same"),
+    ("old", "new", "outcome"),
     [
-        ("Caost", "Coast", True),
-        ("Muenchen Hbf", "München Hbf.", True),
-        ("Coast", "Coast Station", True),
-        ("Coast", "Airport", False),
-        ("Leeds North", "Leeds South", False),
-        ("Terminal1", "Terminal2", False),
+        ("Munchen Hbf", "München Hbf.", "renamed"),
+        ("Caost", "Coast", "asked"),
+        ("Muenchen Hbf", "München Hbf.", "asked"),
+        ("Coast", "Coast Station", "asked"),
+        ("Coast", "Airport", "replaced"),
+        ("Leeds North", "Leeds South", "replaced"),
+        ("Terminal1", "Terminal2", "replaced"),
     ],
 )
-def test_request_without_ids_renames_only_a_respelled_stop(sqlite_shop, old, new, same):
+def test_request_without_ids_must_say_what_a_similar_stop_is(sqlite_shop, old, new, outcome):
     fleet = Fleet(sqlite_shop.shared_org.owner)
     route = fleet.route(ending_at(old))
-    saved = ok(fleet.staff.put(f"operator/routes/{route['id']}", name="X", stops=ending_at(new)))
-    kept = [a["id"] == b["id"] for a, b in zip(route["stops"], saved["stops"], strict=True)]
-    assert kept == [True, True, same]
+    response = fleet.staff.put(f"operator/routes/{route['id']}", name="X", stops=ending_at(new))
+    if outcome == "asked":
+        assert invalid(response)["field"] == "stops[2].id"
+        assert route["stops"][2]["id"] in response.text
+    else:
+        pairs = zip(route["stops"], ok(response)["stops"], strict=True)
+        assert [a["id"] == b["id"] for a, b in pairs] == [True, True, outcome == "renamed"]
 
 
 def test_route_and_trip_stored_without_ids_are_renamed(shop, line):
@@ -118,7 +123,7 @@ def test_trip_without_times_still_follows_its_schedule(shop, line):
 
 def test_day_excluded_after_a_corrected_spelling_ends_one_booking(line):
     line.book_each()
-    line.reroute(ending_at("Coasts"))
+    line.reroute(ending_at("Coasts", line.stops))
     assert refused(line.put(last_day=day(3)), 409, "BOOKINGS_AFFECTED")["bookings"] == 1
     assert line.change(last_day=day(3), force=True)["stops"][2]["name"] == "Coasts"
     assert line.tickets() == [1, 1, 0]

@@ -12,14 +12,14 @@ use crate::pricing::Passenger;
 ///
 /// Depends neither on the prices nor on the order in which seats are listed with their passengers.
 pub(super) fn of(items: &[Item], zones: &[Option<String>]) -> i64 {
-    if items.iter().any(|item| item.request.if_names.is_some()) {
+    if items.iter().any(|item| item.request.depends_on_names()) {
         return of_requests(items.iter().map(|item| &item.request));
     }
     hash(items, zones, reduced_by_place)
 }
 
-/// For requests with `if_names`. It needs no show, so it also recognises a retry after the names
-/// have changed.
+/// For requests with `if_names` or stop indexes. It needs no show, so it also recognises a retry
+/// after the names have changed.
 pub(super) fn of_requests<'a>(requests: impl IntoIterator<Item = &'a ReserveRequest>) -> i64 {
     let parts = requests.into_iter().map(|request| {
         let ReserveRequest { seats, zone, quantity, passengers, from_stop, to_stop, .. } = request;

@@ -74,13 +74,14 @@ impl Buyer {
         let is_guarded = requests.iter().any(|request| request.if_names.is_some());
         // The id of a refused bundle cannot be used again.
         let may_repeat = !is_guarded && (key.is_none() || requests.len() == 1);
+        let depends_on_names = requests.iter().any(ReserveRequest::depends_on_names);
         let resolve = &resolve;
         let attempt = || async move {
             let items = resolve().await?;
             Ok((self.order_items(app, &items).await?, items))
         };
         match (names::repeat_if_stale(may_repeat, attempt).await, key) {
-            (Err(error), Some(key)) if is_guarded && names::is_changed(&error) => {
+            (Err(error), Some(key)) if depends_on_names && names::is_changed(&error) => {
                 let placed = replay::placed_earlier(app, requests, key.into()).await?;
                 Ok((Outcome::Placed(placed.ok_or(error)?), Vec::new()))
             }

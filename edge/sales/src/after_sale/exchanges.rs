@@ -26,6 +26,7 @@ use crate::admission::items::{Item, ReserveRequest};
 use crate::app::App;
 use crate::catalog::names::{self, NamesId};
 use crate::catalog::shows::Show;
+use crate::catalog::stop_indexes;
 use crate::orders::bookings::{self, Booking};
 use crate::orders::locked::Locked;
 use crate::orders::terms::Conditions;
@@ -201,7 +202,8 @@ impl Attempt<'_> {
     async fn hold_and_join(&self, order: &Order, old: &Booking, tickets: &[Ticket]) -> Result<()> {
         let Self { app, agent, request, id, .. } = self;
         let show = app.shows.published(&request.show_id).await?;
-        let show = names::as_seen(app, show, request.if_names).await?;
+        let stops = [request.from_stop, request.to_stop];
+        let show = stop_indexes::as_seen(app, show, request.if_names, stops).await?;
         let old_show = app.shows.get(&old.show_id).await?;
         alternatives::check_show(old, &old_show, &show)?;
         let mut places = request.places(old, tickets, &show)?;

@@ -114,6 +114,7 @@ impl Notice {
                     .value("former_seats", change.former_texts)
                     .value("zones", zones)
                     .value("former_zones", former_zones)
+                    .value("renamed_stops", change.renamed_stops)
                     .value("seated", change.seated)
                     .value("retimed", !former.has_times_of(ride))
                     .value("relocated", former.venue != ride.venue)

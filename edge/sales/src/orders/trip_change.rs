@@ -3,11 +3,18 @@
 use std::collections::BTreeSet;
 
 use base::time::Time;
+use serde::Serialize;
 
 use super::bookings::Booking;
 use super::follow::Observation;
 use super::ride::Ride;
 use super::tickets::{self, Ticket};
+
+#[derive(Serialize)]
+pub(super) struct RenamedStop {
+    former_name: String,
+    name: String,
+}
 
 pub(super) struct TripChange {
     pub(super) former: Ride,
@@ -20,6 +27,8 @@ pub(super) struct TripChange {
     pub(super) rerouted: bool,
     /// The ride begins at another stop.
     pub(super) has_other_start: bool,
+    /// The ride's origin or destination under a new name, which may stand for another place.
+    pub(super) renamed_stops: Vec<RenamedStop>,
     /// A passenger who lacked a place has one now, and nobody else lacks one.
     pub(super) seated: bool,
     /// The former and the present zones of the tickets that are in another one.
@@ -63,6 +72,7 @@ impl TripChange {
                 && later_seats.ne(old.seat_changes.iter().map(|it| &it.seats)),
             rerouted: has_other_end(old, new),
             has_other_start: has_other_start(old, new),
+            renamed_stops: if seen.is_event { Vec::new() } else { renamed_stops(old, new) },
             seated: has_other_places && had_gap && !new.ride.is_displaced(),
             zones,
             has_other_seats: former_seats != new.seats,
@@ -82,6 +92,7 @@ impl TripChange {
             || self.has_other_seats
             || self.has_other_places
             || self.has_other_start
+            || !self.renamed_stops.is_empty()
             || has_other_class
             || self.former_texts != new.ride.seat_labels.texts(&new.seats)
             || !old.changes_like(new)
@@ -89,6 +100,23 @@ impl TripChange {
             || old.ride.venue != new.ride.venue;
         differs && !is_past
     }
+}
+
+/// Leaves out a change of case or punctuation, and the new stops of a shortened ride.
+fn renamed_stops(old: &Booking, new: &Booking) -> Vec<RenamedStop> {
+    let letters = |name: &str| name.to_lowercase().replace(|c: char| !c.is_alphanumeric(), "");
+    let ends = [
+        (&old.ride.origin, &new.ride.origin, has_other_start(old, new)),
+        (&old.ride.destination, &new.ride.destination, has_other_end(old, new)),
+    ];
+    let mut renamed = Vec::new();
+    for (before, after, is_other_stop) in ends {
+        if !is_other_stop && letters(&before.name) != letters(&after.name) {
+            renamed
+                .push(RenamedStop { former_name: before.name.clone(), name: after.name.clone() });
+        }
+    }
+    renamed
 }
 
 fn has_other_start(old: &Booking, new: &Booking) -> bool {

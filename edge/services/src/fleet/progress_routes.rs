@@ -12,6 +12,7 @@ use sales::catalog::edit::overrides::Aspect;
 use sales::catalog::names::NamesId;
 use sales::catalog::plan::{self, ChangePlan};
 use sales::catalog::shows::Show;
+use sales::catalog::stop_indexes;
 use serde::Deserialize;
 use serde_json::json;
 use utoipa::ToSchema;
@@ -64,6 +65,10 @@ async fn correct_progress(
         let reason = format!("the trip has only {} stops", trip.stops.len());
         return Err(Error::invalid("departed_stops", reason));
     }
+    // "It has not departed" names no stop.
+    if body.departed_stops > 0 {
+        stop_indexes::check(&app, &show, body.if_names).await?;
+    }
     let departed_stops = Some(body.departed_stops.into());
     let change = pb::TripUpdate { departed_stops, ..Default::default() };
     let command = key.command_id(&staff.user.id).unwrap_or_else(new_command_id);
@@ -94,6 +99,7 @@ impl EarlyEndRequest {
     /// would add them again.
     async fn to_update(&self, app: &App, show: &Show) -> Result<UpdateTrip> {
         let trip = trip_as_seen(app, show, self.if_names).await?;
+        stop_indexes::check(app, show, self.if_names).await?;
         let last = usize::from(self.last_stop);
         if !(1..trip.stops.len().saturating_sub(1)).contains(&last) {
             let reason = "must be the index of a stop between the first and the last";

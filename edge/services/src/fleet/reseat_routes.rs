@@ -12,6 +12,7 @@ use sales::catalog::edit;
 use sales::catalog::names::NamesId;
 use sales::catalog::plan::{self, ChangePlan};
 use sales::catalog::shows::Show;
+use sales::catalog::stop_indexes;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use utoipa::ToSchema;
@@ -74,7 +75,11 @@ impl ReseatRequest {
         if let Some(block) = self.block {
             let pb::BlockRequest { seats, zone, quantity, legs, reason, if_names, .. } =
                 block.into_wire(&show.trip_id, id.into())?;
-            NamesId::check(NamesId::from_wire(if_names), names_id)?;
+            let seen = NamesId::from_wire(if_names);
+            NamesId::check(seen, names_id)?;
+            if legs.is_some() {
+                stop_indexes::check(app, show, seen.or(self.if_names)).await?;
+            }
             change = change.with_block(pb::NewBlock { seats, zone, quantity, legs, reason });
         }
         let request = UpdateTrip::new(&show.trip_id, change).id(id).displace(self.force);

@@ -60,7 +60,7 @@ fn find(route: &str, present: &[pb::Stop], scheduled: &[pb::Stop]) -> Vec<Option
     for stop in named.iter_mut().filter(|stop| stop.id.is_empty()) {
         stop.id = stop_ids::assign(route, &stop.name, &mut taken);
     }
-    stop_ids::find(&identities(&named), &identities(scheduled), !have_ids(present))
+    stop_ids::find(&identities(&named), &identities(scheduled))
 }
 
 fn identities(stops: &[pb::Stop]) -> Vec<Identity<'_>> {
@@ -85,9 +85,11 @@ fn copy_times<'a>(stops: &mut [pb::Stop], sources: impl Iterator<Item = Option<&
     }
 }
 
-/// A route has no stations, platforms or expected times.
+/// A route has no platforms or expected times, and need not have stations.
 fn copy_details(stop: &mut pb::Stop, old: &pb::Stop) {
-    stop.station.clone_from(&old.station);
+    if stop.station.is_empty() {
+        stop.station.clone_from(&old.station);
+    }
     stop.platform.clone_from(&old.platform);
     if stop.arrival_ms == old.arrival_ms {
         stop.expected_arrival_ms = old.expected_arrival_ms;
@@ -95,8 +97,4 @@ fn copy_details(stop: &mut pb::Stop, old: &pb::Stop) {
     if stop.departure_ms == old.departure_ms {
         stop.expected_departure_ms = old.expected_departure_ms;
     }
-}
-
-fn have_ids(stops: &[pb::Stop]) -> bool {
-    stops.iter().any(|stop| !stop.id.is_empty())
 }

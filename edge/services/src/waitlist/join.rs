@@ -15,8 +15,10 @@ use sales::admission::gate::{self, Access};
 use sales::admission::incarnation;
 use sales::admission::items::{Item, ReserveRequest};
 use sales::admission::pass::QueueHeaders;
+use sales::catalog::base_fares::BaseFares;
 use sales::catalog::names::{self, NamesId};
 use sales::catalog::shows::Show;
+use sales::catalog::stop_indexes;
 use sales::orders::ride::Ride;
 use sales::pricing::Passenger;
 use serde::Deserialize;
@@ -61,7 +63,8 @@ pub(super) async fn join(
     request: WaitlistRequest,
 ) -> Result<(Entry, bool)> {
     let show = app.shows.published(&request.show_id).await?;
-    let show = names::as_seen(app, show, request.if_names).await?;
+    let stops = [request.from_stop, request.to_stop];
+    let show = stop_indexes::as_seen(app, show, request.if_names, stops).await?;
     let legs = show.terms.legs(holds::legs(request.from_stop, request.to_stop)?)?;
     let new = new_entry(app, &show, legs, user, key.unwrap_or_else(new_command_id), request)?;
     if let Some(former) = stored(app, &new).await?
@@ -72,6 +75,7 @@ pub(super) async fn join(
     }
     let mut is_new = false;
     if stored(app, &new).await?.is_none() {
+        ensure_fare(app, &show, legs, new.party.zone.as_deref()).await?;
         admit(app, &show, legs, &new, queue).await?;
         is_new = insert(app, &new).await?;
         crash::point("waitlist_recorded");
@@ -100,6 +104,23 @@ pub(super) async fn join(
     counter!("waitlist_joins_total").increment(is_new.into());
     sync::run(app, &entry.id).await?;
     Ok((entries::get(&app.store, &entry.id).await?, is_new))
+}
+
+/// A party must not wait for a place that it could not buy. Without a zone, it can get any seat.
+async fn ensure_fare(app: &App, show: &Show, legs: Legs, wanted: Option<&str>) -> Result<()> {
+    let fares = BaseFares::load(app, show, legs).await?;
+    for zone in &show.terms.zones {
+        let Err(cause) = fares.of(zone) else { continue };
+        match wanted {
+            Some(name) if name == zone.name => return Err(cause.refusal(name)),
+            None if !zone.general_admission => {
+                let reason = format!("is required, because {} has no price", zone.name);
+                return Err(Error::invalid("zone", reason));
+            }
+            _ => {}
+        }
+    }
+    Ok(())
 }
 
 fn new_entry(

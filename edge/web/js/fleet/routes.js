@@ -1,11 +1,12 @@
 // The list of routes, and the editor of a route's stops.
 
-import { confirmAction, consolePage, table } from "../console/ui.js";
+import { confirmAction, consolePage, openDialog, select, table } from "../console/ui.js";
 import { fill, h } from "../ui/dom.js";
 import { button, field, form, linkButton, submitButton } from "../ui/form.js";
 import { iconButton } from "../ui/icons.js";
 import { askingToForce, go, read, readAll, write } from "./api.js";
 import { timetablePage } from "./fields.js";
+import { OverlapConsent } from "./overlap.js";
 
 /** @import { ConsoleContext } from "../console/frame.js" */
 /** @import { Route, RouteStop } from "./api.js" */
@@ -52,7 +53,7 @@ export async function routePage({ id, query, org }) {
     name: "",
     minutes: 0,
     dwell_minutes: 0,
-    time_zone: org.time_zone,
+    time_zone: org.has_time_zone ? org.time_zone : "",
     no_boarding: false,
     no_alighting: false,
   });
@@ -61,21 +62,33 @@ export async function routePage({ id, query, org }) {
   const draw = () => fill(list, ...stops.map((_, index) => stopRow(stops, index, blank, draw)));
   const zones = Intl.supportedValuesOf("timeZone").map((value) => h("option", { value }));
   const done = () => go("/routes");
+  const overlap = new OverlapConsent();
+  const savedNames = new Map(route?.stops.map((stop) => [stop.id, stop.name]));
   const editor = form(
     async ({ name }) => {
       // The ends have no waiting time, whatever they had as intermediate stops.
       Object.assign(stops[0], { minutes: 0, dwell_minutes: 0 });
       stops[stops.length - 1].dwell_minutes = 0;
-      const body = { name, stops };
+      const body = { name, stops, if_vehicle_free: overlap.isMissing };
       if (!route) return write("POST", "/operator/routes", body).then(done);
-      const plan = await write("POST", `${path}/preview`, body);
-      await askingToForce(
-        (consent) => write("PUT", path, { ...body, ...consent }).then(done),
-        plan,
-      );
+      await askingAboutNewNames(stops, savedNames, async (identified) => {
+        const change = { ...body, stops: identified };
+        const plan = await write("POST", `${path}/preview`, change);
+        await askingToForce(
+          (consent) =>
+            write("PUT", path, { ...change, ...consent })
+              .catch(overlap.ask)
+              .then(done),
+          plan,
+        );
+      });
     },
     field("Route name", { name: "name", required: "", maxlength: 200, value: route?.name }),
-    h("p", "muted", "Minutes count from the departure at the first stop."),
+    h(
+      "p",
+      "muted",
+      "Minutes count from the departure at the first stop. A station code is optional: trips of other sellers connect only at stops with the same name and code.",
+    ),
     draw(),
     h("datalist", { id: "time-zones" }, ...zones),
     button("Add stop", () => (stops.push(blank()), draw())),
@@ -83,8 +96,9 @@ export async function routePage({ id, query, org }) {
       h(
         "p",
         "muted",
-        "A renamed stop keeps its bookings. To serve another place, remove the stop and add a new one. Fares in the fare table stay as they are; a price per leg rises with each new stop.",
+        "Fares in the fare table stay as they are; a price per leg rises with each new stop.",
       ),
+    overlap.element,
     submitButton("Save route"),
   );
   const remove = () => write("DELETE", path).then(done);
@@ -101,6 +115,35 @@ export async function routePage({ id, query, org }) {
 }
 
 /**
+ * Saves the stops. If one has another name, first asks whether it is still the same place.
+ * @param {RouteStop[]} stops
+ * @param {Map<string | undefined, string>} savedNames By stop id.
+ * @param {(stops: RouteStop[]) => Promise<void>} save
+ */
+async function askingAboutNewNames(stops, savedNames, save) {
+  const questions = stops.flatMap((stop, index) => {
+    const former = savedNames.get(stop.id);
+    if (former === undefined || former === stop.name) return [];
+    return select(`${former} becomes ${stop.name}`, { name: `stop${index}`, required: "" }, [
+      { value: "", label: "Choose" },
+      { value: "same", label: "The same place: its bookings stay" },
+      { value: "other", label: "Another place: its bookings lose the stop" },
+    ]);
+  });
+  /** @param {Record<string, string>} answers */
+  const submit = (answers) =>
+    save(
+      stops.map((stop, index) => {
+        const isNew = !stop.id || answers[`stop${index}`] === "other";
+        return isNew ? { ...stop, id: "new" } : stop;
+      }),
+    );
+  if (questions.length === 0) return submit({});
+  const note = h("p", "muted", "Passengers who board or get off there are told in either case.");
+  openDialog("Is it the same place?", submitButton("Continue"), submit, [note, ...questions]);
+}
+
+/**
  * Edits the stop in place.
  * @param {RouteStop[]} stops
  * @param {number} index
@@ -112,7 +155,12 @@ function stopRow(stops, index, blank, draw) {
   /** @param {string} label @param {keyof RouteStop} key @param {object} attributes */
   const bound = (label, key, attributes) => {
     const name = `stops[${index}].${key}`;
-    const element = field(label, { name, required: "", value: `${stop[key]}`, ...attributes });
+    const element = field(label, {
+      name,
+      required: "",
+      value: `${stop[key] ?? ""}`,
+      ...attributes,
+    });
     const input = element.getElementsByTagName("input")[0];
     input.addEventListener("input", () => {
       Object.assign(stop, { [key]: input.type === "number" ? Number(input.value) : input.value });
@@ -130,6 +178,7 @@ function stopRow(stops, index, blank, draw) {
     isFirst ? h("span") : bound("Arrives after (min)", "minutes", number),
     isFirst || isLast ? h("span") : bound("Waits (min)", "dwell_minutes", number),
     bound("Time zone", "time_zone", { list: "time-zones" }),
+    bound("Station code", "station", { required: undefined, maxlength: 32 }),
     h(
       "div",
       "toolbar",
