@@ -110,10 +110,10 @@ def test_locked_tickets_are_neither_admitted_nor_returned(shop: Shop) -> None:
         sale.confirm(new)
     shop.db.query("UPDATE jobs SET run_at = ? WHERE kind = 'confirm_booking'", 2**50)
     shop.edge.start()
-    refused(staff.post("operator/check-ins", code=codes[0]), 409, "CONFLICT")
+    refused(staff.post("operator/check-ins", code=codes[0], any_time=True), 409, "CONFLICT")
     refused(sale.give_back(1), 409, "CONFLICT")
     refused(sale.user.post(f"exchanges/{new['id']}/cancel"), 409, "CONFLICT")
-    ok(staff.post("operator/check-ins", code=codes[1]))
+    ok(staff.post("operator/check-ins", code=codes[1], any_time=True))
     shop.edge.kill()
     shop.db.query("UPDATE jobs SET run_at = 0 WHERE kind = 'confirm_booking'")
     recover(shop)
@@ -210,8 +210,8 @@ def test_goodwill_is_sent_after_a_partial_chargeback_and_within_what_is_left(sho
     announce(shop, "charge.dispute.closed", shop.stripe.dispute(sale.payment, "lost", amount=FARE))
     await_issue(sale, "partial_chargeback", staff)
     path = f"operator/{sale.path}/refunds"
-    assert "only 30.00 EUR is left" in staff.post(path, amount=2 * FARE + 1).text
-    ok(staff.post(path, amount=500))
+    assert "only 30.00 EUR is left" in staff.keyed().post(path, amount=2 * FARE + 1).text
+    ok(staff.keyed().post(path, amount=500))
     sale.assert_left(["1A", "1B", "1C"], 500)
     assert "We refunded 5.00 EUR" in last_mail(sale)
     assert "given up" not in last_mail(sale)

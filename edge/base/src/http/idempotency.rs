@@ -18,6 +18,12 @@ impl IdempotencyKey {
     pub fn command_id(&self, owner: &str) -> Option<CommandId> {
         self.0.as_ref().map(|key| ids::derive(&["idempotency", owner, key]))
     }
+
+    /// Like [`Self::command_id`], for a request that must have a key. `harm` says why.
+    pub fn required(&self, owner: &str, harm: &str) -> Result<CommandId> {
+        let missing = || Error::invalid("Idempotency-Key", format!("is required, because {harm}"));
+        self.command_id(owner).ok_or_else(missing)
+    }
 }
 
 impl<S: Sync> FromRequestParts<S> for IdempotencyKey {

@@ -2,6 +2,7 @@
 
 use base::crash;
 use base::error::{Code, Error, Result};
+use base::http::IdempotencyKey;
 use base::money;
 use base::store::created;
 use base::time::Time;
@@ -76,9 +77,11 @@ pub(super) async fn grant_goodwill<'a>(
     app: &'a App,
     agent: Agent<'a>,
     id: &str,
+    key: &'a IdempotencyKey,
     request: GoodwillRequest,
 ) -> Result<BookingView> {
     let booking = agent.booking(app, id).await?;
+    key.required(&agent.user().id, "a retry would refund the amount twice")?;
     let amount = request.amount;
     let rounded = Chargeable::or_any(&app.config, &booking.currency).round(amount);
     if amount > 0 && rounded != amount {

@@ -91,15 +91,18 @@ async fn cancel_exchange_as_staff(
 }
 
 /// Refund an amount and leave the tickets valid
+///
+/// Needs an `Idempotency-Key`.
 #[utoipa::path(post, path = "/api/v1/operator/bookings/{id}/refunds",
     security(("token" = ["staff:pricing"])), responses((status = 200, body = Data<BookingView>)))]
 async fn refund_amount(
     State(app): State<App>,
     seller: Seller<can::Pricing>,
     Path(id): Path<String>,
+    key: IdempotencyKey,
     Json(body): Json<GoodwillRequest>,
 ) -> Result<Data<BookingView>> {
-    Ok(refunds::grant_goodwill(&app, seller.agent(), &id, body).await?.into())
+    Ok(refunds::grant_goodwill(&app, seller.agent(), &id, &key, body).await?.into())
 }
 
 /// Reserve other places in exchange for tickets, which stay valid until that is confirmed

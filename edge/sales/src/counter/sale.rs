@@ -7,7 +7,6 @@ use base::http::{Created, Data, IdempotencyKey, Json, mark_replayed};
 use base::store::columns::to_json;
 use base::{crash, ids, money, validate};
 use client_sdk::ids::HoldId;
-use client_sdk::new_command_id;
 use identity::accounts::guests;
 use identity::audit;
 use identity::orgs::{Member, Permission, Staff, can};
@@ -20,7 +19,7 @@ use crate::admission::gate::{self, Access};
 use crate::admission::items::{Item, ReserveRequest};
 use crate::admission::reserve::place;
 use crate::app::{App, Routes};
-use crate::catalog::{names, shows};
+use crate::catalog::{names, shows, stop_indexes};
 use crate::ids::OrderId;
 use crate::orders::bookings::{self, BookingStatus};
 use crate::orders::locked::Locked;
@@ -64,6 +63,8 @@ struct CounterSale {
 }
 
 /// Sell tickets for cash or by card, or give them away, until the ride or show is over
+///
+/// Needs an `Idempotency-Key`.
 #[utoipa::path(post, path = "/api/v1/operator/counter/sales",
     security(("token" = ["staff:check_in"])), responses((status = 201, body = Data<CounterSale>)))]
 async fn sell_at_counter(
@@ -78,14 +79,15 @@ async fn sell_at_counter(
         _ => return Err(Error::invalid("method", "must be cash, terminal or complimentary")),
     }
     staff.org.ensure_active()?;
-    let id = HoldId::from(key.command_id(&staff.user.id).unwrap_or_else(new_command_id));
+    let id = HoldId::from(key.required(&staff.user.id, "a retry would record a second sale")?);
     let may_repeat = body.places.if_names.is_none();
     names::repeat_if_stale(may_repeat, || reserve(&app, &staff, id, &body)).await?;
     check_reserved_amount(&app, id, &body).await?;
     let is_new = pay(&app, &staff, id, &body).await?;
     Box::pin(saga::confirm_order(&app, OrderId::of_first_booking(id))).await?;
     let booking = bookings::get(&app.store, id).await?;
-    let pdf_url = (booking.status == BookingStatus::Confirmed).then(|| Link::new(&app, id).path);
+    // A retry after a code was replaced must not get the new one.
+    let pdf_url = (booking.status == BookingStatus::Confirmed).then(|| Link::new(&app, id, 0).path);
     let sale = Created(CounterSale { booking: booking.view(&app).await?, pdf_url });
     Ok(if is_new { sale.into_response() } else { mark_replayed(sale) })
 }
@@ -115,7 +117,8 @@ async fn checked_item(app: &App, staff: &Member, body: &CounterSaleRequest) -> R
     if !show.is_listed() {
         return Err(Code::CONFLICT.error("the trip is not on sale"));
     }
-    let show = names::as_seen(app, show.into(), body.places.if_names).await?;
+    let places = &body.places;
+    let show = stop_indexes::as_seen(app, show.into(), places.if_names, places.stops()).await?;
     let mut item = Item::for_staff(app, show, body.places.clone())?;
     item.channel = body.channel.clone();
     item.method = body.method;

@@ -15,6 +15,8 @@ Json = dict[str, Any]
 
 def sell(staff: Client, show: Json, *seats: str, **fields: Any) -> Response:
     body = {"places": {"show_id": show["id"], "seats": seats}, "method": "cash"} | fields
+    if "Idempotency-Key" not in staff.headers:
+        staff = staff.keyed()
     return staff.request("POST", "/api/v1/operator/counter/sales", json=body)
 
 
