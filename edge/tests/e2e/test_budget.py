@@ -4,7 +4,13 @@ import ast
 import re
 from pathlib import Path
 
-from harness.budget import CRASH_OR_RESTORE, GUARANTEE_FILES, ROTATED_TESTS, not_reached
+from harness.budget import (
+    CRASH_OR_RESTORE,
+    GUARANTEE_FILES,
+    GUARANTEE_TESTS,
+    ROTATED_TESTS,
+    not_reached,
+)
 
 HERE = Path(__file__).parent
 
@@ -20,7 +26,7 @@ def test_each_file_in_the_table_of_guarantees_runs_on_every_commit():
 
 def test_the_listed_files_and_tests_exist():
     assert [file for file in GUARANTEE_FILES if not (HERE / file).exists()] == []
-    for file, test in ROTATED_TESTS:
+    for file, test in ROTATED_TESTS | GUARANTEE_TESTS:
         assert f"def {test}(" in (HERE / file).read_text()
 
 

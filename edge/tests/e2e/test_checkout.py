@@ -8,7 +8,7 @@ import pytest
 from harness.client import cause, not_found, ok, refused
 from harness.order import Order, await_saga
 from harness.payments import last_mail
-from harness.shop import SHORT_HOLDS
+from harness.shop import COUNTER_ONLY, SHORT_HOLDS
 from harness.waiting import concurrently, from_now, until, until_equal
 
 
@@ -51,6 +51,16 @@ def test_new_attempt_after_a_decline(shop):
     order.buy().assert_booked()
     assert order.payment["attempt"] == 2
     assert order.payment["id"] != failed["id"]
+
+
+def test_abandoned_decline_frees_the_seat_and_takes_no_money(shop):
+    order = Order(shop, shop.show(rules=SHORT_HOLDS)).begin()
+    order.decline()
+    order.expire()
+    until_equal(lambda: shop.stripe.intent(order.payment)["status"], "canceled")
+    refused(order.confirm(), 410, "RESERVATION_EXPIRED")
+    assert (shop.stripe.refunds(order.payment), order.message_ids()) == ([], set())
+    Order(shop, order.show).buy().assert_booked()
 
 
 def test_intent_cancelled_at_the_provider(shop):
@@ -254,8 +264,8 @@ def test_sandbox_route_cannot_settle_a_stripe_payment(shop):
     refused(order.confirm(), 402, "PAYMENT_FAILED")
 
 
-def test_no_provider_by_default(new_shop):
-    shop = new_shop(payments=None)
+def test_a_counter_only_shop_takes_no_online_payment(new_shop):
+    shop = new_shop(payments=COUNTER_ONLY)
     assert ok(shop.public.get("shop"))["payment_provider"] is None
     order = Order(shop)
     refused(order.user.pay(order.booking), 503, "UNAVAILABLE")

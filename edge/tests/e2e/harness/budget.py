@@ -26,9 +26,14 @@ GUARANTEE_FILES = {
     "test_restore.py",
     "test_restored_trips.py",
     # Further restores.
+    "test_modes.py",
+    "test_restored_database.py",
     "test_closed_cluster.py",
     "test_restored_split_rides.py",
     "test_restored_wheelchairs.py",
+    # Keys, metrics, proxies and encrypted connections.
+    "test_keys.py",
+    "test_traffic.py",
     # The authorisation matrix.
     "test_routes.py",
     # Structural checks.
@@ -36,6 +41,17 @@ GUARANTEE_FILES = {
     "test_layers.py",
     "test_migrations.py",
     "test_openapi.py",
+}
+# Declined, late and repeated payments through the Stripe emulator.
+GUARANTEE_TESTS = {
+    ("test_checkout.py", "test_new_attempt_after_a_decline"),
+    ("test_checkout.py", "test_abandoned_decline_frees_the_seat_and_takes_no_money"),
+    ("test_checkout.py", "test_late_payment_takes_free_seats_back"),
+    ("test_checkout.py", "test_late_payment_for_a_resold_seat_is_refunded"),
+    ("test_checkout.py", "test_concurrent_orders_share_one_payment"),
+    ("test_checkout.py", "test_one_of_two_captured_attempts_is_refunded"),
+    ("test_webhooks.py", "test_deliveries_by_localstripe"),
+    ("test_webhooks.py", "test_duplicate_and_stale_events"),
 }
 # It shares the fixtures of the authorisation matrix, but is not part of it.
 ROTATED_TESTS = {("test_routes.py", "test_malformed_bodies_change_nothing")}
@@ -50,6 +66,8 @@ TOO_LATE = "the time of --rotate-until has passed"
 def is_guarantee(item):
     if item.path.name in GUARANTEE_FILES:
         return (item.path.name, item.originalname) not in ROTATED_TESTS
+    if (item.path.name, item.originalname) in GUARANTEE_TESTS:
+        return True
     source = inspect.getsource(item.function)
     return bool(GUARANTEE_NAME.search(item.originalname) or CRASH_OR_RESTORE.search(source))
 
