@@ -66,6 +66,8 @@ pub use layout;
 #[doc(inline)]
 pub use layout::{attribute_bits, attribute_names, layout_seats, plan, wire_layout};
 pub use proto::limits::MAX_ENQUIRY_ITEMS;
+#[doc(hidden)]
+pub use proto::limits::SHOP_GROUP_PREFIX;
 pub use proto::pipeline::hold_end::{Ending, HoldEnd};
 pub use proto::pipeline::seat_hold::{SeatHold, pack_seats};
 pub use proto::{code, ids, pb, trace};

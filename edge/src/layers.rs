@@ -38,6 +38,7 @@ impl Layers {
         let base = base::app::Services::new(config, store, client, manifest());
         let identity = identity::app::Services::new(base, shop::has_template).await?;
         let below = gateway::app::Services::new(identity)?;
+        gateway::history::mode::check_cluster(&below).await?;
         let shop = Shop::new(&below).await?;
         Ok(Arc::new(Self {
             below,

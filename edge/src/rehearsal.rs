@@ -14,6 +14,7 @@ use reqwest::Url;
 use sales::catalog::shows::{self, Offer};
 use sales::catalog::waiting_room::{self, Settings};
 use sales::orders::reads::rehearsal as reads;
+use sales::orders::reads::takings::Takings;
 use sqlx::{AssertSqlSafe, Connection as _, Executor as _, PgConnection};
 
 use crate::Operator;
@@ -33,7 +34,7 @@ impl Rehearsal {
             return Err(Code::CONFLICT.error("a rehearsal needs edge.payments.provider = sandbox"));
         }
         let operator = Operator::connect(config, client).await?;
-        if reads::has_real_payments(&operator.0.store).await? {
+        if Takings::read(&operator.0.store).await?.has_provider_payments {
             return Err(Code::CONFLICT.error("the database has payments outside the sandbox"));
         }
         Ok(Self(operator))
@@ -99,7 +100,9 @@ impl ScratchDatabase {
                 && url.query_pairs().all(|(key, _)| key != "dbname")
         };
         let invalid = || Error::invalid("--postgres", "must be postgres://USER@HOST/DATABASE");
-        let server = Url::parse(server).ok().filter(is_valid).ok_or_else(invalid)?;
+        let mut server = Url::parse(server).ok().filter(is_valid).ok_or_else(invalid)?;
+        base::store::postgres_tls::require(&Config::default(), &mut server)
+            .map_err(|error| Error::invalid("--postgres", error))?;
         let database = Self { server, name: format!("seatgrid_rush_{}", &ids::secret()[..12]) };
         database.run(format!("CREATE DATABASE {}", database.name)).await?;
         Ok(database)

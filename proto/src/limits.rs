@@ -60,3 +60,8 @@ pub const FRAME_BYTES: u32 = 1 << 20;
 
 /// The bookings in one `LoadBookings` request.
 pub const MAX_LOADED_BOOKINGS: usize = 1_000;
+
+/// Starts the names of the consumer groups in which shops keep a counter. These read no changes, so
+/// they have no lag.
+#[doc(hidden)]
+pub const SHOP_GROUP_PREFIX: &str = "_shop.";

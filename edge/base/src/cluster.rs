@@ -1,6 +1,7 @@
 //! The SDK clients, each behind one circuit breaker per shard and bound to one history.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
+use std::sync::atomic::AtomicI64;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -65,6 +66,55 @@ pub struct Gate {
     /// The trips that await reconciliation.
     pub blocked: HashSet<TripId>,
     pub blocks_all: bool,
+    pub halt: Option<Halt>,
+}
+
+/// Why a shop does not act on its database, although it has the right cluster.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Halt {
+    /// This process has yet to compare the database with the cluster's present history.
+    Unchecked,
+    /// The database has lost changes, as after a restore.
+    DatabaseBehind,
+    /// Another process has given the database another mode.
+    OtherMode,
+}
+
+impl From<Halt> for Error {
+    fn from(halt: Halt) -> Self {
+        RECONCILING.error(match halt {
+            Halt::Unchecked => "the edge is comparing its database with the cluster; retry shortly",
+            Halt::DatabaseBehind => {
+                "the edge's database has lost changes, so no money moves and no message is sent; \
+                run `seatgrid saga reconcile --after-restore --refund-unknown`"
+            }
+            Halt::OtherMode => {
+                "another edge has changed whether the database is live, a test or a drill; give \
+                all edges the same payment settings, and restart them"
+            }
+        })
+    }
+}
+
+impl Gate {
+    /// Fails unless the database, the cluster and the settings belong together.
+    pub fn ensure_agreed(&self) -> Result<()> {
+        let history = self.history;
+        if self.refused > Some(history) {
+            return Err(Code::UNAVAILABLE.error(REFUSED_DRILL));
+        }
+        if let Some(older) = self.refused {
+            return Err(Code::UNAVAILABLE.error(format!(
+                "the cluster has history {older}, which is older than the database's {history}; \
+                connect to the restored cluster, or accept this one with \
+                `seatgrid saga reconcile --after-restore`"
+            )));
+        }
+        if self.is_other_cluster {
+            return Err(other_cluster());
+        }
+        self.halt.map_or(Ok(()), |halt| Err(halt.into()))
+    }
 }
 
 /// Why an edge does not use the cluster of a drill.
@@ -89,6 +139,16 @@ impl Bound {
     }
 }
 
+/// Makes a linearizable read of a hold that does not exist. Only a live leader can answer it.
+pub async fn reach_leader(client: &Client, shard: u32) -> Result<()> {
+    let mut trips = (0_u64..).filter_map(|n| format!("readyz-{n}").parse::<TripId>().ok());
+    let trip = trips.find(|trip| client.shard_of(trip).get() == shard).expect("the ids never end");
+    match client.get_hold(&trip, client_sdk::new_command_id().into()).await.map_err(Error::from) {
+        Err(error) if error.is_outage() => Err(error),
+        _ => Ok(()),
+    }
+}
+
 fn blocked() -> Error {
     RECONCILING.error("the trip is being reconciled after a restore; retry shortly")
 }
@@ -106,6 +166,9 @@ pub struct Cluster {
     /// Has the edge's own credential, which reaches all trips in any history.
     pub client: Client,
     pub closure: Arc<Closure>,
+    /// The highest value of the shop's counter that this process has seen in either store. A
+    /// database with a lower one has lost changes.
+    pub seen_counter: Arc<AtomicI64>,
     bound: Arc<Bound>,
     bound_while_closed: Arc<Bound>,
     gate: watch::Sender<Arc<Gate>>,
@@ -121,6 +184,7 @@ impl Cluster {
             breakers: breakers.collect(),
             client,
             closure: Default::default(),
+            seen_counter: Default::default(),
             bound: Default::default(),
             bound_while_closed: Default::default(),
             gate: Default::default(),
@@ -166,24 +230,23 @@ impl Cluster {
         self.in_history(self.history())
     }
 
+    /// Decides whether this process may change an order, call the provider, run a job or send to a
+    /// sink. While the gate disagrees, only the reconciliation may.
+    pub fn ensure_agreed(&self) -> Result<()> {
+        if runs_while_closed() { Ok(()) } else { self.gate.borrow().ensure_agreed() }
+    }
+
+    /// Completes when [`Gate::ensure_agreed`] passes.
+    pub async fn until_agreed(&self) {
+        self.wait_for_gate(|gate| gate.ensure_agreed().is_ok()).await;
+    }
+
     /// Fails while a restore keeps this process from selling anything.
     pub fn ensure_ready(&self) -> Result<()> {
-        let Gate { history, refused, blocked, blocks_all, .. } = &*self.gate();
-        if *refused > Some(*history) {
-            return Err(Code::UNAVAILABLE.error(REFUSED_DRILL));
-        }
-        if let Some(older) = refused {
-            return Err(Code::UNAVAILABLE.error(format!(
-                "the cluster has history {older}, which is older than the database's {history}; \
-                connect to the restored cluster, or accept this one with \
-                `seatgrid saga reconcile --after-restore`"
-            )));
-        }
-        if self.gate.borrow().is_other_cluster {
-            return Err(other_cluster());
-        }
-        if *blocks_all {
-            let count = blocked.len();
+        let gate = self.gate();
+        gate.ensure_agreed()?;
+        if gate.blocks_all {
+            let count = gate.blocked.len();
             return Err(RECONCILING.error(format!("all trips await reconciliation ({count})")));
         }
         Ok(())

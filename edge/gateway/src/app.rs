@@ -48,7 +48,7 @@ impl Services {
             watches: Watches::new(below.cluster.clone()),
             plans: Plans::new(),
             streams: Streams::default(),
-            sinks: Sink::all(config, store)?,
+            sinks: Sink::all(config, store, &below.cluster)?,
             rooms: WaitingRooms::new(store),
             below,
         }))

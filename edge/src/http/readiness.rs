@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use base::error::{Code, Error, Result};
 use client_sdk::Client;
-use client_sdk::ids::TripId;
 use futures::future::select_ok;
 use metrics::gauge;
 use serde_json::{Map, Value};
@@ -102,15 +101,9 @@ async fn cluster(app: &App) -> Result<()> {
     select_ok(reads).await.map(drop)
 }
 
-/// Makes a linearizable read of a hold that does not exist. Only a live leader can answer it.
 async fn read_shard(client: &Client, shard: u32) -> Result<()> {
     sleep(READ_SPREAD * shard / client.shard_count()).await;
-    let mut trips = (0_u64..).filter_map(|n| format!("readyz-{n}").parse::<TripId>().ok());
-    let trip = trips.find(|trip| client.shard_of(trip).get() == shard).expect("the ids never end");
-    match client.get_hold(&trip, client_sdk::new_command_id().into()).await.map_err(Error::from) {
-        Err(error) if error.is_outage() => Err(error),
-        _ => Ok(()),
-    }
+    base::cluster::reach_leader(client, shard).await
 }
 
 fn jobs(app: &App, stall: Duration) -> Result<()> {

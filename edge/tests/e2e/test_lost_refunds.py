@@ -7,7 +7,7 @@ from harness.journey import Journey
 from harness.order import await_saga
 from harness.payments import announce, await_issue, issues, last_mail, resolve
 from harness.receivers import body_of
-from harness.restore import await_followed, lost, reopen, restore_cluster
+from harness.restore import await_followed, hide_loss, lost, reopen, restore_cluster
 from harness.sale import FARE, Sale, show_at
 from harness.tickets import org_show
 from harness.waiting import until_equal
@@ -76,7 +76,9 @@ def test_returns_and_goodwill_are_recovered(run_cluster, run_shop, tmp_path, dat
             ok(grant(whole, 3 * FARE))
         if restored == "both":
             restore_cluster(cluster, tmp_path / "backup")
-        if "unnoticed" not in restored:
+        if "unnoticed" in restored:
+            hide_loss(shop)
+        else:
             reconcile(shop)
         if restored == "both":
             reopen(cluster)

@@ -18,11 +18,12 @@ from harness.restore import (
     await_followed,
     await_reconciled,
     copy_sqlite,
+    hide_loss,
     reopen,
     reopen_when_reconciled,
     restore_cluster,
 )
-from harness.shop import stops
+from harness.shop import COUNTER_ONLY, stops
 from harness.tickets import org_show
 from harness.waiting import until, until_equal
 
@@ -180,7 +181,7 @@ def test_split_rides_are_kept_booked_again_or_refunded_after_a_restore(shop, tmp
 
 
 def test_cash_sales_and_their_changes_survive_a_restore(run_cluster, run_shop, tmp_path):
-    with run_cluster() as cluster, run_shop(cluster=cluster, payments=None) as shop:
+    with run_cluster() as cluster, run_shop(cluster=cluster, payments=COUNTER_ONLY) as shop:
         org = shop.org()
         show, departed = org_show(shop, org), org_show(shop, org, stops=stops(-1, 1, 2))
         order = sold(org.owner, show, "1A", "2A", "3A")["id"]
@@ -275,7 +276,6 @@ def test_only_an_edge_with_the_drill_setting_uses_a_drill(run_cluster, run_shop,
         shop.edge.kill()
         copy = tmp_path / "copy.db"
         copy_sqlite(shop.db.path, copy)
-        shutil.copy(f"{shop.db.path}.key", f"{copy}.key")
         shop.edge.start(SEATGRID_EDGE__DRILL="true", SEATGRID_EDGE__DATABASE_URL=f"sqlite://{copy}")
         await_reconciled(shop)
         assert len(cluster.cli("holds", show["trip_id"])["holds"]) == 1
@@ -327,14 +327,16 @@ def test_a_running_edge_notices_a_restored_database(new_shop, tmp_path):
 
     copy_sqlite(tmp_path / "edge.db", shop.db.path)
     until(lambda: "the database was restored" in shop.logs())
-    until_equal(lambda: shop.db.query("SELECT * FROM blocked_trips"), [])
+    until(lambda: "has lost changes" in shop.public.get("/readyz").text)
+    assert shop.stripe.refunds(unknown.payment) == []
+    shop.cli("saga", "reconcile", "--after-restore", "--refund-unknown")
+    until(lambda: shop.public.get("/readyz").is_success)
     cancelled.assert_refunded()
     gone.await_payment("refunded")
     assert shop.stripe.refunds(gone.payment) == [gone.booking["amount"]]
     assert shop.inventory(deleted).get("seats").status_code == 404
     assert ok(shop.public.get(f"shows/{show['id']}"))["title"] == "Renamed"
     # The database has lost this order's show too.
-    shop.cli("saga", "reconcile", "--after-restore", "--refund-unknown")
     assert shop.stripe.refunds(unknown.payment) == [unknown.booking["amount"]]
     assert unknown.owners() == []
 
@@ -423,6 +425,7 @@ def test_a_restored_database_does_not_repeat_a_manual_payment(new_shop, tmp_path
         ok(resolve(platform(shop), each, "paid"))
     shop.edge.kill()
     copy_sqlite(tmp_path / "edge.db", shop.db.path)
+    hide_loss(shop)
     shop.edge.start()
 
     refused(resolve(platform(shop), issue, "refund"), 409, "CONFLICT")

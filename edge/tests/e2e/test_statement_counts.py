@@ -11,9 +11,11 @@ from harness.waiting import until
 
 STATEMENT = re.compile(r'DEBUG summary="(.*)" db\.statement="(.*)" rows_affected')
 TRANSACTION_CONTROL = re.compile(r"BEGIN|COMMIT|ROLLBACK|SET |PRAGMA")
-# One run of these serves all orders: the reports, the numbering of events, and the search for jobs.
+# One run of these serves all orders: the reports, the numbering of events, the search for jobs, and
+# the shop's counter.
 SHARED = re.compile(
     r"report_|FROM shows WHERE trip_id IN|^UPDATE (counters|order_events) |^WITH RECURSIVE tenants"
+    r"|^UPDATE cluster_history SET counter "
 )
 # SQLite gets the writes of one step as a script, with a statement per table.
 MAX_STATEMENTS = {"postgres": 30, "sqlite": 54}

@@ -8,7 +8,7 @@ import pytest
 from harness.client import Client, ok, refused, unique
 from harness.order import Order, await_saga
 from harness.payments import announce, await_issue
-from harness.restore import lost
+from harness.restore import hide_loss, lost
 from harness.sale import FARE, Sale, show_at
 from harness.shop import Shop
 from harness.waiting import until
@@ -98,6 +98,7 @@ def test_a_refusal_from_before_a_restore_does_not_stop_a_refund(new_shop, tmp_pa
         ok(order.cancel())
         await_issue(order, "refund_failed")
     shop.stripe.recover()
+    hide_loss(shop)
     shop.edge.start()
     ok(order.cancel())
     order.assert_refunded()

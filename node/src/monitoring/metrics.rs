@@ -7,6 +7,7 @@ use actors::feed::Group;
 use actors::shard::{Counts, TripBudget};
 use actors::telemetry::metrics::ShardMetrics;
 use metrics::{counter, describe_counter, describe_gauge, gauge};
+use proto::limits::SHOP_GROUP_PREFIX;
 use proto::pb;
 use raft::wal::WalStats;
 
@@ -174,6 +175,9 @@ impl Reading {
         *text += &format!("# HELP {name} Changes not yet committed.\n# TYPE {name} gauge\n");
         for (shard, _, measures) in &self.shards {
             for Group { name: group, offset, .. } in &measures.feed.groups {
+                if group.starts_with(SHOP_GROUP_PREFIX) {
+                    continue;
+                }
                 let passed = offset + measures.feed.skipped_after(*offset);
                 let lag = measures.feed.end_offset.saturating_sub(passed);
                 *text += &format!("{name}{{shard=\"{shard}\",group=\"{group}\"}} {lag}\n");

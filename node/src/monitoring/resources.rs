@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use actors::feed::MAX_GROUPS;
 use actors::shard::Counts;
 use actors::telemetry::metrics::ShardMetrics;
+use proto::limits::SHOP_GROUP_PREFIX;
 use proto::pb::{Resource, ResourceUse};
 
 use crate::health::used_ratio;
@@ -38,6 +39,9 @@ impl Resources {
             ..of_shard(Resource::ConsumerGroups)
         });
         for (group, &used) in metrics.feed.groups.iter().zip(&metrics.feed_backlog_percent) {
+            if group.name.starts_with(SHOP_GROUP_PREFIX) {
+                continue;
+            }
             let name = group.name.clone();
             self.add(ResourceUse { name, used, limit: 100, ..of_shard(Resource::FeedRetention) });
         }

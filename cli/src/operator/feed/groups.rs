@@ -56,7 +56,8 @@ impl From<Vec<pb::ShardFeed>> for Overview {
     fn from(feeds: Vec<pb::ShardFeed>) -> Self {
         let mut overview = Self::default();
         let now_ms = value::unix_ms(jiff::Timestamp::now());
-        for pb::ShardFeed { shard, first_offset, end_offset, bytes, groups } in feeds {
+        for pb::ShardFeed { shard, first_offset, end_offset, bytes, mut groups } in feeds {
+            groups.retain(|group| !group.name.starts_with(client_sdk::SHOP_GROUP_PREFIX));
             overview.shards.push(Shard { shard, first_offset, end_offset, bytes });
             overview.groups.extend(groups.into_iter().map(|state| Group {
                 lag: state.lag(end_offset),

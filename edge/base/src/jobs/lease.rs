@@ -1,10 +1,13 @@
 //! Leases on jobs. While a job runs, its `run_at` is the end of the lease.
 
+use std::sync::atomic::Ordering;
+
 use serde::de::DeserializeOwned;
 use sqlx::AssertSqlSafe;
 use sqlx::any::AnyRow;
 
 use super::{Job, JobState};
+use crate::app::App;
 use crate::error::{Error, Result};
 use crate::ids;
 use crate::store::{Row, Store, columns, sql};
@@ -34,15 +37,18 @@ impl Row for Lease {
 impl Lease {
     /// Leases up to `limit` of the tenant's jobs of this kind that have been due for longest.
     pub(super) async fn take(
-        store: &Store,
+        app: &App,
         kind: &str,
         tenant: &str,
         due_at: Time,
         limit: usize,
         lease_ms: u64,
     ) -> Result<Vec<Self>> {
+        let store = &app.store;
+        // A restore brings finished jobs back, up to a second before this process notices it.
         let due = "SELECT id FROM jobs
             WHERE kind = $1 AND state = 'pending' AND tenant_id = $2 AND run_at <= $3
+                AND EXISTS (SELECT 1 FROM cluster_history WHERE behind = 0 AND counter >= $7)
             ORDER BY run_at LIMIT $6";
         // With `IN`, PostgreSQL may run the subquery several times and exceed the limit.
         let is_due = match store.is_sqlite {
@@ -57,7 +63,8 @@ impl Lease {
         let token = ids::new();
         let update =
             sql!(AssertSqlSafe(update), kind, tenant, due_at, now.plus_ms(lease_ms), token);
-        update.bind(&(limit as i64)).all(&store.batched).await
+        let seen = app.cluster.seen_counter.load(Ordering::SeqCst);
+        update.bind(&(limit as i64)).bind(&seen).all(&store.batched).await
     }
 
     pub(super) fn payload<P: DeserializeOwned>(&self) -> Result<P> {

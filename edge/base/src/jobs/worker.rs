@@ -84,6 +84,10 @@ pub(super) async fn work(app: App, worker: Arc<Worker>, find_trace: FindTrace) {
     let limiter = quota.map(RateLimiter::direct);
     let failed = |error: &Error| tracing::warn!(%kind, %error, "cannot lease jobs");
     while app.shutdown.run_until_cancelled(worker.due.notified()).await.is_some() {
+        // The next poll announces the jobs again.
+        if app.cluster.ensure_agreed().is_err() {
+            continue;
+        }
         let mode = if app.store.commits.is_busy() { policy.under_load } else { UnderLoad::Run };
         let due_at = Time::now().minus_s(if mode == UnderLoad::Wait { WAIT_S } else { 0 });
         let tenants = lease::due_tenants(&app.store, kind, due_at).await.inspect_err(failed);
@@ -109,8 +113,7 @@ pub(super) async fn work(app: App, worker: Arc<Worker>, find_trace: FindTrace) {
             let more = iter::from_fn(|| free(&slots).zip(free(share)));
             let permits = Vec::from_iter(iter::once((slot, own)).chain(more).take(per_tenant));
             let lease_ms = lease_ms(&app, policy.long);
-            let taken =
-                Lease::take(&app.store, kind, &tenant, due_at, permits.len(), lease_ms).await;
+            let taken = Lease::take(&app, kind, &tenant, due_at, permits.len(), lease_ms).await;
             for (lease, permit) in iter::zip(taken.inspect_err(failed).unwrap_or_default(), permits)
             {
                 worker.due.notify_one();
@@ -160,8 +163,8 @@ async fn attempt(app: &App, worker: &Worker, lease: &Lease) -> Result<()> {
         Ok(Progress::Done) => lease.complete(store).await,
         Ok(Progress::RunAt(at)) => lease.reschedule(store, JobState::Pending, at, None).await,
         // A cluster can stay closed for hours. The job must outlast that, and then run soon, so
-        // this uses up no retry and does not lengthen the delay.
-        Err(error) if error.is(pb::Code::ClusterClosed) => {
+        // this uses up no retry and does not lengthen the delay. The same holds for a halted shop.
+        Err(error) if error.is(pb::Code::ClusterClosed) || app.cluster.ensure_agreed().is_err() => {
             let delay_ms = retry_delay_ms(settings.retry_delay_ms.get(), 1);
             lease.reschedule(store, JobState::Pending, now.plus_ms(delay_ms), None).await
         }

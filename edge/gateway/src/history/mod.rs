@@ -2,9 +2,15 @@
 //!
 //! A process calls the cluster only in the history that the database names. The transaction that
 //! stores a new history also blocks the trips, so none is sold before the shop has reconciled it.
+//!
+//! The shop repairs a restored cluster by itself. A restored database lacks what it would need for
+//! that, so the shop also halts: it moves no money and sends no message until staff have reconciled.
 
 pub mod blocked;
+pub mod counter;
 pub mod lease;
+mod marks;
+pub mod mode;
 mod own_cluster;
 
 use std::collections::HashSet;
@@ -12,7 +18,8 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
-use base::cluster::{Gate, REFUSED_DRILL};
+use base::cluster::{Gate, Halt, REFUSED_DRILL};
+use base::config::Mode;
 use base::error::{Code, Result};
 use base::ids;
 use base::store::{Store, row, sql};
@@ -22,6 +29,7 @@ use mutants::ProcessMutant;
 use tokio::sync::Mutex;
 use tokio::time::{sleep, timeout};
 
+use self::counter::Counter;
 use crate::app::{App, Service, Tasks};
 
 const POLL_INTERVAL_MS: u64 = 250;
@@ -33,6 +41,7 @@ pub(crate) const SERVICE: Service = Service { tasks, ..Service::NONE };
 
 #[derive(Default)]
 pub struct Monitor {
+    pub counter: Counter,
     /// Keeps an older reading from replacing a newer one.
     refreshing: Mutex<()>,
     heartbeat: AtomicI64,
@@ -57,21 +66,56 @@ struct Stored {
     heartbeat: i64,
     run: String,
     trips: i64,
+    mode: String,
+    counter: i64,
+    counted_at: Time,
+    behind: i64,
 }
-row!(Stored: history, changed_at, heartbeat, run, trips);
+row!(Stored: history, changed_at, heartbeat, run, trips, mode, counter, counted_at, behind);
 
 impl Stored {
     async fn read(store: &Store) -> Result<Self> {
         sql!("SELECT * FROM cluster_history").one(&store.reader).await
     }
+
+    fn mode(&self) -> Option<Mode> {
+        self.mode.parse().ok()
+    }
+
+    fn is_behind(&self) -> bool {
+        self.behind != 0
+    }
+
+    fn halt(&self, app: &App) -> Option<Halt> {
+        if let (Some(stored), Some(own)) = (self.mode(), app.config.mode())
+            && stored != own
+        {
+            return Some(Halt::OtherMode);
+        }
+        if self.is_behind() {
+            return Some(Halt::DatabaseBehind);
+        }
+        let is_unchecked = app.history.counter.awaits_comparison(self.history.cast_unsigned());
+        is_unchecked.then_some(Halt::Unchecked)
+    }
+}
+
+/// Why a reconciliation begins.
+#[derive(Clone, Copy, PartialEq)]
+enum Cause {
+    NewHistory,
+    DatabaseRestored,
+    Operator,
 }
 
 fn tasks(tasks: &mut Tasks<'_>) {
     tasks.every("the history check", POLL_INTERVAL_MS, poll);
+    counter::tasks(tasks);
 }
 
 async fn poll(app: App) -> Result<()> {
-    if app.cluster.gate().blocked.is_empty() {
+    let gate = app.cluster.gate();
+    if gate.blocked.is_empty() && gate.halt != Some(Halt::Unchecked) {
         sleep(IDLE_PAUSE).await;
     }
     refresh(&app).await?;
@@ -92,13 +136,25 @@ pub async fn refresh(app: &App) -> Result<()> {
     // Readiness reports an unreachable cluster.
     let reported = timeout(CLUSTER_TIMEOUT, read(app)).await;
     let (reported, is_usable) = reported.ok().and_then(Result::ok).unwrap_or((known, true));
-    if reported > known && is_usable {
-        begin(app, &stored, reported, "the cluster has a new history").await?;
-    } else if stored.heartbeat < app.history.heartbeat() {
-        begin(app, &stored, known, "the database was restored").await?;
+    let history = if reported > known && is_usable { reported } else { known };
+    if stored.heartbeat < app.history.heartbeat() {
+        begin(app, &stored, history, Cause::DatabaseRestored).await?;
+    } else if history != known {
+        begin(app, &stored, history, Cause::NewHistory).await?;
     }
     app.history.heartbeat.store(stored.heartbeat, Ordering::SeqCst);
-    load(app, (reported < known || reported > known && !is_usable).then_some(reported)).await
+    let refused = (reported != history).then_some(reported);
+    load(app, refused).await?;
+
+    let gate = app.cluster.gate();
+    let is_own_cluster = refused.is_none() && !gate.is_other_cluster;
+    if is_own_cluster && gate.halt == Some(Halt::Unchecked) {
+        match counter::compare(app).await {
+            Ok(()) => load(app, None).await?,
+            Err(error) => tracing::warn!(%error, "cannot compare the database with the cluster"),
+        }
+    }
+    Ok(())
 }
 
 /// The cluster's history id, and whether this edge may store it. Records whether it is closed.
@@ -108,7 +164,8 @@ async fn read(app: &App) -> Result<(u64, bool)> {
     Ok((view.history, !view.drill || app.config.drill))
 }
 
-async fn read_usable(app: &App) -> Result<u64> {
+/// The cluster's history id. Fails if a live edge has reached a drill.
+pub async fn read_usable(app: &App) -> Result<u64> {
     let (history, is_usable) = read(app).await?;
     is_usable.then_some(history).ok_or_else(|| Code::CONFLICT.error(REFUSED_DRILL))
 }
@@ -119,8 +176,10 @@ pub async fn accept(app: &App) -> Result<()> {
     let _refreshing = app.history.refreshing.lock().await;
     let stored = Stored::read(&app.store).await?;
     let history = read_usable(app).await?;
-    begin(app, &stored, history, "an operator has reported a restore").await?;
+    begin(app, &stored, history, Cause::Operator).await?;
     own_cluster::accept(app).await?;
+    load(app, None).await?;
+    counter::compare(app).await?;
     load(app, None).await
 }
 
@@ -139,12 +198,16 @@ pub async fn preview(app: &App) -> Result<Option<String>> {
 }
 
 /// Does nothing if another process has begun a reconciliation since `stored` was read.
-async fn begin(app: &App, stored: &Stored, history: u64, cause: &str) -> Result<()> {
+async fn begin(app: &App, stored: &Stored, history: u64, cause: Cause) -> Result<()> {
+    // A gateway's database has no orders to lose, and no command that would end a halt.
+    let is_shop = app.history.counter.is_kept() || stored.mode().is_some();
+    let behind = i64::from(is_shop && cause == Cause::DatabaseRestored);
     let update = "UPDATE cluster_history SET run = $2, history = $3,
+        behind = CASE WHEN behind < $5 THEN $5 ELSE behind END,
         changed_at = CASE WHEN history = $3 THEN changed_at ELSE $4 END WHERE run = $1";
     let run = ids::new();
     let mut tx = app.store.begin().await?;
-    let update = sql!(update, stored.run, run, history.cast_signed(), Time::now());
+    let update = sql!(update, stored.run, run, history.cast_signed(), Time::now(), behind);
     if update.execute(&mut *tx).await? == 0 {
         return Ok(());
     }
@@ -155,13 +218,24 @@ async fn begin(app: &App, stored: &Stored, history: u64, cause: &str) -> Result<
         "UPDATE cluster_history SET trips = (SELECT COUNT(*) FROM blocked_trips) RETURNING trips";
     let trips = sql!(count).count(&mut *tx).await?;
     tx.commit().await?;
+    let cause = match cause {
+        Cause::NewHistory => "the cluster has a new history",
+        Cause::DatabaseRestored => "the database was restored",
+        Cause::Operator => "an operator has reported a restore",
+    };
     tracing::warn!(history, trips, "{cause}; trips are blocked until they are reconciled");
     Ok(())
 }
 
 async fn load(app: &App, refused: Option<u64>) -> Result<()> {
     // In this order, the list has every trip that is blocked in that history.
-    let Stored { history, changed_at, run, trips, .. } = Stored::read(&app.store).await?;
+    let stored = Stored::read(&app.store).await?;
+    let halt = stored.halt(app);
+    // The reconciliation continues from the cluster's counter, which can lack this process's last.
+    if stored.is_behind() {
+        app.cluster.seen_counter.store(0, Ordering::SeqCst);
+    }
+    let Stored { history, changed_at, run, trips, .. } = stored;
     let blocked = HashSet::from_iter(blocked::list(&app.store).await?);
     // The history id in use.
     gauge!("cluster_history").set(history as f64);
@@ -173,7 +247,8 @@ async fn load(app: &App, refused: Option<u64>) -> Result<()> {
     let history = history.cast_unsigned();
     let changed_at = (changed_at.0 > 0).then_some(changed_at);
     let is_other_cluster = own_cluster::is_other(app, history, refused.is_some()).await?;
-    let gate = Gate { history, changed_at, refused, is_other_cluster, run, blocked, blocks_all };
+    let gate =
+        Gate { history, changed_at, refused, is_other_cluster, run, blocked, blocks_all, halt };
     if gate == *app.cluster.gate() {
         return Ok(());
     }
@@ -181,7 +256,8 @@ async fn load(app: &App, refused: Option<u64>) -> Result<()> {
         invalidate();
     }
     app.cluster.set_gate(gate);
-    if let (Some(_), Err(error)) = (refused, app.cluster.ensure_ready()) {
+    let needs_operator = refused.is_some() || halt.is_some_and(|halt| halt != Halt::Unchecked);
+    if needs_operator && let Err(error) = app.cluster.ensure_ready() {
         tracing::error!(%error, "nothing is sold");
     }
     Ok(())

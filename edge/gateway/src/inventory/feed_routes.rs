@@ -8,6 +8,7 @@ use base::http::{Data, Json, NoBody, NoQuery, Path, Query};
 use base::time::Time;
 use base::validate;
 use client_sdk::FeedStart;
+use client_sdk::SHOP_GROUP_PREFIX;
 use client_sdk::ids::{ShardId, Timestamp};
 use client_sdk::pb::{self, GroupAction};
 use identity::auth::Reader;
@@ -123,6 +124,7 @@ async fn describe_feed(
         let pb::ShardFeed { shard, first_offset, end_offset, bytes, groups } = feed;
         let groups = groups
             .iter()
+            .filter(|group| !group.name.starts_with(SHOP_GROUP_PREFIX))
             .filter_map(|group| Group::new(group, &prefix, Some(end_offset)))
             .collect();
         ShardFeed { shard, first_offset, end_offset, bytes, groups }
@@ -191,6 +193,10 @@ async fn update(
 ) -> Result<Data<Group>> {
     let prefix = group_prefix(key);
     request.group.insert_str(0, &prefix);
+    if request.group.starts_with(SHOP_GROUP_PREFIX) {
+        let reason = format!("names that start with {SHOP_GROUP_PREFIX} are reserved");
+        return Err(Error::invalid("group", reason));
+    }
     if request.group.starts_with(super::SINK_GROUP_PREFIX) {
         key.require(Scope::Manage)?;
     }

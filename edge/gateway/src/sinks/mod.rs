@@ -15,6 +15,7 @@ pub mod webhook;
 
 use std::sync::Arc;
 
+use base::cluster::Cluster;
 use base::config::{Config, sinks as config};
 use base::error::{Error, Result};
 use base::jobs::{Policy, Progress};
@@ -62,6 +63,7 @@ async fn redeliver(app: App, Redeliver(name): Redeliver) -> Result<Progress> {
         return Ok(Progress::waiting());
     };
     while let Some(letter) = dead_letters.next_queued().await? {
+        app.cluster.ensure_agreed()?;
         if let Err(undelivered) = webhook.endpoint.post(&letter.id, letter.body.clone()).await {
             let error = undelivered.failure.into();
             attempts.begin().failed(&error);
@@ -93,21 +95,27 @@ enum Target {
 
 impl Sink {
     /// Checks the settings of every sink, without connecting.
-    pub fn all(config: &Config, store: &Store) -> Result<Vec<Arc<Self>>> {
+    pub fn all(config: &Config, store: &Store, cluster: &Cluster) -> Result<Vec<Arc<Self>>> {
         let origins = webhook::allowed_origins(config)?;
         let sinks = config.sinks.iter().map(|(name, sink)| {
             let invalid =
                 |error| Error::invalid(&format!("edge.sinks.{}", name.escape_debug()), error);
             let target = Target::new(name, sink, config, &origins);
             target
-                .and_then(|target| Self::new(name, sink, target, store))
+                .and_then(|target| Self::new(name, sink, target, store, cluster))
                 .map(Arc::new)
                 .map_err(invalid)
         });
         sinks.collect()
     }
 
-    fn new(name: &str, config: &config::Sink, target: Target, store: &Store) -> Result<Self> {
+    fn new(
+        name: &str,
+        config: &config::Sink,
+        target: Target,
+        store: &Store,
+        cluster: &Cluster,
+    ) -> Result<Self> {
         if name.len() > 48 || !is_identifier(name) {
             return Err(Error::invalid("name", "must be 1 to 48 letters, digits, _ or -"));
         }
@@ -123,7 +131,7 @@ impl Sink {
             config: config.clone(),
             kinds: kinds.collect::<Result<_>>()?,
             target,
-            pause: Pause::new(store, name),
+            pause: Pause::new(store, cluster, name),
             attempts: Attempts::new(name, config.retry_delay_ms),
             dead_letters: DeadLetters { store: store.clone(), sink: name.into() },
         })
@@ -202,11 +210,11 @@ impl Target {
             }
             (None, Some(nats), None) => {
                 let id_prefix = nats::id_prefix(name, config.source, nats, edge);
-                Ok(Self::Nats(nats::Nats::new(nats, id_prefix, timeout_ms)?.into()))
+                Ok(Self::Nats(nats::Nats::new(nats, edge, id_prefix, timeout_ms)?.into()))
             }
             #[cfg(feature = "kafka")]
             (None, None, Some(kafka)) => {
-                Ok(Self::Kafka(kafka::Kafka::new(kafka, timeout_ms)?.into()))
+                Ok(Self::Kafka(kafka::Kafka::new(kafka, edge, timeout_ms)?.into()))
             }
             #[cfg(not(feature = "kafka"))]
             (None, None, Some(_)) => {

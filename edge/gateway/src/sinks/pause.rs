@@ -1,5 +1,6 @@
 //! The pause of a sink whose receiver is gone. It applies to all processes and outlasts restarts.
 
+use base::cluster::Cluster;
 use base::error::Result;
 use base::store::{Store, Transaction, row, sql};
 use base::time::Time;
@@ -10,6 +11,7 @@ pub(super) const POLL_MS: u64 = 1000;
 
 pub(super) struct Pause {
     store: Store,
+    cluster: Cluster,
     sink: String,
     /// `None` until the database has been read.
     is_paused: watch::Sender<Option<bool>>,
@@ -21,8 +23,13 @@ struct Row {
 row!(Row: paused_at);
 
 impl Pause {
-    pub(super) fn new(store: &Store, sink: &str) -> Self {
-        Self { store: store.clone(), sink: sink.into(), is_paused: watch::Sender::new(None) }
+    pub(super) fn new(store: &Store, cluster: &Cluster, sink: &str) -> Self {
+        Self {
+            store: store.clone(),
+            cluster: cluster.clone(),
+            sink: sink.into(),
+            is_paused: watch::Sender::new(None),
+        }
     }
 
     pub(super) async fn begin(&self) -> Result<()> {
@@ -53,7 +60,9 @@ impl Pause {
         *self.is_paused.borrow() == Some(true)
     }
 
+    /// Also waits while the edge may send nothing.
     pub(super) async fn until_running(&self) {
         drop(self.is_paused.subscribe().wait_for(|&is_paused| is_paused == Some(false)).await);
+        self.cluster.until_agreed().await;
     }
 }

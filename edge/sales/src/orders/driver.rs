@@ -11,6 +11,7 @@ use base::store::{Statement, Writes};
 use base::time::Time;
 use base::turns::Turn;
 use client_sdk::ids::HoldId;
+use gateway::history::counter;
 
 use super::bookings::Booking;
 use super::change::{Change, Effect};
@@ -143,6 +144,12 @@ impl<'a> Driver<'a> {
         if change.order == self.order && change.effects.is_empty() && change.events.is_empty() {
             return Ok(true);
         }
+        // A checkout must stay fast, and has several steps, so it does not wait for the counter.
+        if self.order.tickets.is_empty() {
+            self.app.cluster.ensure_agreed()?;
+        } else {
+            counter::raise(self.app).await?;
+        }
         let is_own =
             |it: &mut Effect| self.backstops.is_some() && matches!(it, Effect::ConfirmSeats);
         let needs_backstop = change.effects.extract_if(.., is_own).count() > 0;
@@ -151,6 +158,7 @@ impl<'a> Driver<'a> {
         if !self.app.store.commits.write(writes).await? {
             return self.reload().await.map(|()| false);
         }
+        self.app.history.counter.raise_soon();
         self.order = order;
         if let Some(backstops) = &mut self.backstops {
             backstops.extend(backstop);

@@ -4,6 +4,7 @@ use base::error::Result;
 use base::store::{Statement, Transaction, sql};
 use base::time::Time;
 use client_sdk::ids::HoldId;
+use gateway::history::counter;
 
 use super::bookings::Booking;
 use super::change::Change;
@@ -20,7 +21,14 @@ pub struct Locked<'a> {
 }
 
 impl<'a> Locked<'a> {
+    /// Fails while the shop may move no money.
     pub async fn begin(app: &'a App, order: OrderId) -> Result<Self> {
+        counter::raise(app).await?;
+        Self::for_check_in(app, order).await
+    }
+
+    /// Passengers can board while the shop is halted, and do not wait for the cluster.
+    pub(crate) async fn for_check_in(app: &'a App, order: OrderId) -> Result<Self> {
         let mut tx = app.store.begin().await?;
         let stored = rows::lock(&mut tx, order).await?;
         Ok(Self { app, tx, change: Change::new(stored.clone(), Time::now()), stored })
@@ -31,7 +39,9 @@ impl<'a> Locked<'a> {
         let Self { app, mut tx, mut change, stored } = self;
         change.balance();
         effects::writes(app, &stored, change)?.1.run(&mut tx).await?;
-        app.store.commit_jobs(tx).await
+        app.store.commit_jobs(tx).await?;
+        app.history.counter.raise_soon();
+        Ok(())
     }
 }
 

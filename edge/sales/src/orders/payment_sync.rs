@@ -18,6 +18,7 @@ use base::crash;
 use base::error::{Code, Error, Result};
 use base::jobs::{Job, Payload as _, Policy, Progress, UnderLoad};
 use base::time::Time;
+use gateway::history::counter;
 
 use super::change::Effect;
 use super::driver::Driver;
@@ -193,6 +194,7 @@ async fn refund(app: &App, id: PaymentId) -> Result<()> {
     // A duplicate payment must not pass for the one that bought the tickets.
     let journal =
         if driver.order.is_funded_by(id) { driver.order.journal() } else { String::new() };
+    counter::raise(app).await?;
     let sent = Provider::of(app, &payment)?.refund(&statement, amount, &journal, generation).await;
     match sent.as_ref().err().and_then(ProviderFailure::of) {
         Some(ProviderFailure::ServerError) => {

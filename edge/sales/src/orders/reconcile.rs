@@ -91,17 +91,26 @@ pub enum Finding {
 
 #[base::boxed]
 pub async fn run(app: &App) -> Result<Reconciliation> {
+    app.cluster.ensure_agreed()?;
     let mut report = Reconciliation::default();
-    let unknown = compare(app, &mut report).await?;
+    let unknown = compare(app, window_before(app, Time::now()), &mut report).await?;
     finish(app, &unknown, report).await
+}
+
+/// The start of the payments that are compared, if everything before `end` is in the database.
+pub(super) fn window_before(app: &App, end: Time) -> Time {
+    end.minus_s(app.config.saga.reconcile_window_s)
 }
 
 /// Adds the findings about recent payments to `report`. Returns those that the database lacks.
 #[base::boxed]
-pub(super) async fn compare(app: &App, report: &mut Reconciliation) -> Result<Vec<Unknown>> {
+pub(super) async fn compare(
+    app: &App,
+    since: Time,
+    report: &mut Reconciliation,
+) -> Result<Vec<Unknown>> {
     let provider = app.provider.as_ref().map(|it| it.name().to_string()).unwrap_or_default();
-    let since = Time::now().minus_s(app.config.saga.reconcile_window_s);
-    let activity = unknown::recent(app).await?;
+    let activity = unknown::recent(app, since).await?;
     against_returns(app, &activity, |_| true, report).await?;
     let states: HashMap<_, _> = activity.intents.iter().map(|it| (&it.id, &it.state)).collect();
     let held = held_by_intent(&activity);
@@ -198,8 +207,12 @@ pub(super) async fn finish(
 /// Recovers the refunds that a restore has lost. What fails is left to the next full run, and lost
 /// captures to the repair of their trips.
 #[base::boxed]
-pub(super) async fn recover_refunds(app: &App, report: &mut Reconciliation) -> Result<()> {
-    let Ok(activity) = unknown::recent(app).await else { return Ok(()) };
+pub(super) async fn recover_refunds(
+    app: &App,
+    since: Time,
+    report: &mut Reconciliation,
+) -> Result<()> {
+    let Ok(activity) = unknown::recent(app, since).await else { return Ok(()) };
     let mut found = Reconciliation::default();
     against_returns(app, &activity, |it| it.status.is_captured(), &mut found).await?;
     report.repaired.extend(found.repaired);

@@ -59,6 +59,8 @@ impl Sweep {
 
 /// Purges one batch. Returns false if nothing was due.
 pub async fn purge_abandoned(app: &App) -> Result<bool> {
+    // A database that has lost a payment would take its order for abandoned.
+    app.cluster.ensure_agreed()?;
     let before = cutoff(app.config.retention.abandoned_orders_days.max(MIN_ABANDONED_DAYS));
     let batch = ABANDONED.next(&app.store, before).await?;
     let Some(last) = batch.last() else { return Ok(false) };

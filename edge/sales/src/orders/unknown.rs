@@ -69,9 +69,9 @@ pub(super) async fn send_back(app: &App, intent: &str) -> Result<Statement> {
     Ok(statement)
 }
 
-pub(super) async fn recent(app: &App) -> Result<Activity> {
+pub(super) async fn recent(app: &App, since: Time) -> Result<Activity> {
     let Some(provider) = &app.provider else { return Ok(Activity::default()) };
-    provider.activity(Time::now().minus_s(app.config.saga.reconcile_window_s)).await
+    provider.activity(since).await
 }
 
 /// Includes older payments that have an open or dismissed issue or a failed refund. Reports those

@@ -79,7 +79,9 @@ impl Provider {
         }
     }
 
+    /// Like [`Self::of`], this fails while the shop may move no money.
     pub fn current(app: &App) -> Result<&Self> {
+        app.cluster.ensure_agreed()?;
         app.provider
             .as_ref()
             .ok_or_else(|| Code::UNAVAILABLE.error("no payment provider is configured"))
@@ -87,6 +89,7 @@ impl Provider {
 
     /// The provider that took this payment.
     pub fn of<'a>(app: &'a App, payment: &Payment) -> Result<&'a Self> {
+        app.cluster.ensure_agreed()?;
         app.provider.as_ref().filter(|provider| provider.name() == payment.provider).ok_or_else(
             || {
                 Code::UNAVAILABLE

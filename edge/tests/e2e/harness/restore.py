@@ -9,7 +9,7 @@ from pathlib import Path
 from subprocess import CompletedProcess
 
 from harness.client import ok
-from harness.databases import Sqlite
+from harness.databases import Postgres, Sqlite
 from harness.order import await_saga
 from harness.processes import Cluster, seatgrid
 from harness.shop import Shop, Trip
@@ -46,22 +46,43 @@ def copy_sqlite(source: Path, target: Path) -> None:
         old.backup(new)
 
 
+def back_up(shop: Shop, directory: Path) -> Sqlite | Postgres:
+    """Copies the database while it is in use, and returns the copy."""
+    backup = directory / "edge.db"
+    if isinstance(shop.db, Sqlite):
+        copy_sqlite(shop.db.path, backup)
+        return Sqlite(backup)
+    copy = Postgres(shop.db.port, f"{shop.db.name}-backup")
+    Postgres(shop.db.port).query(f'CREATE DATABASE "{copy.name}"')
+    run("-Fc", "-f", backup, shop.db.url, program=postgres_program("pg_dump"))
+    run("-d", copy.url, backup, program=postgres_program("pg_restore"))
+    return copy
+
+
+def put_back(shop: Shop, directory: Path) -> None:
+    """Replaces the database with the copy of `back_up`, also under running edges."""
+    if isinstance(shop.db, Sqlite):
+        copy_sqlite(directory / "edge.db", shop.db.path)
+        return
+    server, name = Postgres(shop.db.port), shop.db.name
+    server.query(f'DROP DATABASE "{name}" WITH (FORCE)')
+    server.query(f'ALTER DATABASE "{name}-backup" RENAME TO "{name}"')
+
+
+def hide_loss(shop: Shop) -> None:
+    """Makes the database look current, as if the cluster had been down during the lost changes."""
+    shop.db.query("UPDATE cluster_history SET counter = counter + 1000000")
+
+
 @contextmanager
 def lost(shop: Shop, directory: Path) -> Iterator[None]:
     """Ends with a stopped edge, whose database is as it was at the start."""
     await_saga(shop)
-    backup = directory / "edge.db"
-    if isinstance(shop.db, Sqlite):
-        copy_sqlite(shop.db.path, backup)
-    else:
-        run("-Fc", "-f", backup, shop.db.url, program=postgres_program("pg_dump"))
+    back_up(shop, directory)
     yield
     await_saga(shop)
     shop.edge.kill()
-    if isinstance(shop.db, Sqlite):
-        copy_sqlite(backup, shop.db.path)
-    else:
-        run("--clean", "-d", shop.db.url, backup, program=postgres_program("pg_restore"))
+    put_back(shop, directory)
 
 
 def await_reconciled(shop: Shop, after_history: float = 0) -> None:

@@ -6,7 +6,13 @@ from zlib import crc32
 BACKENDS = ("sqlite", "postgres")
 SAMPLE = int(os.environ.get("SEATGRID_SAMPLE", "0"))
 # These test the databases themselves, or run different situations on each.
-ALWAYS_BOTH = {"test_database_faults", "test_migrations", "test_restored_trips", "test_startup"}
+ALWAYS_BOTH = {
+    "test_database_faults",
+    "test_migrations",
+    "test_restored_database",
+    "test_restored_trips",
+    "test_startup",
+}
 
 
 def pytest_addoption(parser):

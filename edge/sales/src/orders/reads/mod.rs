@@ -6,6 +6,7 @@ pub mod export;
 pub mod log;
 pub mod rehearsal;
 mod selection;
+pub mod takings;
 
 use std::collections::HashMap;
 

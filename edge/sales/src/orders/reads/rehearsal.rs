@@ -13,11 +13,6 @@ pub struct Ticket {
 }
 row!(Ticket: booking_id, holder_id, seat, price);
 
-pub async fn has_real_payments(store: &Store) -> Result<bool> {
-    let select = sql!("SELECT id FROM payments WHERE provider <> 'sandbox' LIMIT 1").slow();
-    Ok(select.optional::<(String,)>(&store.reader).await?.is_some())
-}
-
 pub async fn tickets(store: &Store, show: &str) -> Result<Vec<Ticket>> {
     let select = "SELECT booking_id, holder_id, COALESCE(seat, '') AS seat, price FROM tickets
         WHERE show_id = $1 AND state <> 'void'";

@@ -24,12 +24,13 @@ mod unseen;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use base::cluster::{self, Gate};
+use base::cluster::{self, Gate, Halt};
 use base::error::Result;
 use base::store::sql;
+use base::time::Time;
 use client_sdk::ids::TripId;
 use futures::{StreamExt as _, stream};
-use gateway::history::{self, blocked, lease};
+use gateway::history::{self, blocked, counter, lease};
 use tokio::time::sleep;
 
 use self::findings::Findings;
@@ -44,6 +45,8 @@ const RETRY_DELAY: Duration = Duration::from_secs(2);
 const SHARDS_IN_FLIGHT: usize = 4;
 const CLOSED: &str =
     "the cluster is closed; once no trip is still blocked, run `seatgrid cluster reopen`";
+const STILL_HALTED: &str = "the shop moves no money and sends no message until no trip is still \
+    blocked; run this command again";
 
 tokio::task_local! {
     static DATABASE_IN_DOUBT: bool;
@@ -62,7 +65,9 @@ pub(super) fn tasks(tasks: &mut Tasks<'_>) {
 }
 
 async fn run_if_blocked(app: App) -> Result<()> {
-    if app.cluster.gate().blocked.is_empty() {
+    let gate = app.cluster.gate();
+    // A database that has lost changes waits for staff.
+    if gate.blocked.is_empty() || gate.ensure_agreed().is_err() {
         return Ok(());
     }
     let mut report = Reconciliation::default();
@@ -71,7 +76,8 @@ async fn run_if_blocked(app: App) -> Result<()> {
         sleep(RETRY_DELAY).await;
     } else if matches!(result, Ok(Some(()))) {
         // Sales do not wait for this, and goodwill leaves no trace in the cluster.
-        cluster::while_closed(reconcile::recover_refunds(&app, &mut report)).await?;
+        let since = reconcile::window_before(&app, Time::now());
+        cluster::while_closed(reconcile::recover_refunds(&app, since, &mut report)).await?;
     }
     result.map(drop)
 }
@@ -94,30 +100,56 @@ pub async fn run(app: &App, refund_unknown: bool) -> Result<Reconciliation> {
 
 #[base::boxed]
 async fn reconcile_all(app: &App, refund_unknown: bool) -> Result<Reconciliation> {
+    // The first step already calls the provider, which a drill's cluster must not lead to.
+    history::read_usable(app).await?;
+    let since = start_of_loss(app).await?;
     let mut report = Reconciliation::default();
-    reconcile::recover_refunds(app, &mut report).await?;
-    loop {
-        let repair = DATABASE_IN_DOUBT.scope(refund_unknown, async {
+    reconcile::recover_refunds(app, since, &mut report).await?;
+    let (run, was_database_restored) = loop {
+        let repair = async {
             history::accept(app).await?;
-            repair_all(app, &mut report).await
-        });
-        if lease::with(app, Box::pin(repair)).await?.is_some() {
-            break;
+            let run = app.cluster.gate().run.clone();
+            let was_database_restored = refund_unknown || is_database_behind(app);
+            DATABASE_IN_DOUBT.scope(was_database_restored, repair_all(app, &mut report)).await?;
+            Ok((run, was_database_restored))
+        };
+        if let Some(repaired) = lease::with(app, Box::pin(repair)).await? {
+            break repaired;
         }
         sleep(Duration::from_millis(POLL_INTERVAL_MS)).await;
-    }
-    let mut unknown = DATABASE_IN_DOUBT.scope(true, reconcile::compare(app, &mut report)).await?;
+    };
+    let compare = reconcile::compare(app, since, &mut report);
+    let mut unknown = DATABASE_IN_DOUBT.scope(true, compare).await?;
     inventory::settle(app, &mut unknown, refund_unknown, &mut report).await?;
-    if refund_unknown {
+    if was_database_restored {
         hold_counter_debts(app).await?;
     }
-    reconcile::finish(app, &unknown, report).await
+    let mut report = reconcile::finish(app, &unknown, report).await?;
+    if is_database_behind(app) {
+        counter::resume(app, &run).await?;
+    }
+    if is_database_behind(app) {
+        report.unresolved.push(STILL_HALTED.into());
+    }
+    Ok(report)
+}
+
+fn is_database_behind(app: &App) -> bool {
+    app.cluster.gate().halt == Some(Halt::DatabaseBehind)
+}
+
+/// The start of the payments that are compared. It is as far before the database's last change as
+/// it usually is before the present, so a backup can have any age.
+async fn start_of_loss(app: &App) -> Result<Time> {
+    let now = Time::now();
+    let last_change = counter::last_change(app).await?.unwrap_or(now);
+    Ok(reconcile::window_before(app, last_change.min(now)))
 }
 
 /// What a refund of the unknown payments would do. It changes nothing.
 #[base::boxed]
 pub async fn preview(app: &App) -> Result<Reconciliation> {
-    let activity = unknown::recent(app).await?;
+    let activity = unknown::recent(app, start_of_loss(app).await?).await?;
     let checked = activity.intents.len() as u64;
     let mut report = Reconciliation { checked, ..Reconciliation::default() };
     report.notes.push("only unknown payments were checked; a real run can report more".into());

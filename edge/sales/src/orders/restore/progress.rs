@@ -35,7 +35,7 @@ impl Progress {
         Self {
             run: gate.run.clone(),
             history: gate.history,
-            is_finished: gate.blocked.is_empty(),
+            is_finished: gate.blocked.is_empty() && gate.halt.is_none(),
             is_refused: gate.refused.is_some(),
         }
     }
