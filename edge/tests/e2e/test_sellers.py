@@ -84,21 +84,22 @@ def test_sales_by_show_and_by_route(shop: Shop) -> None:
 def test_vehicle_with_two_trips_at_once_is_refused_or_reported(shop: Shop) -> None:
     fleet = Fleet(shop.org().owner)
     staff, daily = fleet.staff, fleet.schedule_body(last_day=None, horizon_days=3)
-    fleet.edit(fleet.schedule(daily), daily | {"if_vehicle_free": True})
-    run = {key: daily[key] for key in ("route_id", "bus_id", "prices")} | {"if_vehicle_free": True}
+    fleet.edit(fleet.schedule(daily), daily)
+    run = {key: daily[key] for key in ("route_id", "bus_id", "prices")}
     swap = f"catalog/trips/{fleet.trip()['id']}/vehicle"
     for reply in (
         staff.post("catalog/trips", date=day(2), departure="09:59", **run),
         staff.post("catalog/trips", date=day(60), departure="06:01", **run),
         staff.post("operator/schedules", first_day=day(90), departure="09:00", **run),
-        staff.post(swap, bus_id=run["bus_id"], if_vehicle_free=True),
+        staff.post(swap, bus_id=run["bus_id"]),
     ):
         assert "Coast express" in cause(reply, 409, "VEHICLE_BUSY")
     early = fleet.trip(departure="06:00", **run)
     assert early["vehicle_conflict"] is None
     delayed = ok(staff.post(f"catalog/trips/{early['id']}/delay", minutes=5))
     assert "at 08:00" in delayed["vehicle_conflict"]
-    assert ok(staff.post("operator/schedules", **daily), 201)["vehicle_conflict"]
+    shared = ok(staff.post("operator/schedules", **daily, if_vehicle_free=False), 201)
+    assert shared["vehicle_conflict"]
 
 
 def test_catalog_ignores_accents_and_uses_the_date_at_the_venue(shop: Shop) -> None:

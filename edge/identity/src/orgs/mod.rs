@@ -79,6 +79,8 @@ pub struct Org {
     pub name: String,
     /// The default for its timetables and reports.
     pub time_zone: String,
+    /// False until a time zone is chosen. Reports then use UTC, and routes and shows must name one.
+    pub has_time_zone: bool,
     /// The default for its prices.
     pub currency: String,
     pub plan: String,
@@ -93,7 +95,7 @@ pub struct Org {
     /// Whether buyers can check out without an account.
     pub guest_checkout: bool,
 }
-row!(Org: id, name, time_zone, currency, plan, created_at, organizer_id, suspended_at,
+row!(Org: id, name, time_zone, has_time_zone, currency, plan, created_at, organizer_id, suspended_at,
     suspension_reason, seller, reply_to, guest_checkout);
 
 impl Org {
@@ -103,6 +105,7 @@ impl Org {
             id,
             name,
             time_zone: config.time_zone()?.iana_name().unwrap_or("UTC").to_owned(),
+            has_time_zone: config.has_time_zone(),
             currency: "EUR".to_owned(),
             plan: config.orgs.default_plan.clone(),
             created_at: Time::now(),
@@ -118,18 +121,31 @@ impl Org {
     /// Returns false if the id is taken, or if the organizer has an organisation already.
     async fn insert(&self, tx: &mut Transaction, owner: &str) -> Result<bool> {
         let insert = "INSERT INTO organisations
-            (id, name, time_zone, currency, plan, created_by, created_at, organizer_id)
-            VALUES ($1, $2, $3, $4, $5, $6, $7, $8) ON CONFLICT DO NOTHING";
+            (id, name, time_zone, currency, plan, created_by, created_at, organizer_id,
+                has_time_zone)
+            VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9) ON CONFLICT DO NOTHING";
         let Self { id, name, time_zone, currency, plan, created_at, organizer_id, .. } = self;
         let insert =
             sql!(insert, id, name, time_zone, currency, plan, owner, created_at, organizer_id);
-        if insert.execute(&mut **tx).await? == 0 {
+        if insert.bind(&self.has_time_zone).execute(&mut **tx).await? == 0 {
             return Ok(false);
         }
         staff::add(tx, id, owner, StaffRole::Owner).await?;
         let details = json!({"name": name, "plan": plan});
         audit::record(tx, Actor::user(id, owner), "org.create", id, details).await?;
         Ok(true)
+    }
+
+    /// The time zone of its trips that name none, if a person has chosen one.
+    pub fn default_time_zone(&self, config: &Config) -> Result<Option<String>> {
+        if self.has_time_zone {
+            return Ok(Some(self.time_zone.clone()));
+        }
+        let shop = config.time_zone()?.iana_name().unwrap_or("UTC").to_owned();
+        // An earlier release did not record whether the owner chose UTC, so the shop's zone must
+        // not replace it. An organizer's own organisation has always taken the shop's.
+        let follows_shop = self.organizer_id.is_some() || shop == self.time_zone;
+        Ok((config.has_time_zone() && follows_shop).then_some(shop))
     }
 
     pub fn ensure_active(&self) -> Result<()> {

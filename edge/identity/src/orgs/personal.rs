@@ -26,8 +26,8 @@ pub async fn find_or_create(app: &App, tx: &mut Transaction, organizer: &str) ->
 
 /// Gives the organisations that a migration created the settings that it could not know.
 pub async fn complete_migrated(app: &App) -> Result<()> {
-    let Org { name, time_zone, plan, .. } = blank(app)?;
-    let update = "UPDATE organisations SET name = $1, time_zone = $2, plan = $3
+    let Org { name, time_zone, has_time_zone, plan, .. } = blank(app)?;
+    let update = "UPDATE organisations SET name = $1, time_zone = $2, plan = $3, has_time_zone = $4
         WHERE name = '' AND plan = ''";
-    sql!(update, name, time_zone, plan).execute(&app.store.writer).await.map(drop)
+    sql!(update, name, time_zone, plan, has_time_zone).execute(&app.store.writer).await.map(drop)
 }

@@ -72,7 +72,7 @@ struct CreateOrgRequest {
     /// Cannot be changed. Derived from the name if absent.
     #[schema(pattern = "^[a-z0-9-]{1,20}$")]
     id: Option<String>,
-    /// Defaults to the shop's.
+    /// Defaults to the shop's, if that has one.
     #[schema(example = "Europe/Berlin")]
     time_zone: Option<String>,
     #[schema(default = "EUR")]
@@ -128,6 +128,7 @@ async fn create_org(
     let name = validate::line("name", &body.name, 1..=100)?;
     let mut org = Org::new(&app.config, org_id(body.id, &name)?, name)?;
     org.time_zone = time_zone(body.time_zone.as_ref().unwrap_or(&org.time_zone))?;
+    org.has_time_zone |= body.time_zone.is_some();
     org.currency = currency(body.currency.as_ref().unwrap_or(&org.currency))?;
     if tenants::is_in_use(&app, &org).await? {
         return Err(id_taken());
@@ -183,6 +184,7 @@ impl UpdateOrgRequest {
     fn apply_to(self, org: Org) -> Result<Org> {
         Ok(Org {
             name: self.name.map_or(Ok(org.name), |name| validate::line("name", &name, 1..=100))?,
+            has_time_zone: org.has_time_zone || self.time_zone.is_some(),
             time_zone: self.time_zone.as_deref().map_or(Ok(org.time_zone), time_zone)?,
             currency: self.currency.as_deref().map_or(Ok(org.currency), currency)?,
             seller: self.seller.map_or(Ok(org.seller), Seller::validated)?,
@@ -224,13 +226,13 @@ async fn update_org(
 ) -> Result<Data<Membership>> {
     let lock = sql!("UPDATE organisations SET name = name WHERE id = $1 RETURNING *", staff.org.id);
     let update = "UPDATE organisations SET name = $2, time_zone = $3, currency = $4, seller = $5,
-        reply_to = $6, guest_checkout = $7 WHERE id = $1";
+        reply_to = $6, guest_checkout = $7, has_time_zone = $8 WHERE id = $1";
     let mut tx = app.store.begin().await?;
     let old: Org = lock.one(&mut *tx).await?;
     let org = body.apply_to(old.clone())?;
     let Org { id, name, time_zone, currency, seller, reply_to, guest_checkout, .. } = &org;
     let update = sql!(update, id, name, time_zone, currency, seller, reply_to, guest_checkout);
-    update.execute(&mut *tx).await?;
+    update.bind(&org.has_time_zone).execute(&mut *tx).await?;
     seller::keep_former(&mut tx, &old, &org).await?;
     audit::record(&mut tx, staff.actor(), "org.update", id, audit_details(&old, &org)).await?;
     tx.commit().await?;

@@ -15,9 +15,10 @@ use serde_json::json;
 use utoipa::ToSchema;
 
 use super::events::Event;
+use super::facilities::{self, Facility, Need};
 use super::pricing::{self, Price};
 use super::shows::{self, Offer, Show, ShowView};
-use super::time_zones::TimeZones;
+use super::time_zones::{self, TimeZones};
 use super::{edit, free_fares, halls, publish};
 use crate::app::App;
 
@@ -34,6 +35,13 @@ pub(super) struct ShowRequest {
     layout: Option<LayoutFile>,
     /// The show gets a copy of this hall's layout.
     hall_id: Option<String>,
+    /// Fails with `HALL_BUSY` if the hall has another show at the same time.
+    /// False allows that.
+    #[schema(default = true)]
+    if_hall_free: Option<bool>,
+    /// The default is the organisation's. It is required if that has none.
+    #[schema(example = "Europe/Berlin")]
+    time_zone: Option<String>,
     #[schema(example = "EUR")]
     currency: String,
     prices: Vec<Price>,
@@ -51,8 +59,9 @@ pub(super) async fn create(
     unique: CommandId,
     body: ShowRequest,
 ) -> Result<ShowView> {
+    let zone = time_zones::chosen(app, org, "time_zone", body.time_zone.as_deref())?;
     let offer = Offer::new(&body.currency, body.prices, body.waiting_room)?
-        .time_zones(TimeZones::all(&org.time_zone));
+        .time_zones(TimeZones::all(&zone));
     let (document, hall) = match (&body.layout, &body.hall_id) {
         (Some(file), None) => (file.parse(app, Some(org)).await?, None),
         (None, Some(id)) => halls::layout(app, org, id).await.map(|it| (it.0, Some(it.1)))?,
@@ -77,17 +86,30 @@ pub(super) async fn create(
     let trip = org.trip_id(&format!("{}/{unique}", event.slug))?;
     // The cluster limits titles to 256 bytes. The shop shows the event's full name.
     let title = &event.name[..event.name.floor_char_boundary(256)];
-    let open = OpenTrip::from_document(&trip, &document).title(title).stops(stops).rules(rules);
-    let open = app.cluster.call(&trip, |client| client.open_trip(open));
-    plans::with_trip(app, org, &trip, open).await?;
     let id = shows::id_of(trip.as_str());
-    if publish::run(app, &trip, &offer, Some(&event.id)).await?.is_some() {
-        let details = json!({"event": event.slug, "prices": offer.prices, "hall_id": body.hall_id});
-        audit::submit(&app.store, actor, "show.create", &id, details).await?;
+    let mut need = None;
+    // A retry must not be refused for what has happened since.
+    if let Some(hall) = &body.hall_id
+        && body.if_hall_free != Some(false)
+        && shows::find(&app.store, &id).await?.is_none()
+    {
+        need = Some(Need::of_new_trip(Facility::Hall(hall), &org.id, &id, &event.name, &stops));
     }
-    if let Some(hall) = hall {
-        hall.assign(app, &id).await?;
-    }
+    let open = OpenTrip::from_document(&trip, &document).title(title).stops(stops).rules(rules);
+    let create = async {
+        let open = app.cluster.call(&trip, |client| client.open_trip(open));
+        plans::with_trip(app, org, &trip, open).await?;
+        if publish::run(app, &trip, &offer, Some(&event.id)).await?.is_some() {
+            let details =
+                json!({"event": event.slug, "prices": offer.prices, "hall_id": body.hall_id});
+            audit::submit(&app.store, actor, "show.create", &id, details).await?;
+        }
+        match &hall {
+            Some(hall) => hall.assign(app, &id).await,
+            None => Ok(()),
+        }
+    };
+    facilities::if_free(app, need, Box::pin(create)).await?;
     let mut view = ShowView::load(app, &shows::get(&app.store, &id).await?).await?;
     if body.layout.is_some() {
         view.warning = file_warning(&document.warnings);

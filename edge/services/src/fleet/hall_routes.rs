@@ -9,6 +9,7 @@ use client_sdk::{TripView, pb};
 use identity::audit;
 use identity::orgs::{Member, Staff, can};
 use sales::catalog::edit;
+use sales::catalog::facilities::{self, Facility, Need};
 use sales::catalog::halls::{self, Source};
 use sales::catalog::plan::{self, ChangePlan};
 use sales::catalog::pricing::Price;
@@ -40,11 +41,21 @@ struct HallChangeRequest {
     /// The hall's zone for a zone of the show, where their names do not tell.
     #[serde(default)]
     zone_mapping: BTreeMap<String, String>,
+    /// Fails with `HALL_BUSY` if the hall has another show at the same time.
+    /// False allows that.
+    #[schema(default = true)]
+    if_hall_free: Option<bool>,
     /// The `plan_id` of a preview. The change is refused if it would have other effects.
     plan_id: Option<String>,
 }
 
 impl HallChangeRequest {
+    /// `None` if the request allows an overlap.
+    fn need<'a>(&'a self, show: &'a Show) -> Option<Need<'a>> {
+        let hall = Facility::Hall(&self.hall_id);
+        (self.if_hall_free != Some(false)).then(|| Need::of_move(hall, show))
+    }
+
     async fn plan(&self, app: &App, staff: &Member, show: &Show) -> Result<(Swap, Source)> {
         let (document, source) = halls::layout(app, &staff.org, &self.hall_id).await?;
         if show.event_id.is_none() {
@@ -95,8 +106,11 @@ async fn change_hall(
     let show = own(&app, &staff, &id).await?;
     let plan_id = plan::parse_id(body.plan_id.as_deref())?;
     let (swap, source) = body.plan(&app, &staff, &show).await?;
-    swap.apply(&app, &show, body.force, plan_id).await?;
-    source.assign(&app, &show.id).await?;
+    let change = async {
+        swap.apply(&app, &show, body.force, plan_id).await?;
+        source.assign(&app, &show.id).await
+    };
+    facilities::if_free(&app, body.need(&show), Box::pin(change)).await?;
     let details = json!({"hall_id": body.hall_id, "prices": body.prices, "force": body.force});
     audit::submit(&app.store, staff.actor(), "show.change_hall", &id, details).await?;
     Ok(present(&app, &staff, &id).await?.into())
@@ -113,5 +127,8 @@ async fn preview_hall_change(
 ) -> Result<Data<ChangePlan>> {
     let show = own(&app, &staff, &id).await?;
     let (swap, _) = body.plan(&app, &staff, &show).await?;
+    if let Some(need) = body.need(&show) {
+        need.check(&app).await?;
+    }
     Ok(swap.preview(&app, &show).await?.into())
 }

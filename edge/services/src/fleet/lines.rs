@@ -17,10 +17,13 @@ use sqlx::any::AnyRow;
 use utoipa::ToSchema;
 
 use super::stop_ids::{self, Identity};
+use crate::app::App;
 
 const MAX_STOPS: usize = 200;
 /// The cluster's limit.
 const MAX_STOP_NAME_BYTES: usize = 128;
+/// At four bytes each, they are within the same limit.
+const MAX_STATION_CHARS: usize = 32;
 pub(super) const MAX_MINUTES: u32 = 14 * 24 * 60;
 
 #[derive(Serialize, ToSchema)]
@@ -29,13 +32,17 @@ pub(super) struct Line {
     pub(super) id: String,
     pub(super) name: String,
     pub(super) stops: Vec<LineStop>,
+    /// The organisation's time zone when the route was saved, if a stop has taken it.
+    #[serde(skip)]
+    pub(super) default_time_zone: Option<String>,
 }
 
 impl sqlx::FromRow<'_, AnyRow> for Line {
     fn from_row(row: &AnyRow) -> sqlx::Result<Self> {
         let id = columns::get(row, "id")?;
         let name = columns::get(row, "name")?;
-        let mut line = Self { id, name, stops: columns::get(row, "stops")? };
+        let default_time_zone = columns::get(row, "default_time_zone")?;
+        let mut line = Self { id, name, stops: columns::get(row, "stops")?, default_time_zone };
         // Earlier releases stored no ids.
         if line.stops.iter().any(|stop| stop.id.is_empty()) {
             line.identify(&[]);
@@ -46,7 +53,7 @@ impl sqlx::FromRow<'_, AnyRow> for Line {
 
 impl Row for Line {
     fn columns() -> Vec<&'static str> {
-        vec!["id", "name", "stops"]
+        vec!["id", "name", "stops", "default_time_zone"]
     }
 }
 
@@ -55,6 +62,7 @@ impl Row for Line {
 #[schema(as = RouteStop)]
 pub(super) struct LineStop {
     /// Assigned by the server. In an update, a stop with this id is the same stop under any name.
+    /// The id `new` replaces a stop with another place of a similar name.
     #[serde(default)]
     id: String,
     name: String,
@@ -63,7 +71,12 @@ pub(super) struct LineStop {
     minutes: u32,
     #[serde(default)]
     dwell_minutes: u32,
-    /// The default is the organisation's.
+    /// A code for the place. Trips of other sellers connect here if they have the same name and
+    /// code for it.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    #[schema(example = "8011160")]
+    station: String,
+    /// The default is the organisation's. It is required if that has none.
     #[serde(default)]
     #[schema(example = "Europe/Berlin")]
     time_zone: String,
@@ -84,8 +97,7 @@ impl Line {
     /// Gives each stop the id that it has among the `old` ones, or a new one.
     fn identify(&mut self, old: &[LineStop]) {
         let mut taken: HashSet<_> = old.iter().map(|stop| stop.id.clone()).collect();
-        let has_ids = self.stops.iter().any(|stop| taken.contains(&stop.id));
-        let found = stop_ids::find(&identities(old), &identities(&self.stops), !has_ids);
+        let found = stop_ids::find(&identities(old), &identities(&self.stops));
         for (stop, index) in self.stops.iter_mut().zip(found) {
             stop.id = match index {
                 Some(index) => old[index].id.clone(),
@@ -117,6 +129,7 @@ impl Line {
         let stop = |(index, stop): (usize, &LineStop)| pb::Stop {
             id: stop.id.clone(),
             name: stop.name.clone(),
+            station: stop.station.clone(),
             arrival_ms: after(stop.minutes, index > 0),
             departure_ms: after(stop.minutes + stop.dwell_minutes, index < last),
             no_boarding: stop.no_boarding,
@@ -137,8 +150,27 @@ impl Line {
     }
 
     pub(super) fn time_zones(&self) -> TimeZones {
-        let stops = self.stops.iter().map(|stop| (stop.name.clone(), stop.time_zone.clone()));
-        TimeZones { default: Some(self.stops[0].time_zone.clone()), stops: stops.collect() }
+        let mut zones = TimeZones::all(&self.stops[0].time_zone);
+        for stop in &self.stops {
+            zones.stops.entry(stop.name.clone()).or_insert_with(|| stop.time_zone.clone());
+            zones.ids.insert(stop.id.clone(), stop.time_zone.clone());
+        }
+        zones
+    }
+
+    /// Fails if stops still have a default that the organisation has since replaced. Only staff
+    /// know whether the stops are in the old zone or the new one.
+    pub(super) fn check_time_zones(&self, org: &Org) -> Result<()> {
+        match &self.default_time_zone {
+            Some(former) if *former != org.time_zone => {
+                let reason = format!(
+                    "the route has stops in {former}, which is no longer the organisation's time \
+                    zone; check the time zone of each stop, and save the route"
+                );
+                Err(Error::invalid("route_id", reason))
+            }
+            _ => Ok(()),
+        }
     }
 }
 
@@ -166,22 +198,36 @@ pub(super) struct RouteRequest {
     pub(super) force: bool,
     /// The `plan_id` of a preview. A forced update is refused if it would affect other bookings.
     pub(super) plan_id: Option<String>,
+    /// In an update: false allows the new times to give a vehicle two trips at once.
+    #[schema(default = true)]
+    pub(super) if_vehicle_free: Option<bool>,
 }
 
 impl RouteRequest {
-    pub(super) fn into_line(mut self, id: String, org: &Org, old: &[LineStop]) -> Result<Line> {
+    pub(super) fn into_line(
+        mut self,
+        app: &App,
+        id: String,
+        org: &Org,
+        old: &[LineStop],
+    ) -> Result<Line> {
         if !(2..=MAX_STOPS).contains(&self.stops.len()) {
             return Err(Error::invalid("stops", format!("a route has 2 to {MAX_STOPS} stops")));
         }
         let mut left = None;
+        let mut default_time_zone = None;
         for (index, stop) in self.stops.iter_mut().enumerate() {
             let field = |name: &str| format!("stops[{index}].{name}");
             stop.name = validate::line(&field("name"), &stop.name, 1..=MAX_STOP_NAME_BYTES)?;
             if stop.name.len() > MAX_STOP_NAME_BYTES {
                 return Err(Error::invalid(&field("name"), "must be at most 128 bytes long"));
             }
-            let zone = if stop.time_zone.is_empty() { &org.time_zone } else { &stop.time_zone };
-            stop.time_zone = time_zones::name(&time_zones::parse(&field("time_zone"), zone)?);
+            stop.station = validate::line(&field("station"), &stop.station, 0..=MAX_STATION_CHARS)?;
+            let given = Some(stop.time_zone.as_str()).filter(|zone| !zone.is_empty());
+            if given.is_none() {
+                default_time_zone = Some(org.time_zone.clone());
+            }
+            stop.time_zone = time_zones::chosen(app, org, &field("time_zone"), given)?;
             validate::number(&field("minutes"), stop.minutes, 0..=MAX_MINUTES)?;
             validate::number(&field("dwell_minutes"), stop.dwell_minutes, 0..=24 * 60)?;
             let reason = match left {
@@ -196,7 +242,9 @@ impl RouteRequest {
             }
             left = Some(stop.minutes + stop.dwell_minutes);
         }
-        let mut line = Line { id, name: title("name", &self.name)?, stops: self.stops };
+        let mut line =
+            Line { id, name: title("name", &self.name)?, stops: self.stops, default_time_zone };
+        stop_ids::ensure_unambiguous(&identities(old), &identities(&line.stops))?;
         line.identify(old);
         Ok(line)
     }

@@ -82,7 +82,12 @@ impl Schedule {
 
     /// The id depends only on the day, so that a new departure time keeps the bookings.
     pub(super) fn trip_id(&self, org: &Org, day: Day) -> Result<TripId> {
-        org.trip_id(&format!("schedule/{}@{}", self.id, day.0))
+        org.trip_id(&self.trip_name(day))
+    }
+
+    /// The trip's id without the prefix of the organisation.
+    pub(super) fn trip_name(&self, day: Day) -> String {
+        format!("schedule/{}@{}", self.id, day.0)
     }
 }
 

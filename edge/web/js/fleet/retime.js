@@ -10,6 +10,7 @@ import { button, field, submitButton } from "../ui/form.js";
 import { count, dateAndTime } from "../ui/format.js";
 import { write } from "./api.js";
 import { fromLocal, toLocal } from "./fields.js";
+import { OverlapConsent } from "./overlap.js";
 
 /** @import { Schema } from "#api" */
 /** @import { Child } from "../ui/dom.js" */
@@ -81,16 +82,21 @@ export function rescheduleButton(trip) {
   const request = ({ starts_at }) => ({ starts_at: fromLocal(starts_at, zone) });
   const value = trip.starts_at && toLocal(trip.starts_at, zone);
   const start = { name: "starts_at", type: "datetime-local", required: "", value };
+  const overlap = new OverlapConsent();
   return button("Reschedule", () =>
     openRetiming("Reschedule", "Notify ticket holders", {
-      fields: [field("New start", start, zone)],
+      fields: [field("New start", start, zone), overlap.element],
       async preview(values) {
-        const body = request(values);
+        // An overlap is asked about when the change is applied.
+        const body = { ...request(values), if_hall_free: false };
         const { data } = await staffRequest("POST", `${path}/preview`, { body });
         const [before, after] = [trip, body].map((it) => dateAndTime(it.starts_at, zone));
         return { plan: data, lines: [`Starts ${after} (was ${before})`] };
       },
-      apply: (values, plan_id) => write("PUT", path, { ...request(values), plan_id }),
+      apply: (values, plan_id) =>
+        write("PUT", path, { ...request(values), plan_id, if_hall_free: overlap.isMissing }).catch(
+          overlap.ask,
+        ),
     }),
   );
 }

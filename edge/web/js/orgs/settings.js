@@ -18,9 +18,12 @@ function orgFields({ name, time_zone, currency }) {
     [...new Set([...Intl.supportedValuesOf(kind), present])]
       .sort()
       .map((value) => ({ value, label: value.replaceAll("_", " ") }));
+  // An organisation without a time zone starts with an empty choice, which cannot be saved.
+  const zones = options("timeZone", time_zone || "UTC");
+  if (!time_zone) zones.unshift({ value: "", label: "Choose a time zone" });
   return [
     field("Organisation name", { name: "name", required: true, maxlength: 100, value: name }),
-    select("Time zone", { name: "time_zone", value: time_zone }, options("timeZone", time_zone)),
+    select("Time zone", { name: "time_zone", required: true, value: time_zone }, zones),
     select("Currency", { name: "currency", value: currency }, options("currency", currency)),
   ];
 }
@@ -112,7 +115,7 @@ export async function settingsPage({ org, query }) {
       "Details",
       form(
         save,
-        ...orgFields(org),
+        ...orgFields({ ...org, time_zone: org.has_time_zone ? org.time_zone : "" }),
         h("small", {}, defaults),
         ...sellerFields(org),
         submitButton("Save changes"),
