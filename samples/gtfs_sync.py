@@ -59,6 +59,8 @@ def check(binary: str, feed: Path, day: str) -> None:
     name, next_week = uuid.uuid4().hex[:8], datetime.now(UTC).date() + timedelta(days=7)
     command = ["trip", "import", "gtfs", str(feed), f"--layout={LAYOUT}", f"--from={day}"]
     command += ["--days=1", f"--shift-to={next_week}", f"--feed-id={name}", f"--id-prefix={name}-"]
+    # Each run of this script repeats the trips, and the added stop has no time.
+    command += ["--sell-anyway=duplicate,guess"]
     trips = [trip["trip"] for trip in seatgrid(*command, "--dry-run")["trips"]]
     seatgrid(*command)
     bookings = {trip: seatgrid("hold", trip, "1A")["hold"] for trip in trips}

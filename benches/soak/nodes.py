@@ -115,7 +115,7 @@ class Nodes(Cluster):
         (self.root / "gtfs").mkdir(exist_ok=True)
         for name, rows in tables.items():
             (self.root / f"gtfs/{name}.txt").write_text("\n".join(rows))
-        day = f"--from {year}-01-01 --days 1"
+        day = f"--from {year}-01-01 --days 1 --sell-anyway duplicate"
         self.run(f"trip import gtfs gtfs --layout coach-50.json {day} {flags}")
 
 

@@ -51,7 +51,7 @@ def import_timetable(nodes: Nodes) -> None:
     on_sale_from = today + datetime.timedelta(days=2)
     nodes.run(
         f"trip import gtfs {Path(feed).resolve()} --layout train-ice-like.json "
-        f"--from {first_day} --days 30 --shift-to {on_sale_from}"
+        f"--from {first_day} --days 30 --shift-to {on_sale_from} --sell-anyway duplicate,guess"
     )
 
 

@@ -25,6 +25,7 @@ pub(super) const FORMS: &[(&str, &[&str])] = &[
         &[
             "<FEED> --layout <LAYOUT> --from <FROM> --days <DAYS>",
             "<FEED> --fleet <FILE> --from <FROM> --days <DAYS>",
+            "<FEED> --feed-id <NAME> --from <FROM> --days <DAYS>",
         ],
     ),
     (

@@ -130,4 +130,14 @@ test("rules give the trips of an upload another vehicle, or skip them", async (t
   const own = trips.filter((trip) => trip.prices[0].amount === 7700);
   assert.deepEqual([trips.length, own.length], [4, 2]);
   assert.ok(own.every((trip) => trip.trip_id.includes("n1-")));
+
+  // The next version keeps the rules, and lists one coach twice.
+  await preview(owner, (text) => text.replace(/(.*)d2-morning(.*\n)/g, "$&$1d2-copy$2"));
+  await owner.assertSees("Skipped by a rule");
+  await owner.assertSees(`it repeats d2-morning@${DAY}`);
+  assert.equal(await rule(1).getByLabel("Fare").inputValue(), "77.00");
+  await owner.audit("timetable-closed");
+  await owner.page.getByLabel("Sell all duplicates").check();
+  await owner.press("Preview changes");
+  await owner.page.getByText("These rides will be off sale").waitFor({ state: "detached" });
 });

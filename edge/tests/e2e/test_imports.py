@@ -7,6 +7,7 @@ from harness.crashes import await_abort
 from harness.fleet import Fleet, archive, day, feed
 from harness.order import Order
 from harness.shop import PRICES
+from harness.waiting import until
 
 TRIPS = {
     "early": [("Aach", "08:00"), ("Bern", "09:00"), ("Celle", "10:00")],
@@ -53,10 +54,13 @@ def test_booking_at_a_removed_stop_needs_force(shop, fleet):
     order = Order(shop, by_name(fleet)[f"early@{day(2)}"]).buy()
     upload = ok(fleet.upload(archive(feed(TRIPS | {"early": TRIPS["early"][:2]}))), 201)
     fleet.preview(upload, days=1)
-    assert fleet.apply(upload)["errors"] == 1
+    waiting = fleet.apply(upload)
+    assert (waiting["errors"], waiting["closed"]) == (1, {"pending": 1})
+    assert waiting["closures"][0]["stops"] == ["Celle"]
     order.assert_booked()
     fleet.preview(upload, days=1)
-    assert fleet.apply(upload, force=True)["errors"] == 0
+    forced = fleet.apply(upload, force=True)
+    assert (forced["errors"], forced["closed"]) == (0, {})
     order.assert_kept(displaced=False)
 
 
@@ -93,6 +97,8 @@ def test_only_previewed_bookings_are_displaced_and_only_with_force(shop, fleet):
     upload = uploaded(fleet, {name: TRIPS[name] for name in ("early", "late")})
     fleet.preview(upload, days=1)
     assert fleet.apply(upload)["errors"] == 1
+    # The trip is off sale while its cancellation waits. The earlier feed ends that.
+    fleet.import_feed(FILES, days=1)
     old = fleet.preview(upload, days=1)
     orders.append(Order(shop, trip, seat="1B").buy())
     assert "differ from the preview" in fleet.apply(upload, force=True)["trips"][0]["error"]
@@ -207,6 +213,21 @@ def test_trips_that_share_some_legs_are_named(fleet):
     ]
 
 
+def test_duplicate_is_off_sale_until_staff_sell_it_anyway(shop, fleet):
+    files = feed({"noon": TRIPS["noon"], "again": TRIPS["noon"]})
+    (closure,) = fleet.import_feed(files, days=1)["closures"]
+    assert (closure["trip"], closure["reason"]) == (f"again@{day(2)}", f"it repeats noon@{day(2)}")
+    trip = by_name(fleet)[f"again@{day(2)}"]
+    refused(shop.inventory(trip).post("holds", seats=["1A"]), 423, "TRIP_FROZEN")
+    assert fleet.import_feed(files, days=1, sell_anyway=["duplicate"])["closed"] == {}
+    assert fleet.import_feed(files, days=1)["closed"] == {}
+    Order(shop, trip).buy().assert_booked()
+
+    copy = ok(fleet.upload(archive(files), name="copy"), 201)
+    assert fleet.preview(copy, days=1)["closed"] == {"duplicate": 2}
+    assert Fleet(shop.org().owner).import_feed(FILES, days=1)["closed"] == {}
+
+
 def numbered_feed():
     rows = ["early,r,s,10", "noon,r,s,20", "late,r,s,30"]
     return FILES | {"trips.txt": "\n".join(["trip_id,route_id,service_id,trip_short_name", *rows])}
@@ -235,6 +256,30 @@ def test_rules_give_trips_their_vehicles_or_skip_them(shop, fleet):
     assert "kept: its vehicle" in again["trips"][0]["details"][0]
 
 
+def test_timetable_keeps_its_rules_and_time_zone_for_the_next_version(fleet):
+    content = archive(numbered_feed())
+    first = ok(fleet.upload(content, time_zone="Europe/Lisbon"), 201)
+    fleet.preview(first, days=1, fleet=[{"numbers": ["20"], "skip": True}])
+    fleet.apply(first)
+    # A preview that is not applied leaves the timetable's rules alone.
+    trial = fleet.preview(ok(fleet.upload(content), 201), days=1, fleet=[])
+    assert trial["counts"] == {"unchanged": 2, "new": 1}
+    assert fleet.import_feed(numbered_feed())["counts"] == {"unchanged": 2, "new": 2, "skipped": 2}
+    assert ok(fleet.upload(content, time_zone="agency"), 201)["time_zone"] is None
+    other = ok(fleet.upload(content, name="other"), 201)
+    assert fleet.preview(other, days=1)["counts"] == {"new": 3}
+
+
+def test_rule_that_matches_nothing_fails_the_preview(fleet):
+    upload = ok(fleet.upload(archive(numbered_feed())), 201)
+    path = f"operator/imports/{upload['id']}"
+    rule = {"numbers": ["21"], "skip": True}
+    settings = {"bus_id": fleet.bus()["id"], "from": day(2), "days": 1, "prices": PRICES}
+    ok(fleet.staff.post(f"{path}/preview", **settings, fleet=[rule]), 202)
+    assert "rule 1 of the fleet matches no trip" in until(lambda: ok(fleet.staff.get(path))["error"])
+    assert fleet.preview(upload, days=1, fleet=[rule | {"optional": True}])["counts"] == {"new": 3}
+
+
 def test_bad_rule_is_refused(fleet):
     path = f"operator/imports/{ok(fleet.upload(archive(FILES)), 201)['id']}/preview"
     bus = fleet.bus()["id"]
@@ -244,5 +289,6 @@ def test_bad_rule_is_refused(fleet):
         {"bus_id": "unknown"},
         {"bus_id": bus, "skip": True},
         {"numbers": ["9-1"], "skip": True},
+        {"route_types": ["train"], "skip": True},
     ):
         assert invalid(fleet.staff.post(path, **settings, fleet=[rule]))["field"] == "fleet"

@@ -37,7 +37,8 @@ pub fn run(bytes: &[u8]) {
     let mut fleet = Fleet::default();
     for (line, entry) in entries {
         assert!(lines.contains(&line));
-        let Ok(selector) = Selector::new(&entry.routes, &entry.route_ids, &entry.numbers) else {
+        let selector = Selector::new(&entry.routes, &entry.route_ids, &entry.numbers);
+        let Ok(selector) = selector.and_then(|it| it.route_types(&entry.route_types)) else {
             return;
         };
         fleet.rules.push(Rule::new(selector, None));
@@ -48,9 +49,10 @@ pub fn run(bytes: &[u8]) {
     assert_eq!(matched + coverage.unmatched.trips, FEED.count(from, DAYS));
 }
 
-/// A file with every key and every kind of entry.
+/// Files with every key and every kind of entry.
 pub fn seeds() -> Vec<Seed> {
     let every_key = "[[rule]]\nroutes = ['N*', '*o*k *']\nlayout = 'a'\nclasses = 'b'\n\
         [[rule]]\nroute_ids = 'd2'\nnumbers = [1, 2.0, '3-9', 'D*']\nskip = true\n";
-    vec![("every-key", every_key.into())]
+    let types = "[[rule]]\nroute_types = [3, 'ferry']\nnumbers = 'd 2'\noptional = true\n";
+    vec![("every-key", every_key.into()), ("route-types", types.into())]
 }

@@ -6,8 +6,14 @@
 //! For example, one rule gives the routes `NJ *` a sleeper, and a second gives the numbers
 //! `400-499` a day train. `NJ 421` gets the sleeper, and `IC 437` the day train. `IC 2037` matches
 //! no rule, so an import refuses to open it.
+//!
+//! A rule that decides no trip of the whole feed is a mistake, unless it is optional. The trips that
+//! it was written for would get the vehicle of another rule.
 
+mod number;
+mod pattern;
 mod selector;
+mod transport;
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
@@ -18,6 +24,7 @@ use serde::Serialize;
 
 use self::selector::Labels;
 pub use self::selector::{Selector, SelectorError};
+pub(crate) use self::transport::Transport;
 use crate::{Feed, names};
 
 /// The rules that give trips their vehicles, in order.
@@ -36,14 +43,35 @@ pub struct Rule {
     pub selector: Selector,
     /// `None` skips the trips.
     pub vehicle: Option<Vehicle>,
+    /// The rule may match no trip, as for a train that not every version of the feed has.
+    pub optional: bool,
 }
 
 impl Rule {
     /// A rule with the given fields.
     #[must_use]
     pub fn new(selector: Selector, vehicle: Option<Vehicle>) -> Self {
-        Self { selector, vehicle }
+        Self { selector, vehicle, optional: false }
     }
+}
+
+/// A rule that decides no trip of a feed. Rules are counted from 1.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum UnusedRule {
+    /// Its selector matches no trip.
+    #[error("rule {0} of the fleet matches no trip of the feed; correct it, or make it optional")]
+    NoMatch(usize),
+    /// Earlier rules take all its trips.
+    #[error(
+        "rule {rule} of the fleet gets no trip, because rule {earlier} matches first; move it up"
+    )]
+    Shadowed {
+        /// The unused rule.
+        rule: usize,
+        /// A rule that takes some of its trips.
+        earlier: usize,
+    },
 }
 
 /// What a new trip sells.
@@ -102,6 +130,27 @@ impl Fleet {
             matched.names.insert(if name.is_empty() { trip.key_base.clone() } else { name });
         }
         Coverage { rules, unmatched }
+    }
+
+    /// Fails unless each rule decides a trip on some day of the feed. `rules_of_trips` are those of
+    /// [`Self::rules_of_trips`].
+    pub(crate) fn check_use(
+        &self,
+        feed: &Feed,
+        rules_of_trips: &[Option<usize>],
+    ) -> Result<(), UnusedRule> {
+        let used: BTreeSet<_> = rules_of_trips.iter().flatten().collect();
+        // A rule for all other trips is right even if there are none.
+        let mut needed = self.rules.iter().enumerate();
+        let unused = needed.find(|(at, rule)| {
+            !used.contains(at) && !rule.optional && !rule.selector.matches_all()
+        });
+        let Some((at, rule)) = unused else { return Ok(()) };
+        let taken = feed.trips.iter().position(|trip| rule.selector.matches(&Labels::of(trip)));
+        match taken.and_then(|trip| rules_of_trips[trip]) {
+            Some(earlier) => Err(UnusedRule::Shadowed { rule: at + 1, earlier: earlier + 1 }),
+            None => Err(UnusedRule::NoMatch(at + 1)),
+        }
     }
 
     /// For each trip of the feed, the index of the first rule that matches it.

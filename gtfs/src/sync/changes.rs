@@ -19,12 +19,13 @@ use client_sdk::pb;
 use client_sdk::{CancelTrip, DeleteTrip, Error, OpenTrip, UpdateTrip};
 use futures::TryStreamExt as _;
 
+use super::closures::{Cause, Closing, Closure, Marks};
 use super::progress::{has_arrived, has_past_departures};
 use super::source_key::SourceKey;
 use super::stops::StopMatch;
 use super::survey::OnSale;
 use super::vehicles::Template;
-use super::{Importer, Mode, Outcome, Refusal, Status, classes, effects, hash, stops};
+use super::{Importer, Mode, Outcome, Refusal, Status, classes, doubtful, effects, hash, stops};
 
 /// How much of an update to apply.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -74,16 +75,22 @@ impl Importer<'_> {
         &self,
         mut wanted: OpenTrip,
         template: &Template<'_>,
-        key: &SourceKey,
+        mut key: SourceKey,
+        closures: &[Closure],
         replaces: bool,
         outcome: &mut Outcome,
     ) -> Result<(), Error> {
         outcome.change = Some(hash(&(self.hash_of(&wanted), template.hash)));
         let needs_consent = !outcome.allocations.is_empty();
         let is_approved = self.approve(needs_consent, outcome);
+        let closing = self.closing(&pb::GetTripResponse::default(), &wanted.stops, closures);
+        if outcome.error.is_none() {
+            outcome.closed = closing.closed;
+        }
         if !is_approved {
             return Ok(());
         }
+        key.marks = closing.marks;
         let trip = wanted.trip.clone();
         let source = self.import.source;
         let rules = wanted.rules;
@@ -95,7 +102,8 @@ impl Importer<'_> {
         if replaces {
             self.client.delete_trip(DeleteTrip::new(&trip)).await?;
         }
-        self.client.open_trip_with(wanted.source(source).source_key(key.encode())).await?;
+        let request = wanted.source(source).source_key(key.encode());
+        self.client.open_trip_with(request.suspensions(closing.suspend)).await?;
         if has_classes {
             self.start_sale(&trip, rules, template.classes).await?;
         }
@@ -108,6 +116,7 @@ impl Importer<'_> {
         &self,
         current: &pb::GetTripResponse,
         Change { mut wanted, matched, key, swap }: Change<'_>,
+        closing: Closing,
         step: Step,
         outcome: &mut Outcome,
     ) -> Result<(), Error> {
@@ -124,7 +133,9 @@ impl Importer<'_> {
             title: Some(wanted.title.clone()),
             stops: matched.for_update(&current.stops, &wanted.stops),
             source: Some(self.import.source),
-            source_key: key.map(|key| key.encode()),
+            source_key: key.map(|key| SourceKey { marks: closing.marks, ..key }.encode()),
+            suspend: closing.suspend.clone(),
+            resume: closing.resume.clone(),
             layout: swap.map(|template| template.layout.clone()),
             // The trip can leave another stop after it was compared.
             keep_past_departures: has_past_departures(current),
@@ -132,6 +143,13 @@ impl Importer<'_> {
             ..rules.unwrap_or_default()
         };
         let preview = self.client.preview_update(&wanted.trip, &update).await?;
+        let guessed = closing.find(Cause::Guess).map(|it| &it.stops[..]).unwrap_or_default();
+        let guessed = Vec::from_iter(wanted.stops.iter().filter(|it| guessed.contains(&it.name)));
+        // The passengers would be told a time that the feed does not have.
+        if doubtful::retimes_at(&preview.retimings, &guessed) {
+            outcome.refuse(Refusal::Guessed);
+            return Ok(());
+        }
         outcome.change = Some(change);
         outcome.kept = preview.kept;
         outcome.allocations.extend(effects::losses(&preview));
@@ -177,6 +195,9 @@ impl Importer<'_> {
         let needs_consent = has_losses || !outcome.allocations.is_empty();
         // A check needs the refusal too.
         let is_approved = self.approve(needs_consent, outcome);
+        if outcome.error.is_none() {
+            outcome.closed = closing.closed;
+        }
         if !is_approved || step == Step::Check {
             return Ok(());
         }
@@ -206,12 +227,6 @@ impl Importer<'_> {
         self.client.update_trip(UpdateTrip::new(trip, update)).await.map(drop)
     }
 
-    /// Stores a key that differs in nothing that concerns the operator or a buyer.
-    pub(super) async fn store_key(&self, trip: &TripId, key: &SourceKey) -> Result<(), Error> {
-        let update = pb::TripUpdate { source_key: Some(key.encode()), ..Default::default() };
-        self.client.update_trip(UpdateTrip::new(trip, update)).await.map(drop)
-    }
-
     fn hash_of(&self, wanted: &OpenTrip) -> u64 {
         hash(&(&wanted.title, &wanted.stops, wanted.rules, self.import.source))
     }
@@ -238,6 +253,11 @@ impl Importer<'_> {
         let request = pb::ListWaitlistRequest { trip_id, page_size: 1, ..Default::default() };
         outcome.drop_waitlist(self.client.list_waitlist_page(request).await?.length);
         let is_approved = self.approve(outcome.affects_sales(), outcome);
+        if outcome.error.is_some() {
+            let reason = "the timetable no longer has it, and its cancellation waits for consent";
+            return self.close_unmatched(trip, reason.into(), outcome).await;
+        }
+        outcome.closed.clear();
         if !is_approved {
             return Ok(());
         }
@@ -263,7 +283,7 @@ impl Importer<'_> {
         if key.withdrawn == withdrawn {
             return Ok(current.version);
         }
-        let source_key = Some(SourceKey { withdrawn, ..key }.encode());
+        let source_key = Some(SourceKey { withdrawn, marks: Marks::default(), ..key }.encode());
         let request = UpdateTrip::new(trip, pb::TripUpdate { source_key, ..Default::default() });
         Ok(self.client.update_trip(request.if_version(current.version)).await?.version)
     }

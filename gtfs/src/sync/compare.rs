@@ -1,24 +1,9 @@
-//! Decides the status of each departure and of each trip without one.
+//! Decides the status of each departure.
 //!
 //! A departure without a trip is opened, unless the fleet has no vehicle for it, a sync finds that
 //! it has arrived, the feed is damaged, or it overlaps a trip that stays on sale. One with a trip
 //! is compared with it: a sync updates the trip, and a plain import refuses a difference. The
 //! operator's own changes are no difference (`day_changes`). A sync changes no trip that is over.
-//!
-//! A cancelled trip never gets its places back, so a trip without a departure is cancelled only if
-//! nothing else explains it. The first rule that applies decides:
-//!
-//! 1. Some departures could be it: it is ambiguous, or a conflict if it has another feed's tag.
-//! 2. It is cancelled, belongs to another feed, or left before the feed's first day: it is ignored.
-//! 3. The feed may have lost its rows: it is unreadable.
-//! 4. Nothing shows that it came from this feed: it is unclaimed.
-//! 5. The feed does not cover its day: it is uncovered.
-//! 6. It has arrived: it is past, and stays as the record of who travelled.
-//! 7. Otherwise it has vanished, and a sync cancels it.
-//!
-//! For example, `17@2030-06-03` has a booking of seat 1A, and the next feed lacks it. If that feed
-//! begins on 4 June, the trip is uncovered until it departs. If the feed covers 3 June and is
-//! undamaged, the trip has vanished. A sync lists 1A, and cancels the trip only with consent.
 
 use std::sync::atomic::Ordering;
 
@@ -27,16 +12,16 @@ use client_sdk::pb::{self, Code, Problem};
 use client_sdk::{Error, OpenTrip, TripView};
 
 use super::changes::{Change, Step};
+use super::closures::{Cause, Closure};
 use super::day_changes::KeptChanges;
 use super::layouts::LayoutChange;
-use super::ownership::Owner;
-use super::source_key::SourceKey;
+use super::source_key::{KnownVehicle, SourceKey};
 use super::stops::StopMatch;
 use super::survey::{OnSale, Target};
 use super::vehicles::Choice;
 use super::{
-    Importer, Mode, Outcome, Refusal, Status, classes, day_changes, difference, has_passed, hash,
-    progress, stops,
+    Importer, Mode, Outcome, Refusal, Status, classes, day_changes, difference, doubtful,
+    has_passed, hash, progress, stops,
 };
 use crate::TripInstance;
 
@@ -89,7 +74,7 @@ impl Importer<'_> {
             }
         };
         if outcome.status != Status::Past
-            && let Some(repeat) = self.repeats.get(&index).cloned()
+            && let Some(repeat) = self.repeats.get(&instance.trip_key).cloned()
         {
             outcome.repeats = Some(repeat.trip);
             outcome.repeated_section = repeat.section;
@@ -100,49 +85,8 @@ impl Importer<'_> {
         outcome
     }
 
-    pub(super) async fn check_unmatched(&self, index: usize) -> Outcome {
-        let trip = &self.survey.trips[index];
-        let mut outcome = Outcome::new(trip.id.as_str());
-        for candidate in self.survey.candidates(index) {
-            let start = difference::time(candidate.start.cast_unsigned() * 1000);
-            outcome.details.push(format!("could be {}, which leaves at {start}", candidate.key));
-            outcome.candidates.push(candidate.key.clone());
-        }
-        let day = self.import.feed_day(trip.day);
-        // Publishers drop past days from their feeds.
-        let is_history = self.import.feed.service_span().is_some_and(|(first, _)| day < first)
-            && has_passed(trip.departure.start.saturating_mul(1000));
-        let has_candidates = !outcome.candidates.is_empty();
-        // Only an import with the same tag may change a trip.
-        let has_other_tag = trip.tagged && trip.owner.is_foreign();
-        if has_candidates && has_other_tag {
-            outcome.status = Status::Conflict;
-            outcome.refuse(Refusal::OtherFeed);
-        } else if has_candidates {
-            outcome.status = Status::Ambiguous;
-            outcome.refuse(Refusal::Ambiguous);
-        } else if trip.cancelled || is_history || trip.owner.is_foreign() {
-            outcome.status = Status::Ignored;
-        } else if let Some(cause) = self.damage.of_missing(&trip.departure, day) {
-            outcome.leave_unreadable(cause);
-        } else if self.fragments.contains(&(trip.departure.route, trip.day)) {
-            outcome.leave_unreadable("a new trip in stop_times.txt may be its cut-off rest");
-        } else if trip.owner == Owner::Unknown {
-            outcome.status = Status::Unclaimed;
-        } else if !self.damage.covers(day) {
-            outcome.status = Status::Uncovered;
-        } else if trip.has_arrived {
-            trip.leave_as_over(&mut outcome);
-        } else if self.import.mode == Mode::Open {
-            outcome.status = Status::Vanished;
-        } else {
-            return self.follow(trip, None, &[], Step::Whole).await;
-        }
-        outcome
-    }
-
     /// Makes a trip match its departure, or cancels it if it has none.
-    async fn follow(
+    pub(super) async fn follow(
         &self,
         trip: &OnSale,
         instance: Option<&TripInstance>,
@@ -154,7 +98,7 @@ impl Importer<'_> {
             |error: &Error| matches!(error.code(), Code::VersionMismatch | Code::BookingsAffected);
         let mut attempts = 1;
         loop {
-            let mut outcome = Outcome::new(trip.id.as_str());
+            let mut outcome = trip.outcome();
             let result = match instance {
                 Some(instance) => self.compare(trip, instance, blockers, step, &mut outcome).await,
                 None => self.cancel(trip, &mut outcome).await,
@@ -234,9 +178,10 @@ impl Importer<'_> {
             outcome.allocations =
                 classes::losses_to_new_trip(&old.classes, template.classes, "the reopened trip");
         }
-        let layout = template.layout_hash;
-        let key = SourceKey::new(self.import.feed, instance, &wanted.stops, layout, false);
-        self.open(wanted, template, &key, withdrawn.is_some(), outcome).await
+        let vehicle = self.vehicle_of(instance);
+        let key = SourceKey::new(self.import.feed, instance, &wanted.stops, vehicle, false);
+        let closures = self.closures_of(instance);
+        self.open(wanted, template, key, &closures, withdrawn.is_some(), outcome).await
     }
 
     async fn compare(
@@ -250,13 +195,15 @@ impl Importer<'_> {
         let template = self.vehicles.choice(instance.trip).template();
         outcome.outside_fleet = template.is_none() && !trip.cancelled;
         let mut feed_stops = stops::to_wire(instance);
-        let layout_hash = template.map(|it| it.layout_hash).unwrap_or_default();
-        let key = SourceKey::new(self.import.feed, instance, &feed_stops, layout_hash, false);
+        let vehicle = self.vehicle_of(instance);
+        let key = SourceKey::new(self.import.feed, instance, &feed_stops, vehicle, false);
+        let mut closures = self.closures_of(instance);
         let only_opens = self.import.mode == Mode::Open;
         let definition = || hash(&(&instance.title, &feed_stops, &key));
         // The definition does not show a vehicle that the operator has swapped.
         let may_undo_swap = self.import.discard_changes;
-        if !only_opens && !may_undo_swap && trip.definition == Some(definition()) {
+        let is_in_doubt = !closures.is_empty() || !trip.closed.is_empty() || template.is_none();
+        if !only_opens && !may_undo_swap && !is_in_doubt && trip.definition == Some(definition()) {
             outcome.status = Status::Unchanged;
             return Ok(());
         }
@@ -309,12 +256,12 @@ impl Importer<'_> {
         matched.keep_expected_times(&current.stops, &mut wanted.stops);
         let past_departures = self.keep_past_departures(&current, &mut wanted, &matched).await?;
         outcome.kept_changes.extend(past_departures);
-        let layout = match template {
-            Some(template) if !only_opens => {
-                self.compare_layout(&trip.id, &current, template, outcome).await?
-            }
-            _ => LayoutChange::none(&current),
+        let layout = if only_opens {
+            LayoutChange::keep(KnownVehicle::of(&current))
+        } else {
+            self.compare_vehicle(&trip.id, &current, instance, outcome).await?
         };
+        closures.extend(layout.closure);
         // Ends that the sync closes for a moment must not pass for the operator's change later.
         if step != Step::Whole {
             // The operator's changes can give a stop another index than it has in the feed.
@@ -325,10 +272,13 @@ impl Importer<'_> {
         }
         let is_unconfirmed = kept.are_unconfirmed;
         let key =
-            SourceKey::new(self.import.feed, instance, &feed_stops, layout.hash, is_unconfirmed);
+            SourceKey::new(self.import.feed, instance, &feed_stops, layout.known, is_unconfirmed);
         let key = if compares_ids { Some(key) } else { None };
         let change = Change { wanted, matched, key, swap: layout.swap };
         outcome.details = self.differences(&current, &change);
+        if only_opens {
+            outcome.details.extend(self.other_transport(&current, instance));
+        }
 
         if outcome.details.is_empty() {
             outcome.status = Status::Unchanged;
@@ -338,10 +288,8 @@ impl Importer<'_> {
                 return self.check_layout(original, outcome).await;
             }
             // The next sync needs the baseline of this feed, even if the trip stays as it is.
-            let may_store = self.import.mode == Mode::Sync && step == Step::Whole;
-            let new_key = change.key.filter(|key| key.encode() != current.source_key);
-            if may_store && let Some(key) = new_key {
-                self.store_key(&trip.id, &key).await?;
+            if !only_opens && step == Step::Whole && damage.is_none() {
+                self.close(&trip.id, &current, change.key, &closures, outcome).await?;
             }
             return Ok(());
         }
@@ -359,14 +307,42 @@ impl Importer<'_> {
             outcome.refuse(Refusal::Differs);
             return Ok(());
         }
+        outcome.allocations.clone_from(&trip.lost_classes);
+        self.update_or_close(&current, change, closures, blockers, step, outcome).await
+    }
+
+    /// Applies a change. If it has to wait, the rides that it affects go off sale.
+    async fn update_or_close(
+        &self,
+        current: &pb::GetTripResponse,
+        change: Change<'_>,
+        mut closures: Vec<Closure>,
+        blockers: &[&OnSale],
+        step: Step,
+        outcome: &mut Outcome,
+    ) -> Result<(), Error> {
+        let Change { wanted, matched, swap, .. } = &change;
+        let trip = wanted.trip.clone();
+        let swaps = swap.is_some();
+        let pending =
+            doubtful::pending(&current.stops, &wanted.stops, matched, swaps, &outcome.details);
+        let closing = self.closing(current, &wanted.stops, &closures);
+        let is_guessed = closing.find(Cause::Guess).is_some_and(|it| it.stops.is_empty());
         // The other steps put no new part on sale, so they need not wait for another trip.
         let would_sell_twice = step == Step::Whole && !blockers.is_empty();
-        if would_sell_twice {
+        if is_guessed {
+            outcome.refuse(Refusal::Guessed);
+        } else if would_sell_twice {
+            outcome.allocations.clear();
             hold_back(blockers, outcome);
+        } else {
+            self.update(current, change, closing, step, outcome).await?;
+        }
+        if outcome.error.is_none() {
             return Ok(());
         }
-        outcome.allocations.clone_from(&trip.lost_classes);
-        self.update(&current, change, step, outcome).await
+        closures.push(pending);
+        self.close(&trip, current, None, &closures, outcome).await
     }
 
     /// Puts the operator's changes into `wanted`, unless the import discards them.

@@ -58,6 +58,10 @@ impl<'a> Damage<'a> {
         let skipped = feed.skipped.values().filter_map(|trip| trip.service);
         let used: HashSet<_> = feed.trips.iter().map(|trip| trip.service).chain(skipped).collect();
         let service = |index: u32| &feed.services[index as usize];
+        // Between the dates of `feed_info.txt`, a day that no calendar has is one without service.
+        let declares_dates =
+            *feed.validity.start() != Date::MIN && *feed.validity.end() != Date::MAX;
+        let is_complete = declares_dates && !used.is_empty();
         let examine = |day: &Date| {
             let skipped = feed.skipped.values();
             let skipped =
@@ -67,7 +71,7 @@ impl<'a> Damage<'a> {
             let routes = skipped.clone().map(|it| &it.route).chain(conflicts.map(|it| &it.route));
             Day {
                 covered: feed.validity.contains(day)
-                    && used.iter().any(|it| service(*it).covers(*day)),
+                    && (is_complete || used.iter().any(|it| service(*it).covers(*day))),
                 lost_stop_times: skipped.clone().any(|trip| trip.reason == Reason::NoStopTimes),
                 skipped_routes: routes.map(|route| label(route)).collect(),
             }

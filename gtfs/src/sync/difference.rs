@@ -1,6 +1,7 @@
 //! Describes how a trip on sale differs from the feed.
 
 use std::borrow::Cow;
+use std::collections::HashSet;
 
 use client_sdk::{OpenTrip, pb};
 use unicode_normalization::UnicodeNormalization as _;
@@ -167,6 +168,19 @@ pub(super) fn seats(layout: &pb::Layout) -> impl Iterator<Item = Seat<'_>> {
             rank: it.rank,
         })
     })
+}
+
+/// Whether a trip, read with its seats, sells a place that `layout` lacks.
+pub(super) fn exceeds_layout(trip: &pb::GetTripResponse, layout: &pb::Layout) -> bool {
+    let known: HashSet<_> = seats(layout).map(|seat| (seat.name, seat.zone)).collect();
+    let lacks_seat = trip.seats.iter().any(|it| !known.contains(&(&*it.name, &*it.zone)));
+    let mut standing = trip.zones.iter().filter(|zone| zone.general_admission);
+    let lacks_room = standing.any(|zone| {
+        let new = layout.zones.iter().find(|it| it.name == zone.zone);
+        let capacity = new.and_then(|it| it.general_admission_capacity).unwrap_or(0);
+        capacity < zone.totals.unwrap_or_default().capacity
+    });
+    lacks_seat || lacks_room
 }
 
 /// Whether a trip, read with its seats, sells the places of `layout`.

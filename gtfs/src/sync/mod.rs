@@ -1,17 +1,21 @@
 //! Compares the trips of a feed with a cluster, and opens, updates or cancels them.
 //!
 //! An import first reads the trips on sale (`survey`) and finds the departure of each (`matching`).
-//! It then compares each trip with its departure (`compare`) and changes it (`changes`).
+//! It then compares each trip with its departure (`compare`) and changes it (`changes`). What is in
+//! doubt stays off sale (`doubtful`, `closures`).
 
 mod baseline;
 mod changes;
 mod classes;
+mod closures;
 mod compare;
+mod copies;
 mod damage;
 mod day_changes;
 mod delays;
 mod departure;
 mod difference;
+mod doubtful;
 mod effects;
 mod exchange;
 mod layouts;
@@ -27,9 +31,10 @@ mod stop_index;
 mod stop_names;
 mod stops;
 mod survey;
+mod unmatched;
 mod vehicles;
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::hash::{Hash, Hasher as _};
 
 use client_sdk::{Client, Error, SetClass, pb};
@@ -37,11 +42,12 @@ use futures::{StreamExt as _, stream};
 use jiff::civil::Date;
 
 use self::changes::Step;
+pub use self::closures::{Cause, Closed};
 use self::damage::Damage;
 use self::day_changes::PreviousFeed;
 pub use self::outcome::{AffectedBooking, Outcome, Refusal, Status, TripError};
 pub use self::plan::Plan;
-use self::repeats::Repeat;
+use self::repeats::Repeats;
 use self::stop_index::StopIndex;
 use self::stop_names::StopNames;
 use self::survey::Survey;
@@ -84,6 +90,9 @@ pub struct Import<'a> {
     pub first_day: Date,
     /// The tag of the feed's trips, or 0 for none.
     pub source: u64,
+    /// Begins the ids of all trips that may be the same vehicles as the feed's. It must also begin
+    /// the feed's key prefix.
+    pub scope: String,
     /// What the import may change.
     pub mode: Mode,
     /// Consents to changes that take places. The bookings of a vanished trip, and those that no
@@ -105,6 +114,8 @@ pub struct Import<'a> {
     /// Gives the trips on sale their new layout, instead of reporting them in
     /// [`Outcome::other_layout`].
     pub swap_vehicles: bool,
+    /// Sells the rides that would be closed for these causes, as if staff had resumed them.
+    pub sell_anyway: BTreeSet<Cause>,
     /// Chooses the layout and the classes of each trip, in place of `layout` and `classes`.
     pub fleet: Option<&'a Fleet>,
     /// The layout of new trips.
@@ -127,6 +138,7 @@ impl<'a> Import<'a> {
             days,
             first_day: from,
             source: 0,
+            scope: String::new(),
             mode,
             displace: false,
             force: false,
@@ -136,6 +148,7 @@ impl<'a> Import<'a> {
             shorten_rides: false,
             discard_changes: false,
             swap_vehicles: false,
+            sell_anyway: BTreeSet::new(),
             fleet: None,
             layout,
             classes: Vec::new(),
@@ -148,8 +161,8 @@ impl<'a> Import<'a> {
     /// be run again.
     ///
     /// # Errors
-    /// If the trips on sale cannot be listed, or `matches` or some classes are invalid. Errors of
-    /// single trips are part of their outcome.
+    /// If the trips on sale cannot be listed, `matches` or some classes are invalid, or a rule of
+    /// the fleet is unused. Errors of single trips are part of their outcome.
     pub async fn run(&self, client: &Client, record: impl FnMut(Outcome)) -> Result<(), Error> {
         let vehicles = Vehicles::new(self)?;
         let stop_index = StopIndex::new(self.feed, self.previous);
@@ -166,14 +179,16 @@ impl<'a> Import<'a> {
             import: self,
             damage,
             fragments,
-            repeats: HashMap::new(),
+            repeats: Repeats::new(),
             previous: PreviousFeed::new(self),
             stop_names: StopNames::new(self.feed),
             survey,
             stop_index,
             vehicles,
         };
-        importer.repeats = importer.find_repeats().await;
+        let mut repeats = importer.find_repeats().await;
+        importer.add_copies(&mut repeats).await?;
+        importer.repeats = repeats;
         importer.run(record).await;
         Ok(())
     }
@@ -218,8 +233,8 @@ struct Importer<'a> {
     damage: Damage<'a>,
     /// The route and day of each unmatched departure that may have lost rows.
     fragments: HashSet<(u64, Date)>,
-    /// See [`Outcome::repeats`]. By the index of the departure.
-    repeats: HashMap<usize, Repeat>,
+    /// See [`Outcome::repeats`].
+    repeats: Repeats,
     previous: PreviousFeed,
     stop_names: StopNames,
     stop_index: StopIndex<'a>,

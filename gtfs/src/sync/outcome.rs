@@ -7,6 +7,8 @@ use client_sdk::ids::HoldId;
 use client_sdk::pb::{self, Code};
 use serde::Serialize;
 
+use super::Closed;
+
 /// How a trip on sale relates to the feed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
@@ -73,9 +75,11 @@ pub struct Outcome {
     pub allocations: Vec<String>,
     /// For an ambiguous trip on sale: the departures of the feed that it could be.
     pub candidates: Vec<String>,
-    /// An earlier trip of the feed with the same route, stops and times, or with the same number
-    /// and some of the legs. Both are sold, so their seats are on sale twice unless they are two
-    /// vehicles.
+    /// The rides that are off sale afterwards, or would be if this were no preview.
+    #[serde(skip)]
+    pub closed: Vec<Closed>,
+    /// Another trip with the same route, stops and times, or with the same number and some of the
+    /// legs. These are in `closed`, unless staff have decided that they are two vehicles.
     #[serde(skip)]
     pub repeats: Option<String>,
     /// The first and the last stop of those legs, if it repeats only a part of that trip.
@@ -99,7 +103,7 @@ pub struct Outcome {
     /// The index of the rule of the fleet that matches its departure.
     #[serde(skip)]
     pub rule: Option<usize>,
-    /// It stays on sale, although the fleet skips its departure or has no rule for it.
+    /// It is in the cluster, although the fleet skips its departure or has no rule for it.
     #[serde(skip)]
     pub outside_fleet: bool,
     /// Why the trip was not imported.
@@ -232,6 +236,9 @@ pub enum Refusal {
     /// See [`Status::NoRule`].
     #[error("not opened, because no rule of the fleet matches it")]
     NoRule,
+    /// The change would give the trip or a booking values that the reader has guessed.
+    #[error("not changed, because the change rests on a guess")]
+    Guessed,
 }
 
 impl Outcome {
@@ -249,6 +256,7 @@ impl Outcome {
             waitlist_dropped: 0,
             allocations: Vec::new(),
             candidates: Vec::new(),
+            closed: Vec::new(),
             repeats: None,
             repeated_section: None,
             kept_changes: Vec::new(),
@@ -293,7 +301,7 @@ impl Outcome {
         let code = match refusal {
             Refusal::BookingsAffected => Code::BookingsAffected,
             Refusal::Outdated => Code::VersionMismatch,
-            Refusal::NoRule => Code::InvalidArgument,
+            Refusal::NoRule | Refusal::Guessed => Code::InvalidArgument,
             _ => Code::IdReused,
         };
         let code = meaning(code).name;

@@ -1,7 +1,7 @@
 //! Finds departures that a feed lists under several trip ids, as a whole or in part.
 //!
-//! They may be two vehicles, so each is sold. If they are one, its seats are on sale twice, and
-//! only the operator can tell. A departure repeats an earlier one in two cases:
+//! If they are one vehicle, its seats must be on sale once. Only the operator can tell if they are
+//! two, so the repeat is closed. A departure repeats one of a higher [`Rank`] in two cases:
 //!
 //! 1. It has the same route, stops and times.
 //! 2. It has the same train number, leaves a stop at the same time, and reaches a later stop at the
@@ -13,40 +13,86 @@
 //! with these times that ends at Birch repeats it from Ash to Birch. One that starts at Cedar at
 //! 10:00 does not, and neither does an `IC 9` that is coupled to it from Ash to Birch.
 
+use std::cmp::Reverse;
 use std::collections::{HashMap, HashSet};
 
 use futures::{StreamExt as _, stream};
 
+use super::closures::{Cause, Closed, Closure, Rides};
 use super::departure::label;
 use super::survey::{OnSale, Survey, Target};
 use super::vehicles::Vehicles;
-use super::{Import, Importer, MAX_TRIPS_IN_FLIGHT, difference, hash};
+use super::{Import, Importer, MAX_TRIPS_IN_FLIGHT, difference, hash, stops};
 use crate::{Feed, Trip, TripInstance};
 
-/// An earlier trip that sells all or part of a departure.
+/// Begins the reason of a closure, and is followed by the id of the original.
+const REASON_START: &str = "it repeats ";
+
+/// By the key of each repeated departure.
+pub(super) type Repeats = HashMap<String, Repeat>;
+
+/// Another trip that sells all or part of a departure.
 #[derive(Clone)]
 pub(super) struct Repeat {
     pub(super) trip: String,
-    /// The index of that trip's departure.
-    index: usize,
     /// The first and the last stop that they share, unless they share all.
     pub(super) section: Option<[String; 2]>,
+    /// The indexes of the ends of the longest section that no other trip sells.
+    own_section: Option<[usize; 2]>,
+}
+
+impl Repeat {
+    pub(super) fn whole(trip: String) -> Self {
+        Self { trip, section: None, own_section: None }
+    }
+
+    pub(super) fn closure(&self, departure: &TripInstance) -> Closure {
+        let mut reason = format!("{REASON_START}{}", self.trip);
+        if let Some([from, to]) = &self.section {
+            reason.push_str(&format!(" from {from} to {to}"));
+        }
+        // A suspension closes stops, so it cannot keep a ride from passing through a shared section.
+        // Only one of the other sections can therefore stay on sale.
+        let rides = self.own_section.map_or(Rides::All, |ends| {
+            let stops = stops::to_wire(departure);
+            Rides::Outside(Box::new(ends.map(|at| stops[at].clone())))
+        });
+        Closure { cause: Cause::Duplicate, reason, subject: self.trip.clone(), rides }
+    }
+
+    /// The id of the trip that a closed duplicate repeats. Ids of imported trips have no spaces.
+    pub(super) fn original(closed: &Closed) -> Option<&str> {
+        if closed.cause != Cause::Duplicate {
+            return None;
+        }
+        closed.reason.strip_prefix(REASON_START)?.split(' ').next()
+    }
+}
+
+/// Of two departures that are one vehicle, the lesser stays on sale.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Rank {
+    /// An earlier import has chosen, and its choice must last.
+    was_duplicate: bool,
+    is_new: bool,
+    lacks_sales: bool,
+    has_doubts: bool,
+    stops: Reverse<usize>,
+    /// Its index in the import.
+    index: usize,
 }
 
 /// For each departure that is only partly on sale, the ascending indexes of the stops that are.
 type PartsOnSale = HashMap<usize, Vec<usize>>;
 
 impl Importer<'_> {
-    /// By the index of each repeated departure. Only the trips that take part in a repeat are read.
-    pub(super) async fn find_repeats(&self) -> HashMap<usize, Repeat> {
+    /// Only the trips that take part in a repeat are read.
+    pub(super) async fn find_repeats(&self) -> Repeats {
         let mut parts = PartsOnSale::new();
         let mut examined = HashSet::new();
         loop {
-            let repeats = find(self.import, &self.survey, &self.vehicles, &parts);
-            let mut involved = HashSet::new();
-            for (index, repeat) in &repeats {
-                involved.extend([*index, repeat.index]);
-            }
+            let Found { repeats, mut involved } =
+                find(self.import, &self.survey, &self.vehicles, &parts);
             involved.retain(|index| examined.insert(*index));
             let found = self.parts_on_sale(&involved).await;
             if found.is_empty() {
@@ -94,24 +140,74 @@ fn is_on_sale(part: Option<&[usize]>, stop: usize) -> bool {
     part.is_none_or(|stops| stops.binary_search(&stop).is_ok())
 }
 
+#[derive(Default)]
+struct Found {
+    repeats: Repeats,
+    /// The indexes of the repeats and their originals.
+    involved: HashSet<usize>,
+}
+
+impl Found {
+    fn add(&mut self, run: &Run<'_>, original: &Run<'_>, repeat: Repeat) {
+        self.involved.extend([run.rank.index, original.rank.index]);
+        self.repeats.insert(run.key.clone(), repeat);
+    }
+}
+
 fn find(
     import: &Import<'_>,
     survey: &Survey,
     vehicles: &Vehicles<'_>,
     parts: &PartsOnSale,
-) -> HashMap<usize, Repeat> {
-    let mut firsts = HashMap::<u64, Repeat>::new();
+) -> Found {
+    let mut runs = runs(import, survey, vehicles, parts);
+    runs.sort_unstable_by(|a, b| a.rank.cmp(&b.rank));
+    let mut found = Found::default();
+    let mut firsts = HashMap::<u64, &Run<'_>>::new();
     let mut trains = HashMap::<_, Vec<_>>::new();
-    let mut repeats = HashMap::new();
+    for run in &runs {
+        if let Some(first) = firsts.get(&run.schedule) {
+            found.add(run, first, Repeat::whole(first.id.clone()));
+            continue;
+        }
+        firsts.insert(run.schedule, run);
+        let Trip { number, route, .. } = run.trip;
+        let number = label(if number.is_empty() { route } else { number });
+        if number != 0 {
+            trains.entry(number).or_default().push(run);
+        }
+    }
+    for runs in trains.values() {
+        find_shared_sections(import.feed, runs, &mut found);
+    }
+    found
+}
+
+/// The departures that are on sale, or that the import would open.
+fn runs<'a>(
+    import: &Import<'a>,
+    survey: &Survey,
+    vehicles: &Vehicles<'_>,
+    parts: &'a PartsOnSale,
+) -> Vec<Run<'a>> {
+    let mut runs = Vec::new();
     for (index, instance) in import.instances(survey.margin).enumerate() {
-        let id = match survey.target(import, index, &instance) {
-            Some(Target::Existing(trip)) if !trip.cancelled => trip.id.to_string(),
+        let has_vehicle = vehicles.choice(instance.trip).template().is_some();
+        let (id, live) = match survey.target(import, index, &instance) {
+            Some(Target::Existing(trip)) if !trip.cancelled => (trip.id.to_string(), Some(trip)),
             // These are not on sale, and the import does not open them.
             Some(Target::Existing(trip)) if !trip.withdrawn => continue,
-            _ if vehicles.choice(instance.trip).template().is_none() => continue,
-            Some(Target::Existing(trip)) => trip.id.to_string(),
-            Some(Target::New { id, .. }) => id,
-            _ => instance.trip_key.clone(),
+            _ if !has_vehicle => continue,
+            Some(Target::Existing(trip)) => (trip.id.to_string(), None),
+            Some(Target::New { id, .. }) => (id, None),
+            // A trip of the day before or after the import can be the original.
+            _ => match survey.live_trip(index) {
+                Some(trip) => (trip.id.to_string(), Some(trip)),
+                None if import.includes(instance.service_date, 0) => {
+                    (instance.trip_key.clone(), None)
+                }
+                None => continue,
+            },
         };
         let trip = &import.feed.trips[instance.trip];
         let part = parts.get(&index).map(Vec::as_slice);
@@ -122,29 +218,30 @@ fn find(
         let stops = instance.stops.iter().enumerate().filter(|(at, _)| is_on_sale(part, *at));
         // Names also find a repeat under another route id, or at another platform.
         let stops = stops.map(|(_, it)| (&it.name, it.arrival_ms, it.departure_ms));
-        let key = hash(&(label(&trip.route), Vec::from_iter(stops)));
-        if let Some(first) = firsts.get(&key) {
-            repeats.insert(index, first.clone());
-            continue;
-        }
-        firsts.insert(key, Repeat { trip: id.clone(), index, section: None });
-        let number = label(if trip.number.is_empty() { &trip.route } else { &trip.number });
-        if number != 0 {
-            let start_ms = instance.stops[0].departure_ms.unwrap_or_default();
-            trains.entry(number).or_default().push(Run { index, id, trip, start_ms, part });
-        }
+        let schedule = hash(&(label(&trip.route), Vec::from_iter(stops)));
+        let rank = Rank {
+            was_duplicate: live.is_some_and(|it| it.marks.has(Cause::Duplicate)),
+            is_new: live.is_none(),
+            lacks_sales: !live.is_some_and(|it| it.has_sales),
+            has_doubts: !instance.doubts.is_empty(),
+            stops: Reverse(instance.stops.len()),
+            index,
+        };
+        let start_ms = instance.stops[0].departure_ms.unwrap_or_default();
+        runs.push(Run { rank, key: instance.trip_key, id, trip, schedule, start_ms, part });
     }
-    for runs in trains.values() {
-        find_shared_sections(import.feed, runs, &mut repeats);
-    }
-    repeats
+    runs
 }
 
 /// A departure of a train.
 struct Run<'a> {
-    index: usize,
+    rank: Rank,
+    /// Its key in the feed, and the id of its trip.
+    key: String,
     id: String,
     trip: &'a Trip,
+    /// A hash of its route, stops and times.
+    schedule: u64,
     start_ms: i64,
     /// See [`PartsOnSale`].
     part: Option<&'a [usize]>,
@@ -153,19 +250,26 @@ struct Run<'a> {
 /// A stop's name, and a time in Unix milliseconds.
 type Event<'a> = (&'a str, i64);
 
+struct Leg<'a> {
+    departure: Event<'a>,
+    arrival: Event<'a>,
+    /// The indexes of its two stops.
+    ends: [usize; 2],
+}
+
 impl Run<'_> {
-    /// The departure and the arrival of each leg.
-    fn legs<'f>(&self, feed: &'f Feed) -> Vec<[Event<'f>; 2]> {
+    fn legs<'f>(&self, feed: &'f Feed) -> Vec<Leg<'f>> {
         let calls = &feed.calls[self.trip.calls.clone()];
-        let event = |stop: u32, seconds: i32| {
+        let event = |at: usize, seconds: i32| {
             let since_start_ms = i64::from(seconds - calls[0].departure) * 1_000;
-            (&*feed.stops[stop as usize].name, self.start_ms + since_start_ms)
+            (&*feed.stops[calls[at].stop as usize].name, self.start_ms + since_start_ms)
         };
-        let on_sale = calls.iter().enumerate().filter(|(at, _)| is_on_sale(self.part, *at));
-        let on_sale = Vec::from_iter(on_sale.map(|(_, call)| call));
-        let legs = on_sale
-            .windows(2)
-            .map(|leg| [event(leg[0].stop, leg[0].departure), event(leg[1].stop, leg[1].arrival)]);
+        let on_sale = Vec::from_iter((0..calls.len()).filter(|at| is_on_sale(self.part, *at)));
+        let legs = on_sale.array_windows().map(|&[from, to]| Leg {
+            departure: event(from, calls[from].departure),
+            arrival: event(to, calls[to].arrival),
+            ends: [from, to],
+        });
         legs.collect()
     }
 }
@@ -173,23 +277,35 @@ impl Run<'_> {
 /// Bounds the comparisons if very many runs of one train leave a stop at the same time.
 const MAX_COMPARED: usize = 16;
 
-fn find_shared_sections(feed: &Feed, runs: &[Run<'_>], repeats: &mut HashMap<usize, Repeat>) {
+/// `runs` have one number, and are ordered by rank.
+fn find_shared_sections(feed: &Feed, runs: &[&Run<'_>], found: &mut Found) {
     // The earlier runs, and their legs, that start with each departure.
     let mut leaving = HashMap::<Event<'_>, Vec<(&Run<'_>, usize)>>::new();
-    for run in runs {
+    for &run in runs {
         let legs = run.legs(feed);
-        let repeat = legs.iter().enumerate().find_map(|(at, [departure, _])| {
-            leaving.get(departure)?.iter().find_map(|&(other, other_at)| {
-                let end = last_shared_arrival(&legs[at..], &other.legs(feed)[other_at..])?;
-                let section = Some([departure.0.to_owned(), end.to_owned()]);
-                Some(Repeat { trip: other.id.clone(), index: other.index, section })
-            })
-        });
-        if let Some(repeat) = repeat {
-            repeats.insert(run.index, repeat);
+        let mut is_shared = vec![false; legs.len()];
+        let mut first = None;
+        for (at, leg) in legs.iter().enumerate() {
+            if is_shared[at] {
+                continue;
+            }
+            let mut others = leaving.get(&leg.departure).into_iter().flatten();
+            let shared = others.find_map(|&(other, other_at)| {
+                let last = at + last_shared_arrival(&legs[at..], &other.legs(feed)[other_at..])?;
+                Some((other, last))
+            });
+            if let Some((other, last)) = shared {
+                is_shared[at..=last].fill(true);
+                first.get_or_insert((other, [leg.departure.0, legs[last].arrival.0]));
+            }
         }
-        for (at, [departure, _]) in legs.into_iter().enumerate() {
-            let others = leaving.entry(departure).or_default();
+        if let Some((other, section)) = first {
+            let section = Some(section.map(str::to_owned));
+            let own_section = longest_own_section(&legs, &is_shared);
+            found.add(run, other, Repeat { trip: other.id.clone(), section, own_section });
+        }
+        for (at, leg) in legs.into_iter().enumerate() {
+            let others = leaving.entry(leg.departure).or_default();
             if others.len() < MAX_COMPARED {
                 others.push((run, at));
             }
@@ -197,9 +313,13 @@ fn find_shared_sections(feed: &Feed, runs: &[Run<'_>], repeats: &mut HashMap<usi
     }
 }
 
-/// The last stop that both reach at the same time.
-fn last_shared_arrival<'a>(own: &[[Event<'a>; 2]], other: &[[Event<'a>; 2]]) -> Option<&'a str> {
-    let mut arrivals = own.iter().map(|[_, arrival]| arrival);
-    let shared = arrivals.rfind(|arrival| other.iter().any(|[_, it]| it == *arrival))?;
-    Some(shared.0)
+/// The last of the `own` legs that ends where and when a leg of `other` does.
+fn last_shared_arrival(own: &[Leg<'_>], other: &[Leg<'_>]) -> Option<usize> {
+    own.iter().rposition(|leg| other.iter().any(|it| it.arrival == leg.arrival))
+}
+
+fn longest_own_section(legs: &[Leg<'_>], is_shared: &[bool]) -> Option<[usize; 2]> {
+    let indexes = Vec::from_iter(0..legs.len());
+    let longest = indexes.split(|at| is_shared[*at]).max_by_key(|section| section.len())?;
+    Some([legs[*longest.first()?].ends[0], legs[*longest.last()?].ends[1]])
 }

@@ -6,14 +6,20 @@ use client_sdk::{pb, source_tag};
 use serde::{Deserialize, Serialize};
 
 use super::baseline::{Baseline, LayoutHash};
+use super::closures::Marks;
 use super::departure::Schedule;
 use super::difference::normalized;
+use crate::fleet::Transport;
 use crate::location::Location;
 use crate::names::split_key;
 use crate::{Feed, TripInstance};
 
-/// The node's limit, less the room for `withdrawn`.
-const MAX_BYTES: usize = 512 - r#","withdrawn":true"#.len();
+/// The room for `withdrawn`, or for `marks`. A cancelled trip needs no marks.
+const SPARE_BYTES: usize = r#","withdrawn":true"#.len();
+const _: () = assert!(r#","off":"""#.len() + Marks::ENCODED_BYTES <= SPARE_BYTES);
+
+/// The node's limit, less that room.
+const MAX_BYTES: usize = 512 - SPARE_BYTES;
 
 /// The room for the field `stops` with only its checksum.
 const EMPTY_LOCATIONS_BYTES: usize = r#","stops":"12345678""#.len();
@@ -38,6 +44,15 @@ pub(super) struct SourceKey {
     /// A sync cancelled the trip while it had no sales, so a later import may open it again.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) withdrawn: bool,
+    /// The time zone of all its stops, in which a shop sells it. Empty if they have several.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub(super) zone: String,
+    /// The closures that imports have made.
+    #[serde(default, rename = "off", skip_serializing_if = "Marks::is_empty")]
+    pub(super) marks: Marks,
+    /// The kind of vehicle for which the trip got its seats, if the feed said so.
+    #[serde(default, rename = "by", skip_serializing_if = "Option::is_none")]
+    pub(super) transport: Option<Transport>,
     /// An encoded [`Baseline`]. Empty if a release before 0.5.0 has stored the key.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(super) base: String,
@@ -47,19 +62,36 @@ pub(super) struct SourceKey {
     pub(super) stops: String,
 }
 
+/// What an import last knew of a trip's vehicle.
+#[derive(Clone, Copy, Default)]
+pub(super) struct KnownVehicle {
+    pub(super) layout: LayoutHash,
+    pub(super) transport: Option<Transport>,
+}
+
+impl KnownVehicle {
+    pub(super) fn of(trip: &pb::GetTripResponse) -> Self {
+        let Some(key) = SourceKey::of(trip) else { return Self::default() };
+        let layout = key.baseline().map(|it| it.layout).unwrap_or_default();
+        Self { layout, transport: key.transport }
+    }
+}
+
 impl SourceKey {
     pub(super) fn new(
         feed: &Feed,
         instance: &TripInstance,
         stops: &[pb::Stop],
-        layout: LayoutHash,
+        vehicle: KnownVehicle,
         is_unconfirmed: bool,
     ) -> Self {
         let trip = instance.trip_key.clone();
         let route = source_tag(&instance.route_id);
         let schedule = Some(Schedule::of(stops));
         let prefix = feed.key_prefix.len();
-        let mut key = Self { trip, route, prefix, schedule, ..Self::default() };
+        let transport = vehicle.transport;
+        let mut key = Self { trip, route, prefix, schedule, transport, ..Self::default() };
+        key.zone = time_zone(instance).unwrap_or_default().to_owned();
         let has_locations = instance.stops.iter().any(|stop| stop.location != Location::default());
         let used = key.encode().len() + EMPTY_BASE_BYTES + EMPTY_LOCATIONS_BYTES;
         // Only an id that consists mostly of characters which JSON escapes leaves too little room.
@@ -67,7 +99,7 @@ impl SourceKey {
             let reserved = if has_locations { MIN_LOCATIONS * Location::ENCODED_BYTES } else { 0 };
             let room = room.saturating_sub(reserved);
             let mut baseline = Baseline::with_room(&instance.title, stops, room);
-            baseline.layout = layout;
+            baseline.layout = vehicle.layout;
             baseline.is_unconfirmed = is_unconfirmed;
             key.base = baseline.encode();
         }
@@ -111,6 +143,14 @@ impl SourceKey {
     pub(super) fn encode(&self) -> String {
         serde_json::to_string(self).expect("the key has only text and numbers")
     }
+}
+
+/// The name of the time zone that the feed gives all stops of the trip.
+fn time_zone(instance: &TripInstance) -> Option<&str> {
+    let zone = instance.stops[0].time_zone.iana_name();
+    let is_shared = instance.stops.iter().all(|stop| stop.time_zone.iana_name() == zone);
+    let is_guessed = instance.doubts.iter().any(|doubt| doubt.guess == crate::Guess::NoTimeZone);
+    if is_shared && !is_guessed { zone } else { None }
 }
 
 fn checksum(stops: &[pb::Stop]) -> String {

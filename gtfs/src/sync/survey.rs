@@ -9,13 +9,13 @@ use client_sdk::{Client, Error, TripView};
 use futures::{StreamExt as _, stream};
 use jiff::civil::Date;
 
-use super::baseline::LayoutHash;
+use super::closures::{Closed, Marks};
 use super::departure::{Departure, Departures, Schedule};
 use super::effects::allocations;
 use super::matching::{self, Match, Matches};
 use super::ownership::{Owner, Ownership};
 use super::progress::has_arrived;
-use super::source_key::SourceKey;
+use super::source_key::{KnownVehicle, SourceKey};
 use super::stop_index::StopIndex;
 use super::vehicles::Vehicles;
 use super::{Import, MAX_TRIPS_IN_FLIGHT, Outcome, Refusal, Status, classes, delays, hash, stops};
@@ -39,6 +39,10 @@ pub(super) struct OnSale {
     pub(super) has_arrived: bool,
     /// See [`SourceKey::withdrawn`].
     pub(super) withdrawn: bool,
+    /// See [`SourceKey::marks`].
+    pub(super) marks: Marks,
+    /// What imports have taken off sale, if it is the feed's and still runs.
+    pub(super) closed: Vec<Closed>,
     /// Its sale is frozen or closed.
     stopped: bool,
     /// See [`SourceKey::schedule`].
@@ -62,6 +66,13 @@ impl OnSale {
     /// Whether only the operator may let another trip take its place.
     pub(super) fn needs_confirmation(&self) -> bool {
         (self.has_sales || self.stopped) && !self.owner.is_foreign()
+    }
+
+    /// An outcome that leaves the trip as it is.
+    pub(super) fn outcome(&self) -> Outcome {
+        let mut outcome = Outcome::new(self.id.as_str());
+        outcome.closed.clone_from(&self.closed);
+        outcome
     }
 
     /// Leaves a trip alone that has arrived. It sells nothing, so no departure waits for it.
@@ -92,6 +103,8 @@ pub(super) struct Survey {
     pub(super) failed: BTreeMap<Date, Vec<(String, Error)>>,
     /// The days on either side of the import that `departures` includes.
     pub(super) margin: u32,
+    /// Other feeds have trips on these days.
+    pub(super) has_other_trips: bool,
     /// Empty if no trip is on sale.
     departures: Vec<Departure>,
     matches: Matches,
@@ -114,6 +127,7 @@ impl Survey {
             trips: Vec::new(),
             failed: BTreeMap::new(),
             margin: 0,
+            has_other_trips: false,
             departures: Vec::new(),
             matches: Matches::default(),
             taken: HashMap::new(),
@@ -127,8 +141,8 @@ impl Survey {
             survey.margin = MARGIN_DAYS;
             for instance in import.instances(MARGIN_DAYS) {
                 let stops = stops::to_wire(&instance);
-                let layout = LayoutHash::default();
-                let key = SourceKey::new(import.feed, &instance, &stops, layout, false);
+                let vehicle = KnownVehicle::default();
+                let key = SourceKey::new(import.feed, &instance, &stops, vehicle, false);
                 survey.departures.push(builder.build(key, &instance.title, &stops));
                 feed_trips.push(instance.trip);
             }
@@ -153,11 +167,15 @@ impl Survey {
     ) -> Result<(), Error> {
         let ownership = Ownership::new(import.source, import.feed, import.previous);
         let mut ids = Vec::new();
-        for trip in client.list_trips(&import.feed.key_prefix, usize::MAX).await? {
-            if let Some((_, day)) = split_key(&trip.trip_id)
-                && import.includes(day, MARGIN_DAYS)
-            {
+        for trip in client.list_trips(&import.scope, usize::MAX).await? {
+            let Some((_, day)) = split_key(&trip.trip_id) else { continue };
+            if !import.includes(day, MARGIN_DAYS) {
+                continue;
+            }
+            if trip.trip_id.starts_with(&import.feed.key_prefix) {
                 ids.push((TripId::new(&trip.trip_id)?, day));
+            } else {
+                self.has_other_trips = true;
             }
         }
         let reads = stream::iter(ids).map(|(id, day)| async move {
@@ -191,6 +209,7 @@ impl Survey {
         let refusal = if trip.source == 0 { Refusal::OtherStops } else { Refusal::OtherFeed };
         self.taken.insert(id.to_string(), owner.is_foreign().then_some(refusal));
         if owner == Owner::OtherFeed {
+            self.has_other_trips = true;
             return;
         }
         let rules = trip.rules.unwrap_or_default();
@@ -202,11 +221,14 @@ impl Survey {
             // Another feed may use the same route id.
             key.route = 0;
         }
+        let has_sale = !trip.cancelled && !has_arrived(&trip) && !owner.is_foreign();
         self.trips.push(OnSale {
             id,
             incarnation: trip.incarnation,
             tagged: trip.source != 0,
             withdrawn: key.withdrawn,
+            marks: key.marks,
+            closed: if has_sale { Closed::of(&trip) } else { Vec::new() },
             stopped: trip.frozen || trip.closed,
             published: key.schedule,
             delay_s: 0,
@@ -321,6 +343,12 @@ impl Survey {
             }
             _ => None,
         }
+    }
+
+    /// The feed's trip that sells a departure, also outside the days of the import.
+    pub(super) fn live_trip(&self, departure: usize) -> Option<&OnSale> {
+        let Match::One(at) = self.matches.of_departures.get(departure)? else { return None };
+        Some(&self.trips[*at]).filter(|trip| !trip.cancelled && !trip.owner.is_foreign())
     }
 
     /// The other trips that still sell all or part of a departure.

@@ -62,7 +62,12 @@ impl<'a> Vehicles<'a> {
             let in_rule = |cause| invalid(format!("rule {} of the fleet: {cause}", at + 1));
             templates.push(template.transpose().map_err(in_rule)?);
         }
-        Ok(Self { templates, rules: fleet.rules_of_trips(import.feed) })
+        let rules = fleet.rules_of_trips(import.feed);
+        // A feed without any trip has an error of its own.
+        if !rules.is_empty() {
+            fleet.check_use(import.feed, &rules).map_err(|error| invalid(error.to_string()))?;
+        }
+        Ok(Self { templates, rules })
     }
 
     /// The index of the rule for the feed's trip with this index.

@@ -10,7 +10,7 @@ const NOON: &str = "u@2090-06-01";
 const LATE: &str = "v@2090-06-01";
 
 #[test]
-fn vanished_trips_with_bookings_or_allocations_are_untouched_without_consent() {
+fn vanished_trips_with_bookings_or_allocations_only_go_off_sale_without_consent() {
     let cluster = Cluster::start();
     cluster.sync(&timetable("t=8:00 u=12:00 v=16:00 w=20:00"), "", 0);
     let hold = cluster.book(FIRST, "1A");
@@ -19,13 +19,17 @@ fn vanished_trips_with_bookings_or_allocations_are_untouched_without_consent() {
         pb::Channel { name: "kiosk".into(), seats: vec!["1A".into()], ..Default::default() };
     let channel = SetChannel::new(&LATE.parse().unwrap(), channel);
     cluster.with_client(async |client| client.set_channel(channel).await.unwrap());
-    let versions = || [FIRST, NOON, LATE].map(|id| cluster.trip(id).version);
-    let before = versions();
+    let sales = || {
+        let trips = [FIRST, NOON, LATE].map(|id| cluster.trip(id));
+        trips.map(|trip| (trip.cancelled, trip.totals, trip.channels))
+    };
+    let before = sales();
     let trips = &cluster.sync(&timetable("w=20:00"), "", 4)["trips"];
     assert_eq!(trips[0]["bookings"][0]["hold"], hold);
     assert_eq!(trips[1]["allocations"], json!(["blocked places: 0 (was 1)"]));
     assert_eq!(trips[2]["allocations"], json!(["places of channel kiosk: 0 (was 1)"]));
-    assert_eq!(versions(), before);
+    assert_eq!(sales(), before);
+    assert_eq!([FIRST, NOON, LATE].map(|id| cluster.takes_holds(id)), [false; 3]);
     cluster.sync(&timetable("w=20:00"), "--force", 0);
     assert_eq!([FIRST, NOON, LATE].map(|id| cluster.trip(id).cancelled), [true; 3]);
 }

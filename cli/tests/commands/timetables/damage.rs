@@ -30,6 +30,21 @@ fn days_that_the_feed_does_not_cover_stay_on_sale() {
 }
 
 #[test]
+fn a_day_without_a_calendar_has_no_service_between_the_dates_of_the_feed() {
+    let cluster = Cluster::start();
+    cluster.import(&feed(), "", 0);
+    let withdrawn = feed()
+        .edit("calendar.txt", "99991231", "20900601")
+        .with("feed_info.txt", "feed_start_date,feed_end_date\n20900101,20901231\n");
+    let lost_rows = withdrawn.clone().plus("stop_times.txt", "gone,1:00,1:00,a,1\n");
+    assert_eq!(statuses(&cluster.import(&lost_rows, "--sync", 4)), json!([[SECOND, "unreadable"]]));
+    cluster.import(&withdrawn.clone().with("calendar.txt", ""), "--sync", 3);
+    assert!(!cluster.trip(SECOND).cancelled);
+    assert_eq!(statuses(&cluster.import(&withdrawn, "--sync", 0)), json!([[SECOND, "vanished"]]));
+    assert!(cluster.trip(SECOND).cancelled);
+}
+
+#[test]
 fn cut_off_tables_change_no_trip_that_they_may_describe() {
     let cluster = Cluster::start();
     let trip = "u@2090-06-01";

@@ -7,6 +7,7 @@ use client_sdk::{Hold, TripView};
 use futures::future::join_all;
 use serde_json::{Value, json};
 
+use super::closed::closed;
 use super::import::{Cluster, FIRST, statuses};
 use super::network::network;
 use super::property::{FEED, trips};
@@ -26,18 +27,18 @@ fn trains(trips: &str) -> Files {
 
 impl Cluster {
     /// Writes a fleet file with these rules, whose lines are separated by `;`.
-    fn write_fleet(&self, rules: &[&str]) {
+    pub(crate) fn write_fleet(&self, rules: &[&str]) {
         let rules = rules.iter().map(|rule| format!("[[rule]]\n{}\n", rule.replace(';', "\n")));
         std::fs::write(self.cli.path("fleet.toml"), String::from_iter(rules)).unwrap();
     }
 
     /// Imports one day with the fleet file.
-    fn with_fleet(&self, files: &Files, options: &str, code: i32) -> Value {
+    pub(crate) fn with_fleet(&self, files: &Files, options: &str, code: i32) -> Value {
         files.write(&self.cli.path("feed"));
         self.cli.json(&format!("{IMPORT} {options}"), code)
     }
 
-    fn capacity(&self, trip: &str) -> u32 {
+    pub(crate) fn capacity(&self, trip: &str) -> u32 {
         self.trip(trip).totals.unwrap().capacity
     }
 }
@@ -73,7 +74,7 @@ fn a_rule_matches_names_ids_and_numbers() {
         ("route = ['ice  521', 'nj*']", "ICE 521,NJ 421"),
         ("routes = 'rhein*main'", "ICE 521"),
         ("routes = '*C*2*1'", "ICE 521"),
-        ("routes = ['ICE', 'ICE 521*1']", ""),
+        ("routes = ['ICE', 'ICE 521*1']; optional = true", ""),
         ("route_ids = ['NJ-421', 'ice-521']", "NJ 421"),
         ("numbers = [52, 421, 2037]", "NJ 421"),
         ("numbers = ['70 – 80', 521.0]", "IC 2037 0077a,ICE 521"),
@@ -90,9 +91,43 @@ fn a_rule_matches_names_ids_and_numbers() {
 }
 
 #[test]
+fn a_number_matches_as_people_write_it() {
+    let cluster = Cluster::start();
+    let header = "trip_id,route_id,service_id,trip_short_name";
+    for (name, entries, others) in [
+        ("EN 476 Aurora /406", "476, 406, '470—479', 'en476', '476 aurora'", "47, 'NJ 476'"),
+        ("０５２１-b", "521, '521 B', 'ICE 521', '٥٢١'", "'521 c', 'IC 521'"),
+    ] {
+        let files = trains("t ICE-521 A@8:00 B@9:00")
+            .edit("routes.txt", "ICE 521", "ICE")
+            .with("trips.txt", format!("{header}\nt,ICE-521,daily,{name}\n"));
+        for entry in entries.split(", ") {
+            cluster.write_fleet(&[&format!("numbers = {entry};{COACH}"), "skip = true"]);
+            assert_eq!(cluster.with_fleet(&files, "--dry-run", 0)["new"], 1, "{entry}");
+        }
+        cluster.write_fleet(&[&format!("numbers = [{others}];{COACH}"), "skip = true"]);
+        let error = cluster.cli.error(IMPORT, 2);
+        assert!(error.contains("rule 1 of the fleet matches no trip"), "{error}");
+    }
+}
+
+#[test]
+fn a_rule_needs_a_trip_on_any_day_of_the_feed() {
+    let cluster = Cluster::start();
+    let files = trains(TRAINS)
+        .plus("calendar.txt", "later,1,1,1,1,1,1,1,20900701,20900731\n")
+        .edit("trips.txt", "NJ-421,daily", "NJ-421,later");
+    cluster.write_fleet(&[&format!("numbers = 421;{MINIBUS}"), COACH]);
+    assert_eq!(cluster.with_fleet(&files, "", 0)["opened"], 2);
+}
+
+#[test]
 fn a_trip_without_a_rule_is_listed_and_not_opened() {
     let cluster = Cluster::start();
-    cluster.write_fleet(&[&format!("routes = 'IC*';{COACH}"), &format!("numbers = 521;{MINIBUS}")]);
+    cluster.write_fleet(&[
+        &format!("routes = 'IC*';{COACH}"),
+        &format!("numbers = 521; optional = true;{MINIBUS}"),
+    ]);
     for options in ["--dry-run", "", "--sync"] {
         let result = cluster.with_fleet(&trains(TRAINS), options, 4);
         assert_eq!(result["fleet"]["unmatched"], json!({"trips": 1, "names": ["NJ 421"]}));
@@ -105,14 +140,15 @@ fn a_trip_without_a_rule_is_listed_and_not_opened() {
 }
 
 #[test]
-fn a_trip_on_sale_that_the_fleet_leaves_out_still_follows_the_feed() {
+fn a_trip_that_the_fleet_leaves_out_goes_off_sale_and_still_follows_the_feed() {
     let cluster = Cluster::start();
     cluster.write_fleet(&[COACH]);
     cluster.with_fleet(&trains(TRAINS), "", 0);
     let hold = cluster.book(FIRST, "1A");
     cluster.write_fleet(&["routes = 'ICE *'; skip = true", &format!("routes = 'IC *';{COACH}")]);
     let later = trains(&TRAINS.replace("8:00", "8:05"));
-    let result = cluster.with_fleet(&later, "--sync --force --swap-vehicles", 0);
+    let result = cluster.with_fleet(&later, "--sync --force --swap-vehicles", 4);
+    assert_eq!(closed(&result), json!([[FIRST, "vehicle", []], ["v@2090-06-01", "vehicle", []]]));
     assert_eq!(result["outside_fleet"], json!([FIRST, "v@2090-06-01"]));
     assert_eq!(statuses(&result), json!([[FIRST, "changed"]]));
     assert_eq!(cluster.lookup(FIRST, &hold)["state"], "confirmed");
@@ -130,10 +166,11 @@ fn a_sync_reports_another_layout_and_swaps_the_vehicle_only_on_request() {
     // A change of the timetable must not end the report.
     let files = trains(&TRAINS.replace("8:00", "8:05"));
     for options in ["--dry-run", "--sync --force", "--sync"] {
-        let listed = &cluster.with_fleet(&files, options, 0)["other_layout"];
+        let listed = &cluster.with_fleet(&files, options, 4)["other_layout"];
         assert_eq!((listed.as_array().unwrap().len(), &listed[0]["trip"]), (1, &json!(FIRST)));
     }
-    assert_eq!(cluster.capacity(FIRST), 50);
+    assert!(cluster.capacity(FIRST) == 50 && !cluster.sells(FIRST, "0..1"));
+    cluster.with_fleet(&files, "--sync --sell-anyway vehicle", 0);
 
     let swap = "--sync --swap-vehicles";
     let party = cluster.book(FIRST, "1A 1B 1C 1D 3A 3B 3C 3D 4A 4B 4C 4D 5A 5B 5C 5D");
@@ -199,6 +236,22 @@ fn a_replacement_vehicle_of_an_earlier_release_stays_unless_changes_are_discarde
 }
 
 #[test]
+fn each_rule_has_its_own_column_mapping() {
+    let cluster = Cluster::start();
+    let files = trains(TRAINS);
+    std::fs::write(cluster.cli.path("fleet.csv"), "Series,Seat\nA,1A\nB,1A\nB,1B\n").unwrap();
+    cluster.write_fleet(&["layout = 'fleet.csv'"]);
+    let error = &cluster.with_fleet(&files, "", 1)["error"];
+    assert_eq!(error["open_mapping"]["mapping"], "Series=?", "{error}");
+    cluster.write_fleet(&[
+        "routes = 'ICE *';layout = 'fleet.csv';columns = 'Series:B=only'",
+        "layout = 'fleet.csv';columns = 'Series:A=only'",
+    ]);
+    cluster.with_fleet(&files, "", 0);
+    assert_eq!([FIRST, "u@2090-06-01"].map(|trip| cluster.capacity(trip)), [2, 1]);
+}
+
+#[test]
 fn an_aisle_or_a_rank_makes_another_layout() {
     let cluster = Cluster::start();
     let files = network("t R A@8:00 B@9:00");
@@ -247,6 +300,9 @@ fn a_mistake_in_the_file_is_named_and_opens_nothing() {
         (&format!("skip = true;{COACH}"), 2, "a rule that skips"),
         ("layout = 'missing.json'", 1, "rule at line 3"),
         (&format!("classes = 'roof.json';{COACH}"), 2, "rule 2 of the fleet"),
+        ("route_types = 'train'; skip = true", 2, "unknown route type `train`"),
+        ("routes = 'TGV *'; skip = true", 2, "rule 2 of the fleet matches no trip"),
+        ("routes = 'NJ *'; skip = true", 2, "because rule 1 matches first"),
     ] {
         cluster.write_fleet(&[COACH, rule]);
         let error = cluster.cli.error(IMPORT, code);

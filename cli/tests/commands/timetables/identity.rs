@@ -6,6 +6,9 @@ use serde_json::json;
 use super::import::{Cluster, FIRST, feed, statuses};
 use super::sync::timetable;
 
+/// The cases of one test share a cluster, so their trips repeat each other.
+const SELL_COPIES: &str = "--sell-anyway duplicate";
+
 impl Cluster {
     pub(crate) fn live_trips(&self, prefix: &str) -> Vec<pb::GetTripResponse> {
         let all = self.with_client(async |client| client.list_trips(prefix, 100).await.unwrap());
@@ -36,9 +39,9 @@ fn renumbered_exchanged_and_reused_ids_leave_bookings_on_their_departure() {
         ("t=8:00 u=8:00", "u=8:00 x=8:00", "t=8:00 u=8:00"),
     ];
     for (index, (before, after, expected)) in cases.into_iter().enumerate() {
-        for (kind, tag) in [("tagged", "--feed-id rail"), ("untagged", "")] {
+        for (kind, tag) in [("tagged", "--feed-id rail --reset-settings"), ("untagged", "")] {
             let prefix = format!("{kind}{index}-");
-            let options = format!("--sync --days 1 --id-prefix {prefix} {tag}");
+            let options = format!("--sync --days 1 --id-prefix {prefix} {tag} {SELL_COPIES}");
             cluster.import(&timetable(before), &options, 0);
             cluster.book(&format!("{prefix}{FIRST}"), "1A --legs 0..1");
             let after = timetable(after).edit("stops.txt", "Bern", "Berne Gare");
@@ -62,7 +65,7 @@ fn a_renumbered_departure_is_not_opened_twice_and_follows_its_new_id() {
 }
 
 #[test]
-fn an_ambiguity_changes_nothing_until_the_operator_resolves_it() {
+fn an_ambiguity_only_stops_the_sale_until_the_operator_resolves_it() {
     let cluster = Cluster::start();
     cluster.sync(&timetable("t=8:00"), "", 0);
     cluster.book(FIRST, "1A");
@@ -72,11 +75,13 @@ fn an_ambiguity_changes_nothing_until_the_operator_resolves_it() {
     for files in others.iter().chain([&other_route]) {
         assert_eq!(statuses(&cluster.sync(files, "--force", 4)), json!([[FIRST, "ambiguous"]]));
         assert_eq!(cluster.departures(""), "t=8:00");
+        assert!(!cluster.sells(FIRST, "0..2"));
     }
     let unknown = cluster.sync(&others[1], &format!("--match {FIRST} z@2090-06-01"), 2);
     assert!(unknown.to_string().contains("no such departure"), "{unknown}");
     cluster.sync(&others[1], &format!("--match {FIRST} y@2090-06-01"), 0);
     assert_eq!(cluster.departures(""), "t=8:05 x=7:56");
+    assert!(cluster.sells(FIRST, "0..2"));
     assert_eq!(cluster.sync(&others[1], "", 0)["unchanged"], 2);
 }
 
@@ -227,7 +232,7 @@ fn a_reused_id_at_the_delayed_time_is_not_taken_as_an_adopted_delay() {
     ];
     for (index, (trips, code, expected)) in cases.into_iter().enumerate() {
         let prefix = format!("p{index}-");
-        let options = format!("--id-prefix {prefix} --force");
+        let options = format!("--id-prefix {prefix} --reset-settings --force {SELL_COPIES}");
         cluster.sync(&timetable("t=8:00 u=9:00"), &options, 0);
         cluster.book(&format!("{prefix}{FIRST}"), "1A");
         cluster.cli.json(&format!("trip update {prefix}{FIRST} --delay 60m"), 0);

@@ -1,6 +1,7 @@
 //! Tests of `seatgrid trip import gtfs`.
 
 mod classes;
+mod closed;
 mod consent;
 mod damage;
 mod day_changes;
@@ -14,6 +15,7 @@ mod network;
 mod overlaps;
 mod property;
 mod repeats;
+mod settings;
 mod stops;
 mod sync;
 mod under_way;

@@ -109,7 +109,7 @@ fn a_forgotten_or_misspelt_feed_id_opens_no_copy() {
 #[test]
 fn an_untagged_copy_does_not_displace_the_tagged_trip() {
     let cluster = Cluster::start();
-    cluster.import(&timetable("t=8:00 u=8:00"), "--days 1", 0);
+    cluster.import(&timetable("t=8:00 u=8:00"), "--days 1 --sell-anyway duplicate", 0);
     cluster.sync(&timetable("t=8:00"), "", 0);
     cluster.book(FIRST, "1A");
     cluster.sync(&timetable("u=8:00"), "", 0);

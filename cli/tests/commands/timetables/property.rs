@@ -41,9 +41,10 @@ fn check(cluster: &Cluster, mut tables: Tables, seed: usize) {
     // An untagged trip belongs to a feed only while that has most of its stops.
     let tagged = tagged || has(Mutation::ReplaceTermini);
     println!("seed {seed}: {mutations:?}, tagged: {tagged}, force: {force}");
-    let options =
-        format!("{DAYS} --id-prefix {prefix} {}", if tagged { "--feed-id db" } else { "" });
-    let options = format!("{options} {}", cluster.template(SAVER));
+    let tag = if tagged { "--feed-id db --reset-settings" } else { "" };
+    let options = format!("{DAYS} --id-prefix {prefix} {tag}");
+    // Each seed imports the feed again, so its trips repeat those of the others.
+    let options = format!("{options} {} --sell-anyway duplicate", cluster.template(SAVER));
     tables.sample(0.1, rng);
     cluster.import(&tables.files(), &options, 0);
     cluster.with_client(async |client| book(&client, &prefix, rng).await);

@@ -1,12 +1,13 @@
 //! Feeds that list a service, a trip or a departure twice.
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::import::{Cluster, FIRST, SECOND, feed, statuses};
 use super::network::network;
 use super::sync::timetable;
 use crate::gtfs_support::Files;
 
+const PREVIEW: &str = "--dry-run --sell-anyway duplicate";
 const DATES: &str = "service_id,date,exception_type\n";
 
 /// The service `s` of trip `t` has only the first day. Another service covers all days.
@@ -69,12 +70,12 @@ fn a_departure_under_two_ids_is_reported_until_one_is_cancelled() {
         .plus("calendar.txt", "other,1,1,1,1,1,1,1,20900601,20900601\n")
         .edit("trips.txt", "u,r,daily", "u,r,other");
     for options in ["--dry-run", "", ""] {
-        let result = cluster.sync(&files, options, 0);
+        let result = cluster.sync(&files, options, 4);
         assert_eq!(result["repeated"], json!([{"trip": copy, "repeats": FIRST}]));
     }
-    let text = cluster.text(&files, "--sync --feed-id rail", 0);
-    let warning = format!("warning: {copy} repeats the route, stops and times of {FIRST}");
-    assert!(text.contains(&warning) && text.matches("warning").count() == 1, "{text}");
+    let text = cluster.text(&files, "--sync --feed-id rail", 4);
+    let line = format!("{copy}: off sale: it repeats {FIRST}");
+    assert!(text.contains(&line) && text.matches(": off sale").count() == 1, "{text}");
     cluster.with_client(async |client| {
         client.cancel_trip(client_sdk::CancelTrip::new(&copy.parse().unwrap())).await.unwrap()
     });
@@ -84,7 +85,7 @@ fn a_departure_under_two_ids_is_reported_until_one_is_cancelled() {
 #[test]
 fn repeats_are_found_across_frequencies_and_service_days() {
     let cluster = Cluster::start();
-    let repeated = |files: &Files| cluster.import(files, "--dry-run", 0)["repeated"].clone();
+    let repeated = |files: &Files| cluster.import(files, PREVIEW, 0)["repeated"].clone();
     let hourly = "trip_id,start_time,end_time,headway_secs\nu,7:00,9:00,3600\n";
     assert_eq!(
         repeated(&timetable("t=8:00 u=5:00").with("frequencies.txt", hourly))[0],
@@ -102,8 +103,9 @@ fn repeats_are_found_across_frequencies_and_service_days() {
 fn trips_with_one_number_that_share_legs_at_the_same_times_are_reported() {
     let cluster = Cluster::start();
     let train = "t IC7 Ash@8:00 Birch@9:00 Cedar@10:00 Dale@11:00";
-    let repeated =
-        |files: &Files| cluster.import(files, "--dry-run --days 1", 0)["repeated"].clone();
+    let repeated = |files: &Files| {
+        cluster.import(files, &format!("{PREVIEW} --days 1"), 0)["repeated"].clone()
+    };
     for (other, section) in [
         ("IC7 Ash@8:00 Birch@9:00 Elm@9:30 Cedar@10:00 Dale@11:00", Some(["Ash", "Dale"])),
         ("IC7 Ash@8:00 Birch@9:00 Cedar@10:00", Some(["Ash", "Cedar"])),
@@ -113,8 +115,10 @@ fn trips_with_one_number_that_share_legs_at_the_same_times_are_reported() {
         ("IC7 Ash@9:00 Birch@10:00 Cedar@11:00", None),
         ("IC9 Ash@8:00 Birch@9:00 Cedar@10:00", None),
     ] {
-        let expected =
-            section.map(|it| json!({"trip": "u@2090-06-01", "repeats": FIRST, "section": it}));
+        // The trip with more stops is the original.
+        let is_longer = other.matches('@').count() > train.matches('@').count();
+        let ids = if is_longer { [FIRST, "u@2090-06-01"] } else { ["u@2090-06-01", FIRST] };
+        let expected = section.map(|it| json!({"trip": ids[0], "repeats": ids[1], "section": it}));
         let files = network(&format!("{train}; u {other}"));
         assert_eq!(repeated(&files), json!(Vec::from_iter(expected)), "{other}");
     }
@@ -126,9 +130,8 @@ fn trips_with_one_number_that_share_legs_at_the_same_times_are_reported() {
             .with("trips.txt", format!("{header}\nt,IC7,daily,70\nu,{route},daily,{number}\n"))
     };
     assert_eq!(repeated(&numbered("IC7", "71")), json!([]));
-    let text = cluster.text(&numbered("EC", "70"), "", 0);
-    let warning = format!("repeats the number and times of {FIRST} from Ash to Birch");
-    assert!(text.contains(&warning), "{text}");
+    let text = cluster.text(&numbered("EC", "70"), "", 4);
+    assert!(text.contains(&format!("it repeats {FIRST} from Ash to Birch")), "{text}");
 }
 
 #[test]
@@ -138,23 +141,30 @@ fn legs_that_the_operator_has_taken_off_sale_are_no_repeat() {
     let files = network(
         "t IC7 Ash@8:00 Birch@9:00 Cedar@10:00 Dale@11:00; u IC7 Ash@8:00 Birch@9:00 Elm@10:00",
     );
-    let repeated = |options: &str| cluster.sync(&files, options, 0)["repeated"].clone();
+    let check = |options: &str, expected: &Value| {
+        let code = if *expected == json!([]) { 0 } else { 4 };
+        assert_eq!(&cluster.sync(&files, options, code)["repeated"], expected);
+        assert_eq!(cluster.trip(other).suspensions.is_empty(), code == 0);
+    };
     let shared = json!([{"trip": other, "repeats": FIRST, "section": ["Ash", "Birch"]}]);
-    let text = cluster.text(&files, "--days 1 --feed-id rail", 0);
-    assert!(text.contains("trip update --stops") && !text.contains("cancel one"), "{text}");
+    let text = cluster.text(&files, "--days 1 --feed-id rail", 4);
+    assert!(text.contains("--stops") && !text.contains("trip cancel"), "{text}");
     for (trip, stops, expected) in [
         (other, "Birch,Elm", &json!([])),
         (FIRST, "Birch,Cedar,Dale", &json!([])),
         (FIRST, "Ash,Birch,Cedar", &shared),
     ] {
         cluster.cli.json(&format!("trip update {trip} --stops {stops}"), 0);
-        assert_eq!(&repeated(""), expected, "{stops}");
-        assert_eq!(repeated("--discard-changes"), shared, "{stops}");
+        check("", expected);
+        check("--discard-changes", &shared);
     }
+    // The closure has ended with its stop, so it must return with it.
+    cluster.cli.json(&format!("trip update {other} --stops Birch,Elm"), 0);
+    check("--discard-changes", &shared);
     let mut stops = cluster.trip(other).stops;
     stops[0].no_boarding = true;
     let update = client_sdk::pb::TripUpdate { stops, ..Default::default() };
     let update = client_sdk::UpdateTrip::new(&other.parse().unwrap(), update);
     cluster.with_client(async |client| client.update_trip(update).await.unwrap());
-    assert_eq!(repeated(""), json!([]));
+    check("", &json!([]));
 }

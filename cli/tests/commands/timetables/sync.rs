@@ -132,7 +132,7 @@ fn trips_of_other_feeds_are_never_touched() {
 
     sync(&both, "--feed-id rail", 0);
     assert_eq!(sync(&feed(), "--feed-id bus", 4), json!([[FIRST, "conflict"]]));
-    sync(&both, "--feed-id bus --id-prefix bus-", 0);
+    sync(&both, "--feed-id bus --id-prefix bus- --sell-anyway duplicate", 0);
     assert!(cluster.takes_holds(removed));
     assert_eq!(sync(&feed(), "--feed-id rail --force", 0), json!([[removed, "vanished"]]));
     assert!(!cluster.takes_holds(removed) && cluster.takes_holds("bus-u@2090-06-01"));

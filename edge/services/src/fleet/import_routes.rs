@@ -15,7 +15,7 @@ use identity::audit;
 use identity::orgs::plans;
 use identity::orgs::{self, Member, Org, Staff, can};
 use sales::catalog::{free_fares, time_zones};
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::json;
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
@@ -23,11 +23,14 @@ use utoipa_axum::routes;
 use super::import_rules::{Rules, Sale};
 use super::importer::RunImport;
 use super::imports::{self, Difference, FeedSummary, Import, ImportSettings, ImportState};
+use super::timetables;
 use crate::app::{App, Routes};
 
 pub(super) const MAX_UPLOAD_BYTES: usize = 32 << 20;
 /// An organisation's older uploads are deleted.
 const MAX_KEPT: u32 = 10;
+/// As the `time_zone` of an upload, ends the replacement of the agencies' zones.
+const AGENCY_ZONES: &str = "agency";
 
 pub(super) fn upload_route() -> Routes {
     Routes::new().routes(routes!(list_imports, upload_timetable))
@@ -58,7 +61,8 @@ struct UploadQuery {
     /// Uploads with the same name are versions of one timetable.
     #[param(pattern = "^[a-z0-9-]{1,20}$", default = "main")]
     name: Option<String>,
-    /// Replaces the time zones of the feed's agencies.
+    /// Replaces the time zones of the feed's agencies. The timetable keeps it for later uploads,
+    /// until one passes another zone or `agency`.
     time_zone: Option<String>,
 }
 
@@ -84,7 +88,12 @@ async fn upload_timetable(
     if !(1..=20).contains(&name.len()) || !name.bytes().all(allowed) {
         return Err(Error::invalid("name", "must be 1 to 20 lowercase letters, digits or hyphens"));
     }
-    let feed = imports::read(body.to_vec(), String::new(), query.time_zone.as_deref()).await?;
+    let time_zone = match query.time_zone {
+        Some(zone) if zone == AGENCY_ZONES => None,
+        Some(zone) => Some(zone),
+        None => timetables::find(&app.store.reader, org, &name).await?.and_then(|it| it.time_zone),
+    };
+    let feed = imports::read(body.to_vec(), String::new(), time_zone.as_deref()).await?;
     let id = ids::new();
     let summary = FeedSummary::new(&feed)?;
     let archive = STANDARD.encode(&body);
@@ -96,7 +105,7 @@ async fn upload_timetable(
     let store_file =
         "INSERT INTO import_files (import_id, tenant_id, archive_base64) VALUES ($1, $2, $3)";
     let mut tx = app.store.begin().await?;
-    let insert = sql!(insert, id, org, name, query.time_zone, summary, Time::now());
+    let insert = sql!(insert, id, org, name, time_zone, summary, Time::now());
     let import = insert.one(&mut *tx).await?;
     sql!(store_file, id, org, archive).execute(&mut *tx).await?;
     sql!(prune, org, MAX_KEPT).execute(&mut *tx).await?;
@@ -106,15 +115,27 @@ async fn upload_timetable(
     Ok(Created(import))
 }
 
+#[derive(Serialize, ToSchema)]
+#[schema(as = TimetableImportDetails)]
+struct ImportDetails {
+    #[serde(flatten)]
+    import: Import,
+    /// The settings that the timetable has kept, unless this upload is previewed with its own. A
+    /// preview without `fleet` gets their rules.
+    timetable_settings: Option<ImportSettings>,
+}
+
 /// Read an upload, with the result of its preview or import
 #[utoipa::path(get, path = "/api/v1/operator/imports/{id}", security(("token" = ["staff:catalog"])),
-    responses((status = 200, body = Data<Import>)))]
+    responses((status = 200, body = Data<ImportDetails>)))]
 async fn get_import(
     State(app): State<App>,
     staff: Staff<can::Catalog>,
     Path(id): Path<String>,
-) -> Result<Data<Import>> {
-    Ok(imports::get(&app.store.reader, &staff.org.id, &id).await?.into())
+) -> Result<Data<ImportDetails>> {
+    let import = imports::get(&app.store.reader, &staff.org.id, &id).await?;
+    let timetable_settings = timetables::inherited(&app.store.reader, &import).await?;
+    Ok(ImportDetails { import, timetable_settings }.into())
 }
 
 fn check_days(org: &Org, feed: &FeedSummary, settings: &ImportSettings) -> Result<()> {
@@ -169,11 +190,15 @@ async fn preview_import(
     State(app): State<App>,
     staff: Staff<can::Catalog>,
     Path(id): Path<String>,
-    Json(settings): Json<ImportSettings>,
+    Json(mut settings): Json<ImportSettings>,
 ) -> Result<(StatusCode, Data<Import>)> {
     let db = &app.store.reader;
     let org = &staff.org;
-    let import = imports::get(db, &org.id, &id).await?;
+    let mut import = imports::get(db, &org.id, &id).await?;
+    if settings.fleet.is_none() {
+        let last = timetables::inherited(db, &import).await?.or(import.settings.take());
+        settings.fleet = last.and_then(|it| it.fleet);
+    }
     let rules = Rules::load(&app, org, &settings).await?;
     check_free_fares(&app, &staff, &import, &rules).await?;
     check_days(org, &import.feed, &settings)?;
@@ -183,6 +208,7 @@ async fn preview_import(
         WHERE id = $1 AND state <> 'applying' RETURNING *";
     let mut tx = app.store.begin().await?;
     let import: Import = sql!(update, id, settings).optional(&mut *tx).await?.ok_or_else(busy)?;
+    timetables::save(&mut tx, &import).await?;
     RunImport(id).job(&org.id).unique().enqueue(&mut tx).await?;
     app.store.commit_jobs(tx).await?;
     Ok((StatusCode::ACCEPTED, import.into()))
@@ -236,6 +262,7 @@ async fn apply_import(
     let update = sql!(update, id, import.run, u32::from(body.force));
     let applying: Import = update.optional(&mut *tx).await?.ok_or_else(not_previewed)?;
     sql!(outdate, org.id, import.name).execute(&mut *tx).await?;
+    timetables::save(&mut tx, &applying).await?;
     let details = json!({"settings": applying.settings, "counts": counts, "force": body.force});
     audit::record(&mut tx, staff.actor(), "timetable.apply", &id, details).await?;
     RunImport(id).job(&org.id).unique().enqueue(&mut tx).await?;

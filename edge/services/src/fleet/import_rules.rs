@@ -34,6 +34,9 @@ pub(super) struct ImportRule {
     /// Train numbers, or ranges such as `500-599`.
     #[serde(default)]
     numbers: Vec<String>,
+    /// Values of `route_type`, or `rail`, `bus`, `ferry`, `air` or `taxi`.
+    #[serde(default)]
+    route_types: Vec<String>,
     /// Required unless the rule skips.
     bus_id: Option<String>,
     /// The default is the `prices` of the import.
@@ -41,6 +44,9 @@ pub(super) struct ImportRule {
     /// Opens none of these trips.
     #[serde(default)]
     skip: bool,
+    /// The rule may match no trip of the feed. Otherwise that fails the preview.
+    #[serde(default)]
+    optional: bool,
 }
 
 /// The vehicle and prices of a rule.
@@ -51,7 +57,8 @@ pub(super) struct Sale {
 
 /// The rules of an import, and then one for all other trips.
 pub(super) struct Rules {
-    selectors: Vec<Selector>,
+    /// Without their vehicles.
+    rules: Vec<Rule>,
     /// By rule; `None` skips.
     pub(super) sales: Vec<Option<Sale>>,
 }
@@ -59,16 +66,20 @@ pub(super) struct Rules {
 impl Rules {
     /// Fails unless each vehicle exists, and fits its prices and the organisation's plan.
     pub(super) async fn load(app: &App, org: &Org, settings: &ImportSettings) -> Result<Self> {
-        if settings.fleet.len() > MAX_RULES {
+        if settings.rules().len() > MAX_RULES {
             return Err(Error::invalid("fleet", format!("must have at most {MAX_RULES} rules")));
         }
         let currency = settings.currency.as_ref().unwrap_or(&org.currency);
-        let mut rules = Self { selectors: Vec::new(), sales: Vec::new() };
-        for (at, rule) in settings.fleet.iter().enumerate() {
+        let mut rules = Self { rules: Vec::new(), sales: Vec::new() };
+        for (at, rule) in settings.rules().iter().enumerate() {
             let invalid =
                 |cause: &str| Error::invalid("fleet", format!("rule {}: {cause}", at + 1));
-            let selector = Selector::new(&rule.routes, &rule.route_ids, &rule.numbers);
-            rules.selectors.push(selector.map_err(|error| invalid(&error.to_string()))?);
+            let selector = Selector::new(&rule.routes, &rule.route_ids, &rule.numbers)
+                .and_then(|selector| selector.route_types(&rule.route_types))
+                .map_err(|error| invalid(&error.to_string()))?;
+            let mut selection = Rule::new(selector, None);
+            selection.optional = rule.optional;
+            rules.rules.push(selection);
             if rule.skip {
                 if rule.bus_id.is_some() || rule.prices.is_some() {
                     return Err(invalid("a rule that skips cannot have `bus_id` or `prices`"));
@@ -83,7 +94,7 @@ impl Rules {
         }
         let bus = buses::get(&app.store.reader, &org.id, &settings.bus_id).await;
         let bus = named_in("bus_id", bus)?;
-        rules.selectors.push(Selector::default());
+        rules.rules.push(Rule::new(Selector::default(), None));
         rules.sales.push(Some(Sale::new(app, org, bus, currency, &settings.prices)?));
         Ok(rules)
     }
@@ -98,8 +109,9 @@ impl Rules {
         }
         let vehicle = |sale: &Sale| Vehicle::new(layouts[sale.bus.id.as_str()].clone(), Vec::new());
         let mut fleet = Fleet::default();
-        for (selector, sale) in self.selectors.iter().zip(&self.sales) {
-            fleet.rules.push(Rule::new(selector.clone(), sale.as_ref().map(vehicle)));
+        fleet.rules.clone_from(&self.rules);
+        for (rule, sale) in fleet.rules.iter_mut().zip(&self.sales) {
+            rule.vehicle = sale.as_ref().map(vehicle);
         }
         Ok(fleet)
     }
@@ -114,9 +126,13 @@ impl Sale {
 }
 
 impl ImportSettings {
+    pub(super) fn rules(&self) -> &[ImportRule] {
+        self.fleet.as_deref().unwrap_or_default()
+    }
+
     /// The prices that these settings give to a vehicle.
     pub(super) fn prices_of(&self, bus: &str) -> &[Price] {
-        let rule = self.fleet.iter().find(|rule| rule.bus_id.as_deref() == Some(bus));
+        let rule = self.rules().iter().find(|rule| rule.bus_id.as_deref() == Some(bus));
         rule.and_then(|rule| rule.prices.as_deref()).unwrap_or(&self.prices)
     }
 }

@@ -87,6 +87,8 @@ async fn execute(app: &App, import: &Import) -> Result<Difference> {
     job.shorten_rides = settings.shorten_rides;
     job.first_day = settings.shift_to.map_or(from, |day| day.0);
     job.source = source_tag(&prefix);
+    job.scope = org.trip_prefix();
+    job.sell_anyway = settings.sell_anyway.iter().map(|&cause| cause.into()).collect();
     job.displace = import.forced == 1;
     job.rename_stops = settings.rename_stops;
     // The preview stays stored until the import has finished, so it also binds a repeated run.
@@ -100,7 +102,7 @@ async fn execute(app: &App, import: &Import) -> Result<Difference> {
     app.cluster.ensure_unblocked(&prefix)?;
     let mut preview = preview(app, &client, &job, &prefix).await?;
     preview.unreadable_rows = feed.count_unreadable(from, days) as u64;
-    if !settings.fleet.is_empty() {
+    if !settings.rules().is_empty() {
         let matched = fleet.coverage(&feed, from, days).rules;
         preview.rules = matched.into_iter().map(Into::into).collect();
     }
@@ -129,7 +131,7 @@ async fn execute(app: &App, import: &Import) -> Result<Difference> {
     plans::with_trips(app, &org, missing, Box::pin(apply)).await?;
     difference.finish();
     crash::point("timetable_opened");
-    let zones = Arc::new(stop_time_zones(&feed, &org));
+    let zones = Arc::new(stop_time_zones(&feed));
     for (sale, trips) in rules.sales.into_iter().zip(on_sale_by_rule) {
         let Some(Sale { bus, offer }) = sale else { continue };
         let origin = Origin { bus: Some(&bus.id), ..Origin::default() };
@@ -182,27 +184,25 @@ async fn publish_all(app: &App, trips: &[TripId], offer: &Offer, origin: Origin<
     Ok(())
 }
 
-fn stop_time_zones(feed: &Feed, org: &Org) -> TimeZones {
-    let mut zones = TimeZones::all(&org.time_zone);
-    for (stop, zone) in feed.stop_time_zones() {
-        zones.stops.insert(stop.to_owned(), time_zones::name(zone));
-    }
-    zones
+fn stop_time_zones(feed: &Feed) -> TimeZones {
+    let ids = feed.stop_time_zones().into_iter().map(|(id, zone)| (id, time_zones::name(zone)));
+    TimeZones { ids: ids.collect(), ..TimeZones::default() }
 }
 
 /// A changed trip may have new stops.
 async fn update_time_zones(app: &App, trips: &[TripId], zones: Arc<TimeZones>) -> Result<()> {
     for trip in trips {
         let show = shows::get(&app.store, &shows::id_of(trip.as_str())).await?;
-        // A stop keeps its old name if the feed only spaces or encodes it differently.
-        let mut zones = zones.clone();
+        // A stop that the feed lacks, such as one that staff have added, keeps its zone.
+        let mut own = TimeZones::default();
         for stop in &show.terms.stops {
-            if !zones.stops.contains_key(&stop.name) {
-                let zone = time_zones::name(&show.time_zone(&stop.name, &app.config));
-                Arc::make_mut(&mut zones).stops.insert(stop.name.clone(), zone);
-            }
+            let of_feed = stop.id.as_ref().and_then(|id| zones.ids.get(id)).cloned();
+            let zone =
+                of_feed.unwrap_or_else(|| time_zones::name(&show.time_zone(stop, &app.config)));
+            own.ids.extend(stop.id.clone().map(|id| (id, zone.clone())));
+            own.stops.entry(stop.name.clone()).or_insert(zone);
         }
-        let offer = show.terms.offer().time_zones(zones);
+        let offer = show.terms.offer().time_zones(own);
         sync::run(app, trip, Some(&offer)).await?;
     }
     Ok(())

@@ -8,7 +8,7 @@ use base::store::{Executor, row, sql, text_enum};
 use base::time::Time;
 use gtfs::error::GtfsError;
 use gtfs::fleet::Matched;
-use gtfs::sync::{Outcome, Plan, Status};
+use gtfs::sync::{Cause, Outcome, Plan, Status};
 use gtfs::{Feed, Options};
 use identity::orgs::Org;
 use sales::catalog::local::Day;
@@ -135,17 +135,39 @@ pub(super) struct ImportSettings {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) matches: BTreeMap<String, String>,
     /// Gives some trips other vehicles and prices, or skips them. The first rule that matches a
-    /// trip decides. A trip that matches none gets `bus_id` and `prices`.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(super) fleet: Vec<ImportRule>,
+    /// trip decides. A trip that matches none gets `bus_id` and `prices`. If absent, the timetable
+    /// keeps its rules. An empty list removes them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) fleet: Option<Vec<ImportRule>>,
     /// Also undoes the changes that staff have made to trips, such as a closed stop.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) discard_changes: bool,
     /// Consents to shorter rides, so that these alone need no `force`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) shorten_rides: bool,
+    /// Sells the rides that would be off sale for these causes. Later imports leave them on sale.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) sell_anyway: Vec<AcceptedCause>,
 }
 stored_as!(ImportSettings, String, to_json, from_json);
+
+#[derive(Clone, Copy, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum AcceptedCause {
+    Duplicate,
+    Guess,
+    Vehicle,
+}
+
+impl From<AcceptedCause> for Cause {
+    fn from(accepted: AcceptedCause) -> Self {
+        match accepted {
+            AcceptedCause::Duplicate => Self::Duplicate,
+            AcceptedCause::Guess => Self::Guess,
+            AcceptedCause::Vehicle => Self::Vehicle,
+        }
+    }
+}
 
 #[derive(Default, Serialize, Deserialize, ToSchema)]
 #[schema(as = TimetableDifference)]
@@ -171,8 +193,15 @@ pub(super) struct Difference {
     errors: u64,
     /// Rows of `trips.txt` that may run on these days, but could not be read.
     pub(super) unreadable_rows: u64,
-    /// Trips that have the route, stops and times of another trip of the feed, or its number and
-    /// some of its legs. Both are sold.
+    /// Trips that are off sale as a whole or in part, by cause: `duplicate`, `guess`, `vehicle` or
+    /// `pending`. A preview does not count the changes that `force` would make.
+    #[serde(default)]
+    closed: BTreeMap<String, u64>,
+    /// The first trips of each cause.
+    #[serde(default)]
+    closures: Vec<ClosedTrip>,
+    /// Trips that have the route, stops and times of another trip, or its number and some of its
+    /// legs. They are in `closed`, unless staff sell them anyway.
     #[serde(default)]
     repeated: u64,
     /// The first of those.
@@ -205,9 +234,18 @@ struct TripDifference {
 }
 
 #[derive(Serialize, Deserialize, ToSchema, PartialEq, Eq, PartialOrd, Ord)]
+struct ClosedTrip {
+    cause: String,
+    trip: String,
+    reason: String,
+    /// Only the rides from and to these stops are off sale. If it is empty, all are.
+    stops: Vec<String>,
+}
+
+#[derive(Serialize, Deserialize, ToSchema, PartialEq, Eq, PartialOrd, Ord)]
 struct RepeatedTrip {
     trip: String,
-    /// The earlier trip of the feed.
+    /// The trip that sells these legs.
     repeats: String,
     /// The first and the last shared stop, unless all are shared.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -239,7 +277,7 @@ fn kept_lines(outcome: &Outcome) -> Vec<String> {
         lines.push(format!("kept: its vehicle, which has other places than {layout}"));
     }
     if outcome.outside_fleet {
-        lines.push("kept on sale, although a rule skips it".into());
+        lines.push("kept, although a rule skips it".into());
     }
     lines
 }
@@ -257,6 +295,7 @@ impl Difference {
             return;
         }
         self.plan.record(&outcome);
+        self.record_closures(&mut outcome, prefix);
         let status = to_json(&outcome.status).replace('"', "");
         let count = self.counts.entry(status.clone()).or_default();
         *count += 1;
@@ -304,10 +343,24 @@ impl Difference {
         }
     }
 
+    fn record_closures(&mut self, outcome: &mut Outcome, prefix: &str) {
+        for closed in std::mem::take(&mut outcome.closed) {
+            let cause = closed.cause.name().to_owned();
+            let count = self.closed.entry(cause.clone()).or_default();
+            *count += 1;
+            if *count <= MAX_LISTED_PER_STATUS {
+                let trip = outcome.trip.strip_prefix(prefix).unwrap_or(&outcome.trip).to_owned();
+                let reason = closed.reason.replace(prefix, "");
+                self.closures.push(ClosedTrip { cause, trip, reason, stops: closed.stops });
+            }
+        }
+    }
+
     /// Names the plan, and puts what needs attention first.
     pub(super) fn finish(&mut self) {
         self.plan_id = self.plan.id();
         self.repeats.sort();
+        self.closures.sort();
         self.trips.sort_by_cached_key(|trip| {
             let harmless = trip.error.is_none() && trip.bookings == 0;
             (harmless, trip.status == "new", trip.status.clone(), trip.trip.clone())

@@ -84,6 +84,12 @@ class RuleField {
     this.#initial = initial;
     this.#prices = new PriceFields(currency, initial.prices ?? [], true, scope);
     const bus = busField(buses, initial.bus_id, this.#prices, `${scope}bus_id`);
+    const choice = bus.querySelector("select");
+    // The list would otherwise show another vehicle in place of one that has been deleted.
+    if (choice && initial.bus_id && choice.value !== initial.bus_id) {
+      choice.selectedIndex = -1;
+      choice.required = true;
+    }
     const sale = h("fieldset", "import-rule-sale stack", bus, this.#prices.element);
     // The required fields of a disabled fieldset do not stop the form.
     const showSale = (/** @type {boolean} */ isShown) => {
@@ -91,7 +97,7 @@ class RuleField {
       sale.hidden = !isShown;
     };
     showSale(!initial.skip);
-    /** @param {"routes" | "numbers" | "route_ids"} key */
+    /** @param {"routes" | "numbers" | "route_ids" | "route_types"} key */
     const list = (key) => ({ name: scope + key, value: initial[key]?.join(", ") });
     this.element = h(
       "fieldset",
@@ -101,7 +107,12 @@ class RuleField {
         field("Routes", list("routes"), "Such as ICE *, NJ 421"),
         field("Train numbers", list("numbers"), "Such as 17, 500-599"),
         field("Route ids", list("route_ids"), "As in routes.txt"),
+        field("Route types", list("route_types"), "Such as bus, 714"),
       ),
+      checkbox("Some versions of the feed have none of these trips", {
+        name: `${scope}optional`,
+        checked: initial.optional,
+      }),
       checkbox("Do not sell these trips", {
         name: `${scope}skip`,
         checked: initial.skip,
@@ -114,7 +125,7 @@ class RuleField {
 
   /** @param {Record<string, string>} values @returns {Input<"TimetableRule">} */
   read(values) {
-    /** @param {"routes" | "numbers" | "route_ids"} key */
+    /** @param {"routes" | "numbers" | "route_ids" | "route_types"} key */
     const list = (key) => {
       const text = values[this.#scope + key];
       // An entry that was set through the API can contain a comma.
@@ -126,6 +137,8 @@ class RuleField {
       routes: list("routes"),
       numbers: list("numbers"),
       route_ids: list("route_ids"),
+      route_types: list("route_types"),
+      optional: Boolean(values[`${this.#scope}optional`]),
     };
     if (values[`${this.#scope}skip`]) return { ...trips, skip: true };
     return { ...trips, bus_id: values[`${this.#scope}bus_id`], prices: this.#prices.read(values) };

@@ -18,6 +18,7 @@ import { count, dateAndTime, dayText } from "../ui/format.js";
 import { polledView } from "../ui/polled-view.js";
 import { CONSEQUENCES, go, read, readAll, write } from "./api.js";
 import { PriceFields, busField, prerequisite, timetablePage, today } from "./fields.js";
+import { acceptanceFields, closedTrips, readAcceptances } from "./import-closures.js";
 import { RuleFields, ruleMatches } from "./import-rules.js";
 
 /** @import { Schema } from "#api" */
@@ -25,7 +26,7 @@ import { RuleFields, ruleMatches } from "./import-rules.js";
 /** @import { Bus } from "./api.js" */
 
 /** @typedef {Schema<"TimetableDifference">} Difference */
-/** @typedef {Schema<"TimetableImport">} Import */
+/** @typedef {Schema<"TimetableImportDetails">} Import */
 
 const STATES = /** @type {const} */ ({
   uploaded: ["Uploaded", "neutral"],
@@ -70,7 +71,11 @@ export async function importsPage({ org }) {
     ),
     fieldRow(
       field("Timetable name", name, "Use the same name for every version of a feed."),
-      field("Time zone (optional)", { name: "time_zone" }, "Replaces that of the feed’s agencies."),
+      field(
+        "Time zone (optional)",
+        { name: "time_zone" },
+        "Replaces that of the feed, also in later versions. Enter “agency” to end that.",
+      ),
     ),
     submitButton("Upload"),
   );
@@ -151,22 +156,16 @@ function unusedColumns(feed) {
   );
 }
 
-/** @param {Difference} difference */
-function repeatedTrips({ repeated = 0, repeats = [] }) {
-  const text = `The feed repeats ${count(repeated, "departure")} under another trip id. Each trip is sold on its own, so cancel one, or remove the shared stops from it, unless they are two vehicles.`;
-  const items = repeats.map(({ trip, repeats, section }) => {
-    const part = section?.length ? ` from ${section.join(" to ")}` : "";
-    return h("li", {}, `${trip} repeats ${repeats}${part}`);
-  });
-  return repeated > 0 && h("div", "notice warning file-warnings", text, h("ul", {}, ...items));
-}
-
 /** @param {Import} upload @param {Bus[]} buses @param {Org} org @param {() => Promise<void>} reload */
-function settingsForm({ id, feed, settings, difference }, buses, org, reload) {
+function settingsForm(upload, buses, org, reload) {
+  const { id, feed, settings, difference, state } = upload;
+  // Vehicles, prices and rules belong to the timetable. Days and consents belong to one upload.
+  const kept = upload.timetable_settings ?? settings;
+  const accepted = state === "applied" ? [] : (settings?.sell_anyway ?? []);
   const now = today(org.time_zone);
   const isPast = feed.last_day < now;
-  const prices = new PriceFields(org.currency, settings?.prices);
-  const rules = new RuleFields(buses, org.currency, settings);
+  const prices = new PriceFields(org.currency, kept?.prices);
+  const rules = new RuleFields(buses, org.currency, kept);
   const from = settings?.from ?? (isPast || feed.first_day > now ? feed.first_day : now);
   const days = { name: "days", type: "number", min: 1, max: 366, required: "" };
   const shift = {
@@ -200,6 +199,7 @@ function settingsForm({ id, feed, settings, difference }, buses, org, reload) {
         discard_changes: Boolean(values.discard),
         shorten_rides: Boolean(values.shorten),
         fleet: rules.read(values),
+        sell_anyway: readAcceptances(values),
         matches: Object.fromEntries(matches.filter(([, key]) => key)),
       });
       await reload();
@@ -209,14 +209,19 @@ function settingsForm({ id, feed, settings, difference }, buses, org, reload) {
       field("Number of days", { ...days, value: settings?.days ?? 14 }),
       field("Move to (optional)", shift, "Sells the first day’s trips on this date."),
     ),
-    busField(buses, settings?.bus_id, prices),
+    busField(buses, kept?.bus_id, prices),
     prices.element,
-    h("small", {}, "The vehicle and prices are for new trips. Trips on sale keep theirs."),
+    h(
+      "small",
+      {},
+      "The vehicle and prices are for new trips. A trip on sale keeps its own, and goes off sale if it has seats that this vehicle lacks.",
+    ),
     rules.element,
     h("small", {}, "The first rule that matches a trip replaces the vehicle and prices above."),
     checkbox("Stops were renamed: match them by position", rename),
     checkbox("Undo changes by staff, such as closed stops and other platforms", discard),
     checkbox("If a trip loses stops, shorten its rides without asking", shorten),
+    ...acceptanceFields(difference, accepted),
     ...choices,
     submitButton("Preview changes", settings ? "secondary" : "primary"),
   );
@@ -255,7 +260,7 @@ function differencePanel({ id, state }, difference, reload) {
     needsForce && checkbox("Change these bookings and allocations", { name: "force" }),
     submitButton("Apply changes"),
   );
-  const warning = `${count(bookings, "booking")} and ${count(shrunk, "allocation")} would lose seats or stops. Their trips stay as they are unless you agree below. ${CONSEQUENCES}`;
+  const warning = `${count(bookings, "booking")} and ${count(shrunk, "allocation")} would lose seats or stops. Unless you agree below, their trips stay as they are, and the affected rides go off sale. ${CONSEQUENCES}`;
   return panel(
     isApplied ? "Applied" : "Preview",
     stats(figures),
@@ -274,7 +279,7 @@ function differencePanel({ id, state }, difference, reload) {
         "Choose the departure of each ambiguous trip below, and preview again.",
       ),
     ruleMatches(difference),
-    repeatedTrips(difference),
+    closedTrips(difference, isApplied),
     errors > 0 && h("p", "notice danger", `${count(errors, "trip")} could not be imported.`),
     unreadable_rows > 0 &&
       h("p", "notice warning", `${count(unreadable_rows, "trip pattern")} cannot be read.`),

@@ -1,6 +1,7 @@
 //! A TOML file with the rules that give the trips of a feed their layouts and fare classes.
 
 use std::collections::HashMap;
+use std::fmt::Display;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -9,7 +10,7 @@ use client_sdk::{SetClass, pb};
 use gtfs::Feed;
 use gtfs::fleet::{Fleet, Matched, Rule, Selector, Vehicle};
 use jiff::civil::Date;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::fleet_syntax::{self, Entry, Mistake};
 use crate::base::failure::Failure;
@@ -23,7 +24,17 @@ const MAX_BYTES: u64 = 1 << 20;
 /// How many routes or trains of a rule the table names.
 const MAX_NAMES: usize = 4;
 
+/// The rules as a feed stores them. They name the files of their layouts and classes.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct FleetSource {
+    pub(super) path: PathBuf,
+    /// `None` if it must be read from `path`.
+    pub(super) text: Option<String>,
+}
+
 pub(super) struct FleetFile {
+    /// With an absolute path.
+    pub(super) source: FleetSource,
     pub(super) fleet: Fleet,
     /// One for each rule of `fleet`.
     sources: Vec<Source>,
@@ -39,9 +50,14 @@ struct Source {
 
 impl FleetFile {
     /// Also reads the layouts and classes that the file names.
-    pub(super) fn read(context: &Context, path: &Path) -> Result<Self, Failure> {
-        let text = node::text_file::read(path, MAX_BYTES)
-            .map_err(|error| Failure::new(format!("cannot read {}: {error}", path.display())))?;
+    pub(super) fn read(context: &Context, source: FleetSource) -> Result<Self, Failure> {
+        let path = &source.path;
+        let unreadable =
+            |error: &dyn Display| Failure::new(format!("cannot read {}: {error}", path.display()));
+        let text = match source.text {
+            Some(text) => text,
+            None => node::text_file::read(path, MAX_BYTES).map_err(|error| unreadable(&error))?,
+        };
         let entries = fleet_syntax::parse(&text).map_err(|Mistake { line, cause }| {
             let message = format!("{}, line {line}: {cause}", path.display());
             Failure::usage(message).hint(
@@ -51,10 +67,14 @@ impl FleetFile {
         })?;
         let folder = path.parent().unwrap_or(Path::new(""));
         let mut reader = RuleReader { context, folder, layouts: HashMap::new() };
-        let mut file = Self { fleet: Fleet::default(), sources: Vec::new() };
+        let absolute = std::path::absolute(path).map_err(|error| unreadable(&error))?;
+        let source = FleetSource { path: absolute, text: Some(text) };
+        let mut file = Self { source, fleet: Fleet::default(), sources: Vec::new() };
         for (line, entry) in entries {
             let place = format!("{}, rule at line {line}", path.display());
-            file.fleet.rules.push(reader.rule(&entry).map_err(|it| it.within(&place))?);
+            let mut rule = reader.rule(&entry).map_err(|it| it.within(&place))?;
+            rule.optional = entry.optional;
+            file.fleet.rules.push(rule);
             let Entry { layout, classes, .. } = entry;
             file.sources.push(Source { line, layout, classes });
         }
@@ -77,13 +97,14 @@ impl FleetFile {
 struct RuleReader<'a> {
     context: &'a Context,
     folder: &'a Path,
-    /// Each file is read, and its warnings are printed, only once.
-    layouts: HashMap<PathBuf, Arc<pb::Layout>>,
+    /// Each file is read, and its warnings are printed, only once for each mapping.
+    layouts: HashMap<(PathBuf, String), Arc<pb::Layout>>,
 }
 
 impl RuleReader<'_> {
     fn rule(&mut self, entry: &Entry) -> Result<Rule, Failure> {
         let selector = Selector::new(&entry.routes, &entry.route_ids, &entry.numbers)
+            .and_then(|selector| selector.route_types(&entry.route_types))
             .map_err(|error| Failure::usage(error.to_string()))?;
         if entry.skip {
             if entry.layout.is_some() || entry.classes.is_some() {
@@ -94,19 +115,21 @@ impl RuleReader<'_> {
         let Some(layout) = &entry.layout else {
             return Err(Failure::usage("expected a `layout`, or `skip = true`"));
         };
-        let layout = self.layout(layout)?;
+        let layout = self.layout(layout, &entry.columns)?;
         let classes = entry.classes.as_ref().map(|name| read_classes(&self.path(name)));
         let classes = classes.transpose()?.unwrap_or_default();
         Ok(Rule::new(selector, Some(Vehicle::new(layout, classes))))
     }
 
-    fn layout(&mut self, name: &str) -> Result<Arc<pb::Layout>, Failure> {
-        let path = self.path(name);
-        if let Some(known) = self.layouts.get(&path) {
+    fn layout(&mut self, name: &str, columns: &str) -> Result<Arc<pb::Layout>, Failure> {
+        let key = (self.path(name), columns.to_owned());
+        if let Some(known) = self.layouts.get(&key) {
             return Ok(known.clone());
         }
-        let layout = Arc::new(layout::load(self.context, &path)?.to_wire());
-        self.layouts.insert(path, layout.clone());
+        let advice = "add it to the rule as `columns`";
+        let document = layout::load_with_advice(self.context, &key.0, columns, advice)?;
+        let layout = Arc::new(document.to_wire());
+        self.layouts.insert(key, layout.clone());
         Ok(layout)
     }
 

@@ -23,10 +23,17 @@ pub(super) struct Entry {
     pub(super) route_ids: Vec<String>,
     #[serde(default, alias = "number", deserialize_with = "texts")]
     pub(super) numbers: Vec<String>,
+    #[serde(default, alias = "route_type", deserialize_with = "texts")]
+    pub(super) route_types: Vec<String>,
     pub(super) layout: Option<String>,
+    /// What the columns of that seat list mean.
+    #[serde(default)]
+    pub(super) columns: String,
     pub(super) classes: Option<String>,
     #[serde(default)]
     pub(super) skip: bool,
+    #[serde(default)]
+    pub(super) optional: bool,
 }
 
 /// Reads a text, a whole number, or a list of those.

@@ -1,8 +1,10 @@
 //! `seatgrid trip import`: opens trips from a timetable.
 
+mod closed;
 mod fleet_file;
 mod fleet_syntax;
 mod notes;
+mod settings;
 mod summary;
 
 use std::path::PathBuf;
@@ -11,11 +13,12 @@ use std::time::{Duration, Instant};
 use clap::Subcommand;
 use client_sdk::{Client, Options, source_tag};
 use gtfs::Feed;
-use gtfs::sync::{Import, Mode, Plan};
+use gtfs::sync::{Cause, Import, Mode, Plan};
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 
-use self::fleet_file::FleetFile;
+use self::fleet_file::{FleetFile, FleetSource};
+use self::settings::Settings;
 use self::summary::{Summary, example_rows};
 use crate::base::failure::{Exit, Failure};
 use crate::base::output::{Show as _, progress};
@@ -29,11 +32,12 @@ const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(10);
 const CALL_TIMEOUT: Duration = Duration::from_secs(30);
 
 const MAX_NAME_BYTES: usize = 32;
+const MAX_PREFIX_BYTES: usize = 64;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ImportCommand {
     /// Open the trips of a GTFS feed.
-    Gtfs(GtfsArgs),
+    Gtfs(Box<GtfsArgs>),
 }
 
 #[derive(Debug, clap::Args)]
@@ -41,8 +45,11 @@ pub(crate) struct GtfsArgs {
     /// Zip archive or directory.
     feed: PathBuf,
     /// Layout file used for every trip.
-    #[arg(long, required_unless_present = "fleet")]
+    #[arg(long, required_unless_present_any = ["fleet", "feed_id"])]
     layout: Option<PathBuf>,
+    /// What the columns of that seat list mean, such as "Wagon=coach, Note=ignore".
+    #[arg(long, value_name = "MAPPING", requires = "layout", conflicts_with = "fleet")]
+    columns: Option<String>,
     /// Fare classes of every new trip, in the format of `class apply`.
     #[arg(long, value_name = "FILE")]
     classes: Option<PathBuf>,
@@ -62,11 +69,15 @@ pub(crate) struct GtfsArgs {
     #[arg(long, value_name = "ZONE", value_parser = time_zones::get)]
     time_zone: Option<TimeZone>,
     /// Name of the feed, stored with its trips. Use the same name for every import of the feed.
+    /// The feed keeps its --id-prefix, --time-zone and --fleet under this name.
     #[arg(long, value_name = "NAME", value_parser = name)]
     feed_id: Option<String>,
-    /// Prefix for trip ids, if another feed uses the same ids.
-    #[arg(long, value_name = "PREFIX", value_parser = name)]
+    /// Prefix for trip ids, if another feed uses the same ids. It follows the prefix of your tenant.
+    #[arg(long, value_name = "PREFIX", value_parser = prefix)]
     id_prefix: Option<String>,
+    /// Replace the settings that the feed has kept with the options given.
+    #[arg(long, requires = "feed_id")]
+    reset_settings: bool,
     /// An earlier version of the feed, to recognize renamed stops, and trips without --feed-id.
     #[arg(long, value_name = "FEED")]
     previous: Option<PathBuf>,
@@ -106,8 +117,29 @@ pub(crate) struct GtfsArgs {
     /// Also undo your own changes to trips, such as a closed stop or another platform.
     #[arg(long, requires = "sync")]
     discard_changes: bool,
+    /// Sell the rides that would be off sale for these causes. Later syncs leave them on sale.
+    #[arg(long, value_name = "CAUSE", value_delimiter = ',')]
+    sell_anyway: Vec<Accepted>,
     #[command(flatten)]
     rules: Rules,
+}
+
+/// The causes of a closure that need no consent to a loss.
+#[derive(Clone, Copy, Debug, clap::ValueEnum)]
+enum Accepted {
+    Duplicate,
+    Guess,
+    Vehicle,
+}
+
+impl Accepted {
+    fn cause(self) -> Cause {
+        match self {
+            Self::Duplicate => Cause::Duplicate,
+            Self::Guess => Cause::Guess,
+            Self::Vehicle => Cause::Vehicle,
+        }
+    }
 }
 
 impl GtfsArgs {
@@ -128,6 +160,16 @@ fn name(text: &str) -> Result<String, String> {
     Err(format!("expected 1 to {MAX_NAME_BYTES} ASCII letters, digits, `.`, `_` or `-`"))
 }
 
+fn prefix(text: &str) -> Result<String, String> {
+    let allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"._-:/".contains(&byte);
+    if (1..=MAX_PREFIX_BYTES).contains(&text.len()) && text.bytes().all(allowed) {
+        return Ok(text.to_owned());
+    }
+    Err(format!(
+        "expected 1 to {MAX_PREFIX_BYTES} ASCII letters, digits, `.`, `_`, `-`, `:` or `/`"
+    ))
+}
+
 fn plan_id(text: &str) -> Result<String, &'static str> {
     let valid = text.len() == 16 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
     valid.then(|| text.to_ascii_lowercase()).ok_or("expected the 16 hex digits of a --dry-run")
@@ -138,12 +180,22 @@ pub(crate) async fn run(context: &Context, command: ImportCommand) -> Result<(),
     if args.days == 0 {
         return Err(Failure::usage("--days must be at least 1"));
     }
-    let fleet = args.fleet.as_ref().map(|path| FleetFile::read(context, path)).transpose()?;
-    let layout = args.layout.as_ref().map(|path| super::layout::load(context, path)).transpose()?;
+    let given = args.fleet.clone().map(|path| FleetSource { path, text: None });
+    let mut fleet = given.map(|source| FleetFile::read(context, source)).transpose()?;
+    let columns = args.columns.as_deref().unwrap_or_default();
+    let layout =
+        args.layout.as_ref().map(|path| super::layout::load(context, path, columns)).transpose()?;
     let layout = layout.map(|document| document.to_wire()).unwrap_or_default();
+    let client = connect(context).await?;
+    let stored = Settings::load(&client, &args).await?;
+    let given = fleet.as_ref().map(|file| file.source.clone());
+    let tenant_prefix = client.tenant_prefix().await?;
+    let settings = Settings::resolve(&args, given, &tenant_prefix, stored.as_ref())?;
+    if fleet.is_none() {
+        fleet = settings.read_fleet(context)?;
+    }
     context.output.status("reading the feed");
-    let prefix = args.id_prefix.clone().unwrap_or_default();
-    let options = gtfs::Options::new(args.time_zone.clone(), prefix);
+    let options = settings.reader_options()?;
     let feed = gtfs::read(&args.feed, &options)?;
     let previous = args.previous.as_ref().map(|path| gtfs::read(path, &options)).transpose();
     let previous = previous.map_err(|error| Failure::new(format!("--previous: {error}")))?;
@@ -168,6 +220,7 @@ pub(crate) async fn run(context: &Context, command: ImportCommand) -> Result<(),
     import.swap_vehicles = args.swap_vehicles;
     import.discard_changes = args.discard_changes;
     import.fleet = fleet.as_ref().map(|file| &file.fleet);
+    import.sell_anyway = args.sell_anyway.iter().map(|it| it.cause()).collect();
     import.rules = &rules;
     if let Some(path) = &args.classes {
         import.classes = fleet_file::read_classes(path)?;
@@ -177,7 +230,6 @@ pub(crate) async fn run(context: &Context, command: ImportCommand) -> Result<(),
             return Err(Failure::usage(format!("--match names the trip {trip:?} twice")));
         }
     }
-    let client = connect(context).await?;
     let mut plan = None;
     if let Some(id) = &args.plan {
         import.mode = Mode::Preview;
@@ -197,6 +249,14 @@ pub(crate) async fn run(context: &Context, command: ImportCommand) -> Result<(),
         return Err(no_trips(&feed));
     }
     context.print(&summary)?;
+    // An import that got no trip may have had the wrong name or prefix.
+    let has_trips = !args.dry_run && summary.opened > 0;
+    if let Some(name) = &args.feed_id
+        && has_trips
+        && stored.as_ref() != Some(&settings)
+    {
+        settings.store(&client, name).await?;
+    }
     match summary.exit() {
         None if found == 0 && only_opens => Err(no_trips(&feed)),
         None => Ok(()),

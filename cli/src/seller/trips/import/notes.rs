@@ -11,10 +11,10 @@ pub(super) const MAX_LISTED: usize = 20;
 
 #[derive(Debug, Default, Serialize)]
 pub(super) struct Notes {
-    pub(super) repeated: Vec<Repeat>,
+    repeated: Vec<Repeat>,
     pub(super) kept_changes: Vec<KeptChanges>,
     pub(super) other_layout: Vec<OtherLayout>,
-    /// Trips that stay on sale, although the fleet file skips them or has no rule for them.
+    /// Trips that are in the cluster, although the fleet file skips them or has no rule for them.
     outside_fleet: Vec<String>,
 }
 
@@ -54,7 +54,7 @@ impl Notes {
     pub(super) fn record(&mut self, outcome: &mut Outcome) {
         let trip = &outcome.trip;
         if let Some(repeats) = outcome.repeats.take() {
-            let section = outcome.repeated_section.take();
+            let section = outcome.repeated_section.clone();
             self.repeated.push(Repeat { trip: trip.clone(), repeats, section });
         }
         if !outcome.kept_changes.is_empty() {
@@ -101,21 +101,7 @@ impl Show for Notes {
             };
             format!("warning: {trip} is on sale with another layout than {layout:?}; {fix}")
         });
-        let outside = list(&self.outside_fleet, |trip| {
-            let fix = "cancel it, or give it a layout";
-            format!("warning: {trip} stays on sale, but the fleet file leaves it out; {fix}")
-        });
-        let repeated = list(&self.repeated, |Repeat { trip, repeats, section }| {
-            let (what, fix) = match section {
-                None => (format!("the route, stops and times of {repeats}"), "cancel one"),
-                Some([from, to]) => (
-                    format!("the number and times of {repeats} from {from} to {to}"),
-                    "take that part off one with `trip update --stops`",
-                ),
-            };
-            format!("warning: {trip} repeats {what}; {fix} unless they are two vehicles")
-        });
-        let mut blocks = vec![kept, unconfirmed, layouts, outside, repeated];
+        let mut blocks = vec![kept, unconfirmed, layouts];
         blocks.retain(|block| !block.is_empty());
         blocks.join("\n\n")
     }

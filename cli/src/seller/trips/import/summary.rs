@@ -9,6 +9,7 @@ use gtfs::report::{Report, Tally};
 use gtfs::sync::{AffectedBooking, Import, Mode, Outcome, Plan, Refusal, Status};
 use serde::Serialize;
 
+use super::closed::ClosedTrips;
 use super::fleet_file::{FleetFile, FleetReport};
 use super::notes::{MAX_LISTED, Notes};
 use crate::base::escape;
@@ -58,6 +59,7 @@ fn usual_refusal_text(refusal: Refusal, outcome: &Outcome) -> String {
         }
         Refusal::NoRule => format!("{refusal}; add a rule with a `layout`, or with `skip = true`"),
         Refusal::OtherLayout => format!("{refusal}; see --sync --swap-vehicles"),
+        Refusal::Guessed => format!("{refusal}; correct the feed, or see --sell-anyway"),
         Refusal::Differs => format!("{refusal}; see --sync"),
         Refusal::Ambiguous => format!("{refusal}; pass --match TRIP DEPARTURE, or cancel the trip"),
         Refusal::Overlaps => {
@@ -162,7 +164,7 @@ pub(super) struct Summary {
     outdated_plan_id: Option<String>,
     pub(super) found: u64,
     /// Trips found that are on sale as the feed describes them, including those opened earlier.
-    opened: u64,
+    pub(super) opened: u64,
     /// Trips that this import opened.
     #[serde(skip)]
     opened_now: u64,
@@ -195,6 +197,8 @@ pub(super) struct Summary {
     unused_columns: BTreeMap<&'static str, Vec<String>>,
     /// What each rule of the fleet file matched.
     fleet: Option<FleetReport>,
+    /// The rides that are off sale until something is settled.
+    closed: ClosedTrips,
     #[serde(flatten)]
     notes: Notes,
     /// Every trip that was neither unchanged nor simply opened.
@@ -237,6 +241,7 @@ impl Summary {
         if let Some((error, text)) = outcome.error.as_mut().zip(text) {
             error.message = text;
         }
+        self.closed.record(&mut outcome);
         match outcome.status {
             Status::New => self.new += 1,
             Status::Unchanged => self.unchanged += 1,
@@ -283,6 +288,7 @@ impl Summary {
         self.unreadable = self.unreadable.max(BTreeSet::from_iter(rows).len());
         self.seconds = elapsed.as_secs_f64();
         self.notes.sort();
+        self.closed.sort();
         self.trips.sort_by(|a, b| (a.status, &a.trip).cmp(&(b.status, &b.trip)));
     }
 
@@ -300,7 +306,8 @@ impl Summary {
 
     /// The exit code, unless the import succeeded.
     pub(super) fn exit(&self) -> Option<Exit> {
-        (!self.refused.is_empty() || self.unreadable > 0).then_some(Exit::Refused)
+        let waits = !self.refused.is_empty() || self.unreadable > 0 || self.closed.trips() > 0;
+        waits.then_some(Exit::Refused)
     }
 
     fn counts_text(&self) -> String {
@@ -327,7 +334,7 @@ impl Summary {
             ("changed", if_any(self.changed, "")),
             ("vanished", if_any(self.vanished, "")),
             ("ambiguous", if_any(self.ambiguous, "")),
-            ("repeated", if_any(self.notes.repeated.len() as u64, " listed twice in the feed")),
+            ("off sale", if_any(self.closed.trips() as u64, " as a whole or in part; see below")),
             ("other layout", if_any(self.notes.other_layout.len() as u64, "")),
             ("kept changes", if_any(self.notes.kept_changes.len() as u64, "")),
             ("uncovered", if_any(self.uncovered, " on days that the feed does not cover")),
@@ -388,6 +395,7 @@ impl Show for Summary {
             self.unused_columns_text(),
             self.trips_text(),
             self.notes.text(),
+            self.closed.text(),
         ];
         blocks.retain(|block| !block.is_empty());
         blocks.join("\n\n")
