@@ -16,6 +16,8 @@ func TestAnUpdateIsMarkedIfAnOlderNodeWouldIgnoreAPart(t *testing.T) {
 		{&pb.TripUpdate{StopPatches: []*pb.StopPatch{{Stop: "Ash"}}}, newerFields},
 		{&pb.TripUpdate{Unblock: [][]byte{NewID()}}, newerFields},
 		{&pb.TripUpdate{OtherZones: []*pb.ZoneMapping{{NewZone: "Deck"}}}, newerFields},
+		{&pb.TripUpdate{Suspend: []*pb.Suspension{{Owner: "works"}}}, newerFields},
+		{&pb.TripUpdate{Resume: []string{"works"}}, newerFields},
 		{&pb.TripUpdate{Block: &pb.NewBlock{}, Rules: &pb.SaleRules{Entitlements: 4}}, newerFields | 4},
 	} {
 		request := &pb.UpdateTripRequest{Update: c.update, Displace: true, Force: true}

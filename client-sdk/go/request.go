@@ -133,6 +133,10 @@ func complete(request proto.Message, newID func() []byte) {
 				complete(part, func() []byte { return DeriveID(fmt.Sprintf("%s/%d", FormatID(r.CommandId), i)) })
 			}
 		}
+	case *pb.OpenTripRequest:
+		if len(r.Suspensions) > 0 {
+			r.Rules = markNewerFields(r.Rules)
+		}
 	case *pb.UpdateTripRequest:
 		if r.Displace && r.Force {
 			// A node of 0.5.0 would ignore Displace, and end the bookings.
@@ -150,17 +154,23 @@ const newerFields = 1 << 31
 
 func hasNewerFields(update *pb.TripUpdate) bool {
 	return len(update.GetRuleFields()) > 0 || len(update.GetStopPatches()) > 0 ||
-		update.GetBlock() != nil || len(update.GetUnblock()) > 0 || len(update.GetOtherZones()) > 0
+		update.GetBlock() != nil || len(update.GetUnblock()) > 0 || len(update.GetOtherZones()) > 0 ||
+		len(update.GetSuspend()) > 0 || len(update.GetResume()) > 0
+}
+
+// markNewerFields returns marked rules, and leaves the given ones as they are. The caller may share
+// them with other requests.
+func markNewerFields(given *pb.SaleRules) *pb.SaleRules {
+	rules := &pb.SaleRules{}
+	proto.Merge(rules, given)
+	rules.Entitlements |= newerFields
+	return rules
 }
 
 // guardUpdate keeps a node of 0.5.0 from making another update than the caller meant.
 func guardUpdate(update *pb.TripUpdate) {
-	if hasNewerFields(update) && update.GetRules().GetEntitlements()&newerFields == 0 {
-		// The caller may share its rules with other requests.
-		rules := &pb.SaleRules{}
-		proto.Merge(rules, update.GetRules())
-		rules.Entitlements |= newerFields
-		update.Rules = rules
+	if hasNewerFields(update) {
+		update.Rules = markNewerFields(update.Rules)
 	}
 	if update.GetRules() != nil && !update.KnowsSelectionRules {
 		update.KnowsSelectionRules = true

@@ -39,6 +39,17 @@ def test_stops_and_the_source_are_read_as_they_were_set(client, trip):
     assert (read.source, read.source_key) == (0, "RE5/2")
 
 
+def test_a_suspended_stop_is_off_sale_until_its_owner_is_resumed(client, trip):
+    suspension = sg.Suspension("works", "the platform is closed", (1,))
+    client.update_trip(trip, TripUpdate(suspend=[suspension]))
+    assert client.get_trip(trip).suspensions == (suspension,)
+    with pytest.raises(sg.SeatgridError, match="off sale: the platform is closed"):
+        client.hold(trip, "1A", legs=(0, 1))
+    client.hold(trip, "1B")
+    client.update_trip(trip, TripUpdate(resume="works"))
+    client.hold(trip, "1A", legs=(0, 1))
+
+
 def test_every_kind_of_hold_can_name_its_stops(client, trip):
     assert client.hold(trip, "1A", from_stop="b1").places.legs == (1, 2)
     assert client.hold_best(trip, 1, to_stop="b").places.legs == (0, 1)

@@ -70,6 +70,10 @@ export interface TripUpdate {
    * zone that was sold; omit it for any. The bookings remember this for places that become free.
    */
   otherZones?: readonly { oldZone?: string; newZone: string }[];
+  /** Takes rides off sale. Each replaces the suspension of its owner. */
+  suspend?: readonly definition.Suspension[];
+  /** The owners whose suspensions end. */
+  resume?: readonly string[];
 }
 
 export interface UpdateTripRequest extends TripUpdate, TripCommand, NamesPlaces {
@@ -341,8 +345,11 @@ export function wireUpdate(update: TripUpdate): pb.TripUpdate {
     block: update.block && wireNewBlock(update.block),
     unblock: update.unblock?.map((id) => parseId("unblock", id)),
     otherZones: update.otherZones?.slice(),
+    suspend: update.suspend?.map((each) => ({ ...each, stops: each.stops?.slice() })),
+    resume: update.resume?.slice(),
   });
-  const newerLists = [wire.ruleFields, wire.stopPatches, wire.unblock, wire.otherZones];
+  const { ruleFields, stopPatches, unblock, otherZones, suspend, resume } = wire;
+  const newerLists = [ruleFields, stopPatches, unblock, otherZones, suspend, resume];
   if (newerLists.some((list) => list.length > 0) || wire.block !== undefined) {
     (wire.rules ??= SaleRules.create()).entitlements += NEWER_FIELDS;
   }

@@ -73,6 +73,17 @@ test("a fence keeps a former owner from cancelling", async () => {
   assert.equal((await client.cancel({ ...held, ifFence: fence })).left, 0);
 });
 
+test("a suspended stop is off sale until its owner is resumed", async () => {
+  const tripId = await openTrip({ stops: STOPS });
+  const suspension = { owner: "works", reason: "the platform is closed", stops: [1] };
+  await client.updateTrip({ tripId, suspend: [suspension] });
+  assert.deepEqual((await client.getTrip({ tripId })).suspensions, [suspension]);
+  const ride = { tripId, seats: ["1A"], legs: { from: 0, to: 1 } };
+  await assert.rejects(client.hold(ride), { code: "TRIP_FROZEN", message: /platform is closed/ });
+  await client.updateTrip({ tripId, resume: ["works"] });
+  assert.deepEqual((await client.hold(ride)).seats, ["1A"]);
+});
+
 test("a plan lists its losses, and only that plan is applied", async () => {
   const reserved = { places: [{ seat: "W", attributes: ["WOMEN_ONLY"] }] };
   const tripId = await openTrip({

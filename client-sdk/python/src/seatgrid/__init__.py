@@ -102,6 +102,7 @@ from seatgrid._results import (
     Segment,
 )
 from seatgrid._seat_map import SeatMapView
+from seatgrid._suspensions import Suspension
 from seatgrid._trace import trace_context
 from seatgrid._views import (
     BlockInfo,
@@ -224,6 +225,7 @@ __all__ = [
     "ShardFeed",
     "Stop",
     "StopPatch",
+    "Suspension",
     "Tail",
     "Totals",
     "Trip",

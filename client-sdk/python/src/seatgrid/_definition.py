@@ -12,6 +12,7 @@ from seatgrid._ids import Id, parse_id
 from seatgrid._layout import Layout, from_shared_layout, to_layout
 from seatgrid._patches import NewBlock, StopPatch, to_new_block, to_stop_patch
 from seatgrid._progress import TripProgress, from_progress
+from seatgrid._suspensions import Suspension, from_suspension, to_suspension
 from seatgrid._wire import Duration
 from seatgrid.v1 import feed_pb2, management_pb2, types_pb2
 
@@ -161,6 +162,10 @@ class TripUpdate:
     #: The zones that bookings which lack a place may use, in order of preference, by the zone that
     #: was sold, or "" for any. The bookings remember this for places that become free later.
     other_zones: Mapping[str, str | Sequence[str]] = field(default_factory=dict)
+    #: Takes rides off sale. Each replaces the suspension of its owner.
+    suspend: Sequence[Suspension] = ()
+    #: The owner or owners whose suspensions end.
+    resume: str | Sequence[str] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -187,6 +192,7 @@ class TripDefinition:
     classes: tuple[FareClass, ...] = ()
     #: At the time of the change. `None` if the stored change does not have it.
     progress: TripProgress | None = None
+    suspensions: tuple[Suspension, ...] = ()
 
 
 def to_stops(stops: Iterable[Stop | str]) -> list[types_pb2.Stop]:
@@ -351,8 +357,17 @@ def to_update(update: TripUpdate) -> management_pb2.TripUpdate:
             for sold, zones in update.other_zones.items()
             for zone in ([zones] if isinstance(zones, str) else zones)
         ],
+        suspend=[to_suspension(it) for it in update.suspend],
+        resume=[update.resume] if isinstance(update.resume, str) else update.resume,
     )
-    newer_lists = message.rule_fields, message.stop_patches, message.unblock, message.other_zones
+    newer_lists = (
+        message.rule_fields,
+        message.stop_patches,
+        message.unblock,
+        message.other_zones,
+        message.suspend,
+        message.resume,
+    )
     if any(newer_lists) or message.HasField("block"):
         message.rules.entitlements |= _NEWER_FIELDS
     if update.departed_stops is not None:
@@ -381,4 +396,5 @@ def from_definition(it: feed_pb2.TripDefinition) -> TripDefinition:
         source_key=it.source_key,
         classes=tuple(map(from_class, it.classes)),
         progress=from_progress(it.progress) if it.HasField("progress") else None,
+        suspensions=tuple(map(from_suspension, it.suspensions)),
     )

@@ -20,6 +20,7 @@ from seatgrid._enums import Attribute, ChangeKind, HoldState, SeatState
 from seatgrid._geometry import Geometry, from_geometry
 from seatgrid._progress import TripProgress, from_progress
 from seatgrid._results import ExchangeLinks, HoldRef, Legs, Position, Ride, Segment
+from seatgrid._suspensions import Suspension, from_suspension
 from seatgrid.v1 import inventory_pb2 as pb
 from seatgrid.v1 import management_pb2, waitlist_pb2
 
@@ -117,6 +118,8 @@ class Trip:
     progress: TripProgress | None = None
     #: Those who lack a place on any remaining leg. 0 with `as_of`. A watch does not update it.
     displaced: DisplacedTotals = field(default_factory=DisplacedTotals)
+    #: What is off sale, and why.
+    suspensions: tuple[Suspension, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -320,6 +323,7 @@ def from_trip(trip: pb.GetTripResponse) -> Trip:
         names_id=trip.names_id,
         progress=from_progress(trip.progress) if trip.HasField("progress") else None,
         displaced=DisplacedTotals(trip.displaced.bookings, trip.displaced.passengers),
+        suspensions=tuple(map(from_suspension, trip.suspensions)),
     )
 
 

@@ -28,7 +28,7 @@ const RESULTS = Object.entries({
     definition ${LINKS}`,
   liveHolds: `tripId title stops rules version incarnation position frozen closed cancelled totals
     zones seats channels source sourceKey owners classes geometryId geometry namesId progress
-    displacedTotals`,
+    displacedTotals suspensions`,
   layout: "title stops rules source sourceKey",
   active: "tripId shard",
   existed: "tripId holdId fence",
@@ -49,7 +49,7 @@ export const TRIP = `tripId commandId title layout stops renameStops rules capac
   sourceKey zoneMapping keepSeats force archive departedStops keepPastDepartures shortenRides`;
 export const READ = `${SALE} ${TRIP} ifVersion ifPlan ifFence ifIncarnation action commands seat
   stale fromVersion incarnation withOwners states notDeparted ran displace ifRevision stopPatches
-  block unblock otherZones`;
+  block unblock otherZones suspend resume`;
 export const FEED = "group shard start from to leaseMs maxChanges waitMs largeLayouts";
 
 /**

@@ -106,6 +106,17 @@ export interface TripDefinition {
   classes?: FareClass[];
   /** At the time of the change. Undefined if the trip did not record it then. */
   progress?: TripProgress;
+  /** What is off sale, if anything is. */
+  suspensions?: Suspension[];
+}
+
+/** Refuses new holds with `TRIP_FROZEN` and the reason, until its owner is resumed. */
+export interface Suspension {
+  /** Who has suspended the sale. A trip has one suspension for each owner. */
+  owner: string;
+  reason: string;
+  /** Only the rides that board or alight at these stop indexes are off sale. If empty, all are. */
+  stops?: readonly number[];
 }
 
 export interface SaleRules {
@@ -331,7 +342,8 @@ export function fareClass(wire: pb.FareClass): FareClass {
   return { name, zone, limit, legLimits, rank, nested, opensAtMs, closesAtMs, ...closures };
 }
 
-export function tripDefinition({ classes, progress, ...wire }: WireDefinition): TripDefinition {
+export function tripDefinition(definition: WireDefinition): TripDefinition {
+  const { classes, progress, suspensions, ...wire } = definition;
   return {
     ...wire,
     stops: wire.stops.map(stop),
@@ -340,5 +352,6 @@ export function tripDefinition({ classes, progress, ...wire }: WireDefinition): 
     channels: wire.channels.map(channel),
     ...(classes.length > 0 && { classes: classes.map(fareClass) }),
     ...presentProgress(progress),
+    ...(suspensions.length > 0 && { suspensions }),
   };
 }

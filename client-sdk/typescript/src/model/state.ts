@@ -27,6 +27,7 @@ import {
   type FareClass,
   type SaleRules,
   type Stop,
+  type Suspension,
 } from "./definition.js";
 import { geometry, type Geometry } from "./geometry.js";
 import { exchangeLinks, type ExchangeLinks } from "./links.js";
@@ -58,6 +59,8 @@ export interface Trip {
   channels: (Channel & { used: number })[];
   source: bigint;
   sourceKey?: string;
+  /** What is off sale, if anything is. */
+  suspensions?: Suspension[];
   /** Only in the snapshots of a watch that has `withOwners`. */
   owners?: Owner[];
   /**
@@ -275,6 +278,7 @@ export function trip(wire: pb.GetTripResponse): Trip {
     channels: wire.channels.map((each) => ({ ...channel(each), used: each.used })),
     source: wire.source,
     ...(wire.sourceKey && { sourceKey: wire.sourceKey }),
+    ...(wire.suspensions.length > 0 && { suspensions: wire.suspensions }),
     ...(classes.length > 0 && { classes }),
     ...(wire.geometryId > 0 && { geometryId: wire.geometryId }),
     ...(wire.geometry && { geometry: geometry(wire.geometry) }),
