@@ -131,17 +131,21 @@ def test_plaintext_does_not_leave_through_a_proxy(
     shop, proxy = sqlite_shop, f"http://{address_of(listener)}"
     shop.edge.restart(HTTP_PROXY=proxy, ALL_PROXY=proxy)
     ok(shop.user(phone="+15005550100").post("auth/me/verification", channel="sms"), 202)
-    until(lambda: shop.sms.to("+15005550100"))
+    await_idle(shop)
+    assert shop.sms.to("+15005550100")
     assert_unused(listener)
 
     # With a tunnel, the proxy sees only the name of the host.
     api = f"https://{address_of(listener)}"
-    shop.edge.restart(HTTPS_PROXY=proxy, SEATGRID_EDGE__SMS__API_URL=api)
+    shop.edge.restart(
+        HTTPS_PROXY=proxy,
+        SEATGRID_EDGE__SMS__API_URL=api,
+        SEATGRID_EDGE__NOTIFICATIONS__MAX_RETRIES="0",
+    )
     ok(shop.user(phone="+15005550101").post("auth/me/verification", channel="sms"), 202)
     listener.settimeout(DEADLINE_S)
     with listener.accept()[0] as connection:
         assert connection.recv(7, socket.MSG_WAITALL) == b"CONNECT"
-    shop.edge.restart()
     await_idle(shop)
 
 
