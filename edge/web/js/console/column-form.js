@@ -38,7 +38,10 @@ export class ColumnForm {
   element = h("div", { class: "stack", hidden: true });
   /** The chosen meaning of each column, by its name. @type {Map<string, string>} */
   #columns = new Map();
-  /** The meanings of each column's values. Empty until chosen. @type {Map<string, Map<string, string>>} */
+  /**
+   * The meanings of each column's values. Empty until chosen.
+   * @type {Map<string, Map<string, string>>}
+   */
   #values = new Map();
   /** The columns that the server has not recognised. @type {Set<string>} */
   #unknown = new Set();
