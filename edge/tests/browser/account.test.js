@@ -23,12 +23,24 @@ test("a forgotten password is reset through a link that works once", async (t) =
   const { link } = await shop.mail(email, /Reset/);
   await buyer.page.goto(link);
   await buyer.submit("Change password", { "New password": "another password" });
+  await buyer.assertSees("your account starts empty");
+  await buyer.audit("new-account");
   await buyer.signIn(email, "another password");
   await buyer.assertSees("Find your seat");
   await buyer.page.goto(link);
   await buyer.submit("Change password", { "New password": "a third password" });
   await buyer.assertSees("This link is invalid");
   await buyer.audit("reset");
+});
+
+test("a buyer who is signed in keeps an unverified account in a reset", async (t) => {
+  const session = await shop.register();
+  const { email } = session.user;
+  await (await visit(t, "/forgot")).submit("Send link", { "E-mail address": email });
+  const buyer = await visit(t, "/profile", { session });
+  await buyer.page.goto((await shop.mail(email, /Reset/)).link);
+  await buyer.submit("Change password", { "New password": "another password" });
+  await buyer.assertSees("Your password has been changed");
 });
 
 test("the profile refuses a bad phone number and keeps a good one", async (t) => {

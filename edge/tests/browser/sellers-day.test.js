@@ -99,8 +99,16 @@ async function findAndCorrect(owner, trip, reference) {
   await owner.submit("Save", { "Name on the ticket": "<b>Early Guest" });
   await row(owner, /<b>Early Guest/);
   await owner.press("Correct address");
+  await inspect(owner, "correct-address");
   await owner.submit("Save", { "E-mail address": "corrected@example.com" });
-  await row(owner, /correct address/);
+  await row(owner, /correct account/);
+  await shop.mail("corrected@example.com", /New tickets/);
+  await owner.press("Replace code: Seat 1A");
+  await inspect(owner, "replace-code");
+  await owner.press(/^Replace$/);
+  await owner.assertSees("Print the tickets");
+  await owner.press("Done");
+  await row(owner, /reissue code/);
   await owner.press("Resend tickets");
   await owner.press(/^Send$/);
   const mail = await shop.mail("corrected@example.com", /Your tickets/);
@@ -165,7 +173,7 @@ test("a returned seat is sold for cash, everyone boards, and the report matches"
   await row(owner, `Order: resend ${reference}`);
   await inspect(owner, "audit");
   for (const [text, count] of [
-    [reference, 4],
+    [reference, 5],
     ["Order: correct name", 1],
   ]) {
     await owner.submit("Search", { "Action, detail or order reference": text });

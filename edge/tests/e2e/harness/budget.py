@@ -19,6 +19,7 @@ from harness.sampling import SAMPLE
 GUARANTEE_FILES = {
     # The table "Guarantees and their tests" in docs/development/ci.md.
     "test_after_sale.py",
+    "test_check_in.py",
     "test_crashes.py",
     "test_journey_crashes.py",
     "test_lost_refunds.py",
@@ -34,6 +35,8 @@ GUARANTEE_FILES = {
     # Keys, metrics, proxies and encrypted connections.
     "test_keys.py",
     "test_traffic.py",
+    # No trip is sold in a time zone that nobody chose.
+    "test_time_zones.py",
     # The authorisation matrix.
     "test_routes.py",
     # Structural checks.

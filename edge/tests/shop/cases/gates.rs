@@ -1,6 +1,7 @@
 //! The shop's door and an offline gate judge a ticket alike.
 
 use anyhow::{Context as _, Result};
+use jiff::{SignedDuration, Timestamp};
 use seatgrid_edge_server::check_in::{Conditions, Offline};
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -52,6 +53,19 @@ impl Gates {
     }
 }
 
+/// It takes two hours, and has room for a group with one code.
+async fn trip_in_tokyo(app: &TestApp, org: &Org, departure: Timestamp) -> Result<Show> {
+    let trip_id = org.trip_id(app);
+    let arrival = departure + SignedDuration::from_hours(2);
+    let stops = json!([{"name": "Central", "departure": departure.to_string()},
+        {"name": "Coast", "arrival": arrival.to_string()}]);
+    let trip = json!({"trip_id": trip_id, "layout": layout(1..=1, 120), "stops": stops});
+    app.gateway.post("trips", trip).await?.ok()?;
+    let offer = json!({"trip_id": trip_id, "currency": "EUR", "prices": prices(),
+        "time_zone": "Asia/Tokyo"});
+    app.admin.post("shows", offer).await?.parse()
+}
+
 #[test]
 fn a_ticket_for_another_date_is_refused_unless_its_trip_was_chosen() -> Result<()> {
     run(async |app| {
@@ -84,9 +98,8 @@ fn a_ticket_for_another_date_is_refused_unless_its_trip_was_chosen() -> Result<(
 fn the_date_is_that_of_the_origin() -> Result<()> {
     run(async |app| {
         let org = Org::create(app).await?;
-        org.staff.put("orgs/current", json!({"time_zone": "Asia/Tokyo"})).await?.ok()?;
         // It leaves at 08:00 on 3 March, local time.
-        let show = org.show(app, at(1, "23:00")).await?;
+        let show = trip_in_tokyo(app, &org, at(1, "23:00")).await?;
         let sold = Purchase::new(app, show.seats(&["1A"])).await?;
         let gates = Gates::new(app, &org).await?;
 
@@ -104,7 +117,7 @@ fn a_ride_across_midnight_is_admitted_on_both_dates_until_it_is_over() -> Result
         let org = Org::create(app).await?;
         let show = org.show(app, at(1, "23:30")).await?;
         let whole = Purchase::new(app, show.seats(&["1A", "1B"])).await?;
-        let first_leg = json!({"show_id": show.id, "seats": ["2A"], "to_stop": 1});
+        let first_leg = json!({"show_id": show.id, "seats": ["2A"], "from_stop": 0, "to_stop": 1});
         let short = Purchase::new(app, first_leg).await?;
         let gates = Gates::new(app, &org).await?;
 
@@ -153,7 +166,7 @@ fn of_an_exchanged_and_resold_seat_only_the_new_ticket_is_admitted() -> Result<(
         let old = Purchase::new(app, show.seats(&["1A", "1B"])).await?;
         let exchange = json!({"tickets": [old.tickets[0].id], "show_id": later.id});
         let path = format!("bookings/{}/exchanges", old.booking.id);
-        old.buyer.pay(&old.buyer.http.post(&path, exchange).await?.text("id")?).await?;
+        old.buyer.confirm(&old.buyer.http.post(&path, exchange).await?.text("id")?).await?;
         app.settle().await?;
         let new = Purchase::new(app, show.seats(&["1A"])).await?;
         let cancelled = Purchase::new(app, show.seats(&["2A"])).await?;
@@ -208,16 +221,10 @@ fn a_reissued_code_ends_the_old_one_and_its_links() -> Result<()> {
 fn the_code_of_a_group_outlives_a_return_and_is_reissued_whole() -> Result<()> {
     run(async |app| {
         let org = Org::create(app).await?;
-        let trip_id = org.trip_id(app);
-        let [start, end] = ["08:00", "10:00"].map(|time| at(1, time).to_string());
-        let trip = json!({"trip_id": trip_id, "layout": layout(1..=1, 120),
-            "stops": [{"name": "Central", "departure": start}, {"name": "Coast", "arrival": end}]});
-        app.gateway.post("trips", trip).await?.ok()?;
-        let offer = json!({"trip_id": trip_id, "currency": "EUR", "prices": prices()});
-        let show: Show = app.admin.post("shows", offer).await?.parse()?;
+        let show = trip_in_tokyo(app, &org, at(1, "08:00")).await?;
         let places = json!({"show_id": show.id, "zone": "Floor", "quantity": 102});
         let sale = json!({"places": places, "method": "cash"});
-        let sale = org.staff.post("operator/counter/sales", sale).await?.ok()?;
+        let sale = org.staff.keyed().post("operator/counter/sales", sale).await?.ok()?;
         let id = sale["booking"]["id"].as_str().context("no booking")?;
         let code = async || -> Result<String> {
             let listed = app.admin.get(&format!("bookings/{id}/tickets")).await?.ok()?;
@@ -227,7 +234,7 @@ fn the_code_of_a_group_outlives_a_return_and_is_reissued_whole() -> Result<()> {
         let old = code().await?;
 
         let first = json!({"tickets": [format!("{id}.1")]});
-        org.staff.post(&format!("operator/bookings/{id}/returns"), first).await?.ok()?;
+        org.staff.keyed().post(&format!("operator/bookings/{id}/returns"), first).await?.ok()?;
         let verdict = gates.offline().await?.check(&old, &Conditions::default())?;
         assert_eq!(verdict.code.as_deref(), Some("WRONG_DAY"));
         assert_eq!(verdict.ticket.context("no ticket")?.admits, 101);

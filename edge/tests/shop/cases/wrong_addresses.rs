@@ -108,7 +108,7 @@ fn the_first_address_of_a_counter_sale_keeps_its_printed_code() -> Result<()> {
     run(async |app| {
         let (org, show) = morning_trip(app).await?;
         let sale = json!({"places": show.seats(&["1A"]), "method": "cash"});
-        let sale = org.staff.post("operator/counter/sales", sale).await?.ok()?;
+        let sale = org.staff.keyed().post("operator/counter/sales", sale).await?.ok()?;
         let order = sale["booking"]["id"].as_str().context("no booking")?;
         let printed = code(app, order).await?;
 
@@ -127,7 +127,8 @@ fn a_reset_at_an_unverified_address_gets_an_empty_account() -> Result<()> {
         let order = buy(app, &buyer, &show, "1A").await?;
         correct(&org, &order, CORRECT, false).await?.ok()?;
         let token = reset_token(app, MISTYPED).await?;
-        assert!(!app.mail_to(MISTYPED)?.last().context("no mail")?.contains("Ann Buyer"));
+        let message = app.mail_to(MISTYPED)?.into_iter().find(|text| text.contains("#/reset"));
+        assert!(!message.context("no mail")?.contains("Ann Buyer"));
 
         assert_eq!(reset(&app.public, &token).await?.ok()?["new_account"], true);
 

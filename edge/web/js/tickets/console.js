@@ -11,9 +11,9 @@ import { passengerFinder } from "./finder.js";
 import { passengerListPage } from "./passenger-list.js";
 import { admitted, refused, verdict } from "./verdict.js";
 
-/** @import { Schema } from "#api" */
+/** @import { Input, Schema } from "#api" */
 /** @typedef {Schema<"BoardingTrip">} BoardingTrip */
-/** @typedef {Schema<"CheckInConditions">} Conditions */
+/** @typedef {Input<"CheckInConditions">} Conditions */
 
 /** @type {import("../console/frame.js").Section[]} */
 export const sections = [
@@ -87,7 +87,8 @@ async function checkInPage({ org, signal }) {
     codeForm(check, trips.element),
     cameraScanner(check, signal),
   );
-  const intro = "Each ticket is admitted once. Refunded tickets and those for other days are refused.";
+  const intro =
+    "Each ticket is admitted once. Refunded tickets and those for other days are refused.";
   return consolePage("Check-in", { intro }, h("div", "check-in", scanner, result), finder.element);
 }
 
