@@ -36,7 +36,6 @@ def database(db: Sqlite) -> dict[str, str]:
 
 def copy_of(shop: Shop, path: Path) -> Sqlite:
     copy_sqlite(shop.db.path, path)
-    shutil.copy(f"{shop.db.path}.key", f"{path}.key")
     return Sqlite(path)
 
 

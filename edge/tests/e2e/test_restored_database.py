@@ -14,7 +14,7 @@ from harness.receivers import WebhookReceiver
 from harness.restore import back_up, put_back, reopen, restore_cluster, try_reopen
 from harness.sale import FARE, Sale, show_at
 from harness.shop import Shop
-from harness.waiting import concurrently, until, until_equal
+from harness.waiting import concurrently, until
 
 RECONCILE = "saga", "reconcile", "--after-restore", "--refund-unknown"
 NewShop = Callable[..., Shop]
@@ -219,11 +219,9 @@ def test_several_edges_and_their_crashes_are_not_taken_for_a_restore(new_shop: N
 
 def test_an_edge_halts_when_a_copy_of_its_database_sells(new_shop: NewShop, tmp_path: Path) -> None:
     shop = new_shop("postgres", edges=2)
-    order = Order(shop).buy()
-    await_saga(shop)
-    await_polls(shop)
+    show, buyer = shop.show(), shop.user()
     copy = back_up(shop, tmp_path)
     shop.other_edge.restart(SEATGRID_EDGE__DATABASE_URL=copy.url)
-    ok(order.user.at(shop.other_edge).post(f"{order.path}/cancel"))
+    Order(shop, show, buyer.at(shop.other_edge)).buy()
     until(lambda: "has lost changes" in shop.public.get("/readyz").text)
-    until_equal(lambda: shop.stripe.refunds(order.payment), [order.booking["amount"]])
+    ok(shop.other_edge.public.get("/readyz"))

@@ -255,9 +255,14 @@ async fn load(app: &App, refused: Option<u64>) -> Result<()> {
     if let Some(invalidate) = app.history.invalidate.get() {
         invalidate();
     }
+    let before = app.cluster.gate();
     app.cluster.set_gate(gate);
     let needs_operator = refused.is_some() || halt.is_some_and(|halt| halt != Halt::Unchecked);
-    if needs_operator && let Err(error) = app.cluster.ensure_ready() {
+    let is_new = (refused, halt) != (before.refused, before.halt);
+    if needs_operator
+        && is_new
+        && let Err(error) = app.cluster.ensure_ready()
+    {
         tracing::error!(%error, "nothing is sold");
     }
     Ok(())

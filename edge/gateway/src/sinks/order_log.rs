@@ -1,6 +1,5 @@
 //! Runs a sink whose source is the order event log. One process at a time leases its cursor.
 
-use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -56,7 +55,14 @@ pub async fn run(app: App, sink: Arc<Sink>, log: Arc<dyn OrderLog>) {
     let consumer = Consumer { store: &app.store, sink: &sink, log: &*log, token: ids::new() };
     let work = async {
         loop {
-            if let Err(error) = consumer.deliver_while_leased().await {
+            app.cluster.until_agreed().await;
+            let gate = app.cluster.gate();
+            let delivered = tokio::select! {
+                delivered = consumer.deliver_while_leased() => delivered,
+                // A restore of the database takes the cursor and the events' numbers back.
+                () = app.cluster.next_run(&gate.run) => Ok(()),
+            };
+            if let Err(error) = delivered {
                 sink.attempts.begin().failed(&error);
             }
             sleep(consumer.renewal_interval()).await;
@@ -85,7 +91,7 @@ impl Consumer<'_> {
         let Some(position) = self.lease().await? else { return Ok(()) };
         tokio::select! {
             lost = self.keep_lease() => lost,
-            Err(error) = self.deliver_from(position) => Err(error),
+            moved = self.deliver_from(position) => moved,
         }
     }
 
@@ -118,9 +124,11 @@ impl Consumer<'_> {
         }
     }
 
-    async fn deliver_from(&self, mut position: i64) -> Result<Infallible> {
+    /// Returns once another process or a restore has changed the cursor.
+    async fn deliver_from(&self, mut position: i64) -> Result<()> {
         let Sink { name, config, .. } = self.sink;
-        let commit = "UPDATE sink_cursors SET position = $3 WHERE sink = $1 AND lease = $2";
+        let commit = "UPDATE sink_cursors SET position = $3
+            WHERE sink = $1 AND lease = $2 AND position = $4";
         loop {
             let (_, end) = self.log.bounds().await?;
             let last = end.min(position + BATCH_EVENTS);
@@ -134,7 +142,10 @@ impl Consumer<'_> {
                     self.sink.send(0, &messages).await;
                     crash::point("order_events_sent");
                 }
-                sql!(commit, name, self.token, last).execute(&self.store.writer).await?;
+                let commit = sql!(commit, name, self.token, last, position);
+                if commit.execute(&self.store.writer).await? == 0 {
+                    return Ok(());
+                }
                 position = last;
             }
             if last == end {
