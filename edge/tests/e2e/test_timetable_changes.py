@@ -10,6 +10,7 @@ import pytest
 from harness.client import invalid, ok, refused
 from harness.fleet import BERLIN, STOPS, Fleet, day
 from harness.order import Order, await_idle
+from harness.payments import last_mail
 from harness.shop import PRICES, REPLACEMENT, standing
 from harness.waiting import until, until_equal
 
@@ -74,7 +75,11 @@ def test_stop_with_its_id_keeps_its_bookings_under_any_name(shop, line):
     stops.insert(2, {"name": "Dunes", "minutes": 100})
     last = line.reroute(stops, force=True)["stops"][3]
     assert (last["name"], last["id"]) == ("Harbour", ids[2])
-    order.assert_booked()
+    until(lambda: "Your stop Coast is now Harbour." in last_mail(order))
+    booking = order.await_booking("confirmed")
+    assert (booking["destination"], booking.get("disruption")) == ("Harbour", None)
+    assert [owner["state"] for owner in order.owners()] == ["sold"]
+    assert shop.stripe.refunds(order.payment) == []
 
 
 @pytest.mark.parametrize(

@@ -69,6 +69,12 @@ impl Database {
         Ok(update.execute(&self.pool).await.map(drop)?)
     }
 
+    /// Leaves the database as the migration from a release with the earlier prices does.
+    pub(crate) async fn require_price_check(&self) -> Result<()> {
+        let insert = sqlx::query("INSERT INTO pending_price_checks (id) VALUES (1)");
+        Ok(insert.execute(&self.pool).await.map(drop)?)
+    }
+
     /// Makes a queued reservation that has failed wait for the queue's next run.
     pub(crate) async fn queue_again(&self, request: &str) -> Result<()> {
         let update = "UPDATE reservation_requests SET status = 'queued', error = NULL, run_at = 0
@@ -78,8 +84,9 @@ impl Database {
 
     /// The kinds of the jobs that are due, running or awaiting a retry. Fails on a dead job.
     pub(super) async fn unsettled_jobs(&self, now_ms: i64) -> Result<Vec<String>> {
+        // A running job that is enqueued again has no attempts, so only its lease shows it.
         let select = "SELECT kind, state, CAST(attempts AS BIGINT), COALESCE(last_error, '')
-            FROM jobs WHERE state = 'dead' OR run_at <= $1 OR attempts > 0";
+            FROM jobs WHERE state = 'dead' OR run_at <= $1 OR attempts > 0 OR lease IS NOT NULL";
         let jobs: Vec<(String, String, i64, String)> =
             sqlx::query_as(select).bind(now_ms).fetch_all(&self.pool).await?;
         for (kind, state, attempts, error) in &jobs {

@@ -186,7 +186,9 @@ async fn changes_made_while_the_edge_is_stopped_are_followed(app: &TestApp) -> R
     app.cluster.cancel(Cancel { seats: hold.seats[..1].to_vec(), ..cancel }).await?;
     app.edge.start().await?;
 
-    let [new] = &order.confirmed().await?[..] else { panic!("no single booking") };
+    let [new] = &order.confirmed().await?[..] else {
+        panic!("no single booking among {:?}", order.buyer.bookings().await?)
+    };
     assert_eq!((&new.trip_id, &new.seats[..]), (&third.trip_id, &hold.seats[1..]));
     assert_eq!(order.money().await?, [(2 * FARE, FARE)]);
     Ok(())
