@@ -1,6 +1,7 @@
 """A scratch cluster and edge, with seeded users and shows."""
 
 import asyncio
+import base64
 import json
 import os
 import signal
@@ -18,19 +19,23 @@ from typing import Any
 import aiohttp
 import jwt
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
+from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 from cryptography.hazmat.primitives.serialization import load_der_private_key
 
 from testkit.cluster import Cluster
 from testkit.ports import free_port
-from testkit.processes import Server, run
+from testkit.processes import EDGE_KEY, Server, run
 from testkit.waiting import pauses
 
 DEADLINE_S = 120
 ZONE = "Floor"
 CONFIG = """[edge]
+time_zone = "UTC"
 listen = "127.0.0.1:{port}"
 endpoints = {endpoints}
 database_url = "sqlite://edge.db"
+payments.provider = "sandbox"
+encryption.keys = ["{key}"]
 rate_limits.enabled = false
 waiting_room = {{ pass_ttl_s = 3600, max_active = 1000000 }}
 """
@@ -43,6 +48,15 @@ class BenchmarkError(Exception):
 def check(condition: bool, failure: str) -> None:
     if not condition:
         raise BenchmarkError(failure)
+
+
+def decrypted(stored: str) -> str:
+    """A binary of 0.5.0, with which a run may compare this one, stores its signing key in clear."""
+    if not stored.startswith("enc1."):
+        return stored
+    sealed = base64.b64decode(stored.split(":")[1] + "==")
+    nonce, ciphertext = sealed[:12], sealed[12:]
+    return AESGCM(bytes.fromhex(EDGE_KEY)).decrypt(nonce, ciphertext, None).decode()
 
 
 def verdict(met: bool) -> str:
@@ -108,8 +122,8 @@ class Deployment:
         insert = "INSERT INTO users (id, login, full_name, role, created_at) VALUES (?,?,'',?,0)"
         with self.database:
             self.database.executemany(insert, ((user, user, role) for user in ids))
-        [(kid, pkcs8)] = self.database.execute("SELECT kid, pkcs8_hex FROM signing_keys")
-        key = load_der_private_key(bytes.fromhex(pkcs8), None)
+        [(kid, stored)] = self.database.execute("SELECT kid, pkcs8_hex FROM signing_keys")
+        key = load_der_private_key(bytes.fromhex(decrypted(stored)), None)
         assert isinstance(key, Ed25519PrivateKey)
         now = int(time.time())
         claims = {"iss": "seatgrid", "aud": "seatgrid-api", "nbf": now, "exp": now + 3600}
@@ -146,7 +160,7 @@ async def deploy(
         cluster = Cluster(directory / "cluster", nodes, shards, node_binary or binary)
         stack.callback(cluster.close)
         cluster.start_dev("--no-edge", "--no-samples")
-        config = CONFIG.format(port=port, endpoints=json.dumps(cluster.endpoints))
+        config = CONFIG.format(port=port, key=EDGE_KEY, endpoints=json.dumps(cluster.endpoints))
         (directory / "edge.toml").write_text(config + settings)
         edge = Server(directory / "edge.log", binary)
         stack.callback(edge.stop, timeout=DEADLINE_S)

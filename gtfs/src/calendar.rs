@@ -217,8 +217,8 @@ pub(super) fn read(
             let id = fields.get(0);
             if id.is_empty() {
                 report.lost_ids = true;
-                // A lost addition only leaves a day unsold.
-                if fields.number(2) != Some(1) {
+                // A lost addition only leaves a day unsold, and a row without a date is a remark.
+                if fields.number(2) != Some(1) && date(fields, 1).is_ok() {
                     report.lose(file, fields.line, "a row without a service_id");
                 }
                 return report.skip(file, fields.line, "service_id", Reason::MissingField);

@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 
 use strsim::osa_distance;
+use unicode_normalization::UnicodeNormalization as _;
 
 /// A shorter heading, such as `type`, is part of too many names to stand for one of them.
 const MIN_PART_LETTERS: usize = 6;
@@ -51,5 +52,5 @@ fn is_within(a: &str, b: &str, max_errors: usize) -> bool {
 }
 
 fn letters(name: &str) -> String {
-    name.chars().filter(|letter| letter.is_alphanumeric()).flat_map(char::to_lowercase).collect()
+    name.nfkc().filter(|letter| letter.is_alphanumeric()).flat_map(char::to_lowercase).collect()
 }

@@ -32,7 +32,8 @@ pub(crate) struct Args {
     /// Added to every price for each leg travelled.
     #[arg(long, value_name = "AMOUNT", default_value = "0")]
     per_leg: String,
-    /// Time zone of the stops, such as Europe/Berlin. Default: `edge.time_zone`.
+    /// Time zone of the stops, such as Europe/Berlin. Default: the GTFS feed's, or else
+    /// `edge.time_zone`.
     #[arg(long, value_name = "ZONE")]
     time_zone: Option<String>,
     /// Make buyers queue before they can reserve.
@@ -110,6 +111,8 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
             Err(error) if by_prefix && error.status() == 410 => result.cancelled += 1,
             Err(error) => {
                 let hint = format!("stopped at {trip}; {}; it is safe to run again", result.text());
+                let lacks_zone = error.message.starts_with("time_zone");
+                let hint = if lacks_zone { format!("pass --time-zone; {hint}") } else { hint };
                 return Err(Failure::from(error).about(&format!("trip {trip}")).hint(hint));
             }
         }

@@ -9,6 +9,7 @@ use client_sdk::pb;
 use futures::future::BoxFuture;
 
 use crate::admission::limits::BuyerLimits;
+use crate::catalog::facilities::Need;
 use crate::catalog::shows::Show;
 use crate::ids::OrderId;
 pub use crate::orders::Screening;
@@ -28,6 +29,9 @@ pub trait Hooks: Send + Sync {
 
     /// The show's row describes another trip with the same id from this transaction on.
     fn show_replaced<'a>(&'a self, tx: &'a mut Transaction, show: &'a Show) -> Hook<'a, ()>;
+
+    /// Fails if a trip, a schedule or a claim has the vehicle or the hall at that time.
+    fn ensure_free<'a>(&'a self, tx: &'a mut Transaction, need: &'a Need<'a>) -> Hook<'a, ()>;
 
     /// A restored trip has its bookings again, and its show is about to go on sale. `former`
     /// differs from the show's incarnation if the trip had to be opened again. This can repeat.

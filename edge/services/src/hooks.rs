@@ -6,6 +6,7 @@ use base::store::{Transaction, Writes};
 use client_sdk::ids::HoldId;
 use client_sdk::pb;
 use sales::admission::limits::BuyerLimits;
+use sales::catalog::facilities::Need;
 use sales::catalog::shows::Show;
 use sales::hooks::{Hook, Hooks, Screening};
 use sales::ids::OrderId;
@@ -31,6 +32,10 @@ impl Hooks for Services {
 
     fn show_replaced<'a>(&'a self, tx: &'a mut Transaction, show: &'a Show) -> Hook<'a, ()> {
         Box::pin(reports::keep_load(&self.config, tx, show))
+    }
+
+    fn ensure_free<'a>(&'a self, tx: &'a mut Transaction, need: &'a Need<'a>) -> Hook<'a, ()> {
+        Box::pin(crate::fleet::ensure_free(tx, need))
     }
 
     fn trip_restored(self: Arc<Self>, show: &Show, former: Option<u64>) -> Hook<'_, ()> {

@@ -10,6 +10,8 @@ use sales::catalog::shows::Offer;
 use sales::orders::issues::{self, PaymentIssue, Resolution};
 use sales::orders::reconcile::{self, Reconciliation};
 use sales::orders::restore;
+use sales::pricing::upgrade::{self, PriceChange};
+use sales::startup::{self, Process};
 
 use super::{Database, Operator};
 use crate::layers::Layers;
@@ -22,6 +24,11 @@ impl Database {
 }
 
 impl Operator {
+    /// The IANA name of the shop's time zone, or `UTC` if it has none.
+    pub fn time_zone(&self) -> Result<String> {
+        Ok(sales::catalog::time_zones::name(&self.0.config.time_zone()?))
+    }
+
     /// Puts a trip on sale, optionally as a show of the event with the given slug. Returns false,
     /// and changes nothing, if it is on sale already.
     pub async fn publish(&self, trip: &TripId, offer: &Offer, event: Option<&str>) -> Result<bool> {
@@ -32,6 +39,16 @@ impl Operator {
         Ok(publish::run(self.shop_to_change().await?, trip, offer, event.as_deref())
             .await?
             .is_some())
+    }
+
+    /// The stored prices of upcoming trips that are off sale, or that a zone's own price replaces.
+    pub async fn price_changes(&self) -> Result<Vec<PriceChange>> {
+        upgrade::list(self.0.shop()?).await
+    }
+
+    /// Lets the shop start on an upgraded database, whatever [`Self::price_changes`] lists.
+    pub async fn accept_price_changes(&self) -> Result<()> {
+        upgrade::accept(self.0.shop()?).await
     }
 
     /// Creates a published event, unless the slug is taken.
@@ -58,7 +75,7 @@ impl Operator {
         resolution: Resolution,
         note: Option<&str>,
     ) -> Result<PaymentIssue> {
-        issues::resolve::as_operator(self.shop_to_change().await?, id, resolution, note).await
+        issues::resolve::as_operator(self.shop_to_settle().await?, id, resolution, note).await
     }
 
     /// Lists the unknown payments that [`Self::reconcile_after_restore`] would refund, and changes
@@ -71,7 +88,7 @@ impl Operator {
 
     /// Compares recent payments with the provider and the cluster, and repairs what it safely can.
     pub async fn reconcile(&self) -> Result<Reconciliation> {
-        reconcile::run(self.shop_to_change().await?).await
+        reconcile::run(self.shop_to_settle().await?).await
     }
 
     /// Like [`Self::reconcile`], after the cluster or the database was restored from a backup.
@@ -79,14 +96,21 @@ impl Operator {
     /// lacks become payment issues. Set `refund_unknown` if the database was restored: lost orders
     /// that cannot have been used are then refunded, and their seats released.
     pub async fn reconcile_after_restore(&self, refund_unknown: bool) -> Result<Reconciliation> {
-        restore::run(self.shop_to_change().await?, refund_unknown).await
+        restore::run(self.shop_to_settle().await?, refund_unknown).await
     }
 
     /// Stores a new history and blocks the trips, which a read-only operation must not do.
     async fn shop_to_change(&self) -> Result<&services::app::App> {
         let shop = self.0.shop()?;
+        startup::check_database(shop, Process::Command).await?;
         Box::pin(history::refresh(&self.0)).await?;
         Ok(shop)
+    }
+
+    /// Like [`Self::shop_to_change`], for an operation that can refund and notify buyers.
+    async fn shop_to_settle(&self) -> Result<&services::app::App> {
+        startup::check_settings(&self.0.shop()?.config)?;
+        self.shop_to_change().await
     }
 }
 

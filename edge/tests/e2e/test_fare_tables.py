@@ -88,7 +88,8 @@ def test_a_price_set_on_a_trip_replaces_the_table(route: Route) -> None:
 
 
 def test_zone_fares_currencies_and_price_rules(route: Route) -> None:
-    trip, abroad = route.fleet.trip(**route.run), route.fleet.trip(currency="CHF", **route.run)
+    trip = route.fleet.trip(**route.run)
+    abroad = route.fleet.trip(currency="CHF", departure="14:00", **route.run)
     other = next(zone for zone in trip["zones"] if zone != "Standard")
     ok(route.upload("from,to,zone,fare\nKöln,Trier,,15\nKöln,Trier,standard,12\nKöln,Bonn Süd,,0"))
     assert [route.price(trip, 0, 2), route.price(trip, 0, 2, other)] == [1200, 1500]

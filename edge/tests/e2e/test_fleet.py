@@ -190,5 +190,6 @@ def test_plan_limits(new_shop):
     assert limit(staff.post("operator/buses", plate="2", layout=LAYOUT)) == "vehicles"
     assert limit(staff.post("operator/schedules", **body | {"last_day": day(6)})) == "trips"
     fleet.schedule(body)
-    assert limit(staff.post("operator/schedules", **body | {"last_day": day(2)})) == "schedules"
+    second = body | {"last_day": day(2), "departure": "14:00"}
+    assert limit(staff.post("operator/schedules", **second)) == "schedules"
     assert len(fleet.trips()) == 3

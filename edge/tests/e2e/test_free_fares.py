@@ -49,7 +49,7 @@ def test_a_dispatcher_publishes_what_is_free_in_every_zone_or_in_none(sqlite_sho
     ride = {"route_id": fleet.route()["id"], "bus_id": fleet.bus()["id"], "departure": "08:00"}
     event = ok(dispatcher.post("catalog/events", slug=unique("play"), name="Play"), 201)
     for path, body in [
-        ("catalog/trips", ride | {"date": day(2)}),
+        ("catalog/trips", ride | {"date": day(5)}),
         ("operator/schedules", fleet.schedule_body(**ride)),
         (f"catalog/events/{event['slug']}/shows", performance(layout=LAYOUT)),
     ]:

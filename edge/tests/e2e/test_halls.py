@@ -6,7 +6,7 @@ from functools import partial
 from harness.client import cause, invalid, not_found, ok, refused, unique
 from harness.order import Order
 from harness.shop import performance
-from harness.waiting import concurrently, until_equal
+from harness.waiting import concurrently, from_now, until_equal
 
 THEATRE = {
     "name": "Theatre",
@@ -34,6 +34,10 @@ def new_event(staff, **fields):
 def add_show(staff, event, hall, **fields):
     body = performance(layout=None, hall_id=hall["id"]) | fields
     return staff.post(f"catalog/events/{event['slug']}/shows", **body)
+
+
+def next_day() -> dict[str, str]:
+    return {"starts_at": from_now(days=8), "ends_at": from_now(days=8, hours=2)}
 
 
 def plan_of(shop, show):
@@ -82,7 +86,8 @@ def test_a_hall_keeps_its_file_and_refuses_lost_updates(shop):
 def test_shows_keep_their_plan_until_the_new_one_is_applied(shop):
     staff = shop.org().owner
     hall, event = save(staff), new_event(staff)
-    first, second = (ok(add_show(staff, event, hall), 201) for _ in range(2))
+    first = ok(add_show(staff, event, hall), 201)
+    second = ok(add_show(staff, event, hall, **next_day()), 201)
     drawn = ok(staff.post("catalog/layouts/plan", layout=THEATRE))
     assert plan_of(shop, first) == plan_of(shop, second) == drawn
     assert [shape["kind"] for shape in drawn["shapes"]] == ["stage"]
@@ -135,7 +140,7 @@ def test_the_tables_of_a_hall_are_sold_whole(sqlite_shop):
     converted = ok(add_show(staff, event, save(staff)), 201)
     change = partial(staff.post, f"catalog/trips/{converted['id']}/hall", hall_id=banquet["id"])
     ok(change())
-    for show in (converted, ok(add_show(staff, event, banquet), 201)):
+    for show in (converted, ok(add_show(staff, event, banquet, **next_day()), 201)):
         refused(shop.user().reserve(show, "1A"), 409, "SELECTION_RULE")
     ok(shop.user().reserve(show, *BANQUET["units"][0]), 201)
 

@@ -18,7 +18,10 @@ def test_organisation_without_a_time_zone_is_asked_for_one(new_shop: Callable[..
     ok(staff.post("catalog/events", slug=slug, name="Gala"), 201)
     shows = f"catalog/events/{slug}/shows"
     assert not ok(staff.get("orgs/current"))["has_time_zone"]
-    assert invalid(staff.post("operator/routes", name="Line", stops=STOPS))["field"] == "stops[0].time_zone"
+    assert (
+        invalid(staff.post("operator/routes", name="Line", stops=STOPS))["field"]
+        == "stops[0].time_zone"
+    )
     assert invalid(staff.post(shows, **performance()))["field"] == "time_zone"
     assert ok(staff.post(shows, **performance(), time_zone=TOKYO), 201)["time_zones"][0] == TOKYO
 
@@ -46,7 +49,10 @@ def test_published_trip_has_the_time_zone_of_its_feed_or_needs_one(
     show = ok(shop.admin.post("shows", **offer, time_zone="UTC"), 201)
     assert ok(shop.admin.put(f"shows/{show['id']}", time_zone=TOKYO))["time_zones"] == [TOKYO] * 3
 
-    trips = {"local": [("Bonn", "08:00"), ("Ulm", "11:00")], "abroad": [("Bonn", "09:00"), ("Dover", "19:00")]}
+    trips = {
+        "local": [("Bonn", "08:00"), ("Ulm", "11:00")],
+        "abroad": [("Bonn", "09:00"), ("Dover", "19:00")],
+    }
     for name, text in feed(trips, {"Dover": "Europe/London"}).items():
         (tmp_path / name).write_text(text)
     days = [f"--from={day(2)}", "--days=1", f"--id-prefix={prefix}"]
@@ -63,7 +69,10 @@ def test_published_trip_has_the_time_zone_of_its_feed_or_needs_one(
 
 def test_uploaded_stops_with_one_name_keep_their_time_zones(shop: Shop) -> None:
     fleet, zones = Fleet(shop.org().owner), ["America/Los_Angeles", "America/New_York"]
-    files = feed({"t": [("A", "08:00"), ("B", "20:00")], "u": [("B", "21:00"), ("C", "22:00")]}, dict(zip("AB", zones, strict=True)))
+    files = feed(
+        {"t": [("A", "08:00"), ("B", "20:00")], "u": [("B", "21:00"), ("C", "22:00")]},
+        dict(zip("AB", zones, strict=True)),
+    )
     for name in "AB":
         files["stops.txt"] = files["stops.txt"].replace(f",{name},", ",Portland,")
     fleet.import_feed(files, days=1)

@@ -143,12 +143,14 @@ fn a_doubt_about_the_calendar_concerns_only_its_days() {
         (dates("daily,20260601,1\ndaily,20260601,2\n"), Guess::ConflictingRows),
         (dates("dialy,20260601,2\n"), Guess::MisspeltId),
         (dates("DAILY,20260601,2\n"), Guess::MisspeltId),
+        (dates("ｄａｉｌｙ,20260601,2\n"), Guess::MisspeltId),
     ] {
         let feed = files.read().unwrap();
         let days = feed.instances(date(2026, 6, 1), 2, Shift::between(DAY, date(2027, 1, 6)));
         assert_eq!(Vec::from_iter(days.map(|trip| of_trip(&trip))), [vec![(guess, None)], vec![]]);
     }
     assert_eq!(doubts(&dates("holidays,20260601,2\n")), [], "a service without trips");
+    assert_eq!(doubts(&dates(",-,-\n")), [], "a row that names no day");
 }
 
 #[test]

@@ -40,7 +40,7 @@ pub(super) async fn open(
 
 pub(super) fn offer() -> Result<Offer, Failure> {
     let prices = vec![Price::new(None, 4500, 0), Price::new(Some(ZONES[0]), 8900, 0)];
-    Ok(Offer::new("EUR", prices, true)?)
+    Ok(Offer::new("EUR", prices, true)?.time_zone("UTC")?)
 }
 
 fn layout(seats: u32) -> Result<Layout, Failure> {

@@ -1,5 +1,6 @@
 //! What the shop sells: events, and shows, which are trips with prices.
 
+pub mod base_fares;
 pub(crate) mod cache;
 pub mod changes;
 pub(crate) mod class_edit;
@@ -9,6 +10,7 @@ mod earlier_prices;
 pub mod edit;
 mod event_routes;
 pub mod events;
+pub mod facilities;
 pub mod fare_tables;
 pub mod free_fares;
 pub mod halls;
@@ -17,6 +19,7 @@ pub mod legacy;
 mod listing;
 pub mod local;
 pub mod names;
+pub mod no_price;
 mod offer;
 pub(crate) mod offsets;
 pub mod performances;
@@ -35,6 +38,7 @@ pub mod shows;
 pub mod spelling;
 pub(crate) mod split_offers;
 mod staff_event_routes;
+pub mod stop_indexes;
 mod suspension_routes;
 pub mod sync;
 pub mod time_zones;
@@ -58,6 +62,7 @@ pub const SERVICE: Service = Service {
         export: Some("SELECT id, slug, name, created_at FROM events WHERE organizer_id = $1"),
         erase: &[],
     }],
+    expired: &["DELETE FROM facility_claims WHERE expires_at < $1"],
     audit_labels: &[
         "SELECT name, 0 FROM events WHERE id = $1 AND tenant_id = $2",
         "SELECT title, COALESCE(starts_at, 0) FROM shows WHERE id = $1 AND tenant_id = $2",

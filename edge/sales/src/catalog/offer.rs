@@ -61,7 +61,8 @@ impl Offer {
         Self { close_at_departure, ..self }
     }
 
-    /// Sets the IANA time zone of all stops. The default is the shop's.
+    /// Sets the IANA time zone of all stops. Without it, a trip with times can be published only if
+    /// its feed, the shop or its organisation has one.
     ///
     /// # Errors
     /// If the zone is unknown.

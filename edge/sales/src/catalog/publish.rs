@@ -12,6 +12,7 @@ use identity::orgs::usage::{self, Meter};
 use super::definitions::{self, Definition};
 use super::shows::{self, Offer, Show, Terms, TripState};
 use super::sync::{self, Listed};
+use super::time_zones::TimeZones;
 use super::{changes, events, pricing};
 use crate::app::App;
 
@@ -52,8 +53,8 @@ pub async fn all(app: &App, trips: &[TripId], offer: &Offer, origin: Origin<'_>)
         if prepared.is_empty() {
             continue;
         }
-        published += write(app, &prepared, offer, origin).await?;
-        try_join_all(Vec::from_iter(prepared.iter().map(|one| catch_up(app, one, offer)))).await?;
+        published += write(app, &prepared, origin).await?;
+        try_join_all(Vec::from_iter(prepared.iter().map(|one| catch_up(app, one)))).await?;
         app.shows.invalidate();
     }
     Ok(published)
@@ -64,6 +65,8 @@ struct Prepared {
     show_id: String,
     history: u64,
     read: pb::GetTripResponse,
+    /// With the time zones of this trip.
+    offer: Offer,
     /// The show's `tenant_id`, if the trip's id has been on sale before.
     owner: Option<String>,
     /// The event of that show.
@@ -85,6 +88,10 @@ async fn prepare(app: &App, trip: &TripId, offer: &Offer) -> Result<Option<Prepa
     }
     pricing::check_payable(&app.config, &offer.currency, &offer.prices)?;
     pricing::check(&offer.prices, &Vec::from_iter(read.zones.iter().map(|zone| &*zone.zone)))?;
+    let mut offer = offer.clone();
+    if offer.time_zones.is_empty() {
+        offer = offer.time_zones(TimeZones::find(app, trip, &read).await?);
+    }
     let rules = read.rules.unwrap_or_default();
     if offer.close_at_departure && !rules.close_at_departure {
         let rules = pb::SaleRules { close_at_departure: true, ..rules };
@@ -93,10 +100,18 @@ async fn prepare(app: &App, trip: &TripId, offer: &Offer) -> Result<Option<Prepa
         app.trips.record_update(trip).await;
     }
     let (owner, event) = existing.map(|show| (show.tenant_id, show.event_id)).unzip();
-    Ok(Some(Prepared { trip: trip.clone(), show_id, history, read, owner, event: event.flatten() }))
+    Ok(Some(Prepared {
+        trip: trip.clone(),
+        show_id,
+        history,
+        read,
+        offer,
+        owner,
+        event: event.flatten(),
+    }))
 }
 
-async fn write(app: &App, batch: &[Prepared], offer: &Offer, origin: Origin<'_>) -> Result<u32> {
+async fn write(app: &App, batch: &[Prepared], origin: Origin<'_>) -> Result<u32> {
     let owner = match (tenant::of_trip(&batch[0].trip), origin.event) {
         (tenant::PLATFORM, Some(event)) => events::get(&app.store, event).await?.tenant_id,
         (named, _) => named.to_owned(),
@@ -107,7 +122,7 @@ async fn write(app: &App, batch: &[Prepared], offer: &Offer, origin: Origin<'_>)
     suspension::lock_active(&mut tx, owner).await?;
     let mut written = Vec::new();
     for one in batch {
-        if write_row(&mut tx, owner, one, offer, origin).await? {
+        if write_row(&mut tx, owner, one, origin).await? {
             written.push(one.show_id.as_str());
         }
     }
@@ -126,8 +141,7 @@ async fn write(app: &App, batch: &[Prepared], offer: &Offer, origin: Origin<'_>)
 async fn write_row(
     tx: &mut Transaction,
     tenant: &str,
-    Prepared { trip, show_id, history, read, owner, .. }: &Prepared,
-    offer: &Offer,
+    Prepared { trip, show_id, history, read, offer, owner, .. }: &Prepared,
     origin: Origin<'_>,
 ) -> Result<bool> {
     let (schedule, revision) = origin.schedule.unzip();
@@ -161,8 +175,8 @@ async fn write_row(
 }
 
 /// The follower skips a change that it sees before the row exists, so the trip is read again.
-async fn catch_up(app: &App, prepared: &Prepared, offer: &Offer) -> Result<()> {
-    let Prepared { trip, read, owner, .. } = prepared;
+async fn catch_up(app: &App, prepared: &Prepared) -> Result<()> {
+    let Prepared { trip, read, offer, owner, .. } = prepared;
     if owner.is_some() {
         return sync::run(app, trip, Some(offer)).await;
     }

@@ -25,7 +25,7 @@ use super::listing::ShowFilter;
 use super::pricing::Price;
 use super::shows::{self, Offer, Show, ShowView};
 use super::time_zones::{self, TimeZones};
-use super::{events, publish};
+use super::{base_fares, events, publish};
 use crate::app::{App, Routes};
 
 pub(super) fn routes() -> Routes {
@@ -85,7 +85,8 @@ struct PublishRequest {
     /// Switches on the trip's rule of that name. If false, the rules stay as they are.
     #[schema(default = true)]
     close_at_departure: Option<bool>,
-    /// The time zone of the trip's stops. The default is the shop's.
+    /// The time zone of the trip's stops. The default is that of its GTFS feed, the shop or its
+    /// organisation. If none is known, a trip with times needs this.
     #[schema(example = "Europe/Berlin")]
     time_zone: Option<String>,
 }
@@ -170,7 +171,7 @@ async fn get_show_seats(
     headers: HeaderMap,
 ) -> Result<Response> {
     let show = app.shows.published(&id).await?;
-    let viewer = Audience::Public.without_zones(show.terms.off_sale_names());
+    let viewer = Audience::Public.without_zones(closed_zones(&app, &show, query).await?);
     let read = app.trips.get_for(&show.trip_id, query, Detail::Seats, &viewer).await?;
     Ok(read.respond(&headers))
 }
@@ -198,8 +199,16 @@ async fn get_show_availability(
 async fn seat_map(app: &App, id: &str, query: ReadQuery, needs: Needs) -> Result<SeatMap> {
     let show = app.shows.published(id).await?;
     let audience = if needs.wheelchair { Audience::Wheelchair } else { Audience::Public };
-    SeatMap::read(app, &show.trip_id, query, audience.without_zones(show.terms.off_sale_names()))
-        .await
+    let viewer = audience.without_zones(closed_zones(app, &show, query).await?);
+    SeatMap::read(app, &show.trip_id, query, viewer).await
+}
+
+async fn closed_zones(app: &App, show: &Show, query: ReadQuery) -> Result<Vec<String>> {
+    match show.terms.legs(query.legs()?) {
+        Ok(legs) => base_fares::closed_zones(app, show, legs).await,
+        // The trip may have gained these stops since the show was read. The cluster decides.
+        Err(_) => Ok(show.terms.off_sale_names()),
+    }
 }
 
 /// Read which seats of a show's plan can be bought

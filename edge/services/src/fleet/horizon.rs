@@ -112,7 +112,7 @@ async fn change_all(template: &Template<'_>, trips: Trips) -> Result<Vec<Error>>
             template.find_overrides(day, &show).await?;
             match trips {
                 Trips::Withdrawn => withdrawal::run(app, &show, &schedule.consent).await,
-                Trips::Running => template.apply(day, &show, &[]).await,
+                Trips::Running => template.apply_if_free(day, &show, &[]).await,
             }
         };
         match Box::pin(change).await {

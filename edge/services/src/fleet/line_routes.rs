@@ -10,11 +10,13 @@ use base::store::{Executor, created, sql};
 use identity::audit;
 use identity::orgs::{self, Member, Org, Staff, can};
 use sales::catalog::fare_tables;
+use sales::pricing::{RenamedStops, StopName};
 use serde_json::json;
 use utoipa_axum::routes;
 
 use super::endings::{Announcement, Endings, TimetablePlan};
 use super::lines::{Line, RouteRequest, get};
+use super::overlaps::Demand;
 use super::schedules::Schedule;
 use super::template::{Template, Trips};
 use super::{fares, horizon};
@@ -49,16 +51,19 @@ async fn create_route(
     staff: Staff<can::Catalog>,
     Json(body): Json<RouteRequest>,
 ) -> Result<Created<Line>> {
-    let line = body.into_line(ids::new(), &staff.org, &[])?;
+    let line = body.into_line(&app, ids::new(), &staff.org, &[])?;
     let org = &staff.org.id;
-    let insert = "INSERT INTO routes (id, tenant_id, name, stops) VALUES ($1, $2, $3, $4)";
+    let insert = "INSERT INTO routes (id, tenant_id, name, stops, default_time_zone)
+        VALUES ($1, $2, $3, $4, $5)";
     let mut tx = app.store.begin().await?;
     created::once(&mut tx, org, &line.id).await?;
     let count = sql!("SELECT COUNT(*) FROM routes WHERE tenant_id = $1", org);
     if count.count(&mut *tx).await? >= MAX_LINES {
         return Err(Code::CONFLICT.error(format!("an organisation has at most {MAX_LINES} routes")));
     }
-    sql!(insert, line.id, org, line.name, line.stops).execute(&mut *tx).await?;
+    sql!(insert, line.id, org, line.name, line.stops, line.default_time_zone)
+        .execute(&mut *tx)
+        .await?;
     let details = json!({"name": line.name});
     audit::record(&mut tx, staff.actor(), "route.create", &line.id, details).await?;
     tx.commit().await?;
@@ -91,9 +96,11 @@ async fn update_route(
 
 async fn replace(app: &App, staff: &Member, old: Line, body: RouteRequest) -> Result<Line> {
     let org = &staff.org;
+    let old_stops = old.stop_names();
     let force = body.force;
     let plan_id = body.plan_id.clone();
-    let line = body.into_line(old.id, org, &old.stops)?;
+    let allows_overlap = body.if_vehicle_free == Some(false);
+    let line = body.into_line(app, old.id, org, &old.stops)?;
     let announcement = Announcement::new(&app.store, staff, &json!(line));
     let mut consents = HashMap::new();
     if force {
@@ -101,18 +108,28 @@ async fn replace(app: &App, staff: &Member, old: Line, body: RouteRequest) -> Re
         announcement.confirm(&all, plan_id.as_deref()).await?;
         consents = by_schedule;
     }
-    let update = "UPDATE routes SET name = $2, stops = $3 WHERE id = $1";
+    let new_stops = line.stop_names();
+    let [before, after] = [&old_stops, &new_stops]
+        .map(|stops| Vec::from_iter(stops.iter().map(|(id, name)| StopName { scope: id, name })));
+    let renamed_stops = RenamedStops::between(app, &org.id, &before, &after).await?;
+    let update = "UPDATE routes SET name = $2, stops = $3, default_time_zone = $4 WHERE id = $1";
     let revise = "UPDATE trip_schedules SET revision = revision + 1, problem = NULL, consent = $2
         WHERE id = $1";
     let mut tx = app.store.begin().await?;
     orgs::lock(&mut tx, &org.id).await?;
-    get(&mut *tx, &org.id, &line.id).await?;
-    sql!(update, line.id, line.name, line.stops).execute(&mut *tx).await?;
+    let before = get(&mut *tx, &org.id, &line.id).await?;
+    sql!(update, line.id, line.name, line.stops, line.default_time_zone).execute(&mut *tx).await?;
     fares::follow_route(&mut tx, &org.id, &line).await?;
+    renamed_stops.save(&mut tx, &org.id).await?;
     for Schedule { id, mut consent, .. } in schedules_of(&mut *tx, &line).await? {
         consent.add(consents.remove(&id).unwrap_or_default());
         sql!(revise, id, consent).execute(&mut *tx).await?;
         horizon::enqueue(&mut tx, &org.id, &id).await?;
+    }
+    if !allows_overlap {
+        for schedule in schedules_of(&mut *tx, &line).await? {
+            Demand::of_route(&schedule, &line, &before).ensure_free(&mut tx).await?;
+        }
     }
     announcement.delete(&mut tx).await?;
     let details = json!({"name": line.name, "force": force});
@@ -148,7 +165,7 @@ async fn preview_route_update(
     Json(body): Json<RouteRequest>,
 ) -> Result<Data<TimetablePlan>> {
     let old = get(&app.store.reader, &staff.org.id, &id).await?;
-    let line = body.into_line(id, &staff.org, &old.stops)?;
+    let line = body.into_line(&app, id, &staff.org, &old.stops)?;
     let (all, _) = endings(&app, &staff.org, &line).await?;
     Ok(Announcement::new(&app.store, &staff, &json!(line)).record(&all).await?.into())
 }

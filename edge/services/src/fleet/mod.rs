@@ -26,6 +26,7 @@ mod sold;
 mod stop_ids;
 mod swap;
 mod template;
+mod timetables;
 mod trip_change_routes;
 mod trip_routes;
 mod trip_stops;
@@ -39,6 +40,7 @@ use client_sdk::{OpenTrip, pb};
 use sales::catalog::performances::ARCHIVE_AFTER_MS;
 use sales::catalog::shows::Show;
 
+pub(crate) use self::overlaps::ensure_free;
 use crate::app::{App, Routes, Service, Tasks};
 
 pub(crate) const SERVICE: Service = Service {

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use axum::extract::State;
 use base::error::{Error, Result};
 use base::http::{Created, Data, Empty, Json, Page, Paging, Path, Query};
-use base::store::{created, sql};
+use base::store::{Transaction, created, sql};
 use base::time::Time;
 use base::{ids, validate};
 use identity::audit;
@@ -24,7 +24,7 @@ use utoipa_axum::routes;
 use super::crew::{self, CrewMember};
 use super::endings::{Announcement, Endings, TimetablePlan};
 use super::lines::{self, Line};
-use super::overlaps::Demand;
+use super::overlaps::{Demand, Runs};
 use super::schedules::{self, Definition, Schedule, Weekday};
 use super::template::{Template, Trips};
 use super::{buses, horizon, named_in};
@@ -69,8 +69,9 @@ struct ScheduleRequest {
     #[serde(default)]
     crew: Vec<CrewMember>,
     /// Fails with `VEHICLE_BUSY` if the vehicle has another trip at the same time.
-    #[serde(default)]
-    if_vehicle_free: bool,
+    /// False allows that.
+    #[schema(default = true)]
+    if_vehicle_free: Option<bool>,
     /// Cancels trips with bookings on days that no longer run, and ends bookings that do not fit.
     #[serde(default)]
     force: bool,
@@ -224,6 +225,9 @@ async fn preview_schedule_update(
 ) -> Result<Data<TimetablePlan>> {
     let old = schedules::get(&app.store.reader, &staff.org.id, &id).await?;
     let (schedule, line) = revise(&app, &staff, Some(old), &body).await?;
+    let mut tx = app.store.begin().await?;
+    check_vehicle(&mut tx, &schedule, &body).await?;
+    tx.commit().await?;
     let template = Template::new(&app, &staff.org, &schedule, &line).await?;
     let mut endings = template.endings(Trips::Withdrawn).await?;
     endings.add(template.endings(Trips::Running).await?);
@@ -245,6 +249,13 @@ async fn revise(
     let classes = old.as_ref().map(|old| old.definition.classes.as_slice());
     let mut definition = body.definition(&line, currency, classes.unwrap_or_default())?;
     bus.offer(&app.config, &definition.currency, &definition.prices, false)?;
+    let kept_classes = classes.unwrap_or_default();
+    schedule_classes::check_zones(
+        &definition.prices,
+        &bus.zones,
+        &definition.classes,
+        kept_classes,
+    )?;
     schedule_classes::check(
         &app.config,
         &definition.currency,
@@ -270,10 +281,35 @@ async fn revise(
         problem: None,
     };
     check_free_fares(app, staff, old.as_ref(), &schedule, &bus.zones).await?;
-    if body.if_vehicle_free {
-        Demand::of_schedule(&schedule, &line)?.ensure_free(app, org).await?;
+    if old.as_ref().is_none_or(|old| old.route_id != line.id) {
+        line.check_time_zones(org)?;
     }
     Ok((schedule, line))
+}
+
+/// Compares the next revision with the stored one, and refuses an overlap that it adds unless the
+/// request allows that. Returns any overlap that the schedule will have.
+async fn check_vehicle(
+    tx: &mut Transaction,
+    schedule: &Schedule,
+    body: &ScheduleRequest,
+) -> Result<Option<String>> {
+    let org = &schedule.tenant_id;
+    // The route may have been edited or deleted since the request read it.
+    let line = named_in("route_id", lines::get(&mut **tx, org, &schedule.route_id).await)?;
+    let new = Runs { schedule, line: &line };
+    let conflict = Demand::of_schedule(new, None).conflict(tx).await?;
+    if conflict.is_none() || body.if_vehicle_free == Some(false) {
+        return Ok(conflict);
+    }
+    let select = sql!("SELECT * FROM trip_schedules WHERE id = $1", schedule.id);
+    let mut stored = None;
+    if let Some(old) = select.optional::<Schedule>(&mut **tx).await? {
+        stored = Some((lines::get(&mut **tx, org, &old.route_id).await?, old));
+    }
+    let old = stored.as_ref().map(|(line, schedule)| Runs { schedule, line });
+    Demand::of_schedule(new, old).ensure_free(tx).await?;
+    Ok(conflict)
 }
 
 async fn check_free_fares(
@@ -292,8 +328,13 @@ async fn check_free_fares(
     let Some(old) = old else { return free_fares::check(staff, &[], &zones) };
     // The prices may be zero only because the old route's table takes precedence.
     if old.route_id != new.route_id && zones.iter().any(free_fares::is_free) {
-        let table = FareTable::find(db, &old.route_id).await?;
-        if table.is_some_and(|table| !table.fares.is_empty()) {
+        let had_table = FareTable::find(db, &old.route_id).await?.is_some();
+        if had_table && FareTable::find(db, &new.route_id).await?.is_none() {
+            let reason = "has no fare table, so a price of 0 would make rides free; save a table \
+                for it first, or set the prices";
+            return Err(Error::invalid("route_id", reason));
+        }
+        if had_table {
             free_fares::require_pricing(staff, "route_id")?;
         }
     }
@@ -315,14 +356,19 @@ async fn save(
     let withdrawn = template.shows(Trips::Withdrawn).await?.len();
     plans::check_trips(app, &staff.org, added.saturating_sub(withdrawn)).await?;
     let schedule = Schedule { consent, ..schedule };
-    let vehicle_conflict = Demand::of_schedule(&schedule, &line)?.conflict(app, &staff.org).await?;
-    write(app, staff, &schedule, &body).await?;
+    let vehicle_conflict = write(app, staff, &schedule, &body).await?;
     await_job(app, &schedule.id).await?;
     let saved = schedules::get(&app.store.reader, &staff.org.id, &schedule.id).await?;
     Ok(ScheduleView { vehicle_conflict, ..view(app, saved).await? })
 }
 
-async fn write(app: &App, staff: &Member, new: &Schedule, body: &ScheduleRequest) -> Result<()> {
+/// Returns an overlap that the request has allowed, or that the schedule had before.
+async fn write(
+    app: &App,
+    staff: &Member,
+    new: &Schedule,
+    body: &ScheduleRequest,
+) -> Result<Option<String>> {
     let Schedule { id, tenant_id, route_id, bus_id, definition, revision, consent, .. } = new;
     let upsert = "INSERT INTO trip_schedules
             (id, tenant_id, route_id, bus_id, definition, revision, consent, due_at)
@@ -331,14 +377,17 @@ async fn write(app: &App, staff: &Member, new: &Schedule, body: &ScheduleRequest
             consent = $7, deleted = 0, problem = NULL";
     let mut tx = app.store.begin().await?;
     orgs::lock(&mut tx, tenant_id).await?;
-    // Either may have been deleted before the lock was taken.
-    named_in("route_id", lines::get(&mut *tx, tenant_id, route_id).await)?;
+    // First, because a retry would conflict with the schedule that it has created.
+    if *revision == 1 {
+        created::once(&mut tx, tenant_id, id).await?;
+    }
+    // It may have been deleted before the lock was taken.
     named_in("bus_id", buses::get(&mut *tx, tenant_id, bus_id).await)?;
+    let conflict = check_vehicle(&mut tx, new, body).await?;
     sql!(upsert, id, tenant_id, route_id, bus_id, definition, revision, consent)
         .execute(&mut *tx)
         .await?;
     if *revision == 1 {
-        created::once(&mut tx, tenant_id, id).await?;
         let count = sql!("SELECT COUNT(*) FROM trip_schedules WHERE tenant_id = $1", tenant_id);
         plans::check(app, &staff.org, Resource::Schedules, count.count(&mut *tx).await?)?;
     }
@@ -350,7 +399,8 @@ async fn write(app: &App, staff: &Member, new: &Schedule, body: &ScheduleRequest
         "route_id": route_id, "bus_id": bus_id, "definition": definition, "force": body.force
     });
     audit::record(&mut tx, staff.actor(), action, id, details).await?;
-    app.store.commit_jobs(tx).await
+    app.store.commit_jobs(tx).await?;
+    Ok(conflict)
 }
 
 fn announcement<'a>(app: &'a App, staff: &'a Member, new: &Schedule) -> Announcement<'a> {

@@ -7,6 +7,7 @@ use identity::orgs::Org;
 use identity::orgs::plans::{self, Resource};
 use sales::catalog::edit::overrides::{self, Aspect};
 use sales::catalog::edit::{self, times};
+use sales::catalog::facilities::{self, Facility, Need};
 use sales::catalog::local::Day;
 use sales::catalog::pricing::Price;
 use sales::catalog::shows::{self, Offer, Show};
@@ -144,6 +145,27 @@ impl<'a> Template<'a> {
         Ok(Update { trip, change, plan, renamed })
     }
 
+    /// Like [`Self::apply`], unless that would give a vehicle two trips at once.
+    pub(super) async fn apply_if_free(
+        &self,
+        day: Day,
+        show: &Show,
+        reset: &[Aspect],
+    ) -> Result<()> {
+        let (show, own) = self.reload(show, reset).await?;
+        let mut need = None;
+        // The vehicle and the times of the other trips were checked when the schedule was saved.
+        let aspects = [Aspect::Vehicle, Aspect::Times, Aspect::Stops];
+        if own.iter().chain(reset).any(|aspect| aspects.contains(aspect)) {
+            let Update { trip, change, .. } = self.plan(day, &show, &own, reset).await?;
+            let stops = if change.stops.is_empty() { &trip.stops } else { &change.stops };
+            let bus = if own.contains(&Aspect::Vehicle) { show.bus_id.as_ref() } else { None };
+            let vehicle = Facility::Vehicle(bus.unwrap_or(&self.bus.id));
+            need = Some(Need::of_change(vehicle, &show, &trip.stops, stops));
+        }
+        facilities::if_free(self.app, need, Box::pin(self.apply(day, &show, reset))).await
+    }
+
     /// Updates the aspects that the trip does not override, and those to `reset`.
     pub(super) async fn apply(&self, day: Day, show: &Show, reset: &[Aspect]) -> Result<()> {
         let app = self.app;
@@ -233,7 +255,7 @@ impl<'a> Template<'a> {
         let queued = if keeps_queue { show.terms.waiting_room } else { scheduled.waiting_room };
         let mut local = self.line.time_zones();
         for stop in &show.terms.stops {
-            let known = || time_zones::name(&show.time_zone(&stop.name, &self.app.config));
+            let known = || time_zones::name(&show.time_zone(stop, &self.app.config));
             local.stops.entry(stop.name.clone()).or_insert_with(known);
         }
         let mut offer = Offer::new(&show.terms.currency, prices, queued)?.time_zones(local);

@@ -14,17 +14,18 @@ use identity::orgs::{Member, Staff, can};
 use sales::catalog::edit::overrides::{self, Aspect};
 use sales::catalog::edit::times::Delay;
 use sales::catalog::edit::{self, ShowCancellation, ShowEdit};
+use sales::catalog::facilities::{self, Facility, Need};
 use sales::catalog::names::NamesId;
 use sales::catalog::plan::{self, ChangePlan};
 use sales::catalog::pricing::Price;
 use sales::catalog::shows::{self, Show};
+use sales::catalog::stop_indexes;
 use sales::orders::unrefunded::Unrefunded;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
-use super::overlaps::{self, Demand};
 use super::reseat_routes::OtherZone;
 use super::swap::{NewLayout, Swap};
 use super::template::Template;
@@ -86,6 +87,10 @@ impl DelayRequest {
         }
         let trip = edit::live_trip(app, show).await?;
         NamesId::check(self.if_names, NamesId::from_wire(trip.names_id))?;
+        // The default delays the whole trip, wherever it begins.
+        if self.from_stop > 0 {
+            stop_indexes::check(app, show, self.if_names).await?;
+        }
         if usize::from(self.from_stop) >= trip.stops.len() {
             return Err(Error::invalid("from_stop", "must be the index of a stop"));
         }
@@ -170,22 +175,25 @@ struct VehicleSwapRequest {
     #[serde(default)]
     zone_mapping: BTreeMap<String, String>,
     /// Fails with `VEHICLE_BUSY` if the vehicle has another trip at the same time.
-    #[serde(default)]
-    if_vehicle_free: bool,
+    /// False allows that.
+    #[schema(default = true)]
+    if_vehicle_free: Option<bool>,
     /// The `plan_id` of a preview. The swap is refused if it would have other effects.
     plan_id: Option<String>,
 }
 
 impl VehicleSwapRequest {
+    /// `None` if the request allows an overlap.
+    fn need<'a>(&'a self, show: &'a Show) -> Option<Need<'a>> {
+        let vehicle = Facility::Vehicle(&self.bus_id);
+        (self.if_vehicle_free != Some(false)).then(|| Need::of_move(vehicle, show))
+    }
+
     async fn plan(&self, app: &App, staff: &Member, show: &Show) -> Result<Swap> {
         let bus = buses::get(&app.store.reader, &staff.org.id, &self.bus_id).await;
         let bus = named_in("bus_id", bus)?;
         plans::check(app, &staff.org, Resource::Places, bus.capacity.into())?;
         edit::live_trip(app, show).await?;
-        if self.if_vehicle_free {
-            let demand = Demand::of_trip(&bus.id, &show.id, overlaps::span_of(show));
-            demand.ensure_free(app, &staff.org).await?;
-        }
         let layout = bus.wire_layout().await?;
         let prices = self.prices.as_deref();
         // In another vehicle, passengers keep the zone that they have paid for.
@@ -213,8 +221,12 @@ async fn swap_vehicle(
 ) -> Result<Data<CatalogTrip>> {
     let show = own(&app, &staff, &id).await?;
     let plan_id = plan::parse_id(body.plan_id.as_deref())?;
-    body.plan(&app, &staff, &show).await?.apply(&app, &show, body.force, plan_id).await?;
-    edit::assign_vehicle(&app, &show, &body.bus_id).await?;
+    let swap = body.plan(&app, &staff, &show).await?;
+    let change = async {
+        swap.apply(&app, &show, body.force, plan_id).await?;
+        edit::assign_vehicle(&app, &show, &body.bus_id).await
+    };
+    facilities::if_free(&app, body.need(&show), Box::pin(change)).await?;
     let mut details = json!({"bus_id": body.bus_id, "prices": body.prices, "force": body.force});
     if !body.unblock.is_empty() {
         details["unblock"] = json!(body.unblock);
@@ -236,7 +248,11 @@ async fn preview_vehicle_swap(
     Json(body): Json<VehicleSwapRequest>,
 ) -> Result<Data<ChangePlan>> {
     let show = own(&app, &staff, &id).await?;
-    Ok(body.plan(&app, &staff, &show).await?.preview(&app, &show).await?.into())
+    let swap = body.plan(&app, &staff, &show).await?;
+    if let Some(need) = body.need(&show) {
+        need.check(&app).await?;
+    }
+    Ok(swap.preview(&app, &show).await?.into())
 }
 
 #[derive(Deserialize, ToSchema)]
@@ -244,6 +260,10 @@ async fn preview_vehicle_swap(
 struct FollowRequest {
     /// The overrides to drop.
     aspects: Vec<Aspect>,
+    /// Fails with `VEHICLE_BUSY` if the vehicle has another trip at the same time.
+    /// False allows that.
+    #[schema(default = true)]
+    if_vehicle_free: Option<bool>,
 }
 
 /// Make a trip follow its schedule again. This is refused if bookings would not fit
@@ -267,7 +287,11 @@ async fn follow_schedule(
     let line = lines::get(db, &org.id, &schedule.route_id).await?;
     let template = Template::new(&app, org, &schedule, &line).await?;
     template.find_overrides(day, &show).await?;
-    template.apply(day, &show, &aspects).await?;
+    if body.if_vehicle_free == Some(false) {
+        template.apply(day, &show, &aspects).await?;
+    } else {
+        template.apply_if_free(day, &show, &aspects).await?;
+    }
     overrides::remove(&app.store, &show, &aspects).await?;
     let details = json!({"aspects": aspects});
     audit::submit(&app.store, staff.actor(), "show.follow_schedule", &id, details).await?;

@@ -13,6 +13,7 @@ use identity::orgs::plans::{self, Resource};
 use identity::orgs::{Member, Staff, can};
 use sales::catalog::edit::overrides::{self, Aspect};
 use sales::catalog::edit::{self, ShowEdit};
+use sales::catalog::facilities::{self, Facility, Need};
 use sales::catalog::local::{Day, TimeOfDay};
 use sales::catalog::pricing::Price;
 use sales::catalog::publish::{self, Origin};
@@ -20,14 +21,14 @@ use sales::catalog::shows::{self, Show, ShowView, TripState};
 use sales::catalog::{free_fares, time_zones};
 use sales::orders::reads;
 use sales::orders::unrefunded::Unrefunded;
+use sales::pricing::{Depth, PriceReview};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
 
 use super::crew::{self, CrewMember};
-use super::overlaps::{self, Demand};
-use super::{buses, lines, named_in, sold};
+use super::{buses, lines, named_in, overlaps, sold};
 use crate::app::{App, Routes};
 use crate::hold_acceptance::HoldAcceptance;
 
@@ -73,6 +74,9 @@ pub(super) struct CatalogTrip {
     zones: Vec<String>,
     /// The zones that keep the trip off sale until they get a price. They are not in `zones`.
     unpriced_zones: Vec<String>,
+    /// The tickets that are off sale for want of a price, and why. A list of trips checks the price
+    /// rules for fewer rides.
+    price_review: PriceReview,
     capacity: u32,
     /// Tickets sold through any interface, over all legs.
     tickets: i64,
@@ -88,6 +92,8 @@ pub(super) struct CatalogTrip {
     plate: Option<String>,
     /// Names another trip that needs the vehicle at the same time.
     vehicle_conflict: Option<String>,
+    /// Names another show that needs the hall at the same time.
+    hall_conflict: Option<String>,
     route_id: Option<String>,
     /// Whether the route's fare table, if there is one, takes precedence over `prices`.
     use_fare_table: bool,
@@ -99,7 +105,7 @@ pub(super) struct CatalogTrip {
     crew: Vec<CrewMember>,
 }
 
-async fn view(app: &App, show: &Show) -> Result<CatalogTrip> {
+async fn view(app: &App, show: &Show, depth: Depth) -> Result<CatalogTrip> {
     let plate = sql!("SELECT plate FROM buses WHERE id = $1", show.bus_id);
     let mut crew = crew::of(&app.store, &show.id).await?;
     if let Some(schedule) = show.schedule_id.as_ref().filter(|_| crew.is_empty()) {
@@ -111,6 +117,11 @@ async fn view(app: &App, show: &Show) -> Result<CatalogTrip> {
     let tickets = live.as_ref().map(|it| it.1);
     let last_departure = show.terms.left_at(show.terms.leg_count() - 1);
     let overrides = overrides::of(&app.store, show).await?;
+    let conflict = overlaps::of_show(app, show).await?;
+    let (hall_conflict, vehicle_conflict) = match Facility::of(show) {
+        Some(Facility::Hall(_)) => (conflict, None),
+        _ => (None, conflict),
+    };
     Ok(CatalogTrip {
         show: ShowView::load(app, show).await?,
         state: match show.trip_state {
@@ -129,6 +140,7 @@ async fn view(app: &App, show: &Show) -> Result<CatalogTrip> {
         prices: show.terms.offer().prices,
         zones: show.terms.all_zones().map(|it| it.name.clone()).collect(),
         unpriced_zones: show.terms.unpriced.iter().cloned().collect(),
+        price_review: PriceReview::of(app, show, depth).await?,
         capacity: show.terms.capacity,
         tickets: tickets.unwrap_or(shop_tickets),
         shop_tickets,
@@ -136,7 +148,8 @@ async fn view(app: &App, show: &Show) -> Result<CatalogTrip> {
         displaced: trip.map(|trip| trip.displaced.as_ref().map_or(0, |it| it.passengers)),
         bus_id: show.bus_id.clone(),
         plate: plate.optional::<(String,)>(&app.store.reader).await?.map(|(plate,)| plate),
-        vehicle_conflict: overlaps::of_show(app, show).await?,
+        vehicle_conflict,
+        hall_conflict,
         route_id: show.route_id.clone(),
         use_fare_table: !show.terms.ignores_fare_table,
         schedule_id: show.schedule_id.clone(),
@@ -153,7 +166,7 @@ pub(super) async fn own(app: &App, staff: &Member, id: &str) -> Result<Show> {
 pub(super) async fn present(app: &App, staff: &Member, id: &str) -> Result<CatalogTrip> {
     let show = own(app, staff, id).await?;
     let unrefunded = Unrefunded::of(app, &show).await?;
-    let trip = view(app, &show).await?;
+    let trip = view(app, &show, Depth::Full).await?;
     let displaced = sold::stranded(app, &show).await.or(trip.displaced);
     Ok(CatalogTrip { unrefunded, displaced, ..trip })
 }
@@ -237,7 +250,7 @@ async fn list_catalog_trips(
     Query(paging): Query<Paging>,
 ) -> Result<Page<CatalogTrip>> {
     let page = filter.select(&app, &staff, paging).await?;
-    let views = Vec::from_iter(page.data.iter().map(|show| view(&app, show)));
+    let views = Vec::from_iter(page.data.iter().map(|show| view(&app, show, Depth::Quick)));
     Ok(page.with(try_join_all(views).await?))
 }
 
@@ -257,8 +270,9 @@ struct CatalogTripRequest {
     #[serde(default)]
     waiting_room: bool,
     /// Fails with `VEHICLE_BUSY` if the vehicle has another trip at the same time.
-    #[serde(default)]
-    if_vehicle_free: bool,
+    /// False allows that.
+    #[schema(default = true)]
+    if_vehicle_free: Option<bool>,
 }
 
 /// Put a single trip on sale
@@ -288,15 +302,24 @@ async fn create_catalog_trip(
     let unique = key.command_id(&staff.user.id).unwrap_or_else(new_command_id);
     let trip = org.trip_id(&format!("trip/{unique}"))?;
     let id = shows::id_of(trip.as_str());
-    if body.if_vehicle_free {
-        let demand = Demand::of_trip(&bus.id, &id, Some(line.span_from(departure)));
-        demand.ensure_free(&app, org).await?;
+    let stops = line.stops_from(departure);
+    // A retry must not be refused for what has happened since.
+    let is_new = shows::find(&app.store, &id).await?.is_none();
+    let mut need = None;
+    if is_new {
+        line.check_time_zones(org)?;
     }
-    let open = OpenTrip::with_wire_layout(&trip, bus.wire_layout().await?).title(title);
-    let open = open.stops(line.stops_from(departure));
-    plans::with_trip(&app, org, &trip, super::open_trip(&app, open)).await?;
+    if is_new && body.if_vehicle_free != Some(false) {
+        need = Some(Need::of_new_trip(Facility::Vehicle(&bus.id), &org.id, &id, &title, &stops));
+    }
+    let open =
+        OpenTrip::with_wire_layout(&trip, bus.wire_layout().await?).title(&title).stops(stops);
     let origin = Origin { bus: Some(&bus.id), route: Some(&line.id), ..Origin::default() };
-    if publish::all(&app, &[trip], &offer, origin).await? > 0 {
+    let create = async {
+        plans::with_trip(&app, org, &trip, super::open_trip(&app, open)).await?;
+        publish::all(&app, std::slice::from_ref(&trip), &offer, origin).await
+    };
+    if facilities::if_free(&app, need, Box::pin(create)).await? > 0 {
         let details = json!({"route_id": line.id, "bus_id": bus.id, "prices": body.prices});
         audit::submit(&app.store, staff.actor(), "show.create", &id, details).await?;
     }
@@ -349,5 +372,5 @@ async fn assign_crew(
     crew::replace(&mut tx, &staff.org.id, &id, &body.crew).await?;
     audit::record(&mut tx, staff.actor(), "show.crew", &id, json!({"crew": body.crew})).await?;
     tx.commit().await?;
-    Ok(view(&app, &show).await?.into())
+    Ok(view(&app, &show, Depth::Full).await?.into())
 }

@@ -138,6 +138,8 @@ impl Timetable {
         let bus = add_bus(app, org, seats).await?;
         let schedule = json!({
             "route_id": route, "bus_id": bus, "prices": prices(),
+            // Delays can add up to a day, and so reach the times to which the schedule is moved.
+            "if_vehicle_free": false,
             "departure": "08:00", "first_day": date(1), "last_day": date(2),
         });
         let id = org.staff.post("operator/schedules", schedule.clone()).await?.text("id")?;

@@ -2,6 +2,7 @@
 
 import { PolicyFields } from "../after-sale/policy-fields.js";
 import { staffRequest } from "../console/api.js";
+import { ColumnForm } from "../console/column-form.js";
 import {
   badge,
   checkbox,
@@ -24,8 +25,10 @@ import { field, form, labelled, linkButton, submitButton } from "../ui/form.js";
 import { pager } from "../ui/layout.js";
 import { go, read, readAll, write } from "./api.js";
 import { PriceFields, fromLocal, hallOptions, toLocal } from "./fields.js";
+import { OverlapConsent } from "./overlap.js";
 import { tripTable } from "./trips.js";
 
+/** @import { MappedLayout } from "../console/column-form.js" */
 /** @import { Schema } from "#api" */
 /** @import { ConsoleContext, Org } from "../console/frame.js" */
 
@@ -155,9 +158,10 @@ function slugField(name) {
  */
 function layoutChooser(halls, prices) {
   const [problem, warnings] = [alertBox(), h("div", { hidden: true })];
-  /** The layout whose zones have price fields. @type {string | undefined} */
+  /** The layout whose zones have price fields. @type {MappedLayout | undefined} */
   let checked;
   let choices = 0;
+  const columns = new ColumnForm(() => showZones(file.files?.[0]));
   /** @param {File | undefined} file */
   const showZones = async (file) => {
     const own = ++choices;
@@ -167,25 +171,30 @@ function layoutChooser(halls, prices) {
     prices.show([]);
     if (!file) return;
     try {
-      const body = { layout: await readText(file) };
+      const body = { layout: columns.layout(await readText(file)) };
       const { data } = await staffRequest("POST", "/catalog/layouts/plan", { body });
       if (own !== choices) return;
       checked = body.layout;
       prices.show(data.zones.map((zone) => zone.name));
       fill(warnings, fileWarnings(data.warnings)).hidden = !data.warnings;
     } catch (error) {
-      if (own === choices) fill(problem, describeError(error));
+      if (own === choices) fill(problem, describeError(columns.offer(error)));
     }
   };
   const hint = "You then set a price for each of its zones. Save it under Halls to reuse it.";
-  const upload = fileField("Layout file", { name: "layout", required: "" }, showZones, hint);
+  /** @param {File | undefined} file */
+  const chooseFile = (file) => {
+    columns.reset();
+    showZones(file);
+  };
+  const upload = fileField("Layout file", { name: "layout", required: "" }, chooseFile, hint);
   const options = [...hallOptions(halls), { value: "", label: "Upload a file" }];
   const saved = select("Hall", { name: "hall_id" }, options);
   const [[file], [hall]] = [upload.querySelectorAll("input"), saved.querySelectorAll("select")];
   const showChoice = () => {
     saved.hidden = halls.length === 0;
     upload.hidden = file.disabled = hall.value !== "";
-    showZones(hall.value ? undefined : file.files?.[0]);
+    chooseFile(hall.value ? undefined : file.files?.[0]);
     if (hall.value) prices.show(halls[hall.selectedIndex].zones);
   };
   hall.addEventListener("change", showChoice);
@@ -195,13 +204,14 @@ function layoutChooser(halls, prices) {
     if (!checked) throw new Error("Choose a valid layout file, then enter a fare for each zone.");
     return { layout: checked };
   };
-  return { fields: [saved, upload, problem, warnings], chosen };
+  return { fields: [saved, upload, problem, columns.element, warnings], chosen };
 }
 
 /** @param {SaleEvent} event @param {Org} org @param {Schema<"Hall">[]} halls */
 function addShowButton({ slug }, { time_zone, currency }, halls) {
   const prices = new PriceFields(currency, [], false);
   const layout = layoutChooser(halls, prices);
+  const overlap = new OverlapConsent();
   /** @param {Record<string, string>} values */
   const submit = async (values) => {
     const { warning } = await write("POST", `/catalog/events/${slug}/shows`, {
@@ -211,7 +221,8 @@ function addShowButton({ slug }, { time_zone, currency }, halls) {
       currency,
       prices: prices.read(values),
       waiting_room: Boolean(values.queue),
-    });
+      if_hall_free: overlap.isMissing,
+    }).catch(overlap.ask);
     reloadWithWarning(warning);
   };
   return dialogButton(
@@ -223,5 +234,6 @@ function addShowButton({ slug }, { time_zone, currency }, halls) {
     ...layout.fields,
     prices.element,
     checkbox("Buyers queue in a waiting room", { name: "queue" }),
+    overlap.element,
   );
 }

@@ -23,7 +23,7 @@ import { planView } from "./swap-plan.js";
  * @property {string} verb
  * @property {{zones: string[]}[]} choices
  * @property {HTMLElement} field Selects one of the choices, and shows the prices of its zones.
- * @property {HTMLElement} [consent]
+ * @property {HTMLElement} consent To an overlap, which the preview allows and applying refuses.
  * @property {BlockChoices} [blocks]
  * @property {(id: string, body: Change) => Promise<{data: SwapPlan}>} preview
  * @property {(id: string, body: Change) => Promise<{warning?: string | null}>} apply
@@ -49,7 +49,7 @@ function openSwap(trip, buses) {
     blocks,
     preview: (bus_id, body) =>
       staffRequest("POST", `${path}/preview`, {
-        body: { ...body, bus_id, unblock: blocks.lifted },
+        body: { ...body, bus_id, unblock: blocks.lifted, if_vehicle_free: false },
       }),
     apply: (bus_id, body) =>
       write("POST", path, {
@@ -70,14 +70,17 @@ export function openHallChange(trip, halls) {
     prices.show(halls[field.querySelector("select")?.selectedIndex ?? 0].zones);
   field.addEventListener("change", showPrices);
   showPrices();
+  const overlap = new OverlapConsent();
   openLayoutChange(trip, prices, {
     title: "Apply a hall’s plan",
     verb: "Apply",
     choices: halls,
     field,
+    consent: overlap.element,
     preview: (hall_id, body) =>
-      staffRequest("POST", `${path}/preview`, { body: { ...body, hall_id } }),
-    apply: (hall_id, body) => write("POST", path, { ...body, hall_id }),
+      staffRequest("POST", `${path}/preview`, { body: { ...body, hall_id, if_hall_free: false } }),
+    apply: (hall_id, body) =>
+      write("POST", path, { ...body, hall_id, if_hall_free: overlap.isMissing }).catch(overlap.ask),
   });
 }
 

@@ -11,8 +11,10 @@ import { read, readAll, write } from "./api.js";
 import { cancelButton, unrefundedPanel } from "./cancellation.js";
 import { displacedPanel } from "./displaced.js";
 import { fareTableNotice } from "./fares.js";
-import { PriceFields, crewFields, priceOf, readCrew } from "./fields.js";
+import { PriceFields, crewFields, keepDefault, priceOf, readCrew } from "./fields.js";
+import { offSalePanel, unusedPrices } from "./price-review.js";
 import { earlyEndButton, progressButton } from "./progress.js";
+import { OverlapConsent } from "./overlap.js";
 import { delayButton, rescheduleButton } from "./retime.js";
 import { openHallChange, swapButton } from "./swap.js";
 import { aspectNames, stateBadge, ticketCount } from "./trips.js";
@@ -73,6 +75,7 @@ export async function tripPage({ id, org, signal }) {
     { back, intro, actions },
     status,
     trip.vehicle_conflict && h("p", "notice warning", `Double-booked: ${trip.vehicle_conflict}.`),
+    trip.hall_conflict && h("p", "notice warning", `Double-booked: ${trip.hall_conflict}.`),
     stats([
       { label: "Tickets sold", value: ticketCount(trip) },
       ...(elsewhere > 0 ? [{ label: "Outside the shop", value: `${elsewhere}` }] : []),
@@ -80,6 +83,7 @@ export async function tripPage({ id, org, signal }) {
       ...(trip.plate ? [{ label: "Vehicle", value: trip.plate }] : []),
     ]),
     shortcuts(trip, org),
+    offSalePanel(trip),
     unrefundedPanel(trip, org.permissions.includes("catalog")),
     displaced,
     isLive && (await seatControl(trip, mayEdit, signal, showSale)),
@@ -164,6 +168,7 @@ async function pricePanel(trip, mayEdit) {
     "Prices",
     unpriced && h("p", "notice warning", `The zones have changed. Save a price for: ${unpriced}.`),
     notice,
+    unusedPrices(trip),
     mayEdit ? priceForm(trip, Boolean(notice)) : priceTable(trip),
   );
 }
@@ -197,7 +202,8 @@ function priceForm(trip, hasFareTable) {
     async (values) => {
       const all = prices.read(values).map((it, n) => ({ ...it, zone: zones[n] ?? null }));
       const use_fare_table = hasFareTable ? Boolean(values.table) : undefined;
-      const body = { prices: all, use_fare_table, waiting_room: Boolean(values.queue) };
+      const kept = keepDefault(trip.prices, all);
+      const body = { prices: kept, use_fare_table, waiting_room: Boolean(values.queue) };
       await write("PUT", `/catalog/trips/${trip.id}`, { ...body, if_names: trip.names_id });
       reloadPage();
     },
@@ -236,19 +242,19 @@ function crewForm(trip, staff) {
 
 /** @param {Trip} trip */
 function followButton({ id, overrides }) {
+  const overlap = new OverlapConsent();
   /** @param {Record<string, string>} values */
   const submit = (values) => {
     const aspects = overrides.filter((aspect) => values[aspect]);
-    return write("POST", `/catalog/trips/${id}/follow`, { aspects }).then(reloadPage);
+    const body = { aspects, if_vehicle_free: overlap.isMissing };
+    return write("POST", `/catalog/trips/${id}/follow`, body).catch(overlap.ask).then(reloadPage);
   };
   return button("Follow schedule", () =>
-    openDialog(
-      "Follow schedule",
-      submitButton("Apply and notify"),
-      submit,
-      overrides.map((name) =>
+    openDialog("Follow schedule", submitButton("Apply and notify"), submit, [
+      ...overrides.map((name) =>
         checkbox(`Use the schedule's ${aspectNames([name])}`, { name, checked: true }),
       ),
-    ),
+      overlap.element,
+    ]),
   );
 }

@@ -10,6 +10,7 @@ import { pager } from "../ui/layout.js";
 import { go, readAll, write } from "./api.js";
 import { PriceFields, busField, prerequisite, routeField, today } from "./fields.js";
 import { OverlapConsent } from "./overlap.js";
+import { offSaleBadge } from "./price-review.js";
 
 /** @import { ConsoleContext } from "../console/frame.js" */
 /** @import { Trip } from "./api.js" */
@@ -52,14 +53,18 @@ export function ticketCount({ tickets, tickets_from_cluster, state }) {
 }
 
 /** @param {Trip} trip */
-function titleCell({ title, overrides, vehicle_conflict }) {
+function titleCell(trip) {
+  const { title, overrides, vehicle_conflict, hall_conflict } = trip;
+  const offSale = offSaleBadge(trip);
   const own = overrides.length > 0 && h("div", "muted", `Own ${aspectNames(overrides)}`);
   return h(
     "div",
     {},
     title,
     own,
+    offSale && h("div", {}, offSale),
     vehicle_conflict && h("div", {}, badge("Vehicle double-booked", "warning")),
+    hall_conflict && h("div", {}, badge("Hall double-booked", "warning")),
   );
 }
 

@@ -10,6 +10,7 @@ use crate::developer::dev::samples::SAMPLES;
 pub(super) fn settings(dir: &str) -> toml::Table {
     let directory = format!("{dir}/mail");
     toml::toml! {
+        new_shop = true
         payments.provider = "sandbox"
         email.from = "Seatgrid <shop@seatgrid.test>"
         email.directory = directory
@@ -31,6 +32,8 @@ pub(super) async fn offer(
         let prices =
             sample.prices.iter().map(|&(zone, base, leg)| Price::new(Some(zone), base, leg));
         let offer = Offer::new("EUR", prices.collect(), sample.waiting_room)?;
+        // The samples run in no real place, so they need no time zone to be chosen.
+        let offer = offer.time_zone(&operator.time_zone()?)?;
         match operator.publish(trip, &offer, sample.venue.map(|_| sample.id)).await {
             // The directory was restored, and only a running edge reconciles it.
             Err(error) if error.code.name == "RECONCILING" => break,

@@ -235,7 +235,11 @@ async fn ignores_fare_table(
 ) -> Result<bool> {
     match (edit.use_fare_table, &edit.prices) {
         (Some(used), _) => Ok(!used),
-        (None, Some(prices)) if differs_in_price(show, trip, prices) => Ok(true),
+        (None, Some(prices)) if differs_in_price(show, trip, prices) => {
+            let zones = Vec::from_iter(trip.zones.iter().map(|zone| zone.zone.clone()));
+            free_fares::check_leaving_table(app, show, prices, &zones).await?;
+            Ok(true)
+        }
         // These may be meant to replace the table, or come from a form that was not edited.
         (None, Some(_)) if fare_tables::applies(app, show).await? => Err(Error::invalid(
             "use_fare_table",
