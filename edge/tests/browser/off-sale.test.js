@@ -57,5 +57,6 @@ test("staff see why a ride has no price, and buyers are not offered it", async (
   const late = await visit(t, `/shows/${trip.id}`);
   await late.assertSees("Tickets for this ride are not for sale.");
   assert.equal(await late.page.locator("li.zone", { hasText: "€" }).count(), 0);
+  assert.ok(await late.page.locator(".waitlist-notice").isHidden());
   await late.audit("off-sale-ride");
 });

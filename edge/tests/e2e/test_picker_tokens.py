@@ -22,6 +22,7 @@ def held(*seats: str) -> dict[str, str]:
 
 def test_the_browser_holds_and_the_server_confirms(shop: Shop) -> None:
     trip, prices = shop.trip(), [{"zone": "First", "class": None, "amount": 900, "per_leg": 50}]
+    prices.append({"zone": None, "class": None, "amount": 500, "per_leg": 0})
     listed = [{"trip_id": trip.id, "prices": prices}]
     token = PickerToken(trip, trips=listed, currency="eur", reference="cart-17")
     session = ok(select(token.browser, trip, "1A", "9A", standing=FLOOR, from_stop=1, to_stop=2))

@@ -28,7 +28,9 @@ def test_zones_that_the_rules_cannot_tell_apart_are_priced_once(sqlite_shop):
 
 
 def test_lists_are_estimated_beyond_the_limit_and_reservations_are_not(sqlite_shop):
-    show = org_show(org_with_long_rules(sqlite_shop, "zone != ''"), layout=LAYOUT)
+    org = org_with_long_rules(sqlite_shop, "zone != ''")
+    ok(org.owner.put("operator/fraud", limits={"unpaid_tickets": 2 * len(SEATS)}))
+    show = org_show(org, layout=LAYOUT)
     user, expected = sqlite_shop.user(), {(FARE + 10, None), (FARE, True)}
     _, *zones = ok(user.get(f"shows/{show['id']}/zones"))
     assert {(zone["price"], zone.get("estimated")) for zone in zones} == expected

@@ -1,7 +1,7 @@
 //! A fare of zero needs the permission `pricing`, as a complimentary ticket does. Without it, staff
 //! can publish what is free in every zone, and keep the free fares that exist.
 
-use base::error::{Code, Result};
+use base::error::{Code, Error, Result};
 use client_sdk::pb;
 use identity::orgs::{Member, Permission};
 
@@ -42,6 +42,28 @@ pub fn check(staff: &Member, old: &[PricedZone], new: &[PricedZone]) -> Result<(
         return Ok(());
     }
     require_pricing(staff, "prices")
+}
+
+/// For changed prices, which take a trip off its fare table although staff have not asked for that.
+/// A 0 among them may only have stood for the table's fares.
+pub async fn check_leaving_table(
+    app: &App,
+    show: &Show,
+    prices: &[Price],
+    names: &[String],
+) -> Result<()> {
+    let priced = names.iter().filter_map(|name| PricedZone::new(prices, name, false));
+    let mut free = priced.filter(|zone| !zone.is_off_sale && is_free(zone));
+    if let Some(PricedZone { name, .. }) = free.next()
+        && fare_tables::of_show(app, show).await?.is_some()
+    {
+        let reason = format!(
+            "changed prices replace the route's fare table, so {name} would be free; give it a \
+             price, or first choose whether the trip uses the table"
+        );
+        return Err(Error::invalid("prices", reason));
+    }
+    Ok(())
 }
 
 /// Checks the `offer` for a show that will have the zones `names`.

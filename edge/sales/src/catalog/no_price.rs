@@ -21,6 +21,11 @@ pub enum NoPrice {
         former: String,
         present: String,
     },
+    /// The rule would raise the price if the zone still had its former name.
+    LostZone {
+        rule: String,
+        former: String,
+    },
     /// The request has used up its steps. The ticket may well have a price.
     TooMuchWork,
 }
@@ -32,6 +37,7 @@ impl NoPrice {
             Self::BelowTable => "below_table",
             Self::RuleFailed { .. } => "rule_failed",
             Self::LostStop { .. } => "lost_stop",
+            Self::LostZone { .. } => "lost_zone",
             Self::TooMuchWork => "too_much_work",
         }
     }
@@ -52,6 +58,10 @@ impl NoPrice {
             Self::LostStop { rule, former, present } => format!(
                 "the price rule \"{rule}\" names the stop {former}, which is now {present}; \
                  name {present} in the rule"
+            ),
+            Self::LostZone { rule, former } => format!(
+                "the price rule \"{rule}\" knows this zone only as {former}, unlike other rules; \
+                 add its present name to the rule"
             ),
             Self::TooMuchWork => "the price rules are too much work; shorten them".to_owned(),
         }

@@ -26,6 +26,8 @@ pub(super) struct Ticket {
     /// The earlier names of the two stops that a rule may know.
     pub(super) former_origins: Vec<String>,
     pub(super) former_destinations: Vec<String>,
+    /// The names that the zone had before `zone`.
+    pub(super) former_zones: Vec<String>,
 }
 
 pub(super) static VARIABLES: [Variable<Ticket>; 15] = [

@@ -48,8 +48,8 @@ pub struct PriceReview {
 #[derive(Serialize, ToSchema)]
 pub struct PriceFinding {
     pub zone: String,
-    /// In `off_sale`: `no_fare`, `below_table`, `rule_failed` or `lost_stop`. In `not_applied`:
-    /// `table`, `class` or `rule`.
+    /// In `off_sale`: `no_fare`, `below_table`, `rule_failed`, `lost_stop` or `lost_zone`. In
+    /// `not_applied`: `table`, `class` or `rule`.
     pub reason: &'static str,
     /// The cause, and what to do.
     pub message: String,
@@ -244,7 +244,9 @@ impl<'a> Reviewer<'a> {
                     // The check of the fares has these.
                     NoPrice::NoFare | NoPrice::BelowTable => {}
                     NoPrice::TooMuchWork => self.skips_rides = true,
-                    NoPrice::RuleFailed { .. } | NoPrice::LostStop { .. } => {
+                    NoPrice::RuleFailed { .. }
+                    | NoPrice::LostStop { .. }
+                    | NoPrice::LostZone { .. } => {
                         let finding = self.off_sale.entry(&zone.name, cause.code(), cause.advice());
                         finding.add_ride(show, legs);
                     }

@@ -118,6 +118,12 @@ pub(super) enum Effect {
     Fails(&'static str),
 }
 
+impl Effect {
+    fn raises(&self, price: i64) -> bool {
+        matches!(self, Self::Sets(new) if *new > price)
+    }
+}
+
 impl Compiled {
     pub(super) fn is_empty(&self) -> bool {
         self.rules.is_empty()
@@ -151,10 +157,19 @@ impl Compiled {
         mut observe: impl FnMut(&str, &Effect),
     ) -> Result<i64, NoPrice> {
         ticket.price = ticket.base_price;
-        for rule in &self.rules {
+        let mut lost_zone = None;
+        let mut has_own_surcharge = false;
+        for (rule, source) in self.rules.iter().zip(&self.sources) {
             let effect = rule.apply(&ticket);
             observe(&rule.name, &effect);
             rule.check_stops(&ticket, &effect)?;
+            if !ticket.former_zones.is_empty() {
+                if source.names_zone(&ticket.zone) {
+                    has_own_surcharge |= effect.raises(ticket.price);
+                } else if lost_zone.is_none() {
+                    lost_zone = rule.lost_surcharge(source, &ticket, &effect);
+                }
+            }
             match effect {
                 Effect::Sets(price) => ticket.price = price,
                 Effect::DoesNotApply | Effect::Skipped => {}
@@ -163,7 +178,11 @@ impl Compiled {
                 }
             }
         }
-        Ok(ticket.price)
+        // A surcharge for the zone's present name replaces the one for its former name.
+        match lost_zone {
+            Some(cause) if !has_own_surcharge => Err(cause),
+            _ => Ok(ticket.price),
+        }
     }
 }
 
@@ -217,6 +236,21 @@ impl CompiledRule {
             return Ok(());
         }
         Err(NoPrice::LostStop { rule: self.name.clone(), former, present })
+    }
+
+    /// Set if it raises the price only under a former name of the zone.
+    fn lost_surcharge(
+        &self,
+        source: &PriceRule,
+        ticket: &Ticket,
+        effect: &Effect,
+    ) -> Option<NoPrice> {
+        let former = ticket.former_zones.iter().find(|name| source.names_zone(name))?;
+        let before = self.apply(&Ticket { zone: former.clone(), ..ticket.clone() });
+        if before == *effect || !before.raises(ticket.price) {
+            return None;
+        }
+        Some(NoPrice::LostZone { rule: self.name.clone(), former: former.clone() })
     }
 
     fn expressions(&self) -> impl Iterator<Item = &Expression<Ticket>> {

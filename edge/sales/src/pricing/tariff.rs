@@ -80,8 +80,8 @@ pub struct Tariff<'a> {
     shared: Ticket,
     /// By zone. Empty unless a rule reads it.
     seats_left: HashMap<String, u32>,
-    /// The former names of the renamed zones that the rules know by no other.
-    former_names: HashMap<String, String>,
+    /// For each renamed zone, those of its names that the rules know, the latest first.
+    known_names: HashMap<String, Vec<String>>,
     prices: HashMap<Kind<'a>, Outcome>,
     steps_left: usize,
     /// Cheapest first.
@@ -145,15 +145,18 @@ impl<'a> Tariff<'a> {
         let chargeable = Chargeable::or_any(&app.config, &show.terms.currency);
         let steps_left = MAX_STEPS;
         let party = 1;
-        let renamed = show.terms.known_by_former_name(|zone| rules.names_zone(zone)).into_iter();
-        let former_names = renamed.map(|(zone, name)| (zone.to_owned(), name.to_owned())).collect();
+        let mut known_names = HashMap::new();
+        for zone in show.terms.renamed_zones() {
+            let known = show.terms.names_of(zone).into_iter().filter(|it| rules.names_zone(it));
+            known_names.insert(zone.clone(), known.map(str::to_owned).collect());
+        }
         Ok(Self {
             rules,
             base,
             chargeable,
             shared,
             seats_left: Default::default(),
-            former_names,
+            known_names,
             prices: Default::default(),
             steps_left,
             classes: Default::default(),
@@ -238,8 +241,8 @@ impl<'a> Tariff<'a> {
             return Ok(ordinary);
         }
         match self.find(class_price, zone, passenger).price {
-            Err(NoPrice::RuleFailed { .. } | NoPrice::LostStop { .. }) => Ok(ordinary),
-            in_class => in_class,
+            Err(NoPrice::TooMuchWork) => Err(NoPrice::TooMuchWork),
+            in_class => Ok(in_class.unwrap_or(ordinary)),
         }
     }
 
@@ -269,9 +272,11 @@ impl<'a> Tariff<'a> {
             return Err(NoPrice::TooMuchWork).into();
         };
         self.steps_left = steps_left;
+        let mut names = self.known_names.get(kind.zone).into_iter().flatten().cloned();
         let ticket = Ticket {
             base_price,
-            zone: self.former_names.get(kind.zone).map_or(kind.zone, String::as_str).to_owned(),
+            zone: names.next().unwrap_or_else(|| kind.zone.to_owned()),
+            former_zones: names.collect(),
             passenger,
             seats_left: kind.seats_left.into(),
             has_own_price: kind.has_own_price,

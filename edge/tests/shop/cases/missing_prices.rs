@@ -186,6 +186,10 @@ fn only_the_table_makes_a_ride_of_its_route_free() -> Result<()> {
         let finding = &listed[0]["price_review"]["off_sale"][0];
         assert_eq!(finding["rides"][0], json!({"from": "Bonn", "to": "Ulm"}));
 
+        let edit = json!({"prices": [{"amount": 0}, {"zone": "First", "amount": 5000}]});
+        let refused = line.org.staff.put(&line.show.console(""), edit).await?;
+        assert!(refused.error["message"].to_string().contains("Standard would be free"));
+
         // Removing stops can leave the table empty.
         let ulm = line.route["stops"][3].clone();
         line.set_stops(json!([bonn, ulm])).await?;
@@ -276,10 +280,11 @@ fn a_rule_that_fails_stops_the_sale_but_not_a_retry() -> Result<()> {
     run(async |app| {
         let line = Line::open(app, prices()).await?;
         line.set_rule("zone == 'Standard'", "price + 8000 / (seats_left - 1)").await?;
-        let mut buyer = app.buyer().await?;
-        buyer.http = buyer.http.header("idempotency-key", "first");
-        let reserved = buyer.reserve(line.show.seats(&["2B"])).await?;
-        assert_eq!(reserved.amount, 10_000);
+        let buyer = app.buyer().await?;
+        let keyed = buyer.http.header("idempotency-key", "first");
+        let reserve = async || keyed.post("bookings/reserve", line.show.seats(&["2B"])).await?.ok();
+        let reserved = reserve().await?;
+        assert_eq!(reserved["amount"], 10_000);
 
         let fares = async || anyhow::Ok(column(&line.public("/fares").await?, "zone"));
         until("the last seat", fares, |zones| *zones == json!(["First"])).await?;
@@ -287,8 +292,8 @@ fn a_rule_that_fails_stops_the_sale_but_not_a_retry() -> Result<()> {
         until("the refusal", quotes, |it| *it == json!([5000, "rule_failed"])).await?;
         let findings = async || line.findings("off_sale").await;
         until("the cause", findings, |it| *it == json!([["Standard", "rule_failed", 3]])).await?;
-        assert_eq!(buyer.reserve(line.show.seats(&["2B"])).await?, reserved);
-        assert!(buyer.pay(&reserved.id).await?.is_confirmed());
+        assert_eq!(reserve().await?, reserved);
+        assert!(buyer.pay(reserved["id"].as_str().context("no id")?).await?.is_confirmed());
         Ok(())
     })
 }

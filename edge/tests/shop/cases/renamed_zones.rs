@@ -199,6 +199,26 @@ fn a_price_rule_follows_a_renamed_zone_and_stops_the_sale_of_a_merged_one() -> R
 }
 
 #[test]
+fn a_surcharge_is_not_lost_when_another_rule_has_the_new_name() -> Result<()> {
+    run(async |app| {
+        let coach = Coach::open(app, &["VIP", "Stalls"], json!([{"amount": 2000}])).await?;
+        coach.update(&["Premium", "Stalls"], json!({})).await?;
+        let save = async |when: &str, price: &str| {
+            let old = json!({"name": "Old", "when": "zone == 'VIP'", "price": "price + 7000"});
+            let rules = json!({"rules": [old, {"name": "New", "when": when, "price": price}]});
+            coach.org.staff.put("operator/pricing", rules).await?.ok()
+        };
+        save("zone == 'Premium' && passenger == 'child'", "price / 2").await?;
+        let buyer = app.buyer().await?;
+        let refused = buyer.http.post("bookings/reserve", coach.show.seats(&["1A"])).await?;
+        assert_eq!(refused.error["details"]["reason"], "lost_zone");
+        save("zone == 'Premium'", "price + 5000").await?;
+        assert_eq!(coach.price("1A").await?, 7000);
+        Ok(())
+    })
+}
+
+#[test]
 fn a_schedule_and_a_fare_table_follow_a_renamed_zone() -> Result<()> {
     run(async |app| {
         let org = Org::create(app).await?;

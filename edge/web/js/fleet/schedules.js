@@ -13,6 +13,7 @@ import {
   PriceFields,
   busField,
   crewFields,
+  keepDefault,
   prerequisite,
   readCrew,
   routeField,
@@ -87,7 +88,7 @@ export async function schedulePage({ id, org }) {
     async (values) => {
       const body = {
         ...definition(values),
-        prices: prices.read(values),
+        prices: keepDefault(schedule?.prices ?? [], prices.read(values)),
         classes: classes.read(values),
         if_vehicle_free: overlap.isMissing,
       };
@@ -106,7 +107,7 @@ export async function schedulePage({ id, org }) {
     ...dayFields(schedule, today(org.time_zone)),
     h("h2", {}, "Prices"),
     prices.element,
-    h("small", {}, "These prices apply where the route’s fare table has no fare."),
+    h("small", {}, "Prices above 0 apply where the route’s fare table has no fare."),
     classes.element,
     checkbox("Buyers queue in a waiting room", { name: "queue", checked: schedule?.waiting_room }),
     policy.element,

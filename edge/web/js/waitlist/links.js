@@ -48,6 +48,7 @@ function shortage({ show, legs, map, zonesForSale, offersSeatChanges }, party) {
   const ends = [map.rules.sale_closes_at, show.stops[legs.from_stop].departure];
   const opens = map.rules.sale_opens_at;
   if (map.closed || map.frozen || ends.some(hasPassed) || (opens && !hasPassed(opens))) return "";
+  if (zonesForSale.length === 0) return "";
   if (offersSeatChanges && map.totals.free < Math.max(party, 1)) return ONLY_SPLIT;
   if (map.totals.free === 0) return "Sold out.";
   if (map.totals.free < party) return "Not enough tickets are left for your party.";
