@@ -9,10 +9,3 @@ CREATE TABLE timetables (
     applied BIGINT NOT NULL,
     PRIMARY KEY (tenant_id, name)
 );
-
-INSERT INTO timetables (tenant_id, name, time_zone, settings, applied)
-    SELECT tenant_id, name, time_zone, settings, 1 FROM imports
-    WHERE id IN (
-        SELECT MAX(id) FROM imports
-        WHERE state IN ('applying', 'applied') AND settings IS NOT NULL GROUP BY tenant_id, name
-    );

@@ -64,7 +64,7 @@ test("a swap shows its losses, and again if the bookings change", async (t) => {
 });
 
 /** Uploads the sample feed with its rows edited, and previews one day. */
-async function preview(owner, edit) {
+async function preview(owner, edit, prices = { Fare: "10" }) {
   const folder = join(shop.dir, "feed");
   await cp(join(ROOT, "samples/gtfs"), folder, { recursive: true });
   for (const file of ["trips.txt", "stop_times.txt"].map((name) => join(folder, name))) {
@@ -75,7 +75,7 @@ async function preview(owner, edit) {
   await owner.page.getByLabel("GTFS zip file").setInputFiles(`${folder}.zip`);
   await owner.press("Upload");
   const days = { "First day": "2026-06-01", "Number of days": "1", "Move to": DAY };
-  await owner.submit("Preview changes", { ...days, Fare: "10" });
+  await owner.submit("Preview changes", { ...days, ...prices });
 }
 
 test("an upload asks about ambiguous trips and bookings that end", async (t) => {
@@ -132,7 +132,7 @@ test("rules give the trips of an upload another vehicle, or skip them", async (t
   assert.ok(own.every((trip) => trip.trip_id.includes("n1-")));
 
   // The next version keeps the rules, and lists one coach twice.
-  await preview(owner, (text) => text.replace(/(.*)d2-morning(.*\n)/g, "$&$1d2-copy$2"));
+  await preview(owner, (text) => text.replace(/(.*)d2-morning(.*\n)/g, "$&$1d2-copy$2"), {});
   await owner.assertSees("Skipped by a rule");
   await owner.assertSees(`it repeats d2-morning@${DAY}`);
   assert.equal(await rule(1).getByLabel("Fare").inputValue(), "77.00");

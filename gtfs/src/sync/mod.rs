@@ -23,6 +23,7 @@ mod matching;
 mod merge;
 mod outcome;
 mod ownership;
+mod places;
 mod plan;
 mod progress;
 mod repeats;

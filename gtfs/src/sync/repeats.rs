@@ -7,7 +7,8 @@
 //! 2. It has the same train number, leaves a stop at the same time, and reaches a later stop at the
 //!    same time. The route's name is the number of a trip without a `trip_short_name`.
 //!
-//! Stops that the operator has removed from a trip, or has closed at its ends, do not count.
+//! Stops are compared by their `places`. Those that the operator has removed from a trip, or has
+//! closed at its ends, do not count.
 //!
 //! For example, `IC 7` calls at Ash at 08:00, Birch at 09:00 and Cedar at 10:00. A second `IC 7`
 //! with these times that ends at Birch repeats it from Ash to Birch. One that starts at Cedar at
@@ -22,7 +23,7 @@ use super::closures::{Cause, Closed, Closure, Rides};
 use super::departure::label;
 use super::survey::{OnSale, Survey, Target};
 use super::vehicles::Vehicles;
-use super::{Import, Importer, MAX_TRIPS_IN_FLIGHT, difference, hash, stops};
+use super::{Import, Importer, MAX_TRIPS_IN_FLIGHT, difference, hash, places, stops};
 use crate::{Feed, Trip, TripInstance};
 
 /// Begins the reason of a closure, and is followed by the id of the original.
@@ -160,7 +161,8 @@ fn find(
     vehicles: &Vehicles<'_>,
     parts: &PartsOnSale,
 ) -> Found {
-    let mut runs = runs(import, survey, vehicles, parts);
+    let places = places::of_stops(import.feed);
+    let mut runs = runs(import, survey, vehicles, parts, &places);
     runs.sort_unstable_by(|a, b| a.rank.cmp(&b.rank));
     let mut found = Found::default();
     let mut firsts = HashMap::<u64, &Run<'_>>::new();
@@ -178,7 +180,7 @@ fn find(
         }
     }
     for runs in trains.values() {
-        find_shared_sections(import.feed, runs, &mut found);
+        find_shared_sections(import.feed, &places, runs, &mut found);
     }
     found
 }
@@ -189,6 +191,7 @@ fn runs<'a>(
     survey: &Survey,
     vehicles: &Vehicles<'_>,
     parts: &'a PartsOnSale,
+    places: &[usize],
 ) -> Vec<Run<'a>> {
     let mut runs = Vec::new();
     for (index, instance) in import.instances(survey.margin).enumerate() {
@@ -216,8 +219,10 @@ fn runs<'a>(
             continue;
         }
         let stops = instance.stops.iter().enumerate().filter(|(at, _)| is_on_sale(part, *at));
-        // Names also find a repeat under another route id, or at another platform.
-        let stops = stops.map(|(_, it)| (&it.name, it.arrival_ms, it.departure_ms));
+        let calls = &import.feed.calls[trip.calls.clone()];
+        let place = |at: usize| places[calls[at].stop as usize];
+        let stops = stops.map(|(at, it)| (place(at), it.arrival_ms, it.departure_ms));
+        // The name also finds a repeat under another route id.
         let schedule = hash(&(label(&trip.route), Vec::from_iter(stops)));
         let rank = Rank {
             was_duplicate: live.is_some_and(|it| it.marks.has(Cause::Duplicate)),
@@ -247,22 +252,22 @@ struct Run<'a> {
     part: Option<&'a [usize]>,
 }
 
-/// A stop's name, and a time in Unix milliseconds.
-type Event<'a> = (&'a str, i64);
+/// A place, and a time in Unix milliseconds.
+type Event = (usize, i64);
 
-struct Leg<'a> {
-    departure: Event<'a>,
-    arrival: Event<'a>,
+struct Leg {
+    departure: Event,
+    arrival: Event,
     /// The indexes of its two stops.
     ends: [usize; 2],
 }
 
 impl Run<'_> {
-    fn legs<'f>(&self, feed: &'f Feed) -> Vec<Leg<'f>> {
+    fn legs(&self, feed: &Feed, places: &[usize]) -> Vec<Leg> {
         let calls = &feed.calls[self.trip.calls.clone()];
         let event = |at: usize, seconds: i32| {
             let since_start_ms = i64::from(seconds - calls[0].departure) * 1_000;
-            (&*feed.stops[calls[at].stop as usize].name, self.start_ms + since_start_ms)
+            (places[calls[at].stop as usize], self.start_ms + since_start_ms)
         };
         let on_sale = Vec::from_iter((0..calls.len()).filter(|at| is_on_sale(self.part, *at)));
         let legs = on_sale.array_windows().map(|&[from, to]| Leg {
@@ -278,11 +283,11 @@ impl Run<'_> {
 const MAX_COMPARED: usize = 16;
 
 /// `runs` have one number, and are ordered by rank.
-fn find_shared_sections(feed: &Feed, runs: &[&Run<'_>], found: &mut Found) {
+fn find_shared_sections(feed: &Feed, places: &[usize], runs: &[&Run<'_>], found: &mut Found) {
     // The earlier runs, and their legs, that start with each departure.
-    let mut leaving = HashMap::<Event<'_>, Vec<(&Run<'_>, usize)>>::new();
+    let mut leaving = HashMap::<Event, Vec<(&Run<'_>, usize)>>::new();
     for &run in runs {
-        let legs = run.legs(feed);
+        let legs = run.legs(feed, places);
         let mut is_shared = vec![false; legs.len()];
         let mut first = None;
         for (at, leg) in legs.iter().enumerate() {
@@ -291,7 +296,8 @@ fn find_shared_sections(feed: &Feed, runs: &[&Run<'_>], found: &mut Found) {
             }
             let mut others = leaving.get(&leg.departure).into_iter().flatten();
             let shared = others.find_map(|&(other, other_at)| {
-                let last = at + last_shared_arrival(&legs[at..], &other.legs(feed)[other_at..])?;
+                let last =
+                    at + last_shared_arrival(&legs[at..], &other.legs(feed, places)[other_at..])?;
                 Some((other, last))
             });
             if let Some((other, last)) = shared {
@@ -300,7 +306,7 @@ fn find_shared_sections(feed: &Feed, runs: &[&Run<'_>], found: &mut Found) {
             }
         }
         if let Some((other, section)) = first {
-            let section = Some(section.map(str::to_owned));
+            let section = Some(section.map(|place| feed.stops[place].name.to_string()));
             let own_section = longest_own_section(&legs, &is_shared);
             found.add(run, other, Repeat { trip: other.id.clone(), section, own_section });
         }
@@ -314,11 +320,11 @@ fn find_shared_sections(feed: &Feed, runs: &[&Run<'_>], found: &mut Found) {
 }
 
 /// The last of the `own` legs that ends where and when a leg of `other` does.
-fn last_shared_arrival(own: &[Leg<'_>], other: &[Leg<'_>]) -> Option<usize> {
+fn last_shared_arrival(own: &[Leg], other: &[Leg]) -> Option<usize> {
     own.iter().rposition(|leg| other.iter().any(|it| it.arrival == leg.arrival))
 }
 
-fn longest_own_section(legs: &[Leg<'_>], is_shared: &[bool]) -> Option<[usize; 2]> {
+fn longest_own_section(legs: &[Leg], is_shared: &[bool]) -> Option<[usize; 2]> {
     let indexes = Vec::from_iter(0..legs.len());
     let longest = indexes.split(|at| is_shared[*at]).max_by_key(|section| section.len())?;
     Some([legs[*longest.first()?].ends[0], legs[*longest.last()?].ends[1]])

@@ -81,11 +81,22 @@ fn a_duplicate_sells_only_the_legs_that_the_original_lacks() {
     let result = cluster.sync(&network(&format!("u IC7 A@8:00 B@9:00 C@10:00; {original}")), "", 4);
     assert_eq!(closed(&result), json!([[OTHER, "duplicate", []]]));
 
-    let branch = "v IC7 X@7:00 B@9:00 C@10:00 Y@11:30 Z@12:00";
+    let branch = "u IC7 X@7:00 B@9:00 C@10:00 Y@11:30 Z@12:00";
     let result = cluster.sync(&network(&format!("{original}; {branch}")), "", 4);
-    assert_eq!(closed(&result), json!([["v@2090-06-01", "duplicate", ["X", "B"]]]));
-    let rides = ["0..4", "1..2", "2..4"].map(|legs| cluster.sells("v@2090-06-01", legs));
+    assert_eq!(closed(&result), json!([[OTHER, "duplicate", ["X", "B"]]]));
+    let rides = ["0..4", "1..2", "2..4"].map(|legs| cluster.sells(OTHER, legs));
     assert_eq!(rides, [false, false, true]);
+}
+
+#[test]
+fn distant_stops_with_one_name_make_no_duplicate() {
+    let cluster = Cluster::start();
+    for (latitude, code) in [("48.101", 4), ("48.110", 0)] {
+        let stops = format!("1,Church,48.1,8\n2,Church,{latitude},8\n3,Market,48.2,8\n");
+        let files = network("t R 1@8:00 3@8:20; u R 2@8:00 3@8:20")
+            .with("stops.txt", format!("stop_id,stop_name,stop_lat,stop_lon\n{stops}"));
+        cluster.sync(&files, "--dry-run", code);
+    }
 }
 
 #[test]
@@ -152,7 +163,7 @@ fn a_guess_closes_its_rides_until_the_feed_is_corrected() {
     let stops = cluster.trip(FIRST).stops;
     let backwards = feed().edit("stop_times.txt", "09:00:00,09:10:00", "02:00:00,02:10:00");
     for files in [blank, backwards, feed().edit("agency.txt", "Europe/Berlin", "")] {
-        let result = cluster.sync(&files, "--force", 4);
+        let result = cluster.sync(&files, &format!("--force --match {FIRST} {FIRST}"), 4);
         assert_eq!(result["closed"][0]["cause"], "guess", "{result}");
         assert!(cluster.trip(FIRST).stops == stops && !cluster.sells(FIRST, "1..2"));
         cluster.sync(&feed(), "", 0);

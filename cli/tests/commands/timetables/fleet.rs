@@ -177,7 +177,8 @@ fn a_sync_reports_another_layout_and_swaps_the_vehicle_only_on_request() {
     assert!(cluster.with_fleet(&files, swap, 4).to_string().contains(&party));
     assert_eq!(cluster.capacity(FIRST), 50);
     let plan = |options: &str| {
-        let preview = cluster.with_fleet(&files, &format!("{options} --dry-run"), 0);
+        let options = format!("{options} --dry-run --sell-anyway vehicle");
+        let preview = cluster.with_fleet(&files, &options, 0);
         format!("{swap} --force --plan {}", preview["plan_id"].as_str().unwrap())
     };
     cluster.with_fleet(&files, &plan("--sync"), 4);
@@ -241,8 +242,8 @@ fn each_rule_has_its_own_column_mapping() {
     let files = trains(TRAINS);
     std::fs::write(cluster.cli.path("fleet.csv"), "Series,Seat\nA,1A\nB,1A\nB,1B\n").unwrap();
     cluster.write_fleet(&["layout = 'fleet.csv'"]);
-    let error = &cluster.with_fleet(&files, "", 1)["error"];
-    assert_eq!(error["open_mapping"]["mapping"], "Series=?", "{error}");
+    let error = cluster.cli.error(IMPORT, 1);
+    assert!(error.contains(r#""mapping":"Series=?""#) && error.contains("`columns`"), "{error}");
     cluster.write_fleet(&[
         "routes = 'ICE *';layout = 'fleet.csv';columns = 'Series:B=only'",
         "layout = 'fleet.csv';columns = 'Series:A=only'",

@@ -6,7 +6,7 @@ use serde_json::json;
 use super::import::{Cluster, FIRST, feed, statuses};
 use super::sync::timetable;
 
-/// The cases of one test share a cluster, so their trips repeat each other.
+/// For tests of matching, in which some trips have the same times.
 const SELL_COPIES: &str = "--sell-anyway duplicate";
 
 impl Cluster {
@@ -195,7 +195,7 @@ fn trips_that_the_operator_has_delayed_keep_their_departures() {
         for trip in [FIRST, "u@2090-06-01"] {
             cluster.cli.json(&format!("trip update {trip} --delay 45m"), 0);
         }
-        cluster.sync(&timetable(trips), "", 0);
+        cluster.sync(&timetable(trips), SELL_COPIES, 0);
         assert_eq!(cluster.departures(""), expected);
         assert_eq!(cluster.sync(&timetable(trips), "", 0)["unchanged"], 3);
     }

@@ -47,7 +47,8 @@ fn a_trip_stays_on_the_days_of_a_skipped_row() {
         dates(&format!("{DATES}old,20900601,1\nold,20900602,1\n")),
         first_day_only().plus("trips.txt", "t,r,s,Celle\n"),
     ] {
-        let result = cluster.import(&files, "--feed-id rail --sync --dry-run", 0);
+        let result =
+            cluster.import(&files, "--feed-id rail --sync --dry-run --sell-anyway guess", 0);
         assert_eq!(result["vanished"], 1, "{result}");
     }
 }

@@ -80,6 +80,8 @@ fn a_feed_that_ends_the_trip_early_can_shorten_the_rides() {
         let preview = cluster.sync(&files, &format!("--dry-run {options}"), 0);
         format!("--shorten-rides --plan {}", preview["plan_id"].as_str().unwrap())
     };
+    // The refused sync has taken the rides to Dale off sale.
+    cluster.cli.json(&format!("sale resume {FIRST}"), 0);
     // Without the option, an unpaid hold would end.
     let unpaid = cluster.cli.json(&format!("hold {FIRST} 3A --from Birch"), 0);
     cluster.sync(&files, &plan(""), 4);

@@ -91,7 +91,7 @@ async fn upload_timetable(
     let time_zone = match query.time_zone {
         Some(zone) if zone == AGENCY_ZONES => None,
         Some(zone) => Some(zone),
-        None => timetables::find(&app.store.reader, org, &name).await?.and_then(|it| it.time_zone),
+        None => timetables::find(&app.store, org, &name).await?.and_then(|it| it.time_zone),
     };
     let feed = imports::read(body.to_vec(), String::new(), time_zone.as_deref()).await?;
     let id = ids::new();
@@ -134,7 +134,7 @@ async fn get_import(
     Path(id): Path<String>,
 ) -> Result<Data<ImportDetails>> {
     let import = imports::get(&app.store.reader, &staff.org.id, &id).await?;
-    let timetable_settings = timetables::inherited(&app.store.reader, &import).await?;
+    let timetable_settings = timetables::inherited(&app.store, &import).await?;
     Ok(ImportDetails { import, timetable_settings }.into())
 }
 
@@ -196,7 +196,7 @@ async fn preview_import(
     let org = &staff.org;
     let mut import = imports::get(db, &org.id, &id).await?;
     if settings.fleet.is_none() {
-        let last = timetables::inherited(db, &import).await?.or(import.settings.take());
+        let last = timetables::inherited(&app.store, &import).await?.or(import.settings.take());
         settings.fleet = last.and_then(|it| it.fleet);
     }
     let rules = Rules::load(&app, org, &settings).await?;

@@ -138,6 +138,7 @@ pub(super) struct ImportSettings {
     /// trip decides. A trip that matches none gets `bus_id` and `prices`. If absent, the timetable
     /// keeps its rules. An empty list removes them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
     pub(super) fleet: Option<Vec<ImportRule>>,
     /// Also undoes the changes that staff have made to trips, such as a closed stop.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]

@@ -4,7 +4,7 @@
 //! preview. So a trial without a rule does not put the trips on sale that the rule skips.
 
 use base::error::Result;
-use base::store::{Executor, Transaction, row, sql};
+use base::store::{Store, Transaction, row, sql};
 
 use super::imports::{Import, ImportSettings, ImportState};
 
@@ -14,20 +14,24 @@ pub(super) struct Timetable {
 }
 row!(Timetable: time_zone, settings);
 
-pub(super) async fn find(db: impl Executor, org: &str, name: &str) -> Result<Option<Timetable>> {
+pub(super) async fn find(store: &Store, org: &str, name: &str) -> Result<Option<Timetable>> {
     let select = "SELECT time_zone, settings FROM timetables WHERE tenant_id = $1 AND name = $2";
-    sql!(select, org, name).optional(db).await
+    if let Some(timetable) = sql!(select, org, name).optional(&store.reader).await? {
+        return Ok(Some(timetable));
+    }
+    // Release 0.5.0 has stored the settings only with the uploads.
+    let select = "SELECT time_zone, settings FROM imports
+        WHERE tenant_id = $1 AND name = $2 AND state IN ('applying', 'applied')
+        ORDER BY id DESC LIMIT 1";
+    sql!(select, org, name).optional(&store.reader).await
 }
 
 /// The timetable's settings, unless the upload is being previewed with settings of its own.
-pub(super) async fn inherited(
-    db: impl Executor,
-    import: &Import,
-) -> Result<Option<ImportSettings>> {
+pub(super) async fn inherited(store: &Store, import: &Import) -> Result<Option<ImportSettings>> {
     if !matches!(import.state, ImportState::Uploaded | ImportState::Applied) {
         return Ok(None);
     }
-    Ok(find(db, &import.tenant_id, &import.name).await?.map(|it| it.settings))
+    Ok(find(store, &import.tenant_id, &import.name).await?.map(|it| it.settings))
 }
 
 /// Stores the settings of an upload that has begun its preview, or is being applied.

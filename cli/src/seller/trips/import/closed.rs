@@ -56,11 +56,14 @@ fn ways_to_settle(cause: Cause, outcome: &Outcome) -> Vec<String> {
             "correct the feed, and repeat the import with --sync".into(),
             format!("if the trip is right as it is: {resume}"),
         ],
-        Cause::Vehicle => vec![
-            "give it a layout in the fleet file, and repeat the import with --sync --swap-vehicles"
-                .into(),
-            format!("if its seats are right: {resume}"),
-        ],
+        Cause::Vehicle => {
+            let swap = "repeat the import with --sync --swap-vehicles";
+            let swap = match outcome.other_layout {
+                Some(_) => swap.to_owned(),
+                None => format!("give it its layout with a rule of the fleet, and {swap}"),
+            };
+            vec![swap, format!("if its seats are right: {resume}")]
+        }
         _ => {
             let options = match &outcome.error {
                 Some(error) => &error.message,

@@ -62,7 +62,7 @@ impl Notes {
             let unconfirmed = outcome.may_be_feed_changes;
             self.kept_changes.push(KeptChanges { trip: trip.clone(), changes, unconfirmed });
         }
-        if let Some(layout) = outcome.other_layout.take() {
+        if let Some(layout) = outcome.other_layout.clone() {
             let unconfirmed = outcome.may_be_own_vehicle;
             self.other_layout.push(OtherLayout { trip: trip.clone(), layout, unconfirmed });
         }
