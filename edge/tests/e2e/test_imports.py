@@ -276,7 +276,8 @@ def test_rule_that_matches_nothing_fails_the_preview(fleet):
     rule = {"numbers": ["21"], "skip": True}
     settings = {"bus_id": fleet.bus()["id"], "from": day(2), "days": 1, "prices": PRICES}
     ok(fleet.staff.post(f"{path}/preview", **settings, fleet=[rule]), 202)
-    assert "rule 1 of the fleet matches no trip" in until(lambda: ok(fleet.staff.get(path))["error"])
+    error = until(lambda: ok(fleet.staff.get(path))["error"])
+    assert "rule 1 of the fleet matches no trip" in error
     assert fleet.preview(upload, days=1, fleet=[rule | {"optional": True}])["counts"] == {"new": 3}
 
 

@@ -7,8 +7,8 @@
 //! `400-499` a day train. `NJ 421` gets the sleeper, and `IC 437` the day train. `IC 2037` matches
 //! no rule, so an import refuses to open it.
 //!
-//! A rule that decides no trip of the whole feed is a mistake, unless it is optional. The trips that
-//! it was written for would get the vehicle of another rule.
+//! A rule that decides no trip of the whole feed is a mistake, unless it is optional. The trips
+//! that it was written for would get the vehicle of another rule.
 
 mod number;
 mod pattern;

@@ -5,8 +5,8 @@
 //! 2. A closed duplicate stays closed while its original is on sale under another prefix. It also
 //!    does while an original that has left the feed still has bookings, which sit in its seats.
 //!
-//! For example, a feed is imported with the prefix `a-`, and again with `b-`. The second import opens
-//! its trips closed. Once `a-17@2030-06-03` is cancelled, a sync puts `b-17@2030-06-03` on sale.
+//! For example, a feed is imported with the prefix `a-`, and again with `b-`. The second import
+//! opens its trips closed. Once `a-17@2030-06-03` is cancelled, a sync resumes `b-17@2030-06-03`.
 
 use std::collections::{HashMap, HashSet};
 

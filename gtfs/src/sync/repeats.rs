@@ -52,8 +52,8 @@ impl Repeat {
         if let Some([from, to]) = &self.section {
             reason.push_str(&format!(" from {from} to {to}"));
         }
-        // A suspension closes stops, so it cannot keep a ride from passing through a shared section.
-        // Only one of the other sections can therefore stay on sale.
+        // A suspension closes stops, so it cannot keep a ride from passing through a shared
+        // section. Only one of the other sections can therefore stay on sale.
         let rides = self.own_section.map_or(Rides::All, |ends| {
             let stops = stops::to_wire(departure);
             Rides::Outside(Box::new(ends.map(|at| stops[at].clone())))

@@ -38,9 +38,9 @@ const ACCEPTANCES = [
 ];
 
 /** @param {Difference} difference @param {boolean} isApplied */
-export function closedTrips({ closed = {}, closures = [] }, isApplied) {
+export function closedTrips({ closed, closures = [] }, isApplied) {
   if (closures.length === 0) return null;
-  const advice = Object.entries(closed).map(([cause, trips]) =>
+  const advice = Object.entries(closed ?? {}).map(([cause, trips]) =>
     h("li", {}, `${CAUSES[cause].label}, ${count(trips, "trip")}: ${CAUSES[cause].advice}`),
   );
   const heading = isApplied ? "These rides are off sale." : "These rides will be off sale.";

@@ -72,7 +72,7 @@ pub(crate) struct GtfsArgs {
     /// The feed keeps its --id-prefix, --time-zone and --fleet under this name.
     #[arg(long, value_name = "NAME", value_parser = name)]
     feed_id: Option<String>,
-    /// Prefix for trip ids, if another feed uses the same ids. It follows the prefix of your tenant.
+    /// Prefix for trip ids, if another feed uses the same ids. It follows your tenant's prefix.
     #[arg(long, value_name = "PREFIX", value_parser = prefix)]
     id_prefix: Option<String>,
     /// Replace the settings that the feed has kept with the options given.

@@ -1,9 +1,9 @@
 //! The settings that a feed keeps from one import to the next: its id prefix, its time zone and its
 //! fleet rules. The cluster stores them under the `--feed-id`.
 //!
-//! An option that is left out keeps its stored value. Two would do harm if they replaced it, so they
-//! need `--reset-settings`: another prefix opens each trip again, and `--layout` opens the trips that
-//! the rules skip.
+//! An option that is left out keeps its stored value. Two would do harm if they replaced it, so
+//! they need `--reset-settings`: another prefix opens each trip again, and `--layout` opens the
+//! trips that the rules skip.
 
 use client_sdk::Client;
 use serde::{Deserialize, Serialize};
