@@ -64,27 +64,28 @@ pub(crate) struct Args {
     /// Serve the inventory API without the shop.
     #[arg(long)]
     gateway_only: bool,
-    /// Listen on an address other than loopback without edge.http.metrics_token. Anybody who
-    /// reaches the edge can then read its metrics.
-    #[arg(long, env = "SEATGRID_ALLOW_UNAUTHENTICATED")]
-    allow_unauthenticated: bool,
 }
 
 pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     let mut config = read_config(args.config.path())?;
     config.gateway_only |= args.gateway_only;
     let address = args.listen.unwrap_or(config.listen);
-    if !args.allow_unauthenticated {
-        ensure_closed_to_strangers(address, &config)?;
-    }
     // A file that also configures nodes sets the log format for the edge.
     let nodes = args.config.path().and_then(|path| node::Config::read(path).ok());
     let logs = nodes.map(|nodes| nodes.telemetry).unwrap_or_default();
     let tracing = args.config.path().map(read_tracing).transpose()?.unwrap_or_default();
+    if let Some(collector) = telemetry::collector(&tracing) {
+        let remedy = "run a collector on this machine";
+        config.refuse_plaintext(
+            "tracing.endpoint or OTEL_EXPORTER_OTLP_ENDPOINT",
+            &collector,
+            remedy,
+        )?;
+    }
     let _flush = telemetry::start(Service::Edge, &logs, None, &tracing);
     let listener =
         bind(address).map_err(|failure| failure.hint("choose another address with --listen"))?;
-    let client = connect(context, &config).await?;
+    let client = connect_encrypted(context, &config).await?;
     let server = Server::new(config, client, listener).await?;
     let message = format!("edge is listening on {}; press Ctrl-C to stop it", server.url());
     context.output.done(&message, &json!({ "url": server.url() }))?;
@@ -92,20 +93,26 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Only `/metrics` depends on a setting. Every other route is meant for the public, or always
-/// needs a credential.
-fn ensure_closed_to_strangers(address: SocketAddr, config: &Config) -> Result<(), Failure> {
-    if address.ip().to_canonical().is_loopback() || config.http.metrics_token.is_some() {
-        return Ok(());
+/// Connects to the cluster, and refuses plaintext to a node on another machine.
+async fn connect_encrypted(context: &Context, config: &Config) -> Result<Client, Failure> {
+    let context = with_cluster_settings(context, config);
+    if context.connection.tls_ca.is_some() {
+        return context.client().await;
     }
-    let failure = Failure::usage(format!(
-        "{address} is not a loopback address, and anybody who reaches it can read /metrics; set \
-         edge.http.metrics_token, or pass --allow-unauthenticated"
-    ));
-    Err(failure.hint(
-        "set SEATGRID_EDGE__HTTP__METRICS_TOKEN to the output of `openssl rand -hex 16`; \
-         `seatgrid cluster init` secures only the nodes",
-    ))
+    refuse_remote_nodes(config, &context.endpoints)?;
+    let client = context.client().await?;
+    // A node on this machine can name others that are not.
+    refuse_remote_nodes(config, &client.endpoints())?;
+    Ok(client)
+}
+
+fn refuse_remote_nodes(config: &Config, endpoints: &[String]) -> Result<(), Failure> {
+    for endpoint in endpoints {
+        let scheme = if endpoint.contains("://") { "" } else { "http://" };
+        let url = format!("{scheme}{endpoint}");
+        config.refuse_plaintext("edge.cluster.ca_file", &url, "set it to the cluster's CA")?;
+    }
+    Ok(())
 }
 
 /// Reads the `[tracing]` section, which the edge shares with the nodes.
@@ -157,8 +164,12 @@ fn advertised_endpoints(path: &Path) -> Option<Vec<String>> {
     Some(nodes.values().map(NodeSpec::endpoint).collect())
 }
 
-/// Options on the command line take precedence over the edge's configuration.
 pub(crate) async fn connect(context: &Context, config: &Config) -> Result<Client, Failure> {
+    with_cluster_settings(context, config).client().await
+}
+
+/// Options on the command line take precedence over the edge's configuration.
+fn with_cluster_settings(context: &Context, config: &Config) -> Context {
     let mut context = context.clone();
     if !context.endpoints_given && !config.endpoints.is_empty() {
         context.endpoints.clone_from(&config.endpoints);
@@ -171,5 +182,5 @@ pub(crate) async fn connect(context: &Context, config: &Config) -> Result<Client
         given.tls_key = file.key_file;
         given.auth_token_file = file.token_file;
     }
-    context.client().await
+    context
 }

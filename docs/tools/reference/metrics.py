@@ -32,7 +32,7 @@ Timestamps are Unix seconds. `seatgrid_tls_*` exists only with `[tls]`, and `sea
 """
 EDGE = """
 Each edge process serves `/metrics` on its HTTP port. Send `edge.http.metrics_token` as bearer
-token. An edge on a loopback address needs none.
+token. While that is unset, nobody can read them.
 """
 
 

@@ -81,7 +81,7 @@ impl Gateway {
     pub(super) fn new(app: &App, detached: Detached) -> Result<Self> {
         Ok(Self {
             app: app.clone(),
-            proxies: Proxies::new(&app.config.http.trusted_proxies)?,
+            proxies: Proxies::new(app.config.http.trusted_proxies.as_deref())?,
             rate_limits: RateLimits::new(&app.config.rate_limits, app.manifest.browse.clone()),
             account_limits: AccountLimits::new(&app.config.rate_limits),
             uploads: Uploads::default(),

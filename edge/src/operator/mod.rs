@@ -39,6 +39,12 @@ impl Database {
         }
     }
 
+    /// Gives the database of `seatgrid dev` its encryption key. This is not a stable API.
+    #[doc(hidden)]
+    pub fn provide_development_key(config: &Config) -> Result<()> {
+        store::keys::provide_for_development(config)
+    }
+
     /// Creates an account.
     pub async fn create_user(
         &self,

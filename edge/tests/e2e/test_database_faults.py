@@ -73,7 +73,7 @@ def test_an_edge_cut_off_at_commit_is_unready_and_recovers(proxied, committed):
         # Without the commit, this waits until PostgreSQL ends the silent transaction.
         booking = ok(keyed.reserve(show, "1A"), 201)
         until(partial(failed_checks, silent), lambda it: {"database", "writer", "jobs"} <= set(it))
-        assert "\nedge_ready 0" in silent.public.get("/metrics").text
+        assert "\nedge_ready 0" in silent.scrape().text
         assert refused(lost.result(), 503, "UNAVAILABLE")["outcome"] == "unknown"
     await_ready(shop.edge)
     proxy.heal()

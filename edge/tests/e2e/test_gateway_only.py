@@ -32,7 +32,8 @@ def test_a_gateway_sells_seats_and_has_no_shop(new_shop):
     for path in ("shows", "events", "bookings", "search/stations", "operator/buses"):
         not_found(shop.admin.get(path))
         assert f"/api/v1/{path}" not in paths
-    statuses = [shop.public.get(path).status_code for path in ("/", "/readyz", "/metrics")]
+    statuses = [shop.public.get(path).status_code for path in ("/", "/readyz")]
+    statuses.append(shop.edge.scrape().status_code)
     assert statuses == [404, 200, 200]
     assert shop.edge.stop() == 0
 

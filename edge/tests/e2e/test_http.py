@@ -134,7 +134,7 @@ def test_metrics(new_shop, backend):
     until_equal(lambda: metric("active_reservations"), 1)
     order.buy()
     until_equal(lambda: metric("active_reservations"), 0)
-    text = shop.public.get("/metrics").text
+    text = shop.edge.scrape().text
     assert all(f"\n{name} " in text for name in ("outbox_lag", "kafka_consumer_lag", "dlq_size"))
     assert order.booking["id"] not in text
     assert "no-such-route" not in text

@@ -2,7 +2,6 @@
 
 import hashlib
 import secrets
-import stat
 from pathlib import Path
 
 import bcrypt
@@ -13,8 +12,9 @@ from harness.order import Order, await_idle
 from harness.processes import free_port
 from harness.shop import PASSWORD, address
 from harness.waiting import from_now, until
+from testkit.processes import EDGE_KEY
+from testkit.processes import EDGE_KEY_VARIABLE as KEYS
 
-KEYS = "SEATGRID_EDGE__ENCRYPTION__KEYS"
 MIGRATIONS = Path(__file__).parents[2] / "migrations"
 
 
@@ -60,9 +60,9 @@ def test_keys_rotate(new_shop, backend):
     Order(shop, user=shop.user(**details)).buy()
     await_idle(shop)
     status = ok(shop.admin.get("admin/encryption"))
-    assert status["key_in_database"] == (backend == "postgres")
+    assert not status["key_in_database"]
     first, second = secrets.token_hex(32), secrets.token_hex(32)
-    for keys in (first, f"{second},{first}"):
+    for keys in (f"{first},{EDGE_KEY}", f"{second},{first}"):
         shop.edge.restart(**{KEYS: keys})
         assert profile(shop, details) == details
         previous = status["key_id"]
@@ -71,10 +71,6 @@ def test_keys_rotate(new_shop, backend):
         )
         assert not status["key_in_database"]
         assert previous not in str(shop.db.query("SELECT * FROM users"))
-    if backend == "sqlite":
-        generated = shop.db.path.with_suffix(".db.key")
-        assert stat.S_IMODE(generated.stat().st_mode) == 0o600
-        generated.unlink()
     shop.edge.restart(**{KEYS: second})
     assert profile(shop, details) == details
     assert details["email"] in shop.admin.get("admin/deliveries").text

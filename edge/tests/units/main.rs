@@ -19,6 +19,7 @@ mod rules;
 mod sources;
 mod stations;
 mod ticket_codes;
+mod traffic;
 mod vault;
 mod waiting_room;
 mod watch;

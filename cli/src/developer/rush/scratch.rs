@@ -207,10 +207,14 @@ fn config_text(
     provider_latency: Duration,
 ) -> String {
     let latency_ms = provider_latency.as_millis() as u32;
+    // The database is as temporary as this file.
+    let key = format!("{:032x}{:032x}", rand::random::<u128>(), rand::random::<u128>());
+    let keys = vec![key];
     let table = toml::toml! {
         [edge]
         endpoints = endpoints
         database_url = database_url
+        encryption.keys = keys
         payments.provider = "sandbox"
         payments.sandbox_latency_ms = latency_ms
         tickets.storage = storage

@@ -11,6 +11,7 @@ pub mod keys;
 pub mod lists;
 mod migrations;
 mod pool;
+pub mod postgres_tls;
 mod session;
 mod statement;
 mod table;
@@ -75,11 +76,17 @@ impl Store {
     /// Connects and migrates. A missing SQLite file is created.
     pub async fn open(config: &Config, migrations: Migrations<'_>) -> Result<Self> {
         sqlx::any::install_default_drivers();
+        // A missing key is refused before a migration has changed anything.
+        let keys = keys::load(config)?;
         let file = sqlite_file(config)?;
         let timeouts = config.database.timeouts();
         let options = config.database_url.expose_secret().parse::<AnyConnectOptions>();
-        let options = options.map_err(|error| invalid_url(error.to_string()))?;
+        let mut options = options.map_err(|error| invalid_url(error.to_string()))?;
         let is_sqlite = file.is_some();
+        if !is_sqlite {
+            postgres_tls::require(config, &mut options.database_url)
+                .map_err(|error| invalid_url(error.to_string()))?;
+        }
         let settings = Settings { options, is_sqlite, timeouts, migrations: migrations.all.len() };
         let _lock = match &file {
             Some(file) => Some(prepare(file, timeouts.maintenance).await?),
@@ -96,11 +103,11 @@ impl Store {
             (all_writes.writer(size - size / 4), all_writes, pool)
         };
         connect(&writer).await.map_err(|error| {
-            let cause = error.cause.unwrap_or(error.message);
+            let cause = postgres_tls::explain(error.cause.unwrap_or(error.message));
             Error::unavailable("the database (edge.database_url)", cause)
         })?;
         Box::pin(migrations::run(&writer, migrations)).await?;
-        let vault = Arc::new(Vault::load(config, &writer).await?);
+        let vault = Arc::new(Vault::load(keys, &writer).await?);
         let job_polls = Arc::default();
         let new_jobs = watch::Sender::new(());
         let batched = Batched::new(writer.clone());
@@ -225,7 +232,7 @@ async fn prepare(file: &Path, limit: Duration) -> Result<fs::File> {
     }
 }
 
-/// The database holds signing keys, so only its owner may read it. An existing file is not opened:
+/// The database holds orders, so only its owner may read it. An existing file is not opened:
 /// closing it would drop SQLite's POSIX locks in this process.
 fn create_private(file: &Path) -> io::Result<()> {
     file.parent().map_or(Ok(()), fs::create_dir_all)?;

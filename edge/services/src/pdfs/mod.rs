@@ -72,9 +72,6 @@ impl Pdfs {
 }
 
 fn tasks(tasks: &mut Tasks<'_>) {
-    if tasks.app.pdfs.storage.is_none() && tasks.app.config.tickets.storage.is_none() {
-        tracing::warn!("edge.tickets.storage is not set; every download renders its ticket");
-    }
     let retries = tasks.app.config.tickets.max_retries;
     let policy = Policy { under_load: UnderLoad::Yield, ..Policy::retries(retries) };
     tasks.jobs(policy, async |app: App, RenderTicket(id)| store(&app, id).await);

@@ -16,7 +16,7 @@ from testkit import postgres
 
 class Database:
     def migrate(self):
-        """Leaves no keys behind, so that the first edge on each copy generates its own."""
+        """Leaves no index key behind, so that the first edge on each copy generates its own."""
         seatgrid("saga", "list", env={"SEATGRID_EDGE__DATABASE_URL": self.url})
         self.query("DELETE FROM secrets")
         return self

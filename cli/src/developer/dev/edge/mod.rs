@@ -70,15 +70,20 @@ async fn start(
 ) -> Result<(Server, ShopInfo), Failure> {
     let dir = &args.dir;
     let file = dir.join("edge.toml");
-    fs::write(&file, config_text(&fs::canonicalize(dir)?, args))?;
+    let credentials_file = dir.join("credentials.env");
+    let metrics_token =
+        saved(&credentials_file, "SEATGRID_METRICS_TOKEN").unwrap_or_else(generate_password);
+    let public_url = format!("{}://{}", args.scheme(), listener.local_addr()?);
+    fs::write(&file, config_text(&fs::canonicalize(dir)?, args, &public_url, &metrics_token))?;
     let client = args.client("edge", Options::default()).await?;
     let config = read_config(Some(&file))?;
+    Database::provide_development_key(&config)?;
     let provider = config.payments.provider.map_or("no".into(), |name| name.to_string());
     let server = Server::new(config, client, listener).await?;
     let operator = server.operator();
     let url = server.url();
-    let file = dir.join("credentials.env");
-    let credentials = credentials(&operator.database(), &file, &url).await?;
+    let credentials =
+        credentials(&operator.database(), &credentials_file, &url, &metrics_token).await?;
     let server = site::offer(server, &credentials, trips).await?;
     let info = ShopInfo {
         url,
@@ -87,7 +92,7 @@ async fn start(
         admin_email: ADMIN_EMAIL,
         admin_password: credentials.password,
         api_key: credentials.api_key,
-        credentials_file: file.display().to_string(),
+        credentials_file: credentials_file.display().to_string(),
     };
     Ok((server, info))
 }
@@ -98,13 +103,15 @@ fn start_telemetry(dir: &Path) -> Result<Flush, Failure> {
     Ok(telemetry::start(Service::Edge, &Default::default(), Some(log), &Default::default()))
 }
 
-fn config_text(dir: &Path, args: &Args) -> String {
+fn config_text(dir: &Path, args: &Args, public_url: &str, metrics_token: &str) -> String {
     let dir = dir.to_string_lossy();
     let database_url = format!("sqlite://{}/edge.db", utf8_percent_encode(&dir, URL_SYNTAX));
     let endpoints = args.endpoints();
     let mut edge = toml::toml! {
         endpoints = endpoints
         database_url = database_url
+        public_url = public_url
+        http.metrics_token = metrics_token
         orgs.self_service = true
     };
     edge.extend(site::settings(&dir));
@@ -132,15 +139,24 @@ struct Credentials {
     api_key: String,
 }
 
+/// A value from the credentials file of an earlier run.
+fn saved(file: &Path, name: &str) -> Option<String> {
+    let text = fs::read_to_string(file).ok()?;
+    let value = text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix('='));
+    value.filter(|value| !value.is_empty()).map(str::to_owned)
+}
+
 /// Creates the admin and an API key for a new database, and saves them with the current URL.
-async fn credentials(database: &Database, file: &Path, url: &str) -> Result<Credentials, Failure> {
-    let text = fs::read_to_string(file).unwrap_or_default();
-    let saved = |name: &str| {
-        let value = text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix('='));
-        value.filter(|value| !value.is_empty()).map(str::to_owned)
-    };
+async fn credentials(
+    database: &Database,
+    file: &Path,
+    url: &str,
+    metrics_token: &str,
+) -> Result<Credentials, Failure> {
     let (admin, password, api_key) = match database.find_user(ADMIN_EMAIL).await? {
-        Some(admin) => (admin, saved("SEATGRID_ADMIN_PASSWORD"), saved("SEATGRID_API_KEY")),
+        Some(admin) => {
+            (admin, saved(file, "SEATGRID_ADMIN_PASSWORD"), saved(file, "SEATGRID_API_KEY"))
+        }
         None => {
             let password = generate_password();
             let plain = Password::Plain(password.clone());
@@ -154,7 +170,7 @@ async fn credentials(database: &Database, file: &Path, url: &str) -> Result<Cred
     };
     let text = format!(
         "SEATGRID_URL={url}\nSEATGRID_API_KEY={api_key}\nSEATGRID_ADMIN_EMAIL={ADMIN_EMAIL}\n\
-         SEATGRID_ADMIN_PASSWORD={}\n",
+         SEATGRID_ADMIN_PASSWORD={}\nSEATGRID_METRICS_TOKEN={metrics_token}\n",
         password.as_deref().unwrap_or_default()
     );
     let mut output =
