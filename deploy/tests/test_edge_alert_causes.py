@@ -108,7 +108,8 @@ def test_a_transaction_keeps_the_bookings_locked(site: Deployment) -> None:
 def test_the_provider_rejects_the_key_and_then_fails(site: Deployment, service: Service) -> None:
     keys = {"secret_key": "sk_test_a", "publishable_key": "pk_test_a", "webhook_secret": "whsec_a"}
     stripe = {f"stripe.{key}": value for key, value in keys.items()}
-    site.start_shop(stripe | {"payments.provider": "stripe", "stripe.api_url": service.url})
+    stripe |= {"payments.provider": "stripe", "stripe.api_url": service.url}
+    site.start_shop(stripe | {"email.from": "shop@example.com", "email.directory": "mail"})
     alerts, buyer = site.monitor(), Buyer(SHOP)
     payment = {"booking_id": buyer.reserve("1A")}
     with alerts.fires("PaymentKeyRejected"):

@@ -17,8 +17,7 @@ from main import positive
 
 TARGET = 2
 BACKGROUND_S = 5
-SETTINGS = """payments.provider = "sandbox"
-orgs = { self_service = true, default_plan = "unlimited" }
+SETTINGS = """orgs = { self_service = true, default_plan = "unlimited" }
 """
 
 

@@ -25,7 +25,15 @@ impl Shop {
         Ok(None)
     }
 
+    pub(crate) async fn check_database(&self) -> Result<()> {
+        match *self {}
+    }
+
     pub(crate) fn visit<V>(&self, _: V) -> V {
+        match *self {}
+    }
+
+    pub(crate) async fn check_prices(&self) -> Result<()> {
         match *self {}
     }
 
@@ -58,7 +66,8 @@ pub(crate) fn check_settings(config: &Config) -> Result<()> {
     ];
     let reason = "needs the shop, which this build does not include; remove the setting, ignore it \
         with --gateway-only, or build with `--features edge`";
-    let refused = settings.into_iter().find(|&(_, is_set)| is_set && !config.gateway_only);
+    let is_ignored = config.gateway_only || config.drill;
+    let refused = settings.into_iter().find(|&(_, is_set)| is_set && !is_ignored);
     refused.map_or(Ok(()), |(key, _)| Err(Error::invalid(key, reason)))
 }
 

@@ -63,6 +63,7 @@ impl Server {
     pub async fn new(mut config: Config, client: Client, listener: TcpListener) -> Result<Self> {
         Time::follow_test_file();
         config.listen = listener.local_addr().map_err(Error::internal)?;
+        config.check_listener()?;
         shop::check_settings(&config)?;
         let open = |it: &Tls| CertStore::open(None, Some((&it.cert_file, &it.key_file)));
         let store = config.tls.as_ref().map(open).transpose();
@@ -72,7 +73,13 @@ impl Server {
         let mut listener = Listener::new(listener, acceptor);
         let database = http::starting::serve_during(&mut listener, database::open(&config)).await?;
         let app = Layers::new(config, database, client).await?;
+        if let Some(shop) = &app.shop {
+            shop.check_database().await?;
+        }
         gateway::history::refresh(&app).await?;
+        if let Some(shop) = &app.shop {
+            http::starting::serve_during(&mut listener, shop.check_prices()).await?;
+        }
         if let Some(store) = store {
             app.certificate.get_or_init(|| store);
         }

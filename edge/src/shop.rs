@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
-use base::config::{Config, ProviderName};
+use base::config::{Config, Mode};
 use base::error::Result;
 use base::service::Manifest;
 use base::store::Store;
 use metrics::gauge;
 use sales::admission::queue;
 use sales::orders::{bookings, issues};
+use sales::startup::{self, Process};
 
 use crate::layers::Visitor;
 
@@ -28,8 +29,17 @@ impl Shop {
         Ok(Some(Self(services::app::Services::new(sales)?)))
     }
 
+    pub(crate) async fn check_database(&self) -> Result<()> {
+        startup::check_database(&self.0, Process::Server).await
+    }
+
     pub(crate) fn visit<V: Visitor>(&self, visitor: V) -> V {
         visitor.add(sales::app::SERVICES, &self.0).add(services::app::SERVICES, &self.0)
+    }
+
+    /// Fails if an upgrade would change prices that no operator has seen.
+    pub(crate) async fn check_prices(&self) -> Result<()> {
+        sales::pricing::upgrade::ensure_accepted(&self.0).await
     }
 
     pub(crate) fn check_writer(&self, stall: Duration) -> Result<()> {
@@ -45,19 +55,14 @@ pub(crate) fn check_settings(config: &Config) -> Result<()> {
     if config.gateway_only {
         return Ok(());
     }
-    match config.payments.provider {
-        None => tracing::warn!("edge.payments.provider is not set; buyers cannot pay"),
-        Some(ProviderName::Sandbox) => tracing::warn!("sandbox payments: no money is taken"),
-        Some(ProviderName::Stripe | ProviderName::External) => {}
+    startup::check_settings(config)?;
+    match config.mode() {
+        Some(Mode::Sandbox) => tracing::info!("sandbox payments: no money is taken"),
+        Some(Mode::Test) => tracing::info!("Stripe's test keys: no money is taken"),
+        Some(Mode::Drill) => tracing::info!("a drill: no money moves, and no message is sent"),
+        Some(Mode::Live) | None => {}
     }
-    if config.email.is_none() {
-        tracing::warn!("[edge.email] is not set; confirmations and resets are not sent");
-    }
-    if config.lacks_public_url() {
-        let url = config.listen_url();
-        tracing::warn!("edge.public_url is not set; links in messages point to {url}");
-    }
-    Ok(())
+    config.check_public_url()
 }
 
 /// Converts the rows of earlier releases.

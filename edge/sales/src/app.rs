@@ -66,6 +66,7 @@ impl Services {
         let shows = ShowCache::new(store.clone());
         let cache = shows.clone();
         below.history.on_change(move || cache.clear());
+        below.history.counter.keep_for(crate::payments::default_deployment_id(store));
         Ok(Arc::new(Self {
             shows,
             booking_writer: BookingWriter::spawn(store.clone()),

@@ -19,6 +19,7 @@ pub mod receipts;
 pub mod rules;
 mod seasons;
 mod seat_maps;
+pub mod startup;
 #[doc(hidden)]
 pub mod testing;
 pub mod tickets;

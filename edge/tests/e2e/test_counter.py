@@ -9,7 +9,7 @@ from harness.client import invalid, ok, refused
 from harness.counter import guest_link, new_guest, sell, sold, totals
 from harness.crashes import crash_at
 from harness.receivers import body_of
-from harness.shop import LAYOUT, Shop, address, stops
+from harness.shop import COUNTER_ONLY, LAYOUT, Shop, address, stops
 from harness.tickets import org_show, pdf_of, text_of
 from harness.waiting import until, until_equal
 
@@ -26,7 +26,9 @@ def backend(request: pytest.FixtureRequest) -> str:
 def shop(run_shop: Callable, backend: str) -> Iterator[Shop]:
     # Rendering a PDF can outlast the short timeout that lets jobs resume soon after a crash.
     no_pdfs = {"tickets": {"storage": "none"}, "notifications": {"attach_tickets": False}}
-    with run_shop(backend, payments=None, saga={"step_timeout_ms": 2000}, **no_pdfs) as shop:
+    with run_shop(
+        backend, payments=COUNTER_ONLY, saga={"step_timeout_ms": 2000}, **no_pdfs
+    ) as shop:
         assert ok(shop.public.get("shop"))["payment_provider"] is None
         yield shop
 
@@ -193,12 +195,12 @@ def test_the_list_has_every_passenger_and_each_is_admitted_once(shop: Shop) -> N
     assert ok(staff.get("operator/passengers", q=reference.lower())) == [found]
     assert ok(shop.org().owner.get("operator/passengers", q=reference)) == []
     path = f"operator/check-ins/{found['ticket_id']}"
-    refused(staff.post(path, today_only=True), 409, "WRONG_DAY")
+    refused(staff.post(path), 409, "WRONG_DAY")
     refused(staff.post(path, trip_id="other"), 409, "WRONG_TRIP")
     refused(staff.post(f"{path}0"), 404, "NOT_FOUND")
     with crash_at(shop, "check_in_recorded"):
-        staff.keyed("admit").post(path)
-    assert ok(staff.keyed("admit").post(path))["holder"] == "Zoë Müller"
+        staff.keyed("admit").post(path, any_time=True)
+    assert ok(staff.keyed("admit").post(path, any_time=True))["holder"] == "Zoë Müller"
     refused(staff.post(path), 409, "TICKET_USED")
     ok(buyer.post(f"bookings/{booking['id']}/cancel"))
     refused(staff.post(f"operator/check-ins/{booking['id']}.1"), 410, "TICKET_CANCELLED")

@@ -13,7 +13,7 @@ from harness.journey import FARE, Journey, org_show
 from harness.order import Order, await_saga
 from harness.payments import await_issue, issues, platform, resolve
 from harness.processes import free_port
-from harness.restore import lost
+from harness.restore import hide_loss, lost
 from harness.shop import SHORT_HOLDS
 from harness.waiting import until, until_equal
 
@@ -220,6 +220,7 @@ def test_a_payment_id_that_recurs_after_a_restore_gets_a_new_payment(shop, adapt
     order = Order(shop)
     with lost(shop, tmp_path):
         first = order.begin().payment
+    hide_loss(shop)
     shop.edge.start()
     second = order.begin().payment
     assert second["id"] == first["id"]
@@ -232,7 +233,8 @@ def test_a_restored_database_recovers_goodwill(shop, adapter, tmp_path):
     order = bought(shop, adapter)
     path = f"operator/bookings/{order.booking['id']}/refunds"
     with lost(shop, tmp_path):
-        ok(platform(shop).post(path, amount=FARE))
+        ok(platform(shop).keyed().post(path, amount=FARE))
+    hide_loss(shop)
     shop.edge.start()
     reconcile(shop)
     assert (stored(order)["refunded_amount"], issues(order)) == (FARE, [])

@@ -7,6 +7,7 @@ import time
 from harness.client import ok
 from harness.order import Order, await_idle
 from harness.receivers import body_of
+from harness.tickets import Purchase
 from harness.waiting import until
 
 
@@ -120,7 +121,7 @@ def test_messages_use_the_shop_settings(new_shop):
 
 
 def test_checkout_works_without_message_providers(new_shop):
-    shop = new_shop(email=None, sms=None)
-    Order(shop, user=shop.user(phone=phone_number())).buy()
+    shop = new_shop(payments={"provider": "sandbox"}, email=None, sms=None)
+    Purchase(shop, shop.show(), "1A", user=shop.user(phone=phone_number()))
     await_idle(shop)
     assert shop.jobs("--dead") == []

@@ -118,7 +118,7 @@ def test_an_invitation_ends(shop, cause):
 
 
 def test_without_email_the_inviter_gets_the_link(new_shop):
-    shop = new_shop(email=None)
+    shop = new_shop(payments={"provider": "sandbox"}, email=None)
     user = shop.user()
     link = ok(shop.org().invite(user.email), 201)["link"]
     ok(user.post("orgs/invites/accept", token=link.split("token=")[1]))
@@ -177,8 +177,8 @@ def test_usage_is_metered_per_organisation(new_shop, backend):
     show = org_show(shop, org)
     ok(shop.user().reserve(show, "2A"), 201)
     code = Purchase(shop, show, "1A", "1B").codes()[0]
-    ok(org.owner.post("operator/check-ins", code=code))
-    assert org.owner.post("operator/check-ins", code=code).is_client_error
+    ok(org.owner.post("operator/check-ins", code=code, any_time=True))
+    assert org.owner.post("operator/check-ins", code=code, any_time=True).is_client_error
     months = ok(org.owner.get("orgs/usage"))["months"]
     expected = {"trips_published": 1, "tickets_sold": 2, "check_ins": 1}
     assert {meter: sum(month[meter] for month in months) for meter in expected} == expected

@@ -209,6 +209,7 @@ def test_expired_cursor_stops_the_sink_until_it_is_reset(webhook, receiver, run_
 def startup_error(sqlite_shop, tmp_path):
     def start(sink, **settings):
         settings |= {"endpoints": sqlite_shop.cluster.endpoints, "sinks": {"crm": sink}}
+        settings["payments"] = {"provider": "sandbox"}
         edge = Edge(tmp_path, settings | {"database_url": f"sqlite://{tmp_path}/edge.db"})
         return seatgrid("edge", "--config", edge.config, status=2).stderr
 

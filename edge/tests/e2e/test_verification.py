@@ -76,7 +76,7 @@ def test_a_reset_an_invitation_and_the_command_line_prove_an_address(shop: Shop)
 
 
 def test_a_shop_without_mail_verifies_no_address(new_shop: Callable[..., Shop]) -> None:
-    shop = new_shop(email=None)
+    shop = new_shop(payments={"provider": "sandbox"}, email=None)
     user = shop.user(send_verification=True)
     refused(user.post("auth/me/verification"), 409, "CONFLICT")
     refused(change(user, address()), 409, "CONFLICT")
@@ -125,7 +125,7 @@ def test_a_change_ends_when_replaced_cancelled_or_the_password_is_reset(shop: Sh
     assert ok(change(user, user.email))["pending_email"] is None
     invalid(confirm(user, cancelled))
     token = change_token(shop, user, address())
-    ok(reset(shop, reset_token(shop, user.email)))
+    ok(user.post("auth/reset-password", token=reset_token(shop, user.email), password=PASSWORD))
     invalid(confirm(shop.login(user.email), token))
 
 

@@ -89,7 +89,7 @@ def audit(shop: Shop, shows: list[dict], sales: list[Sale]) -> None:
         booking, payment = ("cancelled", "refunded") if sale.cancelled else ("confirmed", "success")
         assert sale.read()["status"] == booking
         sale.user.await_status(f"payments/{sale.payment['id']}", payment)
-        scan = shop.shared_org.owner.post("operator/check-ins", code=sale.code)
+        scan = shop.shared_org.owner.post("operator/check-ins", code=sale.code, any_time=True)
         assert scan.status_code == (410 if sale.cancelled else 200), scan.text
     ledger = shop.db.query("SELECT * FROM sandbox_intents WHERE status = 'captured'")
     assert sorted(
@@ -116,7 +116,7 @@ def old_shop(backend, new_database, stripe_url, tmp_path_factory, monkeypatch):
             with monkeypatch.context() as patch:
                 patch.setattr(Edge, "program", OLD)
                 patch.setattr(shop, "run", partial(shop.run, program=OLD))
-                shop.start(**SETTINGS, notifications=None)
+                shop.start(**SETTINGS, notifications=None, new_shop=None)
                 shop.admin = shop.staff("admin")
             yield shop
 
@@ -143,14 +143,12 @@ def test_an_upgrade_under_load_loses_nothing(old_shop):
             cluster.run_node(number, BINARY)
             cluster.await_ready()
         until_equal(cluster.versions, {CLUSTER_VERSION})
-        # The release must be able to take over again after additive migrations.
-        for program in (BINARY, OLD):
-            await_sales()
-            restart_edge(shop, program)
         await_sales()
         reserved, paying = (reserve(shop.user(), shows[0]) for _ in range(2))
         paying.begin_payment()
         restart_edge(shop, BINARY)
+        # The release cannot read the encrypted signing keys, and must say so.
+        assert "needs a newer release" in shop.run("saga", "list", program=OLD, status=None).stderr
         reserved.begin_payment()
         for sale in (reserved, paying):
             sale.finish()

@@ -4,6 +4,7 @@
 
 pub mod database;
 pub mod fraud;
+mod mode;
 pub mod orgs;
 pub mod reserve_queue;
 pub mod retention;
@@ -11,6 +12,7 @@ mod sections;
 pub mod sinks;
 mod sources;
 pub mod tickets;
+mod traffic;
 pub mod waitlist;
 
 use std::collections::BTreeMap;
@@ -24,6 +26,7 @@ use serde::Deserialize;
 use self::sources::Sources;
 use crate::error::{Error, Result};
 
+pub use self::mode::Mode;
 pub use self::sections::*;
 
 /// The settings of an edge process.
@@ -31,7 +34,8 @@ pub use self::sections::*;
 #[serde(default, deny_unknown_fields)]
 #[non_exhaustive]
 pub struct Config {
-    /// The address to serve HTTP on. `--listen` overrides it.
+    /// The address to serve HTTP on. `--listen` overrides it. An address other than loopback needs
+    /// `[edge.tls]` or `http.trusted_proxies`.
     pub listen: SocketAddr,
     /// URLs of cluster nodes. The default is the nodes in the same file.
     pub endpoints: Vec<String>,
@@ -41,16 +45,20 @@ pub struct Config {
     pub cluster: ClusterAccess,
     /// Serves the inventory API without the shop, as `--gateway-only` does.
     pub gateway_only: bool,
-    /// Accepts a cluster that was restored for a drill. The database must be a copy.
+    /// Runs on a cluster that was restored for a drill, and on a copy of the database. The edge
+    /// then uses no payment provider, mail, SMS, push, sink, risk hook or ticket storage.
     pub drill: bool,
+    /// Lets a database without orders start beside a cluster that has another database's orders.
+    /// Remove it after the first sale.
+    pub new_shop: bool,
     /// Serves HTTPS, with TLS 1.3 only. Replaced files are reloaded.
     #[doc(hidden)]
     pub tls: Option<Tls>,
-    /// The base of links in e-mails, by default the URL of `listen`. Set it behind a proxy or with
-    /// a wildcard `listen`; the edge warns otherwise.
+    /// The address at which buyers reach the shop, for links. It is required once links leave the
+    /// machine, as in messages. Until then, links name `listen`.
     public_url: Option<String>,
-    /// The time zone used in pages and messages.
-    time_zone: String,
+    /// The time zone of trips and organisations that name none. Without it, they must name one.
+    time_zone: Option<String>,
     /// A SQLite file, or `postgres://user:password@host/database`.
     #[doc(hidden)]
     pub database_url: SecretString,
@@ -118,6 +126,10 @@ pub struct Config {
     /// The origins to which webhook sinks and push messages may be sent.
     #[doc(hidden)]
     pub webhook_origins: Vec<String>,
+    /// Host names or addresses, without ports, that may be reached without verified TLS. See
+    /// `docs/shop/outside-calls.md`.
+    #[doc(hidden)]
+    pub insecure_hosts: Vec<String>,
     /// Each sink has exactly one of `webhook`, `nats` and `kafka`. See `docs/gateway/sinks.md`.
     #[doc(hidden)]
     pub sinks: BTreeMap<String, sinks::Sink>,
@@ -131,9 +143,10 @@ impl Default for Config {
             cluster: ClusterAccess::default(),
             gateway_only: false,
             drill: false,
+            new_shop: false,
             tls: None,
             public_url: None,
-            time_zone: "UTC".into(),
+            time_zone: None,
             database_url: "sqlite://seatgrid-data/edge.db".into(),
             database: database::Database::default(),
             shop_name: "Seatgrid".into(),
@@ -159,6 +172,7 @@ impl Default for Config {
             retention: retention::Retention::default(),
             encryption: Encryption::default(),
             webhook_origins: Vec::new(),
+            insecure_hosts: Vec::new(),
             sinks: BTreeMap::new(),
         }
     }
@@ -224,6 +238,9 @@ impl Config {
                 .extend(cluster.nodes.iter().map(|node| format!("http://{}", node.client)));
         }
         edge.check().map_err(|error| sources.locate(error))?;
+        if edge.drill {
+            edge.disconnect_peers();
+        }
         Ok(edge)
     }
 
@@ -235,24 +252,6 @@ impl Config {
         Ok(())
     }
 
-    fn check_urls(&self) -> Result<()> {
-        for (key, url) in [
-            ("edge.public_url", self.public_url.as_ref()),
-            ("edge.oidc.jwks_url", self.oidc.as_ref().map(|oidc| &oidc.jwks_url)),
-            (
-                "edge.stripe.api_url",
-                self.stripe.as_ref().and_then(|stripe| stripe.api_url.as_ref()),
-            ),
-            ("edge.external.url", self.external.as_ref().map(|external| &external.url)),
-            ("edge.sms.api_url", self.sms.as_ref().and_then(|sms| sms.api_url.as_ref())),
-        ] {
-            if let Some(url) = url {
-                crate::http_client::parse_url(key, url)?;
-            }
-        }
-        Ok(())
-    }
-
     #[doc(hidden)]
     pub fn public_url(&self) -> String {
         match &self.public_url {
@@ -261,21 +260,21 @@ impl Config {
         }
     }
 
-    /// Whether links would use a listen address that buyers cannot reach.
-    #[doc(hidden)]
-    pub fn lacks_public_url(&self) -> bool {
-        self.public_url.is_none()
-            && (self.listen.ip().is_unspecified() || !self.http.trusted_proxies.is_empty())
-    }
-
     #[doc(hidden)]
     pub fn listen_url(&self) -> String {
         format!("{}://{}", if self.tls.is_some() { "https" } else { "http" }, self.listen)
     }
 
+    /// Whether the operator has chosen a time zone.
+    #[doc(hidden)]
+    pub fn has_time_zone(&self) -> bool {
+        self.time_zone.is_some()
+    }
+
+    /// The shop's time zone, or UTC if it has none.
     #[doc(hidden)]
     pub fn time_zone(&self) -> Result<TimeZone> {
-        time_zones::get(&self.time_zone)
+        time_zones::get(self.time_zone.as_deref().unwrap_or("UTC"))
             .map_err(|_| Error::invalid("edge.time_zone", "must be a name such as Europe/Berlin"))
     }
 }

@@ -42,13 +42,13 @@ section!(Http {
     upload_timeout_ms: NonZeroU32 = positive::<120_000>(),
     // Open connections, including change streams.
     max_connections: NonZeroU32 = positive::<50_000>(),
-    // Addresses or CIDR ranges whose `X-Forwarded-For` is used. From any other peer it is ignored,
-    // with one warning per hour.
-    trusted_proxies: Vec<String> = Vec::new(),
+    // Addresses or CIDR ranges of the proxies, which must set `X-Forwarded-For`. If unset, that is
+    // `127.0.0.1` and `::1`. From any other peer the header is ignored.
+    trusted_proxies: Option<Vec<String>> = None,
     // Origins that may call the API from a browser. The seat picker's scripts and routes are always
     // open to every origin.
     cors_origins: Vec<String> = Vec::new(),
-    // If set, `/metrics` needs it as bearer token. Required unless `listen` is a loopback address.
+    // The bearer token for `/metrics`. Without one, nobody can read the metrics.
     metrics_token: Option<SecretString> = None,
 });
 
@@ -156,8 +156,10 @@ section!(Checkout {
 
 section!(Payments {
     // `stripe`; `external`, for another provider through an adapter; or `sandbox`, which takes no
-    // money.
+    // money. A shop needs this or `counter_only`.
     provider: Option<ProviderName> = None,
+    // Runs a live shop without a provider. Buyers can then pay only at the counter.
+    counter_only: bool = false,
     // Delays each call to the sandbox. See `docs/shop/rush.md`.
     sandbox_latency_ms: u32 = 0,
 });
@@ -231,7 +233,7 @@ section!(Saga {
 pub struct Email {
     /// The sender's address.
     pub from: String,
-    /// `smtps://user:password@host` or `smtp://host:587?tls=required`.
+    /// `smtps://user:password@host`, or `smtp://user:password@host:587` for STARTTLS.
     pub smtp_url: Option<SecretString>,
     /// Writes e-mails as files to this directory. Set either this or `smtp_url`.
     pub directory: Option<PathBuf>,
@@ -300,6 +302,7 @@ section!(WaitingRoom {
 });
 
 section!(Encryption {
-    // The keys that encrypt personal data. By default one is generated. Set this with PostgreSQL.
+    // The keys that encrypt personal data and signing keys, each from `openssl rand -hex 32`. The
+    // first encrypts. One is required, except in `seatgrid dev`.
     keys: Vec<SecretString> = Vec::new(),
 });

@@ -132,6 +132,11 @@ class StripeAccount:
         self.failing = self.stalling = None
         _ACCOUNTS[key] = self
 
+    def use_live_key(self):
+        """The edge tells a live shop by its key. localstripe treats all keys alike."""
+        key = self.settings["secret_key"] = unique("sk_live_")
+        _ACCOUNTS[key] = self
+
     def reject(self, target, status):
         """Fails the edge's calls that have this idempotency key, or this text in "METHOD path"."""
         self._rejected = target, status

@@ -36,6 +36,7 @@ REPLACEMENT = {
 }
 PRICES = [{"amount": 1000, "per_leg": 250}, {"zone": "First", "amount": 3000, "per_leg": 500}]
 SHORT_HOLDS = {"default_hold_ttl_ms": 3000, "max_payment_window_ms": 1000}
+COUNTER_ONLY = {"provider": None, "counter_only": True}
 
 
 def standing(capacity):
@@ -138,14 +139,20 @@ class Shop:
         self.stripe, self.mail, self.sms = StripeAccount(stripe_url), Mailbox(), SmsGateway()
         self.edges = []
 
-    def start(self, edges=1, access=None, clock=None, **overrides):
-        """Overrides are merged into the test defaults by section; `None` removes a section.
+    def start(self, edges=1, access=None, clock=None, live=False, **overrides):
+        """Overrides are merged into the test defaults by section; `None` removes a setting.
 
-        `access` is the section `cluster`.
+        `access` is the section `cluster`. With `live`, the key for Stripe is not a test key.
         """
+        if live:
+            self.stripe.use_live_key()
         settings = self._defaults() | {"cluster": access}
         for name, value in overrides.items():
-            settings[name] = settings.get(name, {}) | value if isinstance(value, dict) else value
+            if isinstance(value, dict):
+                merged = settings.get(name, {}) | value
+                settings[name] = {key: it for key, it in merged.items() if it is not None}
+            else:
+                settings[name] = value
         settings = {name: value for name, value in settings.items() if value is not None}
         self.edges = [Edge(self.directory, settings, clock) for _ in range(edges)]
         self.edge, self.other_edge = self.edges[0], self.edges[-1]
@@ -159,6 +166,9 @@ class Shop:
         return {
             "endpoints": self.cluster.endpoints,
             "database_url": self.db.url,
+            # The shops of a file share a cluster.
+            "new_shop": True,
+            "time_zone": "UTC",
             "rate_limits": {"enabled": False},
             "payments": {"provider": "stripe"},
             "stripe": self.stripe.settings,
@@ -234,6 +244,11 @@ class Shop:
     @cached_property
     def gateway(self):
         created = ok(self.admin.post("admin/api-keys", name="gateway", scope="manage"), 201)
+        return self.public.bearer(created["key"])
+
+    @cached_property
+    def gate(self):
+        created = ok(self.admin.post("admin/api-keys", name="gate", scope="check_in"), 201)
         return self.public.bearer(created["key"])
 
     def trip(self, **fields):
