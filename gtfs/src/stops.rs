@@ -48,6 +48,8 @@ pub(super) struct Stop {
     pub(super) unnamed: bool,
     /// The id of its station, or empty.
     pub(super) station: Arc<str>,
+    /// The feed names no station. The reader has chosen one to tell distant namesakes apart.
+    pub(super) is_station_inferred: bool,
     pub(super) platform: Arc<str>,
     pub(super) location: Location,
     /// The zone in which passengers read its times, unless that is the agency's. The feed's times
@@ -135,6 +137,7 @@ impl Stops {
             name,
             unnamed,
             station: Default::default(),
+            is_station_inferred: false,
             platform: Default::default(),
             location: Default::default(),
             time_zone: None,
@@ -170,6 +173,7 @@ impl Stops {
             if is_ambiguous && self.list[index].station.is_empty() {
                 let Stop { id, station, .. } = &self.list[first];
                 self.list[index].station = if station.is_empty() { id } else { station }.clone();
+                self.list[index].is_station_inferred = true;
             }
         }
     }

@@ -38,5 +38,5 @@ fn may_be_one_place(a: &Stop, b: &Stop) -> bool {
 }
 
 fn station(stop: &Stop) -> &str {
-    if stop.station.is_empty() { &stop.id } else { &stop.station }
+    if stop.station.is_empty() || stop.is_station_inferred { &stop.id } else { &stop.station }
 }

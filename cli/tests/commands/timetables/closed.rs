@@ -81,6 +81,8 @@ fn a_duplicate_sells_only_the_legs_that_the_original_lacks() {
     let result = cluster.sync(&network(&format!("u IC7 A@8:00 B@9:00 C@10:00; {original}")), "", 4);
     assert_eq!(closed(&result), json!([[OTHER, "duplicate", []]]));
 
+    let cluster = Cluster::start();
+    cluster.sync(&network(original), "", 0);
     let branch = "u IC7 X@7:00 B@9:00 C@10:00 Y@11:30 Z@12:00";
     let result = cluster.sync(&network(&format!("{original}; {branch}")), "", 4);
     assert_eq!(closed(&result), json!([[OTHER, "duplicate", ["X", "B"]]]));
@@ -93,6 +95,8 @@ fn distant_stops_with_one_name_make_no_duplicate() {
     let cluster = Cluster::start();
     for (latitude, code) in [("48.101", 4), ("48.110", 0)] {
         let stops = format!("1,Church,48.1,8\n2,Church,{latitude},8\n3,Market,48.2,8\n");
+        // A third one in another town makes the reader group the two.
+        let stops = format!("{stops}4,Church,49,8\n");
         let files = network("t R 1@8:00 3@8:20; u R 2@8:00 3@8:20")
             .with("stops.txt", format!("stop_id,stop_name,stop_lat,stop_lon\n{stops}"));
         cluster.sync(&files, "--dry-run", code);
