@@ -192,13 +192,16 @@ pub(crate) enum Command {
 #[derive(Debug, Subcommand)]
 pub(crate) enum TripCommand {
     /// Open a trip for sale.
-    Open(trip::OpenArgs),
+    Open(Box<trip::OpenArgs>),
     /// Open the trips of a timetable.
     #[command(subcommand)]
     Import(import::ImportCommand),
     /// Price trips and put them on sale in the shop.
     #[cfg(feature = "edge")]
     Publish(crate::shop::publish::Args),
+    /// List the shop's stored prices that an upgrade takes off sale or replaces.
+    #[cfg(feature = "edge")]
+    PriceChanges(crate::shop::price_changes::Args),
     /// List trips.
     List(trip::ListArgs),
     /// List the trips that leave a stop, earliest first.

@@ -21,7 +21,7 @@ use crate::seller::trips::{
 /// Runs a subcommand to completion.
 pub(crate) async fn run(context: &Context, command: Command) -> Result<(), Failure> {
     match command {
-        Command::Trip(TripCommand::Open(args)) => trip::open(context, args).await,
+        Command::Trip(TripCommand::Open(args)) => trip::open(context, *args).await,
         Command::Trip(TripCommand::Import(args)) => import::run(context, args).await,
         Command::Trip(TripCommand::List(args)) => trip::list(context, args).await,
         Command::Trip(TripCommand::Departures(args)) => departures::run(context, args).await,
@@ -31,6 +31,10 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<(), Failu
         Command::Trip(TripCommand::Watch(args)) => watch::run(context, args).await,
         #[cfg(feature = "edge")]
         Command::Trip(TripCommand::Publish(args)) => crate::shop::publish::run(context, args).await,
+        #[cfg(feature = "edge")]
+        Command::Trip(TripCommand::PriceChanges(args)) => {
+            crate::shop::price_changes::run(context, args).await
+        }
         Command::Trip(TripCommand::Manifest(args)) => manifest::run(context, args).await,
         Command::Trip(TripCommand::Update(args)) => update::update(context, *args).await,
         Command::Trip(TripCommand::SwapVehicle(args)) => update::swap_vehicle(context, args).await,

@@ -47,12 +47,12 @@ const MIGRATIONS: &[Migration] = &[
     ("payment keys", include_str!("../migrations/0036_payment_keys.sql")),
     ("first cluster", include_str!("../migrations/0037_first_cluster.sql")),
     ("world", include_str!("../migrations/0038_world.sql")),
-    ("price", include_str!("../migrations/0039_price.sql")),
+    ("price checks", include_str!("../migrations/0039_price_checks.sql")),
     ("money", include_str!("../migrations/0040_money.sql")),
     ("admit", include_str!("../migrations/0041_admit.sql")),
-    ("secrets", include_str!("../migrations/0042_secrets.sql")),
-    ("places", include_str!("../migrations/0043_places.sql")),
-    ("feed", include_str!("../migrations/0044_feed.sql")),
+    ("breaking: signing keys", include_str!("../migrations/0042_signing_keys.sql")),
+    ("facilities and time zones", include_str!("../migrations/0043_facilities_and_time_zones.sql")),
+    ("timetables", include_str!("../migrations/0044_timetables.sql")),
 ];
 
 /// By number, the scripts that PostgreSQL runs instead of a released one with the same result.
@@ -63,6 +63,7 @@ const POSTGRES_SCRIPTS: &[(usize, &str)] =
 pub(crate) async fn open(config: &Config) -> Result<Store> {
     let store =
         Store::open(config, Migrations { all: MIGRATIONS, on_postgres: POSTGRES_SCRIPTS }).await?;
+    identity::auth::signing::replace_clear_keys(&store, config).await?;
     identity::personal_data::encrypt_existing(&store, &layers::manifest()).await?;
     shop::migrate(&store, config).await?;
     Ok(store)

@@ -35,6 +35,7 @@ pub use sales::{
     catalog::shows::Offer,
     orders::issues::{IssueKind, PaymentIssue, Resolution},
     orders::reconcile::Reconciliation,
+    pricing::upgrade::PriceChange,
     tickets::check_in,
 };
 

@@ -9,7 +9,9 @@ pub(crate) fn missing_command(error: &clap::Error) -> Option<Failure> {
     let command = error.get(ContextKind::InvalidSubcommand)?.to_string();
     let (feature, is_enabled) = match command.as_str() {
         "api-key" | "edge" | "user" => ("gateway", cfg!(feature = "gateway")),
-        "check-in" | "publish" | "rush" | "saga" => ("edge", cfg!(feature = "edge")),
+        "check-in" | "price-changes" | "publish" | "rush" | "saga" => {
+            ("edge", cfg!(feature = "edge"))
+        }
         "bench" | "capacity" => ("bench", cfg!(feature = "bench")),
         _ => return None,
     };

@@ -5,6 +5,8 @@ pub(crate) mod api_key;
 pub(crate) mod check_in;
 pub(crate) mod edge;
 #[cfg(feature = "edge")]
+pub(crate) mod price_changes;
+#[cfg(feature = "edge")]
 pub(crate) mod publish;
 #[cfg(feature = "edge")]
 pub(crate) mod saga;

@@ -10,6 +10,7 @@ layout lint samples/layouts/coach-50.json
 trip open t --layout samples/layouts/coach-50.json
 trip import gtfs samples/gtfs --layout samples/layouts/minibus.txt --from 2030-01-07 --days 1
 trip publish t --currency EUR --price 10 --config seatgrid-data/edge.toml
+trip price-changes --config seatgrid-data/edge.toml
 trip list
 trip departures --from Central
 trip rebook t
@@ -132,8 +133,9 @@ bench --systems null --loads 1x1 --rounds 1 --duration 50ms --trips 3 --trip-sea
 bench --save r.json --only-report --markdown r.md";
 
 /// Exits with 4. Real tickets are checked in the edge's tests.
-const CHECK_IN: &str = "check-in --keys keys.json not-a-code";
-const KEYS: &str = r#"{"keys": [{"kty": "OKP", "crv": "Ed25519", "kid": "a", "x": "AA"}]}"#;
+const CHECK_IN: &str = "check-in --keys keys.json --scans scans not-a-code";
+const KEYS: &str = r#"{"keys": [{"kty": "OKP", "crv": "Ed25519", "kid": "a", "x": "AA"}],
+    "fetched_at": "2999-01-01T00:00:00Z", "grace_s": 0, "bookings": {}}"#;
 
 const STREAMS: [&str; 3] = [
     "trip watch t",

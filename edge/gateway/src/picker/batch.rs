@@ -255,7 +255,8 @@ fn check_offer(terms: &Terms, edit: &Edit, directory: &Directory) -> Result<()> 
         terms.check_for_sale(trip, zone)?;
         ticket_type.as_ref().map_or(Ok(()), |wanted| terms.prices(trip, zone).check(wanted))
     };
-    let is_restricted = !terms.not_for_sale(trip).is_empty();
+    let is_restricted =
+        !terms.not_for_sale(trip).is_empty() || !terms.unpriced_zones(trip).is_empty();
     for part in &edit.standing {
         check(&part.zone, &None)?;
         part.ticket_types.iter().try_for_each(|ticket_type| check(&part.zone, ticket_type))?;

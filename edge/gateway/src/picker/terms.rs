@@ -79,6 +79,9 @@ pub(super) struct PickerTrip {
     pub(super) not_for_sale: Vec<String>,
     #[serde(skip)]
     pub(super) outdated: Outdated,
+    /// The zones for which a token with prices has none, by their present names.
+    #[serde(skip)]
+    pub(super) unpriced: Vec<String>,
 }
 
 impl Terms {
@@ -92,7 +95,7 @@ impl Terms {
         if self.fare_class.is_some() && self.cheapest_class {
             return Err(Error::invalid("fare_class", "cannot be combined with cheapest_class"));
         }
-        if self.currency.is_some() || self.trips.iter().any(|trip| !trip.prices.is_empty()) {
+        if self.currency.is_some() || self.has_prices() {
             money::decimals(self.currency.as_deref().unwrap_or_default())?;
         }
         self.validate_ticket_types()?;
@@ -210,12 +213,24 @@ impl Terms {
         if self.is_outdated(trip_id, zone) {
             return Err(terms_outdated(trip_id, &format!("zone {zone}")).detail("zone", zone));
         }
+        if self.unpriced_zones(trip_id).iter().any(|name| is_same_name(name, zone)) {
+            return Err(no_price(&format!("zone {zone}")).detail("zone", zone));
+        }
         match self.not_for_sale(trip_id).iter().find(|name| is_same_name(name, zone)) {
             None => Ok(()),
             Some(zone) => Err(NOT_FOR_SALE
                 .error(format!("zone {zone} is not for sale"))
                 .detail("zone", zone.as_str())),
         }
+    }
+
+    /// A token without any leaves the prices to its integrator.
+    pub(super) fn has_prices(&self) -> bool {
+        self.trips.iter().any(|trip| !trip.prices.is_empty())
+    }
+
+    pub(super) fn unpriced_zones(&self, trip_id: &str) -> &[String] {
+        self.trip(trip_id).map_or(&[], |trip| &trip.unpriced)
     }
 
     pub(super) fn outdated_zones(&self, trip_id: &str) -> &[String] {
@@ -247,7 +262,12 @@ impl Terms {
         Viewer::Buyer(Access {
             channel: self.channel.clone().unwrap_or_default(),
             entitlements: Entitlement::to_wire(&self.entitlements),
-            not_for_sale: [self.not_for_sale(trip_id), self.outdated_zones(trip_id)].concat(),
+            not_for_sale: [
+                self.not_for_sale(trip_id),
+                self.outdated_zones(trip_id),
+                self.unpriced_zones(trip_id),
+            ]
+            .concat(),
         })
     }
 }
@@ -312,6 +332,11 @@ impl PickerTrip {
         }
         Ok(())
     }
+}
+
+pub(super) fn no_price(what: &str) -> Error {
+    let message = format!("{what} is not for sale, because the token has no price for it");
+    NOT_FOR_SALE.error(message).detail("reason", "no_price")
 }
 
 /// The names of a trip's zones, channels or classes.

@@ -16,15 +16,17 @@ use unicode_normalization::UnicodeNormalization as _;
 use utoipa::ToSchema;
 
 use crate::app::App;
-use crate::catalog::classes::{REGULAR, is_discount};
+use crate::catalog::classes::REGULAR;
 use crate::catalog::names::{self, NamesId};
+use crate::catalog::no_price;
 use crate::catalog::pricing::PricedZone;
 use crate::catalog::sale_state;
 use crate::catalog::shows::{self, Show};
+use crate::catalog::stop_indexes;
 use crate::orders::ride::Ride;
 use crate::payments::records::PaymentMethod;
 use crate::pricing::season::SeasonDate;
-use crate::pricing::{Fares, Passenger, Places, Tariff};
+use crate::pricing::{ClassFilter, Fares, Passenger, Places, Tariff};
 
 /// A trip or show, with named seats or a quantity in a zone.
 #[derive(Clone, Default, Serialize, Deserialize, ToSchema)]
@@ -57,6 +59,15 @@ pub struct ReserveRequest {
 }
 
 impl ReserveRequest {
+    pub(crate) fn stops(&self) -> [Option<u16>; 2] {
+        [self.from_stop, self.to_stop]
+    }
+
+    /// Whether an update of the trip can make the shop refuse it with `NAMES_CHANGED` for good.
+    pub(super) fn depends_on_names(&self) -> bool {
+        self.if_names.is_some() || self.from_stop.is_some()
+    }
+
     pub(crate) fn show_id(&self) -> Result<Cow<'_, str>> {
         match (&self.trip_id, &self.show_id) {
             (Some(trip), None) => Ok(shows::id_of(trip).into()),
@@ -100,25 +111,27 @@ pub struct Quote {
     pub fares: Fares,
     /// The class that the cluster has granted, or that the hold is to name.
     pub(super) fare_class: Option<String>,
-    /// The highest ordinary fare of the places, if the hold is to ask for a class below it.
-    class_below: Option<i64>,
+    /// Which classes lower the fare. `None` if the places take no class.
+    classes: Option<ClassFilter>,
+    asks_for_class: bool,
 }
 
 impl Quote {
     pub(super) fn asks_for_cheapest_class(&self) -> bool {
-        self.class_below.is_some()
+        self.asks_for_class
     }
 
     /// For a hold in this class, or in none.
     pub(super) fn in_class(self, fare_class: Option<String>) -> Self {
-        Self { fare_class, class_below: None, ..self }
+        Self { fare_class, asks_for_class: false, ..self }
     }
 }
 
 impl Item {
     pub async fn resolve(app: &App, request: ReserveRequest) -> Result<Self> {
         let show = app.shows.get(&request.show_id()?).await?;
-        Self::new(names::as_seen(app, show, request.if_names).await?, request)
+        let show = stop_indexes::as_seen(app, show, request.if_names, request.stops()).await?;
+        Self::new(show, request)
     }
 
     /// Checks what needs no call to the cluster.
@@ -206,9 +219,14 @@ impl Item {
 
     /// Turns the ordinary `quote` into that of the class that the hold has, if it has one.
     pub(crate) async fn granted(&self, app: &App, mut quote: Quote, class: &str) -> Result<Quote> {
-        if !class.is_empty() && class != REGULAR {
+        let is_allowed = quote.classes.as_ref().is_none_or(|filter| filter.allows(class));
+        if !class.is_empty() && class != REGULAR && is_allowed {
             let price = self.class_price(app, class).await?;
-            quote = Box::pin(self.priced(app, true, price)).await?;
+            match Box::pin(self.priced(app, true, price)).await {
+                // The occupancy has changed since the quote, whose price is still right.
+                Err(error) if no_price::is_refusal(&error) => {}
+                priced => quote = priced?,
+            }
         }
         Ok(Quote { fare_class: (!class.is_empty()).then(|| class.to_owned()), ..quote })
     }
@@ -225,58 +243,73 @@ impl Item {
 
     /// Whether the hold for `asked` has got places of a class that does not lower their fare.
     pub(super) async fn wastes(&self, app: &App, asked: &Quote, class: &str) -> Result<bool> {
-        let Some(fare) = asked.class_below.filter(|_| class != REGULAR) else { return Ok(false) };
-        Ok(!is_discount(self.class_price(app, class).await?, fare))
+        let Some(filter) = &asked.classes else { return Ok(false) };
+        if !asked.asks_for_class || class == REGULAR {
+            return Ok(false);
+        }
+        Ok(!filter.is_discount(class, self.class_price(app, class).await?))
     }
 
     /// Asks for no class if only those without a discount have room. That saves a second hold.
     pub(super) async fn skip_full_fare_classes(&self, app: &App, quote: &mut Quote) {
         let trip = &self.show.trip_id;
         let prices = &self.show.class_prices;
-        let Some(fare) = quote.class_below.filter(|&fare| !prices.are_all_below(fare)) else {
+        let Some(filter) = &quote.classes else { return };
+        let is_discount = |class: &str| filter.is_discount(class, prices.of(class));
+        if !quote.asks_for_class || prices.names().all(is_discount) {
             return;
-        };
+        }
         let query = ReadQuery::of_legs(self.legs);
         let read = Box::pin(app.trips.get(trip, query, Detail::Totals, Audience::Public)).await;
         let Ok(read) = read else { return };
         let has_room = |class: &pb::FareClass| {
             let in_zone = class.zone.is_empty() || quote.zone.as_ref() == Some(&class.zone);
-            in_zone && class.available >= self.tickets && is_discount(prices.of(&class.name), fare)
+            in_zone && class.available >= self.tickets && is_discount(&class.name)
         };
         // The read does not tell what a class has for a party in several zones or with changes.
         let is_known = quote.zone.is_some() && !self.request.split_seats;
         if is_known && !read.trip.classes.iter().any(has_room) {
-            quote.class_below = None;
+            quote.asks_for_class = false;
         }
     }
 
     async fn priced(&self, app: &App, is_held: bool, class_price: Option<u32>) -> Result<Quote> {
         let places = self.places(app).await?;
         let held = if is_held { places.as_slice() } else { &[] };
-        let mut class_below = None;
+        let mut classes = None;
         let mut fares = match &self.season {
             Some(date) => date.fares.clone(),
             None => {
-                let tariff = Tariff::load(app, &self.show, self.legs, held).await?;
-                let fare = tariff.highest_fare(&places);
-                if self.takes_class() && self.show.class_prices.below(fare).next().is_some() {
-                    class_below = Some(fare);
+                let mut tariff = Tariff::load(app, &self.show, self.legs, held).await?;
+                let fares = tariff.fares(&places, class_price)?;
+                if self.takes_class() {
+                    let zones = Vec::from_iter(places.iter().map(|places| places.zone));
+                    classes = Some(ClassFilter::new(app, &self.show, &tariff.base, &zones).await?);
                 }
-                tariff.fares(&places, class_price)?
+                fares
             }
         };
         if self.method == PaymentMethod::Complimentary {
             fares.0.iter_mut().for_each(|fare| fare.price = 0);
         }
-        let zone = places.first().map(|first| first.zone);
-        let zone = zone.filter(|zone| fares.0.iter().all(|fare| fare.zone == zone.name));
+        let zone = common_zone(&places);
+        let prices = &self.show.class_prices;
+        let asks_for_class = classes.as_ref().is_some_and(|filter| {
+            prices.names().any(|class| filter.is_discount(class, prices.of(class)))
+        });
         Ok(Quote {
             zone: zone.map(|zone| zone.name.clone()),
             general_admission: zone.is_some_and(|zone| zone.general_admission),
             fares,
             fare_class: None,
-            class_below,
+            classes,
+            asks_for_class,
         })
+    }
+
+    /// The `zone` that its quote has, also if the places have no price.
+    pub(crate) async fn zone_name(&self, app: &App) -> Result<Option<String>> {
+        Ok(common_zone(&self.places(app).await?).map(|zone| zone.name.clone()))
     }
 
     async fn places(&self, app: &App) -> Result<Vec<Places<'_>>> {
@@ -347,6 +380,12 @@ impl Item {
         }
         hold.into_command(&self.show.trip_id, id, quote.general_admission)
     }
+}
+
+/// `None` if the places are in several zones.
+fn common_zone<'a>(places: &[Places<'a>]) -> Option<&'a PricedZone> {
+    let first = places.first()?.zone;
+    places.iter().all(|it| it.zone.name == first.name).then_some(first)
 }
 
 fn unknown(code: pb::Code, what: &str, name: &str) -> Error {

@@ -19,6 +19,7 @@ use super::items::{Item, ReserveRequest};
 use super::reserve::Placed;
 use super::{fingerprint, surplus};
 use crate::app::App;
+use crate::catalog::no_price;
 use crate::ids::HoldIds;
 use crate::orders::bookings::{self, Booking};
 use crate::orders::{Order, deadlines};
@@ -80,6 +81,25 @@ pub(super) async fn placed_earlier(
     let mut stored = deadlines::current_order(app, row).await?;
     stored.ensure_places(app).await?;
     Ok(Some(Placed { order: Arc::new(stored), replayed: true }))
+}
+
+/// Answers a request whose quote has failed. A stored order keeps its price, even if its own places
+/// have left the next ticket without one.
+pub(super) async fn replay_unpriced(
+    app: &App,
+    items: &[Item],
+    key: Option<HoldId>,
+    error: Error,
+) -> Result<Placed> {
+    let Some(id) = key else { return Err(error) };
+    if !no_price::is_refusal(&error) || !bookings::exists(&app.store.reader, id).await? {
+        return Err(error);
+    }
+    let mut zones = Vec::new();
+    for item in items {
+        zones.push(item.zone_name(app).await?);
+    }
+    replay(app, items, &zones, id, None).await
 }
 
 /// Answers a repeated key with the stored order in its present state.

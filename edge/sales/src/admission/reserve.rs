@@ -26,7 +26,7 @@ use metrics::counter;
 
 use super::gate::Admitted;
 use super::items::{Item, Quote, in_trip};
-use super::replay::{ensure_recoverable, is_replayed_from_row, replay};
+use super::replay::{ensure_recoverable, is_replayed_from_row, replay, replay_unpriced};
 use super::surplus::{self, Surplus};
 use super::writer::Written;
 use super::{bundle, fingerprint};
@@ -55,7 +55,13 @@ pub(crate) async fn place(
     let id = key.unwrap_or_else(|| new_command_id().into());
     let mut quotes = Vec::with_capacity(items.len());
     for (position, item) in items.iter().enumerate() {
-        quotes.push(item.quote(app, false).await.map_err(|e| in_trip(e, position, items.len()))?);
+        match item.quote(app, false).await {
+            Ok(quote) => quotes.push(quote),
+            Err(error) => {
+                let error = in_trip(error, position, items.len());
+                return Box::pin(replay_unpriced(app, items, key, error)).await;
+            }
+        }
     }
     let total = quotes.iter().map(|quote| quote.fares.total()).sum();
     // The cluster names what is wrong with a request for no places.

@@ -144,7 +144,7 @@ impl Move<'_> {
         let Self { app, agent, booking, ticket, .. } = *self;
         let (items, access) = agent.replacement(app, self.show.clone(), self.request())?;
         gate::admit(app, &booking.user_id, &items, access).await?;
-        if items[0].quote(app, false).await?.zone.as_ref() != Some(&ticket.zone) {
+        if items[0].zone_name(app).await?.as_ref() != Some(&ticket.zone) {
             let reason = format!("is not in {}; exchange the ticket instead", ticket.zone);
             return Err(Error::invalid("seat", reason));
         }

@@ -1,10 +1,10 @@
 //! Shows: trips that are on sale in the shop.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use base::config::Config;
-use base::error::{Code, Error, Result};
+use base::error::{Error, Result};
 use base::store::columns::{from_json, stored_as, to_json};
 use base::store::{Store, row, sql, text_enum};
 use base::time::Time;
@@ -18,25 +18,26 @@ use serde::{Deserialize, Serialize};
 use unicode_normalization::UnicodeNormalization as _;
 use utoipa::ToSchema;
 
-use super::classes::{self, ClassPrices, REGULAR};
+use super::base_fares::BaseFares;
+use super::classes::{ClassPrices, REGULAR};
 use super::earlier_prices::EarlierPrices;
 use super::events::Status;
-use super::fare_tables::BaseFares;
+use super::no_price::NOT_FOR_SALE;
 use super::offer::Basis;
-use super::pricing::{Price, PricedZone};
+use super::pricing::{NamedZones, Price, PricedZone};
 use super::progress::Progress;
 use super::refund_policy::RefundPolicy;
 use super::seating::SeatingHash;
 use super::spelling;
+use super::stop_indexes::StopIndexes;
 use super::time_zones::{self, TimeZones};
 use super::trip_restore;
 use super::zone_changes::FormerNames;
 use crate::app::App;
+use crate::pricing::lowest_price;
 
 pub use super::offer::Offer;
 pub use gateway::history::blocked::RECENT_S;
-
-const NOT_FOR_SALE: Code = Code::new("NOT_FOR_SALE", 409);
 
 pub struct Show {
     pub id: String,
@@ -50,8 +51,11 @@ pub struct Show {
     pub terms: Terms,
     pub trip_state: TripState,
     /// Changes whenever the terms or the layout may have changed.
-    pub(super) revision: i64,
+    pub(crate) revision: i64,
     pub bus_id: Option<String>,
+    /// Whether staff have moved the trip to its vehicle.
+    pub(super) has_own_vehicle: bool,
+    pub(super) hall_id: Option<String>,
     pub route_id: Option<String>,
     pub schedule_id: Option<String>,
     /// `None` if the trip has no schedule, or was edited by itself.
@@ -73,6 +77,7 @@ pub struct Show {
     pub(crate) max_total_per_user: Option<u32>,
 }
 row!(Show: id, tenant_id, trip_id, event_id, title, venue, status, terms, trip_state, revision,
+    has_own_vehicle, hall_id,
     bus_id, schedule_id, schedule_revision, cancel_reason, swaps, suspended, admit_per_minute,
     auto_per_minute, auto_until, refund_policy, class_prices, route_id, max_total_per_user);
 
@@ -108,6 +113,8 @@ pub struct Terms {
     /// What the stops' indexes and the zones' names mean. Absent in older rows.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub names_id: Option<NamesId>,
+    #[serde(default)]
+    pub(super) stop_indexes: StopIndexes,
     #[serde(default, skip_serializing_if = "FormerNames::is_empty")]
     pub(super) former_names: FormerNames,
     /// The zones of earlier layouts and trips, as they were priced last. The latest come first.
@@ -124,6 +131,8 @@ pub struct Terms {
     pub max_payment_window_ms: u64,
     /// As published, for the zones of a later layout. Absent in older rows, as is `incarnation`.
     prices: Option<Vec<Price>>,
+    #[serde(skip)]
+    named_zones: OnceLock<Arc<NamedZones>>,
     pub incarnation: Option<u64>,
     /// The `incarnation` that was published. It stays if a restore opens the trip again, and so
     /// tells the trip from another one with its id. Absent in older rows.
@@ -132,7 +141,7 @@ pub struct Terms {
     #[serde(default)]
     pub capacity: u32,
     #[serde(default)]
-    time_zones: TimeZones,
+    pub(super) time_zones: TimeZones,
     /// See [`layout_hash`].
     layout: Option<u64>,
     /// Absent in older rows, until they are written again.
@@ -171,6 +180,7 @@ impl Terms {
             off_sale,
             unpriced: unpriced.map(|zone| zone.zone.clone()).collect(),
             names_id: NamesId::from_wire(trip.names_id),
+            stop_indexes: StopIndexes::default(),
             former_names: FormerNames::new(),
             dropped_zones: Vec::new(),
             earlier_prices: Vec::new(),
@@ -180,6 +190,7 @@ impl Terms {
             max_hold_ttl_ms: rules.max_hold_ttl_ms,
             max_payment_window_ms: rules.max_payment_window_ms,
             prices: Some(offer.prices.clone()),
+            named_zones: OnceLock::new(),
             incarnation: Some(trip.incarnation),
             published_incarnation: Some(trip.incarnation),
             layout: Some(layout_hash(trip)),
@@ -207,6 +218,10 @@ impl Terms {
         }
     }
 
+    pub(super) fn named_zones(&self) -> Arc<NamedZones> {
+        self.named_zones.get_or_init(|| Arc::new(NamedZones::new(&self.offer().prices))).clone()
+    }
+
     pub(super) fn basis(&self) -> Basis {
         Basis { names_id: self.names_id, zones: self.zone_names().cloned().collect() }
     }
@@ -224,6 +239,10 @@ impl Terms {
     /// Whether a read of the trip with this `names_id` is known to be of another definition.
     pub(crate) fn has_other_names(&self, names_id: u64) -> bool {
         self.names_id.is_some() && self.if_names() != names_id
+    }
+
+    pub(crate) fn renamed_zones(&self) -> impl Iterator<Item = &String> {
+        self.former_names.keys()
     }
 
     /// The zone's earlier names, the latest first.
@@ -292,13 +311,13 @@ impl Terms {
         self.layout.is_some() && self.layout != newer.layout
     }
 
-    pub(super) fn time_zone(&self, stop: &str, config: &Config) -> TimeZone {
+    pub(super) fn time_zone(&self, stop: &Stop, config: &Config) -> TimeZone {
         self.time_zones.get(stop).or_else(|| config.time_zone().ok()).unwrap_or(TimeZone::UTC)
     }
 
     /// The date at the first stop. Empty without a time, or without a time zone of its own.
     pub(super) fn starts_on(&self) -> String {
-        let start = self.time_zones.get(&self.stops[0].name).zip(self.boarding_ends(0));
+        let start = self.time_zones.get(&self.stops[0]).zip(self.boarding_ends(0));
         start.map_or_else(String::new, |(zone, at)| {
             zone.to_datetime(at.timestamp()).date().to_string()
         })
@@ -352,8 +371,8 @@ pub(super) fn layout_hash(trip: &pb::GetTripResponse) -> u64 {
 }
 
 impl Show {
-    /// The local time zone of the stop with this name.
-    pub fn time_zone(&self, stop: &str, config: &Config) -> TimeZone {
+    /// The local time zone of one of its stops.
+    pub fn time_zone(&self, stop: &Stop, config: &Config) -> TimeZone {
         self.terms.time_zone(stop, config)
     }
 
@@ -401,8 +420,9 @@ pub struct ShowView {
     starts_at: Option<Time>,
     ends_at: Option<Time>,
     currency: String,
-    /// The cheapest ticket for the whole trip. For buyers, this includes the open fare classes.
-    min_price: i64,
+    /// The cheapest ticket for the whole trip. For buyers, it is that of an adult, with the open
+    /// fare classes and the price rules. Null if no zone has a price for that ride.
+    min_price: Option<i64>,
     waiting_room: bool,
     /// Whether buyers must queue now, because of `waiting_room` or the load.
     waiting_room_active: bool,
@@ -418,22 +438,18 @@ pub struct ShowView {
 impl ShowView {
     pub async fn load(app: &App, show: &Show) -> Result<Self> {
         let fares = BaseFares::load(app, show, show.terms.legs(None)?).await?;
-        Ok(Self::new(show, &fares, &app.config))
+        let min_price = show.terms.zones.iter().filter_map(|zone| fares.of(zone).ok()).min();
+        Ok(Self::new(show, min_price, &app.config))
     }
 
-    /// Like [`Self::load`], with the price of the cheapest fare class that has a place.
+    /// Like [`Self::load`], with the lowest price that an adult can buy at.
     pub(super) async fn for_buyers(app: &App, show: &Show) -> Result<Self> {
-        let mut view = Self::load(app, show).await?;
-        if let Some(price) = classes::lowest_open_price(app, show).await {
-            view.min_price = view.min_price.min(price.into());
-        }
-        Ok(view)
+        Ok(Self::new(show, lowest_price(app, show).await?, &app.config))
     }
 
-    fn new(show: &Show, fares: &BaseFares, config: &Config) -> Self {
+    fn new(show: &Show, min_price: Option<i64>, config: &Config) -> Self {
         let terms = &show.terms;
-        let zone = |stop: &Stop| time_zones::name(&show.time_zone(&stop.name, config));
-        let prices = terms.zones.iter().map(|zone| fares.of(zone));
+        let zone = |stop: &Stop| time_zones::name(&show.time_zone(stop, config));
         Self {
             id: show.id.clone(),
             trip_id: show.trip_id.to_string(),
@@ -448,7 +464,7 @@ impl ShowView {
             starts_at: terms.stops.first().and_then(|stop| stop.departure),
             ends_at: terms.stops.last().and_then(|stop| stop.arrival),
             currency: terms.currency.clone(),
-            min_price: prices.min().unwrap_or(0),
+            min_price,
             waiting_room: terms.waiting_room,
             waiting_room_active: show.needs_pass(),
             refund_policy: show.refund_policy,

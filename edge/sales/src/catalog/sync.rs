@@ -29,9 +29,11 @@ use super::earlier_prices::{self, EarlierPrices};
 use super::names::{self, NamesId};
 use super::offer::Basis;
 use super::shows::{self, Offer, Show, Terms, TripState};
+use super::stop_indexes::StopIndexes;
 use super::zone_changes::ZoneChange;
 use super::{changes, classes, trip_restore};
 use crate::app::App;
+use crate::pricing::{RenamedStops, StopName};
 
 base::job!(
     /// The show's bookings may differ from the cluster or from the show.
@@ -199,6 +201,7 @@ async fn next_terms(
         ZoneChange::new(app, show, layout, &mapping).await?.apply(&mut offer);
     }
     let mut terms = Terms::new(trip, &offer);
+    terms.stop_indexes = StopIndexes::after_update(app, show, &terms).await?;
     terms.published_incarnation = show.terms.published_incarnation;
     terms.former_names = former_names;
     Ok(Some(terms))
@@ -247,6 +250,8 @@ async fn write(
     };
     terms.dropped_zones = trip_restore::dropped_zones(&show.terms, &terms);
     terms.earlier_prices = earlier_prices::remember(&show.terms, &terms, offer);
+    let [old_stops, new_stops] = [&show.terms, &terms].map(|it| StopName::of_terms(&show.id, it));
+    let renamed_stops = RenamedStops::between(app, &show.tenant_id, &old_stops, &new_stops).await?;
     let state = if trip.cancelled {
         TripState::Cancelled
     } else if !terms.unpriced.is_empty() {
@@ -280,6 +285,8 @@ async fn write(
         definitions::delete(&mut tx, &show.id).await?;
         classes::clear_prices(&mut tx, &show.id).await?;
         app.hooks()?.show_replaced(&mut tx, show).await?;
+    } else {
+        renamed_stops.save(&mut tx, &show.tenant_id).await?;
     }
     definitions::save(&mut tx, &show.id, &definition).await?;
     let is_restored = terms.restore_fence > show.terms.restore_fence;
@@ -294,7 +301,9 @@ async fn write(
     // The show of an event keeps the event's title.
     let has_other_title = show.event_id.is_none() && title != show.title;
     // A booking stores the stops, places and title that its tickets show.
-    let has_other_ride = terms.stops != show.terms.stops || has_other_places || has_other_title;
+    let has_other_stops =
+        terms.stops != show.terms.stops || terms.time_zones != show.terms.time_zones;
+    let has_other_ride = has_other_stops || has_other_places || has_other_title;
     // It also stores when its ride begins and is over, which decides on refunds.
     let has_other_progress = terms.correction() != show.terms.correction();
     if is_restored || has_other_state || has_other_ride || has_other_progress {

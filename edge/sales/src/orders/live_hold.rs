@@ -15,7 +15,7 @@ use super::disruption::{self, Stretch};
 use super::ride::Ride;
 use super::split::{self, SeatChange};
 use crate::app::App;
-use crate::catalog::fare_tables::BaseFares;
+use crate::catalog::base_fares::BaseFares;
 use crate::catalog::seat_labels::SeatLabels;
 use crate::catalog::shows::Show;
 
@@ -156,7 +156,7 @@ impl LiveHold<'_> {
         let mut zones = BTreeMap::new();
         for zone in terms.present_and_dropped_zones() {
             zones.entry(zone.name.clone()).or_insert_with(|| Zone {
-                fare: fares.of(zone),
+                fare: fares.weight(zone),
                 former_names: terms.former_names(&zone.name).to_vec(),
             });
         }

@@ -71,6 +71,9 @@ impl Swap {
             pricing::check(prices, &Vec::from_iter(zones.iter().map(String::as_str)))?;
             pricing::check_payable(&app.config, &show.terms.currency, prices)?;
             repriced = pricing::differ(&offer.prices, prices, &zones);
+            if repriced {
+                free_fares::check_leaving_table(app, show, prices, &zones).await?;
+            }
             offer.ignores_fare_table |= repriced;
             repriced |= pricing::differ_in_sale(&offer.prices, prices, &zones);
             offer.set_prices(prices.to_vec());

@@ -16,6 +16,7 @@ mod halls;
 mod invariants;
 mod money;
 mod observation;
+mod price_origins;
 mod prices;
 mod regressions;
 mod restores;

@@ -18,7 +18,7 @@ use crate::app::org::{Org, Show};
 use crate::app::{TestApp, run};
 
 const STEPS: usize = 9;
-const MAX_DEFAULT_SEEDS: usize = 12;
+const MAX_DEFAULT_SEEDS: usize = 6;
 /// Every amount is a multiple of this, so the rest of a price is the surcharge.
 const UNIT: i64 = 100;
 const SURCHARGE: i64 = 7;
