@@ -26,7 +26,7 @@ impl ClosedTrips {
     /// Takes the closures out of an outcome, whose error must already name the options.
     pub(super) fn record(&mut self, outcome: &mut Outcome) {
         for closed in std::mem::take(&mut outcome.closed) {
-            let settle = ways_to_settle(closed.cause, outcome);
+            let settle = ways_to_settle(&closed, outcome);
             self.0.push(Entry { trip: outcome.trip.clone(), closed, settle });
         }
     }
@@ -41,14 +41,16 @@ impl ClosedTrips {
     }
 }
 
-fn ways_to_settle(cause: Cause, outcome: &Outcome) -> Vec<String> {
+fn ways_to_settle(closed: &Closed, outcome: &Outcome) -> Vec<String> {
+    let cause = closed.cause;
     let trip = shell_word(&outcome.trip);
     let resume = format!("seatgrid sale resume {trip} --owner {}", cause.owner());
     match cause {
         Cause::Duplicate => {
-            let remove = match outcome.repeated_section {
-                Some(_) => format!("seatgrid trip update {trip} --stops with its own stops"),
-                None => format!("seatgrid trip cancel {trip}"),
+            let remove = if closed.stops.is_empty() {
+                format!("seatgrid trip cancel {trip}")
+            } else {
+                format!("seatgrid trip update {trip} --stops STOPS, without the shared legs")
             };
             vec![format!("if they are one vehicle: {remove}"), format!("if they are two: {resume}")]
         }

@@ -54,7 +54,7 @@ impl Notes {
     pub(super) fn record(&mut self, outcome: &mut Outcome) {
         let trip = &outcome.trip;
         if let Some(repeats) = outcome.repeats.take() {
-            let section = outcome.repeated_section.clone();
+            let section = outcome.repeated_section.take();
             self.repeated.push(Repeat { trip: trip.clone(), repeats, section });
         }
         if !outcome.kept_changes.is_empty() {
