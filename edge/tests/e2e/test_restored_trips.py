@@ -99,7 +99,7 @@ def a_lost_trip_is_reopened_with_its_bookings(shop: Shop) -> Steps:
     fleet.edit(schedule, body | {"prices": PRICES[:1]})
     assert shop.admin.reserve(show, "3A").json()["error"]["code"] == "SEAT_TAKEN"
     sale.assert_kept()
-    ok(shop.gateway.post("check-ins", code=sale.issued[0]))
+    ok(shop.gate.post("check-ins", code=sale.issued[0], any_time=True))
     Sale(shop, show, "3B").assert_kept()
 
 
@@ -135,7 +135,9 @@ def a_newer_vehicle_and_stops_come_back(shop: Shop) -> Steps:
     ok(early.trip.post("update", layout=REPLACEMENT, stops=route))
     early.issued = until(early.codes, lambda codes: codes != early.issued)
     early.change("swap", give=early.read()["seats"], take=["24C"])
-    late, before = Sale(shop, show, "30A", from_stop=0, to_stop=3), definition(shop, show)
+    names_id = ok(early.trip.get("seats"))["names_id"]
+    late = Sale(shop, show, "30A", from_stop=0, to_stop=3, if_names=names_id)
+    before = definition(shop, show)
     yield
     yield
     early.assert_kept()
@@ -197,11 +199,11 @@ def a_ride_under_way_keeps_its_used_ticket(shop: Shop) -> Steps:
     sale = Sale(shop, show, "1A")
     ok(sale.trip.post("update", stops=stops(-1, 1, 2), force=True))
     sale.issued = until(sale.codes, lambda codes: codes != sale.issued)
-    ok(shop.gateway.post("check-ins", code=sale.issued[0]))
+    ok(shop.gate.post("check-ins", code=sale.issued[0], any_time=True))
     yield
     yield
     sale.assert_kept()
-    assert shop.gateway.post("check-ins", code=sale.issued[0]).status_code == 409
+    assert shop.gate.post("check-ins", code=sale.issued[0], any_time=True).status_code == 409
 
 
 def a_lost_reservation_can_still_be_paid(shop: Shop) -> Steps:
@@ -313,7 +315,7 @@ def changes_made_since_the_restore_are_kept(shop: Shop) -> Steps:
     lost.assert_kept()
     assert [row["hold_id"] for row in ok(lost.trip.get("manifest"))["bookings"]] == [lost.id]
     assert lost.trip.post("holds", seats=["2A"]).json()["error"]["code"] == "SALE_CLOSED"
-    ok(shop.gateway.post("check-ins", code=lost.issued[0]))
+    ok(shop.gate.post("check-ins", code=lost.issued[0], any_time=True))
 
 
 def a_closed_sale_gives_other_seats_and_standing_places(shop: Shop) -> Steps:
@@ -424,7 +426,7 @@ def test_a_crash_after_reseating_does_not_displace_the_other_client(run_cluster,
 def test_a_ticket_is_admitted_while_its_lost_trip_is_being_reopened(run_cluster, run_shop):
     with run_cluster() as cluster, run_shop(cluster=cluster, payments=SETTINGS["payments"]) as shop:
         cluster.cli("backup", "create", shop.directory / "backup")
-        sale, gateway = Sale(shop, shop.show(), "3A"), shop.gateway
+        sale, gate = Sale(shop, shop.show(), "3A"), shop.gate
         await_followed(shop)
         await_saga(shop)
         shop.edge.kill()
@@ -433,5 +435,5 @@ def test_a_ticket_is_admitted_while_its_lost_trip_is_being_reopened(run_cluster,
         # As if another edge were still repairing the trip.
         shop.db.query("UPDATE cluster_history SET lease_until = lease_until + 3600000")
         shop.edge.start()
-        ok(gateway.post("check-ins", code=sale.issued[0]))
+        ok(gate.post("check-ins", code=sale.issued[0], any_time=True))
         assert shop.edge.metric("restore_blocked_trips") > 0
