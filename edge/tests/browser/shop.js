@@ -72,7 +72,11 @@ export class Shop {
   async request(method, path, body, token = this.apiKey) {
     const response = await fetch(`${this.url}/api/v1${path}`, {
       method,
-      headers: { Authorization: `Bearer ${token}`, "Content-Type": "application/json" },
+      headers: {
+        Authorization: `Bearer ${token}`,
+        "Content-Type": "application/json",
+        "Idempotency-Key": randomUUID(),
+      },
       body: JSON.stringify(body),
     });
     const { data, error } = await response.json();

@@ -81,6 +81,7 @@ def callers(shop):
         "host": shop.organizer,
         "other organizer": shop.staff("organizer"),
         "admin": shop.admin,
+        "check_in key": shop.gate,
     } | {f"{s} key": shop.public.bearer(shop.api_key(s)) for s in ("read", "book", "manage")}
 
 
@@ -191,6 +192,8 @@ def test_allowed_callers(shop, callers, documented, schema, rule):
         caller = callers[name]
         if rule.changes_caller:
             caller = new_account(shop, name, caller)
+        if rule.needs_key:
+            caller = caller.keyed()
         response = send(caller, rule.request(rule.resources(shop, callers["owner"], caller)))
         if rule.refusals:
             assert response.status_code in rule.refusals, name
@@ -206,7 +209,7 @@ def test_allowed_callers(shop, callers, documented, schema, rule):
             schema[operation["path"]][operation["method"]].validate_response(response)
 
 
-@for_rules([rule for rule in RULES if rule.fields and not (rule.upload or "GET " in rule.route)])
+@for_rules([rule for rule in RULES if rule.fields and rule.has_body and not rule.upload])
 def test_malformed_bodies_change_nothing(shop, markers, callers, rule):
     caller = callers[min(rule.allowed)]
     resources = rule.resources(shop, callers["owner"], caller)

@@ -90,9 +90,9 @@ def test_a_changed_seat_or_time_gives_a_new_ticket_under_the_old_link(shop):
     assert file != old_file
     assert file.read_bytes() == pdf
     # A passenger who kept the first printout still boards, and is told the new seat.
-    admission = ok(shop.gateway.post("check-ins", code=old_code))
+    admission = ok(shop.gate.post("check-ins", code=old_code, any_time=True))
     assert (admission["outdated"], admission["ticket"]["seat"]) == (True, seat)
-    refused(shop.gateway.post("check-ins", code=scan(pdf)[0]), 409, "TICKET_USED")
+    refused(shop.gate.post("check-ins", code=scan(pdf)[0], any_time=True), 409, "TICKET_USED")
 
 
 def test_a_refund_ends_the_link_and_deletes_the_file(shop):
@@ -131,10 +131,12 @@ def test_links_expire_and_cannot_be_altered(new_shop):
 
 
 def test_general_admission_gets_a_ticket_each_and_a_large_group_one_for_all(shop):
-    show = standing_show(shop, 200)
+    org = shop.org()
+    ok(org.owner.put("operator/fraud", limits={"unpaid_tickets": 101}))
+    show = standing_show(shop, 200, org)
     assert len(set(scan(Purchase(shop, show, quantity=2).pdf()))) == 2
     [code] = scan(Purchase(shop, show, quantity=101).pdf())
-    assert ok(shop.gateway.post("check-ins", code=code))["ticket"]["admits"] == 101
+    assert ok(shop.gate.post("check-ins", code=code, any_time=True))["ticket"]["admits"] == 101
 
 
 def test_other_scripts_use_the_fallback_fonts_and_a_missing_glyph_is_logged(new_shop):

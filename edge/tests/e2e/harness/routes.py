@@ -12,6 +12,7 @@ from harness.shop import LAYOUT, PASSWORD, PRICES, address, performance
 MANAGE = {"manage key"}
 BOOK = MANAGE | {"book key"}
 READ = BOOK | {"read key"}
+GATE = {"check_in key"}
 ADMIN = {"admin"}
 OWNER = {"owner"}
 HOST = ADMIN | {"host"}
@@ -31,7 +32,7 @@ USERS = ORGANIZERS | OWNER | STAFF | RIVAL | {"other user", "intruder"}
 PICKER = {"picker token"}
 # A picker token is no credential outside its own routes.
 UNAUTHENTICATED = PICKER | {"anonymous", "revoked admin", "deleted key"}
-PUBLIC = USERS | READ | UNAUTHENTICATED
+PUBLIC = USERS | READ | GATE | UNAUTHENTICATED
 
 
 def can(permission):
@@ -181,6 +182,8 @@ class Rule:
     changes_caller: bool = False
     # The error code for another user's or organisation's object.
     not_found: str = "NOT_FOUND"
+    # The route refuses a request without an `Idempotency-Key`.
+    needs_key: bool = False
     resources: type = Resources
 
     @property
@@ -188,13 +191,17 @@ class Rule:
         method, path = self.route.split()
         return route_key(method, path if path.startswith("/") else f"/api/v1/{path}")
 
+    @property
+    def has_body(self):
+        return not self.route.startswith(("GET ", "DELETE "))
+
     def request(self, resources):
         method, path = resources.fill(self.route).split()
         fields = {name: resources.fill(value) for name, value in self.fields.items()}
         if self.upload:
             content = self.upload(resources)
             return {"method": method, "path": path, "params": fields, "content": content}
-        return {"method": method, "path": path, "params" if method == "GET" else "json": fields}
+        return {"method": method, "path": path, "json" if self.has_body else "params": fields}
 
 
 def route_key(method, path):
@@ -216,7 +223,8 @@ ACCOUNT = {"email": "{new_email}", "password": PASSWORD, "full_name": "Test Buye
 RULES = [
     Rule("GET /healthz", PUBLIC),
     Rule("GET /readyz", PUBLIC),
-    Rule("GET /metrics", PUBLIC),
+    # Its token is not that of any caller.
+    Rule("GET /metrics", PUBLIC, refusals=(401,)),
     Rule("GET /.well-known/jwks.json", PUBLIC),
     Rule("GET trips", READ),
     Rule("POST trips", MANAGE, {"trip_id": "{new_name}", "layout": LAYOUT}),
@@ -309,6 +317,7 @@ RULES = [
     Rule("POST trips/{queued_trip}/waiting-room/leave", BOOK, {"buyer_id": "buyer-1"}),
     Rule("GET admin/users", ADMIN),
     Rule("PUT admin/users/{user}/role", ADMIN, {"role": "organizer"}),
+    Rule("PUT admin/users/{user}/email", ADMIN, {"email": "{new_email}"}),
     Rule("DELETE admin/users/{user}/sessions", ADMIN),
     Rule("GET admin/api-keys", ADMIN),
     Rule("POST admin/api-keys", ADMIN, {"name": "gateway", "scope": "read"}),

@@ -60,14 +60,27 @@ impl Org {
         self.staff.put("operator/fraud", json!({"limits": limits})).await?.ok().map(drop)
     }
 
+    /// The open payment issues, oldest first.
+    pub(crate) async fn issues(&self) -> Result<Vec<Value>> {
+        self.staff.get("operator/payment-issues").await?.parse()
+    }
+
+    pub(crate) async fn resolve(&self, issue: &Value, resolution: &str) -> Result<Reply> {
+        let id = issue["id"].as_str().unwrap_or_default();
+        let path = format!("operator/payment-issues/{id}/resolve");
+        self.staff.post(&path, json!({"resolution": resolution})).await
+    }
+
     pub(crate) async fn halve_child_fares(&self) -> Result<()> {
         let rule =
             json!({"name": "Children", "when": "passenger == 'child'", "price": "price / 2"});
         self.staff.put("operator/pricing", json!({"rules": [rule]})).await?.ok().map(drop)
     }
 
+    /// As staff who have chosen the trip, and also admit a ticket whose ride is over.
     pub(crate) async fn scan(&self, show: &Show, code: &str) -> Result<Reply> {
-        self.staff.post("operator/check-ins", json!({"code": code, "trip_id": show.trip_id})).await
+        let scan = json!({"code": code, "trip_id": show.trip_id, "any_time": true});
+        self.staff.post("operator/check-ins", scan).await
     }
 }
 

@@ -64,7 +64,7 @@ impl Festival {
     async fn sell(&self, quantity: u32) -> Result<Reply> {
         let places = party(&self.shows[0], quantity);
         let sale = json!({"places": places, "method": "cash", "email": ADDRESS});
-        self.org.staff.post("operator/counter/sales", sale).await
+        self.org.staff.keyed().post("operator/counter/sales", sale).await
     }
 }
 

@@ -101,7 +101,7 @@ fn the_counter_exchanges_journeys_and_the_waitlist_pay_for_the_granted_class() -
         let (org, show) = trip_with_savers(app, 2).await?;
         let sell = async |seat: &str, method: &str, amount: i64| {
             let sale = json!({"places": show.seats(&[seat]), "method": method, "amount": amount});
-            org.staff.post("operator/counter/sales", sale).await
+            org.staff.keyed().post("operator/counter/sales", sale).await
         };
         sell("1A", "complimentary", 0).await?.ok()?;
         assert_eq!(sell("1B", "cash", FARE).await?.error["details"]["amount"], SAVER);
@@ -302,7 +302,7 @@ fn selection_rules_bind_buyers_but_not_staff() -> Result<()> {
         assert_eq!(refusal.error["details"]["alternatives"], json!(["1A", "1B"]));
 
         let sale = json!({"places": show.seats(&["1A"]), "method": "cash"});
-        org.staff.post("operator/counter/sales", sale).await?.ok().map(drop)
+        org.staff.keyed().post("operator/counter/sales", sale).await?.ok().map(drop)
     })
 }
 

@@ -98,7 +98,7 @@ fn no_way_to_obtain_seats_gets_them() -> Result<()> {
                     json!({"ticket": ticket, "seat": "1A"}),
                 )
                 .await?,
-            org.staff.post("operator/counter/sales", counter).await?,
+            org.staff.keyed().post("operator/counter/sales", counter).await?,
         ];
         for reply in replies {
             assert_eq!(reply.code(), "NOT_FOR_SALE", "{reply:?}");

@@ -127,6 +127,7 @@ fn every_route_refuses_a_seat_that_is_now_in_another_section() -> Result<()> {
             sold.buyer.http.post(&after_sale("exchanges"), exchange).await?,
             sold.buyer.http.post(&after_sale("seat-changes"), seat_change).await?,
             staff
+                .keyed()
                 .post("operator/counter/sales", json!({"places": request, "method": "cash"}))
                 .await?,
             staff.post(&seat_map("blocks"), seats.clone()).await?,

@@ -71,7 +71,7 @@ fn tickets_stay_valid_if_no_edge_ran_between_the_deletion_and_the_restore() -> R
         let trips = [show.seats(&["2A"]), org.show(app, at(1, "11:00")).await?.seats(&["1A"])];
         let journey = Purchase::through(app, "journeys", json!({"trips": trips})).await?;
         let sale = json!({"places": show.seats(&["2B"]), "method": "cash"});
-        org.staff.post("operator/counter/sales", sale).await?.ok()?;
+        org.staff.keyed().post("operator/counter/sales", sale).await?.ok()?;
         app.settle().await?;
         app.edge.stop().await?;
         for _ in 0..2 {

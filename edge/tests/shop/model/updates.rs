@@ -99,14 +99,15 @@ fn random_updates_leave_buyers_with_what_they_saw() -> Result<()> {
 }
 
 #[test]
-fn a_page_without_if_names_breaks_the_property() -> Result<()> {
+fn a_page_that_sends_a_newer_names_id_breaks_the_property() -> Result<()> {
     app::run(async |app| {
         for update in [Update::AddStop(0), Update::InsertSection(0)] {
             let mut world = World::create(app).await?;
             Box::pin(world.apply(Step::Look { seat: 5, from: 1 })).await?;
-            world.page.as_mut().context("no page")?.1["if_names"] = Value::Null;
             Box::pin(world.apply(Step::Update { update, through_shop: false })).await?;
             app.settle().await?;
+            let present = app.gateway.get(&world.show.inventory("")).await?.text("names_id")?;
+            world.page.as_mut().context("no page")?.1["if_names"] = json!(present);
             let bought = Box::pin(world.apply(Step::Buy(Route::Reserve, None))).await;
             let is_caught = bought.as_ref().is_err_and(|it| it.to_string().contains("buyer saw"));
             ensure!(is_caught, "{update:?}: {bought:?}");
@@ -325,7 +326,7 @@ impl<'a> World<'a> {
             Route::Journey => http.post("journeys", json!({"trips": [request]})).await?,
             Route::Counter => {
                 let sale = json!({"places": request, "method": "cash"});
-                self.org.staff.post("operator/counter/sales", sale).await?
+                self.org.staff.keyed().post("operator/counter/sales", sale).await?
             }
         };
         if !reply.is_ok() {

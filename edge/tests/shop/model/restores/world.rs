@@ -132,7 +132,7 @@ impl<'a> World<'a> {
             Action::SellAtCounter { show, method } => {
                 let places = json!({"show_id": self.show(show), "zone": "Standard", "quantity": 2});
                 let sale = json!({"places": places, "method": method});
-                let mut sold = staff.post("operator/counter/sales", sale).await?.ok()?;
+                let mut sold = staff.keyed().post("operator/counter/sales", sale).await?.ok()?;
                 let booking = serde_json::from_value(sold["booking"].take())?;
                 self.sales.push(Sale { booking, buyer: None });
                 Ok(())
@@ -161,7 +161,7 @@ impl<'a> World<'a> {
             Action::Goodwill { nth } => {
                 let path =
                     format!("operator/bookings/{}/refunds", self.ticket(nth).await?.0.booking.id);
-                staff.post(&path, json!({"amount": 300})).await?.ok().map(drop)
+                staff.keyed().post(&path, json!({"amount": 300})).await?.ok().map(drop)
             }
             Action::PayOut => self.pay_out().await,
             Action::CheckIn => self.check_in().await,
@@ -240,7 +240,11 @@ impl<'a> World<'a> {
         }
         tickets.first().context(Skipped)?;
         for id in tickets {
-            self.org.staff.post(&format!("operator/check-ins/{id}"), json!({})).await?.ok()?;
+            self.org
+                .staff
+                .post(&format!("operator/check-ins/{id}"), json!({"any_time": true}))
+                .await?
+                .ok()?;
         }
         Ok(())
     }
