@@ -193,7 +193,10 @@ class Requests:
 
     async def check_in(self, token: str) -> None:
         tickets = await self.send("GET", f"bookings/{await self.buy(token)}/tickets", token)
-        await self.post("check-ins", self.edge.api_key, code=tickets["data"]["tickets"][0]["code"])
+        code = tickets["data"]["tickets"][0]["code"]
+        gate = await self.post("admin/api-keys", name="Gate", scope="check_in")
+        await self.post("check-ins", gate["key"], code=code, any_time=True)
+        await self.send("GET", "check-ins/keys", gate["key"])
 
     async def cancel(self, token: str) -> None:
         await self.post(f"bookings/{await self.buy(token)}/cancel", token)

@@ -13,23 +13,9 @@ CREATE TABLE ticket_changes (
 );
 CREATE INDEX ticket_changes_by_expiry ON ticket_changes (keep_until);
 
--- The tickets that are void already. Their codes are taken to expire within 30 days (2592000000) of
--- the trip's last departure, or else in the year 9999.
-INSERT INTO ticket_changes (booking_id, changes, keep_until)
-SELECT id, changes, keep_until FROM (
-    SELECT b.id,
-        CASE WHEN s.listed_until < 253400000000000 THEN s.listed_until + 2592000000
-            ELSE 253400000000000 END AS keep_until,
-        CASE WHEN b.status = 'confirmed' THEN (
-                SELECT '{"void":[' || string_agg(SUBSTR(t.id, LENGTH(t.booking_id) + 2), ',') || ']}'
-                FROM tickets t WHERE t.order_id = COALESCE(b.journey_id, b.id)
-                    AND t.booking_id = b.id AND t.state = 'void')
-            WHEN b.payment_id IS NOT NULL OR b.journey_id IS NOT NULL THEN '{"ended":true}'
-        END AS changes
-    FROM bookings b JOIN shows s ON s.id = b.show_id
-    WHERE b.status IN ('confirmed', 'cancelled', 'expired') AND (s.listed_until IS NULL
-        OR s.listed_until > (SELECT MAX(created_at) FROM bookings) - 2592000000)
-) AS found WHERE changes IS NOT NULL;
+-- 1 until the edge has added the key's tickets that are void already to `ticket_changes`.
+ALTER TABLE ticket_keys ADD COLUMN has_unlisted_voids BIGINT NOT NULL DEFAULT 0;
+UPDATE ticket_keys SET has_unlisted_voids = 1;
 
 -- 1 for a key that may check tickets in. Gates had no scope of their own, so they have these keys.
 ALTER TABLE api_keys ADD COLUMN checks_in BIGINT NOT NULL DEFAULT 0;

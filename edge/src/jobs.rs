@@ -80,6 +80,8 @@ pub enum JobKind {
     SendPush,
     /// Refunds what a disrupted booking did not get, once its ride is over.
     CompensateRide,
+    /// Replaces the ticket codes that went to an account's former address.
+    ReplaceCodes,
 }
 text_enum!(JobKind);
 

@@ -59,7 +59,7 @@ async fn cancel_one_place(shop: &Shop<'_>, rng: &mut SeededRng) -> Result<()> {
 }
 
 pub(super) async fn scan(shop: &Shop<'_>, booking: &Booking, ticket: &Ticket) -> Result<Value> {
-    let request = json!({"code": ticket.code, "trip_id": booking.trip_id});
+    let request = json!({"code": ticket.code, "trip_id": booking.trip_id, "any_time": true});
     shop.staff().post("operator/check-ins", request).await
 }
 

@@ -63,6 +63,7 @@ impl Services {
         let config = &below.config;
         let store = &below.store;
         tickets::keys::ensure(store).await?;
+        tickets::keys::list_voids_once(store).await?;
         let shows = ShowCache::new(store.clone());
         let cache = shows.clone();
         below.history.on_change(move || cache.clear());

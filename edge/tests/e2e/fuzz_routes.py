@@ -28,13 +28,14 @@ CHECKS = [
 # Streams never end, and logging out would leave the remaining requests unauthenticated.
 EXCLUDED = "/((shows|trips)/[^/]+/changes|stream|logout)$"
 HOLDS = "^/api/v1/(holds|trips/.+/(holds|blocks|batch))"
-OTHER_KEYED = "^/api/v1/(feed|check-ins|bundles|departures|seasons|picker-tokens)"
+OTHER_KEYED = "^/api/v1/(feed|bundles|departures|seasons|picker-tokens)"
 INVENTORY = [HOLDS, f"^(?!{HOLDS})/api/v1/trips", OTHER_KEYED]
 CATALOG = "^/api/v1/(events|shows|search)"
 FLEET = "^/api/v1/(catalog|operator/(buses|layouts|routes|schedules|imports))"
 STAFF = [FLEET, f"^(?!{FLEET})/api/v1/(operator|orgs)"]
 PICKER = "^/api/v1/picker/"
-GROUPS = [*INVENTORY, CATALOG, *STAFF, PICKER]
+GATE = "^/api/v1/check-ins"
+GROUPS = [*INVENTORY, CATALOG, *STAFF, PICKER, GATE]
 # Per operation. Raise it for a longer search.
 EXAMPLES = int(os.environ.get("SCHEMATHESIS_EXAMPLES", "12"))
 ENDS_ITS_OBJECT = r"^DELETE |/(cancel|leave|remove|erase|approve|reject)$"
@@ -99,12 +100,14 @@ def existing_ids(shop, paths, caller):
 @pytest.mark.parametrize(
     "paths",
     [*GROUPS, f"^(?!{'|'.join(GROUPS)})"],
-    ids=["holds", "trips", "feed", "catalog", "fleet", "staff", "picker", "other"],
+    ids=["holds", "trips", "feed", "catalog", "fleet", "staff", "picker", "gate", "other"],
 )
 def test_schemathesis(new_shop, tmp_path, paths):
     # PostgreSQL is the stricter database about types and text.
     shop = new_shop("postgres", payments={"provider": "sandbox"})
     caller, probe = (shop.gateway, "trips") if paths in INVENTORY else (shop.admin, "admin/users")
+    if paths == GATE:
+        caller, probe = shop.gate, "check-ins/keys"
     if paths in STAFF:
         # An admin has an owner's rights, and cannot lose them to a generated request.
         caller, probe = shop.shared_org.acting(caller), "orgs/current"

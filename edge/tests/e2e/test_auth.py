@@ -128,7 +128,7 @@ def test_sessions_and_revocations_survive_a_restart(new_shop, backend):
 
 
 def test_password_reset(shop):
-    user = shop.user()
+    user = shop.staff("user")
     token = reset_token(shop, user)
     invalid(shop.public.post("auth/reset-password", token=token, password="short"))
     ok(reset(shop, token))

@@ -118,7 +118,10 @@ def test_revoked_keys_end_at_once_and_each_batch_of_bookings_is_told(new_shop, b
     shop.db.query(insert, copies)
 
     ok(shop.admin.post("admin/ticket-keys/rotate", revoke_previous=True))
-    assert shop.gateway.post("check-ins", code=code).json()["error"]["code"] == "INVALID_TICKET"
+    assert (
+        shop.gate.post("check-ins", code=code, any_time=True).json()["error"]["code"]
+        == "INVALID_TICKET"
+    )
     ok(shop.user().reserve(purchase.show, "2A"), 201)
     select = "SELECT booking_id FROM deliveries WHERE template = 'ticket_replaced'"
     until(lambda: len(shop.db.query(select)) > copies)

@@ -85,10 +85,14 @@ def test_corrected_tickets_are_resent_and_work_at_the_door(shop: Shop) -> None:
     assert ok(org.owner.get(path)) == before
 
     ok(org.owner.post(f"{path}/correct", email=corrected, names=names(purchase.id, "First Guest")))
+    assert shop.mail.wait(corrected)["Subject"].startswith("New tickets")
+    assert set(codes).isdisjoint(purchase.codes())
+    codes = purchase.codes()
+    await_saga(shop)
     for _ in range(2):
         ok(org.owner.keyed("once").post(f"{path}/resend"), 202)
     await_saga(shop)
-    [mail] = shop.mail.to(corrected)
+    [_, mail] = shop.mail.to(corrected)
     [seller] = mail["Reply-To"].addresses
     assert (seller.display_name, seller.addr_spec) == ('Coast, "Lines"', "desk@example.com")
     [pdf] = mail.iter_attachments()
@@ -105,7 +109,7 @@ def test_corrected_tickets_are_resent_and_work_at_the_door(shop: Shop) -> None:
     history = ok(org.owner.get(f"{path}/history"))
     assert " ".join(entry["kind"] for entry in history) == (
         "reserved paying paid confirmed booking_confirmed order.correct_address "
-        "order.correct_name order.resend tickets_resent checked_in"
+        "order.correct_name ticket_replaced order.resend tickets_resent checked_in"
     )
     [entry] = ok(org.owner.get("orgs/audit", action="order.resend"))
     assert entry["labels"][entry["subject"]]["text"] == before["reference"]

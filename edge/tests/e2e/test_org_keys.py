@@ -95,8 +95,8 @@ def test_consumer_groups_are_separate_and_limited(shop):
 def test_a_key_admits_only_own_tickets(shop):
     show = org_show(shop, org := shop.org())
     scan = {"code": Purchase(shop, show, "1A").codes()[0], "trip_id": show["trip_id"]}
-    assert OrgKey(shop.org()).client.post("check-ins", **scan).status_code == 404
-    ok(OrgKey(org, "book").client.post("check-ins", **scan))
+    assert OrgKey(shop.org(), "check_in").client.post("check-ins", **scan).status_code == 404
+    ok(OrgKey(org, "check_in").client.post("check-ins", **scan))
 
 
 def test_concurrent_requests_fill_the_plan_exactly(shop):

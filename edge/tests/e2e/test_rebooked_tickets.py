@@ -70,4 +70,4 @@ def test_a_restored_database_follows_a_rebooking_again(new_shop: Callable, tmp_p
     assert (report["unresolved"], report.get("refunded")) == ([], None)
     shop.edge.start()
     assert_rebooked(shop, sale, target)
-    ok(shop.shared_org.owner.post("operator/check-ins", code=code))
+    ok(shop.shared_org.owner.post("operator/check-ins", code=code, any_time=True))

@@ -115,12 +115,16 @@ def test_a_purchase_is_labelled_everywhere(shop: Shop, tmp_path: Path) -> None:
     assert [row["seat"] for row in rows] == stalls(2, 3, 5)
 
     first, second = purchase.codes()
-    assert ok(staff.post("operator/check-ins", code=first))["ticket"]["seat_label"] == stalls(2)[0]
+    assert (
+        ok(staff.post("operator/check-ins", code=first, any_time=True))["ticket"]["seat_label"]
+        == stalls(2)[0]
+    )
     [entry] = [it for it in ok(staff.get(f"{order}/history")) if it["source"] == "check_in"]
     assert entry["details"] == {"seats": names[:1], "seat_labels": stalls(2)}
     keys = tmp_path / "keys.json"
     keys.write_text(shop.public.get("/.well-known/ticket-keys.json").text)
-    assert "| Stalls, row C, seat 3 |" in seatgrid("check-in", "--keys", keys, second).stdout
+    offline = "--keys", keys, "--scans", keys.with_name("scans"), "--any-time"
+    assert "| Stalls, row C, seat 3 |" in seatgrid("check-in", *offline, second).stdout
 
 
 def test_labels_follow_changes_and_outlast_the_trip(shop: Shop) -> None:
@@ -177,7 +181,7 @@ def test_a_trip_without_geometry_gets_that_of_its_vehicle(shop: Shop) -> None:
     [code] = purchase.codes()
     ok(shop.inventory(trip).post("update", layout=coach(label="D")))
     assert "Row D, seat A (were Row C, seat A)" in mail(purchase, "New seats")
-    assert ok(fleet.staff.post("operator/check-ins", code=code))["outdated"]
+    assert ok(fleet.staff.post("operator/check-ins", code=code, any_time=True))["outdated"]
 
 
 def test_a_plain_layout_has_no_labels(shop: Shop) -> None:

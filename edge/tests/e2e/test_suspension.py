@@ -80,7 +80,7 @@ def test_staff_and_keys_can_only_read(shop):
 
 
 def test_sold_tickets_can_be_checked_and_refunded(shop):
-    key = OrgKey(org := shop.org())
+    key = OrgKey(org := shop.org(), "check_in")
     show = org_show(shop, org)
     used, returned = Purchase(shop, show, "1A", "1B"), Purchase(shop, show, "2A")
     suspend(shop, org.id)

@@ -35,7 +35,7 @@ def test_only_the_refunded_booking_loses_its_ticket(
     ]
     shop.cli("saga", "resolve", issues[0]["id"], "--as", "dismiss")
     assert (kept.codes(), shop.inventory(kept.show).taken()) == (codes, {"1A": "sold"})
-    ok(shop.gateway.post("check-ins", code=codes[0]))
+    ok(shop.gate.post("check-ins", code=codes[0], any_time=True))
     assert ok(kept.user.get(f"payments/{kept.payment['id']}"))["status"] == "success"
     until_equal(lambda: shop.public.get(f"shows/{refunded.show['id']}").status_code, 200)
     assert Purchase(shop, refunded.show, "1A").amount == refunded.amount

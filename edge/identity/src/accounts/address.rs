@@ -12,7 +12,6 @@ use base::validate;
 use serde::{Deserialize, Serialize};
 
 use super::users::{self, Record, User};
-use crate::auth;
 
 /// The job that replaces the ticket codes which went to a user's former address.
 #[derive(Serialize, Deserialize)]
@@ -30,8 +29,10 @@ impl Payload for AddressCorrected {
     }
 }
 
-/// Gives a locked account the address that staff have from its user, and ends its sessions and
-/// reset links. Returns the job that it has enqueued, if mail may have gone to another address.
+/// Gives a locked account the address that staff have from its user. Returns the job that it has
+/// enqueued, if mail may have gone to another address.
+///
+/// The caller must also end the account's sessions and reset links.
 pub async fn correct(
     store: &Store,
     tx: &mut Transaction,
@@ -50,7 +51,6 @@ pub async fn correct(
         email_verified_at = CASE WHEN email_index = $3 THEN email_verified_at END,
         email_vouched_at = $4 WHERE id = $1";
     sql!(update, user.id, store.vault.seal(&email), index, Time::now()).execute(&mut **tx).await?;
-    auth::revoke_access(tx, &user.id).await?;
     if user.email.as_ref().is_none_or(|former| *former == email) {
         return Ok(None);
     }

@@ -30,7 +30,9 @@ use self::credentials::Credentials;
 use self::oidc::Oidc;
 use crate::app::{App, Routes, Service, Tasks};
 
-pub use self::access::{Admin, Booker, Caller, Manager, Organizer, Principal, Reader, SignedIn};
+pub use self::access::{
+    Admin, Booker, Caller, Gate, Manager, Organizer, Principal, Reader, SignedIn,
+};
 pub use self::sessions::{Session, create_rehearsal_buyers, start_guest_session};
 
 /// Verifying a signature costs more than the rest of a request, so results are cached. Expiry and
@@ -61,6 +63,7 @@ const EXPIRED: &[&str] = &[
 ];
 
 const PERSONAL: &[Table] = &[
+    Table { name: "signing_keys", key: "kid", sealed: &["pkcs8_hex"], ..Table::NONE },
     Table {
         name: "users",
         sealed: &["email", "pending_email", "full_name", "phone"],

@@ -9,7 +9,7 @@ use super::change::{Change, Effect};
 use super::jobs::{
     CompensateRide, ConfirmBooking, FollowBooking, RefundPayment, ReleaseSeats, RenderTicket,
 };
-use super::{Order, events, holders, rows};
+use super::{Order, events, holders, rows, ticket_changes};
 use crate::app::App;
 use crate::payments::{SyncPayment, WatchPayment};
 
@@ -17,6 +17,7 @@ use crate::payments::{SyncPayment, WatchPayment};
 pub(super) fn writes(app: &App, stored: &Order, change: Change) -> Result<(Order, Writes)> {
     let Change { mut order, effects, events, followed, .. } = change;
     let mut writes = rows::save(stored, &mut order, followed)?;
+    ticket_changes::record(&mut writes, stored, &order, app.config.tickets.grace_s);
     let mut jobs = Vec::new();
     let id = order.id();
     let tenant = &order.first().tenant_id;

@@ -118,6 +118,16 @@ impl Order {
         self.tickets.iter().filter(move |ticket| ticket.id.booking == booking)
     }
 
+    /// Rises whenever one of its codes is replaced.
+    pub fn code_version(&self) -> i64 {
+        self.tickets.iter().map(|ticket| ticket.code_version).max().unwrap_or(0)
+    }
+
+    /// Rises whenever one of the booking's codes is replaced.
+    pub fn code_version_of(&self, booking: HoldId) -> i64 {
+        self.tickets_of(booking).map(|ticket| ticket.code_version).max().unwrap_or(0)
+    }
+
     pub fn has_group_code(&self, booking: HoldId) -> bool {
         self.tickets_of(booking).count() > MAX_CODES
     }

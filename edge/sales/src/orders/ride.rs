@@ -108,7 +108,7 @@ impl Ride {
         let call = |stop: &Stop, time| Call {
             name: stop.name.clone(),
             time,
-            time_zone: time_zones::name(&show.time_zone(&stop.name, config)),
+            time_zone: time_zones::name(&show.time_zone(stop, config)),
         };
         Self {
             incarnation: show.terms.incarnation,
@@ -139,7 +139,7 @@ impl Ride {
         self.begins_at().is_some_and(|start| start <= at)
     }
 
-    pub(super) fn over_at(&self) -> Option<Time> {
+    pub(crate) fn over_at(&self) -> Option<Time> {
         self.span().over_at
     }
 

@@ -15,6 +15,8 @@ pub const TICKET_USED: Code = Code::new("TICKET_USED", 409);
 
 /// A larger booking has one code for the whole group, with the id of its first ticket.
 pub const MAX_CODES: usize = 100;
+/// Passengers who have checked in wait out a shorter delay. After this one they come again.
+const POSTPONEMENT_S: u32 = 6 * 3600;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
@@ -50,9 +52,12 @@ pub struct Ticket {
     pub checked_in_at: Option<Time>,
     #[serde(skip)]
     pub scan: Option<Scan>,
+    /// Codes with a lower version are refused. It is 0 until the first code is replaced.
+    #[serde(skip)]
+    pub code_version: i64,
 }
 row!(Ticket: id, holder_id, seat, zone, passenger, price, single_price, extra_fee, state,
-    checked_in_at, scan);
+    checked_in_at, scan, code_version);
 
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
 pub struct Scan {
@@ -83,6 +88,11 @@ impl Ticket {
     }
 }
 
+/// Whether a check-in for the start time `came_for` no longer counts.
+pub(crate) fn is_postponed(came_for: Option<Time>, starts_at: Option<Time>) -> bool {
+    came_for.is_some_and(|at| starts_at >= Some(at.plus_s(POSTPONEMENT_S)))
+}
+
 /// In the order of the seats.
 pub(crate) fn issue(booking: &Booking) -> Vec<Ticket> {
     let fares = booking.fares.0.iter();
@@ -99,6 +109,7 @@ pub(crate) fn issue(booking: &Booking) -> Vec<Ticket> {
         state: TicketState::Valid,
         checked_in_at: None,
         scan: None,
+        code_version: 0,
     });
     tickets.collect()
 }
@@ -133,14 +144,15 @@ static UPSERT: Write = Write::new(
     "tickets",
     "{insert} ON CONFLICT (id) DO UPDATE SET seat = excluded.seat, zone = excluded.zone,
         price = excluded.price, state = excluded.state, checked_in_at = excluded.checked_in_at,
-        scan = excluded.scan, single_price = excluded.single_price",
+        scan = excluded.scan, single_price = excluded.single_price,
+        code_version = excluded.code_version",
 );
 
 pub(super) fn save(writes: &mut Writes, booking: &Booking, ticket: &Ticket) {
     writes.add(
         &UPSERT,
         fields!(ticket: id, holder_id, seat, zone, passenger, price, state, checked_in_at, scan,
-            single_price, extra_fee; tenant_id = booking.tenant_id, order_id = booking.order_id(),
-            booking_id = booking.id, show_id = booking.show_id),
+            single_price, extra_fee, code_version; tenant_id = booking.tenant_id,
+            order_id = booking.order_id(), booking_id = booking.id, show_id = booking.show_id),
     );
 }

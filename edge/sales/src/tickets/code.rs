@@ -8,7 +8,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use utoipa::ToSchema;
 
-use super::validity::{INVALID_TICKET, Period};
+use super::validity::INVALID_TICKET;
+use crate::orders::period::Period;
 
 /// More than a QR code can hold.
 pub(super) const MAX_CODE_BYTES: usize = 4096;

@@ -8,11 +8,12 @@ use serde::Serialize;
 
 use super::BookingDetails;
 use super::code::Claims;
-use super::validity::{Period, TICKET_CANCELLED};
+use super::validity::TICKET_CANCELLED;
 use crate::app::App;
 use crate::catalog::shows::Show;
 use crate::orders::bookings::{Booking, BookingStatus};
 use crate::orders::disruption::Stretch;
+use crate::orders::period::Period;
 use crate::orders::split::TicketSeatChange;
 use crate::orders::tickets::Ticket;
 use crate::orders::{Order, ride, sync};

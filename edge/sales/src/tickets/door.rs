@@ -12,7 +12,7 @@ use serde_json::json;
 use utoipa::ToSchema;
 
 use super::code::{Claims, Ticket};
-use super::validity::{self, Conditions, Period, Standing, TICKET_CANCELLED, VOID};
+use super::validity::{self, Conditions, Standing, TICKET_CANCELLED, VOID};
 use super::{content, keys};
 use crate::app::App;
 use crate::catalog::shows::{self, Show, TripState};
@@ -20,6 +20,7 @@ use crate::ids::TicketId;
 use crate::orders::bookings::Booking;
 use crate::orders::disruption::Stretch;
 use crate::orders::locked::Locked;
+use crate::orders::period::Period;
 use crate::orders::ride::Ride;
 use crate::orders::split::TicketSeatChange;
 use crate::orders::tickets::{self, Scan, TICKET_USED};

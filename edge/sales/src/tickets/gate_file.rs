@@ -9,10 +9,10 @@ use base::time::Time;
 use jsonwebtoken::jwk::JwkSet;
 use serde::{Deserialize, Serialize};
 
-use super::changes::Changes;
 use super::keys;
 use crate::app::App;
 use crate::ids::TicketId;
+use crate::orders::ticket_changes::Changes;
 
 /// 128 bits in hexadecimal.
 const DIGEST_CHARS: usize = 32;

@@ -12,6 +12,7 @@ use serde_json::json;
 
 use super::code::Claims;
 use crate::app::App;
+use crate::orders::ticket_changes;
 
 pub(crate) const TABLE: Table =
     Table { name: "ticket_keys", key: "kid", sealed: &["pkcs8_hex"], export: None, erase: &[] };
@@ -72,6 +73,18 @@ pub(crate) async fn ensure(store: &Store) -> Result<()> {
         insert(store, 1)?.execute(&store.writer).await?;
     }
     Ok(())
+}
+
+/// After an upgrade, tells offline gates which of the existing keys' codes are void.
+pub(crate) async fn list_voids_once(store: &Store) -> Result<()> {
+    let select = sql!("SELECT COUNT(*) FROM ticket_keys WHERE has_unlisted_voids = 1");
+    if select.count(&store.reader).await? == 0 {
+        return Ok(());
+    }
+    let mut tx = store.begin().await?;
+    sql!("UPDATE ticket_keys SET has_unlisted_voids = 0").execute(&mut *tx).await?;
+    ticket_changes::list_existing(&mut tx).await?;
+    tx.commit().await
 }
 
 /// Adds a key. Revoking the others voids every code issued so far, so buyers are sent new ones.

@@ -1,7 +1,6 @@
 //! The signed codes of tickets, and check-in.
 
 mod boarding;
-pub(crate) mod changes;
 pub mod check_in;
 mod check_in_routes;
 pub(crate) mod code;
@@ -23,6 +22,7 @@ use base::jobs::Policy;
 use identity::accounts::address::AddressCorrected;
 
 use crate::app::{App, Service};
+use crate::orders::ticket_changes;
 
 pub use self::details::BookingDetails;
 pub use self::link::Link;
@@ -41,7 +41,7 @@ pub const SERVICE: Service = Service {
             replace::after_correction(&app, &correction).await
         });
     },
-    expired: &[changes::EXPIRED],
+    expired: &[ticket_changes::EXPIRED],
     personal: &[keys::TABLE],
     ..Service::NONE
 };

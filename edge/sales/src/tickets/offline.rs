@@ -8,12 +8,12 @@ use base::tenant::{self, PLATFORM};
 use base::time::Time;
 use serde_json::Value;
 
-use super::changes::Changes;
 use super::check_in::Verdict;
 use super::code::{Claims, Ticket};
 use super::gate_file::{GateFile, digest};
 use super::scans::{Entry, Scans};
 use super::validity::{self, Conditions, REFUSALS, Standing};
+use crate::orders::ticket_changes::Changes;
 use crate::orders::tickets::is_postponed;
 
 /// Checks tickets without the shop. It knows what the shop knew when the file was fetched.

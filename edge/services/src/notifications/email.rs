@@ -1,6 +1,6 @@
 //! Sends e-mail over SMTP, or writes it to a directory.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use base::config;
 use base::error::{Error, Result};
@@ -10,8 +10,8 @@ use lettre::Message;
 use lettre::message::header::ContentType;
 use lettre::message::{Attachment, Mailbox, MultiPart};
 use secrecy::ExposeSecret as _;
-use tokio::fs;
 
+use super::folder;
 use super::smtp::Smtp;
 
 pub(super) struct Email {
@@ -35,10 +35,10 @@ enum Transport {
 }
 
 impl Mailer {
-    pub(super) fn new(config: &config::Email) -> Result<Self> {
+    pub(super) fn new(config: &config::Email, edge: &config::Config) -> Result<Self> {
         let from = config.from.parse().map_err(|error| Error::invalid("edge.email.from", error))?;
         let transport = match (&config.smtp_url, &config.directory) {
-            (Some(url), _) => Transport::Smtp(Smtp::new(url.expose_secret())?.into()),
+            (Some(url), _) => Transport::Smtp(Smtp::new(url.expose_secret(), edge)?.into()),
             (None, Some(directory)) => Transport::Directory(directory.clone()),
             (None, None) => return Err(Error::invalid("edge.email", "set smtp_url or directory")),
         };
@@ -46,7 +46,13 @@ impl Mailer {
     }
 
     /// `id` stays the same across retries.
-    pub(super) async fn send(&self, id: &str, to: &str, email: Email) -> Result<(), CallFailure> {
+    pub(super) async fn send(
+        &self,
+        id: &str,
+        user: Option<&str>,
+        to: &str,
+        email: Email,
+    ) -> Result<(), CallFailure> {
         let Email { text, html, reply_to, attachment } = email;
         let (subject, body) = text.trim_start().split_once('\n').unwrap_or((&text, ""));
         let mut content = MultiPart::alternative_plain_html(body.trim_start().to_owned(), html);
@@ -71,16 +77,8 @@ impl Mailer {
             Transport::Directory(directory) => {
                 let failure =
                     |error| Class::Misconfigured.because(format!("edge.email.directory: {error}"));
-                self.peer.call(write(directory, id, &message).map_err(failure)).await
+                self.peer.call(folder::write(directory, id, user, &message).map_err(failure)).await
             }
         }
     }
-}
-
-/// Renames into place, so that a reader never sees part of a message.
-async fn write(directory: &Path, id: &str, message: &Message) -> std::io::Result<()> {
-    let partial = directory.join(format!(".{id}.tmp"));
-    fs::DirBuilder::new().recursive(true).mode(0o700).create(directory).await?;
-    fs::write(&partial, message.formatted()).await?;
-    fs::rename(partial, directory.join(format!("{id}.eml"))).await
 }

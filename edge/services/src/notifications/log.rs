@@ -30,9 +30,10 @@ pub(super) const TABLE: Table = Table {
             SELECT email_index FROM users WHERE id = $1 AND email_verified_at IS NOT NULL)
         ORDER BY id",
     ),
-    erase: &["DELETE FROM deliveries WHERE user_id = $1 OR email_index = (
-        SELECT email_index FROM users WHERE id = $1 AND email_verified_at IS NOT NULL)"],
+    erase: &[ERASE],
 };
+pub(super) const ERASE: &str = "DELETE FROM deliveries WHERE user_id = $1 OR email_index = (
+    SELECT email_index FROM users WHERE id = $1 AND email_verified_at IS NOT NULL)";
 
 pub(super) fn routes() -> Routes {
     Routes::new().routes(routes!(list_deliveries))

@@ -2,6 +2,7 @@
 
 mod compose;
 mod email;
+mod folder;
 mod log;
 mod push;
 mod sms;
@@ -19,7 +20,7 @@ use base::time::Time;
 use identity::accounts::users;
 use identity::message::{Channel, Message, SendEmail, SendPush, SendSms, channels};
 use sales::orders::reminders;
-use sales::tickets::BookingDetails;
+use sales::tickets::{BookingDetails, replace};
 use serde_json::Value;
 
 use self::email::Mailer;
@@ -33,15 +34,20 @@ pub use self::templates::has_template;
 pub const SERVICE: Service = Service {
     direct_routes: log::routes,
     tasks,
-    personal: &[log::TABLE, Table { name: "jobs", sealed: &["message"], ..Table::NONE }],
-    erase_at_once: log::TABLE.erase,
-    erase: Some(|app, user| Box::pin(discard_unsent(app, user))),
+    personal: &[
+        log::TABLE,
+        folder::TABLE,
+        Table { name: "jobs", sealed: &["message"], ..Table::NONE },
+    ],
+    erase_at_once: &[log::ERASE, folder::REMEMBER_ADDRESS],
+    erase: Some(|app, user| Box::pin(erase(app, user))),
     ..Service::NONE
 };
 
 pub(crate) const TICKETS_RESENT: &str = "tickets_resent";
 /// These are dropped if the booking ends before they are sent.
-const ONLY_IF_CONFIRMED: [&str; 3] = ["booking_confirmed", TICKETS_RESENT, reminders::TEMPLATE];
+const ONLY_IF_CONFIRMED: [&str; 4] =
+    ["booking_confirmed", TICKETS_RESENT, replace::TEMPLATE, reminders::TEMPLATE];
 
 fn tasks(tasks: &mut Tasks<'_>) {
     tasks.every(log::PURGE_TASK, log::PURGE_POLL_MS, log::purge);
@@ -68,6 +74,11 @@ async fn run(app: App, channel: Channel, job: Job) -> Result<()> {
         Some(message) => send(&app, channel, &job, &message).await,
         None => Ok(()),
     }
+}
+
+async fn erase(app: App, user: String) -> Result<()> {
+    discard_unsent(app.clone(), user.clone()).await?;
+    folder::erase(app, user).await
 }
 
 async fn discard_unsent(app: App, user: String) -> Result<()> {
@@ -101,7 +112,7 @@ impl Notifier {
     pub fn new(config: &Config) -> Result<Self> {
         Ok(Self {
             templates: Templates::new(config)?,
-            mailer: config.email.as_ref().map(Mailer::new).transpose()?,
+            mailer: config.email.as_ref().map(|email| Mailer::new(email, config)).transpose()?,
             sms: config.sms.as_ref().map(SmsSender::new).transpose()?,
             push: config.push.as_ref().map(|push| PushSender::new(push, config)).transpose()?,
         })
@@ -123,7 +134,7 @@ async fn deliver(
         Channel::Email => {
             let mailer = mailer.as_ref().ok_or_else(not_configured)?;
             let email = compose::email(app, job, &message.template, booking, variables).await?;
-            mailer.send(&job.id, to, email).await
+            mailer.send(&job.id, message.user.as_deref(), to, email).await
         }
         Channel::Sms => {
             let sms = sms.as_ref().ok_or_else(not_configured)?;

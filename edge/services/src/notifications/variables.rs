@@ -30,7 +30,7 @@ pub(super) async fn of(
         "user": user,
         "booking": null,
         "ticket_link": null,
-        "link": format!("{}/#/{}", config.public_url(), page(app, message, to).await?),
+        "link": format!("{}/#/{}", config.public_url(), page(app, message, booking, to).await?),
     });
     if let Some(details @ BookingDetails { order, booking, show, .. }) = booking {
         let is_confirmed = booking.status == BookingStatus::Confirmed;
@@ -40,7 +40,7 @@ pub(super) async fn of(
         let view = order.view(booking, show);
         let zone = booking.ride.origin.zone();
         if is_confirmed {
-            let link = Link::for_message(app, booking);
+            let link = Link::for_message(app, order, booking);
             let expires = local_time(link.expires_at.timestamp(), zone.clone());
             variables["ticket_link"] = json!(link.url(app));
             variables["ticket_link_expires"] = json!(expires);
@@ -56,6 +56,7 @@ pub(super) async fn of(
         variables["terminal"] = json!(0);
         variables["surcharge"] = json!(0);
         variables["goodwill"] = json!(false);
+        variables["ticket_number"] = Value::Null;
         variables["currency"] = json!(view.currency);
         variables["seats"] = json!(booking.ride.seat_labels.texts(&booking.seats));
         variables["other_zones"] = json!(booking.ride.other_zones());
@@ -69,11 +70,16 @@ pub(super) async fn of(
     Ok(Some(variables))
 }
 
-async fn page(app: &App, message: &Message, to: &str) -> Result<String> {
-    Ok(match (&message.page, &message.booking, &message.user) {
+async fn page(
+    app: &App,
+    message: &Message,
+    booking: Option<&BookingDetails>,
+    to: &str,
+) -> Result<String> {
+    Ok(match (&message.page, booking, &message.user) {
         (Some(page), ..) => page.clone(),
-        (None, Some(booking), user) => {
-            sales::guests::booking_page(app, booking, user.as_deref(), to)
+        (None, Some(details), _) => {
+            sales::guests::booking_page(app, &details.order, &details.booking.id.to_string(), to)
         }
         // Issued now, so that the token is never stored and its lifetime starts with the e-mail.
         (None, None, Some(user)) if message.template == reset::TEMPLATE => {

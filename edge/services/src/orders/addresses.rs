@@ -42,8 +42,8 @@ pub(super) async fn correct(
     // The lock waits for a guest's session that is starting now.
     let user = users::read_locked(store, tx, &own.user_id).await?;
     let former = contacts::read(store, &mut **tx, own).await?.or(user.email.clone());
-    if user.is_guest {
-        // A link that went to the wrong address may have started a session.
+    if user.is_guest || is_for_account {
+        // A link that went to the wrong address may have started a session, or could start one.
         auth::revoke_access(tx, &user.id).await?;
     }
     let mut correction = None;
@@ -92,8 +92,10 @@ pub(super) async fn account_obstacle(
     if !user.has_password && !user.is_guest {
         return Ok(Some("the account signs in through an identity provider"));
     }
-    let select = "SELECT (SELECT COUNT(*) FROM staff WHERE user_id = $1) + (SELECT COUNT(*)
-        FROM bookings WHERE user_id = $1 AND tenant_id <> $2 AND payment_id IS NOT NULL)";
+    let select = concat!(
+        "SELECT (SELECT COUNT(*) FROM staff WHERE user_id = $1) + ",
+        sales::count_orders_elsewhere!()
+    );
     if user.role != Role::User || sql!(select, user.id, seller).count(db).await? > 0 {
         return Ok(Some(
             "the account is not only your customer; ask the shop's admin to correct it",
@@ -123,6 +125,7 @@ async fn correct_account_address(
     let mut tx = store.begin().await?;
     let user = users::read_locked(store, &mut tx, &id).await?;
     let correction = address::correct(store, &mut tx, &user, &body.email, Time::now().0).await?;
+    auth::revoke_access(&mut tx, &id).await?;
     let actor = Actor::user(PLATFORM, &admin.id);
     audit::record(&mut tx, actor, "user.correct_address", &id, json!({})).await?;
     store.commit_jobs(tx).await?;

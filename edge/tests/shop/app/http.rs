@@ -28,7 +28,12 @@ impl Http {
         copy
     }
 
-    pub(super) fn bearer(&self, token: &str) -> Self {
+    /// With a new `Idempotency-Key`.
+    pub(crate) fn keyed(&self) -> Self {
+        self.header("idempotency-key", &client_sdk::new_command_id().to_string())
+    }
+
+    pub(crate) fn bearer(&self, token: &str) -> Self {
         self.header("authorization", &format!("Bearer {token}"))
     }
 
@@ -52,6 +57,11 @@ impl Http {
         Ok(self.request(Method::GET, path).send().await?.error_for_status()?.text().await?)
     }
 
+    /// For a response that need not be JSON.
+    pub(crate) async fn status(&self, path: &str) -> Result<u16> {
+        Ok(self.request(Method::GET, path).send().await?.status().as_u16())
+    }
+
     /// Sends a request on a connection of its own, without reading the response.
     pub(crate) async fn start_post(&self, path: &str, body: &Value) -> Result<TcpStream> {
         let headers = self.headers.iter().map(|(name, value)| format!("{name}: {value}\r\n"));
@@ -69,7 +79,8 @@ impl Http {
     }
 
     fn request(&self, method: Method, path: &str) -> reqwest::RequestBuilder {
-        let request = self.client.request(method, format!("http://{}/api/v1/{path}", self.address));
+        let prefix = if path.starts_with('/') { "" } else { "/api/v1/" };
+        let request = self.client.request(method, format!("http://{}{prefix}{path}", self.address));
         self.headers.iter().fold(request, |request, (name, value)| request.header(*name, value))
     }
 

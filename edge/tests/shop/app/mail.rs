@@ -18,6 +18,10 @@ impl Mailbox {
         Ok(Self { directory, by_recipient: RefCell::default() })
     }
 
+    pub(super) fn files(&self) -> Result<Vec<PathBuf>> {
+        fs::read_dir(&self.directory)?.map(|entry| Ok(entry?.path())).collect()
+    }
+
     /// All messages to an address. Each call appends those that are new.
     pub(super) fn to(&self, address: &str) -> Result<Vec<String>> {
         let mut known = self.by_recipient.borrow_mut();

@@ -163,12 +163,23 @@ impl TestApp {
         Ok(Buyer { http: self.public.bearer(&login.await?.text("access_token")?), id, email })
     }
 
-    /// Leaves out reminders and resent tickets, which announce no change.
+    /// Leaves out reminders and resent or replaced tickets, which announce no change.
     pub(crate) fn mail(&self, buyer: &Buyer) -> Result<Vec<String>> {
         let mut all = self.mailbox.to(&buyer.email)?;
         all.extend(self.mailbox.to(&buyer.second_address())?);
-        all.retain(|text| !text.contains(REMINDER) && !text.contains("Subject: Your tickets:"));
+        let subjects = [REMINDER, "Subject: Your tickets:", "Subject: New tickets for"];
+        all.retain(|text| !subjects.iter().any(|subject| text.contains(subject)));
         Ok(all)
+    }
+
+    /// Everything that was sent to an address. It takes the messages out of the mail directory.
+    pub(crate) fn mail_to(&self, address: &str) -> Result<Vec<String>> {
+        self.mailbox.to(address)
+    }
+
+    /// The messages that are still in the mail directory.
+    pub(crate) fn mail_files(&self) -> Result<Vec<std::path::PathBuf>> {
+        self.mailbox.files()
     }
 
     pub(crate) fn reminders(&self, buyer: &Buyer) -> Result<Vec<String>> {

@@ -148,7 +148,8 @@ async fn check_in_by_reference(world: &mut World<'_>, nth: usize) -> Result<()> 
         staff.get(&format!("bookings/{}", sale.booking.id)).await?.text("order_reference")?;
     let found = staff.get(&format!("operator/passengers?q={reference}")).await?.ok()?;
     let id = found[0]["ticket_id"].as_str().context(Skipped)?;
-    let admitted = staff.post(&format!("operator/check-ins/{id}"), json!({})).await?.ok()?;
+    let admitted =
+        staff.post(&format!("operator/check-ins/{id}"), json!({"any_time": true})).await?.ok()?;
     check_in::record(world, id, &admitted["ticket"])
 }
 

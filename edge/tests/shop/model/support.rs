@@ -1,4 +1,5 @@
-//! Finding and correcting orders. None of it may change a place, a code or an amount.
+//! Finding and correcting orders. None of it may change a place or an amount. Only a new address
+//! changes codes.
 
 use anyhow::{Context as _, Result, ensure};
 use proptest::prelude::*;
@@ -54,6 +55,8 @@ impl SupportAction {
             Self::Readdress { .. } => {
                 let email = buyer.second_address();
                 staff.post(&path("correct"), json!({"email": email})).await?.ok()?;
+                let order = sale.booking.order_id().to_owned();
+                world.addresses.borrow_mut().insert(order, email.clone());
                 ensure_found(world, &sale, &format!("q={email}")).await
             }
             Self::Resend { .. } => staff.post(&path("resend"), json!({})).await?.ok().map(drop),
@@ -66,6 +69,7 @@ pub(super) async fn readdress_guest(world: &World<'_>, guest: Buyer, order: &str
     let staff = &world.org.staff;
     let email = guest.second_address();
     staff.post(&format!("operator/orders/{order}/correct"), json!({"email": email})).await?.ok()?;
+    world.addresses.borrow_mut().insert(order.to_owned(), email.clone());
     ensure!(!guest.http.get("bookings").await?.is_ok(), "the earlier session still works");
     // If the trip was just cancelled, that message has the link.
     staff.post(&format!("operator/orders/{order}/resend"), json!({})).await?;

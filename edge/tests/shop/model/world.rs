@@ -1,5 +1,6 @@
 //! One scenario's organisation, trips and buyers, and what its actions entitle it to expect.
 
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
@@ -63,6 +64,8 @@ pub(super) struct World<'a> {
     pub(super) never_came: BTreeSet<(usize, String)>,
     /// The departure for which each used ticket was admitted.
     pub(super) admitted: BTreeMap<String, i64>,
+    /// The address that staff have given an order, which has replaced its codes.
+    pub(super) addresses: RefCell<BTreeMap<String, String>>,
     pub(super) announced: Announced,
     pub(super) suspension: Option<Suspension>,
 }
@@ -130,6 +133,7 @@ impl<'a> World<'a> {
             overdue: BTreeSet::new(),
             never_came: BTreeSet::new(),
             admitted: BTreeMap::new(),
+            addresses: RefCell::default(),
             announced: Announced::default(),
             suspension: None,
         })

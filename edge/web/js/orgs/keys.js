@@ -14,6 +14,7 @@ import { reloadPage } from "../router.js";
 import { fill, h } from "../ui/dom.js";
 import { field, submitButton } from "../ui/form.js";
 import { dateAndTime } from "../ui/format.js";
+import { words } from "./audit-text.js";
 import { capitalised } from "./roles.js";
 
 /** @import { Input, Schema } from "#api" */
@@ -21,8 +22,9 @@ import { capitalised } from "./roles.js";
 
 const SCOPES = [
   { value: "read", label: "Read: trips, bookings and changes" },
-  { value: "book", label: "Book: also sell seats and check tickets in" },
+  { value: "book", label: "Book: also sell and cancel seats" },
   { value: "manage", label: "Manage: also open and change trips" },
+  { value: "check_in", label: "Check in: only admit tickets, for a gate" },
 ];
 
 /** @param {ConsoleContext} context */
@@ -59,7 +61,7 @@ async function keyTable(timeZone) {
     "API keys",
     [
       { label: "Name", cell: ({ name }) => h("strong", {}, name) },
-      { label: "Scope", cell: ({ scope }) => badge(capitalised(scope)) },
+      { label: "Scope", cell: ({ scope }) => badge(capitalised(words(scope))) },
       { label: "Created", cell: ({ created_at }) => dateAndTime(created_at, timeZone) },
       { label: "Actions", cell: revoke },
     ],

@@ -31,6 +31,15 @@ macro_rules! bookings_of_user {
     };
 }
 
+/// A subquery that counts what the user `$1` has ordered from other sellers than `$2`.
+#[macro_export]
+macro_rules! count_orders_elsewhere {
+    () => {
+        "(SELECT COUNT(*) FROM bookings
+            WHERE user_id = $1 AND tenant_id <> $2 AND payment_id IS NOT NULL)"
+    };
+}
+
 /// A subquery that counts a user's reservations for the show `$1`. Takes two outer columns.
 #[macro_export]
 macro_rules! count_reservations {

@@ -60,7 +60,9 @@ RULES = [
     Rule("GET operator/counter/totals", can("view")),
     Rule("GET operator/boarding/{show}", CHECK_IN),
     Rule("GET operator/passengers", CHECK_IN, {"q": "guest", "show_id": "{show}"}),
-    Rule("POST operator/check-ins/{ticket}", CHECK_IN, {"any_time": True}, not_found="FOREIGN_TICKET"),
+    Rule(
+        "POST operator/check-ins/{ticket}", CHECK_IN, {"any_time": True}, not_found="FOREIGN_TICKET"
+    ),
     Rule(f"GET {MAP}", VIEW),
     Rule(f"GET {MAP}/layouts/{{layout_id}}", VIEW),
     Rule(f"GET {MAP}/seating", VIEW),

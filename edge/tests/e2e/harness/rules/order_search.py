@@ -15,6 +15,9 @@ class Resources(routes.Resources):
             _ORDERS[self.owner.id] = purchase.id
         return _ORDERS[self.owner.id]
 
+    def sold_ticket(self) -> str:
+        return f"{self.sold()}.1"
+
 
 SELLER = can("catalog") - RIVAL
 RULES = [
@@ -23,6 +26,7 @@ RULES = [
     Rule("GET operator/orders/{sold}", SELLER),
     Rule("GET operator/orders/{sold}/history", SELLER),
     Rule("POST operator/orders/{sold}/correct", SELLER, {"email": "corrected@example.com"}),
+    Rule("POST operator/orders/{sold}/reissue", SELLER, {"ticket_id": "{sold_ticket}"}),
     Rule("POST operator/orders/{sold}/resend", SELLER),
     Rule("GET bookings/{sold}/names", OWNER),
     Rule("PUT bookings/{sold}/names", OWNER, {"names": []}),

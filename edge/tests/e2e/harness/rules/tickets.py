@@ -4,7 +4,7 @@ from functools import cached_property
 
 from harness import routes
 from harness.client import ok
-from harness.routes import ADMIN, BOOK, OWNER, PUBLIC, RIVAL, Rule, can
+from harness.routes import ADMIN, GATE, OWNER, PUBLIC, RIVAL, Rule, can
 from harness.tickets import Purchase, org_show
 
 
@@ -19,8 +19,15 @@ class Resources(routes.Resources):
     def ticketed_booking(self):
         return self.tickets["tickets"][0]["booking_id"]
 
+    @cached_property
+    def admission(self):
+        return ok(self.shop.gate.post("check-ins", code=self.code(), any_time=True))
+
     def used_ticket(self):
-        return ok(self.shop.gateway.post("check-ins", code=self.code()))["ticket"]["id"]
+        return self.admission["ticket"]["id"]
+
+    def checked_in_at(self):
+        return self.admission["checked_in_at"]
 
 
 RULES = [
@@ -28,14 +35,19 @@ RULES = [
     Rule("GET tickets/{ticketed_booking}/pdf", PUBLIC, {"token": "1-forged"}, refusals=(404,)),
     Rule("GET /.well-known/ticket-keys.json", PUBLIC),
     Rule("POST admin/ticket-keys/rotate", ADMIN, {"revoke_previous": False}),
-    Rule("POST check-ins", BOOK, {"code": "{code}"}),
+    Rule("POST check-ins", GATE, {"code": "{code}", "any_time": True}),
+    Rule("GET check-ins/keys", GATE),
     Rule(
         "POST operator/check-ins",
         can("check_in") - RIVAL,
-        {"code": "{code}"},
+        {"code": "{code}", "any_time": True},
         not_found="FOREIGN_TICKET",
     ),
-    Rule("DELETE operator/check-ins/{used_ticket}", can("check_in") - RIVAL),
+    Rule(
+        "DELETE operator/check-ins/{used_ticket}",
+        can("check_in") - RIVAL,
+        {"checked_in_at": "{checked_in_at}"},
+    ),
     Rule("GET operator/boarding", can("check_in")),
     *(
         Rule(f"GET operator/reports/{report}{suffix}", can("reports"))

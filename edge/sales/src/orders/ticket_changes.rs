@@ -4,24 +4,27 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use base::error::Result;
 use base::store::columns::{from_json, stored_as, to_json};
-use base::store::{Step, Write, Writes, fields};
+use base::store::{Step, Transaction, Write, Writes, fields, sql};
 use base::time::Time;
 use serde::{Deserialize, Serialize};
 
-use super::validity::Period;
-use crate::orders::Order;
-use crate::orders::bookings::Booking;
-use crate::orders::tickets::Ticket;
+use super::Order;
+use super::bookings::Booking;
+use super::period::Period;
+use super::tickets::Ticket;
 
-pub(super) const EXPIRED: &str = "DELETE FROM ticket_changes WHERE keep_until < $1";
+pub(crate) const EXPIRED: &str = "DELETE FROM ticket_changes WHERE keep_until < $1";
 /// For the codes of a trip without times. It is in the year 9999.
 const NEVER: Time = Time(253_400_000_000_000);
+/// The codes of an earlier release are taken to expire this long after the trip's last departure.
+const EARLIER_CODES_S: u32 = 30 * 86_400;
 
 /// Of one booking. Tickets are named by their number, and a group's code has the number 1.
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-pub(super) struct Changes {
+pub(crate) struct Changes {
     /// All of its tickets are void.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub ended: bool,
@@ -77,7 +80,7 @@ static UPSERT: Write = Write::new(
 );
 
 /// Adds the writes for the bookings whose codes mean something else in `order` than in `stored`.
-pub(crate) fn record(writes: &mut Writes, stored: &Order, order: &Order, grace_s: u32) {
+pub(super) fn record(writes: &mut Writes, stored: &Order, order: &Order, grace_s: u32) {
     for old in &stored.bookings {
         let has_codes = stored.tickets_of(old.id).next().is_some();
         if has_codes && let Ok(new) = order.booking(old.id) {
@@ -92,4 +95,27 @@ pub(crate) fn record(writes: &mut Writes, stored: &Order, order: &Order, grace_s
             }
         }
     }
+}
+
+/// Lists the tickets that an earlier release has voided.
+pub(crate) async fn list_existing(tx: &mut Transaction) -> Result<()> {
+    let insert = r#"INSERT INTO ticket_changes (booking_id, changes, keep_until)
+        SELECT id, changes, keep_until FROM (
+            SELECT b.id,
+                CASE WHEN s.listed_until < $3 THEN s.listed_until + $2 ELSE $3 END AS keep_until,
+                CASE WHEN b.status = 'confirmed' THEN (
+                        SELECT '{"void":['
+                            || string_agg(SUBSTR(t.id, LENGTH(t.booking_id) + 2), ',') || ']}'
+                        FROM tickets t WHERE t.order_id = COALESCE(b.journey_id, b.id)
+                            AND t.booking_id = b.id AND t.state = 'void')
+                    WHEN b.payment_id IS NOT NULL OR b.journey_id IS NOT NULL THEN '{"ended":true}'
+                END AS changes
+            FROM (SELECT id, listed_until FROM shows WHERE listed_until > $1
+                UNION ALL SELECT id, listed_until FROM shows WHERE listed_until IS NULL) AS s
+            JOIN bookings b ON b.show_id = s.id
+            WHERE b.status IN ('confirmed', 'cancelled', 'expired')
+        ) AS found WHERE changes IS NOT NULL ON CONFLICT DO NOTHING"#;
+    let since = Time::now().minus_s(EARLIER_CODES_S);
+    let kept_ms = i64::from(EARLIER_CODES_S) * 1000;
+    sql!(insert, since, kept_ms, NEVER).execute(&mut **tx).await.map(drop)
 }
