@@ -8,10 +8,9 @@ CREATE TABLE renamed_stops (
     PRIMARY KEY (tenant_id, scope, name, former_name)
 );
 
--- Has a row until the stored prices are known to keep their meaning, or an operator has accepted
+-- Has a row once the stored prices are known to keep their meaning, or an operator has accepted
 -- the list of those that do not.
-CREATE TABLE pending_price_checks (
+CREATE TABLE price_checks (
     id BIGINT PRIMARY KEY,
     tenant_id TEXT NOT NULL DEFAULT 'default'
 );
-INSERT INTO pending_price_checks (id) SELECT 1 WHERE EXISTS (SELECT 1 FROM shows);

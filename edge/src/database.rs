@@ -46,13 +46,12 @@ const MIGRATIONS: &[Migration] = &[
     ("refund journal", include_str!("../migrations/0035_refund_journal.sql")),
     ("payment keys", include_str!("../migrations/0036_payment_keys.sql")),
     ("first cluster", include_str!("../migrations/0037_first_cluster.sql")),
-    ("world", include_str!("../migrations/0038_world.sql")),
+    ("modes", include_str!("../migrations/0038_modes.sql")),
     ("price checks", include_str!("../migrations/0039_price_checks.sql")),
-    ("money", include_str!("../migrations/0040_money.sql")),
-    ("admit", include_str!("../migrations/0041_admit.sql")),
-    ("breaking: signing keys", include_str!("../migrations/0042_signing_keys.sql")),
-    ("facilities and time zones", include_str!("../migrations/0043_facilities_and_time_zones.sql")),
-    ("timetables", include_str!("../migrations/0044_timetables.sql")),
+    ("ticket codes", include_str!("../migrations/0040_ticket_codes.sql")),
+    ("breaking: signing keys", include_str!("../migrations/0041_signing_keys.sql")),
+    ("facilities and time zones", include_str!("../migrations/0042_facilities_and_time_zones.sql")),
+    ("timetables", include_str!("../migrations/0043_timetables.sql")),
 ];
 
 /// By number, the scripts that PostgreSQL runs instead of a released one with the same result.

@@ -133,6 +133,10 @@ impl Server {
         if tokio::time::timeout(DRAIN_TIMEOUT, drained).await.is_err() {
             tracing::warn!("stopped with requests or jobs still running");
         }
+        // The file of a stopped edge must be whole, because people copy it and put it back.
+        if let Err(error) = self.app.store.truncate_log().await {
+            tracing::warn!(%error, "the database file is complete only with its -wal file");
+        }
     }
 
     /// Used instead of `axum::serve`, which has no header timeout or connection limit.

@@ -58,6 +58,7 @@ mod secure;
 #[cfg(feature = "edge")]
 mod shop;
 mod stop_changes;
+mod suspensions;
 mod timetables;
 mod top;
 mod travel;

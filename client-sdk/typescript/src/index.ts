@@ -47,7 +47,7 @@ export type { FeedTail, TailOptions } from "./feed/tail.js";
 export type { GuardOptions, HoldGuard } from "./guard.js";
 export { idFromKey, newId } from "./ids.js";
 export { LayoutError } from "./layout/error.js";
-export { parseLayout, readLayout } from "./layout/file.js";
+export { parseLayout, readLayout, type LayoutFileOptions } from "./layout/file.js";
 export type {
   CancelTripRequest,
   DeleteTripRequest,
@@ -87,6 +87,7 @@ export type {
   Row,
   SaleRules,
   Stop,
+  Suspension,
   TripDefinition,
   Zone,
   ZoneMapping,

@@ -44,6 +44,12 @@ pub trait Hooks: Send + Sync {
     /// Names the bookings of a cancelled show that get no refund, if there are any.
     fn refund_warning(self: Arc<Self>, show: &Show) -> Hook<'_, Option<String>>;
 
+    /// Whether a cancellation now must say if the trip has run, because paid rides may be over.
+    fn must_ask_if_run(self: Arc<Self>, show: &Show) -> Hook<'_, bool>;
+
+    /// Staff have said that the trip has run, and are about to cancel it.
+    fn record_as_run(self: Arc<Self>, show: &Show) -> Hook<'_, ()>;
+
     /// Sees every change of the cluster at least once, after the catalog has.
     fn changed(self: Arc<Self>, changes: &[pb::FeedChange]) -> Hook<'_, ()>;
 }

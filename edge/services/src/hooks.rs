@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use base::store::{Transaction, Writes};
+use base::time::Time;
 use client_sdk::ids::HoldId;
 use client_sdk::pb;
 use sales::admission::limits::BuyerLimits;
@@ -10,6 +11,7 @@ use sales::catalog::facilities::Need;
 use sales::catalog::shows::Show;
 use sales::hooks::{Hook, Hooks, Screening};
 use sales::ids::OrderId;
+use sales::orders::issues::unconfirmed_trip;
 use sales::orders::unrefunded::Unrefunded;
 use sales::orders::{Order, Purchase};
 
@@ -48,6 +50,16 @@ impl Hooks for Services {
 
     fn refund_warning(self: Arc<Self>, show: &Show) -> Hook<'_, Option<String>> {
         Box::pin(async move { Ok(Unrefunded::of(&self, show).await?.map(|it| it.warning())) })
+    }
+
+    fn must_ask_if_run(self: Arc<Self>, show: &Show) -> Hook<'_, bool> {
+        Box::pin(async move {
+            Ok(unconfirmed_trip::question(&self, show, Time::now()).await?.is_some())
+        })
+    }
+
+    fn record_as_run(self: Arc<Self>, show: &Show) -> Hook<'_, ()> {
+        Box::pin(async move { unconfirmed_trip::answer_as_run(&self, show).await })
     }
 
     fn changed(self: Arc<Self>, changes: &[pb::FeedChange]) -> Hook<'_, ()> {

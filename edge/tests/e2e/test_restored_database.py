@@ -1,5 +1,8 @@
 """A shop halts on a database that has lost changes, and on no other."""
 
+import shutil
+import signal
+import sqlite3
 from collections.abc import Callable, Iterator
 from contextlib import closing
 from functools import partial
@@ -9,6 +12,7 @@ import pytest
 
 from harness.client import invalid, ok, refused
 from harness.counter import sell
+from harness.databases import Sqlite
 from harness.order import Order, await_saga
 from harness.receivers import WebhookReceiver
 from harness.restore import back_up, put_back, reopen, restore_cluster, try_reopen
@@ -225,3 +229,15 @@ def test_an_edge_halts_when_a_copy_of_its_database_sells(new_shop: NewShop, tmp_
     Order(shop, show, buyer.at(shop.other_edge)).buy()
     until(lambda: "has lost changes" in shop.public.get("/readyz").text)
     ok(shop.other_edge.public.get("/readyz"))
+
+
+def test_the_sqlite_file_of_a_stopped_edge_is_whole(new_shop: NewShop, tmp_path: Path) -> None:
+    shop = new_shop(database="sqlite")
+    Sale(shop)
+    # An open connection keeps SQLite from removing its log when the edge closes the database.
+    with closing(sqlite3.connect(shop.db.path)) as other:
+        other.execute("SELECT COUNT(*) FROM payments").fetchall()
+        assert shop.edge.stop(signal.SIGTERM) == 0
+        copy = Sqlite(shutil.copy(shop.db.path, tmp_path / "copy.db"))
+    assert len(copy.query("SELECT id FROM payments")) == 1
+    shop.edge.start()

@@ -88,7 +88,7 @@ pub(super) fn moved(change: pb::Move, stops: &[pb::Stop]) -> AffectedBooking {
     let ends = ends(&change);
     let displaced = is_displaced(&change);
     let had_ride = change.hold.as_ref().is_some_and(|hold| hold.ride.is_some());
-    let reason = match change.unfit_reason.as_str() {
+    let mut reason = match change.unfit_reason.as_str() {
         why if ends => format!("ends with the update: {why}"),
         _ if is_only_shortened(&change) => shortened(&change, stops),
         "" if displaced => "still lacks a place".to_owned(),
@@ -100,6 +100,10 @@ pub(super) fn moved(change: pb::Move, stops: &[pb::Stop]) -> AffectedBooking {
         }
         _ => format!("moves to {}", new_places(&change)),
     };
+    let lost = client_sdk::attribute_names(change.lost_attributes);
+    if !lost.is_empty() {
+        reason = format!("{reason}; no longer {}", lost.join(", ").replace('_', "-"));
+    }
     let booking = AffectedBooking::new(change.hold.unwrap_or_default(), reason);
     AffectedBooking { displaced, ends_if_forced: change.ends_if_forced, ends, ..booking }
 }

@@ -378,3 +378,20 @@ fn real_feed_with_three_layouts_is_booked_and_synced_without_a_change() {
     }
     assert_eq!(versions(), before);
 }
+
+#[test]
+fn a_swap_lists_the_level_and_the_compartment_that_a_passenger_loses() {
+    let cluster = Cluster::start();
+    let files = network("t Night A@22:00 B@23:00");
+    for (name, seats) in [("old.csv", "1,Middle,yes\n2,Upper,yes"), ("new.csv", "1,Upper,no")] {
+        let list = format!("Seat,Berth Type,Women only\n{seats}\n");
+        std::fs::write(cluster.cli.path(name), list).unwrap();
+    }
+    cluster.write_fleet(&["layout = 'old.csv'"]);
+    cluster.with_fleet(&files, "--feed-id night", 0);
+    cluster.cli.json("hold t@2090-06-01 1 --entitled women-only", 0);
+    cluster.write_fleet(&["layout = 'new.csv'"]);
+    let swap = format!("{IMPORT} --feed-id night --sync --swap-vehicles");
+    let text = String::from_utf8(cluster.cli.command(&swap).output().unwrap().stdout).unwrap();
+    assert!(text.contains("moves to 1; no longer women-only, berth-middle"), "{text}");
+}

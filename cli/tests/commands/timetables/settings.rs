@@ -21,6 +21,8 @@ fn a_later_import_needs_only_the_name_of_the_feed() {
     cluster.cli.json(&format!("{IMPORT} {first} --dry-run"), 0);
     assert!(cluster.cli.error(&import(""), 2).contains("no stored fleet rules"));
     cluster.cli.json(&format!("{IMPORT} {first}"), 0);
+    cluster.write_fleet(&["layout = 'samples/layouts/coach-50.json'"]);
+    assert!(cluster.cli.error(&import(""), 2).contains("has changed since this feed stored it"));
     std::fs::remove_file(cluster.cli.path("fleet.toml")).unwrap();
 
     for (options, cause) in [(COACH, "has the fleet rules of"), ("--id-prefix x-", "id prefix")] {

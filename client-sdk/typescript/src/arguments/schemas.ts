@@ -144,6 +144,8 @@ const update = {
   block: object<NewBlock>({ ...named("seats", "zone", "quantity", "reason"), legs }),
   unblock: names,
   otherZones: zoneMapping,
+  suspend: list(object<definition.Suspension>({ owner: text, reason: text, stops: list(count) })),
+  resume: names,
 };
 const classChange = {
   ...named("opensAtMs", "closesAtMs"),

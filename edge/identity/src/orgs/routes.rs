@@ -122,7 +122,8 @@ async fn create_org(
 ) -> Result<Created<Membership>> {
     guests::ensure_account(&user.id)?;
     if !app.config.orgs.self_service && user.role < Role::Organizer {
-        let message = "only organizers can create an organisation here; ask the shop's admin";
+        let message = "only organizers can create an organisation here; ask the shop's admin, or add one with \
+            `seatgrid user create --role organizer`";
         return Err(Code::FORBIDDEN.error(message));
     }
     let name = validate::line("name", &body.name, 1..=100)?;

@@ -87,13 +87,14 @@ async fn changes_of(app: &App, show: &Show) -> Result<Vec<PriceChange>> {
 
 /// Lets the shop start with whatever [`list`] finds.
 pub async fn accept(app: &App) -> Result<()> {
-    sql!("DELETE FROM pending_price_checks").execute(&app.store.writer).await.map(drop)
+    let insert = "INSERT INTO price_checks (id) VALUES (1) ON CONFLICT DO NOTHING";
+    sql!(insert).execute(&app.store.writer).await.map(drop)
 }
 
 /// Fails on a database of an earlier release that has such prices, and logs them.
 #[base::boxed]
 pub async fn ensure_accepted(app: &App) -> Result<()> {
-    if sql!("SELECT COUNT(*) FROM pending_price_checks").count(&app.store.reader).await? == 0 {
+    if sql!("SELECT COUNT(*) FROM price_checks").count(&app.store.reader).await? > 0 {
         return Ok(());
     }
     let changes = list(app).await?;

@@ -71,8 +71,7 @@ impl Database {
 
     /// Leaves the database as the migration from a release with the earlier prices does.
     pub(crate) async fn require_price_check(&self) -> Result<()> {
-        let insert = sqlx::query("INSERT INTO pending_price_checks (id) VALUES (1)");
-        Ok(insert.execute(&self.pool).await.map(drop)?)
+        Ok(sqlx::query("DELETE FROM price_checks").execute(&self.pool).await.map(drop)?)
     }
 
     /// Makes a queued reservation that has failed wait for the queue's next run.

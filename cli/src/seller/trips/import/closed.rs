@@ -71,7 +71,7 @@ fn ways_to_settle(closed: &Closed, outcome: &Outcome) -> Vec<String> {
                 Some(error) => &error.message,
                 None => "it needs a feed that has the trip, or consent",
             };
-            vec![format!("repeat the import with --sync: {options}")]
+            vec![format!("repeat the import with --sync and the same options: {options}")]
         }
     }
 }

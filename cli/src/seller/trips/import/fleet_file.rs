@@ -32,6 +32,14 @@ pub(super) struct FleetSource {
     pub(super) text: Option<String>,
 }
 
+impl FleetSource {
+    /// Whether the file still exists here, and no longer has the stored rules.
+    pub(super) fn is_edited(&self) -> bool {
+        let Some(stored) = &self.text else { return false };
+        node::text_file::read(&self.path, MAX_BYTES).is_ok_and(|present| present != *stored)
+    }
+}
+
 pub(super) struct FleetFile {
     /// With an absolute path.
     pub(super) source: FleetSource,

@@ -93,6 +93,12 @@ impl Settings {
     /// Reads the layouts and classes that the stored rules name.
     pub(super) fn read_fleet(&self, context: &Context) -> Result<Option<FleetFile>, Failure> {
         let Some(source) = self.fleet.clone() else { return Ok(None) };
+        // Either version could be meant, and the wrong one sells seats that do not exist.
+        if source.is_edited() {
+            let path = source.path.display();
+            let failure = Failure::usage(format!("{path} has changed since this feed stored it"));
+            return Err(failure.hint("pass --fleet with the file that has the rules to use"));
+        }
         context.output.status(&format!("using the stored rules of {}", source.path.display()));
         let hint = "these are the feed's stored rules; pass --fleet if their files have moved";
         FleetFile::read(context, source).map(Some).map_err(|failure| failure.hint(hint))

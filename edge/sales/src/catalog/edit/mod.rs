@@ -27,7 +27,6 @@ use super::shows::{self, Offer, Show, TripState};
 use super::sync::{self, FollowShow};
 use super::{fare_tables, free_fares};
 use crate::app::App;
-use crate::orders::issues::unconfirmed_trip;
 
 /// Absent fields keep their value. Amounts that buyers have agreed to stay.
 #[derive(Deserialize, ToSchema)]
@@ -361,7 +360,7 @@ impl ShowCancellation {
             let (_, holds) = app.cluster.trip_with_holds(&show.trip_id).await?;
             holds.iter().any(|hold| hold.state() == pb::HoldState::Confirmed)
         } else {
-            unconfirmed_trip::question(app, show, Time::now()).await?.is_some()
+            app.hooks()?.must_ask_if_run(show).await?
         };
         if needs_answer {
             let reason = "the times of booked rides have passed; set ran if the trip or show took \
@@ -391,7 +390,7 @@ pub async fn cancel(
     let mut details = json!({"reason": reason});
     if body.ran {
         details["ran"] = true.into();
-        unconfirmed_trip::answer_as_run(app, show).await?;
+        app.hooks()?.record_as_run(show).await?;
     }
     if body.not_departed {
         details["not_departed"] = true.into();

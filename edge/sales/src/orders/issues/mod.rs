@@ -5,7 +5,7 @@ pub(super) mod questions;
 pub mod resolve;
 pub(super) mod routes;
 mod shortened;
-pub(crate) mod unconfirmed_trip;
+pub mod unconfirmed_trip;
 
 use base::error::{Error, Result};
 use base::store::{Step, Store, Transaction, Write, Writes, fields, row, sql, text_enum};

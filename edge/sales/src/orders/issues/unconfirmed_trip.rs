@@ -25,7 +25,7 @@ fn issue_id(show: &Show) -> String {
 
 /// The issue that a cancellation at this time needs, if any.
 #[base::boxed]
-pub(crate) async fn question(app: &App, show: &Show, at: Time) -> Result<Option<PaymentIssue>> {
+pub async fn question(app: &App, show: &Show, at: Time) -> Result<Option<PaymentIssue>> {
     let has_arrived = show.terms.left_at(show.terms.leg_count()).is_some_and(|end| end <= at);
     let is_progress_known = show.terms.correction().is_some();
     if has_arrived || is_progress_known {
@@ -60,7 +60,8 @@ pub(crate) async fn ask(app: &App, trip: &str, at: Time) -> Result<()> {
 }
 
 /// Records that the trip has run, before staff cancel it.
-pub(crate) async fn answer_as_run(app: &App, show: &Show) -> Result<()> {
+#[base::boxed]
+pub async fn answer_as_run(app: &App, show: &Show) -> Result<()> {
     let Some(issue) = question(app, show, Time::now()).await? else { return Ok(()) };
     close(app, issue, Resolution::Dismiss).await
 }

@@ -208,7 +208,9 @@ async fn open_issue(app: &App, hold: &Hold) -> Result<()> {
         seats => seats.join(", "),
     };
     let sale = origin
-        .map_or("a counter sale or an order that cost nothing".into(), |_| hold.reference.clone());
+        .map_or("a counter sale, a sandbox sale or an order that cost nothing".into(), |_| {
+            hold.reference.clone()
+        });
     let detail = format!(
         "the database lacks {sale}, so its places have no valid ticket ({quantity}: {places}); \
         check the till for what the buyer paid, and settle that with the buyer"

@@ -79,6 +79,7 @@ impl<'a> Trip<'a> {
         let mut open = OpenTrip::with_wire_layout(self.id, layout).title(trip.title).rules(rules);
         open.id = Some(new_command_id());
         let open = open.stops(trip.stops).source(trip.source).source_key(trip.source_key);
+        let open = open.suspensions(trip.suspensions);
         self.call(|client| client.open_trip(open)).await?;
         findings.repaired(format!("trip {}: missing in the cluster; opened again", self.id));
         crash::point("trip_reopened");
