@@ -72,6 +72,8 @@ seat explain t 1A
 load --trips t --duration 1s --warmup 0s --buyers 2
 sale freeze t
 sale thaw t
+sale suspend t --reason works
+sale resume t
 sale close t
 fault order --overloaded --trip other
 fault list

@@ -232,7 +232,7 @@ def test_an_edge_halts_when_a_copy_of_its_database_sells(new_shop: NewShop, tmp_
 
 
 def test_the_sqlite_file_of_a_stopped_edge_is_whole(new_shop: NewShop, tmp_path: Path) -> None:
-    shop = new_shop(database="sqlite")
+    shop = new_shop()
     Sale(shop)
     # An open connection keeps SQLite from removing its log when the edge closes the database.
     with closing(sqlite3.connect(shop.db.path)) as other:

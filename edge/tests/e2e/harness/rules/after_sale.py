@@ -44,7 +44,9 @@ RULES = [
     *shared("", OWNER | ADMIN),
     *shared("operator/", CATALOG),
     Rule(f"GET {BOOKING}/qr-codes", OWNER | ADMIN),
-    Rule(f"POST operator/{BOOKING}/refunds", can("pricing") - RIVAL, {"amount": 100}, needs_key=True),
+    Rule(
+        f"POST operator/{BOOKING}/refunds", can("pricing") - RIVAL, {"amount": 100}, needs_key=True
+    ),
     Rule("POST operator/exchanges/{exchange}/complete", CATALOG, {"settlement": "cash"}),
     Rule("GET catalog/events/{own_event}/refund-policy", can("view") - RIVAL),
     Rule("PUT catalog/events/{own_event}/refund-policy", CATALOG, {"fee": 200}),
