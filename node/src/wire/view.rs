@@ -89,6 +89,7 @@ pub(crate) fn trip_view(
         progress: map.progress(now.unwrap_or_default().max(map.clock())).as_ref().map(progress),
         displaced: now.and_then(|now| ride::totals(map, now)),
         names_id: map.names_id().unwrap_or(0),
+        reuses_stop_indexes: map.has_reused_stop_indexes(),
         restore: map.restore_status().map(|status| pb::TripRestoreStatus {
             running: status.running,
             source_incarnation: status.source_incarnation,

@@ -45,6 +45,18 @@ impl NamesId {
     pub fn check(required: Option<Self>, present: Option<Self>) -> Result<()> {
         if required.is_none() || required == present { Ok(()) } else { Err(names_changed()) }
     }
+
+    /// For a request with stop indexes, on a trip that may have given them to other stops.
+    /// The cluster has this rule too, but the edge gives every command the present id.
+    pub fn require_for_indexes(seen: Option<Self>, trip_reuses_indexes: bool) -> Result<()> {
+        if seen.is_none() && trip_reuses_indexes {
+            return Err(Code::from(pb::Code::NamesChanged).error(
+                "the trip's stops have changed, so an index alone is ambiguous; read the trip, and \
+                send its names_id with the request",
+            ));
+        }
+        Ok(())
+    }
 }
 
 pub(crate) fn names_changed() -> Error {

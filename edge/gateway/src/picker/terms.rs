@@ -66,7 +66,8 @@ fn default_ttl_ms() -> u32 {
 #[serde(deny_unknown_fields)]
 pub(super) struct PickerTrip {
     pub(super) trip_id: String,
-    /// What the stops and zones refer to. New terms can only have the present id, their default.
+    /// What the stops and zones refer to. New terms can only have the present id. It is their
+    /// default, unless they have stops and an update has moved those of the trip.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) names_id: Option<NamesId>,
     /// With `to_stop`: the only legs that the token may use.
@@ -293,8 +294,10 @@ impl PickerTrip {
     async fn bind(&mut self, app: &App, id: &TripId, trip: &pb::GetTripResponse) -> Result<()> {
         let present = NamesId::from_wire(trip.names_id);
         NamesId::check(self.names_id, present).map_err(|error| about(id, error))?;
-        self.names_id = present;
+        let seen = std::mem::replace(&mut self.names_id, present);
         if self.from_stop.is_some() || self.to_stop.is_some() {
+            let checked = NamesId::require_for_indexes(seen, trip.reuses_stop_indexes);
+            checked.map_err(|error| about(id, error))?;
             let query = ReadQuery::of_stops(self.from_stop, self.to_stop);
             let read = app.trips.get(id, query, Detail::Totals, Audience::Gateway).await;
             read.map_err(|error| about(id, error))?;

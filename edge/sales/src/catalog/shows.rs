@@ -29,7 +29,6 @@ use super::progress::Progress;
 use super::refund_policy::RefundPolicy;
 use super::seating::SeatingHash;
 use super::spelling;
-use super::stop_indexes::StopIndexes;
 use super::time_zones::{self, TimeZones};
 use super::trip_restore;
 use super::zone_changes::FormerNames;
@@ -114,7 +113,7 @@ pub struct Terms {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub names_id: Option<NamesId>,
     #[serde(default)]
-    pub(super) stop_indexes: StopIndexes,
+    pub(super) reuses_stop_indexes: bool,
     #[serde(default, skip_serializing_if = "FormerNames::is_empty")]
     pub(super) former_names: FormerNames,
     /// The zones of earlier layouts and trips, as they were priced last. The latest come first.
@@ -180,7 +179,7 @@ impl Terms {
             off_sale,
             unpriced: unpriced.map(|zone| zone.zone.clone()).collect(),
             names_id: NamesId::from_wire(trip.names_id),
-            stop_indexes: StopIndexes::default(),
+            reuses_stop_indexes: trip.reuses_stop_indexes,
             former_names: FormerNames::new(),
             dropped_zones: Vec::new(),
             earlier_prices: Vec::new(),

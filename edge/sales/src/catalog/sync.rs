@@ -29,7 +29,6 @@ use super::earlier_prices::{self, EarlierPrices};
 use super::names::{self, NamesId};
 use super::offer::Basis;
 use super::shows::{self, Offer, Show, Terms, TripState};
-use super::stop_indexes::StopIndexes;
 use super::zone_changes::ZoneChange;
 use super::{changes, classes, trip_restore};
 use crate::app::App;
@@ -201,7 +200,6 @@ async fn next_terms(
         ZoneChange::new(app, show, layout, &mapping).await?.apply(&mut offer);
     }
     let mut terms = Terms::new(trip, &offer);
-    terms.stop_indexes = StopIndexes::after_update(app, show, &terms).await?;
     terms.published_incarnation = show.terms.published_incarnation;
     terms.former_names = former_names;
     Ok(Some(terms))

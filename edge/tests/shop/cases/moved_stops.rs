@@ -29,10 +29,12 @@ fn an_index_needs_its_names_id_once_a_stop_was_added_in_front() -> Result<()> {
             "from_stop": 1, "to_stop": 2});
         let party =
             json!({"show_id": show.id, "passengers": ["adult"], "from_stop": 1, "to_stop": 2});
+        let token = json!({"trips": [{"trip_id": show.trip_id, "from_stop": 1, "to_stop": 2}]});
         let sale = |places: Value| json!({"places": places, "method": "cash"});
         let requests = [
             (&org.staff, "operator/counter/sales".to_owned(), sale(ride("1A"))),
             (&app.gateway, show.inventory("/holds"), legs.clone()),
+            (&app.gateway, "picker-tokens".to_owned(), token),
             (&buyer.http, "bookings/reserve".to_owned(), ride("1A")),
             (&buyer.http, "journeys".to_owned(), json!({"trips": [ride("1A")]})),
             (&buyer.http, "waitlist".to_owned(), party),

@@ -31,6 +31,11 @@ impl SeatMap {
         self.has(gate::NAMES_ID).then_some(self.terms.names_id)
     }
 
+    /// Whether a stop index has stood for different stops, so that it is ambiguous by itself.
+    pub fn has_reused_stop_indexes(&self) -> bool {
+        self.has_reused_stop_indexes
+    }
+
     /// Composes the mappings of all updates since the trip last had this names id. Returns `None`
     /// if it never had it.
     pub fn map_names(&self, names_id: u64) -> Option<NameMapping> {
