@@ -222,6 +222,7 @@ def test_goodwill_is_refused_until_the_earlier_refunds_can_be_read(new_shop, tmp
     sale = Sale(shop)
     with lost(shop, tmp_path):
         ok(grant(sale, 500))
+    hide_loss(shop)
     shop.stripe.stalling = "GET /v1/"
     shop.edge.start()
     refused(grant(sale, 500), 503, "UNAVAILABLE")
@@ -237,6 +238,7 @@ def test_a_return_whose_journal_is_read_late_keeps_its_fee(new_shop, tmp_path):
     sale = Sale(shop)
     with lost(shop, tmp_path):
         ok(sale.give_back(1))
+    hide_loss(shop)
     shop.stripe.stalling = "GET /v1/"
     shop.edge.start()
     until_equal(lambda: ok(sale.user.get(sale.path))["seats"], ["1B", "1C"])

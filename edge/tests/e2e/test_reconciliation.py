@@ -111,7 +111,9 @@ def test_booking_changed_in_the_cluster_gets_its_new_seat(shop):
 def test_wrong_cluster_refunds_nothing(new_shop, run_cluster):
     order = Order(new_shop()).buy()
     with run_cluster() as empty:
-        reconcile(order.shop, unresolved=1, env={"SEATGRID_EDGE__ENDPOINTS": empty.endpoints[0]})
+        env = {"SEATGRID_EDGE__ENDPOINTS": empty.endpoints[0]}
+        refusal = order.shop.run("saga", "reconcile", env=env, status=5)
+    assert "the cluster is not the one that the edge's database describes" in refusal.stderr
     order.assert_booked()
 
 

@@ -73,6 +73,8 @@ def test_no_money_moves_until_an_older_database_is_reconciled(
     lost = Sale(shop, show=show, seats=["4A"])
     await_saga(shop)
     until(lambda: any(lost.id in body and "order.confirmed" in body for body in receiver.accepted))
+    unsent = "SELECT 1 FROM order_events, sink_cursors WHERE seq IS NULL OR seq > position"
+    until(lambda: not shop.db.query(unsent))
 
     def sent() -> tuple[list[str], int, int]:
         buyers = (kept, exchanged, returned, lost, reserved, paying)

@@ -180,7 +180,8 @@ def test_denied_callers(shop, markers, callers, documented, rule):
     request = rule.request(resources)
     with unchanged(resources, markers):
         for name in sorted(PUBLIC - rule.allowed):
-            response = send(callers[name], request)
+            caller = callers[name].keyed() if rule.needs_key else callers[name]
+            response = send(caller, request)
             assert response.is_client_error, f"{name} is allowed"
             refused(response, *denial(rule, name))
 

@@ -179,6 +179,15 @@ async fn read(client: &Client, needs_leader: bool) -> Result<Vec<Mark>> {
     timeout(CLUSTER_TIMEOUT, read).await.map_err(|_| Error::timed_out())?
 }
 
+/// Call this after reading what is to be sent. A restore under a running edge brings sent messages
+/// back, up to a second before the next comparison.
+pub(crate) async fn ensure_current(app: &App) -> Result<()> {
+    if halt_if_behind(app).await?.is_behind() {
+        return Err(Halt::DatabaseBehind.into());
+    }
+    Ok(())
+}
+
 async fn halt_if_behind(app: &App) -> Result<Stored> {
     loop {
         // In this order, another process's progress cannot make the database look older.

@@ -14,6 +14,7 @@ use tokio::time::{sleep, timeout};
 use super::Sink;
 use super::message::Message;
 use crate::app::App;
+use crate::history::counter;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 const BATCH_EVENTS: i64 = 500;
@@ -52,7 +53,7 @@ pub async fn delivered_through(app: &App) -> Result<i64> {
 
 /// Delivers whenever this process has the lease, until the edge stops.
 pub async fn run(app: App, sink: Arc<Sink>, log: Arc<dyn OrderLog>) {
-    let consumer = Consumer { store: &app.store, sink: &sink, log: &*log, token: ids::new() };
+    let consumer = Consumer { app: &app, sink: &sink, log: &*log, token: ids::new() };
     let work = async {
         loop {
             app.cluster.until_agreed().await;
@@ -76,7 +77,7 @@ pub async fn run(app: App, sink: Arc<Sink>, log: Arc<dyn OrderLog>) {
 }
 
 struct Consumer<'a> {
-    store: &'a Store,
+    app: &'a App,
     sink: &'a Sink,
     log: &'a dyn OrderLog,
     token: String,
@@ -110,7 +111,7 @@ impl Consumer<'_> {
         let now = Time::now();
         let lease_ms = config.lease_ms.into();
         let upsert = sql!(upsert, name, start, end, self.token, now.plus_ms(lease_ms), now);
-        Ok(upsert.optional::<(i64,)>(&self.store.writer).await?.map(|(position,)| position))
+        Ok(upsert.optional::<(i64,)>(&self.app.store.writer).await?.map(|(position,)| position))
     }
 
     /// Returns once the lease is lost or may have expired.
@@ -139,11 +140,12 @@ impl Consumer<'_> {
                         && (config.kinds.is_empty() || config.kinds.contains(&message.kind))
                 });
                 if !messages.is_empty() {
+                    counter::ensure_current(self.app).await?;
                     self.sink.send(0, &messages).await;
                     crash::point("order_events_sent");
                 }
                 let commit = sql!(commit, name, self.token, last, position);
-                if commit.execute(&self.store.writer).await? == 0 {
+                if commit.execute(&self.app.store.writer).await? == 0 {
                     return Ok(());
                 }
                 position = last;

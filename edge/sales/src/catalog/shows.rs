@@ -33,7 +33,6 @@ use super::time_zones::{self, TimeZones};
 use super::trip_restore;
 use super::zone_changes::FormerNames;
 use crate::app::App;
-use crate::pricing::lowest_price;
 
 pub use super::offer::Offer;
 pub use gateway::history::blocked::RECENT_S;
@@ -443,7 +442,7 @@ impl ShowView {
 
     /// Like [`Self::load`], with the lowest price that an adult can buy at.
     pub(super) async fn for_buyers(app: &App, show: &Show) -> Result<Self> {
-        Ok(Self::new(show, lowest_price(app, show).await?, &app.config))
+        Ok(Self::new(show, app.pricing.lowest_price(app, show).await?, &app.config))
     }
 
     fn new(show: &Show, min_price: Option<i64>, config: &Config) -> Self {

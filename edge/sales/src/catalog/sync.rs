@@ -32,7 +32,6 @@ use super::shows::{self, Offer, Show, Terms, TripState};
 use super::zone_changes::ZoneChange;
 use super::{changes, classes, trip_restore};
 use crate::app::App;
-use crate::pricing::{RenamedStops, StopName};
 
 base::job!(
     /// The show's bookings may differ from the cluster or from the show.
@@ -248,8 +247,7 @@ async fn write(
     };
     terms.dropped_zones = trip_restore::dropped_zones(&show.terms, &terms);
     terms.earlier_prices = earlier_prices::remember(&show.terms, &terms, offer);
-    let [old_stops, new_stops] = [&show.terms, &terms].map(|it| StopName::of_terms(&show.id, it));
-    let renamed_stops = RenamedStops::between(app, &show.tenant_id, &old_stops, &new_stops).await?;
+    let renamed_stops = app.pricing.renamed_stops(app, show, &terms).await?;
     let state = if trip.cancelled {
         TripState::Cancelled
     } else if !terms.unpriced.is_empty() {

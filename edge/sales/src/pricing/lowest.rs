@@ -19,7 +19,7 @@ const SHOWS_PER_PAGE: usize = 100;
 
 /// The cheapest ticket for one adult from end to end. `None` if no zone has a price for that ride.
 #[base::boxed]
-pub(crate) async fn lowest_price(app: &App, show: &Show) -> Result<Option<i64>> {
+pub(super) async fn lowest_price(app: &App, show: &Show) -> Result<Option<i64>> {
     let legs = show.terms.legs(None)?;
     let mut tariff = Tariff::new(app, show, legs).await?;
     let mut full_zones = Vec::new();

@@ -24,12 +24,12 @@ use base::error::Result;
 use base::store::Store;
 
 use self::rule_set::PriceRules;
-use crate::app::Service;
+use crate::app::{App, Service};
+use crate::catalog::shows::{Show, Terms};
 use crate::rules::RuleSets;
 
 pub(crate) use self::classes::ClassFilter;
 pub use self::classes::{has_only_discounts, wastes_class};
-pub(crate) use self::lowest::lowest_price;
 pub use self::renamed_stops::{RenamedStops, StopName};
 pub use self::review::{Depth, PriceReview};
 pub use self::season::paused_seasons;
@@ -57,6 +57,22 @@ impl Pricing {
     /// Whether one of the organisation's rules has this name of a zone.
     pub(crate) async fn names_zone(&self, tenant: &str, zone: &str) -> Result<bool> {
         Ok(self.rules.get(tenant).await?.names_zone(zone))
+    }
+
+    /// The cheapest ticket that an adult can buy for the whole trip.
+    pub(crate) async fn lowest_price(&self, app: &App, show: &Show) -> Result<Option<i64>> {
+        lowest::lowest_price(app, show).await
+    }
+
+    /// The stops that a rule names, and to which the `new` terms give another name.
+    pub(crate) async fn renamed_stops(
+        &self,
+        app: &App,
+        show: &Show,
+        new: &Terms,
+    ) -> Result<RenamedStops> {
+        let [old, new] = [&show.terms, new].map(|terms| StopName::of_terms(&show.id, terms));
+        RenamedStops::between(app, &show.tenant_id, &old, &new).await
     }
 
     /// Refuses new names of zones, by their old ones, that would change what the rules charge.
