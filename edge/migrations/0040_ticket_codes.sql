@@ -6,6 +6,7 @@ ALTER TABLE tickets ADD COLUMN code_version BIGINT NOT NULL DEFAULT 0;
 -- How a booking's tickets have changed since their codes were issued.
 CREATE TABLE ticket_changes (
     booking_id TEXT PRIMARY KEY,
+    tenant_id TEXT NOT NULL,
     -- JSON.
     changes TEXT NOT NULL,
     -- When the last of its codes expires.
@@ -23,10 +24,3 @@ UPDATE api_keys SET checks_in = 1 WHERE scope IN ('book', 'manage');
 
 -- When staff entered `email` for the user, who need not have verified it.
 ALTER TABLE users ADD COLUMN email_vouched_at BIGINT;
-
--- The keyed hash of an erased account's address, until the job has deleted the mail to it.
-CREATE TABLE erased_addresses (
-    user_id TEXT PRIMARY KEY,
-    email_index TEXT NOT NULL,
-    is_verified BIGINT NOT NULL
-);

@@ -52,7 +52,7 @@ def test_malformed_request_is_refused_at_once(sqlite_shop):
     show, user = sqlite_shop.show(), queueing(sqlite_shop.user())
     invalid(user.reserve(show))
     not_found(user.reserve({"id": "missing"}, "1A"))
-    refused(user.reserve(show, *["1A"] * 5000), 413, "TOO_LARGE")
+    refused(user.reserve(show, *["1A" * 500] * 20), 413, "TOO_LARGE")
     refused(user.reserve(sqlite_shop.show(waiting_room=True), "1A"), 429, "QUEUE_REQUIRED")
 
 

@@ -88,6 +88,8 @@ def test_markup_stays_text_in_sql_and_messages(shop):
     assert order.booking["title"] == MARKUP
     assert MARKUP in shop.mail.wait(user.email)["Subject"]
     ok(order.cancel())
+    # A reset greets its user by name only at a verified address.
+    shop.db.query("UPDATE users SET email_verified_at = created_at WHERE id = ?", user.id)
     ok(shop.public.post("auth/forgot-password", email=user.email), 202)
     for count in (1, 2, 3):
         message = shop.mail.wait(user.email, count)

@@ -189,11 +189,12 @@ def test_an_ended_token_is_renewed_with_its_holds(sqlite_shop: Shop) -> None:
     token.renew()
     unauthorized(ended.get("picker/session"))
     assert token.cart() == held
+    ride = {"from_stop": 0, "to_stop": 1, "names_id": ok(trip.gateway.get(trip.path))["names_id"]}
     for fields, status, code in [
         ({"buyer_id": "grace"}, 400, "VALIDATION_ERROR"),
         ({"max_places": 1}, 409, "TOKEN_LIMIT_EXCEEDED"),
         ({"trips": [{"trip_id": key.trip().id}]}, 409, "CONFLICT"),
-        ({"trips": [{"trip_id": trip.id, "from_stop": 0, "to_stop": 1}]}, 409, "CONFLICT"),
+        ({"trips": [{"trip_id": trip.id} | ride]}, 409, "CONFLICT"),
         ({"trips": [{"trip_id": trip.id, "not_for_sale": ["First"]}]}, 409, "CONFLICT"),
         ({"trips": [{"trip_id": sqlite_shop.shared_trip.id}]}, 403, "FORBIDDEN"),
     ]:

@@ -116,7 +116,7 @@ def test_a_cancellation_promises_only_what_has_not_been_refunded(
     org = shop.org()
     purchase = Purchase(shop, org_show(shop, org), "1A")
     assert purchase.amount == 1500
-    assert org.owner.post(f"operator/{purchase.path}/refunds", amount=refunded).is_success
+    assert org.owner.keyed().post(f"operator/{purchase.path}/refunds", amount=refunded).is_success
     await_saga(shop)
     ok(shop.inventory(purchase.show).post("cancel"))
     [message] = until(lambda: [it for it in accepted(receiver) if it["title"] == "Cancelled"])

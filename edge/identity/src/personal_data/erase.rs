@@ -12,6 +12,7 @@ use base::time::Time;
 use futures::future::BoxFuture;
 use serde_json::json;
 
+use super::mail_folder::{self, Address};
 use crate::accounts::users;
 use crate::app::{App, Tasks};
 use crate::audit::{self, Actor};
@@ -38,6 +39,7 @@ pub(super) async fn start(app: &App, requester: &str, id: &str) -> Result<()> {
     if requester == id {
         ensure_not_sole_owner(&mut tx, id).await?;
     }
+    let address = Address::of(&mut tx, id).await?;
     for &statement in &app.manifest.erase_at_once {
         sql!(statement, id).execute(&mut *tx).await?;
     }
@@ -54,7 +56,8 @@ pub(super) async fn start(app: &App, requester: &str, id: &str) -> Result<()> {
     if let Err(error) = app.store.truncate_log().await {
         tracing::warn!(%error, "erased values stay in the write-ahead log until the job runs");
     }
-    Ok(())
+    // The job cannot do this part, because nothing keeps the address.
+    mail_folder::erase(app.clone(), id.to_owned(), address).await
 }
 
 /// An organizer's own organisation does not count.
@@ -82,6 +85,7 @@ async fn finish(app: App, erasers: Arc<[Eraser]>, user: String) -> Result<()> {
     for erase in &*erasers {
         erase(user.clone()).await?;
     }
+    mail_folder::erase(app.clone(), user.clone(), None).await?;
     let mut tx = app.store.begin().await?;
     for table in &app.manifest.personal {
         for &statement in table.erase {

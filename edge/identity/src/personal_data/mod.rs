@@ -2,6 +2,7 @@
 
 mod erase;
 mod export;
+pub mod mail_folder;
 mod rewrite;
 mod routes;
 

@@ -90,7 +90,12 @@ pub(super) fn record(writes: &mut Writes, stored: &Order, order: &Order, grace_s
             if changes != Changes::of(stored, old, before) {
                 let expiry = |period: Period| period.expires_at.unwrap_or(NEVER);
                 let keep_until = expiry(before).max(expiry(after));
-                let row = fields!(booking_id = old.id, changes = changes, keep_until = keep_until);
+                let row = fields!(
+                    booking_id = old.id,
+                    tenant_id = old.tenant_id,
+                    changes = changes,
+                    keep_until = keep_until
+                );
                 writes.add(&UPSERT, row);
             }
         }
@@ -99,9 +104,9 @@ pub(super) fn record(writes: &mut Writes, stored: &Order, order: &Order, grace_s
 
 /// Lists the tickets that an earlier release has voided.
 pub(crate) async fn list_existing(tx: &mut Transaction) -> Result<()> {
-    let insert = r#"INSERT INTO ticket_changes (booking_id, changes, keep_until)
-        SELECT id, changes, keep_until FROM (
-            SELECT b.id,
+    let insert = r#"INSERT INTO ticket_changes (booking_id, tenant_id, changes, keep_until)
+        SELECT id, tenant_id, changes, keep_until FROM (
+            SELECT b.id, b.tenant_id,
                 CASE WHEN s.listed_until < $3 THEN s.listed_until + $2 ELSE $3 END AS keep_until,
                 CASE WHEN b.status = 'confirmed' THEN (
                         SELECT '{"void":['

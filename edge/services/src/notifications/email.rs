@@ -6,12 +6,12 @@ use base::config;
 use base::error::{Error, Result};
 use base::outside::{self, CallFailure, Class, Peer};
 use futures::TryFutureExt as _;
+use identity::personal_data::mail_folder;
 use lettre::Message;
 use lettre::message::header::ContentType;
 use lettre::message::{Attachment, Mailbox, MultiPart};
 use secrecy::ExposeSecret as _;
 
-use super::folder;
 use super::smtp::Smtp;
 
 pub(super) struct Email {
@@ -77,7 +77,9 @@ impl Mailer {
             Transport::Directory(directory) => {
                 let failure =
                     |error| Class::Misconfigured.because(format!("edge.email.directory: {error}"));
-                self.peer.call(folder::write(directory, id, user, &message).map_err(failure)).await
+                let content = message.formatted();
+                let written = mail_folder::write(directory, id, user, &content);
+                self.peer.call(written.map_err(failure)).await
             }
         }
     }

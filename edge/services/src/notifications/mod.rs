@@ -2,7 +2,6 @@
 
 mod compose;
 mod email;
-mod folder;
 mod log;
 mod push;
 mod sms;
@@ -34,13 +33,9 @@ pub use self::templates::has_template;
 pub const SERVICE: Service = Service {
     direct_routes: log::routes,
     tasks,
-    personal: &[
-        log::TABLE,
-        folder::TABLE,
-        Table { name: "jobs", sealed: &["message"], ..Table::NONE },
-    ],
-    erase_at_once: &[log::ERASE, folder::REMEMBER_ADDRESS],
-    erase: Some(|app, user| Box::pin(erase(app, user))),
+    personal: &[log::TABLE, Table { name: "jobs", sealed: &["message"], ..Table::NONE }],
+    erase_at_once: &[log::ERASE],
+    erase: Some(|app, user| Box::pin(discard_unsent(app, user))),
     ..Service::NONE
 };
 
@@ -74,11 +69,6 @@ async fn run(app: App, channel: Channel, job: Job) -> Result<()> {
         Some(message) => send(&app, channel, &job, &message).await,
         None => Ok(()),
     }
-}
-
-async fn erase(app: App, user: String) -> Result<()> {
-    discard_unsent(app.clone(), user.clone()).await?;
-    folder::erase(app, user).await
 }
 
 async fn discard_unsent(app: App, user: String) -> Result<()> {

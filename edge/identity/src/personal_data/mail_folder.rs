@@ -7,8 +7,7 @@ use std::io::{self, BufRead as _, BufReader, ErrorKind};
 use std::path::Path;
 
 use base::error::{Error, Result};
-use base::store::{Table, row, sql};
-use lettre::Message;
+use base::store::{Transaction, row, sql};
 use tokio::task::spawn_blocking;
 
 use crate::app::App;
@@ -17,47 +16,42 @@ const OWNER_HEADER: &str = "X-Seatgrid-User: ";
 /// The owner of a message to an address, such as an invitation.
 const NO_USER: &str = "none";
 
-pub(super) const TABLE: Table = Table {
-    name: "erased_addresses",
-    key: "user_id",
-    erase: &["DELETE FROM erased_addresses WHERE user_id = $1"],
-    ..Table::NONE
-};
-
-/// Runs while the account still has its address.
-pub(super) const REMEMBER_ADDRESS: &str =
-    "INSERT INTO erased_addresses (user_id, email_index, is_verified)
-    SELECT id, email_index, CASE WHEN email_verified_at IS NULL THEN 0 ELSE 1 END FROM users
-    WHERE id = $1 AND email_index IS NOT NULL ON CONFLICT DO NOTHING";
-
 /// Renames into place, so that a reader never sees part of a message.
-pub(super) async fn write(
+pub async fn write(
     directory: &Path,
     id: &str,
     user: Option<&str>,
-    message: &Message,
+    message: &[u8],
 ) -> io::Result<()> {
     let mut content = format!("{OWNER_HEADER}{}\r\n", user.unwrap_or(NO_USER)).into_bytes();
-    content.extend(message.formatted());
+    content.extend_from_slice(message);
     let partial = directory.join(format!(".{id}.tmp"));
     tokio::fs::DirBuilder::new().recursive(true).mode(0o700).create(directory).await?;
     tokio::fs::write(&partial, content).await?;
     tokio::fs::rename(partial, directory.join(format!("{id}.eml"))).await
 }
 
-struct ErasedAddress {
+/// The keyed hash of an account's address.
+pub(super) struct Address {
     email_index: String,
     is_verified: bool,
 }
-row!(ErasedAddress: email_index, is_verified);
+row!(Address: email_index, is_verified);
 
-/// Deletes the messages of an erased user.
-pub(super) async fn erase(app: App, user: String) -> Result<()> {
+impl Address {
+    pub(super) async fn of(tx: &mut Transaction, user: &str) -> Result<Option<Self>> {
+        let select = "SELECT email_index,
+                CAST(CASE WHEN email_verified_at IS NULL THEN 0 ELSE 1 END AS BIGINT) AS is_verified
+            FROM users WHERE id = $1 AND email_index IS NOT NULL";
+        sql!(select, user).optional(&mut **tx).await
+    }
+}
+
+/// Deletes the messages of an erased user. Some are found only by the account's former `address`.
+pub(super) async fn erase(app: App, user: String, address: Option<Address>) -> Result<()> {
     let Some(directory) = app.config.email.as_ref().and_then(|it| it.directory.clone()) else {
         return Ok(());
     };
-    let select = sql!("SELECT * FROM erased_addresses WHERE user_id = $1", user);
-    let address: Option<ErasedAddress> = select.optional(&app.store.reader).await?;
     let is_theirs = move |headers: &Headers| {
         let index = app.store.vault.index(&headers.to);
         let own_address = address.as_ref().filter(|it| it.email_index == index);
