@@ -16,8 +16,8 @@ const ENVIRONMENT = Object.fromEntries(
 
 export const run = promisify(execFile);
 
-export function seatgrid(args, { cwd } = {}) {
-  return run(BINARY, args, { cwd, env: ENVIRONMENT });
+export function seatgrid(args, { cwd, env } = {}) {
+  return run(BINARY, args, { cwd, env: { ...ENVIRONMENT, ...env } });
 }
 
 export class Server {

@@ -28,6 +28,8 @@ export class Shop {
       SEATGRID_EDGE__RATE_LIMITS__SCALE: "100",
       ...settings,
     };
+    // A command that opens the database must have the same mode as the edge.
+    this.settings = settings;
     const options = { dir: this.dir, port: this.port, "http-port": 0, nodes: 1, shards: 1 };
     this.dev = new Server(["dev", ...flags(options)], { env });
     await this.dev.ready(() => this.dev.output.includes("credentials.env"));
@@ -56,7 +58,8 @@ export class Shop {
 
   cli(words, options) {
     const endpoints = `http://127.0.0.1:${this.port}`;
-    return seatgrid([...words, ...flags({ endpoints, timeout: "30s", ...options })]);
+    const args = [...words, ...flags({ endpoints, timeout: "30s", ...options })];
+    return seatgrid(args, { env: this.settings });
   }
 
   publish(words, prices = { price: "20" }) {
