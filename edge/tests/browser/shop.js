@@ -28,8 +28,8 @@ export class Shop {
       SEATGRID_EDGE__RATE_LIMITS__SCALE: "100",
       ...settings,
     };
-    // A command that opens the database must have the same mode as the edge.
-    this.settings = settings;
+    // A command that opens the database needs the mode and time zone of the edge.
+    this.settings = env;
     const options = { dir: this.dir, port: this.port, "http-port": 0, nodes: 1, shards: 1 };
     this.dev = new Server(["dev", ...flags(options)], { env });
     await this.dev.ready(() => this.dev.output.includes("credentials.env"));
