@@ -6,7 +6,6 @@
 mod actor;
 pub(crate) mod discovery;
 pub(crate) mod history_exchange;
-pub(crate) mod import_settings;
 pub(crate) mod join;
 pub(crate) mod links;
 mod message;

@@ -14,6 +14,7 @@ mod deleted_tenants;
 mod directory;
 mod expiry;
 mod former_prefixes;
+pub(crate) mod import_settings;
 mod layer;
 mod rate;
 mod reach;

@@ -11,8 +11,8 @@ use tls::clock::unix_ms;
 
 use super::access::Access;
 use super::directory::{Directory, REVISION, REVOKED, StoredToken, TENANTS, TOKENS};
+use super::import_settings;
 use super::{deleted_tenants, former_prefixes};
-use crate::control::import_settings;
 use crate::metadata::{ProposeError, Transaction};
 
 /// Limits that keep the metadata small. At a limit, a record that no longer matters is dropped.

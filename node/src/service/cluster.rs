@@ -15,11 +15,10 @@ use super::forward::{CallKind, Forwarder};
 use super::local::respond;
 use crate::audit::results;
 use crate::backup::ArchiveRetention;
-use crate::control::import_settings;
 use crate::control::reopening::Reopening;
 use crate::monitoring::Monitor;
 use crate::peers::Client;
-use crate::security::scope;
+use crate::security::{import_settings, scope};
 use crate::wire;
 
 /// Time limit per shard for `SnapshotNow`.

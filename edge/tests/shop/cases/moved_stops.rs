@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use super::{Purchase, morning_trip};
 use crate::app::clock::{at, date};
 use crate::app::org::{Org, Show, layout, prices};
-use crate::app::{run, until};
+use crate::app::{picker, run, until};
 
 #[test]
 fn an_index_needs_its_names_id_once_a_stop_was_added_in_front() -> Result<()> {
@@ -29,7 +29,7 @@ fn an_index_needs_its_names_id_once_a_stop_was_added_in_front() -> Result<()> {
             "from_stop": 1, "to_stop": 2});
         let party =
             json!({"show_id": show.id, "passengers": ["adult"], "from_stop": 1, "to_stop": 2});
-        let token = json!({"trips": [{"trip_id": show.trip_id, "from_stop": 1, "to_stop": 2}]});
+        let token = picker::terms(json!({"trip_id": show.trip_id, "from_stop": 1, "to_stop": 2}));
         let sale = |places: Value| json!({"places": places, "method": "cash"});
         let requests = [
             (&org.staff, "operator/counter/sales".to_owned(), sale(ride("1A"))),

@@ -6,8 +6,8 @@
 use bytes::Bytes;
 use proto::pb::{self, Code, Problem};
 
+use super::scope;
 use crate::metadata::{Metadata, State, Transaction};
-use crate::security::scope;
 
 /// Followed by the tenant's name, which can be empty, a slash, and the name of the settings.
 const KEY_PREFIX: &str = "import/";
@@ -69,7 +69,7 @@ fn too_large(what: &str, max_bytes: usize) -> Problem {
 }
 
 /// Adds the deletion of a tenant's settings, so that a later tenant of its name cannot read them.
-pub(crate) fn delete_all(state: &State, transaction: Transaction, tenant: &str) -> Transaction {
+pub(super) fn delete_all(state: &State, transaction: Transaction, tenant: &str) -> Transaction {
     let prefix = prefix_of(tenant);
     state.scan(&prefix).map(|(key, _)| key).fold(transaction, Transaction::delete)
 }
