@@ -258,7 +258,10 @@ impl World {
             is_open &=
                 !has_class || scene.may_exchange(class, hold.legs, [zones, &ZoneCounts::new()]);
         }
-        assert_eq!(outcome.is_ok(), is_free && is_open);
+        // A displaced hold that lacks places is not sold late, because its buyer was never told.
+        let lacks_places = first.options.sold_ride().is_some_and(|ride| !ride.missing.is_empty());
+        is_free &= !lacks_places;
+        assert_eq!(outcome.is_ok(), is_free && is_open, "{:?}: {outcome:?}", first.hold);
         self.note("class: refuses a late confirm", is_free && !is_open);
         self.note("class: allows a late confirm", has_class && outcome.is_ok());
         self.note("split: reacquired", !first.segments.is_empty() && outcome.is_ok());

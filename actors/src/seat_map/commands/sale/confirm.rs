@@ -24,7 +24,7 @@ use crate::seat_map::commands::fares::class_limits;
 use crate::seat_map::commands::selection::{conflicts, entitlement};
 use crate::seat_map::model::{
     ChangeKind, Confirm, HoldState, LatePolicy, Lateness, NONE, Outcome, Places, Record, Refusal,
-    Reply, Winners, stored_wording,
+    Reply, Ride, Winners, gate, stored_wording,
 };
 use crate::seat_map::state::registry::Found;
 use crate::seat_map::state::{ApplyContext, SeatMap};
@@ -174,10 +174,28 @@ fn check_limits(map: &SeatMap, at: Timestamp, record: &Record) -> Result<(), Ref
     if !InventoryMutant::ReacquiresOverClassLimit.is_planted() {
         class_limits::check_record(map, record, &record.places, &Places::none())?;
     }
-    grant::check_stops(map, record.legs)?;
+    check_ends_of_ride(map, record)?;
     grant::check_unsuspended(map, record.legs)?;
     Access::of(map, at, record).check(&record.places, record.legs)?;
     entitlement::check_record(map, record, record.places.seats())
+}
+
+/// Only the stops at which the party boards and alights count. An update can make it change seats
+/// at a stop that allows neither.
+fn check_ends_of_ride(map: &SeatMap, record: &Record) -> Result<(), Refusal> {
+    if let Some(legs) = record.sold_ride().and_then(Ride::legs) {
+        return grant::check_stops(map, legs);
+    }
+    let Some(split) = record.split().filter(|_| map.has(gate::DISPLACEMENT)) else {
+        return grant::check_stops(map, record.legs);
+    };
+    if split.index == 0 {
+        grant::check_boarding(map, record.legs.from())?;
+    }
+    if split.index + 1 == split.count {
+        grant::check_alighting(map, record.legs.to())?;
+    }
+    Ok(())
 }
 
 /// Reacquires an expired hold's places under a new fence. Returns its slot.

@@ -162,14 +162,20 @@ fn closing_time(map: &SeatMap, left_at: Timestamp) -> Timestamp {
 
 /// Refuses to board or alight where that is not possible.
 pub(crate) fn check_stops(map: &SeatMap, legs: Legs) -> Result<(), Refusal> {
-    let stops = &map.open.stops;
-    if !stops[usize::from(legs.from())].boarding {
-        return Err(Refusal::NoBoarding { stop: legs.from() });
-    }
-    if !stops[usize::from(legs.to())].alighting {
-        return Err(Refusal::NoAlighting { stop: legs.to() });
-    }
-    Ok(())
+    check_boarding(map, legs.from())?;
+    check_alighting(map, legs.to())
+}
+
+#[inline]
+pub(crate) fn check_boarding(map: &SeatMap, stop: u16) -> Result<(), Refusal> {
+    let may_board = map.open.stops[usize::from(stop)].boarding;
+    if may_board { Ok(()) } else { Err(Refusal::NoBoarding { stop }) }
+}
+
+#[inline]
+pub(crate) fn check_alighting(map: &SeatMap, stop: u16) -> Result<(), Refusal> {
+    let may_alight = map.open.stops[usize::from(stop)].alighting;
+    if may_alight { Ok(()) } else { Err(Refusal::NoAlighting { stop }) }
 }
 
 /// Refuses legs beyond the last stop.

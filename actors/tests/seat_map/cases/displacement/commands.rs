@@ -64,6 +64,43 @@ fn a_late_retry_of_the_hold_gets_its_first_answer() {
     assert!(trip.status.superseded && places.places.count() == 0 && places.ride.is_some());
 }
 
+/// Time passes first, because a hold is lost if its stops changed at or after its expiry.
+fn expire(trip: &mut Trip, hold: HoldId) {
+    trip.now_ms += 1_000;
+    trip.ok(CommandBody::ExpireNow(ExpireNow { hold: Some(hold) }));
+}
+
+#[test]
+fn an_expired_hold_that_lacks_places_is_lost() {
+    let mut trip = coach();
+    let party = trip.ok(hold("1A 1B"));
+    trip.ok(pay(party, 0));
+    trip.ok(displacing(&seats("1A")));
+    expire(&mut trip, party);
+    trip.refuses(reacquire(party), "HOLD_LOST");
+}
+
+#[test]
+fn an_expired_hold_is_reacquired_although_it_changes_seats_where_nobody_boards() {
+    let mut trip = trip_with(rows(["1A 1B"]));
+    let party = trip.ok(hold("1A"));
+    trip.ok(pay(party, 0));
+    let blocking = |seat, from, to| {
+        let mut block = new_block(seat);
+        (block.from, block.to) = (from, to);
+        displacing(&update(|update| update.block = Some(block)))
+    };
+    let mut route = stops("ABCD");
+    route[2].boarding = false;
+    trip.ok(update(|update| update.stops = Some(route)));
+    trip.ok(blocking("1B", 2, 3));
+    trip.ok(blocking("1A", 0, 2));
+    assert_eq!(trip.stretches(party), "1B A-C, 1A C-D");
+    expire(&mut trip, party);
+    trip.ok(reacquire(party));
+    assert_eq!(trip.stretches(party), "1B A-C, 1A C-D");
+}
+
 #[test]
 fn two_copies_of_one_booking_cannot_both_change_it() {
     let mut trip = coach();
