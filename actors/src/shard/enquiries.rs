@@ -42,8 +42,8 @@ pub enum Recency {
     Linearizable,
     /// Likewise, but the position of an item that has one is enough.
     LinearizableOrAfter,
-    /// The commands up to a position that the leader has reported.
-    Including(LogPosition),
+    /// The entries that the shard has been passed so far. The caller knows them to be recent enough.
+    Local,
 }
 
 /// Why an enquiry has no answer.
@@ -222,7 +222,7 @@ impl Shard {
         let is_recent = match turn.recency {
             Recency::Linearizable => false,
             Recency::LinearizableOrAfter => item.after.is_some(),
-            Recency::Including(position) => self.check_position(position, turn.leadership).is_ok(),
+            Recency::Local => true,
         };
         let Leadership { leader, leads, may_answer, .. } = turn.leadership;
         if is_recent || may_answer {

@@ -1,6 +1,6 @@
 //! Enquiries: from summaries, after a restart, on followers, and in a flood.
 
-use seatgrid_actors::ids::{LogPosition, Timestamp, TripId};
+use seatgrid_actors::ids::{Timestamp, TripId};
 use seatgrid_actors::seat_map::{Enquiry, EnquiryAnswer, Manage, SaleStatus, Stop, TripPolicy};
 use seatgrid_actors::shard::{EnquiryFailure, EnquiryItem, EnquiryOutcome, ReadFailure, Recency};
 use tokio::sync::mpsc;
@@ -119,15 +119,13 @@ async fn enquiries_follow_the_rules_of_holds_after_a_restart() {
 }
 
 #[tokio::test]
-async fn a_follower_answers_only_up_to_the_position_that_it_has_applied() {
+async fn a_follower_answers_only_if_its_own_state_is_recent_enough() {
     let rig = Rig::new(DEADLINE).await;
     book(&rig, "1A").await;
-    let applied = collect(submit(&rig, &["trip".into()], Recency::Linearizable)).await[0].position;
     rig.log.leads.store(false, Ordering::SeqCst);
     rig.log.may_answer.store(false, Ordering::SeqCst);
-    assert!(enquire(&rig, "trip", Recency::Including(applied)).await.is_ok());
-    let later = Recency::Including(LogPosition::from_packed(applied.packed() + 1));
-    for recency in [later, Recency::Linearizable, Recency::LinearizableOrAfter] {
+    assert!(enquire(&rig, "trip", Recency::Local).await.is_ok());
+    for recency in [Recency::Linearizable, Recency::LinearizableOrAfter] {
         let refused = enquire(&rig, "trip", recency).await;
         assert!(matches!(refused, Err(EnquiryFailure::Read(ReadFailure::NotLeader { .. }))));
     }

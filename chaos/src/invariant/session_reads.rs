@@ -1,5 +1,5 @@
 //! A session read includes the command at its position. It fails if, and only if, a restore has
-//! lost that command.
+//! lost that command. A replica that is within a staleness has the commands that are older.
 
 use std::collections::BTreeSet;
 
@@ -39,6 +39,8 @@ impl Invariant for SessionReads {
         let is_lost = self.lost.contains(&(trip.clone(), position));
         let what = match (answer, is_lost) {
             (SessionAnswer::Includes, false) | (SessionAnswer::Lost, true) => return Ok(()),
+            (SessionAnswer::TooStale, true) => return Ok(()),
+            (SessionAnswer::TooStale, false) => "found the replica staler than it claims to be",
             (SessionAnswer::Lacks, false) => "lacks that command",
             (SessionAnswer::Lost, false) => "failed, although that command has survived",
             (_, true) => "was answered, although that command was lost",

@@ -1,7 +1,8 @@
 //! Session reads: reads on any replica that must include an acknowledged command.
 //!
 //! Each read follows an enquiry with the same position, which a passive trip answers from its
-//! summary. The read activates the trip, and compares the two.
+//! summary. The read activates the trip, and compares the two. The enquiry also checks the
+//! staleness that the replica claims.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -17,7 +18,7 @@ use actors::shard::{
     EnquiryFailure, EnquiryItem, EnquiryOutcome, ReadFailure, Recency, SessionFailure, ShardHandle,
 };
 use tokio::sync::mpsc;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::call::{Client, IdUse};
 use super::request::unary;
@@ -38,6 +39,8 @@ const PAUSE_MS: u64 = 600;
 pub(crate) struct Acknowledged {
     pub(crate) trip: TripId,
     pub(crate) position: LogPosition,
+    /// When the client got the reply.
+    at: Instant,
     /// The booking that it has confirmed, which nobody may cancel.
     booking: Option<HoldId>,
 }
@@ -65,7 +68,7 @@ impl Client {
             Reply::Confirmed { hold, .. } => Some(hold),
             _ => None,
         };
-        Some(Acknowledged { trip: trip.clone(), position, booking })
+        Some(Acknowledged { trip: trip.clone(), position, at: Instant::now(), booking })
     }
 
     /// Sends one session read to `node`; `None` if its replica cannot serve it. Unlike a real node,
@@ -79,7 +82,12 @@ impl Client {
         let shard = self.shard(&command.trip);
         let (_, endpoint) = world.network.at(node)?;
         let leads = endpoint.replicas[shard.get() as usize].status().leadership.leads;
-        let work = |handle| read_replica(handle, leads, command.clone());
+        let work = |handle| {
+            let claims_command = world.network.at(node).is_some_and(|(_, endpoint)| {
+                endpoint.replicas[shard.get() as usize].is_within_staleness(command.at.elapsed())
+            });
+            read_replica(handle, leads, claims_command, command.clone())
+        };
         let response = timeout(READ_TIMEOUT, unary(world, node, false, shard, work)).await;
         let Ok(Ok(Some(answer))) = response else { return None };
         let Acknowledged { ref trip, position, .. } = *command;
@@ -89,9 +97,11 @@ impl Client {
     }
 }
 
+/// `claims_command` says that the replica would serve a maximum staleness of the command's age.
 async fn read_replica(
     handle: ShardHandle,
     leads: bool,
+    claims_command: bool,
     command: Acknowledged,
 ) -> Option<SessionAnswer> {
     let trip = command.trip.clone();
@@ -99,7 +109,12 @@ async fn read_replica(
     if !leads {
         handle.await_position(position).await;
     }
+    // A shard that is halted or replays its log reports no position.
+    let is_behind = |included| included != LogPosition::default() && included < position;
     let answer = match enquire(&handle, &command).await {
+        Some(outcome) if claims_command && is_behind(outcome.position) => {
+            return Some(SessionAnswer::TooStale);
+        }
         Some(EnquiryOutcome { result: Ok(answer), .. }) => Some(answer),
         Some(EnquiryOutcome {
             result: Err(EnquiryFailure::Read(ReadFailure::NotFound)), ..

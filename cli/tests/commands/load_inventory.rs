@@ -93,3 +93,27 @@ async fn enquire_prints_every_trip_and_exits_like_the_first_that_failed() {
     run(&cluster, &format!("hold trip 1B --if-names {names_id}"), 0).await;
     cluster.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_lone_node_answers_an_enquiry_within_its_maximum_staleness() {
+    let mut cluster = small_cluster().await;
+    let stale = "enquire trip --max-staleness 1h";
+    let request = client_sdk::pb::EnquireRequest {
+        items: vec![client_sdk::pb::Enquiry { trip_id: "trip".into(), ..Default::default() }],
+        max_staleness_ms: 3_600_000,
+        local_only: true,
+    };
+    let knows_age = async || cluster.inventory(1).await.enquire(request.clone()).await.is_ok();
+    testkit::until("the replica knows its age", knows_age).await;
+    cluster.audit().await;
+    cluster.stop_node(2).await;
+    cluster.stop_node(3).await;
+    let too_recent = ["enquire", "trip", "--max-staleness", "1ms", "--timeout", "500ms"];
+    let is_refused = async || {
+        seatgrid(&cluster.endpoint(1), &too_recent).await.status.code() == Some(UNAVAILABLE)
+    };
+    testkit::until("the lease is over", is_refused).await;
+    let answers = json(&run(&cluster, stale, 0).await);
+    assert_eq!(answers[0]["zones"][0]["available"], SEATS, "{answers}");
+    cluster.stop().await;
+}

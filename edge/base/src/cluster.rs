@@ -129,8 +129,7 @@ impl Bound {
     fn get_or_add(&self, history: u64, connect: impl Fn() -> Client) -> &Client {
         let mut list = self;
         loop {
-            // Prices, limits and seat maps read the trip before a hold, through shared caches.
-            let new = || (history, connect().with_reads_for_sales(true), Box::default());
+            let new = || (history, connect(), Box::default());
             match list.0.get_or_init(new) {
                 (own, client, _) if *own == history => return client,
                 (_, _, rest) => list = rest,
@@ -354,7 +353,13 @@ impl Cluster {
     ) -> Vec<(usize, Result<pb::EnquiryAnswer>)> {
         let own = Vec::from_iter(indexes.iter().map(|&index| items[index].1.clone()));
         let trip = &items[indexes[0]].0;
-        let call = self.call(trip, |client| client.enquire_stale(own, max_staleness));
+        let call = async {
+            let (client, breaker) = self.route(trip).await?;
+            let call = Box::pin(client.enquire_stale(own, max_staleness)).err_into::<Error>();
+            // A shard without a quorum can answer within a staleness. Its failed commands must not
+            // stop such enquiries, and their answers must not close its breaker.
+            if max_staleness.is_zero() { breaker.call(call).await } else { call.await }
+        };
         let answered = tokio::time::timeout(ENQUIRY_TIMEOUT, call).await;
         let answers = match answered.unwrap_or_else(|_| Err(Error::timed_out())) {
             Ok(answers) => answers.into_iter().map(|it| it.map_err(Error::from)).collect(),

@@ -38,6 +38,10 @@ def test_checkout_finishes_after_a_cluster_outage(new_shop, run_cluster):
         assert ready.status_code == 503
         assert {response.status_code for pair in holds for response in pair} <= {503, 504}
         assert shop.edge.metric(REJECTIONS) > 0
+        # An enquiry with a staleness reaches the cluster although the breaker is open.
+        items = [{"trip_id": shop.inventory(paid.show).id}]
+        (stale,) = ok(shop.gateway.post("enquiries", items=items, max_staleness_ms=60_000))
+        assert "circuit breaker" not in stale["error"]["message"]
         assert shop.public.get("/healthz").is_success
         assert shop.jobs("--dead") == []
         cluster.start()

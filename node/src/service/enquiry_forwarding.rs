@@ -1,17 +1,19 @@
-//! Forwards the items of enquiries to the leaders of their shards, in one call for each leader.
+//! Forwards the items of enquiries that this node cannot answer, in one call for each other node.
+//!
+//! Items go to the leaders of their shards. With a maximum staleness they first go to each replica
+//! in turn, because one may be recent enough while the shard has no leader.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use actors::ids::LogPosition;
 use actors::shard::EnquiryItem;
 use futures::FutureExt as _;
 use futures::future::{BoxFuture, join_all};
 use proto::ids::ShardId;
 use proto::limits::MAX_ENQUIRY_ITEMS;
-use proto::pb::enquiry_result::Result as Outcome;
 use proto::pb::{self, Code, Problem};
 use tokio::time::Instant;
+use tonic::{Request, Response, Status};
 
 use super::forward::{Call, CallKind, Forwarder};
 use crate::peers::Client;
@@ -21,93 +23,126 @@ use crate::wire::enquiry;
 pub(super) type Forwarded = Vec<(usize, pb::EnquiryResult)>;
 
 /// The index of an item, and its shard.
-type Routed = (usize, ShardId);
+pub(super) type Routed = (usize, ShardId);
 
-fn group_by<K: Ord>(routed: Vec<Routed>, key: impl Fn(ShardId) -> K) -> Vec<Vec<Routed>> {
+fn group_by<K: Ord>(routed: &[Routed], key: impl Fn(ShardId) -> K) -> Vec<Vec<Routed>> {
     let mut groups = BTreeMap::<K, Vec<Routed>>::new();
-    for (index, shard) in routed {
-        groups.entry(key(shard)).or_default().push((index, shard));
+    for same_shard in routed.chunk_by(|a, b| a.1 == b.1) {
+        groups.entry(key(same_shard[0].1)).or_default().extend(same_shard);
     }
     let calls = groups.values().flat_map(|group| group.chunks(MAX_ENQUIRY_ITEMS));
     calls.map(<[Routed]>::to_vec).collect()
 }
 
-impl Forwarder {
+/// Forwards items that have the same maximum staleness.
+#[derive(Clone)]
+pub(super) struct Forwarding<'a> {
+    pub(super) node: &'a Forwarder,
+    pub(super) items: Arc<Vec<EnquiryItem>>,
+    /// A leader gets it too. A deposed one would otherwise answer an item that has a position, from
+    /// a state of any age.
+    pub(super) max_staleness_ms: u32,
+    pub(super) deadline: Instant,
+}
+
+impl<'a> Forwarding<'a> {
     /// Returns the calls that together give each of the items a result.
-    pub(super) fn forward_enquiries<'a>(
-        &'a self,
-        items: &Arc<Vec<EnquiryItem>>,
-        routed: Vec<Routed>,
-        deadline: Instant,
-    ) -> Vec<BoxFuture<'a, Forwarded>> {
+    pub(super) fn calls(&self, routed: &[Routed]) -> Vec<BoxFuture<'a, Forwarded>> {
+        if self.max_staleness_ms == 0 {
+            return self.calls_to_leaders(routed);
+        }
+        let groups = group_by(routed, |shard| self.node.node.shards.candidates(shard));
+        groups.into_iter().map(|group| self.clone().ask_replicas(group).boxed()).collect()
+    }
+
+    fn calls_to_leaders(&self, routed: &[Routed]) -> Vec<BoxFuture<'a, Forwarded>> {
         // A shard without a known leader has a call of its own, which waits for one.
-        let groups = group_by(routed, |shard| self.node.shards.live_leader(shard).ok_or(shard));
-        let call = |group| self.ask_leader_of_group(Arc::clone(items), group, deadline).boxed();
-        groups.into_iter().map(call).collect()
+        let groups =
+            group_by(routed, |shard| self.node.node.shards.live_leader(shard).ok_or(shard));
+        groups.into_iter().map(|group| self.clone().ask_leader_of_group(group).boxed()).collect()
+    }
+
+    /// For shards on the same nodes. The items that none of them can answer wait for a leader.
+    async fn ask_replicas(self, mut open: Vec<Routed>) -> Forwarded {
+        let mut done = Vec::new();
+        for replica in self.node.node.shards.candidates(open[0].1) {
+            let (call, request) = self.request(&open);
+            let response = self.node.send(call, replica, &request, enquire_at).await;
+            // A leader that has no lease and is too old reports `UNAVAILABLE`.
+            open = take_answered(&open, response, &[Code::NotLeader, Code::Unavailable], &mut done);
+            if open.is_empty() {
+                return done;
+            }
+        }
+        done.extend(join_all(self.calls_to_leaders(&open)).await.into_iter().flatten());
+        done
     }
 
     /// For shards that had one leader. Those that have another by now are asked once more.
-    async fn ask_leader_of_group(
-        &self,
-        items: Arc<Vec<EnquiryItem>>,
-        group: Vec<Routed>,
-        deadline: Instant,
-    ) -> Forwarded {
-        let results = self.ask_leader(&items, &group, deadline).await;
-        let has_several_shards = group.iter().any(|(_, shard)| *shard != group[0].1);
-        let mut done = Vec::new();
-        let mut moved = Vec::new();
-        for ((index, shard), (_, result)) in group.into_iter().zip(results) {
-            let code = enquiry::problem_of(&result).map(Problem::code);
-            if code == Some(Code::NotLeader) && has_several_shards {
-                moved.push((index, shard));
-            } else {
-                done.push((index, result));
-            }
+    async fn ask_leader_of_group(self, group: Vec<Routed>) -> Forwarded {
+        let response = self.ask_leader(&group).await;
+        let has_one_shard = group.iter().all(|(_, shard)| *shard == group[0].1);
+        if has_one_shard {
+            return indexed(&group, response);
         }
-        let moved = group_by(moved, |shard| shard);
-        let again = Vec::from_iter(moved.iter().map(|it| self.ask_leader(&items, it, deadline)));
-        done.extend(join_all(again).await.into_iter().flatten());
+        let mut done = Vec::new();
+        let moved = take_answered(&group, response, &[Code::NotLeader], &mut done);
+        let moved = group_by(&moved, |shard| shard);
+        let again = Vec::from_iter(moved.iter().map(|group| self.ask_leader(group)));
+        for (group, response) in moved.iter().zip(join_all(again).await) {
+            done.extend(indexed(group, response));
+        }
         done
     }
 
     /// Asks the leader of the first item's shard.
-    async fn ask_leader(
-        &self,
-        items: &[EnquiryItem],
-        group: &[Routed],
-        deadline: Instant,
-    ) -> Forwarded {
-        let asked_at = Instant::now();
-        let request = pb::EnquireRequest {
-            items: group.iter().map(|&(index, _)| enquiry::wire_item(&items[index])).collect(),
-            max_staleness_ms: 0,
-            local_only: true,
-        };
-        let timeout = deadline.saturating_duration_since(asked_at);
-        let call = Call::own(CallKind::Read, group[0].1, timeout, false);
-        let local = |request| self.enquire(request, deadline);
-        let remote = |to: Client, request| async move { to.inventory().enquire(request).await };
-        let results = match self.run(call, request, local, remote).await {
-            Ok(response) => response.results,
-            Err(problem) => vec![enquiry::failed(problem); group.len()],
-        };
-        for (&(index, shard), result) in group.iter().zip(&results) {
-            // The answer to an item with a position need not be linearizable.
-            if items[index].after.is_none() {
-                self.record_position(shard, asked_at, result);
-            }
-        }
-        group.iter().map(|&(index, _)| index).zip(results).collect()
+    async fn ask_leader(&self, group: &[Routed]) -> Result<pb::EnquireResponse, Problem> {
+        let (call, request) = self.request(group);
+        let local = |request| self.node.enquire(request, self.deadline);
+        self.node.run(call, request, local, enquire_at).await
     }
 
-    /// Lets the local replica answer later reads that accept some staleness.
-    fn record_position(&self, shard: ShardId, asked_at: Instant, result: &pb::EnquiryResult) {
-        if let Some(Outcome::Answer(answer)) = &result.result
-            && let Some(position) = answer.position.filter(|position| position.index != 0)
-            && let Some(local) = self.node.shards.get(shard.get())
-        {
-            local.leader_reports.record(asked_at, LogPosition::from_packed(position.index));
+    fn request(&self, group: &[Routed]) -> (Call, pb::EnquireRequest) {
+        let timeout = self.deadline.saturating_duration_since(Instant::now());
+        let request = pb::EnquireRequest {
+            items: group.iter().map(|&(index, _)| enquiry::wire_item(&self.items[index])).collect(),
+            max_staleness_ms: self.max_staleness_ms,
+            local_only: true,
+        };
+        (Call::own(CallKind::Read, group[0].1, timeout, false), request)
+    }
+}
+
+async fn enquire_at(
+    node: Client,
+    request: Request<pb::EnquireRequest>,
+) -> Result<Response<pb::EnquireResponse>, Status> {
+    node.inventory().enquire(request).await
+}
+
+/// The result of each item of a call.
+fn indexed(group: &[Routed], response: Result<pb::EnquireResponse, Problem>) -> Forwarded {
+    let results = match response {
+        Ok(response) => response.results,
+        Err(problem) => vec![enquiry::failed(problem); group.len()],
+    };
+    group.iter().map(|&(index, _)| index).zip(results).collect()
+}
+
+/// Adds the results of a call to `done`, and returns the items that failed with one of `retried`.
+fn take_answered(
+    group: &[Routed],
+    response: Result<pb::EnquireResponse, Problem>,
+    retried: &[Code],
+    done: &mut Forwarded,
+) -> Vec<Routed> {
+    let mut elsewhere = Vec::new();
+    for (&routed, (index, result)) in group.iter().zip(indexed(group, response)) {
+        if enquiry::problem_of(&result).is_some_and(|problem| retried.contains(&problem.code())) {
+            elsewhere.push(routed);
+        } else {
+            done.push((index, result));
         }
     }
+    elsewhere
 }

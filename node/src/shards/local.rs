@@ -12,7 +12,6 @@ use proto::pb;
 use raft::ShardLog as _;
 use tokio::sync::watch;
 
-use super::staleness::LeaderReports;
 use super::{Routing, Shard};
 
 /// How long a status report waits for the actor of a stalled replica.
@@ -29,7 +28,6 @@ pub(crate) struct LocalShard {
     cut_off: watch::Sender<bool>,
     /// The nodes whose full disks make the shard reject new holds.
     full_disks: Mutex<Vec<u64>>,
-    pub(crate) leader_reports: LeaderReports,
 }
 
 impl Deref for LocalShard {
@@ -49,7 +47,6 @@ impl LocalShard {
             removed: watch::Sender::new(false),
             cut_off: watch::Sender::new(false),
             full_disks: Mutex::default(),
-            leader_reports: LeaderReports::default(),
         }
     }
 

@@ -7,7 +7,6 @@ mod leader_cache;
 mod local;
 mod problems;
 mod routing;
-mod staleness;
 pub(crate) mod supervisor;
 mod table;
 mod totals;

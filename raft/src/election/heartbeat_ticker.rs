@@ -177,6 +177,7 @@ impl<M: Machine> Ticked<M> {
         if let Some(timeout) = grants.shortest_timeout(term) {
             tick.interval = tick.interval.min(timeout / MIN_HEARTBEATS_PER_TIMEOUT);
         }
+        let proof = replica.prove_freshness();
         let mut needs_heartbeat = tick.refreshes;
         let metrics = replica.raft().metrics();
         for (&peer, acked) in metrics.borrow_watched().heartbeat.iter().flatten() {
@@ -187,7 +188,8 @@ impl<M: Machine> Ticked<M> {
             // Renewals end if openraft's core hangs or stops sending heartbeats.
             let age = acked.as_ref().map(|at| openraft::Instant::elapsed(&at.into_inner()));
             if !handing_over && age.is_some_and(|age| age < tick.config.lease()) {
-                let renewal = Renewal { group: replica.group(), term, grants: Arc::clone(grants) };
+                let grants = Arc::clone(grants);
+                let renewal = Renewal { group: replica.group(), term, grants, proof };
                 tick.renewals.entry(peer).or_default().push(renewal);
             }
         }

@@ -9,7 +9,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use tokio::time::Instant;
 
 /// Shorter suspensions fit in the margin of a lease; see [`crate::config::lease_for`].
-const TOLERANCE: Duration = Duration::from_millis(2);
+pub(super) const TOLERANCE: Duration = Duration::from_millis(2);
 
 #[derive(Debug)]
 pub(super) struct Suspensions {
@@ -29,6 +29,12 @@ impl Suspensions {
     /// When the latest suspension was noticed. It has ended before that.
     pub(super) fn latest(&mut self) -> Option<Instant> {
         self.latest_by(wall_clock)
+    }
+
+    /// Acts as if the host had just been suspended for `duration`.
+    #[cfg(test)]
+    pub(super) fn pretend(&mut self, duration: Duration) {
+        self.lead -= duration;
     }
 
     fn latest_by(&mut self, mut wall_clock: impl FnMut() -> Duration) -> Option<Instant> {
@@ -62,7 +68,7 @@ mod tests {
         assert_eq!(suspensions.latest(), None);
         suspensions.lead += second;
         assert_eq!(suspensions.latest(), None, "the wall clock was set back");
-        suspensions.lead -= second;
+        suspensions.pretend(second);
         let noticed_at = suspensions.latest();
         assert!(noticed_at.is_some());
         assert_eq!(suspensions.latest(), noticed_at);

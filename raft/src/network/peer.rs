@@ -23,6 +23,7 @@ use super::snapshot_receiver;
 use crate::config::millis;
 use crate::error::Stopped;
 use crate::group::Replica;
+use crate::lease::freshness::Proof;
 use crate::log::codec;
 use crate::machine::Machine;
 use crate::transport::links::Links;
@@ -143,19 +144,36 @@ impl<M: Machine> PeerHandler<M> {
         link.and_then(|link| link.refusal()).map_or(Ok(()), Err)
     }
 
-    /// Answers coalesced heartbeats.
-    fn renew_leases(&self, frame: &pb::ReplicateRequest) -> pb::ReplicateResponse {
+    /// Answers coalesced heartbeats on a stream that was opened at `opened_at`.
+    fn renew_leases(
+        &self,
+        frame: &pb::ReplicateRequest,
+        opened_at: Instant,
+    ) -> pb::ReplicateResponse {
         let from = match self.check(frame.envelope.as_ref()) {
             Ok(envelope) => envelope.from,
             Err(error) => return refusal(frame.session, error),
         };
         let groups = self.groups.read();
+        let now_us = opened_at.elapsed().as_micros() as u64;
         let renew = |it: &pb::LeaseRenewal| {
-            let leader = Vote::new_committed(it.term, from);
-            groups.get(&it.group).is_some_and(|replica| replica.renew_lease(leader))
+            let Some(replica) = groups.get(&it.group) else { return false };
+            if !replica.renew_lease(Vote::new_committed(it.term, from)) {
+                return false;
+            }
+            // A time in the future cannot be from this stream.
+            if let Some(sent) = it.freshness.filter(|sent| sent.answered_at_us <= now_us) {
+                let time = opened_at + Duration::from_micros(sent.answered_at_us);
+                replica.record_freshness(Proof { time, index: sent.index });
+            }
+            true
         };
-        let renewed = frame.renewals.iter().map(renew).collect();
-        pb::ReplicateResponse { session: frame.session, renewed, ..Default::default() }
+        pb::ReplicateResponse {
+            session: frame.session,
+            renewed: frame.renewals.iter().map(renew).collect(),
+            answered_at_us: Some(now_us),
+            ..Default::default()
+        }
     }
 
     fn answer_probe(&self, frame: &pb::ReplicateRequest) -> pb::ReplicateResponse {
@@ -207,6 +225,7 @@ impl<M: Machine> PeerHandler<M> {
     ) {
         let mut sessions: BTreeMap<u64, InboundSession<M>> = BTreeMap::new();
         let mut closing = self.closing.subscribe();
+        let opened_at = Instant::now();
         loop {
             let frame = tokio::select! {
                 biased;
@@ -226,7 +245,7 @@ impl<M: Machine> PeerHandler<M> {
             }
             if !frame.renewals.is_empty() {
                 // If the receiver is gone, the stream is about to end.
-                let _ = answers.send(self.renew_leases(&frame)).await;
+                let _ = answers.send(self.renew_leases(&frame, opened_at)).await;
                 continue;
             }
             let serving = match sessions.entry(session) {

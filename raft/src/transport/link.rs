@@ -24,6 +24,7 @@ use super::probe::{PROBE_INTERVAL, Probes, Sample};
 use super::round_trip::RoundTripMonitor;
 use super::version::{BASE_VERSION, NodeProtocol};
 use super::{Inbound, LINK_QUEUE_FRAMES, LinkError, SESSION_QUEUE_FRAMES, Transport};
+use crate::lease::freshness::Proof;
 use crate::lease::grants::LeaseGrants;
 use crate::wal::GroupId;
 
@@ -80,6 +81,14 @@ struct Connection {
     refusal: Option<LinkError>,
     /// Oldest first, which is also the order of the responses.
     pending_renewals: VecDeque<PendingRenewals>,
+    peer_time: Option<PeerTime>,
+}
+
+/// The peer's time in its latest response to renewals; see [`crate::lease::freshness`].
+#[derive(Clone, Copy, Debug)]
+struct PeerTime {
+    answered_at_us: u64,
+    received_at: Instant,
 }
 
 /// A request to renew the lease of one group's leader.
@@ -89,6 +98,22 @@ pub(crate) struct Renewal {
     pub(crate) term: u64,
     /// Records the renewal once it is granted.
     pub(crate) grants: Arc<LeaseGrants>,
+    /// Absent unless the leader holds its lease.
+    pub(crate) proof: Option<Proof>,
+}
+
+impl Renewal {
+    fn to_wire(&self, peer_time: Option<PeerTime>) -> pb::LeaseRenewal {
+        let mut renewal = pb::LeaseRenewal { group: self.group, term: self.term, freshness: None };
+        // A proof says nothing about a time of the peer that may be later than its own.
+        if let Some(Proof { time, index }) = self.proof
+            && let Some(PeerTime { answered_at_us, received_at }) = peer_time
+            && received_at <= time
+        {
+            renewal.freshness = Some(pb::FreshnessProof { answered_at_us, index });
+        }
+        renewal
+    }
 }
 
 #[derive(Debug)]
@@ -109,6 +134,9 @@ impl Connection {
         let Some(pending) = self.pending_renewals.pop_front_if(is_answered) else { return };
         if response.result.is_some() {
             return;
+        }
+        if let Some(answered_at_us) = response.answered_at_us {
+            self.peer_time = Some(PeerTime { answered_at_us, received_at: Instant::now() });
         }
         for (it, _) in pending.renewals.iter().zip(&response.renewed).filter(|(_, yes)| **yes) {
             it.grants.record_renewal(peer, it.term, pending.sent_at, response.election_timeout_ms);
@@ -206,11 +234,10 @@ impl Link {
         let session = self.next_session.fetch_add(1, Ordering::Relaxed);
         let sent_at = Instant::now();
         hook!(super::planted::trust_sent_renewals(self.peer, &renewals, sent_at));
-        let to_wire = |it: &Renewal| pb::LeaseRenewal { group: it.group, term: it.term };
         let frame = pb::ReplicateRequest {
             envelope: Some(envelope),
             session,
-            renewals: renewals.iter().map(to_wire).collect(),
+            renewals: renewals.iter().map(|it| it.to_wire(connection.peer_time)).collect(),
             ..Default::default()
         };
         if connection.out.try_send(frame).is_ok() {
@@ -266,6 +293,7 @@ impl Link {
             round_trips: RoundTripMonitor::default(),
             refusal: None,
             pending_renewals: VecDeque::new(),
+            peer_time: None,
         });
         self.came_up.notify_waiters();
     }

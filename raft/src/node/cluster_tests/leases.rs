@@ -1,11 +1,14 @@
-//! Leases in an in-memory cluster: different election timeouts, and renewals.
+//! Leases in an in-memory cluster: different election timeouts, renewals, and staleness.
 
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures::StreamExt as _;
 use openraft::type_config::TypeConfigExt as _;
 use proto::pb;
+use tokio::sync::mpsc;
 use tokio::time::Instant;
+use tokio_stream::wrappers::ReceiverStream;
 
 use crate::disk::MemDisk;
 use crate::node::test_cluster::{
@@ -174,4 +177,60 @@ async fn an_idle_leader_notices_a_wiped_follower() {
     let (_node, wiped) = start_on(&network, config(3), &MemDisk::new(), 1).await;
     wait_for(|| wiped.may_vote().then_some(())).await;
     assert_eq!(wiped.status().last_log_index, nodes[0].1.status().last_log_index);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_replica_without_a_quorum_is_within_a_staleness_until_that_has_passed() {
+    let max = Duration::from_secs(30);
+    for lone in [0, 1] {
+        let network = MemTransport::default();
+        let mut nodes = start_idle(&network).await;
+        let is_fresh = |(_, it): &Member| it.is_within_staleness(config(1).heartbeat * 3);
+        assert!(nodes.iter().all(is_fresh));
+        let (_node, replica) = nodes.remove(lone);
+        for other in nodes {
+            stop(&network, other).await;
+        }
+        // The last tenth allows for a slow clock.
+        tokio::time::sleep(max * 85 / 100).await;
+        assert!(!replica.leadership().may_answer && replica.is_within_staleness(max));
+        tokio::time::sleep(max * 10 / 100).await;
+        assert!(!replica.is_within_staleness(max) && replica.is_within_staleness(max * 2));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn renewals_that_are_delayed_or_ahead_of_the_log_do_not_make_a_follower_fresh() {
+    let nodes = start_idle(&MemTransport::default()).await;
+    let (node, follower) = &nodes[1];
+    let term = follower.leadership().term;
+    let applied = follower.status().applied_index;
+    nodes[0].1.stop().await;
+    nodes[2].1.stop().await;
+    let (frames, inbound) = mpsc::channel(1);
+    let mut responses = node.peers().replicate(ReceiverStream::new(inbound).map(Ok).boxed());
+    let mut renew = async |freshness| {
+        let frame = pb::ReplicateRequest {
+            envelope: Some(pb::Envelope { from: 1, to: 2, ..envelope() }),
+            renewals: vec![pb::LeaseRenewal { group: 0, term, freshness }],
+            ..Default::default()
+        };
+        frames.send(frame).await.expect("the stream is open");
+        let response = responses.next().await.expect("it responds");
+        assert_eq!(response.renewed, [true]);
+        response.answered_at_us.expect("it has the follower's time")
+    };
+    let proof = |answered_at_us, index| Some(pb::FreshnessProof { answered_at_us, index });
+    let max = config(1).election_timeout_max;
+    let first = renew(None).await;
+    for _ in 0..8 {
+        tokio::time::sleep(max / 4).await;
+        let now = renew(proof(first, applied)).await;
+        renew(proof(now, applied + 1)).await;
+        renew(proof(u64::MAX, applied)).await;
+    }
+    assert!(follower.has_live_leader() && !follower.is_within_staleness(max));
+    let now = renew(None).await;
+    renew(proof(now, applied)).await;
+    assert!(follower.is_within_staleness(max));
 }
