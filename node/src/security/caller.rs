@@ -48,6 +48,17 @@ pub(super) struct Claims {
     pub(super) issued_at_ms: Option<u64>,
 }
 
+/// Why a certificate is rejected. Other CAs backdate by up to an hour, so one that was issued after
+/// the deletion can look older, and so would its replacement.
+fn of_deleted_tenant(name: &str, valid_from_ms: u64) -> String {
+    let from = jiff::Timestamp::from_millisecond(valid_from_ms.cast_signed());
+    format!(
+        "belongs to a deleted tenant {name}; issue a new one. If Seatgrid does not issue it, its \
+         validity must start at {} or later",
+        from.unwrap_or(jiff::Timestamp::MAX)
+    )
+}
+
 impl fmt::Display for Claims {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { name, token_id, serial, .. } = self;
@@ -121,10 +132,11 @@ impl Caller {
         if tenant.is_none() && !claims.tenant.is_empty() {
             return rejected(&format!("belongs to the unknown tenant {}", claims.tenant));
         }
-        if claims.issued_at_ms.is_some_and(|ms| directory.is_of_deleted_tenant(&claims.tenant, ms))
+        if let Some(issued_at_ms) = claims.issued_at_ms
+            && let valid_from_ms = directory.valid_certificates_from_ms(&claims.tenant)
+            && issued_at_ms < valid_from_ms
         {
-            let name = &claims.tenant;
-            return rejected(&format!("belongs to a deleted tenant {name}; issue a new one"));
+            return rejected(&of_deleted_tenant(&claims.tenant, valid_from_ms));
         }
         let now_nanos = if tenant.is_some() { self.access.uptime_nanos() } else { 0 };
         Ok(Grant { caller: self, tenant, now_nanos })

@@ -97,7 +97,7 @@ mod tests {
         }
 
         fn rejects(&self, name: &str, issued_on_day: u64) -> bool {
-            self.directory().is_of_deleted_tenant(name, issued_on_day * DAY_MS)
+            issued_on_day * DAY_MS < self.directory().valid_certificates_from_ms(name)
         }
     }
 

@@ -98,10 +98,10 @@ impl Directory {
         self.is_loaded == state.is_adopted() && self.revision.as_ref() == state.get(REVISION)
     }
 
-    /// Whether a certificate for `tenant` was issued for an earlier tenant of that name.
-    pub(super) fn is_of_deleted_tenant(&self, tenant: &str, issued_at_ms: u64) -> bool {
-        let deleted = self.deleted_tenants.get(tenant);
-        deleted.is_some_and(|deleted| issued_at_ms < deleted.valid_certificates_from_ms())
+    /// A certificate for `tenant` that was issued before this time is for an earlier tenant of that
+    /// name. 0 if there was none.
+    pub(super) fn valid_certificates_from_ms(&self, tenant: &str) -> u64 {
+        self.deleted_tenants.get(tenant).map_or(0, DeletedTenant::valid_certificates_from_ms)
     }
 
     pub(super) fn updated(&self, state: &State) -> Self {

@@ -4,8 +4,10 @@ use std::net::IpAddr;
 use std::path::Path;
 use std::time::Duration;
 
+use x509_parser::certificate::X509Certificate;
 use x509_parser::extensions::GeneralName;
 
+use crate::holder;
 use crate::role::Role;
 use crate::store::{FileError, PemFile};
 
@@ -23,7 +25,7 @@ const ONLY_URN: &str = "urn:seatgrid-only:";
 /// Starts the name of each CA that Seatgrid creates.
 pub(crate) const CA_NAME: &str = "Seatgrid CA ";
 
-/// Such a CA starts a validity this much in the past, for hosts whose clocks are behind.
+/// Seatgrid starts a validity this much in the past, for hosts whose clocks are behind.
 pub(crate) const BACKDATING: Duration = Duration::from_hours(1);
 
 /// The holder of a certificate.
@@ -54,7 +56,7 @@ pub struct Certificate {
     /// The DNS names and IP addresses for which it is valid.
     pub hosts: Vec<String>,
     /// When it was issued, in Unix seconds. A renewal for a tenant has the time of the first
-    /// certificate, and one of another CA has the start of its validity.
+    /// certificate, and one from another tool has the start of its validity.
     pub issued_at_s: i64,
     /// The end of its validity, in Unix seconds.
     pub expires_at_s: i64,
@@ -96,9 +98,8 @@ impl Certificate {
             }
         }
         let name = parsed.subject().iter_common_name().find_map(|name| name.as_str().ok());
-        let issuer = parsed.issuer().iter_common_name().find_map(|name| name.as_str().ok());
-        let is_backdated = issuer.is_some_and(|issuer| issuer.starts_with(CA_NAME));
-        let backdated_s = if is_backdated { BACKDATING.as_secs().cast_signed() } else { 0 };
+        let backdated_s =
+            if is_backdated(&parsed) { BACKDATING.as_secs().cast_signed() } else { 0 };
         Ok(Self {
             name: name.unwrap_or_default().to_owned(),
             serial: hex::encode(parsed.serial.to_bytes_be()),
@@ -109,6 +110,20 @@ impl Certificate {
             is_ca: parsed.is_ca(),
         })
     }
+}
+
+/// Whether Seatgrid has issued the certificate. The CA's name does not show that: a tool such as
+/// cert-manager can sign with Seatgrid's CA, and Seatgrid with another.
+fn is_backdated(certificate: &X509Certificate<'_>) -> bool {
+    let serial = certificate.serial.to_bytes_be();
+    if holder::is_marked(&serial) {
+        return true;
+    }
+    // Any tool that uses rcgen derives its serial numbers like this, so the CA must be ours too.
+    let issuer = certificate.issuer().iter_common_name().find_map(|name| name.as_str().ok());
+    let public_key = &certificate.public_key().subject_public_key.data;
+    issuer.is_some_and(|issuer| issuer.starts_with(CA_NAME))
+        && holder::is_derived_from_key(&serial, public_key)
 }
 
 fn ip(bytes: &[u8]) -> Option<IpAddr> {

@@ -21,7 +21,7 @@ use rustls::pki_types::{CertificateDer, ServerName};
 use crate::certificate::{
     BACKDATING, CA_NAME, Certificate, Identity, NODE_URN, TENANT_URN, role_uris,
 };
-use crate::holder::HolderId;
+use crate::holder::{HolderId, first_serial};
 use crate::store::{FileError, PemFile};
 
 /// The bundle of trusted CA certificates.
@@ -113,8 +113,11 @@ impl Authority {
         let sign = || {
             let key = KeyPair::generate()?;
             let mut params = leaf(name, identity, hosts, issued..expires)?;
-            let serial = holder.map(|holder| holder.renewal_serial(key.public_key_raw()));
-            params.serial_number = serial.as_deref().map(rcgen::SerialNumber::from_slice);
+            let serial = match holder {
+                Some(holder) => holder.renewal_serial(key.public_key_raw()),
+                None => first_serial(key.public_key_raw()),
+            };
+            params.serial_number = Some(rcgen::SerialNumber::from_slice(&serial));
             let signed = params.signed_by(&key, &Issuer::from_ca_cert_der(&ca, ca_key)?)?;
             Ok::<_, rcgen::Error>((key, signed))
         };
@@ -303,4 +306,39 @@ fn replace(path: &Path, text: &str, mode: u32) -> Result<(), FileError> {
         fs::rename(&partial, path)
     };
     write().map_err(|error| FileError::new(path, error))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const START_S: u64 = 1_800_000_000;
+
+    /// How long after the start of its validity a certificate counts as issued. Without a `serial`,
+    /// rcgen derives one from the key, as it did for release 0.5.0.
+    fn backdating(ca_name: &str, key: &KeyPair, serial: Option<Vec<u8>>) -> Duration {
+        let start = UNIX_EPOCH + Duration::from_secs(START_S);
+        let lifetime = start + BACKDATING..start + CA_LIFETIME;
+        let ca = Issuer::new(params(ca_name, lifetime.clone()), KeyPair::generate().unwrap());
+        let mut params = leaf("shop", &Identity::Node(1), &[], lifetime).unwrap();
+        params.serial_number = serial.as_deref().map(rcgen::SerialNumber::from_slice);
+        let parsed = Certificate::parse(params.signed_by(key, &ca).unwrap().der()).unwrap();
+        Duration::from_secs(parsed.issued_at_s.cast_unsigned() - START_S)
+    }
+
+    #[test]
+    fn only_certificates_that_seatgrid_has_issued_count_as_backdated() {
+        let key = KeyPair::generate().unwrap();
+        let own_ca = format!("{CA_NAME}0a0b0c0d");
+        let first = first_serial(key.public_key_raw());
+        let renewal = HolderId::of_serial("01").renewal_serial(key.public_key_raw());
+        for ca in [own_ca.as_str(), "Corporate CA"] {
+            assert_eq!(backdating(ca, &key, Some(first.clone())), BACKDATING);
+            assert_eq!(backdating(ca, &key, Some(renewal.clone())), BACKDATING);
+            // cert-manager draws 128 bits.
+            assert_eq!(backdating(ca, &key, Some(vec![0x5a; 16])), Duration::ZERO);
+        }
+        assert_eq!(backdating(&own_ca, &key, None), BACKDATING);
+        assert_eq!(backdating("Corporate CA", &key, None), Duration::ZERO);
+    }
 }

@@ -232,6 +232,7 @@ async fn a_new_tenant_inherits_no_certificate_token_or_group_with_a_name() {
         groups.eq(["tenant.b.mail"; 2])
     };
 
+    let deleting_at_s = jiff::Timestamp::now().as_second();
     admin.delete_tenant("a").await.unwrap();
     until("the groups are deleted", only_the_other_group_remains).await;
     // A group remains like this if its shard is down during the deletion.
@@ -240,10 +241,14 @@ async fn a_new_tenant_inherits_no_certificate_token_or_group_with_a_name() {
     admin.create_tenant(tenant.clone()).await.unwrap();
     until("the remaining group is deleted", only_the_other_group_remains).await;
 
-    rig.ca.issue("new", &identity, &[], in_days(1)).unwrap();
+    let issued_at_s = rig.ca.issue("new", &identity, &[], in_days(1)).unwrap().issued_at_s;
     let new = rig.client(&rig.credentials("new")).await;
     new.reset_group("own", ShardId::new(0), FeedStart::End).await.unwrap();
-    rig.rejects(&rig.credentials("old"), "belongs to a deleted tenant a").await;
+    let error = rig.rejects(&rig.credentials("old"), "belongs to a deleted tenant a").await;
+    let error = error.to_string();
+    let earliest = error.split_once("must start at ").unwrap().1.split(' ').next().unwrap();
+    let earliest_s = earliest.parse::<jiff::Timestamp>().unwrap().as_second();
+    assert!((deleting_at_s + 1..=issued_at_s).contains(&earliest_s), "{error}");
     rig.rejects(&rig.anonymous().token(token), "has been revoked").await;
     let on_open_connection = old.list_holds_page(Default::default()).await.unwrap_err();
     assert_eq!(on_open_connection.code(), Code::Unauthenticated);
