@@ -74,6 +74,8 @@ impl Node {
             .initial_stream_window_size(STREAM_WINDOW_BYTES)
             .initial_connection_window_size(CONNECTION_WINDOW_BYTES)
             .max_frame_size(FRAME_BYTES)
+            // Late responses to cancelled calls count as errors, and the count never falls.
+            .http2_max_local_error_reset_streams(None)
             .http2_keep_alive_interval(options.keep_alive_interval)
             .keep_alive_timeout(options.keep_alive_timeout)
             .keep_alive_while_idle(true);
@@ -225,7 +227,25 @@ pub(crate) fn address(endpoint: &str) -> &str {
 
 #[cfg(test)]
 mod tests {
+    use proto::pb::GetTopologyRequest;
+    use proto::pb::cluster_client::ClusterClient;
+    use testkit::http2::LateServer;
+
     use super::*;
+
+    #[tokio::test]
+    async fn late_responses_to_cancelled_calls_fail_no_other_call() {
+        let server = LateServer::start().unwrap();
+        let mut dialer = Dialer::default();
+        dialer.options.streams_per_node = 0;
+        let channel = Node::new(&server.url, &dialer).unwrap().channel();
+        let call = || {
+            let mut client = ClusterClient::new(channel.clone());
+            async move { client.get_topology(GetTopologyRequest {}).await }
+        };
+        let status = server.call_beside_cancelled_ones(call).await.unwrap_err();
+        assert_eq!(status.code(), tonic::Code::NotFound, "{status:?}");
+    }
 
     #[test]
     fn an_address_may_come_without_its_scheme() {

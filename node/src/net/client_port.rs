@@ -23,7 +23,7 @@ use tracing::debug;
 
 use super::connection::Connection;
 use super::task_group::{Spawner, TaskGroup};
-use crate::net::{KEEP_ALIVE_INTERVAL, closed};
+use crate::net::{KEEP_ALIVE_INTERVAL, MAX_CANCELLED_UNSTARTED_CALLS, closed};
 
 /// HTTP/2 stream limit. Each pipeline and each unary call uses one stream.
 const MAX_STREAMS_PER_CONNECTION: u32 = 16_384;
@@ -96,6 +96,7 @@ async fn serve_connection(
             .initial_connection_window_size(CONNECTION_WINDOW_BYTES)
             .max_frame_size(FRAME_BYTES)
             .max_concurrent_streams(MAX_STREAMS_PER_CONNECTION)
+            .max_pending_accept_reset_streams(MAX_CANCELLED_UNSTARTED_CALLS)
             // The count never falls, so a limit would close a proxy's long-lived connection.
             .max_local_error_reset_streams(None)
             .keep_alive_interval(KEEP_ALIVE_INTERVAL)

@@ -142,14 +142,41 @@ impl Peers {
 
     /// A DNS name is resolved whenever the channel reconnects.
     fn connect(&self, node: u64, endpoint: &str) -> Option<Client> {
-        let endpoint = Endpoint::from_shared(endpoint.to_owned())
-            .ok()?
-            .connect_timeout(CONNECT_TIMEOUT)
-            .http2_keep_alive_interval(KEEPALIVE)
-            .keep_alive_timeout(KEEPALIVE)
-            .initial_stream_window_size(STREAM_WINDOW_BYTES)
-            .initial_connection_window_size(CONNECTION_WINDOW_BYTES);
-        let channel = self.tls.channel(&endpoint, node);
+        let channel = self.tls.channel(&configured(endpoint)?, node);
         Some(Client(Connection::new(channel, Arc::clone(&self.directory))))
+    }
+}
+
+/// The settings for a connection to `url`, or `None` if that is not a valid URI.
+fn configured(url: &str) -> Option<Endpoint> {
+    let endpoint = Endpoint::from_shared(url.to_owned())
+        .ok()?
+        .connect_timeout(CONNECT_TIMEOUT)
+        .http2_keep_alive_interval(KEEPALIVE)
+        .keep_alive_timeout(KEEPALIVE)
+        // Late responses to cancelled calls count as errors, and the count never falls.
+        .http2_max_local_error_reset_streams(None)
+        .initial_stream_window_size(STREAM_WINDOW_BYTES)
+        .initial_connection_window_size(CONNECTION_WINDOW_BYTES);
+    Some(endpoint)
+}
+
+#[cfg(test)]
+mod tests {
+    use proto::pb::GetTopologyRequest;
+    use testkit::http2::LateServer;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn late_responses_to_cancelled_calls_fail_no_other_call() {
+        let server = LateServer::start().unwrap();
+        let channel = configured(&server.url).unwrap().connect_lazy();
+        let call = || {
+            let mut client = ClusterClient::new(channel.clone());
+            async move { client.get_topology(GetTopologyRequest {}).await }
+        };
+        let status = server.call_beside_cancelled_ones(call).await.unwrap_err();
+        assert_eq!(status.code(), tonic::Code::NotFound, "{status:?}");
     }
 }

@@ -1,4 +1,4 @@
-//! Deadlines, compression and message sizes, as a third-party client sees them.
+//! Deadlines, cancellations, compression and message sizes, as a third-party client sees them.
 
 use prost::Message as _;
 use proto::limits::MAX_REQUEST_BYTES;
@@ -72,6 +72,19 @@ async fn gzip_is_accepted_within_the_size_limit() {
         }
     }
     cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_burst_of_cancelled_calls_leaves_the_connection_open() {
+    let mut nodes = testkit_nodes::Nodes::new(1, 1);
+    nodes.configure("");
+    nodes.start_all().await;
+    let [client_port, peer_port, _] = nodes.addresses(1);
+    for address in [client_port, peer_port] {
+        let burst = move || testkit::http2::cancel_calls_at_once(&address);
+        tokio::task::spawn_blocking(burst).await.unwrap().unwrap();
+    }
+    nodes.stop_all().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

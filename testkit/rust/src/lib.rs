@@ -3,6 +3,7 @@
 
 pub mod blocking;
 mod config;
+pub mod http2;
 mod poll;
 mod process;
 pub mod sample;
