@@ -22,8 +22,9 @@ jobs:
         runner: [ubuntu-24.04, ubuntu-24.04-arm]
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 240
-    # It has glibc 2.34, like RHEL 9 and Amazon Linux 2023. A build on Debian 12 needs 2.35.
-    container: almalinux:9
+    # A build on Debian 12 needs glibc 2.35, but RHEL 9 and Amazon Linux 2023 have 2.34. A build on
+    # AlmaLinux 9 needs an x86-64-v2 CPU.
+    container: almalinux:8
     steps:
       # Without git, the checkout would have no repository.
       - run: dnf install -y binutils findutils gcc gcc-c++ git-core gzip make python3.11 tar
@@ -35,6 +36,7 @@ jobs:
         with:
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: deploy/packaging/check-toolchain
       - run: deploy/release --glibc 2.34
       - name: Check that the tag is the binary's version
         run: test "$(target/dist/seatgrid --version)" = "seatgrid ${GITHUB_REF_NAME#v}"

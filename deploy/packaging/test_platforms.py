@@ -77,3 +77,20 @@ def test_a_project_that_follows_the_manual_installs_on_another_cpu(tmp_path: Pat
     subprocess.run([*npm, "ci"], cwd=tmp_path, check=True)
     assert "seatgrid-bin-" in (tmp_path / "package-lock.json").read_text()
     assert list(tmp_path.glob("node_modules/seatgrid-bin-*")) == []
+
+
+@pytest.mark.skipif(platform.machine() != "x86_64", reason="the levels are those of x86-64")
+@pytest.mark.parametrize(
+    ("flags", "error"),
+    [
+        ("-march=x86-64", ""),
+        ("-march=x86-64-v2", "emits instructions"),
+        ("-march=x86-64 -Wl,-z,x86-64-v2", "do not start"),
+    ],
+)
+def test_a_release_refuses_a_toolchain_above_the_baseline_cpu(flags: str, error: str) -> None:
+    check = ROOT / "deploy/packaging/check-toolchain"
+    env = os.environ | {"CC": f"cc {flags}"}
+    result = subprocess.run([check], env=env, capture_output=True, text=True, check=False)
+    assert result.returncode == bool(error), result.stderr
+    assert error in result.stderr
