@@ -78,6 +78,19 @@ def test_sms_provider_that_refuses_or_hangs(new_shop: NewShop, peer: Canned) -> 
     assert "unsubscribed" in ok(shop.admin.get("admin/deliveries"))[-1]["error"]
 
 
+def test_sms_to_a_disabled_region_is_not_retried(new_shop: NewShop, peer: Canned) -> None:
+    shop = new_shop(sms={"api_url": peer.url})
+    user = shop.user(phone="+15005550100")
+    message = "Permission to send an SMS has not been enabled for the region"
+    peer.answer = http_answer(400, json.dumps({"code": 21408, "message": message}))
+    ok(user.post("auth/me/verification", channel="sms"), 202)
+    await_idle(shop)
+    assert (calls(shop, "sms", "rejected"), calls(shop, "sms", "misconfigured")) == (1, 0)
+    assert shop.jobs("--dead") == []
+    assert message in ok(shop.admin.get("admin/deliveries"))[-1]["error"]
+    until(lambda: "geo permissions" in shop.edge.output())
+
+
 def test_bucket_and_risk_hook_that_hang_in_the_body(new_shop: NewShop, peer: Canned) -> None:
     peer.answer = http_answer(200, " ", missing_bytes=1)
     hook = {"hook_url": peer.url, "hook_secret": webhook_secret(), "hook_timeout_ms": 100}

@@ -8,7 +8,9 @@ use serde_json::Value;
 
 const DEFAULT_URL: &str = "https://api.twilio.com";
 const MAX_ANSWER_BYTES: usize = 64 << 10;
-/// Twilio's error codes that concern one recipient or message.
+/// The account may not send to the recipient's region. Some regions cannot be enabled.
+const REGION_DISABLED: u64 = 21408;
+/// Twilio's other error codes that concern one recipient or message.
 const REJECTIONS: [u64; 9] = [
     21211, // invalid number
     21265, // short code
@@ -53,6 +55,11 @@ impl SmsSender {
         let answer: Value =
             http_client::read_json(response, MAX_ANSWER_BYTES).await.unwrap_or_default();
         let class = match answer["code"].as_u64() {
+            Some(REGION_DISABLED) => {
+                // The operator may want to enable it. Twilio's own message quotes the number.
+                tracing::warn!("the SMS provider's geo permissions exclude a recipient's region");
+                Class::Rejected
+            }
             Some(code) if REJECTIONS.contains(&code) => Class::Rejected,
             _ => http_client::classify(status),
         };
