@@ -9,6 +9,8 @@ mod gaps;
 mod groups;
 mod reader;
 mod record;
+pub(crate) mod repair;
+mod stand_ins;
 mod writer;
 
 pub use definition::Definition;

@@ -1,14 +1,16 @@
 //! Reads selected pages. This does disk I/O, so it runs off the shard actor.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 
 use raft::snapshot::ShardSnapshots;
 
-use super::gaps::Gaps;
-use super::record::{FeedChange, decode_page};
+use super::gaps::{Gap, Gaps};
+use super::record::{FeedChange, PageHeader, decode_page};
 use crate::ids::{LogPosition, Timestamp, TripId};
 use crate::request::ReadFailure;
 use crate::seat_map::codec::Resolver;
+use crate::seat_map::limits::MAX_SEATS;
 use crate::seat_map::{Rewind, SeatMap};
 use crate::storage::page_log::PageRef;
 
@@ -51,6 +53,13 @@ pub enum FeedError {
         /// The first change of the history that replaced it.
         next_offset: u64,
     },
+    /// The changes were damaged, and no replica has an intact copy.
+    Lost {
+        /// The first change after them.
+        next_offset: u64,
+    },
+    /// The changes are damaged on this replica, and another may have them.
+    Repairing,
     /// The shard could not serve the read.
     Read(ReadFailure),
 }
@@ -98,8 +107,11 @@ pub(super) struct SelectedPage {
 /// The pages for one read.
 pub(crate) struct Selection {
     pub(super) pages: Vec<SelectedPage>,
+    pub(super) first_offset: u64,
     pub(super) end_offset: u64,
     pub(super) gaps: Gaps,
+    /// The changes that no replica has. Empty unless a selected page has some of them.
+    pub(super) lost: Gaps,
 }
 
 impl Selection {
@@ -112,23 +124,30 @@ impl Selection {
     ) -> Result<FeedBatch, FeedError> {
         let (from, since) = match cursor {
             Cursor::Offset(offset) => (offset, Timestamp::default()),
-            Cursor::Time(at) => (0, at),
-            Cursor::Start | Cursor::End => (0, Timestamp::default()),
+            Cursor::Time(at) => (self.first_offset, at),
+            Cursor::Start | Cursor::End => (self.first_offset, Timestamp::default()),
         };
         let mut changes = Vec::new();
         for page in self.pages {
-            changes.extend(
-                load(snapshots, page, from, None)?.into_iter().filter(|one| one.change.at >= since),
-            );
-            if changes.len() >= max {
+            let (header, loaded) = load(snapshots, page, from, None)?;
+            // A hole has no times, but all that precedes an early change is early too.
+            let early = loaded.iter().rfind(|one| one.change.at < since);
+            let start = early.map_or(from, |one| one.offset);
+            let hole = header.missing.iter().find(|hole| hole.end > start);
+            let end = hole.map_or(u64::MAX, |hole| hole.start);
+            let is_wanted = |one: &FeedChange| one.change.at >= since && one.offset < end;
+            changes.extend(loaded.into_iter().filter(is_wanted));
+            // A batch ends before a hole, so that the next read reports it.
+            if let Some(hole) = hole.filter(|_| changes.is_empty()) {
+                return Err(hole_error(&header, hole, &self.lost, &self.gaps));
+            }
+            if hole.is_some() || changes.len() >= max {
                 break;
             }
         }
         let first = changes.first().map_or(self.end_offset.max(from), |first| first.offset);
         changes.truncate(max);
-        changes
-            .iter_mut()
-            .try_for_each(|one| one.load_definition(layouts))
+        load_definitions(&mut changes, layouts)
             .ok_or_else(|| ReadFailure::Damaged("a definition in the feed is malformed".into()))?;
         Ok(FeedBatch {
             next_offset: changes.last().map_or(first, |last| self.gaps.pass(last.offset + 1)),
@@ -138,6 +157,7 @@ impl Selection {
     }
 
     /// Passes the changes that led to a state to `visit`, newest first, until it returns false.
+    /// Fails at the first hole.
     pub(crate) fn visit(
         self,
         snapshots: &ShardSnapshots,
@@ -145,11 +165,17 @@ impl Selection {
         mut visit: impl FnMut(FeedChange) -> bool,
     ) -> Result<(), FeedError> {
         for page in self.pages {
-            for one in load(snapshots, page, 0, Some(&trip.id))?.into_iter().rev() {
+            let (header, loaded) = load(snapshots, page, 0, Some(&trip.id))?;
+            let hole = header.missing.last();
+            let start = hole.map_or(0, |hole| hole.end);
+            for one in loaded.into_iter().rev().take_while(|one| one.offset >= start) {
                 if one.change.pos < trip.opened_at || one.change.pos <= trip.position && !visit(one)
                 {
                     return Ok(());
                 }
+            }
+            if let Some(hole) = hole {
+                return Err(hole_error(&header, hole, &self.lost, &self.gaps));
             }
         }
         Ok(())
@@ -179,18 +205,49 @@ impl Selection {
     }
 }
 
+/// Ends the batch once its layouts together have [`MAX_SEATS`]. Those of deleted trips are not in
+/// memory, so each is loaded for the batch.
+fn load_definitions(changes: &mut Vec<FeedChange>, layouts: Resolver<'_>) -> Option<()> {
+    let mut digests = BTreeSet::new();
+    let mut seats = 0;
+    for index in 0..changes.len() {
+        changes[index].load_definition(layouts)?;
+        if let Some(definition) = &changes[index].definition
+            && digests.insert(definition.open.layout.digest())
+        {
+            seats += definition.open.layout.seats().len();
+        }
+        if seats > MAX_SEATS {
+            changes.truncate(index + 1);
+            break;
+        }
+    }
+    Some(())
+}
+
+/// What a reader gets at a hole in `page`.
+fn hole_error(page: &PageHeader, hole: &Gap, lost: &Gaps, skipped: &Gaps) -> FeedError {
+    if !page.is_lost {
+        return FeedError::Repairing;
+    }
+    FeedError::Lost { next_offset: skipped.pass(lost.pass(hole.end)) }
+}
+
 fn load(
     snapshots: &ShardSnapshots,
     SelectedPage { offsets, page }: SelectedPage,
     from: u64,
     trip: Option<&TripId>,
-) -> Result<Vec<FeedChange>, ReadFailure> {
-    // A snapshot can remove or replace a page after it was selected. The caller then retries.
-    let page =
-        page.read(snapshots).map_err(ReadFailure::Damaged)?.ok_or(ReadFailure::Overloaded)?;
+) -> Result<(PageHeader, Vec<FeedChange>), FeedError> {
+    let page = match page.read(snapshots) {
+        // A snapshot can remove or replace a page after it was selected. The caller then retries.
+        Ok(page) => page.ok_or(ReadFailure::Overloaded)?,
+        Err(_) if snapshots.is_damaged() => return Err(FeedError::Repairing),
+        Err(why) => return Err(ReadFailure::Damaged(why).into()),
+    };
     match decode_page(&page, from, trip) {
-        Some((found, changes)) if found == offsets => Ok(changes),
-        Some(_) => Err(ReadFailure::Overloaded),
-        None => Err(ReadFailure::Damaged("a feed page is malformed".into())),
+        Some((header, changes)) if header.offsets() == offsets => Ok((header, changes)),
+        Some(_) => Err(ReadFailure::Overloaded.into()),
+        None => Err(ReadFailure::Damaged("a feed page is malformed".into()).into()),
     }
 }

@@ -6,6 +6,7 @@ use prost::Message as _;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::definition::Definition;
+use super::gaps::Gap;
 use crate::ids::TripId;
 use crate::seat_map::codec::{Resolver, StoredChange, StoredDefinition};
 use crate::seat_map::{Change, ChangeDetail, Class, HistorySummary, HoldOptions, OwnerState};
@@ -78,6 +79,12 @@ pub(crate) struct PageHeader {
     pub(super) last_at_ms: u64,
     #[prost(bytes = "vec", tag = "4")]
     trips: Vec<u8>,
+    /// The offsets whose changes were damaged and have been left out, in order.
+    #[prost(message, repeated, tag = "5")]
+    pub(super) missing: Vec<Gap>,
+    /// Whether every other replica has said that it lacks them too.
+    #[prost(bool, tag = "6")]
+    pub(super) is_lost: bool,
 }
 
 impl PageHeader {
@@ -87,6 +94,32 @@ impl PageHeader {
 
     pub(super) fn offsets(&self) -> Range<u64> {
         self.first_offset..self.end_offset
+    }
+
+    /// The header of a page of which nothing but its place is known.
+    pub(super) fn unknown(offsets: Range<u64>, latest_ms: u64) -> Self {
+        let Range { start, end } = offsets;
+        Self {
+            first_offset: start,
+            end_offset: end,
+            last_at_ms: latest_ms,
+            trips: vec![u8::MAX; FILTER_BYTES],
+            missing: Vec::from_iter((start < end).then_some(Gap { start, end })),
+            is_lost: false,
+        }
+    }
+
+    /// The first offset, unless the page begins with lost changes. Then the one after them.
+    pub(super) fn first_retained(&self) -> u64 {
+        match self.missing.first() {
+            Some(hole) if self.is_lost && hole.start == self.first_offset => hole.end,
+            _ => self.first_offset,
+        }
+    }
+
+    /// Whether a peer may still have changes that the page lacks.
+    pub(super) fn awaits_changes(&self) -> bool {
+        !self.missing.is_empty() && !self.is_lost
     }
 
     pub(super) fn add_trip(&mut self, trip: &str) {
@@ -107,22 +140,39 @@ fn filter_bits(trip: &str) -> [(usize, u8); 4] {
         .map(|shift| ((hash >> shift >> 3) as usize % FILTER_BYTES, 1 << (hash >> shift & 7)))
 }
 
-/// Returns a page's offsets and its changes from offset `from` on, optionally of one trip.
+/// Passes each change of a page to `visit`, with its offset. `None` if the page is malformed or
+/// `visit` has returned that.
+pub(super) fn split_page<'a>(
+    mut page: &'a [u8],
+    mut visit: impl FnMut(u64, &'a [u8]) -> Option<()>,
+) -> Option<PageHeader> {
+    let header = PageHeader::decode_length_delimited(&mut page).ok()?;
+    let end = Gap { start: header.end_offset, end: header.end_offset };
+    let mut next = header.first_offset;
+    for hole in header.missing.iter().chain([&end]) {
+        for offset in next..hole.start {
+            let length = prost::decode_length_delimiter(&mut page).ok()?;
+            visit(offset, page.split_off(..length)?)?;
+        }
+        next = hole.end;
+    }
+    Some(header)
+}
+
+/// Returns a page's header and its changes from offset `from` on, optionally of one trip.
 pub(crate) fn decode_page(
-    mut page: &[u8],
+    page: &[u8],
     from: u64,
     trip: Option<&TripId>,
-) -> Option<(Range<u64>, Vec<FeedChange>)> {
-    let header = PageHeader::decode_length_delimited(&mut page).ok()?;
+) -> Option<(PageHeader, Vec<FeedChange>)> {
     // The trip is the first field, so other trips' changes need not be decoded.
     let prefix = StoredChange::prefix_of(trip.map_or("", TripId::as_str));
     let mut changes = Vec::new();
-    for offset in header.offsets() {
-        let length = prost::decode_length_delimiter(&mut page).ok()?;
-        let bytes = page.split_off(..length)?;
+    let header = split_page(page, |offset, bytes| {
         if offset >= from && bytes.starts_with(&prefix) {
             changes.push(FeedChange::new(offset, StoredChange::decode(bytes).ok()?)?);
         }
-    }
-    Some((header.offsets(), changes))
+        Some(())
+    })?;
+    Some((header, changes))
 }

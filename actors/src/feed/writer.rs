@@ -60,7 +60,7 @@ impl Default for Feed {
 
 impl Feed {
     pub(crate) fn first_offset(&self) -> u64 {
-        self.header_at(0).first_offset
+        self.header_at(0).first_retained()
     }
 
     pub(crate) fn end_offset(&self) -> u64 {
@@ -130,11 +130,11 @@ impl Feed {
         }
         loop {
             let is_full = self.pages.bytes() > max_bytes;
-            let Some(page) =
-                self.pages.pop_if(|page| is_full || page.last_at_ms < before.as_unix_ms())
-            else {
-                return;
+            let is_obsolete = |page: &PageHeader| {
+                let has_nothing = page.first_retained() == page.end_offset;
+                is_full || has_nothing || page.last_at_ms < before.as_unix_ms()
             };
+            let Some(page) = self.pages.pop_if(is_obsolete) else { return };
             self.complete_after = Timestamp::from_unix_ms(page.last_at_ms);
         }
     }
@@ -157,8 +157,11 @@ impl Feed {
     }
 
     pub(crate) fn restore_page(&mut self, key: &[u8], page: &[u8]) -> Result<(), String> {
-        let header =
-            PageHeader::decode_length_delimited(page).map_err(|error| error.to_string())?;
+        let header = match page {
+            // See `Feed::place_stand_ins`.
+            [] => PageHeader::default(),
+            _ => PageHeader::decode_length_delimited(page).map_err(|error| error.to_string())?,
+        };
         self.pages.restore(key, header, page.len()).map(drop)
     }
 
@@ -178,9 +181,10 @@ impl Feed {
         };
         let pages = self.pages.pages();
         let indexes = pages.partition_point(|page| is_behind(&page.summary))..=pages.len();
-        Ok(self.selection(
-            indexes.filter(|&index| !is_behind(self.header_at(index))).take(BATCH_PAGES),
-        ))
+        // A page that takes the place of a damaged one can be empty.
+        let is_wanted = |page: &PageHeader| !is_behind(page) && !page.offsets().is_empty();
+        let indexes = indexes.filter(|&index| is_wanted(self.header_at(index)));
+        Ok(self.selection(indexes.take(BATCH_PAGES)))
     }
 
     /// The pages that may have changes of a trip after `after`, newest first.
@@ -201,7 +205,13 @@ impl Feed {
         )
     }
 
-    fn selection(&self, indexes: impl Iterator<Item = usize>) -> Selection {
+    pub(super) fn selection(&self, indexes: impl Iterator<Item = usize>) -> Selection {
+        let indexes = Vec::from_iter(indexes);
+        let mut lost = Gaps::default();
+        if indexes.iter().any(|&index| self.header_at(index).is_lost) {
+            let headers = self.pages.pages().iter().map(|page| &page.summary);
+            lost.0.extend(headers.filter(|page| page.is_lost).flat_map(|page| &page.missing));
+        }
         let locate = |index| {
             if index < self.pages.pages().len() {
                 self.pages.locate(index)
@@ -212,14 +222,16 @@ impl Feed {
         let select =
             |index| SelectedPage { offsets: self.header_at(index).offsets(), page: locate(index) };
         Selection {
-            pages: indexes.map(select).collect(),
+            pages: indexes.into_iter().map(select).collect(),
+            first_offset: self.first_offset(),
             end_offset: self.end_offset(),
             gaps: self.gaps.clone(),
+            lost,
         }
     }
 
     /// The open page follows the sealed ones.
-    fn header_at(&self, index: usize) -> &PageHeader {
+    pub(super) fn header_at(&self, index: usize) -> &PageHeader {
         self.pages.pages().get(index).map_or(&self.header, |page| &page.summary)
     }
 

@@ -24,8 +24,36 @@ const MAX_TRIP_PAGES: usize = 256;
 impl ShardHandle {
     /// Reads up to `max` changes from this replica. With 0 it only resolves the cursor.
     pub async fn read_feed(&self, cursor: Cursor, max: usize) -> Result<FeedBatch, FeedError> {
+        self.read_feed_if(Shard::check_offsets, cursor, max).await
+    }
+
+    /// Like [`ShardHandle::read_feed`], for the restore of `trip`. It also reads from a replica
+    /// that skips commands, and says whether any of those were for `trip`.
+    #[doc(hidden)]
+    pub async fn read_feed_for(
+        &self,
+        trip: TripId,
+        cursor: Cursor,
+        max: usize,
+    ) -> Result<(FeedBatch, bool), FeedError> {
+        let batch = self.read_feed_if(|_| Ok(()), cursor, max).await?;
+        let has_skipped = self.inspect(move |shard| {
+            shard.directory.find(trip.as_str()).is_some_and(|number| shard.has_skipped(number))
+        });
+        Ok((batch, has_skipped.await?))
+    }
+
+    async fn read_feed_if(
+        &self,
+        check: fn(&Shard) -> Result<(), ReadFailure>,
+        cursor: Cursor,
+        max: usize,
+    ) -> Result<FeedBatch, FeedError> {
         self.read_pages(
-            move |shard| Ok((shard.changes.feed.select(cursor)?, shard.directory.layouts.clone())),
+            move |shard| {
+                check(shard)?;
+                Ok((shard.changes.feed.select(cursor)?, shard.directory.layouts.clone()))
+            },
             move |(pages, layouts), snapshots| {
                 pages.batch(snapshots, &|digest| layouts.get(digest), cursor, max)
             },
@@ -41,7 +69,7 @@ impl ShardHandle {
 
     /// The retained offsets and the consumer groups on this replica.
     pub async fn feed_info(&self) -> Result<FeedInfo, ReadFailure> {
-        self.inspect(|shard| shard.changes.info()).await
+        self.inspect(|shard| shard.check_offsets().map(|()| shard.changes.info())).await?
     }
 
     /// The changes that led to a state and have a version above `after`, oldest first. The search is
@@ -66,11 +94,16 @@ impl ShardHandle {
         };
         self.read_pages(select, move |pages, snapshots| {
             let mut changes = Vec::new();
-            pages.visit(snapshots, &trip, |one| {
+            let visited = pages.visit(snapshots, &trip, |one| {
                 let is_wanted = one.change.version > after;
                 changes.extend(is_wanted.then_some(one));
                 is_wanted
-            })?;
+            });
+            match visited {
+                // The search ends at lost changes, as it does at the start of the feed.
+                Ok(()) | Err(FeedError::Lost { .. }) => {}
+                Err(error) => return Err(error),
+            }
             changes.reverse();
             Ok(changes)
         })
@@ -139,10 +172,12 @@ impl Shard {
 
     pub(super) fn propose_group_command(&mut self, command: GroupCommand, reply: GroupReply) {
         let leadership = self.leadership();
-        let pushed = if leadership.leads {
-            self.proposer.sequencer.push_group_command(self.clock.monotonic_ms(), command)
-        } else {
+        let pushed = if !leadership.leads {
             Err(Failure::NotLeader { leader: leadership.leader })
+        } else if self.is_skipping() {
+            Err(Failure::NotLeader { leader: None })
+        } else {
+            self.proposer.sequencer.push_group_command(self.clock.monotonic_ms(), command)
         };
         self.changes.group_replies.retain(|_, reply| !reply.is_closed());
         match pushed {

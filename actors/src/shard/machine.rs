@@ -4,16 +4,19 @@ use std::panic::{RefUnwindSafe, UnwindSafe};
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use parking_lot::Mutex;
 use ractor::ActorRef;
+use raft::machine::Repair;
+use raft::salvage::Records;
 use raft::snapshot::{SnapshotView, SnapshotWriter};
 use raft::{Committed, Machine, MachineFailed, runtime};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 use tokio::time::Instant;
 
-use super::ShardMessage;
 use super::restored::{Restored, read};
 use super::snapshot::RecordStep;
+use super::{Shard, ShardMessage};
 use crate::limits::{
     MAX_ENTRIES_IN_FLIGHT, MAX_ENTRY_BYTES, MAX_LARGE_ENTRIES_IN_FLIGHT, SNAPSHOT_STEP_RECORDS,
 };
@@ -70,6 +73,17 @@ impl ShardMachine {
         self.permits.available_permits() == APPLY_PERMITS
     }
 
+    /// Runs a step of a repair on the actor. `None` if that has stopped.
+    pub(super) async fn run<T: Send + 'static>(
+        &self,
+        step: impl FnOnce(&mut Shard) -> T + Send + 'static,
+    ) -> Option<T> {
+        let message = |reply: oneshot::Sender<T>| {
+            ShardMessage::Repair(Box::new(move |shard| drop(reply.send(step(shard)))))
+        };
+        self.call(message).await.ok()
+    }
+
     /// Sends the actor a message and waits for its answer.
     async fn call<T>(
         &self,
@@ -97,6 +111,8 @@ fn gone() -> MachineFailed {
 }
 
 impl Machine for ShardMachine {
+    const RECORDS: Records = crate::trips::salvage::RECORDS;
+
     /// Returns without waiting for the actor: waking the log thread for each entry costs more than
     /// many holds do. If apply fails, the actor stops, and so does the node.
     async fn apply(&self, entries: Vec<Committed>) -> Result<(), MachineFailed> {
@@ -150,5 +166,13 @@ impl Machine for ShardMachine {
         let read = runtime::blocking(move || view.map_or(Ok(Restored::default()), read));
         let restored = read.await.map_err(|e| MachineFailed(e.to_string()))??;
         self.call(|reply| ShardMessage::Restore(Box::new(restored), reply)).await
+    }
+
+    async fn repair(&self, repair: Repair<'_>) -> bool {
+        self.replace_damaged(repair).await
+    }
+
+    async fn serve_piece(&self, request: Bytes) -> Option<Bytes> {
+        self.serve_changes(&request).await
     }
 }

@@ -95,6 +95,8 @@ pub(crate) enum ShardMessage {
         /// Whether it was committed.
         committed: bool,
     },
+    /// Runs a step of a repair. It changes no replicated state.
+    Repair(Box<dyn FnOnce(&mut super::Shard) + Send>),
     /// Makes a trip's next command panic. Replies whether the trip is active.
     InjectPanic(TripId, oneshot::Sender<bool>),
     /// Replaces the state with a snapshot.

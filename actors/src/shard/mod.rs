@@ -3,7 +3,7 @@
 //! All work arrives through the mailbox: client commands ([`admit`], or [`awaiting_leader`] during
 //! a leader change), committed entries ([`apply`]), timers ([`tick`]), snapshot steps
 //! ([`snapshot`]) and reads ([`read_queue`]). The actor is never restarted on its own, because its
-//! state must match the log. If it dies, the replica stops; after [`damage`] it halts instead.
+//! state must match the log. If it dies, the replica stops; [`damage`] does not end it.
 
 mod admit;
 mod answers;
@@ -17,6 +17,7 @@ mod cpu_budget;
 mod damage;
 mod deletion;
 mod departures;
+mod discard;
 mod enquiries;
 mod eviction;
 mod expire;
@@ -31,12 +32,14 @@ pub mod machine;
 mod mailbox;
 mod message;
 mod passivation;
+mod pieces;
 #[cfg(feature = "mutants")]
 mod planted;
 mod prefetch;
 mod progress;
 mod proposer;
 mod read;
+mod read_loads;
 mod read_queue;
 mod readers;
 mod reply_batch;
@@ -45,6 +48,7 @@ mod retention;
 mod scheduler;
 mod seal;
 mod session;
+mod skipping;
 mod snapshot;
 mod stalled;
 mod summaries;
@@ -54,6 +58,7 @@ mod time;
 mod trace;
 mod trip_budget;
 mod trip_restore;
+mod unused_layouts;
 mod upgrade;
 
 use std::sync::Arc;
@@ -250,11 +255,13 @@ impl Shard {
                 drop(reply.send(self.take_records(from, max_records)))
             }
             ShardMessage::SnapshotDone { committed } => self.snapshot_done(committed),
+            ShardMessage::Repair(step) => step(self),
             ShardMessage::InjectPanic(trip, reply) => {
                 let _ = reply.send(self.directory.make_faulty(trip.as_str()));
             }
             ShardMessage::Restore(restored, reply) => {
                 self.restore(*restored);
+                self.note_lacking_pieces();
                 let _ = reply.send(());
             }
         }

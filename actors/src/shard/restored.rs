@@ -1,6 +1,6 @@
 //! Decodes the records of a snapshot. This runs on a blocking thread, off the shard actor.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use raft::MachineFailed;
@@ -8,10 +8,11 @@ use raft::snapshot::{Item, Parts, SnapshotView};
 
 use crate::feed::Feed;
 use crate::ids::{LogPosition, TripId};
-use crate::seat_map::Layout;
+use crate::seat_map::{Layout, LayoutDigest, codec};
 use crate::storage::key_prefix;
 use crate::storage::spill::SpillLog;
 use crate::trips::record::{self, Passive, ShardRecord, TripRecord};
+use crate::trips::salvage::RECORDS;
 use crate::trips::trip::Trip;
 
 /// Shard state decoded from a snapshot.
@@ -24,7 +25,8 @@ pub(crate) struct Restored {
     pub(crate) upto: u64,
     /// The last entry that every record includes. The log is replayed from the next one.
     pub(crate) manifest_index: u64,
-    pub(crate) layouts: Vec<Arc<Layout>>,
+    /// A layout that no trip uses is not decoded.
+    pub(crate) layouts: BTreeMap<LayoutDigest, Option<Arc<Layout>>>,
     pub(crate) trips: Vec<(TripId, RestoredTrip)>,
 }
 
@@ -36,12 +38,14 @@ impl Restored {
 
 /// A trip decoded from a snapshot.
 pub(crate) enum RestoredTrip {
-    /// An idle trip, which is not loaded.
-    Passive(Passive),
+    /// An idle trip, which is not loaded, and its layouts if its record could tell them.
+    Passive(Passive, Option<Box<[LayoutDigest]>>),
     /// A trip with live holds, loaded so that they can expire.
     Active(Box<Trip>),
     /// A fenced trip, with the reason.
     Fenced(Box<str>),
+    /// A trip whose record is damaged, or was when its backup was made.
+    LeftOut(Passive),
 }
 
 /// The encoded state of a trip with live holds.
@@ -59,7 +63,9 @@ pub(super) fn read(view: SnapshotView) -> Result<Restored, MachineFailed> {
     let mut restored = Restored { manifest_index, ..Restored::default() };
     let mut busy: BTreeMap<TripId, ActiveRecord> = BTreeMap::new();
     let mut pages = Parts::new();
-    for item in view.records() {
+    let mut stored_layouts = BTreeMap::new();
+    let mut used_layouts = BTreeSet::new();
+    for item in view.records_or(RECORDS.stand_in) {
         let (key, value) = match item.map_err(|e| failed(e.to_string()))? {
             Item::Record(key, value) => (key, value),
             Item::Part(number, page) => {
@@ -77,11 +83,19 @@ pub(super) fn read(view: SnapshotView) -> Result<Restored, MachineFailed> {
                     TripRecord::Fenced(why) => {
                         restored.trips.push((id, RestoredTrip::Fenced(why.into())));
                     }
-                    TripRecord::Map { passive, idle: true, .. } => {
+                    TripRecord::LeftOut(passive) => {
                         restored.saw(passive.position);
-                        restored.trips.push((id, RestoredTrip::Passive(passive)));
+                        restored.trips.push((id, RestoredTrip::LeftOut(passive)));
+                    }
+                    TripRecord::Map { passive, idle: true, map } => {
+                        restored.saw(passive.position);
+                        let layouts = codec::all_layouts_of_state(map).ok();
+                        used_layouts.extend(layouts.iter().flatten().copied());
+                        restored.trips.push((id, RestoredTrip::Passive(passive, layouts)));
                     }
                     TripRecord::Map { map, .. } => {
+                        let layouts = codec::all_layouts_of_state(map);
+                        used_layouts.extend(layouts.map_err(|e| failed(e.to_string()))?);
                         let map = map.to_vec();
                         let earlier = Parts::new();
                         busy.insert(id, ActiveRecord { map, pages, earlier });
@@ -96,9 +110,9 @@ pub(super) fn read(view: SnapshotView) -> Result<Restored, MachineFailed> {
                     trip.earlier.insert(page, value);
                 }
             }
-            Some((&key_prefix::LAYOUT, _)) => {
-                let layout = record::decode_layout(&value).map_err(|e| failed(e.0))?;
-                restored.layouts.push(Arc::new(layout));
+            Some((&key_prefix::LAYOUT, digest)) => {
+                let digest = digest.try_into().map_err(|_| failed("invalid layout key".into()))?;
+                stored_layouts.insert(LayoutDigest(digest), value);
             }
             Some((&key_prefix::FEED_PAGE, _)) => {
                 restored.feed.restore_page(&key, &value).map_err(failed)?
@@ -109,8 +123,15 @@ pub(super) fn read(view: SnapshotView) -> Result<Restored, MachineFailed> {
             _ => restored.shard = record::decode_shard(&value).map_err(|e| failed(e.0))?,
         }
     }
+    let ShardRecord { feed_gaps, feed_end_offset, log_time_ms, .. } = &restored.shard;
+    restored.feed.place_stand_ins(feed_gaps, *feed_end_offset, *log_time_ms);
+    for (digest, value) in stored_layouts {
+        let layout = used_layouts.contains(&digest).then(|| record::decode_layout(&value));
+        let layout = layout.transpose().map_err(|e| failed(format!("layout {digest}: {}", e.0)))?;
+        restored.layouts.insert(digest, layout.map(Arc::new));
+    }
     for (id, ActiveRecord { map, pages, mut earlier }) in busy {
-        let layout = |digest| restored.layouts.iter().find(|l| l.digest() == digest).cloned();
+        let layout = |digest| restored.layouts.get(&digest).cloned().flatten();
         let trip = Trip::restored(&map, &layout, pages, |page| earlier.remove(&page));
         let trip = trip.map_err(|e| failed(format!("trip {id}: {}", e.0)))?;
         restored.saw(trip.map().position());

@@ -29,6 +29,19 @@ pub(crate) struct Page<S> {
     bytes: usize,
     /// `None` once it is stored.
     content: Option<Bytes>,
+    /// Whether the last snapshot has taken this content.
+    is_taken: bool,
+}
+
+impl<S> Page<S> {
+    fn in_memory(summary: S, content: Bytes) -> Self {
+        Self { summary, bytes: content.len(), content: Some(content), is_taken: false }
+    }
+
+    /// Whether it awaits a snapshot.
+    pub(crate) fn is_in_memory(&self) -> bool {
+        self.content.is_some()
+    }
 }
 
 /// Where to read a page, also from another thread.
@@ -103,7 +116,22 @@ impl<S> PageLog<S> {
     pub(crate) fn push(&mut self, summary: S, content: Bytes) {
         self.bytes += content.len();
         self.memory_bytes += content.len();
-        self.pages.push_back(Page { summary, bytes: content.len(), content: Some(content) });
+        self.pages.push_back(Page::in_memory(summary, content));
+    }
+
+    /// The index of the page that has this record key.
+    pub(crate) fn index_of(&self, key: &[u8]) -> Option<usize> {
+        let number = self.number_of(key).filter(|number| self.numbers().contains(number))?;
+        Some((number - self.first) as usize)
+    }
+
+    /// Replaces a page. The next snapshot writes it again.
+    pub(crate) fn replace(&mut self, index: usize, summary: S, content: Bytes) {
+        self.bytes += content.len();
+        self.memory_bytes += content.len();
+        let old = std::mem::replace(&mut self.pages[index], Page::in_memory(summary, content));
+        self.bytes -= old.bytes;
+        self.memory_bytes -= old.content.map_or(0, |content| content.len());
     }
 
     /// Drops the first page if it satisfies the predicate.
@@ -118,11 +146,8 @@ impl<S> PageLog<S> {
 
     /// Adds a stored page and returns its number. Pages must come in key order.
     pub(crate) fn restore(&mut self, key: &[u8], summary: S, bytes: usize) -> Result<u64, String> {
-        let number = key
-            .strip_prefix(&self.prefix)
-            .and_then(|number| number.try_into().ok())
-            .map(u64::from_be_bytes);
-        let number = number.filter(|&number| number < u64::MAX).ok_or("invalid page key")?;
+        let number =
+            self.number_of(key).filter(|&number| number < u64::MAX).ok_or("invalid page key")?;
         if self.pages.is_empty() {
             self.first = number;
         }
@@ -130,7 +155,7 @@ impl<S> PageLog<S> {
             return Err(format!("page {} is missing", self.numbers().end));
         }
         self.bytes += bytes;
-        self.pages.push_back(Page { summary, bytes, content: None });
+        self.pages.push_back(Page { summary, bytes, content: None, is_taken: true });
         self.stored = self.numbers();
         Ok(number)
     }
@@ -142,20 +167,25 @@ impl<S> PageLog<S> {
                 .take(self.obsolete() as usize)
                 .map(|number| Changed::removal(self.key(number))),
         );
-        for (number, page) in self.numbers().zip(&self.pages) {
-            records.extend(
-                page.content.clone().map(|content| Changed::new(self.key(number), content)),
-            );
+        for (index, number) in self.numbers().enumerate() {
+            if let Some(content) = self.pages[index].content.clone() {
+                records.push(Changed::new(self.key(number), content));
+                self.pages[index].is_taken = true;
+            }
         }
         self.writing = Some(self.numbers());
     }
 
     pub(crate) fn snapshot_done(&mut self, committed: bool) {
         let Some(stored) = self.writing.take().filter(|_| committed) else { return };
-        for (_, page) in (self.first..stored.end).zip(&mut self.pages) {
+        for page in self.pages.iter_mut().filter(|page| page.is_taken) {
             self.memory_bytes -= page.content.take().map_or(0, |content| content.len());
         }
         self.stored = stored;
+    }
+
+    fn number_of(&self, key: &[u8]) -> Option<u64> {
+        Some(u64::from_be_bytes(key.strip_prefix(&self.prefix)?.try_into().ok()?))
     }
 
     fn key(&self, number: u64) -> Vec<u8> {

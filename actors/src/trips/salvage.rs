@@ -1,4 +1,4 @@
-//! What the salvage of a damaged snapshot must know about a shard's records.
+//! What the repair and the salvage of a snapshot must know about a shard's records.
 
 use raft::salvage::{RecordKind, Records};
 
@@ -6,7 +6,7 @@ use super::record::{self, TripRecord};
 use crate::storage::key_prefix;
 
 /// The records of a shard.
-pub const RECORDS: Records = Records { kind, newest_index, position, after_truncation };
+pub const RECORDS: Records = Records { kind, newest_index, position, after_truncation, stand_in };
 
 /// The names of a shard's queues, as a report shows them.
 const FEED: &str = "feed";
@@ -31,6 +31,15 @@ fn kind(key: &[u8]) -> RecordKind {
             RecordKind::Page { name: SPILL, queue: vec![*queue] }
         }
         _ => RecordKind::Essential,
+    }
+}
+
+/// One trip or one page of old changes must not keep a shard from starting.
+fn stand_in(key: &[u8]) -> Option<Vec<u8>> {
+    match key {
+        [key_prefix::TRIP, ..] => Some(record::stand_in()),
+        [key_prefix::FEED_PAGE, ..] => Some(Vec::new()),
+        _ => None,
     }
 }
 

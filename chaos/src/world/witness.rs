@@ -5,6 +5,9 @@ use std::time::Duration;
 
 use actors::ids::ShardId;
 use actors::machine::ShardMachine;
+use bytes::Bytes;
+use raft::machine::Repair;
+use raft::salvage::Records;
 use raft::snapshot::{SnapshotView, SnapshotWriter};
 use raft::{Committed, Machine, MachineFailed};
 
@@ -31,6 +34,8 @@ pub struct Witness {
 }
 
 impl Machine for Witness {
+    const RECORDS: Records = ShardMachine::RECORDS;
+
     async fn apply(&self, entries: Vec<Committed>) -> Result<(), MachineFailed> {
         if self.life.goes_on() {
             self.world.look_at_all(self.shard);
@@ -71,5 +76,13 @@ impl Machine for Witness {
             self.world.oracle.reloaded(self.life_number, self.shard);
         }
         self.machine.restore(view).await
+    }
+
+    async fn repair(&self, repair: Repair<'_>) -> bool {
+        self.machine.repair(repair).await
+    }
+
+    async fn serve_piece(&self, request: Bytes) -> Option<Bytes> {
+        self.machine.serve_piece(request).await
     }
 }

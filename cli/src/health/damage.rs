@@ -8,15 +8,26 @@ use super::finding::{Finding, Kind};
 use super::{Health, list};
 use crate::base::value::unix_ms_text;
 
-const DAMAGE_HINT: &str = "the replica repairs itself from an intact copy. If this stays and \
-                           `seatgrid member ok-to-stop` says yes for the damaged node, restart \
-                           that node; otherwise stop no node. See docs/cluster/damage.md";
+const DAMAGE_HINT: &str = "the replica repairs itself from an intact copy. A trip without one needs \
+                           `seatgrid trip restore`. If other damage stays and `seatgrid member \
+                           ok-to-stop` says yes for the damaged node, restart that node; otherwise \
+                           stop no node. See docs/cluster/damage.md";
+
+const TRIP_HINT: &str = "start the nodes that are down. If this stays, run `seatgrid trip restore` \
+                         or `seatgrid trip delete --force`. See docs/cluster/damage.md";
+
+const SPACE_HINT: &str = "free space on that node or enlarge its volume, and the replica \
+                          continues by itself. See docs/cluster/damage.md";
 
 impl Health {
     /// One finding for each node and cause. All groups of a node share a damaged log.
     pub(super) fn damage(&self) -> Vec<Finding> {
         let mut findings = Vec::new();
         for (node, status) in self.responses() {
+            for trip in &status.damaged_trip_ids {
+                let problem = format!("trip {trip} is damaged");
+                findings.push(Finding::of_node(Kind::Damage, node, &problem, TRIP_HINT));
+            }
             let Some(quorum) = &status.quorum else { continue };
             let mut by_cause = BTreeMap::<&str, Vec<u64>>::new();
             for group in quorum.groups.iter().filter(|group| !group.damage.is_empty()) {
@@ -33,6 +44,28 @@ impl Health {
             }
             let metadata = quorum.metadata.iter().filter(|group| !group.damage.is_empty());
             findings.extend(metadata.map(|group| finding("the metadata group", &group.damage)));
+        }
+        findings
+    }
+
+    /// The replicas that wait for disk space, to repair themselves or to receive a snapshot.
+    pub(super) fn waiting_for_space(&self) -> Vec<Finding> {
+        let mut findings = Vec::new();
+        for (node, status) in self.responses() {
+            let Some(quorum) = &status.quorum else { continue };
+            let finding = |owner: &str, group: &pb::GroupStatus| {
+                let mib = group.missing_disk_bytes.div_ceil(1 << 20);
+                let problem = format!("restoring {owner} needs {mib} MiB more free disk space");
+                Finding::of_node(Kind::DiskFull, node, &problem, SPACE_HINT)
+            };
+            let waits = |group: &&pb::GroupStatus| group.missing_disk_bytes > 0;
+            for group in quorum.groups.iter().filter(waits) {
+                let shards = Vec::from_iter((group.first_shard..group.end_shard).map(u64::from));
+                let owner = format!("its replica of {}", list("shard", &shards));
+                findings.push(Finding { shards, ..finding(&owner, group) });
+            }
+            let metadata = quorum.metadata.iter().filter(waits);
+            findings.extend(metadata.map(|it| finding("its replica of the metadata group", it)));
         }
         findings
     }

@@ -20,6 +20,7 @@ impl Health {
         let mut findings = self.audit_alarms();
         findings.extend(self.responses().filter_map(|(node, status)| stall(node, status)));
         findings.extend(self.damage());
+        findings.extend(self.waiting_for_space());
         findings.extend(self.log_time(limits.max_clock_skew));
         findings.extend(self.of_shards(Kind::NoLeader, Self::missing_leader));
         findings.extend(self.unreachable_nodes());

@@ -64,10 +64,12 @@ pub fn seeds() -> Vec<Seed> {
         membership,
         membership_at: id(1),
         range: None,
+        bytes: 0,
     };
     let record = |key, value, part| pb::SnapshotRecord {
         key: Bytes::from_static(key),
         value: Bytes::from_static(value),
+        damaged: false,
         part,
     };
     let records = vec![record(b"", b"a page", Some(7)), record(b"s", b"v", None)];

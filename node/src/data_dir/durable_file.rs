@@ -6,7 +6,7 @@ use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
 
 use prost::Message;
-use raft::disk::{Disk as _, RealDisk, evict_all};
+use raft::disk::{Disk as _, RealDisk, evict_all, read_unless_bad};
 
 pub(crate) fn replace(path: &Path, contents: &[u8]) -> io::Result<()> {
     let staged = path.with_extension("new");
@@ -30,12 +30,16 @@ pub(crate) fn is_damaged(path: &Path) -> io::Result<bool> {
     Ok(read_uncached(path)?.is_some_and(|bytes| checked(&bytes).is_none()))
 }
 
-/// Reads a file from the device instead of the page cache. `None` if there is no such file.
+/// Reads a file from the device instead of the page cache. `None` if there is no such file. A file
+/// with a bad block is read as empty, so that it counts as damaged.
 pub(crate) fn read_uncached(path: &Path) -> io::Result<Option<Vec<u8>>> {
-    match RealDisk::new().open(path) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-        file => evict_all(&*file?).and_then(|()| fs::read(path)).map(Some),
+    let disk = RealDisk::new();
+    match disk.open(path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+        file => evict_all(&*file?)?,
     }
+    let dir = path.parent().unwrap_or(Path::new("."));
+    Ok(Some(read_unless_bad(&disk, dir, || fs::read(path))?.unwrap_or_default()))
 }
 
 /// The message before the checksum, if that matches.

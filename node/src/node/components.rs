@@ -15,6 +15,7 @@ use crate::audit::periodic::{self, Auditor, Outcomes};
 use crate::backup::{self, ArchiveRetention, CutTaker, Sources};
 use crate::bundle::pause::BundlePause;
 use crate::bundle::recovery::{self, Recovery};
+use crate::call_memory::CallMemory;
 use crate::config::{Config, StartOptions};
 use crate::control::reporter::{self, Reporter};
 use crate::control::{Control, links, rebalancer, shedding};
@@ -89,8 +90,14 @@ impl Components {
         let limit_bytes = crate::memory::limit_bytes().unwrap_or(u64::MAX);
         let budget_bytes = crate::memory::trip_budget_bytes(&options.memory, limit_bytes);
         shards.trip_budget().set_limit(usize::try_from(budget_bytes).unwrap_or(usize::MAX));
+        let call_bytes = crate::memory::call_budget_bytes(&options.memory, limit_bytes);
+        let call_memory =
+            CallMemory::new(directory.id, usize::try_from(call_bytes).unwrap_or(usize::MAX));
         let access = Access::start(&options.auth, metadata, &faults, &shards, tasks);
         let disk = Arc::new(DiskSpace::new(data_dir, config, &options.disk));
+        let reserve_bytes = disk.status().map_or(0, |status| status.reserve_bytes);
+        raft.set_disk_reserve(reserve_bytes);
+        metadata_raft.set_disk_reserve(reserve_bytes);
         let retention = Arc::new(ArchiveRetention {
             shards: shards.clone(),
             metadata: metadata.clone(),
@@ -108,6 +115,7 @@ impl Components {
             traffic: Arc::default(),
             bundle_pause: Arc::new(BundlePause::new(shards.clone())),
             layout_files: Default::default(),
+            call_memory: call_memory.clone(),
             trip_reservations: Arc::default(),
             closing,
         };
@@ -125,6 +133,7 @@ impl Components {
         let rank = (nodes.range(..directory.id).count(), nodes.len());
         let scrubber = Arc::new(Scrubber::new(stores, Arc::clone(&clock), &options.scrub, rank));
         let monitor = Arc::new(Monitor {
+            call_memory,
             readiness,
             shards: shards.clone(),
             control: Arc::clone(&control),
@@ -160,7 +169,8 @@ impl Components {
         let closing = backend.closing.clone();
         tasks.spawn(links::run(Arc::clone(control), shards.clone(), host.clone(), closing));
         tasks.spawn(reporter::run(reporter, host));
-        tasks.spawn(rebalancer::run(Arc::clone(control)));
+        let stops = Arc::clone(monitor);
+        tasks.spawn(rebalancer::run(Arc::clone(control), move || stops.reserved_nodes()));
         tasks.spawn(shedding::run(Arc::clone(control), shards.clone(), Arc::clone(&monitor.disk)));
     }
 

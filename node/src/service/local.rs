@@ -8,6 +8,7 @@ use actors::request::{NEVER, Waiter};
 use actors::seat_map::SeatMap;
 use actors::shard::{CommandBatch, SessionFailure};
 use actors::telemetry::spans::is_followed;
+use prost::Message;
 use proto::pb::{self, Code, Problem};
 use raft::ShardLog as _;
 use tonic::{Response, Status};
@@ -16,6 +17,7 @@ use super::backend::Backend;
 use super::forward::Forwarder;
 use super::reply_sinks::{Answered, UnarySink};
 use super::spans;
+use crate::call_memory::{self, Charge, SEAT_BYTES};
 use crate::faults::{self, Injection, LOST_REPLY_TIMEOUT};
 use crate::history::closed;
 use crate::security::scope;
@@ -61,6 +63,9 @@ impl Backend {
         if let Some(opening) = opening {
             waiter.sink = opening.until_answered(waiter.sink);
         }
+        if let Some(charge) = Charge::current() {
+            waiter.sink = charge.until_answered(waiter.sink);
+        }
         let mut batch = CommandBatch::with_capacity(1);
         batch.while_closed = closed::is_exempt();
         // The gRPC deadline is enforced by dropping this future.
@@ -80,24 +85,20 @@ impl Backend {
         Ok((shard, answer))
     }
 
-    /// Runs a query against a trip's seat map.
-    pub(super) async fn run_query<T: Send + 'static>(
+    /// Builds a reply from a trip's seat map, and charges it to the call.
+    pub(super) async fn run_query<T: Message + 'static>(
         &self,
         query: Result<Query<impl ReadFn<T>>, Problem>,
     ) -> Result<T, Problem> {
-        run_query(&self.shards, query?).await
+        run_query(&self.shards, charged(query?, Charge::current())).await
     }
 
-    /// Like [`Backend::run_query`], for a step of a sale. It is not shed for the trips' memory.
-    pub(super) async fn run_sale_query<T: Send + 'static>(
+    /// Runs a query for a step of the node's own work. It is not shed for the memory of calls.
+    pub(super) async fn run_own_query<T: Send + 'static>(
         &self,
-        Query { trip, freshness, read }: Query<impl ReadFn<T>>,
+        query: Query<impl ReadFn<T>>,
     ) -> Result<T, Problem> {
-        let shard = self.shards.shard_of(&trip);
-        let local = self.shards.readable(shard)?;
-        let read = move |map: &SeatMap| read(map, shard);
-        let seen = local.handle.read_for_sale(trip, freshness == Freshness::Stale, read).await;
-        seen.map_err(|failure| self.shards.read_problem(shard, failure))?
+        run_query(&self.shards, query).await
     }
 
     pub(super) async fn get_trip(
@@ -105,20 +106,16 @@ impl Backend {
         request: pb::GetTripRequest,
     ) -> Result<pb::GetTripResponse, Problem> {
         let as_of_ms = request.as_of_ms;
-        let reads_present_state = as_of_ms == 0 && request.min_position == 0;
-        if request.for_sale && reads_present_state {
-            return self.run_sale_query(query::get_trip(request, self.now())?).await;
-        }
         if as_of_ms == 0 {
             return self.run_query(query::get_trip(request, self.now())).await;
         }
         let Query { trip, freshness, read } = query::get_trip(request, self.now())?;
-        if let Freshness::After(_) = freshness {
-            // A replica that passes this check also includes the position in the read below.
-            let check = Query { trip: trip.clone(), freshness, read: |_: &SeatMap, _| Ok(()) };
-            run_query(&self.shards, check).await?;
-        }
         let stale = freshness != Freshness::Linearizable;
+        // The trip is copied and rewound before the size of the reply is known. A replica that
+        // serves this read also includes a requested position in the next one.
+        let size = |map: &SeatMap, _| Ok(copy_bytes(map));
+        let size = Query { trip: trip.clone(), freshness, read: size };
+        call_memory::reserve(self.run_own_query(size).await?)?;
         let local = self.shards.readable(self.shards.shard_of(&trip))?;
         let handle = &local.handle;
         let earlier = handle.trip_as_of(trip, stale, Timestamp::from_unix_ms(as_of_ms)).await;
@@ -136,7 +133,7 @@ impl Backend {
         let id = trip.clone();
         let read = |map: &SeatMap, _| Ok(TripState::of(id, map));
         let state =
-            self.run_query(Ok(Query { trip, freshness: Freshness::Linearizable, read })).await?;
+            self.run_own_query(Query { trip, freshness: Freshness::Linearizable, read }).await?;
         let earlier = handle.recent_changes(state, 0).await;
         let earlier = earlier.map_err(|error| self.feed_problem(handle.shard(), error))?;
         self.run_query(query::explain_seat(request, earlier)).await
@@ -153,6 +150,20 @@ impl Backend {
                 let expired = Problem::new(Code::CursorExpired, message);
                 Problem { available: next_offset, field: "history".to_owned(), ..expired }
             }
+            FeedError::Lost { next_offset } => {
+                let message = format!(
+                    "the changes of shard {shard} at this cursor were damaged on every replica; \
+                     its feed continues at offset {next_offset}"
+                );
+                Problem { available: next_offset, ..Problem::new(Code::CursorExpired, message) }
+            }
+            FeedError::Repairing => {
+                let node = self.shards.node();
+                let message = format!(
+                    "node {node} is repairing damaged changes in the feed of shard {shard}"
+                );
+                Problem::new(Code::Unavailable, message)
+            }
             FeedError::Expired { first_offset } => Problem {
                 available: first_offset,
                 ..Problem::new(
@@ -162,6 +173,24 @@ impl Backend {
             },
         }
     }
+}
+
+/// Charges the reply of a query while its shard still builds no other one.
+pub(super) fn charged<T: Message + 'static>(
+    Query { trip, freshness, read }: Query<impl ReadFn<T>>,
+    charge: Option<Charge>,
+) -> Query<impl ReadFn<T>> {
+    let read = move |map: &SeatMap, shard: ShardId| -> Result<T, Problem> {
+        let reply = read(map, shard)?;
+        charge.map_or(Ok(()), |charge| charge.add_reply(&reply))?;
+        Ok(reply)
+    };
+    Query { trip, freshness, read }
+}
+
+/// The memory of a copy of a trip, and of a reply with all its seats.
+pub(super) fn copy_bytes(map: &SeatMap) -> usize {
+    map.estimated_bytes() + map.trip().layout.seats().len() * SEAT_BYTES
 }
 
 pub(super) async fn run_query<T: Send + 'static>(

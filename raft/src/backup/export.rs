@@ -11,7 +11,8 @@ use crate::log::shared::payload_for;
 use crate::log::store::LogStore;
 use crate::log::{codec, range};
 use crate::machine::Machine;
-use crate::snapshot::{Item, SnapshotError, SnapshotPin, ViewIter};
+use crate::snapshot::kinds::RecordKind;
+use crate::snapshot::{Item, SnapshotError, SnapshotPin, StandIn, ViewIter};
 use crate::types::Entry;
 use crate::wal::{GroupId, Wal};
 
@@ -53,7 +54,17 @@ impl<M: Machine> Replica<M> {
         let pin = self.snapshots().pin();
         let last = pin.as_ref().and_then(|pin| pin.view().manifest().last);
         let snapshot_index = last.map_or(0, |id| id.index);
-        let records = pin.as_ref().map(|pin| pin.view().records());
+        // A repair soon replaces a damaged page, and the retry of the export then has it. But a
+        // shard that waits for a reload stores no replacement.
+        let stand_in: StandIn = if self.snapshots().needs_reload() {
+            M::RECORDS.stand_in
+        } else {
+            |key| match (M::RECORDS.kind)(key) {
+                RecordKind::Page { .. } => None,
+                _ => (M::RECORDS.stand_in)(key),
+            }
+        };
+        let records = pin.as_ref().map(|pin| pin.view().records_or(stand_in));
         let log = self.entries();
         Export { log, pin, records, snapshot_index, next_index: snapshot_index + 1 }
     }

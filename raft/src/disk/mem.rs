@@ -129,6 +129,14 @@ impl MemDisk {
         }
     }
 
+    /// Makes every read of the byte at `offset` fail with `EIO`, for as long as the file exists.
+    pub fn add_bad_block(&self, path: &Path, offset: usize) {
+        let state = self.machine.state.lock();
+        if let Some(pages) = state.names.get(path) {
+            pages.lock().bad.push(offset);
+        }
+    }
+
     /// Simulates a process kill: the returned copy has all the data, and the old handles fail.
     pub fn kill(&self) -> MemDisk {
         let copy = self.fork();
@@ -295,6 +303,11 @@ impl Disk for MemDisk {
             return Ok(None);
         }
         Ok(Some(LockGuard::new(MemLock { disk: self.clone(), path: path.to_path_buf() })))
+    }
+
+    fn available_bytes(&self, _dir: &Path) -> Option<u64> {
+        let state = self.machine.state.lock();
+        state.capacity.map(|capacity| capacity.saturating_sub(state.used()))
     }
 
     /// Advances one microsecond per operation, so that timings are deterministic.

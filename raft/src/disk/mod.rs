@@ -5,6 +5,7 @@
 //!
 //! Reads and writes transfer all requested bytes or fail.
 
+mod bad_block;
 pub(crate) mod copy;
 mod fault;
 mod mem;
@@ -12,6 +13,7 @@ mod names;
 mod pages;
 mod real;
 
+pub use bad_block::read_unless_bad;
 pub use fault::{Fault, SyncGate};
 pub use mem::{MemDisk, PowerCut};
 pub use real::RealDisk;
@@ -58,6 +60,9 @@ pub trait Disk: fmt::Debug + Send + Sync {
     /// Locks a file, creating it if needed, or returns `None` if it is already locked. The lock is
     /// released when the guard is dropped or the process exits.
     fn lock(&self, path: &Path) -> io::Result<Option<LockGuard>>;
+
+    /// The free space of the file system that has `dir`, if that can be measured.
+    fn available_bytes(&self, dir: &Path) -> Option<u64>;
 
     /// A monotonic clock, used only to measure disk latency.
     fn monotonic(&self) -> Duration;

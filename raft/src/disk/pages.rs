@@ -1,6 +1,7 @@
 //! The cached and durable contents of one in-memory file.
 
 use super::SECTOR_BYTES;
+use super::bad_block::EIO;
 use std::collections::BTreeMap;
 use std::io;
 
@@ -40,6 +41,8 @@ pub(super) struct Pages {
     flushed: Vec<u8>,
     /// Versions of each unflushed sector, oldest first.
     dirty: BTreeMap<usize, Vec<Vec<u8>>>,
+    /// The offsets that cannot be read.
+    pub(super) bad: Vec<usize>,
 }
 
 impl Pages {
@@ -54,6 +57,9 @@ impl Pages {
     pub(super) fn read(&self, buffer: &mut [u8], offset: usize) -> io::Result<()> {
         let end = offset.checked_add(buffer.len()).filter(|end| *end <= self.view.len());
         match end {
+            Some(end) if self.bad.iter().any(|bad| (offset..end).contains(bad)) => {
+                return Err(io::Error::from_raw_os_error(EIO));
+            }
             Some(end) => buffer.copy_from_slice(&self.view[offset..end]),
             None => return Err(io::ErrorKind::UnexpectedEof.into()),
         }
@@ -128,7 +134,7 @@ impl Pages {
                 }
             }
         }
-        Self { view: left.clone(), flushed: left, dirty: BTreeMap::new() }
+        Self { view: left.clone(), flushed: left, dirty: BTreeMap::new(), bad: self.bad.clone() }
     }
 }
 

@@ -89,6 +89,18 @@ impl Disk for RealDisk {
         }
     }
 
+    #[cfg(target_os = "linux")]
+    fn available_bytes(&self, dir: &Path) -> Option<u64> {
+        // Some file systems report no size.
+        let stats = rustix::fs::statvfs(dir).ok().filter(|stats| stats.f_blocks > 0)?;
+        Some(stats.f_bavail.saturating_mul(stats.f_frsize))
+    }
+
+    #[cfg(not(target_os = "linux"))]
+    fn available_bytes(&self, _dir: &Path) -> Option<u64> {
+        None
+    }
+
     fn monotonic(&self) -> Duration {
         self.since.elapsed()
     }

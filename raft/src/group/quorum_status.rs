@@ -35,6 +35,7 @@ impl<M: Machine> Replica<M> {
             may_vote,
             stall,
             damage: self.damage().unwrap_or_default(),
+            missing_disk_bytes: self.missing_disk_bytes(),
             applied_index: status.applied_index,
             links: others.map(|id| self.link_to(id)).collect(),
             seed: (!seed.id.is_empty()).then_some(pb::GroupSeed {

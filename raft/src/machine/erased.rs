@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
+use bytes::Bytes;
 use futures::future::BoxFuture;
 
-use super::{Committed, Machine, MachineFailed};
+use super::{Committed, Machine, MachineFailed, Repair};
 use crate::snapshot::{SnapshotView, SnapshotWriter};
 
 type Call<'a, T> = BoxFuture<'a, Result<T, MachineFailed>>;
@@ -17,6 +18,8 @@ pub(super) trait ErasedMachine: Send + Sync {
     fn write_snapshot(&self, writer: SnapshotWriter) -> Call<'_, SnapshotWriter>;
     fn snapshot_done(&self, committed: bool);
     fn restore(&self, view: Option<SnapshotView>) -> Call<'_, ()>;
+    fn repair<'a>(&'a self, repair: Repair<'a>) -> BoxFuture<'a, bool>;
+    fn serve_piece(&self, request: Bytes) -> BoxFuture<'_, Option<Bytes>>;
 }
 
 impl<M: Machine> ErasedMachine for M {
@@ -42,5 +45,13 @@ impl<M: Machine> ErasedMachine for M {
 
     fn restore(&self, view: Option<SnapshotView>) -> Call<'_, ()> {
         Box::pin(Machine::restore(self, view))
+    }
+
+    fn repair<'a>(&'a self, repair: Repair<'a>) -> BoxFuture<'a, bool> {
+        Box::pin(Machine::repair(self, repair))
+    }
+
+    fn serve_piece(&self, request: Bytes) -> BoxFuture<'_, Option<Bytes>> {
+        Box::pin(Machine::serve_piece(self, request))
     }
 }

@@ -3,6 +3,7 @@
 mod adapter;
 mod erased;
 mod fork;
+mod pieces;
 #[cfg(feature = "mutants")]
 mod planted;
 mod reload;
@@ -15,8 +16,10 @@ use std::time::Duration;
 
 pub(crate) use adapter::{Machines, StateMachine};
 use bytes::Bytes;
+pub use pieces::{Peers, Repair};
 pub(crate) use snapshots::{GroupSnapshot, OpenSnapshot, manifest_at, oldest_manifest};
 
+use crate::snapshot::kinds::Records;
 use crate::snapshot::{SnapshotView, SnapshotWriter};
 
 /// A committed entry.
@@ -45,6 +48,9 @@ impl std::error::Error for MachineFailed {}
 /// Snapshot records may be newer than the snapshot's index. On replay, the machine must skip
 /// entries that a record already includes.
 pub trait Machine: Send + Sync + 'static {
+    /// Which of its records can come from another snapshot, and which it can do without.
+    const RECORDS: Records = Records::INDIVISIBLE;
+
     /// Accepts entries in log order. They may be applied after this returns, but must be applied
     /// before any later request to the machine.
     fn apply(
@@ -75,6 +81,17 @@ pub trait Machine: Send + Sync + 'static {
         &self,
         view: Option<SnapshotView>,
     ) -> impl Future<Output = Result<(), MachineFailed>> + Send;
+
+    /// Replaces damaged records in memory, for example with pieces from its peers. Returns whether
+    /// a snapshot would now store a replacement.
+    fn repair(&self, _repair: Repair<'_>) -> impl Future<Output = bool> + Send {
+        std::future::ready(false)
+    }
+
+    /// Answers a request from the [`Machine::repair`] of a peer.
+    fn serve_piece(&self, _request: Bytes) -> impl Future<Output = Option<Bytes>> + Send {
+        std::future::ready(None)
+    }
 }
 
 #[cfg(test)]

@@ -5,7 +5,8 @@ use proto::pb;
 use crate::group::Replica;
 use crate::log::range;
 use crate::machine::{GroupSnapshot, Machine};
-use crate::snapshot::{Manifest, SnapshotError};
+use crate::snapshot::space::Reserve;
+use crate::snapshot::{Manifest, ShardSnapshots, SnapshotError};
 use crate::transport::snapshot_records::receive_records;
 use crate::transport::{Inbound, LinkError};
 use crate::types::Vote;
@@ -17,7 +18,7 @@ pub(super) async fn stage<M: Machine>(
     header: pb::SnapshotHeader,
     mut parts: Inbound<pb::InstallSnapshotRequest>,
 ) -> Result<GroupSnapshot, LinkError> {
-    let pb::SnapshotHeader { last, membership_at, membership, range, .. } = header;
+    let pb::SnapshotHeader { last, membership_at, membership, range, bytes, .. } = header;
     let shards = replica.group_shards();
     let range = range::or_single(replica.group(), range);
     let is_known = |shard| range::last_index_for(&range, shard).is_some();
@@ -35,13 +36,24 @@ pub(super) async fn stage<M: Machine>(
     let is_as_new =
         |own: &GroupSnapshot| own.manifest().last.map(|id| id.index) >= last.map(|id| id.index);
     let manifest = Manifest { last, membership_at, membership };
+    // Release 0.5.0 sends no size.
+    let bytes =
+        if bytes > 0 { bytes } else { shards.stores().map(ShardSnapshots::copy_bytes).sum() };
+    let mut claim = None;
     let mut views = Vec::new();
     for shard in range.first..range.end.min(shards.ids().end) {
         let mut writer = shards.slot(shard).snapshots.begin().await.map_err(failed)?;
         if let Some(own) = shards.snapshot().filter(is_as_new) {
             return Ok(own);
         }
-        receive_records(&mut parts, &mut writer, failed).await?;
+        // Not before `begin`, which frees the space of an aborted transfer.
+        if claim.is_none() {
+            let claimed = shards.slot(shard).snapshots.claim_space(bytes, Reserve::Partial);
+            claim = Some(claimed.map_err(|error| LinkError(error.to_string()))?);
+        }
+        if !receive_records(&mut parts, &mut writer, failed).await?.is_empty() {
+            return Err(LinkError("the snapshot has damaged records".into()));
+        }
         writer.remove_others().map_err(failed)?;
         views.push(writer.stage(manifest.clone()).await.map_err(failed)?);
     }
@@ -59,7 +71,7 @@ mod tests {
 
     use super::*;
     use crate::snapshot::SnapshotStore;
-    use crate::transport::snapshot_sender::send_snapshot;
+    use crate::transport::snapshot_sender::{OnDamage, send_snapshot};
 
     #[tokio::test]
     async fn a_record_that_exceeds_a_message_is_sent_in_fragments() {
@@ -73,8 +85,13 @@ mod tests {
         let views = vec![writer.commit(Manifest::default()).await.unwrap()];
 
         let snapshot = GroupSnapshot { range: range::of(0..1), views };
-        let (sent, _pins) =
-            send_snapshot(pb::Envelope::default(), Vote::new(1, 1), snapshot, Arc::default());
+        let (sent, _pins) = send_snapshot(
+            pb::Envelope::default(),
+            Vote::new(1, 1),
+            snapshot,
+            Arc::default(),
+            OnDamage::Fail,
+        );
         let parts = ReceiverStream::new(sent).skip(1);
         let parts = parts.inspect(|part| assert!(part.encoded_len() < MAX_PEER_MESSAGE_BYTES));
         let mut parts = parts.map(Ok).boxed();

@@ -199,7 +199,9 @@ impl<M: Machine> RaftNode<M> {
         let ranges = range::all(&wal, config.shards);
         let snapshots = snapshots(&|store| {
             let shards = ranges.iter().flat_map(|it| (it.first..it.end).map(|n| (it.first, n)));
-            shards.map(|(group, n)| store.shard(n, |last| reaches(&wal, group, last))).collect()
+            let stand_in = M::RECORDS.stand_in;
+            let open = |(group, n)| store.shard_or(n, |last| reaches(&wal, group, last), stand_in);
+            shards.map(open).collect()
         })?;
         for range in ranges {
             let stores = &snapshots[range.first as usize..range.end as usize];
@@ -259,6 +261,11 @@ impl<M: Machine> RaftNode<M> {
     /// Limits the total rate at which this node sends snapshots. 0, the default, is unlimited.
     pub fn set_snapshot_rate(&self, bytes_per_second: u64) {
         self.links.snapshot_throttle.set_rate(bytes_per_second);
+    }
+
+    /// Sets the free disk space that a repair or a received snapshot must not use up.
+    pub fn set_disk_reserve(&self, bytes: u64) {
+        self.groups[0].snapshots.set_disk_reserve(bytes);
     }
 
     /// The handler to serve on the peer port.

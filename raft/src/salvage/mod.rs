@@ -24,51 +24,8 @@ use state::State;
 use crate::disk::RealDisk;
 use crate::error::OpenError;
 use crate::snapshot::SnapshotStore;
+pub use crate::snapshot::kinds::{RecordKind, Records, Rewrite};
 use crate::wal::{MAX_BATCH_BYTES, Options, Wal};
-
-/// What the state machine knows about its snapshot records.
-#[derive(Clone, Copy)]
-pub struct Records {
-    /// How the record of this key can be salvaged.
-    pub kind: fn(&[u8]) -> RecordKind,
-    /// The newest log index that any record of the snapshot may include, if this record tells it.
-    pub newest_index: fn(&[u8], &[u8]) -> Option<u64>,
-    /// Orders the states of a unit, and those of the essential records, in one sequence.
-    pub position: fn(&[u8], &[u8]) -> Option<u64>,
-    /// The value that a record needs after the queues with these names have lost their start.
-    pub after_truncation: Rewrite,
-}
-
-/// Takes a key, its value and the names of some queues, and returns the new value.
-pub type Rewrite = fn(&[u8], Vec<u8>, &[&str]) -> Vec<u8>;
-
-impl Records {
-    /// For a state that is restored whole or not at all.
-    pub const INDIVISIBLE: Self = Self {
-        kind: |_| RecordKind::Essential,
-        newest_index: |_, _| None,
-        position: |_, _| None,
-        after_truncation: |_, value, _| value,
-    };
-}
-
-/// How a record can be salvaged.
-pub enum RecordKind {
-    /// The other records can be used only together with those of this kind, from one snapshot.
-    Essential,
-    /// It belongs to the unit with this key, such as a trip. A unit can come from any snapshot that
-    /// the log continues, and can be left out.
-    Unit(Vec<u8>),
-    /// Its key determines its value, so it can come from any snapshot.
-    Immutable,
-    /// A page of a queue, which can lose its start. Keys ascend from the oldest page.
-    Page {
-        /// What the queue holds.
-        name: &'static str,
-        /// Tells apart the queues of one name.
-        queue: Vec<u8>,
-    },
-}
 
 /// A queue that has lost its pages up to a damaged one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,11 +1,15 @@
 //! The damage state of one shard, which its machine shares with its replica.
 //!
-//! Every read that fails a checksum marks the shard as damaged. A machine that then cannot apply an
-//! entry halts: it discards entries and serves nothing, while its replica keeps the log and votes.
-//! The replica repairs the records, and reloads the machine from them and the log.
+//! Every read that fails a checksum marks the shard as damaged. A machine that needs the record for
+//! one command skips that command and goes on. If it cannot go on, it halts: it discards entries and
+//! serves nothing. Either way it writes no snapshot, while its replica keeps the log and votes. The
+//! replica repairs the records, and reloads the machine from them and the log.
 
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
+use parking_lot::Mutex;
+
+use super::space::Shortage;
 use super::{ShardSnapshots, SnapshotError};
 use crate::damage::DamageFlag;
 
@@ -13,7 +17,13 @@ use crate::damage::DamageFlag;
 pub(super) struct ShardDamage {
     flag: DamageFlag,
     is_halted: AtomicBool,
+    has_skipped: AtomicBool,
     is_reloading: AtomicBool,
+    lacks_pieces: AtomicBool,
+    /// Set if the last copy did not fit on the disk.
+    pub(super) shortage: Mutex<Option<Shortage>>,
+    /// The number of the last damage that an attempt has failed to repair, counted from 1.
+    unrepaired: AtomicU64,
 }
 
 /// Keeps a machine from serving until it has replayed the log.
@@ -39,12 +49,46 @@ impl ShardSnapshots {
         self.damage.is_halted.store(true, Ordering::Release);
     }
 
+    /// Notes that the machine goes on without a part of its state.
+    #[doc(hidden)]
+    pub fn skip(&self) {
+        self.damage.has_skipped.store(true, Ordering::Release);
+    }
+
+    /// Notes that what the machine has skipped no longer matters.
+    #[doc(hidden)]
+    pub fn end_skipping(&self) {
+        self.damage.has_skipped.store(false, Ordering::Release);
+    }
+
+    /// Whether the machine's state is not that of any log index, so that it must write no snapshot.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn needs_reload(&self) -> bool {
+        self.is_halted() || self.damage.has_skipped.load(Ordering::Acquire)
+    }
+
+    /// Notes that an attempt has not repaired the present damage.
+    #[doc(hidden)]
+    pub fn note_failed_repair(&self) {
+        self.damage.unrepaired.store(self.damage.flag.counts().found, Ordering::Release);
+    }
+
+    /// Whether the shard is damaged, and a repair has already found no intact copy.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_beyond_repair(&self) -> bool {
+        self.is_damaged()
+            && self.damage.unrepaired.load(Ordering::Acquire) == self.damage.flag.counts().found
+    }
+
     /// Notes that the machine has been restored from a snapshot.
     pub(crate) fn resume(&self) {
+        self.end_skipping();
         self.damage.is_halted.store(false, Ordering::Release);
     }
 
-    /// Whether the machine must discard entries, and write no snapshot.
+    /// Whether the machine must discard entries.
     #[doc(hidden)]
     #[must_use]
     pub fn is_halted(&self) -> bool {
@@ -63,6 +107,17 @@ impl ShardSnapshots {
         self.damage.is_reloading.store(true, Ordering::Release);
         self.halt();
         Reloading(&self.damage)
+    }
+
+    /// Notes whether the machine has left out data that a peer may still have. That is not damage:
+    /// the records verify. The replica calls [`crate::Machine::repair`] for as long as it lasts.
+    #[doc(hidden)]
+    pub fn set_lacks_pieces(&self, lacks: bool) {
+        self.damage.lacks_pieces.store(lacks, Ordering::Release);
+    }
+
+    pub(crate) fn lacks_pieces(&self) -> bool {
+        self.damage.lacks_pieces.load(Ordering::Acquire)
     }
 
     /// The damage to this shard's records.

@@ -13,7 +13,7 @@ use std::sync::Arc;
 use mutants::{Mutant, planted};
 use parking_lot::Mutex;
 
-use crate::disk::{Disk, DiskFile, evict_all};
+use crate::disk::{Disk, DiskFile, evict_all, read_unless_bad};
 
 /// Minimum file size before a new file is started.
 const FILE_BYTES: u64 = 4 << 20;
@@ -82,6 +82,8 @@ struct HeapFile {
     file: Arc<dyn DiskFile>,
     bytes: u64,
     needed: u64,
+    /// An append may have to read the file's last block, so such a file takes no more values.
+    has_bad_block: bool,
 }
 
 impl Heap {
@@ -92,7 +94,7 @@ impl Heap {
         for number in disk.list(dir)?.iter().filter_map(|name| name.parse().ok()) {
             let file = disk.open(&path_of(dir, number))?;
             let bytes = file.size()?;
-            files.all.insert(number, HeapFile { file, bytes, needed: bytes });
+            files.all.insert(number, HeapFile { file, bytes, needed: bytes, has_bad_block: false });
         }
         Ok(Self { disk, dir: dir.to_owned(), files: Mutex::new(files) })
     }
@@ -119,7 +121,8 @@ impl Heap {
                 let number = files.all.last_key_value().map_or(1, |(last, _)| last + 1);
                 let file = self.disk.create(&path_of(&self.dir, number))?;
                 files.unsynced.push(Arc::clone(&file));
-                files.all.insert(number, HeapFile { file, bytes: 0, needed: 0 });
+                let empty = HeapFile { file, bytes: 0, needed: 0, has_bad_block: false };
+                files.all.insert(number, empty);
                 files.written = Some(number);
                 number
             }
@@ -164,12 +167,11 @@ impl Heap {
     }
 
     /// Total live bytes.
-    #[cfg(test)]
     pub(super) fn needed(&self) -> u64 {
         self.files.lock().all.values().map(|file| file.needed).sum()
     }
 
-    /// Reads a value, or returns `None` if it no longer exists.
+    /// Reads a value, or returns `None` if it no longer exists or is in a bad block.
     pub(super) fn read(&self, place: Location) -> io::Result<Option<Vec<u8>>> {
         let file = {
             let files = self.files.lock();
@@ -184,8 +186,15 @@ impl Heap {
             }
         };
         let mut value = vec![0; place.bytes as usize];
-        match file.read_at(&mut value, place.at) {
-            Ok(()) => Ok(Some(value)),
+        let read = read_unless_bad(&*self.disk, &self.dir, || file.read_at(&mut value, place.at));
+        match read {
+            Ok(Some(())) => Ok(Some(value)),
+            Ok(None) => {
+                if let Some(file) = self.files.lock().all.get_mut(&place.file) {
+                    file.has_bad_block = true;
+                }
+                Ok(None)
+            }
             Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => Ok(None),
             Err(error) => Err(error),
         }
@@ -277,9 +286,9 @@ impl Files {
     }
 
     fn is_full(&self, number: u64) -> bool {
-        let bytes = self.all[&number].bytes;
+        let HeapFile { bytes, has_bad_block, .. } = self.all[&number];
         let all = || -> u64 { self.all.values().map(|file| file.bytes).sum() };
-        bytes >= FILE_BYTES && bytes >= all() / FILE_PART
+        has_bad_block || (bytes >= FILE_BYTES && bytes >= all() / FILE_PART)
     }
 }
 

@@ -17,6 +17,7 @@
 //! never retried and stops the node.
 
 mod blocks;
+mod choose;
 mod damage;
 mod failure;
 #[cfg(target_os = "linux")]
@@ -25,6 +26,7 @@ mod format;
 #[cfg(feature = "fuzzing")]
 pub(crate) mod fuzzing;
 mod heap;
+pub(crate) mod kinds;
 mod legacy;
 mod mem;
 mod open;
@@ -37,6 +39,7 @@ mod record;
 pub(crate) mod salvage;
 pub(crate) mod scan;
 mod sled_db;
+pub(crate) mod space;
 mod store;
 mod tree;
 pub(crate) mod unopened;
@@ -44,6 +47,7 @@ mod versions;
 mod view;
 mod writer;
 
+pub use kinds::StandIn;
 pub use mem::MemSnapshots;
 pub use open::Opened;
 pub use pin::SnapshotPin;
@@ -103,7 +107,7 @@ pub enum SnapshotError {
     /// The store rejects writes after an earlier write failure.
     #[error("the snapshot store has stopped: {0}")]
     Stopped(String),
-    /// A record does not match its checksum.
+    /// A record does not match its checksum, or is in a bad block.
     #[error("snapshot record {key:?} of shard {group}, generation {generation}, is damaged")]
     Damaged {
         /// The shard.

@@ -4,6 +4,8 @@
 //! Replicas encode the same state of a trip to the same bytes. So bytes that match the local
 //! checksum are those that were written, whichever generation of which replica they come from.
 //! This also works when every replica is damaged, as long as it is in different records.
+//!
+//! A bad block is never overwritten, because the file system may have to read it first.
 
 use std::io;
 

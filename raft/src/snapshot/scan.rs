@@ -2,7 +2,7 @@
 
 use sled::IVec;
 
-use super::record::Digest;
+use super::record::{self, Digest};
 use super::store::Generation;
 use super::versions::{Version, Versions};
 use super::{ShardSnapshots, SnapshotError, SnapshotPin, SnapshotView};
@@ -14,8 +14,11 @@ const STEP_BYTES: u64 = 1 << 20;
 /// What a version costs besides its value, so that a step of tiny records ends too.
 const VERSION_BYTES: u64 = 512;
 
-/// Damaged versions that a scan lists. Beyond that, a whole snapshot is the cheaper repair.
+/// Damaged versions that a scan lists. Each costs a repair one request to each peer.
 const MAX_LISTED: usize = 64;
+
+/// Damaged records that it lists. The next scan lists further ones.
+const MAX_LISTED_KEYS: usize = 4_096;
 
 /// What a scan has found.
 #[derive(Debug, Default)]
@@ -26,6 +29,10 @@ pub(crate) struct Findings {
     pub(crate) in_older: bool,
     /// The sled keys of the first damaged versions.
     pub(crate) versions: Vec<IVec>,
+    /// The keys of the first records of the newest generation whose values or parts are damaged.
+    pub(crate) keys: Vec<Vec<u8>>,
+    /// The newest generation has damage that `keys` lacks.
+    pub(crate) has_unlisted: bool,
 }
 
 /// A scan in progress. It marks the shard as damaged as soon as it finds something.
@@ -101,6 +108,7 @@ impl Scan {
         };
         for (number, manifest) in scan.shard.stored_manifests()? {
             if manifest.is_none() && number <= scan.newest {
+                scan.findings.has_unlisted |= number == scan.newest;
                 scan.note(number, &scan.shard.damaged(&scan.shard.manifest_key(number)));
             }
         }
@@ -138,6 +146,9 @@ impl Scan {
         }
         match self.shard.verify_version(&version.sled_key, version.head.clone()) {
             Err(error) if error.is_damage() => {
+                if needed_by.contains(&self.newest) {
+                    self.list_key(version);
+                }
                 needed_by.into_iter().for_each(|number| self.note(number, &error));
                 if self.findings.versions.len() < MAX_LISTED {
                     self.findings.versions.push(version.sled_key.clone());
@@ -145,6 +156,16 @@ impl Scan {
                 Ok(0)
             }
             result => result,
+        }
+    }
+
+    fn list_key(&mut self, version: &Version) {
+        let has_room = self.findings.keys.len() < MAX_LISTED_KEYS;
+        // Damage in sled may have hit the key.
+        let is_in_heap = record::location_of(&version.head).is_some();
+        match record::split_version_key(&version.sled_key) {
+            Some((key, _)) if has_room && is_in_heap => self.findings.keys.push(key.to_vec()),
+            _ => self.findings.has_unlisted = true,
         }
     }
 
@@ -160,6 +181,7 @@ impl Scan {
                     expected,
                     found: found.keys.unwrap_or(0),
                 };
+                self.findings.has_unlisted |= number == self.newest;
                 self.note(number, &error);
             }
         }

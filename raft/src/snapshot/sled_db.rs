@@ -11,6 +11,7 @@ use parking_lot::{Mutex, RwLock};
 use tracing::warn;
 
 use super::open::catch_panic;
+use super::space::Reserve;
 use super::tree::Db;
 use super::{SLED_CACHE_BYTES, ShardSnapshots, SnapshotError, SnapshotStore, unopened};
 
@@ -100,8 +101,12 @@ impl SnapshotStore {
     fn scrub_index(&self) -> Result<u64, SnapshotError> {
         let Db::Sled(sled) = &self.db else { return Ok(0) };
         let _scratch = sled.scratch.lock();
+        let failed = |error: io::Error| self.failed(error.into());
+        // sled may delete a file while they are listed. The copy reports any other failure.
+        let bytes = unopened::size(&self.path).unwrap_or(0);
+        let _claim = self.claim(bytes, Reserve::Partial).map_err(|lack| failed(lack.into()))?;
         let verified = self.verify_index(sled);
-        unopened::remove_scratch(&self.path).map_err(|error| self.failed(error.into()))?;
+        unopened::remove_scratch(&self.path).map_err(failed)?;
         let (bytes, is_intact) = match verified {
             // The page is not in sled's cache either, so only a restart can rebuild the store.
             Err(error) if error.is_damage() => {
@@ -127,6 +132,7 @@ impl SnapshotStore {
             let flushed = sled.read(|db| db.flush()).map_err(failed);
             flushed.inspect_err(|why| self.failure.set(why.to_string()))?;
             let copy = unopened::copy_to_scratch(&self.path).map_err(|it| failed(it.into()))?;
+            let Some(copy) = copy else { return Ok((0, false)) };
             (sled.read(checksum).map_err(failed)?, copy)
         };
         match catch_panic(&copy, || open(&copy).and_then(|db| checksum(&db)).map_err(failed)) {

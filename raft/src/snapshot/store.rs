@@ -9,20 +9,21 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use mutants::hook;
 use parking_lot::Mutex;
 use tokio::sync::OwnedMutexGuard;
-use tracing::{info, warn};
 
 use super::damage::ShardDamage;
 use super::failure::StoreFailure;
 use super::heap::Heap;
+use super::kinds::{Records, StandIn};
 use super::legacy::LegacyRecords;
 use super::mem::MemSnapshots;
 use super::parts::Part;
 use super::pin::Pins;
 use super::record::{self, Digest, Manifest, Value};
+use super::space::Space;
 use super::tree::{Db, Map, Tree};
 use super::view::{ScanResult, SnapshotView};
 use super::writer::SnapshotWriter;
-use super::{DAMAGED, SnapshotError, format};
+use super::{SnapshotError, format};
 use crate::damage::DamageFlag;
 use crate::disk::Disk;
 
@@ -41,6 +42,7 @@ pub struct SnapshotStore {
     pub(super) failure: Arc<StoreFailure>,
     /// The damage to sled's files.
     pub(super) damage: Arc<DamageFlag>,
+    pub(super) space: Arc<Space>,
 }
 
 impl SnapshotStore {
@@ -51,7 +53,14 @@ impl SnapshotStore {
     }
 
     pub(super) fn new(db: Db, disk: Arc<dyn Disk>, path: &Path) -> Self {
-        Self { db, disk, path: path.into(), failure: Arc::default(), damage: Arc::default() }
+        Self {
+            db,
+            disk,
+            path: path.into(),
+            failure: Arc::default(),
+            damage: Arc::default(),
+            space: Arc::default(),
+        }
     }
 
     /// Opens a shard's snapshots at the newest valid generation.
@@ -67,10 +76,21 @@ impl SnapshotStore {
         group: u32,
         log_reaches: impl Fn(Option<u64>) -> bool,
     ) -> Result<ShardSnapshots, SnapshotError> {
+        self.shard_or(group, log_reaches, Records::INDIVISIBLE.stand_in)
+    }
+
+    /// Like [`SnapshotStore::shard`], for a machine that can start without some records.
+    pub(crate) fn shard_or(
+        &self,
+        group: u32,
+        log_reaches: impl Fn(Option<u64>) -> bool,
+        stand_in: StandIn,
+    ) -> Result<ShardSnapshots, SnapshotError> {
         let mut shard = self.without_generation(group)?;
-        shard.choose_generation(log_reaches)?;
+        let damage = shard.choose_generation(log_reaches, stand_in)?;
         // The generations that have failed are not in use.
         shard.damage = Arc::default();
+        damage.iter().for_each(|error| shard.report(error));
         Ok(shard)
     }
 
@@ -190,7 +210,7 @@ pub struct ShardSnapshots {
     pub(super) clean: Arc<AtomicBool>,
     pub(super) pins: Arc<Pins>,
     pub(super) damage: Arc<ShardDamage>,
-    lost: bool,
+    pub(super) lost: bool,
     /// Whether the log needed a snapshot when the store was opened, and none was usable.
     pub(super) is_missed: bool,
 }
@@ -287,7 +307,7 @@ impl ShardSnapshots {
         }
     }
 
-    fn get_as_of(
+    pub(super) fn get_as_of(
         &self,
         newest: u64,
         key: &[u8],
@@ -318,6 +338,8 @@ impl ShardSnapshots {
         self.records.clear().map_err(|e| self.store.failed(e))?;
         self.found(ScanResult::default());
         self.damage().clear(self.damage().reports());
+        self.set_lacks_pieces(false);
+        self.forget_shortage();
         self.resume();
         self.store.sync(&self.records)
     }
@@ -334,7 +356,7 @@ impl ShardSnapshots {
     }
 
     /// Adopts the result of scanning the newest generation.
-    fn found(&self, ScanResult { digest, garbage }: ScanResult) {
+    pub(super) fn found(&self, ScanResult { digest, garbage }: ScanResult) {
         *self.digest.lock() = digest;
         *self.garbage.lock() = BTreeMap::from([(self.newest_number(), garbage)]);
     }
@@ -405,58 +427,12 @@ impl ShardSnapshots {
         Ok(found)
     }
 
-    fn choose_generation(
-        &mut self,
-        log_reaches: impl Fn(Option<u64>) -> bool,
-    ) -> Result<(), SnapshotError> {
-        let stored = self.stored_manifests()?;
-        let mut chosen = None;
-        for (generation, manifest) in &stored {
-            let Some((manifest, digest)) = manifest else {
-                warn!(
-                    shard = self.group,
-                    generation,
-                    error = "its manifest cannot be read",
-                    "{DAMAGED}"
-                );
-                continue;
-            };
-            let last = manifest.last.map(|id| id.index);
-            let manifest = manifest.clone();
-            let digest = *digest;
-            let candidate = Generation { number: *generation, manifest, digest };
-            match SnapshotView::new(self.clone(), candidate.clone()).verify() {
-                Ok(found) if log_reaches(last) => {
-                    chosen = Some(Generation { digest: found.digest, ..candidate });
-                    // First, because the garbage is filed under the newest generation.
-                    self.newest.lock().clone_from(&chosen);
-                    self.found(found);
-                    break;
-                }
-                Ok(_) => warn!(shard = self.group, generation, "snapshot predates the log"),
-                // A store-wide error, which says nothing about this generation.
-                Err(error @ SnapshotError::Store { .. }) => return Err(error),
-                Err(error) => {
-                    warn!(shard = self.group, generation, %error, "{DAMAGED}")
-                }
-            }
-        }
-        self.lost = chosen.is_none() && !stored.is_empty();
-        self.is_missed = chosen.is_none() && !log_reaches(None);
-        *self.newest.lock() = chosen;
-        let kept = self.newest_number();
-        if kept == 0 {
-            // Keep unusable generations, and records without a manifest, until the next write.
-            self.clean.store(false, Ordering::Release);
-        } else {
-            self.drop_newer_than(kept, &stored)?;
-        }
-        info!(shard = self.group, generation = kept, lost = self.lost, "opened snapshots");
-        Ok(())
-    }
-
     /// Removes the data of uncommitted or damaged generations after `kept`.
-    fn drop_newer_than(&self, kept: u64, stored: &[Stored]) -> Result<(), SnapshotError> {
+    pub(super) fn drop_newer_than(
+        &self,
+        kept: u64,
+        stored: &[Stored],
+    ) -> Result<(), SnapshotError> {
         for (generation, _) in stored.iter().filter(|(generation, _)| *generation > kept) {
             self.remove_manifest(*generation)?;
         }

@@ -10,7 +10,7 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use crate::disk::copy::{copy_path, named, remove_path};
+use crate::disk::copy::{copy_path, named, remove_path, size_of_path};
 use crate::disk::{Disk as _, RealDisk, evict_all};
 
 const COPY: &str = "unopened";
@@ -31,7 +31,13 @@ pub(super) fn save(store: &Path) -> io::Result<bool> {
     remove_path(&partial)?;
     fs::create_dir(&partial)?;
     // An incomplete copy must not use up the last free space.
-    copy_files(store, &partial).inspect_err(|_| drop(remove_path(&partial)))?;
+    let bad_blocks = copy_files(store, &partial).inspect_err(|_| drop(remove_path(&partial)))?;
+    if bad_blocks > 0 {
+        // sled then meets ordinary damage, or none if it does not need those blocks.
+        sync_scratch(store)?;
+        switch_to_scratch(store)?;
+        return save(store);
+    }
     fs::rename(partial, copy).map(|()| true)
 }
 
@@ -42,7 +48,7 @@ pub(super) fn restore(store: &Path) -> io::Result<()> {
         return Ok(());
     }
     sled_files(store)?.iter().try_for_each(|path| remove_path(path))?;
-    copy_files(&copy, store)
+    copy_files(&copy, store).map(drop)
 }
 
 /// Removes the copy. Restored files become durable first.
@@ -72,14 +78,20 @@ pub(super) fn remove_scratch(store: &Path) -> io::Result<()> {
     remove_path(&store.join(PARTIAL))
 }
 
-/// Copies sled's files as the device has them, and returns the directory of the copy.
-pub(super) fn copy_to_scratch(store: &Path) -> io::Result<PathBuf> {
+/// The size of sled's files.
+pub(super) fn size(store: &Path) -> io::Result<u64> {
+    sled_files(store)?.iter().map(|path| size_of_path(path)).sum()
+}
+
+/// Copies sled's files as the device has them. Returns the directory of the copy, or `None` if they
+/// have a bad block.
+pub(super) fn copy_to_scratch(store: &Path) -> io::Result<Option<PathBuf>> {
     for path in with_blobs(store)?.iter().filter(|path| path.is_file()) {
         evict_all(&*RealDisk::new().open(path)?)?;
     }
     let scratch = empty_scratch(store)?;
-    copy_files(store, &scratch)?;
-    Ok(scratch)
+    let bad_blocks = copy_files(store, &scratch)?;
+    Ok((bad_blocks == 0).then_some(scratch))
 }
 
 pub(super) fn sync_scratch(store: &Path) -> io::Result<()> {
@@ -112,7 +124,8 @@ fn sled_files(dir: &Path) -> io::Result<Vec<PathBuf>> {
     Ok(all)
 }
 
-fn copy_files(from: &Path, to: &Path) -> io::Result<()> {
+/// Returns the number of bad blocks.
+fn copy_files(from: &Path, to: &Path) -> io::Result<u64> {
     let copy = |path: &PathBuf| copy_path(path, &to.join(path.file_name().unwrap_or_default()));
-    sled_files(from)?.iter().try_for_each(copy)
+    sled_files(from)?.iter().map(copy).sum()
 }

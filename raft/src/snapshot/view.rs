@@ -7,6 +7,7 @@ use sled::IVec;
 
 use super::SnapshotError;
 use super::blocks;
+use super::kinds::{Records, StandIn};
 use super::parts::Part;
 use super::record::{self, Digest, Manifest, Value};
 use super::store::{Garbage, Generation, ShardSnapshots};
@@ -75,6 +76,11 @@ impl SnapshotView {
         Arc::ptr_eq(&self.shard.newest, &shard.newest)
     }
 
+    /// See [`ShardSnapshots::copy_bytes`].
+    pub(crate) fn copy_bytes(&self) -> u64 {
+        self.shard.copy_bytes()
+    }
+
     /// The snapshot's metadata.
     #[must_use]
     pub fn manifest(&self) -> &Manifest {
@@ -92,7 +98,17 @@ impl SnapshotView {
     /// committed and it was not pinned.
     #[must_use]
     pub fn records(&self) -> ViewIter {
+        self.records_or(Records::INDIVISIBLE.stand_in)
+    }
+
+    /// Like [`SnapshotView::records`], but a damaged record that has a stand-in is no error. It gets
+    /// that value, and the shard is marked as damaged. Its parts up to the damage still precede it.
+    #[must_use]
+    pub fn records_or(&self, stand_in: StandIn) -> ViewIter {
         ViewIter {
+            stand_in,
+            is_stand_in: false,
+            first_replaced: None,
             inner: self.shard.records.heads(),
             shard: self.shard.clone(),
             generation: self.generation.number,
@@ -104,11 +120,14 @@ impl SnapshotView {
         }
     }
 
-    /// Reads and verifies every record.
-    pub(super) fn verify(&self) -> Result<ScanResult, SnapshotError> {
-        let mut records = self.records();
+    /// Reads and verifies every record. Also returns the first damage that a stand-in covers.
+    pub(super) fn verify(
+        &self,
+        stand_in: StandIn,
+    ) -> Result<(ScanResult, Option<SnapshotError>), SnapshotError> {
+        let mut records = self.records_or(stand_in);
         records.try_for_each(|record| record.map(drop))?;
-        Ok(records.found)
+        Ok((records.found, records.first_replaced))
     }
 }
 
@@ -156,9 +175,19 @@ pub struct ViewIter {
     found: ScanResult,
     /// The manifest's digest; `None` once checked.
     expected: Option<Digest>,
+    stand_in: StandIn,
+    is_stand_in: bool,
+    /// The damage of the first record that a stand-in has replaced.
+    first_replaced: Option<SnapshotError>,
 }
 
 impl ViewIter {
+    /// Whether the last [`Item::Record`] was a stand-in. The parts before it are then incomplete.
+    #[must_use]
+    pub fn is_stand_in(&self) -> bool {
+        self.is_stand_in
+    }
+
     /// The key of the record that the last item or damage belongs to. An error has it only as text.
     pub(super) fn current_key(&self) -> &[u8] {
         record::split_version_key(&self.current).map_or(&[][..], |(key, _)| key)
@@ -167,9 +196,20 @@ impl ViewIter {
     /// Starts yielding a version, unless it is a tombstone.
     fn begin(&mut self, sled_key: IVec, head: IVec) -> Result<(), SnapshotError> {
         self.current = sled_key.clone();
+        self.is_stand_in = false;
+        let is_in_heap = record::location_of(&head).is_some();
         let stored = self.shard.records.whole(head);
         let stored = stored.map_err(|e| self.shard.store.failed(e))?;
-        let value = self.shard.check(&sled_key, &stored).map_err(|why| self.unless_gone(why))?;
+        let value = match self.shard.check(&sled_key, &stored) {
+            Ok(value) => value,
+            // Damage in sled may have hit the key, or turned a tombstone into a value.
+            Err(why) if !is_in_heap => return Err(self.unless_gone(why)),
+            Err(why) => {
+                self.replace(why)?;
+                self.found.digest.add(&stored);
+                return Ok(());
+            }
+        };
         self.found.digest.add(&stored);
         match value {
             Some(Value { parts, bytes }) => {
@@ -181,13 +221,40 @@ impl ViewIter {
         Ok(())
     }
 
+    /// Continues the current record with its stand-in, or fails if `why` allows none.
+    fn replace(&mut self, why: SnapshotError) -> Result<(), SnapshotError> {
+        let why = self.unless_gone(why);
+        let is_damaged = matches!(why, SnapshotError::Damaged { .. });
+        let Some(value) = (self.stand_in)(self.current_key()).filter(|_| is_damaged) else {
+            return Err(why);
+        };
+        self.report(&why);
+        self.first_replaced.get_or_insert(why);
+        self.is_stand_in = true;
+        let parts = Vec::new().into_iter();
+        self.rest = Some(PendingRecord { sled_key: self.current.clone(), parts, value });
+        Ok(())
+    }
+
+    fn report(&self, error: &SnapshotError) {
+        // The records of other generations may have been deleted since.
+        if (self.generation..self.generation + 2).contains(&self.shard.newest_number()) {
+            self.shard.report(error);
+        }
+    }
+
     /// Yields the current record's next part, or finally the record.
     fn rest(&mut self) -> Option<<Self as Iterator>::Item> {
         let rest = self.rest.as_mut()?;
         if let Some(part) = rest.parts.next() {
             let sled_key = rest.sled_key.clone();
-            let content = self.shard.part(&sled_key, &part).map_err(|why| self.unless_gone(why));
-            return Some(content.map(|content| Item::Part(part.number, content)));
+            let replaced = match self.shard.part(&sled_key, &part) {
+                Ok(content) => return Some(Ok(Item::Part(part.number, content))),
+                Err(why) => self.replace(why),
+            };
+            if let Err(why) = replaced {
+                return Some(Err(why));
+            }
         }
         let PendingRecord { sled_key, value, .. } = self.rest.take()?;
         let key = record::split_version_key(&sled_key).map_or(&sled_key[..], |(key, _)| key);
@@ -226,15 +293,7 @@ impl Iterator for ViewIter {
 
     fn next(&mut self) -> Option<Self::Item> {
         let item = self.read_next()?;
-        if let Err(error) = &item {
-            // The records of other generations may have been deleted since.
-            let is_kept =
-                (self.generation..self.generation + 2).contains(&self.shard.newest_number());
-            if is_kept {
-                self.shard.report(error);
-            }
-        }
-        Some(item)
+        Some(item.inspect_err(|error| self.report(error)))
     }
 }
 

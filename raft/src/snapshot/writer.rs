@@ -79,6 +79,12 @@ impl SnapshotWriter {
         Ok(())
     }
 
+    /// Drops the parts that have been written for the next record.
+    pub(crate) fn discard_parts(&mut self) {
+        let heap = self.shard.records.long();
+        self.parts.drain(..).for_each(|part| heap.forget(part.place()));
+    }
+
     /// Writes the value of a key.
     ///
     /// # Errors
@@ -130,6 +136,14 @@ impl SnapshotWriter {
     /// # Errors
     /// When sled fails.
     pub fn remove_others(&mut self) -> Result<(), SnapshotError> {
+        self.remove_others_except(|_| false)
+    }
+
+    /// Like [`SnapshotWriter::remove_others`], but the keys that `is_kept` accepts are inherited.
+    pub(crate) fn remove_others_except(
+        &mut self,
+        is_kept: impl Fn(&[u8]) -> bool,
+    ) -> Result<(), SnapshotError> {
         // The old values are not read, because they may be damaged.
         for version in self.shard.versions() {
             let version = version?;
@@ -139,7 +153,7 @@ impl SnapshotWriter {
                 continue;
             };
             let is_inherited = written_in < self.generation && version.is_in(self.generation);
-            if is_inherited && !record::is_tombstone(&version.head) {
+            if is_inherited && !record::is_tombstone(&version.head) && !is_kept(key) {
                 self.remove(key)?;
             }
         }
@@ -229,7 +243,7 @@ impl SnapshotWriter {
                     // The version stays where it is, and the other records are still saved.
                     Err(error) if error.is_damage() => {
                         self.shard.report(&error);
-                        self.parts.drain(..).for_each(|part| records.long().forget(part.place()));
+                        self.discard_parts();
                     }
                     relocated => relocated?,
                 }

@@ -31,7 +31,7 @@ use super::lazy_timer::LazyTimer;
 use super::link::Link;
 pub use super::links::Links;
 use super::match_probe::MatchProbe;
-use super::snapshot_sender::send_snapshot;
+use super::snapshot_sender::{OnDamage, send_snapshot};
 use super::thrifty_replication::ThriftyQuorum;
 use super::throttle::Throttle;
 use super::{LinkError, Transport};
@@ -336,8 +336,13 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
         _option: RPCOption,
     ) -> Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>> {
         // Held until the response, because the peer then needs the log that follows the snapshot.
-        let (parts, _pins) =
-            send_snapshot(self.envelope(), vote, *snapshot.snapshot, Arc::clone(&self.throttle));
+        let (parts, _pins) = send_snapshot(
+            self.envelope(),
+            vote,
+            *snapshot.snapshot,
+            Arc::clone(&self.throttle),
+            OnDamage::Fail,
+        );
         let send = self.transport.install_snapshot(&self.link.addr(), parts);
         let answer = tokio::select! {
             biased;

@@ -1,5 +1,6 @@
 //! Writes the records that a peer streams.
 
+use bytes::Bytes;
 use futures::StreamExt as _;
 use proto::pb;
 use proto::pb::install_snapshot_request::Part;
@@ -7,13 +8,14 @@ use proto::pb::install_snapshot_request::Part;
 use super::{Inbound, LinkError};
 use crate::snapshot::{SnapshotError, SnapshotWriter};
 
-/// Receives the records of one shard.
+/// Receives the records of one shard. Returns the keys of those that the sender could not read.
 pub(crate) async fn receive_records(
     parts: &mut Inbound<pb::InstallSnapshotRequest>,
     writer: &mut SnapshotWriter,
     failed: impl Fn(SnapshotError) -> LinkError,
-) -> Result<(), LinkError> {
+) -> Result<Vec<Bytes>, LinkError> {
     let mut fragments = Vec::new();
+    let mut damaged = Vec::new();
     while let Some(part) = parts.next().await.transpose()? {
         let mut records = match part.part {
             Some(Part::Records(records)) => records,
@@ -28,15 +30,28 @@ pub(crate) async fn receive_records(
             first.value = std::mem::take(&mut fragments).concat().into();
         }
         for record in &records.records {
-            let put = match record.part {
-                Some(number) => writer.put_parts(&[(number, &record.value)]),
-                None => writer.put(&record.key, &record.value),
-            };
-            put.map_err(&failed)?;
+            if record.damaged {
+                writer.discard_parts();
+                // A slice would keep the whole message in memory.
+                damaged.push(Bytes::copy_from_slice(&record.key));
+            } else {
+                write_record(writer, record).map_err(&failed)?;
+            }
         }
         if records.complete {
-            return Ok(());
+            return Ok(damaged);
         }
     }
     Err(LinkError("the snapshot stream ended early".into()))
+}
+
+/// Writes a record, or a part of the next one.
+pub(crate) fn write_record(
+    writer: &mut SnapshotWriter,
+    record: &pb::SnapshotRecord,
+) -> Result<(), SnapshotError> {
+    match record.part {
+        Some(number) => writer.put_parts(&[(number, &record.value)]),
+        None => writer.put(&record.key, &record.value),
+    }
 }

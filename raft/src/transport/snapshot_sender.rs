@@ -34,6 +34,15 @@ const SNAPSHOT_PARTS_QUEUED: usize = 4;
 /// How often a throttled transfer renews its pin and checks whether it was cancelled.
 const THROTTLE_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
+/// What the sender does with a record that it cannot read.
+#[derive(Clone, Copy)]
+pub(crate) enum OnDamage {
+    /// Ends the stream.
+    Fail,
+    /// Marks the record, so that the receiver can use its own.
+    Mark,
+}
+
 /// Sends the header, then chunks of about [`SNAPSHOT_PART_BYTES`]. After a read error the stream
 /// ends without the `complete` flag, so the peer rejects it. Also returns the shards' pins.
 pub(crate) fn send_snapshot(
@@ -41,11 +50,16 @@ pub(crate) fn send_snapshot(
     vote: Vote,
     snapshot: GroupSnapshot,
     throttle: Arc<Throttle>,
+    on_damage: OnDamage,
 ) -> (mpsc::Receiver<pb::InstallSnapshotRequest>, Vec<SnapshotPin>) {
     let (parts, queue) = mpsc::channel(SNAPSHOT_PARTS_QUEUED);
     let header = Part::Header(header(envelope, vote, &snapshot));
     let pins = Vec::from_iter(snapshot.views.into_iter().map(SnapshotView::pin));
-    let shards = pins.iter().rev().map(|pin| pin.view().records()).collect();
+    let records = |pin: &SnapshotPin| match on_damage {
+        OnDamage::Fail => pin.view().records(),
+        OnDamage::Mark => pin.view().records_or(|_| Some(Vec::new())),
+    };
+    let shards = pins.iter().rev().map(records).collect();
     let mut all = std::iter::once(header).chain(Parts { shards, oversized: None });
     let renewed = pins.clone();
     tokio::spawn(async move {
@@ -92,7 +106,8 @@ impl Iterator for Parts {
         while bytes < SNAPSHOT_PART_BYTES {
             match records.next() {
                 Some(Ok(item)) => {
-                    let record = to_wire(item);
+                    let damaged = records.is_stand_in();
+                    let record = pb::SnapshotRecord { damaged, ..to_wire(item) };
                     if record.value.len() > MAX_WHOLE_RECORD_BYTES {
                         self.oversized = Some(record);
                         break;
@@ -117,13 +132,13 @@ impl Iterator for Parts {
     }
 }
 
-fn to_wire(item: Item) -> pb::SnapshotRecord {
+pub(crate) fn to_wire(item: Item) -> pb::SnapshotRecord {
     match item {
         Item::Part(number, part) => {
-            pb::SnapshotRecord { key: Vec::new().into(), value: part.into(), part: Some(number) }
+            pb::SnapshotRecord { value: part.into(), part: Some(number), ..Default::default() }
         }
         Item::Record(key, value) => {
-            pb::SnapshotRecord { key: key.into(), value: value.into(), part: None }
+            pb::SnapshotRecord { key: key.into(), value: value.into(), ..Default::default() }
         }
     }
 }
@@ -137,5 +152,6 @@ fn header(envelope: pb::Envelope, vote: Vote, snapshot: &GroupSnapshot) -> pb::S
         membership_at: manifest.membership_at,
         membership: manifest.membership,
         range: Some(snapshot.range.clone()),
+        bytes: snapshot.views.iter().map(SnapshotView::copy_bytes).sum(),
     }
 }

@@ -128,6 +128,12 @@ pub enum Damage {
         /// The sequence number in the header.
         found: u64,
     },
+    /// A read keeps failing with `EIO`, although the device works.
+    #[error("a bad block within the next {bytes} bytes")]
+    BadBlock {
+        /// The size of the read.
+        bytes: usize,
+    },
     /// The file has the wrong length.
     #[error("expected a file of {expected} bytes, found {found}")]
     Length {

@@ -5,7 +5,7 @@
 
 use super::error::{Damage, WalError};
 use super::limits::{FORMAT_VERSION, SegmentLayout};
-use crate::disk::Disk;
+use crate::disk::{Disk, read_unless_bad};
 use std::path::{Path, PathBuf};
 
 /// Maximum bytes read from the file.
@@ -39,7 +39,11 @@ pub(super) fn read(disk: &dyn Disk, dir: &Path, owner: u64) -> Result<SegmentLay
     let file = disk.open(&path).map_err(WalError::io("open", &path))?;
     let size = file.size().map_err(WalError::io("stat", &path))?;
     let mut bytes = vec![0; size.min(MAX_BYTES) as usize];
-    file.read_at(&mut bytes, 0).map_err(WalError::io("read", &path))?;
+    let read = read_unless_bad(disk, dir, || file.read_at(&mut bytes, 0));
+    if read.map_err(WalError::io("read", &path))?.is_none() {
+        let damage = Damage::BadBlock { bytes: bytes.len() };
+        return Err(WalError::Damaged { file: path, offset: 0, damage });
+    }
     if let Some(found) = parse_version(&bytes).filter(|found| *found != FORMAT_VERSION) {
         return Err(WalError::UnsupportedFormat { file: path, found, expected: FORMAT_VERSION });
     }

@@ -226,6 +226,7 @@ impl Wal {
             drop(state);
             let mut entries = Vec::with_capacity(found.len());
             let mut moved = false;
+            let disk = &*self.directory().disk;
             for found in found {
                 let (index, len, place) = match found {
                     Found::Cached(index, data) => {
@@ -235,7 +236,7 @@ impl Wal {
                     Found::OnDisk { index, len, place } => (index, len, place),
                 };
                 let segment = segments.as_ref().and_then(|all| all.get(&place.segment));
-                match segment.map(|segment| read_back_entry(segment, group, index, len, place)) {
+                match segment.map(|it| read_back_entry(disk, it, group, index, len, place)) {
                     Some(Ok(data)) => entries.push((index, data)),
                     // A real error, unless the segment was recycled concurrently.
                     Some(Err(error)) if self.is_at(group, index, place) => {
@@ -360,6 +361,7 @@ impl Drop for Inner {
 
 /// Reads an entry from disk and verifies its checksum and identity.
 fn read_back_entry(
+    disk: &dyn Disk,
     segment: &Segment,
     group: GroupId,
     index: u64,
@@ -368,8 +370,7 @@ fn read_back_entry(
 ) -> Result<Bytes, WalError> {
     let payload = RECORD_HEADER_BYTES..RECORD_HEADER_BYTES + len as usize;
     let mut bytes = vec![0; RECORD_HEADER_BYTES + padded(len as usize)];
-    let read = segment.file.read_at(&mut bytes, u64::from(place.offset));
-    read.map_err(WalError::io("read", &segment.path))?;
+    segment.read(disk, &mut bytes, place.offset as usize)?;
     let is_it = Record::decode(segment.seed, &bytes).is_some_and(|record| {
         record.kind == Kind::Entry
             && (record.group, record.index, record.payload.len()) == (group, index, len as usize)

@@ -127,7 +127,8 @@ impl Pool {
         let size = segment.file.size().map_err(WalError::io("stat", &segment.path))?;
         // A start refuses a segment of another size, such as one that was truncated.
         let is_reusable = size == u64::from(self.layout.segment_bytes);
-        if !is_reusable || self.spares.len() >= self.max_spares {
+        // A bad block would stay in the file until the log happens to overwrite it.
+        if !is_reusable || segment.has_bad_block() || self.spares.len() >= self.max_spares {
             let gone = self.disk.remove(&segment.path);
             gone.map_err(WalError::io("remove", &segment.path))?;
             return self.sync_dir();

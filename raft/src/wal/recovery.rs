@@ -188,9 +188,10 @@ fn read_segment(
         return Err(WalError::Damaged { file: path, offset, damage });
     }
     bytes.resize(layout.segment_bytes as usize, 0);
-    file.read_at(bytes, 0).map_err(WalError::io("read", &path))?;
-    check_header(bytes, &path, owner, sequence, layout.segment_bytes)?;
-    Ok(Arc::new(Segment::new(owner, sequence, path, file)))
+    let segment = Segment::new(owner, sequence, path, file);
+    segment.read(disk, bytes, 0)?;
+    check_header(bytes, &segment.path, owner, sequence, layout.segment_bytes)?;
+    Ok(Arc::new(segment))
 }
 
 fn missing_first(path: &Path, sequence: u64) -> WalError {

@@ -124,7 +124,7 @@ impl LogScan {
         let is_last = segment.sequence == self.last;
         let end = if is_last { self.end } else { self.wal.shared().layout.end() };
         let start = self.at;
-        let mut bytes = read(segment, start, STEP_BYTES.min(end - start))?;
+        let mut bytes = self.read(segment, start, STEP_BYTES.min(end - start))?;
         while self.at < end {
             if self.at - start >= STEP_BYTES {
                 return Ok(true);
@@ -138,7 +138,8 @@ impl LogScan {
             let number = header.number;
             let batch_end = header.end();
             if batch_end > start + bytes.len() {
-                bytes.extend(read(segment, start + bytes.len(), batch_end - start - bytes.len())?);
+                let end_of_read = start + bytes.len();
+                bytes.extend(self.read(segment, end_of_read, batch_end - end_of_read)?);
             }
             header.offset = (self.at - start) as u32;
             if let Err(bad) = header.body(segment.seed, &bytes) {
@@ -160,7 +161,7 @@ impl LogScan {
         let is_complete = match self.segments.iter().nth_back(1) {
             None => self.at == end,
             Some(next) => {
-                let bytes = read(next, SEGMENT_HEADER_BYTES, BATCH_HEADER_BYTES)?;
+                let bytes = self.read(next, SEGMENT_HEADER_BYTES, BATCH_HEADER_BYTES)?;
                 // If that header is damaged too, this segment is recycled before the next one.
                 let first = BatchHeader::decode(next.seed, next.sequence, &bytes);
                 first.is_none_or(|first| Some(first.number) == self.next_batch)
@@ -181,7 +182,7 @@ impl LogScan {
             let expected = segment_bytes.into();
             return Err(segment.damaged(0, Damage::Length { expected, found }));
         }
-        let header = read(segment, 0, SEGMENT_HEADER_BYTES)?;
+        let header = self.read(segment, 0, SEGMENT_HEADER_BYTES)?;
         // A recycled file has a new header, which `report` does not take for damage.
         segment::check_header(&header, path, self.wal.directory().owner, *sequence, segment_bytes)
     }
@@ -220,10 +221,10 @@ impl LogScan {
             read => read.map(drop),
         }
     }
-}
 
-fn read(segment: &Segment, at: usize, length: usize) -> Result<Vec<u8>, WalError> {
-    let mut bytes = vec![0; length];
-    segment.file.read_at(&mut bytes, at as u64).map_err(WalError::io("read", &segment.path))?;
-    Ok(bytes)
+    fn read(&self, segment: &Segment, at: usize, length: usize) -> Result<Vec<u8>, WalError> {
+        let mut bytes = vec![0; length];
+        segment.read(&*self.wal.directory().disk, &mut bytes, at)?;
+        Ok(bytes)
+    }
 }

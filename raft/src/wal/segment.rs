@@ -2,10 +2,11 @@
 
 use super::error::{Damage, WalError};
 use super::limits::{FORMAT_VERSION, SEGMENT_HEADER_BYTES};
-use crate::disk::DiskFile;
+use crate::disk::{Disk, DiskFile, read_unless_bad};
 use bytes::{Buf, BufMut};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 /// First bytes of a segment.
 const MAGIC: &[u8; 8] = b"SEATGWAL";
@@ -20,11 +21,34 @@ pub(super) struct Segment {
     pub(super) seed: u32,
     pub(super) path: PathBuf,
     pub(super) file: Arc<dyn DiskFile>,
+    has_bad_block: AtomicBool,
 }
 
 impl Segment {
     pub(super) fn new(owner: u64, sequence: u64, path: PathBuf, file: Arc<dyn DiskFile>) -> Self {
-        Self { sequence, owner, seed: seed(owner, sequence), path, file }
+        let has_bad_block = AtomicBool::new(false);
+        Self { sequence, owner, seed: seed(owner, sequence), path, file, has_bad_block }
+    }
+
+    /// Fills `buffer` from `offset`. A bad block is damage.
+    pub(super) fn read(
+        &self,
+        disk: &dyn Disk,
+        buffer: &mut [u8],
+        offset: usize,
+    ) -> Result<(), WalError> {
+        let dir = self.path.parent().unwrap_or(Path::new("."));
+        let read = read_unless_bad(disk, dir, || self.file.read_at(buffer, offset as u64));
+        if read.map_err(WalError::io("read", &self.path))?.is_none() {
+            self.has_bad_block.store(true, Ordering::Release);
+            return Err(self.damaged(offset, Damage::BadBlock { bytes: buffer.len() }));
+        }
+        Ok(())
+    }
+
+    /// Whether a read has met a bad block.
+    pub(super) fn has_bad_block(&self) -> bool {
+        self.has_bad_block.load(Ordering::Acquire)
     }
 
     /// The checksum seed of another segment of this log.

@@ -3,11 +3,14 @@
 mod balancer;
 mod changed_bytes;
 mod damage;
+mod damaged_trips;
 mod environment;
 mod io_errors;
+mod large_calls;
 mod last_copy;
 mod operator_commands;
 mod other_copies;
+mod pieces;
 mod preload;
 mod repair;
 mod resolver;

@@ -1,4 +1,5 @@
-// A library for LD_PRELOAD that fails one call on the files below a directory, or shifts a clock.
+// A library for LD_PRELOAD that fails one call on the files below a directory, simulates bad
+// blocks, or shifts a clock.
 // PRELOAD_DIR is that directory. PRELOAD_CONTROL is a file with a `struct control`, which the test
 // changes while the process runs. See preload.rs.
 
@@ -14,11 +15,14 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
 // What a call does. An error applies only to the calls that can return it.
 enum { OPENS = 1, ALLOCATES = 2, CHANGES = 4, ANY = 8, WRITES = ALLOCATES | CHANGES };
+
+enum { MAX_BAD_BLOCKS = 8 };
 
 struct control {
     // The calls so far that are of one of the `kinds`.
@@ -32,6 +36,8 @@ struct control {
     int64_t kinds;
     int64_t monotonic_shift_s;
     int64_t wall_shift_s;
+    // The bytes that cannot be read. The list ends at inode 0.
+    struct { int64_t inode, offset; } bad[MAX_BAD_BLOCKS];
 };
 
 enum { MAX_DESCRIPTORS = 4096 };
@@ -71,6 +77,23 @@ static int fails(int kinds) {
     return 1;
 }
 
+// Whether a read of `length` bytes meets a bad block. It starts at `at`, or if that is negative, at
+// the position of the file.
+static int is_bad(int file, off64_t at, size_t length) {
+    struct stat status;
+    if (!has_file(file) || !control->bad[0].inode || fstat(file, &status) != 0) return 0;
+    if (at < 0) at = lseek64(file, 0, SEEK_CUR);
+    for (int n = 0; n < MAX_BAD_BLOCKS; n++) {
+        int64_t distance = control->bad[n].offset - at;
+        if ((ino_t)control->bad[n].inode == status.st_ino && distance >= 0 &&
+            (size_t)distance < length) {
+            errno = EIO;
+            return 1;
+        }
+    }
+    return 0;
+}
+
 int open64(const char *path, int flags, ...) {
     va_list rest;
     va_start(rest, flags);
@@ -97,14 +120,20 @@ int mkdir(const char *path, mode_t mode);
 #define WRAP(type, name, is_hit, kinds, parameters, arguments) \
     type name parameters { return (is_hit) && fails(kinds) ? -1 : REAL(name) arguments; }
 
-WRAP(ssize_t, read, has_file(f), 0, (int f, void *to, size_t n), (f, to, n))
-WRAP(ssize_t, pread64, has_file(f), 0, (int f, void *to, size_t n, off64_t at), (f, to, n, at))
+#define WRAP_READ(name, is_hit, kinds, is_bad, parameters, arguments) \
+    ssize_t name parameters { \
+        return ((is_hit) && fails(kinds)) || (is_bad) ? -1 : REAL(name) arguments; \
+    }
+
+WRAP_READ(read, has_file(f), 0, is_bad(f, -1, n), (int f, void *to, size_t n), (f, to, n))
+WRAP_READ(pread64, has_file(f), 0, is_bad(f, at, n), (int f, void *to, size_t n, off64_t at),
+          (f, to, n, at))
+WRAP_READ(copy_file_range, has_file(to), WRITES, is_bad(from, a ? *a : -1, n),
+          (int from, off64_t *a, int to, off64_t *b, size_t n, unsigned flags),
+          (from, a, to, b, n, flags))
 WRAP(ssize_t, write, has_file(f), WRITES, (int f, const void *from, size_t n), (f, from, n))
 WRAP(ssize_t, pwrite64, has_file(f), WRITES, (int f, const void *from, size_t n, off64_t at),
      (f, from, n, at))
-WRAP(ssize_t, copy_file_range, has_file(to), WRITES,
-     (int from, off64_t *a, int to, off64_t *b, size_t n, unsigned flags),
-     (from, a, to, b, n, flags))
 WRAP(int, ftruncate64, has_file(f), WRITES, (int f, off64_t length), (f, length))
 WRAP(int, fsync, has_file(f), WRITES, (int f), (f))
 WRAP(int, fdatasync, has_file(f), WRITES, (int f), (f))

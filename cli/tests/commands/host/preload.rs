@@ -1,7 +1,7 @@
 //! Controls `preload.c`, which makes the host of one process fail.
 
 use std::fs::{self, File};
-use std::os::unix::fs::FileExt as _;
+use std::os::unix::fs::{FileExt as _, MetadataExt as _};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -24,6 +24,7 @@ pub(super) enum Fault {
 const CALLS: u64 = 0;
 const MONOTONIC_SHIFT: u64 = 5;
 const WALL_SHIFT: u64 = 6;
+const BAD_BLOCKS: u64 = 7;
 
 pub(super) struct Preload {
     library: PathBuf,
@@ -39,7 +40,7 @@ impl Preload {
         let mut cc = Command::new("cc");
         cc.args(["-shared", "-fPIC", "-Wall", "-Werror", source, "-ldl", "-o"]).arg(&library);
         assert!(cc.status().unwrap().success());
-        fs::write(&control, [0; 64]).unwrap();
+        fs::write(&control, [0; 256]).unwrap();
         Self { library, control }
     }
 
@@ -69,6 +70,19 @@ impl Preload {
     /// The calls counted since [`Self::arm`].
     pub(super) fn calls(&self) -> u64 {
         u64::from_ne_bytes(*fs::read(&self.control).unwrap().first_chunk().unwrap())
+    }
+
+    /// Makes reads of these bytes fail with `EIO`, also after their files are renamed. Up to eight.
+    pub(super) fn set_bad_blocks(&self, places: &[(PathBuf, u64)]) {
+        let mut fields = Vec::new();
+        for (path, offset) in places {
+            let inode = fs::metadata(path).unwrap().ino();
+            // A second name keeps the file system from giving the inode to a new file.
+            let _exists = fs::hard_link(path, self.control.with_extension(inode.to_string()));
+            fields.extend([inode, *offset].map(u64::cast_signed));
+        }
+        fields.resize(16, 0);
+        self.write(BAD_BLOCKS, &fields);
     }
 
     pub(super) fn shift_monotonic_clock(&self, seconds: i64) {

@@ -9,8 +9,11 @@
 //! Nothing is overwritten until its replacement has been verified. Without one, the replica stays
 //! as it is, and tries again.
 
+mod rebuild;
+mod records;
 mod snapshots;
 mod source;
+mod voters;
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -22,6 +25,7 @@ use proto::pb::{RecallResponse, ReplicaCondition};
 use tokio::time::Instant;
 use tracing::{error, info, warn};
 
+use self::snapshots::{Attempt, KnownDamage};
 use super::Replica;
 use super::shard_log::ShardLog as _;
 use crate::damage::DamageFlag;
@@ -39,6 +43,10 @@ const MAX_RETRY_DELAY: Duration = Duration::from_secs(15);
 /// The delay is also this many times as long as the scans of an attempt, which bounds their cost.
 const DELAY_PER_SCAN_TIME: u32 = 10;
 
+/// How long a reader waits for an attempt to end, and how often it checks.
+const MAX_WAIT: Duration = Duration::from_secs(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+
 #[derive(Debug, Default)]
 pub(super) struct RepairState {
     is_running: AtomicBool,
@@ -51,7 +59,7 @@ impl<M: Machine> Replica<M> {
     #[doc(hidden)]
     #[must_use]
     pub fn damage(&self) -> Option<String> {
-        let halted = || self.is_halted().then(|| "a shard is being reloaded".to_owned());
+        let halted = || self.lacks_entries().then(|| "a shard is being reloaded".to_owned());
         self.damage_flags().find_map(DamageFlag::reason).or_else(halted)
     }
 
@@ -59,7 +67,7 @@ impl<M: Machine> Replica<M> {
     #[doc(hidden)]
     #[must_use]
     pub fn is_damaged(&self) -> bool {
-        self.damage_flags().any(DamageFlag::is_set) || self.is_halted()
+        self.damage_flags().any(DamageFlag::is_set) || self.lacks_entries()
     }
 
     /// Whether the repair of the log waits for a call of [`Replica::write_snapshot`].
@@ -67,6 +75,29 @@ impl<M: Machine> Replica<M> {
     #[must_use]
     pub fn wants_snapshot(&self) -> bool {
         self.inner.repair.wants_snapshot.load(Ordering::Acquire)
+    }
+
+    /// Waits a few seconds for the first attempt to repair the snapshots of this shard.
+    #[doc(hidden)]
+    pub async fn wait_for_repair(&self) {
+        let store = self.snapshots();
+        let deadline = Instant::now() + MAX_WAIT;
+        while store.is_damaged() && !store.is_beyond_repair() && Instant::now() < deadline {
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    /// The disk space that a repair or a snapshot from the leader waits for.
+    pub(super) fn missing_disk_bytes(&self) -> u64 {
+        self.inner.shards.stores().map(ShardSnapshots::missing_disk_bytes).max().unwrap_or(0)
+    }
+
+    fn lacks_entries(&self) -> bool {
+        self.is_halted() || self.inner.shards.stores().any(ShardSnapshots::needs_reload)
+    }
+
+    fn lacks_pieces(&self) -> bool {
+        self.inner.shards.stores().any(ShardSnapshots::lacks_pieces)
     }
 
     fn is_halted(&self) -> bool {
@@ -92,20 +123,47 @@ impl<M: Machine> Replica<M> {
     /// Starts the repair if one is needed and none is running.
     pub(crate) fn check_damage(&self) {
         let is_running = &self.inner.repair.is_running;
-        if is_running.load(Ordering::Acquire) || !self.is_damaged() {
+        if is_running.load(Ordering::Acquire) || !(self.is_damaged() || self.lacks_pieces()) {
             return;
         }
         is_running.store(true, Ordering::Release);
         let replica = self.clone();
         // Through `Runtime`, so that a simulated pause stops it.
         drop(Runtime::spawn(async move {
+            let work = async {
+                replica.fetch_pieces().await;
+                if replica.is_damaged() {
+                    replica.handle_damage().await;
+                }
+            };
             tokio::select! {
                 biased;
                 () = replica.stopping() => {}
-                () = replica.handle_damage() => {}
+                () = work => {}
             }
             replica.inner.repair.is_running.store(false, Ordering::Release);
         }));
+    }
+
+    /// Returns once the machines lack no pieces, or the replica is damaged.
+    async fn fetch_pieces(&self) {
+        let is_due = || self.lacks_pieces() && !self.is_damaged();
+        let mut delay = FIRST_RETRY_DELAY;
+        while is_due() {
+            for shard in self.inner.shards.ids() {
+                self.fetch_pieces_of(shard).await;
+            }
+            pause_while(delay, is_due).await;
+            delay = MAX_RETRY_DELAY.min(2 * delay);
+        }
+    }
+
+    async fn fetch_pieces_of(&self, shard: u32) {
+        if self.inner.shards.slot(shard).snapshots.lacks_pieces()
+            && let Err(error) = Attempt::new(self, shard).ask_machine(false).await
+        {
+            warn!(shard, %error, "cannot repair a damaged snapshot yet");
+        }
     }
 
     /// Returns once the replica is intact.
@@ -135,7 +193,10 @@ impl<M: Machine> Replica<M> {
             return;
         }
         let Some(links) = self.inner.links.upgrade() else { return };
-        let peers = links.recall(self.group(), &self.other_voters(), &[]).await;
+        let committed = self.commit_index();
+        let mut peers = links.recall(self.group(), &self.other_voters(), &[]).await;
+        // A transfer to a voter that is behind would stop the writes until an election.
+        peers.retain(|&node, _| self.check_successor(node, committed).is_ok());
         if let Some(to) = better_voter(self.condition(), &peers)
             && self.leadership().leads
         {
@@ -161,15 +222,11 @@ impl<M: Machine> Replica<M> {
     async fn repair(&self) {
         let shards = &self.inner.shards;
         let mut delay = FIRST_RETRY_DELAY;
+        let mut known = BTreeMap::<u32, KnownDamage>::new();
         while self.is_damaged() {
             let mut scan_time = Duration::ZERO;
             for shard in shards.ids() {
-                let store = &shards.slot(shard).snapshots;
-                if (store.is_damaged() || store.is_halted())
-                    && let Err(error) = self.repair_snapshots(shard, &mut scan_time).await
-                {
-                    warn!(shard, %error, "cannot repair a damaged snapshot yet");
-                }
+                scan_time += self.repair_snapshots(shard, known.entry(shard).or_default()).await;
             }
             // The scrubber has already tried to rewrite it, perhaps without enough free space.
             if self.snapshots().index_damage().is_set() {
@@ -185,13 +242,31 @@ impl<M: Machine> Replica<M> {
                 let is_safe = self.are_snapshots_intact(&mut scan_time).await;
                 self.inner.repair.wants_snapshot.store(is_safe, Ordering::Release);
             }
-            let retry_at = Instant::now() + delay.max(scan_time * DELAY_PER_SCAN_TIME);
             // The damage may end meanwhile, and the next one must not inherit this delay.
-            while self.is_damaged() && Instant::now() < retry_at {
-                tokio::time::sleep(FIRST_RETRY_DELAY).await;
-            }
+            pause_while(delay.max(scan_time * DELAY_PER_SCAN_TIME), || self.is_damaged()).await;
             delay = MAX_RETRY_DELAY.min(2 * delay);
         }
+    }
+
+    /// Makes one attempt if the shard needs it, and returns the duration of its scans.
+    async fn repair_snapshots(&self, shard: u32, known: &mut KnownDamage) -> Duration {
+        let store = &self.inner.shards.slot(shard).snapshots;
+        if !store.is_damaged() && !store.needs_reload() {
+            self.fetch_pieces_of(shard).await;
+            return Duration::ZERO;
+        }
+        let mut attempt = Attempt::new(self, shard);
+        match attempt.run(known).await {
+            Ok(()) => {
+                known.clear();
+                store.forget_shortage();
+            }
+            Err(error) => {
+                warn!(shard, %error, "cannot repair a damaged snapshot yet");
+                store.note_failed_repair();
+            }
+        }
+        attempt.scan_time
     }
 
     /// If the log is being repaired, makes both generations of each shard equal to the newest one,
@@ -210,6 +285,14 @@ impl<M: Machine> Replica<M> {
             upto = upto.min(staged.commit().await.ok()?.manifest().last?.index);
         }
         Some(upto)
+    }
+}
+
+/// Sleeps for `delay`, or until `goes_on` no longer holds.
+async fn pause_while(delay: Duration, goes_on: impl Fn() -> bool) {
+    let end = Instant::now() + delay;
+    while goes_on() && Instant::now() < end {
+        tokio::time::sleep(FIRST_RETRY_DELAY).await;
     }
 }
 

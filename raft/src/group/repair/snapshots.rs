@@ -1,77 +1,189 @@
-//! Repairs the snapshots of one shard. The cheapest way that works is used:
+//! One attempt to repair the snapshots of a shard. Each step takes on what those before it left:
 //!
 //! 1. A peer has the same bytes, and they are written over the damaged ones.
-//! 2. The shard is reloaded from a peer's whole snapshot. Each voter is tried in turn.
-//! 3. The shard is reloaded from its own older generation.
+//! 2. A peer has the record in the same state; see [`super::records`].
+//! 3. The machine replaces the record, from memory or with pieces from its peers.
+//! 4. The shard is reloaded from a peer's snapshot or its own older one; see [`super::rebuild`].
+//! 5. The machine leaves out what it can do without.
 //!
-//! Damage that only the older generation has ends with that generation. A halted shard whose
-//! snapshot is intact replays its own log, and asks its peers if that fails.
+//! Damage that only the older generation has ends with that generation. A shard that lacks entries
+//! and whose snapshot is intact replays its own log, and asks its peers if that fails.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::time::Duration;
 
-use bytes::Bytes;
-use futures::StreamExt as _;
-use proto::pb;
-use proto::pb::install_snapshot_request::Part;
-use sled::IVec;
-use tokio::time::{Instant, timeout};
+use tokio::time::Instant;
 use tracing::{info, warn};
 
+use super::voters::Voters;
 use crate::error::Stopped;
 use crate::group::Replica;
-use crate::machine::Machine;
+use crate::machine::{Machine, Peers as _, Repair};
 use crate::snapshot::scan::Findings;
-use crate::snapshot::{Manifest, ShardSnapshots, SnapshotError, SnapshotView};
-use crate::transport::snapshot_records::receive_records;
-use crate::transport::{Inbound, LinkError};
+use crate::snapshot::{ShardSnapshots, SnapshotView};
 
-/// How long a peer may take for its response, which includes writing a snapshot, and for each
-/// further message.
-const PEER_TIMEOUT: Duration = Duration::from_secs(60);
+/// The records of a shard that have been damaged since its machine was last reloaded.
+pub(super) type KnownDamage = BTreeSet<Vec<u8>>;
 
-/// A voter and its address.
-type Peer<'a> = (&'a u64, &'a String);
+pub(super) struct Attempt<'a, M: Machine> {
+    pub(super) replica: &'a Replica<M>,
+    pub(super) shard: u32,
+    pub(super) store: &'a ShardSnapshots,
+    pub(super) voters: Voters,
+    /// The result of the last scan.
+    pub(super) found: Findings,
+    /// The duration of all scans.
+    pub(super) scan_time: Duration,
+}
 
-impl<M: Machine> Replica<M> {
-    /// One attempt. Adds the duration of its scans to `scan_time`.
-    pub(super) async fn repair_snapshots(
-        &self,
-        shard: u32,
-        scan_time: &mut Duration,
-    ) -> io::Result<()> {
-        let store = &self.inner.shards.slot(shard).snapshots;
-        let mut found = verify(store, scan_time).await?;
-        if found.in_newest && self.patch(shard, &found.versions).await {
-            found = verify(store, scan_time).await?;
+impl<'a, M: Machine> Attempt<'a, M> {
+    pub(super) fn new(replica: &'a Replica<M>, shard: u32) -> Self {
+        let store = &replica.inner.shards.slot(shard).snapshots;
+        let voters = Voters {
+            links: replica.inner.links.clone(),
+            addresses: replica.other_voters(),
+            group: replica.group(),
+            shard,
+            store: store.clone(),
+        };
+        let found = Findings::default();
+        Self { replica, shard, store, voters, found, scan_time: Duration::ZERO }
+    }
+
+    pub(super) async fn run(&mut self, known: &mut KnownDamage) -> io::Result<()> {
+        self.verify().await?;
+        known.extend(self.found.keys.iter().cloned());
+        if self.found.in_newest && self.patch().await {
+            self.verify().await?;
         }
-        if found.in_newest {
-            self.rebuild(shard, !found.in_older).await?;
-            // Only now is the damaged generation dropped.
-            self.inner.machines.snapshot_shard(shard).await?;
-        } else if found.in_older || store.is_halted() {
-            let unchanged = store.stage_unchanged().await.map_err(io::Error::other)?;
-            let unchanged = unchanged.ok_or_else(|| io::Error::other(Stopped))?;
-            if !store.is_halted() {
-                unchanged.commit().await.map_err(io::Error::other)?;
-            } else if let Err(error) = self.inner.machines.reload(shard, unchanged).await {
+        if self.found.in_newest {
+            self.replace_records(known).await?;
+        }
+        if self.store.needs_reload() {
+            if let Err(error) = self.reload_own().await {
+                let shard = self.shard;
                 warn!(shard, %error, "cannot reload a halted shard from its own snapshot and log");
-                self.rebuild(shard, false).await?;
+                self.rebuild(&BTreeSet::from_iter(self.voters.ids()), false).await?;
             }
+        } else if self.found.in_older {
+            self.stage_unchanged().await?.commit().await.map_err(io::Error::other)?;
         } else {
             return Ok(());
         }
-        // A commit does not sync the removal of the generation that it drops.
-        let synced = store.clone();
-        store.blocking(move || synced.sync()).await.map_err(io::Error::other)?;
-        verify(store, scan_time).await.map(drop)
+        self.sync_and_verify().await
     }
 
+    /// Steps 2 to 5. Fails unless the newest generation is intact afterwards.
+    async fn replace_records(&mut self, known: &mut KnownDamage) -> io::Result<()> {
+        let useful_peers = self.take_records().await?;
+        if self.found.in_newest && self.can_catch_up(known) {
+            *known = self.found.keys.iter().cloned().collect();
+            if let Err(error) = self.reload_own().await {
+                let shard = self.shard;
+                warn!(shard, %error, "cannot reload a halted shard from its own snapshot and log");
+            }
+        }
+        // Step 3 writes a snapshot, which drops the older generation.
+        let depends_on_older = self.voters.addresses.is_empty() && !self.found.in_older;
+        if self.found.in_newest && !depends_on_older {
+            self.ask_machine(false).await?;
+        }
+        if !self.found.in_newest {
+            return Ok(());
+        }
+        let error = match self.rebuild(&useful_peers, !self.found.in_older).await {
+            Ok(()) => {
+                known.clear();
+                // Only now is the damaged generation dropped.
+                self.write_snapshot().await?;
+                no_copy()
+            }
+            // The older generation is an intact copy, so nothing may be given up.
+            Err(error) if error.kind() == io::ErrorKind::StorageFull => return Err(error),
+            Err(error) => {
+                self.ask_machine(true).await?;
+                error
+            }
+        };
+        if self.found.in_newest { Err(error) } else { Ok(()) }
+    }
+
+    /// Whether a reload lets the machine apply what it has skipped, although some damage remains.
+    fn can_catch_up(&self, known: &KnownDamage) -> bool {
+        let Findings { keys, has_unlisted, .. } = &self.found;
+        let has_repaired_some = known.len() > keys.len();
+        let can_do_without = |key: &Vec<u8>| (M::RECORDS.stand_in)(key).is_some();
+        let can_restore = !has_unlisted && keys.iter().all(can_do_without);
+        self.store.needs_reload() && has_repaired_some && can_restore
+    }
+
+    /// Lets the machine replace damaged records or fetch the pieces that it lacks, and stores them.
+    pub(super) async fn ask_machine(&mut self, is_last_resort: bool) -> io::Result<()> {
+        // Such a machine writes no snapshot.
+        if self.store.needs_reload() {
+            return Ok(());
+        }
+        let repair = Repair { damaged: &self.found.keys, peers: &self.voters, is_last_resort };
+        if self.replica.inner.machines.repair(self.shard, repair).await {
+            self.write_snapshot().await?;
+        }
+        Ok(())
+    }
+
+    /// Repairs damaged versions in place, and returns whether any of them was.
+    async fn patch(&self) -> bool {
+        let min_index = snapshot_index(self.store);
+        let mut remaining = self.found.versions.clone();
+        for peer in self.voters.ids() {
+            for version in remaining.clone() {
+                let Some(key) = ShardSnapshots::key_of(&version) else { continue };
+                // The rebuild reports why a peer is of no use.
+                let Ok(pieces) = self.voters.versions(peer, key, min_index).await else { break };
+                if self.store.patch(version.clone(), pieces).await.unwrap_or(false) {
+                    let shard = self.shard;
+                    info!(shard, peer, "repaired a snapshot record with a peer's copy");
+                    remaining.retain(|other| *other != version);
+                }
+            }
+        }
+        remaining.len() < self.found.versions.len()
+    }
+
+    async fn reload_own(&self) -> io::Result<()> {
+        let unchanged = self.stage_unchanged().await?;
+        self.replica.inner.machines.reload(self.shard, unchanged).await
+    }
+
+    async fn stage_unchanged(&self) -> io::Result<SnapshotView> {
+        let unchanged = self.store.stage_unchanged().await.map_err(io::Error::other)?;
+        unchanged.ok_or_else(|| io::Error::other(Stopped))
+    }
+
+    async fn write_snapshot(&mut self) -> io::Result<()> {
+        self.replica.inner.machines.snapshot_shard(self.shard).await?;
+        self.sync_and_verify().await
+    }
+
+    /// A commit does not sync the removal of the generation that it drops.
+    pub(super) async fn sync_and_verify(&mut self) -> io::Result<()> {
+        let synced = self.store.clone();
+        self.store.blocking(move || synced.sync()).await.map_err(io::Error::other)?;
+        self.verify().await
+    }
+
+    async fn verify(&mut self) -> io::Result<()> {
+        self.found = verify(self.store, &mut self.scan_time).await?;
+        Ok(())
+    }
+}
+
+impl<M: Machine> Replica<M> {
     /// Whether the snapshots of all shards verify on disk. Adds the duration to `scan_time`.
     pub(super) async fn are_snapshots_intact(&self, scan_time: &mut Duration) -> bool {
         for shard in self.inner.shards.ids() {
             let store = &self.inner.shards.slot(shard).snapshots;
-            if store.is_damaged() || store.is_behind() {
+            if store.is_damaged() || store.is_behind() || store.needs_reload() {
                 return false;
             }
             match verify(store, scan_time).await {
@@ -85,128 +197,10 @@ impl<M: Machine> Replica<M> {
         }
         true
     }
+}
 
-    /// Repairs damaged versions in place, and returns whether any of them was.
-    async fn patch(&self, shard: u32, versions: &[IVec]) -> bool {
-        let store = &self.inner.shards.slot(shard).snapshots;
-        let mut remaining = versions.to_vec();
-        for peer in &self.other_voters() {
-            for version in remaining.clone() {
-                let Some(key) = ShardSnapshots::key_of(&version) else { continue };
-                // The rebuild reports why a peer is of no use.
-                let Ok(pieces) = self.fetch_pieces(peer, shard, key).await else { break };
-                if store.patch(version.clone(), pieces).await.unwrap_or(false) {
-                    info!(shard, peer = peer.0, "repaired a snapshot record with a peer's copy");
-                    remaining.retain(|other| *other != version);
-                }
-            }
-        }
-        remaining.len() < versions.len()
-    }
-
-    async fn fetch_pieces(
-        &self,
-        peer: Peer<'_>,
-        shard: u32,
-        key: &[u8],
-    ) -> Result<Vec<Bytes>, LinkError> {
-        let mut parts = self.fetch(peer, shard, Some(key)).await?;
-        let mut pieces = Vec::new();
-        while let Some(part) = parts.next().await {
-            if let Some(Part::Fragment(piece)) = part?.part {
-                pieces.push(piece);
-            }
-        }
-        Ok(pieces)
-    }
-
-    /// Reloads the shard from the first source that works.
-    async fn rebuild(&self, shard: u32, is_older_intact: bool) -> io::Result<()> {
-        for peer in &self.other_voters() {
-            let rebuilt = async {
-                let staged = self.stage_from(peer, shard).await.map_err(io::Error::other)?;
-                self.inner.machines.reload(shard, staged).await
-            };
-            match rebuilt.await {
-                Ok(()) => {
-                    info!(shard, peer = peer.0, "rebuilt a shard from a peer's snapshot");
-                    return Ok(());
-                }
-                Err(error) => warn!(shard, peer = peer.0, %error, "cannot rebuild from a peer"),
-            }
-        }
-        let no_copy = || io::Error::other("no intact copy is available");
-        if !is_older_intact {
-            return Err(no_copy());
-        }
-        let store = &self.inner.shards.slot(shard).snapshots;
-        let mut writer = self.inner.machines.begin(shard).await?;
-        let older = store.older().map_err(io::Error::other)?.ok_or_else(no_copy)?;
-        let manifest = older.manifest().clone();
-        let copied = store.blocking(move || writer.replace_all(&older).map(|()| writer)).await;
-        let staged = copied.map_err(io::Error::other)?.stage(manifest).await;
-        self.inner.machines.reload(shard, staged.map_err(io::Error::other)?).await?;
-        info!(shard, "rebuilt a shard from its older snapshot");
-        Ok(())
-    }
-
-    /// Receives a peer's snapshot and makes it durable, without committing it.
-    async fn stage_from(&self, peer: Peer<'_>, shard: u32) -> Result<SnapshotView, LinkError> {
-        let mut parts = self.fetch(peer, shard, None).await?;
-        let first = parts.next().await.transpose()?.and_then(|part| part.part);
-        let Some(Part::Header(pb::SnapshotHeader { last, membership_at, membership, .. })) = first
-        else {
-            return Err(LinkError("the snapshot stream has no header".to_owned()));
-        };
-        let store = &self.inner.shards.slot(shard).snapshots;
-        let failed = |error: SnapshotError| {
-            // A second fsync can succeed without saving data, so the next peer must not be tried.
-            if !error.is_invalid_input() && !error.is_damage() {
-                store.stop(&error);
-            }
-            LinkError(error.to_string())
-        };
-        let begun = self.inner.machines.begin(shard).await;
-        let mut writer = begun.map_err(|error| LinkError(error.to_string()))?;
-        // The log may be purged up to the shard's own snapshot at any time.
-        if last.map_or(0, |id| id.index) < snapshot_index(store) {
-            return Err(LinkError("its snapshot is older than the local one".to_owned()));
-        }
-        receive_records(&mut parts, &mut writer, failed).await?;
-        let complete = store.blocking(move || writer.remove_others().map(|()| writer));
-        let writer = complete.await.map_err(failed)?;
-        writer.stage(Manifest { last, membership_at, membership }).await.map_err(failed)
-    }
-
-    /// Asks a peer for one record or, without a `key`, for its snapshot.
-    async fn fetch(
-        &self,
-        (&peer, addr): Peer<'_>,
-        shard: u32,
-        key: Option<&[u8]>,
-    ) -> Result<Inbound<pb::InstallSnapshotRequest>, LinkError> {
-        let links = self.inner.links.upgrade().ok_or_else(|| LinkError(Stopped.to_string()))?;
-        // A replay cannot pass a damaged entry, so the snapshot must include it.
-        let min_index = if key.is_none() && self.inner.shards.wal.damage().is_set() {
-            self.inner.machines.applied_index()
-        } else {
-            snapshot_index(&self.inner.shards.slot(shard).snapshots)
-        };
-        let request = pb::FetchSnapshotRequest {
-            envelope: Some(links.envelope(peer, self.group())),
-            shard,
-            min_index,
-            key: key.map(|key| key.to_vec().into()),
-        };
-        let silent = |_| LinkError("the peer does not respond".to_owned());
-        let response = timeout(PEER_TIMEOUT, links.transport.fetch_snapshot(addr, request)).await;
-        let parts =
-            futures::stream::unfold(response.map_err(silent)??, move |mut parts| async move {
-                let part = timeout(PEER_TIMEOUT, parts.next()).await;
-                Some((part.unwrap_or_else(|elapsed| Some(Err(silent(elapsed))))?, parts))
-            });
-        Ok(parts.boxed())
-    }
+pub(super) fn no_copy() -> io::Error {
+    io::Error::other("no intact copy is available")
 }
 
 pub(super) fn snapshot_index(store: &ShardSnapshots) -> u64 {

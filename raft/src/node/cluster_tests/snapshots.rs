@@ -64,10 +64,11 @@ async fn send_with(node: &RaftNode<Number>, index: u64, parts: Vec<u64>) -> Resu
         membership: codec::encode_membership(&Membership::default()),
         membership_at: None,
         range: None,
+        bytes: 0,
     };
     let number = 47_u64.to_be_bytes().to_vec();
     let key = b"number".to_vec().into();
-    let record = pb::SnapshotRecord { key, value: number.into(), part: None };
+    let record = pb::SnapshotRecord { key, value: number.into(), ..Default::default() };
     let part = |number| pb::SnapshotRecord { part: Some(number), ..record.clone() };
     let records = [record.clone()].into_iter().chain(parts.into_iter().map(part)).collect();
     let records = pb::SnapshotRecords { records, complete: true };
