@@ -39,6 +39,7 @@ pub mod wal;
 pub use config::RaftConfig;
 pub use error::{OpenError, Stopped};
 pub use group::clocks::QuorumTime;
+pub use group::hand_over::HandOverError;
 pub use group::membership::{
     FollowerProgress, MembershipError, MembershipStatus, MembershipStep, MembershipTarget,
 };

@@ -4,6 +4,7 @@ use std::collections::btree_map::Entry;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use proto::pb::{ClusterMap, Placement};
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use raft::{MembershipStep, MembershipTarget, ShardLog as _};
 use tokio::task::JoinSet;
@@ -19,10 +20,6 @@ use crate::shards::{LocalShard, ShardTable};
 /// Pause between the steps of a move.
 const STEP_INTERVAL: Duration = Duration::from_millis(75);
 
-/// A follower takes over only if it is this close behind and answered this recently. Otherwise the
-/// shard would refuse commands while it catches up.
-const MAX_HANDOVER_LAG_ENTRIES: u64 = 256;
-const MAX_HANDOVER_SILENCE: Duration = Duration::from_secs(1);
 /// How long a split waits for the snapshot that precedes it.
 const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(120);
 
@@ -62,7 +59,7 @@ impl Actor for NodeActor {
             Some(Body::Move(order)) => self.start(order, moves, run_move),
             Some(Body::Split(order)) => self.start(order, moves, run_splits),
             Some(Body::Delete(order)) => self.host.delete(order.shard, order.revision),
-            Some(Body::HandOver(order)) => self.hand_over(order).await,
+            Some(Body::HandOver(order)) => self.start(order, moves, run_hand_over),
             None => {}
         }
         Ok(())
@@ -70,7 +67,7 @@ impl Actor for NodeActor {
 }
 
 impl NodeActor {
-    /// Runs a move or the splits of a group, unless it is busy with either.
+    /// Runs a move, the splits or a handover of a group, unless it is busy with one of them.
     fn start<F: Future<Output = ()> + Send + 'static>(
         &self,
         order: Order,
@@ -87,26 +84,6 @@ impl NodeActor {
             });
         }
     }
-
-    async fn hand_over(&self, order: Order) {
-        let Some(shard) = self.shards.get(order.shard).filter(|it| leads(it, order)) else {
-            return;
-        };
-        let last_index = shard.replica.status().last_log_index;
-        let is_ready =
-            shard.replica.membership().followers.get(&order.to).is_some_and(|follower| {
-                follower
-                    .match_index
-                    .is_some_and(|index| index + MAX_HANDOVER_LAG_ENTRIES >= last_index)
-                    && follower.last_contact.is_some_and(|silence| silence < MAX_HANDOVER_SILENCE)
-            });
-        if is_ready
-            && !shard.replica.leadership().handing_over
-            && shard.replica.transfer_leadership(order.to).await.is_ok()
-        {
-            info!(shard = order.shard, to = order.to, "transferring leadership");
-        }
-    }
 }
 
 /// Whether the local replica leads in the term of the order.
@@ -115,16 +92,30 @@ fn leads(shard: &LocalShard, order: Order) -> bool {
     leadership.leads && leadership.term == order.term
 }
 
+/// The placement whose move was ordered, unless that move has ended or has another target now.
+fn ordered_move(map: &ClusterMap, order: Order) -> Option<&Placement> {
+    let placement = map.placements.get(order.shard as usize)?;
+    let is_ordered = (placement.target_revision..=map.revision).contains(&order.revision);
+    (is_ordered && !placement.target.is_empty()).then_some(placement)
+}
+
+/// Transfers the leadership, if the target catches up. The rebalancer repeats the order otherwise.
+async fn run_hand_over(_: Arc<Control>, shard: Arc<LocalShard>, order: Order) {
+    if leads(&shard, order)
+        && !shard.replica.leadership().handing_over
+        && shard.replica.hand_over_to(order.to).await.is_ok()
+    {
+        info!(shard = order.shard, to = order.to, "transferring leadership");
+    }
+}
+
 /// Steps the shard towards its target, for as long as the order stands.
 async fn run_move(control: Arc<Control>, shard: Arc<LocalShard>, order: Order) {
     let Some((_, metrics)) = shard.handle.measure().await else { return };
+    let mut maps = control.directory.watch();
     while leads(&shard, order) {
         let map = control.directory.map();
-        let Some(placement) = map.placements.get(order.shard as usize) else { return };
-        let is_ordered = (placement.target_revision..=map.revision).contains(&order.revision);
-        if !is_ordered || placement.target.is_empty() {
-            return;
-        }
+        let Some(placement) = ordered_move(&map, order) else { return };
         // Damage may be found after the move has begun. The order is repeated until it is done.
         let survey = control.survey();
         if !unfit_kept_voters(order.shard, &placement.voters, &placement.target, &survey).is_empty()
@@ -133,7 +124,13 @@ async fn run_move(control: Arc<Control>, shard: Arc<LocalShard>, order: Order) {
         }
         let voters = placement.target.iter().copied().collect();
         let target = MembershipTarget::new(voters, metrics.cluster_version.get());
-        let step = match shard.replica.step_membership(&target).await {
+        // A stop is judged by the target in the map, so no step may go on towards an earlier one.
+        let stepped = tokio::select! {
+            biased;
+            _ = maps.wait_for(|map| ordered_move(map, order).is_none()) => return,
+            stepped = shard.replica.step_membership(&target) => stepped,
+        };
+        let step = match stepped {
             Ok(MembershipStep::Done) => return,
             Ok(step) => step.to_string(),
             Err(error) => error.to_string(),

@@ -25,9 +25,13 @@ pub(crate) async fn transfer_leadership(shards: &ShardTable) {
 pub(crate) async fn transfer_metadata(control: &Control) {
     if let Some(replica) = control.metadata.replica().filter(|it| it.leadership().confirmed)
         && let Some(to) = replica.successor(0).filter(|&to| control.survey().is_up(to))
-        && replica.transfer_leadership(to).await.is_ok()
     {
-        let _ = tokio::time::timeout(TRANSFER_TIMEOUT, wait_for_new_leader(replica)).await;
+        let transfer = async {
+            if replica.hand_over_to(to).await.is_ok() {
+                wait_for_new_leader(replica).await;
+            }
+        };
+        let _ = tokio::time::timeout(TRANSFER_TIMEOUT, transfer).await;
     }
 }
 
@@ -38,10 +42,11 @@ async fn hand_over(shard: &Shard) {
             return;
         }
         let rotation = shard.handle.shard().get() as usize;
-        let Some(to) = shard.replica.successor(rotation) else { return };
-        // A stopped replica is no longer the leader.
-        if shard.replica.transfer_leadership(to).await.is_err() {
-            return;
+        match shard.replica.hand_over(rotation).await {
+            Ok(_) => {}
+            // The node keeps selling while a voter catches up.
+            Err(error) if error.may_pass() => continue,
+            Err(_) => return,
         }
         let elsewhere = wait_for_new_leader(&shard.replica);
         if tokio::time::timeout(TRANSFER_TIMEOUT, elsewhere).await.is_ok() {

@@ -8,6 +8,7 @@ use proto::ids::ShardId;
 use proto::metadata::{PROBE_DISK_KEY, selected_shards};
 use proto::pb::cluster_server::Cluster;
 use proto::pb::{self, Code, Problem};
+use raft::{HandOverError, ShardLog as _};
 use tonic::{Request, Response, Status};
 
 use super::backend::Backend;
@@ -50,23 +51,28 @@ impl ClusterService {
         let table = &self.node.shards;
         let id = ShardId::new(request.shard);
         let shard = table.readable(id)?;
-        let status = shard.replica.status();
-        if !status.leadership.leads {
-            return Err(wire::not_leader(table.hint(id, status.leadership.leader)));
+        let not_leader = || wire::not_leader(table.hint(id, shard.replica.leadership().leader));
+        if !shard.replica.leadership().leads {
+            return Err(not_leader());
         }
-        let others = || status.voters.keys().copied().filter(|&id| id != self.node.shards.node());
-        let to = match request.to_node {
-            0 => shard.replica.successor(0),
-            to => others().find(|&id| id == to),
+        let begun = match request.to_node {
+            0 => shard.replica.hand_over(0).await.map(drop),
+            to => shard.replica.hand_over_to(to).await,
         };
-        let to = to.ok_or_else(|| {
-            let voters: Vec<u64> = others().collect();
-            let why = format!("must be one of the shard's other voters: {voters:?}");
-            Problem::invalid("to_node", why)
-        })?;
-        let stopped = |_| Problem::new(Code::ShuttingDown, "the replica has stopped");
-        shard.replica.transfer_leadership(to).await.map_err(stopped)?;
-        Ok(pb::TransferLeaderResponse {})
+        match begun {
+            Ok(()) => Ok(pb::TransferLeaderResponse {}),
+            Err(HandOverError::NotLeader) => Err(not_leader()),
+            Err(HandOverError::NoSuchVoter) => {
+                let voters = shard.replica.status().voters.into_keys();
+                let others = Vec::from_iter(voters.filter(|&voter| voter != table.node()));
+                let why = format!("must be one of the shard's other voters: {others:?}");
+                Err(Problem::invalid("to_node", why))
+            }
+            Err(unready) => {
+                let why = format!("the leadership of shard {id} was not transferred: {unready}");
+                Err(Problem::new(Code::MembershipRefused, why))
+            }
+        }
     }
 
     async fn audit(&self, shard: ShardId) -> Result<pb::StartAuditResponse, Problem> {

@@ -139,9 +139,7 @@ async fn change_leaders(node: Backend, fault: u64) {
         let is_target = |shard| targets_shard(&order, proto::ids::ShardId::new(shard), count);
         for shard in shards.iter().filter(|it| it.replica.shards().any(is_target)) {
             let leads = shard.replica.leadership().leads;
-            if let Some(to) = shard.replica.successor(rotation).filter(|_| leads) {
-                // This fails only if the replica has stopped.
-                let _ = shard.replica.transfer_leadership(to).await;
+            if leads && shard.replica.hand_over(rotation).await.is_ok() {
                 node.faults.count_transfer(fault);
             }
         }

@@ -40,6 +40,7 @@ mod geometry;
 mod health;
 mod idempotency;
 mod layout_files;
+mod leader_transfer;
 mod loading;
 mod malformed;
 mod management;

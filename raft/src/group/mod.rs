@@ -2,6 +2,7 @@
 
 pub(crate) mod clocks;
 mod election_timer;
+pub(crate) mod hand_over;
 mod heartbeats;
 pub(crate) mod membership;
 #[cfg(feature = "mutants")]
@@ -12,6 +13,7 @@ pub(crate) mod recovery;
 mod repair;
 pub(crate) mod shard_log;
 pub(crate) mod split;
+mod staleness;
 pub(crate) mod stall;
 mod successor;
 
@@ -35,7 +37,7 @@ use crate::group::heartbeats::HeartbeatState;
 use crate::group::membership::MemberLinks;
 use crate::group::recovery::RecoveryState;
 use crate::group::shard_log::{Leadership, ShardLog};
-use crate::group::successor::Candidate;
+use crate::lease::freshness::Freshness;
 use crate::lease::granted::GrantedLease;
 use crate::lease::grants::LeaseGrants;
 use crate::lease::startup::StartupLease;
@@ -99,6 +101,7 @@ struct Inner {
     lease: Duration,
     grants: Arc<LeaseGrants>,
     granted_lease: Arc<GrantedLease>,
+    freshness: Freshness,
     thrifty_quorum: Arc<ThriftyQuorum>,
     fence: Arc<EpochFence>,
     /// The term in which a leadership transfer began. Lease reads are disabled in that term.
@@ -161,6 +164,7 @@ impl<M: Machine> Replica<M> {
             lease: config.lease(),
             grants: parts.network.grants,
             granted_lease: parts.network.granted_lease,
+            freshness: Freshness::new(),
             thrifty_quorum: parts.network.quorum,
             fence: parts.network.fence,
             handing_over: AtomicU64::new(0),
@@ -358,40 +362,6 @@ impl<M: Machine> Replica<M> {
         // The only remaining failure is a concurrent initialization.
         let _ = self.inner.raft.initialize(voters).await;
         Ok(())
-    }
-
-    /// Picks a responsive, nearly up-to-date voter for a leadership transfer; `turn` rotates among
-    /// equals. Returns `None` if there is no other voter.
-    #[must_use]
-    pub fn successor(&self, turn: usize) -> Option<u64> {
-        let metrics = self.inner.raft.metrics().borrow_watched().clone();
-        let voters = metrics.membership_config.membership().voter_ids();
-        let now = TypeConfig::now();
-        let candidate = |node: u64| {
-            let matched = metrics.replication.as_ref().and_then(|matched| matched.get(&node));
-            let heard = metrics.heartbeat.as_ref().and_then(|heard| heard.get(&node));
-            Candidate {
-                node,
-                matched: matched.copied().flatten().map_or(0, |id| id.index),
-                answers: heard
-                    .and_then(|heard| heard.as_ref())
-                    .is_some_and(|heard| now < heard.into_inner() + self.inner.lease)
-                    && self
-                        .sample_of(node)
-                        .is_none_or(|it| it.write_age() < stall::SUCCESSOR_LIMIT),
-            }
-        };
-        let others = voters.filter(|&node| node != self.inner.node_id);
-        successor::choose(others.map(candidate).collect(), turn)
-    }
-
-    /// Transfers leadership to voter `to`. Lease reads are disabled until the term changes.
-    ///
-    /// # Errors
-    /// When the replica has stopped.
-    pub async fn transfer_leadership(&self, to: u64) -> Result<(), Stopped> {
-        self.inner.handing_over.store(self.leadership().term, Ordering::Release);
-        self.inner.raft.trigger().transfer_leader(to).await.map_err(|_| Stopped)
     }
 
     /// Snapshots all shards of the group and returns the index. The log is purged only up to the

@@ -1,5 +1,8 @@
 //! Chooses the target of a leadership transfer.
 
+use super::{Replica, stall};
+use crate::machine::Machine;
+
 /// Entries by which a target may lag, roughly those in flight under load. The shard accepts no
 /// writes until the target has received them.
 const NEAR_ENTRIES: u64 = 16;
@@ -14,9 +17,33 @@ pub(crate) struct Candidate {
     pub(crate) answers: bool,
 }
 
+impl<M: Machine> Replica<M> {
+    /// Picks the best voter for a leadership transfer, which may still be behind the leader. `turn`
+    /// rotates among equals. Returns `None` if there is no other voter.
+    #[must_use]
+    pub fn successor(&self, turn: usize) -> Option<u64> {
+        choose(self.candidates(), turn)
+    }
+
+    /// The other voters, as their leader sees them.
+    pub(super) fn candidates(&self) -> Vec<Candidate> {
+        let membership = self.membership();
+        let candidate = |node: u64| {
+            let progress = membership.followers.get(&node).copied().unwrap_or_default();
+            let is_in_contact = progress.last_contact.is_some_and(|age| age < self.inner.lease);
+            let can_write =
+                self.sample_of(node).is_none_or(|it| it.write_age() < stall::SUCCESSOR_LIMIT);
+            let matched = progress.match_index.unwrap_or(0);
+            Candidate { node, matched, answers: is_in_contact && can_write }
+        };
+        let others = membership.voters().into_iter().filter(|&node| node != self.node_id());
+        others.map(candidate).collect()
+    }
+}
+
 /// Picks a nearly up-to-date candidate, rotating by `turn`. Unresponsive candidates are considered
 /// only if none is responsive.
-pub(crate) fn choose(mut candidates: Vec<Candidate>, turn: usize) -> Option<u64> {
+fn choose(mut candidates: Vec<Candidate>, turn: usize) -> Option<u64> {
     if candidates.iter().any(|candidate| candidate.answers) {
         candidates.retain(|candidate| candidate.answers);
     }

@@ -16,6 +16,7 @@ use tracing::info;
 use super::MembershipStatus;
 use super::plan::{Action, Peer, Planner};
 use crate::group::Replica;
+use crate::group::hand_over::HandOverError;
 use crate::group::shard_log::ShardLog as _;
 use crate::log::epoch::epoch_of;
 use crate::machine::Machine;
@@ -202,8 +203,14 @@ impl<M: Machine> Replica<M> {
                 if !now.leads || now.term != leadership.term {
                     return Err(MembershipError::NotLeader { leader: now.leader });
                 }
-                self.transfer_leadership(to).await.map_err(|_| MembershipError::Stopped)?;
-                Ok(MembershipStep::TransferringLeadership { to })
+                match self.hand_over_to(to).await {
+                    Ok(()) => Ok(MembershipStep::TransferringLeadership { to }),
+                    Err(HandOverError::Behind { node, lag_entries }) => {
+                        Ok(MembershipStep::CatchingUp { node, lag_entries })
+                    }
+                    // The next step finds out what has changed.
+                    Err(_) => Ok(MembershipStep::Committing),
+                }
             }
             Action::Append { voter_sets, nodes } => {
                 // openraft does not let an entry change the address of a member.
