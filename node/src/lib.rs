@@ -8,6 +8,7 @@
 pub mod audit;
 pub mod backup;
 mod bundle;
+mod call_memory;
 pub mod clock;
 pub mod config;
 mod consensus;
@@ -42,10 +43,13 @@ pub mod telemetry;
 pub mod text_file;
 mod wire;
 
-/// Conversions that let simulated nodes reply like real ones.
+/// Conversions and rules that let simulated nodes act like real ones.
 #[doc(hidden)]
 pub mod simulation {
     pub use crate::bundle::coordinator;
+    pub use crate::control::stop_reservations::awaited as awaited_stops;
+    pub use crate::placement::stops::awaited_by_target;
+    pub use crate::quorum::{Baseline, Statuses, blockers as quorum_blockers};
     pub use crate::wire::bundle::{dry_run_response, new_bundle, part_response};
     pub use crate::wire::exchange::new_exchange;
     pub use crate::wire::feed::change as feed_change;

@@ -112,6 +112,7 @@ cluster rebalance resume
 cluster split 0
 member list
 member ok-to-stop 1 --wait
+member release-stop 1
 member add 8
 member set 8 --zone east
 member replace 8 --with 9

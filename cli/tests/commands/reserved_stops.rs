@@ -149,6 +149,75 @@ fn a_change_that_needs_a_reserved_node_is_refused_until_it_has_restarted() {
 }
 
 #[test]
+fn a_second_reservation_names_the_end_that_applies_and_a_release_ends_both() {
+    let cluster = Processes::start(3, 1, "");
+    let end = |lease: &str| {
+        let yes = cluster.json(&format!("member ok-to-stop 1 --reserve={lease} --wait"));
+        yes["reserved_until_ms"].as_u64().unwrap()
+    };
+    assert_eq!(end("10m"), end("2s"));
+
+    assert!(cluster.text("member release-stop 9", 2).contains("node 9 is not a member"));
+    assert!(cluster.text("member release-stop 2", 0).contains("no stop of node 2 is reserved"));
+    let released = cluster.json("member release-stop 1 2");
+    assert_eq!(released, serde_json::json!({"nodes": [1, 2], "released": [1]}));
+    cluster.text("member ok-to-stop 2 --reserve=10m --wait=1m", 0);
+
+    // A late copy of an earlier release must not end that reservation.
+    let late = Runtime::new().unwrap().block_on(async {
+        let endpoint = format!("http://{}", cluster.addresses(3)[0]);
+        let options = Options::default().deadline(DEADLINE);
+        let client = Client::connect([&endpoint], options).await.unwrap();
+        let request = pb::ReleaseStopRequest { node_ids: vec![1, 2], revision: 3 };
+        client.release_stop(&endpoint, request, DEADLINE).await.unwrap().unwrap()
+    });
+    assert!(late.released_node_ids.is_empty() && late.current_revision > Some(3), "{late:?}");
+    let text = cluster.text("member release-stop 2", 0);
+    assert!(text.contains("released the reserved stop of node 2"), "{text}");
+}
+
+#[test]
+fn a_planned_move_waits_for_the_stops_of_a_voter_and_of_its_new_node() {
+    let mut cluster = Processes::start(6, 1, "");
+    cluster.json("trip open t --layout coach.json");
+    let plan = |cluster: &Processes| cluster.json("cluster rebalance --dry-run");
+    let ids = |list: &serde_json::Value| serde_json::from_value::<Vec<u16>>(list.clone()).unwrap();
+    cluster.text("cluster rebalance pause", 0);
+    let voters = ids(&cluster.json("cluster shards")["shards"][0]["voters"]);
+    let leader =
+        |cluster: &Processes| cluster.json("cluster shards")["shards"][0]["leader"].clone();
+    if leader(&cluster) != voters[0] {
+        cluster.text(&format!("cluster transfer-leader 0 --to {}", voters[0]), 0);
+    }
+    cluster.text(&format!("member drain {} --no-wait", voters[0]), 0);
+    until("the plan", || plan(&cluster)["moves"][0]["to"].is_array());
+    let target = ids(&plan(&cluster)["moves"][0]["to"]);
+    let new = *target.iter().find(|id| !voters.contains(id)).unwrap();
+    let stopping = [voters[1], new];
+    for id in stopping {
+        cluster.text(&format!("member ok-to-stop {id} --reserve=10m --wait"), 0);
+    }
+
+    cluster.text("cluster rebalance resume", 0);
+    // The rebalancer has had its turn once it has taken the leadership off the drained node.
+    until("another leader", || voters[1..].iter().any(|&id| leader(&cluster) == id));
+    retry("the cause", || {
+        let planned = &plan(&cluster)["moves"][0];
+        let detail = planned["detail"].as_str().unwrap_or_default();
+        let waits = detail.starts_with("waiting for the reserved stop of nodes");
+        waits.then_some(()).ok_or_else(|| planned.to_string())
+    });
+    stopping.into_iter().for_each(|id| cluster.kill(id));
+    cluster.text("hold t 1A", 0);
+    assert_eq!(ids(&cluster.json("cluster shards")["shards"][0]["voters"]), voters);
+
+    for id in stopping {
+        cluster.spawn_node(id, &format!("--config {id}.toml"));
+    }
+    until("the move", || ids(&cluster.json("cluster shards")["shards"][0]["voters"]) == target);
+}
+
+#[test]
 fn a_hung_node_may_restart_although_no_group_has_a_leader() {
     let mut cluster = Processes::start(3, 1, "");
     cluster.kill(3);

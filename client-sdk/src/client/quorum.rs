@@ -1,4 +1,4 @@
-//! Asks one node whether the groups keep their quorum, and reserves stops through it.
+//! Asks one node whether the groups keep their quorum, and reserves or releases stops through it.
 
 use std::time::Duration;
 
@@ -49,6 +49,19 @@ impl Client {
         let node = self.node(endpoint)?;
         let mut membership = MembershipClient::new(node.channel());
         self.call_node_within(timeout, &node, membership.reserve_stop(request)).await
+    }
+
+    /// Ends reserved stops. `None` if the node at `endpoint` does not know the call.
+    #[doc(hidden)]
+    pub async fn release_stop(
+        &self,
+        endpoint: &str,
+        request: pb::ReleaseStopRequest,
+        timeout: Duration,
+    ) -> Result<Option<pb::ReleaseStopResponse>, Error> {
+        let node = self.node(endpoint)?;
+        let mut membership = MembershipClient::new(node.channel());
+        self.call_if_known(timeout, &node, membership.release_stop(request)).await
     }
 
     async fn call_if_known<T>(

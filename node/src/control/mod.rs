@@ -18,7 +18,7 @@ pub(crate) mod stop_reservations;
 mod stored_values;
 mod zone_returns;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::time::{Duration, Instant};
@@ -114,8 +114,11 @@ impl Control {
         map: &ClusterMap,
         targets: &[Vec<u64>],
         survey: &Survey,
+        reserved: &BTreeSet<u64>,
     ) -> RebalancePlan {
-        RebalancePlan::new(map, targets, survey, self.policy())
+        let mut plan = RebalancePlan::new(map, targets, survey, self.policy());
+        plan.wait_for_stops(reserved);
+        plan
     }
 
     pub(crate) fn policy(&self) -> Policy<'_> {

@@ -3,7 +3,7 @@
 //! Each round compares the map with the reports, and then changes the map or sends orders. Only
 //! timers are kept between rounds, so the next leader resumes any move.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
@@ -25,14 +25,15 @@ const MAX_TRANSFERS: usize = 16;
 /// Time for transfers to show in the reports before further ones are ordered.
 const TRANSFER_PAUSE: Duration = Duration::from_millis(500);
 
-pub(crate) async fn run(control: Arc<Control>) {
+/// `reserved` returns the nodes whose stop is reserved.
+pub(crate) async fn run(control: Arc<Control>, reserved: impl Fn() -> BTreeSet<u64>) {
     let mut maps = control.directory.watch();
     let mut rebalancer = None;
     loop {
         let known = maps.borrow_and_update().clone();
         if map::is_adopted(&known) && control.metadata.live_leader() == Some(control.directory.id) {
             let rebalancer = rebalancer.get_or_insert_with(|| Rebalancer::new(&control));
-            if let Err(error) = rebalancer.round(&known).await {
+            if let Err(error) = rebalancer.round(&known, &reserved).await {
                 debug!(%error, "the rebalancer could not change the map");
             }
         } else {
@@ -71,13 +72,20 @@ impl<'a> Rebalancer<'a> {
         }
     }
 
-    async fn round(&mut self, known: &Arc<ClusterMap>) -> Result<(), ProposeError> {
+    async fn round(
+        &mut self,
+        known: &Arc<ClusterMap>,
+        reserved: &impl Fn() -> BTreeSet<u64>,
+    ) -> Result<(), ProposeError> {
+        // A stop that is granted after this raises the revision, so the round then changes nothing.
+        self.control.metadata.await_map(known).await?;
+        let reserved = reserved();
         let targets = self.control.targets(known).await;
         let survey = self.control.survey();
         if self.record_facts(known, &survey).await? {
             return Ok(());
         }
-        let plan = self.control.plan(known, &targets, &survey);
+        let plan = self.control.plan(known, &targets, &survey, &reserved);
         self.order_moves(known, &plan, &survey);
         self.check_leader_zone(known);
         let mut next = ClusterMap::clone(known);
@@ -88,7 +96,7 @@ impl<'a> Rebalancer<'a> {
             self.control.zone_delays_ms.lock().clear();
         }
         let max_moves = self.control.options.max_moves as usize;
-        let started = progress::start_moves(&mut next, &targets, &plan, max_moves);
+        let started = progress::start_moves(&mut next, &targets, &plan, &reserved, max_moves);
         self.control.metadata.replace_map(known, next).await?;
         for shard in started {
             let from = &known.placements[shard as usize].voters;

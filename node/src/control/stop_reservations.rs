@@ -1,16 +1,21 @@
 //! The nodes that have been told that they may stop, and are expected to do so soon.
 //!
-//! The node reads the reservations, checks that the cluster works without those nodes and the
-//! caller's, and then adds these on the condition that nothing was added in between. If the checks
-//! for nodes 1 and 2 both read revision 7, one stores revision 8. The other caller must ask again.
+//! They are one value in the key-value space of the metadata group. A stop is judged against one
+//! state of that group: the reservations, and the map with its running moves. [`store`] then writes
+//! twice, each time on the condition that its part of that state is unchanged:
 //!
-//! A change of the members is refused if it leaves a group that cannot spare the reserved nodes.
+//! 1. It adds the reservation. Of two stops that were judged side by side, one fails here.
+//! 2. It raises the revision of the map, which decides between this stop and any move. A move that
+//!    began meanwhile makes the write fail. One that was only planned fails instead, and the next
+//!    plan sees the reservation.
 //!
-//! They are one value in the key-value space of the metadata group.
+//! Only the second write makes the answer a yes. Every release applies both kinds of writes, so
+//! this also holds during a rolling upgrade.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use bytes::Bytes;
 use prost::Message as _;
 use proto::pb::{self, ClusterMap, Problem};
 use raft::quorum::{assume_linked, keeps_quorum};
@@ -41,20 +46,25 @@ fn is_current(until_ms: u64, now_ms: u64) -> bool {
 
 /// The reserved nodes that are not known to have restarted since, and the ends of their leases.
 /// `running` gives a node's process id, if it responds.
-pub(crate) fn awaited(
+#[must_use]
+pub fn awaited(
     stops: &pb::StopReservations,
     running: impl Fn(u64) -> Option<u64>,
 ) -> BTreeMap<u64, u64> {
-    let has_restarted = |it: &pb::StopReservation| match (it.process_id, running(it.node_id)) {
-        (Some(reserved), Some(running)) => reserved != running,
-        // A node that did not respond may have been paused, and still be about to stop.
-        _ => false,
-    };
-    let awaited = stops.reservations.iter().filter(|it| !has_restarted(it));
+    let awaited = stops.reservations.iter().filter(|it| !has_restarted(it, running(it.node_id)));
     awaited.map(|it| (it.node_id, it.until_ms)).collect()
 }
 
-/// Refuses a change after which a group has no majority once the `reserved` nodes stop.
+fn has_restarted(reservation: &pb::StopReservation, running: Option<u64>) -> bool {
+    match (reservation.process_id, running) {
+        (Some(reserved), Some(running)) => reserved != running,
+        // A node that did not respond may have been paused, and still be about to stop.
+        _ => false,
+    }
+}
+
+/// Refuses a change after which a group has no majority once the `reserved` nodes stop. Its moves
+/// would wait for them anyway, but the caller should know that before the change is made.
 pub(crate) fn check_change(
     before: &ClusterMap,
     after: &ClusterMap,
@@ -90,26 +100,71 @@ pub(crate) fn check_change(
     Ok(())
 }
 
-/// Stores a stop that was found safe at `revision`. Returns whether that was still the current one.
+/// Reserves stops that were found safe in the state `judged`. Returns the time until which all are
+/// reserved, or `None` if the reservations or the map have changed since.
 pub(crate) async fn store(
     metadata: &Metadata,
+    judged: &State,
     nodes: &[pb::StopReservation],
-    revision: u64,
     now_ms: u64,
     until_ms: u64,
-) -> Result<bool, Problem> {
-    let cluster = metadata.adopted_map()?;
-    let state = metadata.state();
-    let mut stops = read(&state, now_ms);
-    if stops.revision != revision {
-        return Ok(false);
+) -> Result<Option<u64>, ProposeError> {
+    let Some(cluster) = &judged.map else { return Ok(None) };
+    let before = read(judged, now_ms);
+    let mut stops = before.clone();
+    let until_ms = add(&mut stops, cluster, nodes, until_ms);
+    let Some(stored) = replace(metadata, judged.get(KEY).cloned(), &stops).await? else {
+        return Ok(None);
+    };
+    match metadata.raise_revision(cluster).await {
+        Ok(()) => Ok(Some(until_ms)),
+        Err(ProposeError::Conflict) => {
+            // If another caller has built on the reservation, it stays until its lease ends.
+            let withdrawn = pb::StopReservations { revision: stops.revision + 1, ..before };
+            replace(metadata, Some(stored), &withdrawn).await?;
+            Ok(None)
+        }
+        Err(error) => Err(error),
     }
-    add(&mut stops, &cluster, nodes, until_ms);
-    let unchanged = Transaction::default().expect(KEY, state.get(KEY).cloned());
-    match metadata.transact(unchanged.put(KEY, stops.encode_to_vec().into())).await {
-        Ok(()) => Ok(true),
-        Err(ProposeError::Conflict) => Ok(false),
-        Err(error) => Err(error.into()),
+}
+
+/// Ends the reservations of the request's nodes, if its revision is the current one.
+pub(crate) async fn release(
+    metadata: &Metadata,
+    request: &pb::ReleaseStopRequest,
+    now_ms: u64,
+) -> Result<pb::ReleaseStopResponse, Problem> {
+    let outdated = |revision: u64| pb::ReleaseStopResponse {
+        released_node_ids: Vec::new(),
+        current_revision: Some(revision),
+    };
+    let state = metadata.current_state().await?;
+    let mut stops = read(&state, now_ms);
+    if stops.revision != request.revision {
+        return Ok(outdated(stops.revision));
+    }
+    // The revision rises even if nothing is reserved, which stops a reservation that is on its way.
+    stops.revision += 1;
+    let released = stops.reservations.extract_if(.., |it| request.node_ids.contains(&it.node_id));
+    let mut released_node_ids = Vec::from_iter(released.map(|it| it.node_id));
+    released_node_ids.sort_unstable();
+    match replace(metadata, state.get(KEY).cloned(), &stops).await? {
+        Some(_) => Ok(pb::ReleaseStopResponse { released_node_ids, current_revision: None }),
+        None => Ok(outdated(read(&metadata.state(), now_ms).revision)),
+    }
+}
+
+/// Writes `stops` if the stored value is `old`. Returns the new value, or `None` after a conflict.
+async fn replace(
+    metadata: &Metadata,
+    old: Option<Bytes>,
+    stops: &pb::StopReservations,
+) -> Result<Option<Bytes>, ProposeError> {
+    let new = Bytes::from(stops.encode_to_vec());
+    match metadata.transact(Transaction::default().expect(KEY, old).put(KEY, new.clone())).await {
+        Ok(()) => Ok(Some(new)),
+        Err(ProposeError::Conflict) => Ok(None),
+        Err(error) => Err(error),
     }
 }
 
@@ -125,23 +180,27 @@ pub(crate) fn validate(request: &pb::ReserveStopRequest) -> Result<(), Problem> 
     Ok(())
 }
 
+/// Returns the earliest end among the leases of `nodes`.
 fn add(
     stops: &mut pb::StopReservations,
     cluster: &ClusterMap,
     nodes: &[pb::StopReservation],
     until_ms: u64,
-) {
+) -> u64 {
     stops.revision += 1;
+    let mut ends_ms = Vec::new();
     for node in nodes.iter().filter(|it| map::is_present(map::state_of(cluster, it.node_id))) {
         let mut new = pb::StopReservation { until_ms, ..*node };
         for old in stops.reservations.extract_if(.., |old| old.node_id == node.node_id) {
             // The first caller still relies on its lease, unless the node has restarted since.
-            if old.process_id == node.process_id {
+            if !has_restarted(&old, node.process_id) {
                 new.until_ms = new.until_ms.max(old.until_ms);
             }
         }
+        ends_ms.push(new.until_ms);
         stops.reservations.push(new);
     }
+    ends_ms.into_iter().min().unwrap_or(until_ms)
 }
 
 #[cfg(test)]
@@ -157,9 +216,13 @@ mod tests {
     fn a_second_reservation_shortens_a_lease_only_after_a_restart() {
         let mut stops = pb::StopReservations::default();
         add(&mut stops, &cluster(3), &[node(1, 10, 0), node(2, 20, 0), node(9, 90, 0)], 500);
-        add(&mut stops, &cluster(3), &[node(1, 10, 0), node(2, 21, 0)], 300);
+        assert_eq!(add(&mut stops, &cluster(3), &[node(1, 10, 0), node(2, 21, 0)], 300), 300);
         assert_eq!(stops.revision, 2);
         assert_eq!(stops.reservations, [node(1, 10, 500), node(2, 21, 300)]);
+
+        let silent = pb::StopReservation { process_id: None, ..node(1, 0, 0) };
+        assert_eq!(add(&mut stops, &cluster(3), &[silent], 100), 500);
+        assert_eq!(add(&mut stops, &cluster(3), &[node(1, 10, 0)], 100), 500);
     }
 
     #[test]

@@ -15,11 +15,11 @@ use raft::{
 use tokio::runtime::Handle;
 use tracing::{debug, error, warn};
 
-use super::Metadata;
 use super::machine::MetadataMachine;
 use super::mount::{self, Mounted};
+use super::{Metadata, State};
 use crate::consensus::{self, thread};
-use crate::placement::map;
+use crate::placement::{map, stops};
 
 /// The group's directory within the data directory.
 pub(super) const DIRECTORY: &str = "metadata";
@@ -98,7 +98,8 @@ impl MetadataGroup {
     }
 
     /// Runs until the replica fails. The node then keeps selling with the map that it has.
-    pub(crate) async fn maintain(self) {
+    /// `reserved` returns the nodes whose stop is reserved.
+    pub(crate) async fn maintain(self, reserved: impl Fn() -> BTreeSet<u64>) {
         let replica = loop {
             match self.metadata.replica() {
                 Some(replica) => break replica,
@@ -116,7 +117,7 @@ impl MetadataGroup {
             loop {
                 tokio::time::sleep(MAINTENANCE_INTERVAL).await;
                 snapshot_if_due(replica).await;
-                self.follow_map(replica).await;
+                self.follow_map(replica, &reserved).await;
             }
         };
         tokio::select! {
@@ -128,18 +129,35 @@ impl MetadataGroup {
     }
 
     /// On the leader, takes one step towards the membership that the map calls for.
-    async fn follow_map(&self, replica: &Replica<MetadataMachine>) {
-        let cluster = self.metadata.directory.map();
-        if !replica.leadership().leads || !map::is_adopted(&cluster) {
+    async fn follow_map(
+        &self,
+        replica: &Replica<MetadataMachine>,
+        reserved: &impl Fn() -> BTreeSet<u64>,
+    ) {
+        // A new leader knows all reservations only once it has applied the earlier terms.
+        if !replica.leadership().may_answer {
             return;
         }
-        // In a joint configuration, the last set is the one that was chosen.
-        let current = replica.membership().voter_sets.pop().unwrap_or_default();
-        let voters = map::metadata_voters(&cluster, current.into_iter().collect());
-        let members: BTreeSet<u64> = map::present(&cluster).map(|it| it.node_id).collect();
+        let mut states = self.metadata.watch();
+        let state = states.borrow_and_update().clone();
+        // A group that was created again is behind its nodes' copies of the map at first.
+        let known = self.metadata.directory.map().revision;
+        let Some(cluster) = state.map.as_ref().filter(|it| it.revision >= known) else { return };
+        let voters = stops::metadata_target(cluster, self.metadata.chosen_voters(), &reserved());
+        let members: BTreeSet<u64> = map::present(cluster).map(|it| it.node_id).collect();
         let version = ClusterVersion::OLDEST_LIVE.get();
         let target = MembershipTarget::new(voters.into_iter().collect(), version);
-        if let Err(error) = replica.step_membership(&target.with_learners(members)).await {
+        let target = target.with_learners(members);
+        let is_outdated = |newer: &Arc<State>| {
+            newer.map.as_ref().is_some_and(|it| it.revision > cluster.revision)
+        };
+        // A reserved stop raises the revision, and must not be followed by an earlier decision.
+        let stepped = tokio::select! {
+            biased;
+            _ = states.wait_for(is_outdated) => return,
+            stepped = replica.step_membership(&target) => stepped,
+        };
+        if let Err(error) = stepped {
             debug!(%error, "the membership of the metadata group cannot change yet");
         }
     }

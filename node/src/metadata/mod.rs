@@ -109,6 +109,12 @@ impl Metadata {
         self.replica().into_iter().flat_map(|replica| replica.membership().voters()).collect()
     }
 
+    /// The same, but only the new voters while they change.
+    pub(crate) fn chosen_voters(&self) -> Vec<u64> {
+        let newest = self.replica().and_then(|replica| replica.membership().voter_sets.pop());
+        newest.into_iter().flatten().collect()
+    }
+
     /// Writes to the key-value space. Like every proposal it works on any member, takes effect at
     /// most once, and returns when the local state includes it.
     pub(crate) async fn transact(&self, transaction: Transaction) -> Result<(), ProposeError> {
@@ -132,8 +138,7 @@ impl Metadata {
         }
         let index = self.propose(Command::Transact(Transaction::default())).await?;
         if self.state().index < index {
-            let id = self.directory.id;
-            return Err(ProposeError::Unavailable(format!("the replica on node {id} is behind")));
+            return Err(self.behind());
         }
         Ok(())
     }
@@ -157,6 +162,24 @@ impl Metadata {
     ) -> Result<(), ProposeError> {
         let Some(change) = MapChange::between(old, new) else { return Ok(()) };
         self.propose(Command::ChangeMap(change)).await.map(drop)
+    }
+
+    /// Raises the revision of the map, if it still is that of `old`. Every change that was prepared
+    /// from `old` then fails, and a later one sees all that was stored before this call.
+    pub(crate) async fn raise_revision(&self, old: &ClusterMap) -> Result<(), ProposeError> {
+        self.propose(Command::ChangeMap(MapChange::empty(old))).await.map(drop)
+    }
+
+    /// Waits until the local state has reached `known`. The directory can get a map earlier.
+    pub(crate) async fn await_map(&self, known: &ClusterMap) -> Result<(), ProposeError> {
+        let has_map =
+            |state: &Arc<State>| state.map.as_ref().is_some_and(|it| it.revision >= known.revision);
+        let is_reached = timeout(ATTEMPT_TIMEOUT, self.watch().wait_for(has_map)).await.is_ok();
+        if is_reached { Ok(()) } else { Err(self.behind()) }
+    }
+
+    fn behind(&self) -> ProposeError {
+        ProposeError::Unavailable(format!("the replica on node {} is behind", self.directory.id))
     }
 
     /// Applies `edit` to the current map, again after each conflict, and returns the result.

@@ -86,6 +86,11 @@ impl MapChange {
         Some(Self { changed: new })
     }
 
+    /// A change of nothing but the revision.
+    pub(super) fn empty(old: &ClusterMap) -> Self {
+        Self { changed: ClusterMap { members: Vec::new(), placements: Vec::new(), ..*old } }
+    }
+
     fn apply(self, map: &mut ClusterMap) {
         let mut new = self.changed;
         new.revision += 1;
@@ -264,6 +269,22 @@ mod tests {
         }
         assert_eq!(state.map, Some(ClusterMap { revision: 2, ..new }));
         assert_eq!(state.cookie, "first");
+    }
+
+    #[test]
+    fn an_empty_change_and_a_move_from_the_same_revision_exclude_each_other() {
+        let old = cluster(3);
+        let mut moved = old.clone();
+        moved.placements[0].target = vec![1, 2, 4];
+        let empty = (MapChange::empty(&old), &old);
+        let start = (MapChange::between(&old, moved.clone()).unwrap(), &moved);
+        for ((first, expected), (second, _)) in [(&empty, &start), (&start, &empty)] {
+            let mut state = State { map: Some(old.clone()), ..State::default() };
+            state.apply(1, Command::ChangeMap(first.clone())).unwrap();
+            let late = state.apply(2, Command::ChangeMap(second.clone()));
+            assert_eq!(late, Err(ProposeError::Conflict));
+            assert_eq!(state.map, Some(ClusterMap { revision: 2, ..ClusterMap::clone(expected) }));
+        }
     }
 
     #[test]

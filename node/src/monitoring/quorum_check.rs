@@ -13,7 +13,9 @@ use tokio::time::{Instant, sleep_until, timeout};
 use super::Monitor;
 use crate::control::stop_reservations;
 use crate::health::MAX_STOP_CHECK_TIME;
+use crate::metadata::State;
 use crate::peers::{AnyHistory, Peers};
+use crate::placement::stops;
 use crate::quorum::{self, Baseline, Statuses};
 
 /// A node that takes longer to report its status counts as down. A yes takes two rounds of calls,
@@ -40,7 +42,9 @@ pub(crate) struct Verdict {
     pub(crate) blockers: Vec<pb::QuorumBlocker>,
     /// The statuses that decided.
     pub(crate) statuses: Arc<Statuses>,
-    /// The revision of the reservations at that moment.
+    /// The state of the metadata group that they were judged with.
+    pub(crate) state: Arc<State>,
+    /// The revision of the reservations in that state.
     pub(crate) revision: u64,
 }
 
@@ -58,7 +62,7 @@ impl QuorumCheck {
 
     /// Says yes only on evidence from after its start: probes of links and disks that began since,
     /// and replicas that have applied what any had applied then. So it sees every earlier fault.
-    /// The nodes that have reserved their stop count as down.
+    /// The nodes that have reserved their stop count as down, and running moves as made.
     pub(crate) async fn stop(&self, nodes: &BTreeSet<u64>) -> Result<Verdict, Problem> {
         let started = Instant::now();
         let (mut statuses, mut probed_at) = self.read_all(STATUS_TIMEOUT, Disks::Probed).await;
@@ -67,10 +71,20 @@ impl QuorumCheck {
             sleep_until(probed_at + POLL_INTERVAL).await;
             baseline.max_probe_age = started.elapsed().min(EVIDENCE_WAIT);
             baseline.require_writes(&statuses, POLL_INTERVAL);
+            // A node whose lease ends during the calls may stop after it has responded.
+            let now_ms = self.monitor.majority_time_ms();
             (statuses, probed_at) = self.read_all(STATUS_TIMEOUT, Disks::Probed).await;
 
-            let stops = self.monitor.stop_reservations();
-            baseline.reserved = stop_reservations::awaited(&stops, |id| statuses.process_id(id));
+            let metadata = &self.monitor.control.metadata;
+            let state = metadata.state();
+            let stored = stop_reservations::read(&state, now_ms);
+            baseline.reserved = stop_reservations::awaited(&stored, |id| statuses.process_id(id));
+            if let Some(map) = &state.map {
+                let reserved = baseline.reserved.keys().copied().collect();
+                baseline.placements.clone_from(&map.placements);
+                baseline.metadata_target =
+                    stops::metadata_target(map, metadata.chosen_voters(), &reserved);
+            }
             let judge = {
                 let statuses = Arc::clone(&statuses);
                 let nodes = nodes.clone();
@@ -80,7 +94,7 @@ impl QuorumCheck {
             let blockers = off_thread(judge).await?;
             let may_change = blockers.iter().any(|blocker| !blocker.permanent);
             if !may_change || started.elapsed() >= EVIDENCE_WAIT {
-                return Ok(Verdict { blockers, statuses, revision: stops.revision });
+                return Ok(Verdict { blockers, statuses, state, revision: stored.revision });
             }
         }
     }

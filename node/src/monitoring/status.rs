@@ -1,5 +1,6 @@
 //! The reports that the `Cluster` service and the admin server give.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
@@ -20,6 +21,7 @@ use super::{Readiness, conditions};
 use crate::audit::periodic::SharedOutcomes;
 use crate::backup::ArchiveRetention;
 use crate::bundle::stuck::StuckParts;
+use crate::call_memory::CallMemory;
 use crate::control::{Control, stop_reservations};
 use crate::data_dir::disk::DiskSpace;
 use crate::faults::Faults;
@@ -35,6 +37,7 @@ use crate::telemetry::traffic::Traffic;
 pub(crate) struct Monitor {
     pub(crate) readiness: Readiness,
     pub(crate) shards: ShardTable,
+    pub(crate) call_memory: CallMemory,
     pub(crate) control: Arc<Control>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) wal: Wal,
@@ -91,11 +94,13 @@ impl Monitor {
         let mut replicas = Vec::new();
         let mut archiving_paused_ms = 0;
         let mut restoring_trip_ids = Vec::new();
+        let mut damaged_trip_ids = Vec::new();
         for shard in self.shards.local() {
             let (counts, metrics) = shard.measure().await.unwrap_or_default();
             replicas.push(self.replica(&shard, &counts, &metrics));
             resources.add_shard(shard.handle.shard().get(), &counts, &metrics);
             archiving_paused_ms = metrics.archiving_paused_ms.max(archiving_paused_ms);
+            damaged_trip_ids.extend_from_slice(&metrics.damaged_trips);
             if shard.replica.leadership().leads {
                 restoring_trip_ids.extend_from_slice(&metrics.restoring_trips);
             }
@@ -135,6 +140,7 @@ impl Monitor {
             clock_jump_ms: self.clock_jump_ms.load(Ordering::Relaxed),
             archiving_paused_ms,
             restoring_trip_ids,
+            damaged_trip_ids,
             scrub: Some(self.scrubber.status()),
             wall_clock_ms: self.clock.wall_ms(),
             replication_factor: self.shards.routing().replication_factor,
@@ -185,6 +191,14 @@ impl Monitor {
             limit: crate::memory::limit_bytes().unwrap_or(0),
             ..Default::default()
         });
+        let trips = self.shards.trip_budget();
+        resources.add(pb::ResourceUse {
+            resource: pb::Resource::TripMemory.into(),
+            used: trips.used_bytes() as u64,
+            limit: trips.limit_bytes() as u64,
+            ..Default::default()
+        });
+        resources.add(self.call_memory.resource_use());
         let tenants = self.tenants.lock().clone();
         self.retention.resources().chain(tenants).for_each(|usage| resources.add(usage));
         resources
@@ -216,6 +230,7 @@ impl Monitor {
             totals,
             faults: self.faults.list().len(),
             trip_budget: self.shards.trip_budget().clone(),
+            call_memory: self.call_memory.clone(),
             audits: self.audits.lock().clone(),
             shards,
         }
@@ -229,6 +244,13 @@ impl Monitor {
 
     pub(crate) fn stop_reservations(&self) -> pb::StopReservations {
         stop_reservations::read(&self.control.metadata.state(), self.majority_time_ms())
+    }
+
+    /// The nodes whose stop is reserved, unless their reports show that they have restarted.
+    pub(crate) fn reserved_nodes(&self) -> BTreeSet<u64> {
+        let survey = self.control.survey();
+        let running = |id: u64| survey.reports.get(&id).map(|report| report.process_id);
+        stop_reservations::awaited(&self.stop_reservations(), running).into_keys().collect()
     }
 
     fn metadata_status(&self) -> Option<pb::MetadataStatus> {

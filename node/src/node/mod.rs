@@ -200,7 +200,8 @@ impl Node {
         self.tasks.spawn(exchange.map_err(StartError::Membership)?.run(failed.clone()));
         stop_when_the_log_fails(self.metadata.raft.wal(), failed.clone());
         self.metadata.resume().await?;
-        self.tasks.spawn(self.metadata.clone().maintain());
+        let monitor = Arc::clone(&components.monitor);
+        self.tasks.spawn(self.metadata.clone().maintain(move || monitor.reserved_nodes()));
         self.tasks.spawn(components.control.reopening().follow());
         let factor = options.membership.replication_factor;
         let metadata = components.control.metadata.clone();
@@ -256,6 +257,7 @@ impl Node {
             .initial_stream_window_size(STREAM_WINDOW_BYTES)
             .initial_connection_window_size(CONNECTION_WINDOW_BYTES)
             .max_frame_size(FRAME_BYTES)
+            .http2_max_pending_accept_reset_streams(Some(crate::net::MAX_CANCELLED_UNSTARTED_CALLS))
             .http2_keepalive_interval(Some(crate::net::KEEP_ALIVE_INTERVAL))
             .add_service(PeerService::server(self.raft.peers()))
             .add_service(ControlService::server(control))

@@ -121,7 +121,7 @@ mod tests {
         let targets = map::targets(map);
         let plan = RebalancePlan::new(map, &targets, &survey(map, up), Policy::DEFAULT);
         progress::start_splits(map, &plan);
-        let moves = progress::start_moves(map, &targets, &plan, 2);
+        let moves = progress::start_moves(map, &targets, &plan, &[].into(), 2);
         (running_splits(map, 0), moves)
     }
 

@@ -10,4 +10,5 @@ pub(crate) mod plan;
 pub(crate) mod progress;
 pub(crate) mod redundancy;
 mod replicas;
+pub(crate) mod stops;
 pub(crate) mod survey;

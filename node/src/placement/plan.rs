@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use proto::pb::{ClusterMap, LeaderTransfer, MemberState, Placement, ShardMove};
 
-use super::groups;
 use super::leaders::{self, Led};
 use super::map::{self, name_nodes};
 use super::survey::{LedShard, Survey};
+use super::{groups, stops};
 
 /// The settings that a plan follows.
 #[derive(Clone, Copy, Debug)]
@@ -136,6 +136,20 @@ impl RebalancePlan {
         plan
     }
 
+    /// Blocks the moves that must not start before the `reserved` nodes have stopped.
+    pub(crate) fn wait_for_stops(&mut self, reserved: &BTreeSet<u64>) {
+        for planned in self.moves.iter_mut().filter(|it| !it.running && !it.blocked) {
+            let awaited = stops::awaited_by_move(&planned.from, &planned.to, reserved);
+            if !awaited.is_empty() {
+                planned.blocked = true;
+                planned.detail = format!(
+                    "waiting for the reserved stop of {}; `seatgrid member release-stop` ends it",
+                    name_nodes(&awaited)
+                );
+            }
+        }
+    }
+
     /// Whether a split or a move is running or could start.
     pub(crate) fn is_moving(&self) -> bool {
         !self.splits.is_empty() || self.moves.iter().any(|planned| !planned.blocked)
@@ -245,6 +259,18 @@ mod tests {
             assert_eq!(planned.blocked, planned.to.contains(&3), "{planned:?}");
         }
         assert_eq!(degraded.blockers(&map), ["waiting for node 3 to come up"]);
+    }
+
+    #[test]
+    fn a_move_names_the_reserved_stop_that_it_waits_for() {
+        let mut map = cluster(3);
+        map.members.push(active(4));
+        let mut plan = plan(&map, &[1, 2, 3, 4]);
+        plan.wait_for_stops(&[1].into());
+        for planned in &plan.moves {
+            assert_eq!(planned.blocked, planned.to.contains(&1), "{planned:?}");
+        }
+        assert!(plan.blockers(&map)[0].starts_with("waiting for the reserved stop of node 1;"));
     }
 
     #[test]

@@ -1,10 +1,12 @@
 //! The changes that the rebalancer makes to the map.
 
+use std::collections::BTreeSet;
+
 use proto::pb::{ClusterMap, MemberState, MembershipEntry};
 
 use super::plan::RebalancePlan;
 use super::survey::Survey;
-use super::{groups, map, members};
+use super::{groups, map, members, stops};
 
 /// Copies the committed Raft memberships and splits into the map, and ends the moves that have
 /// reached their target. Returns the groups of those moves.
@@ -66,18 +68,24 @@ pub(crate) fn start_splits(map: &mut ClusterMap, plan: &RebalancePlan) {
 /// are running. Returns the shards that got a new target.
 ///
 /// A blocked move keeps its slot, because elections block many moves for a moment. Only a move that
-/// restores a lost replica may take that slot.
+/// restores a lost replica may take that slot. A redirection waits for the `reserved` nodes as a
+/// new move does in `plan`.
 pub(crate) fn start_moves(
     map: &mut ClusterMap,
     targets: &[Vec<u64>],
     plan: &RebalancePlan,
+    reserved: &BTreeSet<u64>,
     max_moves: usize,
 ) -> Vec<u32> {
     let (running, waiting): (Vec<_>, Vec<_>) = plan.moves.iter().partition(|it| it.running);
     let redirected = running.iter().filter(|planned| {
         let placement = &map.placements[planned.shard as usize];
         let target = &targets[planned.shard as usize];
-        !map::keeps_target(map, placement) && placement.target != *target && !target.is_empty()
+        let needs_new_target = !map::keeps_target(map, placement);
+        let has_new_target = placement.target != *target && !target.is_empty();
+        needs_new_target
+            && has_new_target
+            && stops::awaited_by_target(placement, target, reserved).is_empty()
     });
     let mut shards: Vec<u32> = redirected.map(|planned| planned.shard).collect();
     let mut all = running.len();
@@ -111,7 +119,7 @@ mod tests {
     fn start(map: &mut ClusterMap, up: &[u64]) -> Vec<u32> {
         let targets = map::targets(map);
         let plan = RebalancePlan::new(map, &targets, &survey(map, up), Policy::DEFAULT);
-        start_moves(map, &targets, &plan, 2)
+        start_moves(map, &targets, &plan, &BTreeSet::new(), 2)
     }
 
     #[test]
@@ -128,9 +136,13 @@ mod tests {
         let leader = std::sync::Arc::make_mut(leaderless.reports.get_mut(&1).unwrap());
         leader.led.retain(|led| !started.contains(&led.shard));
         let plan = RebalancePlan::new(&map, &targets, &leaderless, Policy::DEFAULT);
-        assert_eq!(start_moves(&mut map, &targets, &plan, 2), [0; 0], "elections free no slot");
+        let none = BTreeSet::new();
+        assert_eq!(start_moves(&mut map, &targets, &plan, &none, 2), [0; 0], "no slot is freed");
 
         map.members[3].dead = true;
+        let targets = map::targets(&map);
+        let plan = RebalancePlan::new(&map, &targets, &survey(&map, &[1, 2, 3]), Policy::DEFAULT);
+        assert_eq!(start_moves(&mut map, &targets, &plan, &[1].into(), 2), [0; 0]);
         assert_eq!(start(&mut map, &[1, 2, 3]), started);
         assert_eq!(map.placements[started[0] as usize].target, [1, 2, 3]);
         let outdated = survey(&map, &[1, 2, 3]);

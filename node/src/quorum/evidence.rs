@@ -15,7 +15,7 @@ pub(super) enum Group {
 }
 
 /// The result of asking every node for its status once.
-pub(crate) struct Statuses {
+pub struct Statuses {
     shard_count: u32,
     /// Each node's status, or why there is none.
     pub(super) by_node: BTreeMap<u64, Result<pb::GetStatusResponse, String>>,
@@ -24,7 +24,9 @@ pub(crate) struct Statuses {
 }
 
 impl Statuses {
-    pub(crate) fn new(
+    /// `by_node` has each node's status, or why there is none.
+    #[must_use]
+    pub fn new(
         shard_count: u32,
         by_node: BTreeMap<u64, Result<pb::GetStatusResponse, String>>,
     ) -> Self {
@@ -33,8 +35,14 @@ impl Statuses {
     }
 
     /// `None` if the node has not responded.
-    pub(crate) fn process_id(&self, node: u64) -> Option<u64> {
+    #[must_use]
+    pub fn process_id(&self, node: u64) -> Option<u64> {
         Some(self.by_node.get(&node)?.as_ref().ok()?.process_id)
+    }
+
+    /// The revision of the map that a node knows. `None` if it does not say.
+    pub(super) fn map_revision(&self, node: u64) -> Option<u64> {
+        Some(self.by_node.get(&node)?.as_ref().ok()?.metadata.as_ref()?.revision)
     }
 
     /// The statuses of the newest history. The voters of an earlier one say nothing about it.
@@ -68,13 +76,17 @@ impl Statuses {
     }
 }
 
-/// How recent the evidence must be.
+/// How recent the evidence must be, and what the metadata group has decided.
 #[derive(Clone)]
-pub(crate) struct Baseline {
+pub struct Baseline {
     /// A link counts if a probe that is at most this old has been answered.
-    pub(crate) max_probe_age: Duration,
+    pub max_probe_age: Duration,
     /// The nodes that are about to stop, and the ends of their leases. They do not count.
-    pub(crate) reserved: BTreeMap<u64, u64>,
+    pub reserved: BTreeMap<u64, u64>,
+    /// The placements of the map, by shard. A stop must also suit the moves in them.
+    pub placements: Vec<pb::Placement>,
+    /// The voters towards which the metadata group changes.
+    pub metadata_target: Vec<u64>,
     /// A node with an unfinished write of this age does not count.
     pub(super) write_limit: Duration,
     /// The nodes whose disks could not be probed.
@@ -88,6 +100,8 @@ impl Default for Baseline {
         Self {
             max_probe_age: MAX_PROBE_AGE,
             reserved: BTreeMap::new(),
+            placements: Vec::new(),
+            metadata_target: Vec::new(),
             write_limit: MAX_PROBE_AGE,
             unprobed: BTreeSet::new(),
             applied: BTreeMap::new(),
@@ -97,7 +111,8 @@ impl Default for Baseline {
 
 impl Baseline {
     /// Requires later reports to have applied all that any replica has applied in `statuses`.
-    pub(crate) fn after(statuses: &Statuses) -> Self {
+    #[must_use]
+    pub fn after(statuses: &Statuses) -> Self {
         let mut applied = BTreeMap::new();
         for quorum in statuses.current().filter_map(|(_, status)| status.quorum.as_ref()) {
             let shards = quorum.groups.iter().map(|it| (Group::Shard(it.first_shard), it));
@@ -111,10 +126,30 @@ impl Baseline {
     }
 
     /// Requires the writes to have finished that the calls for `probed` started at least `age` ago.
-    pub(crate) fn require_writes(&mut self, probed: &Statuses, age: Duration) {
+    pub fn require_writes(&mut self, probed: &Statuses, age: Duration) {
         let silent = probed.by_node.iter().filter(|(_, status)| status.is_err());
         self.unprobed = silent.map(|(&node, _)| node).collect();
         self.write_limit = age;
+    }
+
+    /// The voter sets that the map has for `group`. Its replicas may not have reported them yet.
+    pub(super) fn planned_voters(&self, group: Group) -> Vec<&Vec<u64>> {
+        let mut sets = match group {
+            Group::Shard(shard) => {
+                let placement = self.placements.get(shard as usize);
+                Vec::from_iter(placement.into_iter().flat_map(|it| [&it.voters, &it.target]))
+            }
+            Group::Metadata => vec![&self.metadata_target],
+        };
+        sets.retain(|set| !set.is_empty());
+        sets
+    }
+
+    /// The revision of the map that has the running move of `group`.
+    pub(super) fn move_revision(&self, group: Group) -> Option<u64> {
+        let Group::Shard(shard) = group else { return None };
+        let placement = self.placements.get(shard as usize)?;
+        (!placement.target.is_empty()).then_some(placement.target_revision)
     }
 
     pub(super) fn applied_in(&self, group: Group) -> u64 {

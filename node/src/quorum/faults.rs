@@ -21,6 +21,21 @@ pub(super) fn no_leader() -> QuorumCause {
     QuorumCause { kind: Kind::NoLeader.into(), nodes: Vec::new(), message }
 }
 
+/// A node that is about to join or leave a group. Nothing shows yet that it could help elect.
+pub(super) fn moving(node: u64) -> QuorumCause {
+    node_cause(Kind::Moving, node, "does not count until the running move has ended")
+}
+
+pub(super) fn unaware_leader(node: u64) -> QuorumCause {
+    node_cause(Kind::Moving, node, "leads, and has not learned of the latest move yet")
+}
+
+/// A set of the map that has no majority without the stopped nodes. The move may still be undone.
+pub(super) fn too_few_after_move(voters: &[u64]) -> QuorumCause {
+    let message = format!("a running move would leave no majority of the voters {voters:?}");
+    QuorumCause { kind: Kind::Moving.into(), nodes: voters.to_vec(), message }
+}
+
 /// Names a set that has no majority without `stopped`, even if all its other voters work.
 pub(super) fn too_few_voters(sets: &[&Vec<u64>], stopped: &BTreeSet<u64>) -> Option<QuorumCause> {
     let stays = |node: u64| !stopped.contains(&node);

@@ -1,7 +1,8 @@
 //! Applies [`keeps_quorum`] to the nodes' statuses, and names the causes of a no. Performs no I/O.
 //!
 //! A voter counts only if it reports that it can vote, write and keep up, and a link only if both
-//! ends report an answered probe. Missing evidence therefore means no.
+//! ends report an answered probe. Missing evidence therefore means no. A group that is moving
+//! needs a majority among its next voters too, and one that has yet to join does not count.
 
 mod evidence;
 mod faults;
@@ -14,11 +15,12 @@ use proto::pb::{self, QuorumCauseKind as Kind};
 use raft::quorum::keeps_quorum;
 
 use self::evidence::Group;
-pub(crate) use self::evidence::{Baseline, Statuses};
+pub use self::evidence::{Baseline, Statuses};
 use crate::health::MAX_LAG_ENTRIES;
 
 /// The groups that could not elect a leader and commit without the nodes in `stopped`.
-pub(crate) fn blockers(
+#[must_use]
+pub fn blockers(
     statuses: &Statuses,
     stopped: &BTreeSet<u64>,
     baseline: &Baseline,
@@ -73,24 +75,38 @@ fn causes(
     let head = if group == Group::Metadata { group } else { Group::Shard(newest.first_shard) };
     let highest = replicas.values().map(|it| it.applied_index).max().unwrap_or(0);
     let min_applied = highest.saturating_sub(MAX_LAG_ENTRIES).max(baseline.applied_in(head));
+    let reported = remaining(&sets, stopped);
+    let planned = planned_sets(group, &sets, stopped, baseline);
+    let is_only_planned =
+        |node: u64| !reported.contains(&node) && planned.iter().any(|set| set.contains(&node));
     let voter_fault = |node: u64| {
         faults::of_node(statuses, node, baseline)
+            .or_else(|| is_only_planned(node).then(|| faults::moving(node)))
             .or_else(|| faults::of_replica(node, replicas.get(&node).copied(), min_applied))
     };
     let link_fault = |a: u64, b: u64| faults::of_link([a, b], &replicas, baseline.max_probe_age);
     let works = |node: u64| !stopped.contains(&node) && voter_fault(node).is_none();
 
     // A candidate counts its votes by the voters in its own log, which may be the earlier ones.
-    for candidate in remaining(&sets, stopped).into_iter().filter(|&node| works(node)) {
+    for candidate in reported.iter().copied().filter(|&node| works(node)) {
         sets.extend(replicas[&candidate].voter_sets.iter().map(|set| &set.voters));
     }
 
     let mut causes = Vec::from_iter((newest.leader == 0).then(faults::no_leader));
-    if keeps_quorum(&sets, works, |a, b| link_fault(a, b).is_none()) {
+    // Such a leader may be moving the group to an earlier target, which nobody else knows.
+    if let Some(revision) = baseline.move_revision(head)
+        && statuses.map_revision(newest.leader).is_some_and(|known| known < revision)
+    {
+        causes.push(faults::unaware_leader(newest.leader));
+    }
+    let all = [&sets[..], &planned[..]].concat();
+    if keeps_quorum(&all, works, |a, b| link_fault(a, b).is_none()) {
         return causes;
     }
-    let voters = remaining(&sets, stopped);
+    let voters = remaining(&all, stopped);
     causes.extend(faults::too_few_voters(&sets, stopped));
+    let too_few_planned = faults::too_few_voters(&planned, stopped);
+    causes.extend(too_few_planned.map(|cause| faults::too_few_after_move(&cause.nodes)));
     causes.extend(voters.iter().filter_map(|&node| voter_fault(node)));
     // A broken link can be the reason for lag, so the links of lagging voters are named too.
     let runs = |node: &u64| voter_fault(*node).is_none_or(|cause| cause.kind() == Kind::Lag);
@@ -99,6 +115,22 @@ fn causes(
         causes.extend(running[at + 1..].iter().filter_map(|&b| link_fault(a, b)));
     }
     causes
+}
+
+/// The further voter sets that a move gives `group`, if a `stopped` node takes part in it.
+fn planned_sets<'a>(
+    group: Group,
+    reported: &[&Vec<u64>],
+    stopped: &BTreeSet<u64>,
+    baseline: &'a Baseline,
+) -> Vec<&'a Vec<u64>> {
+    let mut planned = baseline.planned_voters(group);
+    let has_stopped = |set: &&Vec<u64>| set.iter().any(|node| stopped.contains(node));
+    if !reported.iter().any(has_stopped) && !planned.iter().any(has_stopped) {
+        return Vec::new();
+    }
+    planned.retain(|set| !reported.contains(set));
+    planned
 }
 
 /// The causes for a group of which no replica reports its voters. Any member may be one.

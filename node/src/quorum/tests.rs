@@ -168,6 +168,30 @@ fn a_node_that_has_reserved_its_stop_does_not_count() {
 }
 
 #[test]
+fn a_stop_must_suit_the_running_move_of_its_group() {
+    let verdict = |stopped: &[u64], leader_revision: u64| {
+        let mut reports = Reports::new(6);
+        (1..=6).for_each(|node| reports.set_voters(node, &[vec![1, 2, 3]], 1));
+        reports.node(1).metadata.as_mut().unwrap().revision = leader_revision;
+        let mut baseline = Baseline::default();
+        baseline.placements.push(pb::Placement {
+            voters: vec![1, 2, 3],
+            target: vec![1, 2, 4],
+            target_revision: 7,
+            ..Default::default()
+        });
+        let found = blockers(&reports.statuses(6), &stopped.iter().copied().collect(), &baseline);
+        assert!(found.iter().all(|blocker| !blocker.permanent));
+        text(&found)
+    };
+    assert_eq!([3, 4, 5].map(|node| verdict(&[node], 7)), ["", "", ""]);
+    assert_eq!(verdict(&[1], 7), "shard 0: node 4 does not count until the running move has ended");
+    let both = "shard 0: a running move would leave no majority of the voters [1, 2, 4]";
+    assert_eq!(verdict(&[1, 4], 7), both);
+    assert!(verdict(&[5], 6).contains("node 1 leads, and has not learned of the latest move"));
+}
+
+#[test]
 fn only_too_few_voters_are_permanent() {
     let mut reports = Reports::new(3);
     reports.0.remove(&3);

@@ -112,6 +112,10 @@ fn reserve_stop(request: pb::ReserveStopRequest) -> String {
     format!("nodes {ids:?}, for {} ms", request.lease_ms)
 }
 
+fn release_stop(request: pb::ReleaseStopRequest) -> String {
+    format!("nodes {:?}", request.node_ids)
+}
+
 fn add_member(request: pb::AddMemberRequest) -> String {
     request.member.map(|it| format!("node {} {}", it.node_id, it.peer)).unwrap_or_default()
 }

@@ -58,28 +58,30 @@ impl MembershipService {
     }
 
     fn check_reserved_stops(&self, before: &ClusterMap, after: &ClusterMap) -> Result<(), Problem> {
-        let survey = self.control.survey();
-        let running = |id: u64| survey.reports.get(&id).map(|report| report.process_id);
-        let reserved = stop_reservations::awaited(&self.monitor.stop_reservations(), running);
+        let reserved = Vec::from_iter(self.monitor.reserved_nodes());
         if reserved.is_empty() {
             return Ok(());
         }
-        let reserved = Vec::from_iter(reserved.into_keys());
+        let survey = self.control.survey();
         let voters = self.control.metadata.voters();
         stop_reservations::check_change(before, after, &voters, &reserved, &survey)
     }
 
-    async fn check(&self, request: pb::CheckStopRequest) -> Result<pb::CheckStopResponse, Problem> {
-        if !(1..=MAX_MEMBERS).contains(&request.node_ids.len()) {
+    fn known_nodes(&self, node_ids: &[u64]) -> Result<BTreeSet<u64>, Problem> {
+        if !(1..=MAX_MEMBERS).contains(&node_ids.len()) {
             return Err(Problem::invalid("node_ids", format!("expected 1 to {MAX_MEMBERS} nodes")));
         }
-        let nodes = BTreeSet::from_iter(request.node_ids);
+        let nodes = BTreeSet::from_iter(node_ids.iter().copied());
         // No group needs an unknown node, so a mistyped id would always get a yes.
         let is_known = |id: u64| self.monitor.shards.routing().endpoints.contains_key(&id);
         if let Some(id) = nodes.iter().find(|&&id| !is_known(id)) {
             return Err(Problem::invalid("node_ids", format!("node {id} is not a member")));
         }
-        let verdict = self.quorum.stop(&nodes).await?;
+        Ok(nodes)
+    }
+
+    async fn check(&self, request: pb::CheckStopRequest) -> Result<pb::CheckStopResponse, Problem> {
+        let verdict = self.quorum.stop(&self.known_nodes(&request.node_ids)?).await?;
         let revision = map::is_adopted(&self.control.directory.map()).then_some(verdict.revision);
         Ok(pb::CheckStopResponse { blockers: verdict.blockers, revision })
     }
@@ -106,10 +108,17 @@ impl MembershipService {
         let now_ms = self.monitor.majority_time_ms();
         let until_ms = now_ms + request.lease_ms;
         let metadata = &self.control.metadata;
-        let is_stored =
-            stop_reservations::store(metadata, &stops, verdict.revision, now_ms, until_ms).await?;
-        let until_ms = is_stored.then_some(until_ms);
-        Ok(pb::ReserveStopResponse { until_ms, blockers: Vec::new() })
+        let stored = stop_reservations::store(metadata, &verdict.state, &stops, now_ms, until_ms);
+        Ok(pb::ReserveStopResponse { until_ms: stored.await?, blockers: Vec::new() })
+    }
+
+    async fn release(
+        &self,
+        request: pb::ReleaseStopRequest,
+    ) -> Result<pb::ReleaseStopResponse, Problem> {
+        self.known_nodes(&request.node_ids)?;
+        let now_ms = self.monitor.majority_time_ms();
+        stop_reservations::release(&self.control.metadata, &request, now_ms).await
     }
 
     /// Whether every member that is not known to be dead reports.
@@ -263,6 +272,13 @@ impl Membership for MembershipService {
         respond(self.reserve(request.into_inner()).await)
     }
 
+    async fn release_stop(
+        &self,
+        request: Request<pb::ReleaseStopRequest>,
+    ) -> Result<Response<pb::ReleaseStopResponse>, Status> {
+        respond(self.release(request.into_inner()).await)
+    }
+
     async fn get_rebalance(
         &self,
         request: Request<pb::GetRebalanceRequest>,
@@ -275,12 +291,13 @@ impl Membership for MembershipService {
         }
         let targets = self.control.targets(&known).await;
         let survey = self.control.survey();
-        let mut plan = self.control.plan(&known, &targets, &survey);
+        let reserved = self.monitor.reserved_nodes();
+        let mut plan = self.control.plan(&known, &targets, &survey, &reserved);
         if !plan.splits.is_empty() && plan.moves.iter().all(|planned| !planned.running) {
             // Show the moves that will follow the splits.
             let after = Arc::new(groups::after_splits(&known, &plan.splits));
-            plan.moves =
-                self.control.plan(&after, &self.control.targets(&after).await, &survey).moves;
+            let targets = self.control.targets(&after).await;
+            plan.moves = self.control.plan(&after, &targets, &survey, &reserved).moves;
         }
         let mut blockers = plan.blockers(&known);
         if self.control.metadata.live_leader().is_none() {

@@ -10,7 +10,7 @@ use super::join::address;
 use super::rebalance::Wait;
 use super::rebalance_progress::ids;
 use super::stop_verdict::Verdict;
-use super::{member_change, ok_to_stop, rebalance};
+use super::{member_change, ok_to_stop, rebalance, release_stop};
 use crate::base::failure::{Exit, Failure};
 use crate::base::output::{Show, table, table_text};
 use crate::base::value::word;
@@ -55,6 +55,11 @@ pub(crate) enum MemberCommand {
     /// commit without them, and otherwise with 4. A node counts as down if it does not report, or
     /// if its stop is reserved.
     OkToStop(ok_to_stop::Args),
+    /// End the reserved stop of nodes that will keep running after all.
+    ///
+    /// Other stops and moves can then go ahead. It ends the reservation of every caller, so none of
+    /// them may stop these nodes without asking again.
+    ReleaseStop(release_stop::Args),
     /// Move leaderships and replicas off a member, which stays in the cluster.
     ///
     /// It keeps the replicas that no other member can take. The command exits with 0 if the drained
@@ -133,6 +138,7 @@ pub(crate) async fn run(context: &Context, command: MemberCommand) -> Result<(),
             (id, member_change::update(context, &client, request).await?, Some(wait))
         }
         MemberCommand::OkToStop(args) => return ok_to_stop::run(context, &client, args).await,
+        MemberCommand::ReleaseStop(args) => return release_stop::run(context, &client, args).await,
         MemberCommand::Drain { id, wait } if !wait.no_wait => {
             let revision = member_change::update(context, &client, drain(id, true)).await?;
             rebalance::follow(context, &client, revision, &wait).await?;

@@ -9,6 +9,7 @@ pub(crate) mod node;
 mod ok_to_stop;
 pub(crate) mod rebalance;
 pub(crate) mod rebalance_progress;
+mod release_stop;
 pub(crate) mod reopen;
 pub(crate) mod scrub;
 pub(crate) mod snapshot;

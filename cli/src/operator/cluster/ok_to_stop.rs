@@ -18,7 +18,7 @@ const STATUS_WAIT: Duration = Duration::from_secs(5);
 
 const POLL_INTERVAL: Duration = Duration::from_millis(600);
 
-/// Checks for one reservation. Another caller's reservation or a lost reply takes a further one.
+/// Checks for one reservation. Another reservation, a move or a lost reply takes a further one.
 const RESERVE_ATTEMPTS: u32 = 5;
 
 const NO_METADATA_GROUP: &str = "the stop is not reserved, because the cluster has no metadata \
@@ -35,7 +35,8 @@ pub(crate) struct Args {
     #[arg(default_missing_value = "10m", value_parser = value::duration)]
     wait: Option<Duration>,
     /// Reserve the stop with a yes, so that other checks count these nodes as down. A reservation
-    /// ends when its node has restarted, or after this time. Default: 1m.
+    /// ends when its node has restarted, after this time, or with `member release-stop`.
+    /// Default: 1m.
     #[arg(long, value_name = "DURATION", num_args = 0..=1, require_equals = true)]
     #[arg(default_missing_value = "1m", value_parser = lease)]
     reserve: Option<Duration>,
@@ -157,7 +158,7 @@ impl Question<'_> {
                 Ok(refused) if !refused.blockers.is_empty() => {
                     return Ok(Some(Verdict::new(&self.nodes, refused.blockers)));
                 }
-                Ok(_) => "another caller has just reserved one".to_owned(),
+                Ok(_) => "another stop or a move has just been decided".to_owned(),
                 Err(error)
                     if matches!(error.code(), Code::PermissionDenied | Code::Unauthenticated) =>
                 {

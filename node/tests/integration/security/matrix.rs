@@ -46,7 +46,7 @@ const EXPECTED: &str = "
     romk   Membership.GetQuorum Membership.CheckStop
     o      Cluster.TransferLeader Cluster.SnapshotNow Cluster.Reopen Scrubber.StartScrub
     o      Membership.AddMember Membership.UpdateMember Membership.RemoveMember Membership.Rebalance
-    o      Membership.SplitGroups Membership.ReserveStop
+    o      Membership.SplitGroups Membership.ReserveStop Membership.ReleaseStop
     ok     Backup.ExportShard Backup.ReadLog Backup.ExportMetadata Backup.RecordBackup
     ok     Backup.GetMetadataDigest Backup.TakeCut Cluster.StartAudit
     o      TripRestore.ExportTrip TripRestore.ExportTripChanges TripRestore.RestoreTrip
