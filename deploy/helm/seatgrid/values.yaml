@@ -46,6 +46,9 @@ node:
   # A pod that is told to stop first waits up to this long for `seatgrid member ok-to-stop` to
   # reserve its stop. With 0, or a replication factor below 3, it stops at once.
   okToStopSeconds: 300
+  # `helm upgrade` refuses to restart the nodes while one is down, unless its id is listed here.
+  # Sales can then stop until the upgrade has reached that node.
+  acceptDown: []
   # `helm upgrade` cannot change these, because a StatefulSet's claim template is immutable. See
   # "Larger volumes" in docs/cluster/install.md.
   storage:
