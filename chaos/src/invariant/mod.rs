@@ -45,6 +45,7 @@ mod quorum;
 mod real_time_order;
 mod refused_calls;
 mod replayed;
+mod reserved_stops;
 mod retry_window;
 mod season_seats;
 mod session_reads;
@@ -323,6 +324,7 @@ impl Default for InvariantChecker {
                 Box::<equal_digests::EqualDigests>::default(),
                 Box::<one_leader::OneLeader>::default(),
                 Box::<quorum::Quorum>::default(),
+                Box::<reserved_stops::ReservedStops>::default(),
                 Box::<progress::Progress>::default(),
                 Box::<log_agreement::LogAgreement>::default(),
                 Box::<log_time::LogTime>::default(),

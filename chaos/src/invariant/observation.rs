@@ -8,7 +8,8 @@ use actors::seat_map::{
 
 use super::Replaced;
 
-/// An observation about entry settings, calls, session reads, deleted trips, the feed or bundles.
+/// An observation about entry settings, calls, session reads, deleted trips, the feed, bundles or
+/// reserved stops.
 #[derive(Clone, Copy)]
 #[non_exhaustive]
 pub enum Observation<'a> {
@@ -172,6 +173,27 @@ pub enum Observation<'a> {
         /// The command's position.
         position: LogPosition,
     },
+    /// A node is told that it may stop.
+    StopGranted {
+        /// The node.
+        node: u64,
+        /// The nodes that do not run.
+        down: &'a [u64],
+    },
+    /// That node has restarted, or its reservation has ended before it stopped.
+    StopEnded {
+        /// The node.
+        node: u64,
+    },
+    /// A set of voters of which a group needs a majority now.
+    Voters {
+        /// The group's first shard.
+        group: u32,
+        /// The voters.
+        voters: &'a [u64],
+        /// The nodes that do not run.
+        down: &'a [u64],
+    },
     /// The faults have ended, all clients have finished, and the whole log is replayed.
     Settled,
 }
@@ -187,6 +209,7 @@ impl Observation<'_> {
     pub(super) const SEASONS: &'static str = "requests for season seats";
     pub(super) const REFUSALS: &'static str = "calls reported as refused";
     pub(super) const SESSION_READS: &'static str = "session reads";
+    pub(super) const STOPS: &'static str = "stops that got a yes";
 
     /// The label under which reports count it.
     pub(super) fn unit(&self) -> Option<&'static str> {
@@ -197,6 +220,8 @@ impl Observation<'_> {
             Self::CallBegun { .. } | Self::CommandLost { .. } | Self::BackupRecovered { .. } => {
                 None
             }
+            Self::StopEnded { .. } | Self::Voters { .. } => None,
+            Self::StopGranted { .. } => Some(Self::STOPS),
             Self::ExchangeRequested { .. } => Some(Self::EXCHANGES),
             Self::CallRefused { .. } => Some(Self::REFUSALS),
             Self::SessionRead { .. } => Some(Self::SESSION_READS),
@@ -219,6 +244,8 @@ pub enum SessionAnswer {
     Includes,
     /// The trip's state does not include it, or the replica has no such trip.
     Lacks,
+    /// The replica lacks it, but claims to be within a staleness that requires it.
+    TooStale,
     /// The read failed, because a restore has lost it.
     Lost,
 }

@@ -47,6 +47,7 @@ impl Rebalancer {
         let shard = self.replica.group();
         let version = world.oracle.version(ShardId::new(shard)).get();
         let target = MembershipTarget::new(wanted.voters.clone(), version);
+        world.placement.lock().stepped.insert(shard, wanted.revision);
         match self.replica.step_membership(&target).await {
             Ok(MembershipStep::Done) => {
                 // `Done` is returned without waiting, so the move is still the latest.

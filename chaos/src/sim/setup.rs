@@ -15,6 +15,7 @@ use crate::world::timing::Timing;
 use crate::world::transport::Network;
 use crate::world::variant::{
     INVENTORY_SEEDS, MOVING_NODES, RESTORE_SEEDS, TRAVEL_SEEDS, Variant, has_moves, has_shared_log,
+    has_stops,
 };
 
 /// Capacity of the queue of fatal errors.
@@ -69,13 +70,14 @@ impl Variant {
     pub(super) fn of(plan: &Plan) -> Self {
         let mut rng = SeededRng::new(plan.seed).fork("variant");
         let upgrade_at_ms = rng.between(10_000, 50_000).min(plan.faults_ms / 2);
+        let has_moves =
+            has_moves(plan.seed) && plan.nodes >= MOVING_NODES && !plan.events.is_empty();
         Self {
             seed: rng.draw(),
             upgrade_at_ms: (plan.seed.is_multiple_of(5) && !plan.events.is_empty())
                 .then_some(upgrade_at_ms),
-            has_moves: has_moves(plan.seed)
-                && plan.nodes >= MOVING_NODES
-                && !plan.events.is_empty(),
+            has_moves,
+            has_stops: has_moves && has_stops(plan.seed),
             has_shared_log: has_shared_log(plan.seed) && plan.shards > 1,
             // Some seeds have neither, so that shards also fall idle.
             has_manager: rng.per_mille(700) || RESTORE_SEEDS.contains(&plan.seed),

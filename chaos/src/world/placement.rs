@@ -1,4 +1,5 @@
 //! The groups and the voters that they should have, in seeds with splits or membership changes.
+//! It also has the reserved stops.
 //!
 //! This stands in for the metadata group, and is always consistent and available. The changes
 //! themselves are production code; see [`crate::sim::rebalancer`].
@@ -8,7 +9,9 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
+use node::simulation::{awaited_by_target, awaited_stops};
 use parking_lot::{Mutex, MutexGuard};
+use proto::pb;
 use raft::MembershipStatus;
 
 use super::World;
@@ -30,6 +33,9 @@ pub(crate) struct Move {
     pub(crate) joint_pause: Duration,
     /// Whether a leader has reported it as complete.
     pub(crate) is_done: bool,
+    /// The voters before it, and its revision of the map. [`World::begin_move`] sets both.
+    pub(crate) from: Vec<u64>,
+    pub(crate) revision: u64,
 }
 
 /// Clones share state.
@@ -46,6 +52,12 @@ pub(crate) struct State {
     pub(crate) stalled: Option<u64>,
     /// The latest move of each group.
     pub(crate) moves: BTreeMap<u32, Move>,
+    /// The revision of the latest move of any group.
+    revision: u64,
+    /// By group, the revision of the move for which a leader has begun its latest step.
+    pub(crate) stepped: BTreeMap<u32, u64>,
+    /// The stops whose lease has not ended.
+    pub(crate) stops: pb::StopReservations,
     /// Whether some nodes may not be voters of every shard.
     pub(crate) is_partial: bool,
     /// How often each process has replaced its replica of a shard.
@@ -100,6 +112,13 @@ impl Placement {
         *self.lock().replaced.entry((process, shard)).or_default() += 1;
     }
 
+    /// The newest membership that a group is known to have committed, with its log index.
+    pub(crate) fn committed(&self, group: u32) -> Option<(u64, Vec<BTreeSet<u64>>)> {
+        let state = self.lock();
+        let newest = state.committed.range((group, 0)..=(group, u64::MAX)).next_back();
+        newest.map(|(&(_, index), voter_sets)| (index, voter_sets.clone()))
+    }
+
     /// Checks that replicas commit the same membership at an index.
     pub(crate) fn check(&self, shard: u32, status: &MembershipStatus) -> Result<(), String> {
         if !status.committed {
@@ -117,13 +136,47 @@ impl Placement {
 }
 
 impl World {
-    /// Starts moving a shard's group, unless it is splitting. This replaces any unfinished move.
+    /// The entry that the cluster map would have for a shard.
+    pub(crate) fn placement_of(&self, shard: u32) -> pb::Placement {
+        let group = self.placement.range_of(shard).start;
+        let mut placement = pb::Placement { shard, ..Default::default() };
+        match self.placement.lock().moves.get(&group) {
+            None => placement.voters.extend(self.initial_voters().into_keys()),
+            Some(last) if last.is_done => placement.voters.extend(&last.voters),
+            Some(running) => {
+                placement.voters.extend(&running.from);
+                placement.target.extend(&running.voters);
+                placement.target_revision = running.revision;
+            }
+        }
+        placement
+    }
+
+    /// The reserved nodes that have not restarted since, and the ends of their leases.
+    pub(crate) fn reserved_stops(&self) -> BTreeMap<u64, u64> {
+        let running = |node: u64| self.network.at(node).map(|(_, endpoint)| endpoint.number);
+        awaited_stops(&self.placement.lock().stops, running)
+    }
+
+    /// Starts moving a shard's group, unless it is splitting or the node's rule makes it wait for a
+    /// reserved stop. This replaces any unfinished move.
     pub(crate) fn begin_move(&self, shard: u32, next: Move) {
         let shards = self.placement.range_of(shard);
+        let group = shards.start;
+        let placement = self.placement_of(group);
+        let to = Vec::from_iter(next.voters.iter().copied());
+        let reserved = self.reserved_stops().into_keys().collect();
+        let awaited = awaited_by_target(&placement, &to, &reserved);
+        if !awaited.is_empty() {
+            self.trace.line(format_args!("shard {group} cannot move to {to:?} before {awaited:?}"));
+            return;
+        }
         let mut state = self.placement.lock();
-        if state.splitting.range(shards.clone()).next().is_none() {
-            self.trace.line(format_args!("MOVE shard {} to {:?}", shards.start, next.voters));
-            state.moves.insert(shards.start, next);
+        if state.splitting.range(shards).next().is_none() {
+            self.trace.line(format_args!("MOVE shard {group} to {:?}", next.voters));
+            state.revision += 1;
+            let revision = state.revision;
+            state.moves.insert(group, Move { from: placement.voters, revision, ..next });
         }
     }
 
@@ -159,7 +212,7 @@ pub(crate) async fn keep_moving(world: World, mut rng: SeededRng) {
             voters.insert(rng.between(1, world.nodes));
         }
         let joint_pause = Duration::from_millis(rng.skewed(4_000));
-        let next = Move { voters, deletes: rng.per_mille(600), joint_pause, is_done: false };
+        let next = Move { voters, deletes: rng.per_mille(600), joint_pause, ..Move::default() };
         world.begin_move(rng.below(world.shards.into()) as u32, next);
     }
 }

@@ -31,6 +31,11 @@ pub(crate) fn has_moves(seed: u64) -> bool {
     matches!(seed % 12, 0 | 10)
 }
 
+/// Whether a seed with membership changes also reserves stops. In the others, no move waits.
+pub(crate) fn has_stops(seed: u64) -> bool {
+    !matches!(seed % 48, 10 | 12 | 34)
+}
+
 /// Whether all shards of a seed begin in one group.
 pub(crate) fn has_shared_log(seed: u64) -> bool {
     seed % 24 >= 12 && !seed.is_multiple_of(5)
@@ -43,6 +48,8 @@ pub(crate) struct Variant {
     pub(crate) upgrade_at_ms: Option<u64>,
     /// Whether shards begin on three of the nodes and move between all of them.
     pub(crate) has_moves: bool,
+    /// Whether nodes also reserve their stops meanwhile.
+    pub(crate) has_stops: bool,
     /// Whether the shards begin in one group, which splits.
     pub(crate) has_shared_log: bool,
     pub(crate) has_manager: bool,

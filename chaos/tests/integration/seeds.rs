@@ -118,9 +118,13 @@ fn session_reads_fail_only_for_the_positions_that_a_restore_has_lost() {
 }
 
 #[test]
-fn membership_changes_lose_nothing() {
-    let plan = Plan::with(10, 3_000, &[Fault::Kill]);
-    assert_passes(&Plan { shards: 1, buyers: plan.buyers[..2].to_vec(), ..plan });
+fn membership_changes_lose_nothing_and_reserved_stops_cost_no_quorum() {
+    let plan = Plan::with(46, 3_000, &[Fault::Kill]);
+    let plan = Plan { shards: 1, buyers: plan.buyers[..2].to_vec(), ..plan };
+    let (report, recording) = simulate_recorded(&plan, RunMode::Whole);
+    assert!(report.violations.is_empty(), "{:#?}", report.violations);
+    let has_yes = recording.rules.iter().any(|it| it.rule == "reserved_stops" && it.checked > 0);
+    assert!(has_yes, "no stop got a yes");
 }
 
 #[test]

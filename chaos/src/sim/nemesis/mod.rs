@@ -4,6 +4,7 @@ mod disks;
 mod links;
 mod machines;
 mod scenarios;
+mod stops;
 
 use std::collections::BTreeMap;
 use std::ops::{Range, RangeInclusive};
@@ -19,6 +20,7 @@ use crate::devices::network::Conditions;
 use crate::devices::rng::SeededRng;
 use crate::report::{FaultRecord, Tone};
 use scenarios::Corruption;
+use stops::Stops;
 
 /// Downtime range after a process exits on an error.
 const RESTART_MS: RangeInclusive<u64> = 100..=1_500;
@@ -59,6 +61,7 @@ enum Task {
     ArmPowerCut { all: bool },
     Corrupt(u64, Corruption),
     MeetDeposed { shard: usize, deposed: u64 },
+    Stops,
 }
 
 /// How often a kind of fault fired.
@@ -89,6 +92,7 @@ pub struct Nemesis {
     spared: Vec<u64>,
     fired: BTreeMap<&'static str, Fired>,
     struck: Vec<FaultRecord>,
+    stops: Stops,
 }
 
 impl Nemesis {
@@ -102,6 +106,7 @@ impl Nemesis {
     ) -> Self {
         let schedule = BTreeMap::new();
         let fired = BTreeMap::new();
+        let stops = Stops::new(cluster.world.variant.rng(0, "stops"));
         Self {
             cluster,
             exits,
@@ -114,6 +119,7 @@ impl Nemesis {
             spared: Vec::new(),
             fired,
             struck: Vec::new(),
+            stops,
         }
     }
 
@@ -129,10 +135,13 @@ impl Nemesis {
         &self.struck
     }
 
-    /// Schedules the plan's faults, and the rolling upgrade if there is one.
+    /// Schedules the plan's faults, and the reserved stops and the rolling upgrade if it has them.
     pub fn begin(&mut self) {
         for event in std::mem::take(&mut self.events) {
             self.plan(event.at_ms, Task::Fault(event));
+        }
+        if self.cluster.world.variant.has_stops {
+            self.plan(stops::STEP_MS, Task::Stops);
         }
         if let Some(at_ms) = self.cluster.world.variant.upgrade_at_ms {
             for node in 1..=self.cluster.world.nodes {
@@ -175,6 +184,7 @@ impl Nemesis {
     /// Heals all faults and cancels pending ones. Nodes in `spared` are not restarted.
     pub fn rest(&mut self, spared: Vec<u64>) {
         self.schedule.clear();
+        self.end_stops();
         self.armed_power_cut = None;
         self.armed_install_failure = None;
         let trace = &self.cluster.world.trace;
@@ -254,6 +264,7 @@ impl Nemesis {
             Task::ArmPowerCut { all } => self.armed_power_cut = Some(all),
             Task::Corrupt(node, how) => drop(self.corrupt(node, how, SOON_MS)),
             Task::MeetDeposed { shard, deposed } => self.meet_deposed(shard, deposed),
+            Task::Stops => self.step_stops(),
         }
     }
 
