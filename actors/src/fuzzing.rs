@@ -62,6 +62,7 @@ pub fn read_record<'a>(
     match key.first() {
         Some(&key_prefix::TRIP) => match record::decode_trip(value).map_err(|bad| bad.0)? {
             TripRecord::Fenced(why) => Ok(Read::Fenced(why)),
+            TripRecord::LeftOut(_) => Err("the trip was left out of a backup".to_owned()),
             TripRecord::Map { passive, idle, map } => {
                 let map = Box::new(record::decode_map(map, layouts, pages).map_err(|bad| bad.0)?);
                 let agrees = passive == record::Passive::of(&map) && idle == map.is_idle();

@@ -29,5 +29,7 @@ pub use log::{clock, entry};
 pub use proto::ids;
 pub use shard::machine;
 #[doc(hidden)]
+pub use trips::damaged::left_out_trip;
+#[doc(hidden)]
 pub use trips::salvage;
 pub use trips::{audit, trip, watch};

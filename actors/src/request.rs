@@ -133,11 +133,13 @@ pub enum Failure {
     },
     /// The cluster is closed after a restore or unsafe recovery. The command was not executed.
     Closed,
+    /// No repair has brought the trip's record back. The command was not executed.
+    TripDamaged,
 }
 
 impl Failure {
     /// The codes of all failures, indexed by [`Failure::number`].
-    pub(crate) const ALL_CODES: [&str; 9] = [
+    pub(crate) const ALL_CODES: [&str; 10] = [
         "NOT_LEADER",
         "OVERLOADED",
         "TOO_LARGE",
@@ -147,6 +149,7 @@ impl Failure {
         "DEADLINE_EXCEEDED",
         "UNAVAILABLE",
         "CLUSTER_CLOSED",
+        "TRIP_DAMAGED",
     ];
 
     /// The stable, upper-case error code.
@@ -167,6 +170,7 @@ impl Failure {
             Self::Late => 6,
             Self::VersionInactive { .. } => 7,
             Self::Closed => 8,
+            Self::TripDamaged => 9,
         }
     }
 }
@@ -185,7 +189,9 @@ pub enum ReadFailure {
     NotFound,
     /// The trip was disabled after a panic.
     Fenced,
-    /// The trip's snapshot record is corrupt.
+    /// No repair has brought the trip's record back.
+    TripDamaged,
+    /// Stored data cannot be decoded, or a read has failed for another reason.
     Damaged(String),
     /// The trip's watcher limit was reached.
     TooManyWatchers,

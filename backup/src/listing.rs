@@ -46,6 +46,9 @@ pub struct Entry {
     pub time_ms: Option<u64>,
     /// The stored size of its data.
     pub bytes: Option<u64>,
+    /// The trips that a backup lacks, because they were damaged.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub damaged_trips: Vec<String>,
     /// `None` if it is unreadable. Never used across a panic; this keeps the entry unwind safe.
     #[serde(skip)]
     pub(crate) store: Option<AssertUnwindSafe<Store>>,
@@ -196,6 +199,7 @@ async fn read_backup(store: &Store, started_ms: u64) -> Result<Entry, Error> {
         cluster_id: Some(manifest.cluster_id.clone()),
         history: Some(manifest.history),
         time_ms: Some(manifest.time_ms()),
+        damaged_trips: manifest.damaged_trips(),
         last_indexes: manifest.shards.iter().map(|copy| copy.last_index).collect(),
         addresses: lineage::read_addresses(store, &document.id).await?,
         bytes,

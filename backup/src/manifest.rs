@@ -43,6 +43,11 @@ impl Manifest {
         Self { cluster_id, version: env!("CARGO_PKG_VERSION").to_owned(), shards, history }
     }
 
+    /// The trips that were damaged on every node. The backup has only their ids.
+    pub fn damaged_trips(&self) -> Vec<String> {
+        self.shards.iter().flat_map(|shard| shard.damaged_trips.iter().cloned()).collect()
+    }
+
     pub(crate) fn time_ms(&self) -> u64 {
         self.shards.iter().map(|shard| shard.last_time_ms).max().unwrap_or(0)
     }
@@ -69,6 +74,12 @@ pub struct ShardManifest {
     pub digest: u64,
     pub trips: u64,
     pub fenced_trips: u64,
+    /// The trips of which the copy has only a mark.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub damaged_trips: Vec<String>,
+    /// That of the audit with which the export began. Only the writer needs it.
+    #[serde(skip)]
+    pub skipped_digest: u64,
 }
 
 impl ShardManifest {

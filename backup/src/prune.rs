@@ -101,6 +101,10 @@ impl Policy {
             complete.sort_by_key(|it| (Reverse(it.time_ms), &it.id));
             complete.dedup_by_key(|it| it.id.clone());
             kept.extend(complete.iter().take(self.count.get()));
+            // An older backup may be the last copy of a trip that is still damaged.
+            for trip in complete.first().iter().flat_map(|newest| &newest.damaged_trips) {
+                kept.extend(complete.iter().find(|it| !it.damaged_trips.contains(trip)));
+            }
         }
         kept.into_iter().map(|it| it.id.clone()).collect()
     }

@@ -49,7 +49,8 @@ pub enum Error {
         /// Description of the last failure.
         message: String,
     },
-    /// A server bug. This attempt did not execute, but an earlier one with a lost reply may have.
+    /// A server bug, or a trip whose data is damaged. This attempt did not execute, but an earlier
+    /// one with a lost reply may have.
     #[error("internal error: {message}")]
     Internal {
         /// The server's error code.

@@ -144,6 +144,7 @@ table! {
     Unauthenticated      "UNAUTHENTICATED"        Unauthenticated    401 Never  Caller;
     QuotaExceeded        "QUOTA_EXCEEDED"         ResourceExhausted  409 Never  Caller;
     HistoryChanged       "HISTORY_CHANGED"        FailedPrecondition 409 Never  Caller;
+    TripDamaged          "TRIP_DAMAGED"           Unavailable        503 Later  Us;
 }
 
 #[cfg(test)]

@@ -28,6 +28,11 @@ impl Gaps {
         }
     }
 
+    /// Drops the gaps that end after `offset`.
+    pub(crate) fn forget_after(&mut self, offset: u64) {
+        self.0.retain(|gap| gap.end <= offset);
+    }
+
     /// The number of skipped offsets from `offset` on.
     pub(super) fn after(&self, offset: u64) -> u64 {
         self.0.iter().map(|gap| gap.end.saturating_sub(gap.start.max(offset))).sum()

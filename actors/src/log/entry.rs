@@ -19,6 +19,7 @@ use prost::Message as _;
 use crate::collections::prefetch::{fetch_to_read, fetch_to_write};
 use crate::feed::GroupCommand;
 use crate::ids::{Timestamp, TripId, text_of};
+use crate::log::discard::Discard;
 pub use crate::log::history::History;
 use crate::seat_map::codec;
 use crate::seat_map::{ClusterVersion, EntrySettings, RetentionLag};
@@ -36,6 +37,9 @@ const HEADER_BYTES: usize = 22;
 /// Upper bounds on the trailer without consumer group commands, and on each of those.
 const TRAILER_BYTES: usize = 80;
 pub(super) const GROUP_COMMAND_BYTES: usize = 200;
+
+/// Upper bound on the tag and the length of a field of the trailer.
+const FIELD_HEADER_BYTES: usize = 4;
 
 /// Upper bound on what an entry with one command adds to that command.
 pub(super) const FRAMING_BYTES: usize = HEADER_BYTES + TRAILER_BYTES;
@@ -87,6 +91,8 @@ struct Trailer {
     retention_lag: Option<RetentionLag>,
     #[prost(bool, tag = "7")]
     is_closed: bool,
+    #[prost(message, optional, boxed, tag = "8")]
+    discard: Option<Box<Discard>>,
 }
 
 /// An entry being filled. The header is completed when the entry is sealed.
@@ -96,6 +102,7 @@ pub(crate) struct EntryWriter {
     commands: u32,
     pub(super) group_commands: Vec<GroupCommand>,
     pub(super) history: History,
+    pub(super) discard: Option<Box<Discard>>,
 }
 
 impl EntryWriter {
@@ -103,7 +110,8 @@ impl EntryWriter {
     pub(crate) fn with_capacity(bytes: usize) -> Self {
         let mut bytes = Vec::with_capacity(bytes);
         bytes.resize(HEADER_BYTES, 0);
-        Self { bytes, commands: 0, group_commands: Vec::new(), history: History::default() }
+        let history = History::default();
+        Self { bytes, commands: 0, group_commands: Vec::new(), history, discard: None }
     }
 
     /// Reopens a sealed entry. Returns `None` unless it is a command entry.
@@ -115,6 +123,7 @@ impl EntryWriter {
             commands: reader.left,
             group_commands: reader.group_commands,
             history: reader.history,
+            discard: reader.discard,
         })
     }
 
@@ -136,6 +145,24 @@ impl EntryWriter {
         self.commands += 1;
     }
 
+    /// Removes commands. `is_removed` has a flag for each command.
+    pub(super) fn remove(&mut self, is_removed: &[bool]) {
+        let commands = self.bytes.split_off(HEADER_BYTES);
+        let mut rest = commands.as_slice();
+        for &is_removed in is_removed {
+            let start = rest;
+            let trip_bytes = rest.get_u16_le();
+            rest.advance(trip_bytes.into());
+            let command_bytes = rest.get_u32_le();
+            rest.advance(command_bytes as usize);
+            if is_removed {
+                self.commands -= 1;
+            } else {
+                self.bytes.extend_from_slice(&start[..start.len() - rest.len()]);
+            }
+        }
+    }
+
     pub(crate) fn commands(&self) -> usize {
         self.commands as usize
     }
@@ -146,7 +173,8 @@ impl EntryWriter {
 
     /// Upper bound on the size once it is sealed.
     pub(crate) fn sealed_bytes(&self) -> usize {
-        self.bytes.len() + TRAILER_BYTES + self.group_commands.len() * GROUP_COMMAND_BYTES
+        let discard = self.discard.as_ref().map_or(0, |it| it.encoded_len() + FIELD_HEADER_BYTES);
+        self.bytes.len() + TRAILER_BYTES + self.group_commands.len() * GROUP_COMMAND_BYTES + discard
     }
 
     pub(crate) fn seal(
@@ -171,6 +199,7 @@ impl EntryWriter {
             history: self.history.stored(),
             retention_lag: retention_lag.stored(),
             is_closed,
+            discard: self.discard,
         }
         .encode_to_vec();
         self.bytes.put_slice(&trailer);
@@ -214,6 +243,8 @@ pub struct EntryReader<'a> {
     pub group_commands: Vec<GroupCommand>,
     /// The history that it belongs to, which determines the positions of its commands.
     pub history: History,
+    /// Set if its first command deletes a damaged trip.
+    pub(crate) discard: Option<Box<Discard>>,
     pub(crate) proposal: u64,
     left: u32,
     rest: &'a [u8],
@@ -269,6 +300,7 @@ impl<'a> EntryReader<'a> {
             },
             group_commands: trailer.group_commands,
             history: trailer.history.unwrap_or_default(),
+            discard: trailer.discard,
             proposal,
             left: commands,
             rest,

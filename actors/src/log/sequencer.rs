@@ -11,11 +11,13 @@ use crate::limits::{
     MAX_COMMAND_BYTES, MAX_ENTRIES_IN_FLIGHT, MAX_ENTRY_BYTES, MAX_ENTRY_COMMANDS,
     MAX_LARGE_ENTRIES_IN_FLIGHT, MAX_WAIT_MS, MAX_WAITING_BYTES, MAX_WAITING_COMMANDS, queue_limit,
 };
+use crate::log::deadlines::Deadlines;
+use crate::log::discard::Discard;
 use crate::log::entry::{self, EntryWriter, FRAMING_BYTES, GROUP_COMMAND_BYTES};
 use crate::log::history::HistoryWriter;
 use crate::log::outage::{GapTotals, Outage};
 use crate::log::rounds::Backlog;
-use crate::request::{Failure, Waiter};
+use crate::request::{Failure, NEVER, Waiter};
 use crate::seat_map::limits::DEFAULT_PAYMENT_WINDOW_MS;
 use crate::seat_map::{ClusterVersion, EntrySettings, gate};
 
@@ -43,6 +45,8 @@ pub(crate) struct Sequencer {
     pub(crate) max_payload_bytes: usize,
     /// Number of entries created.
     entries_created: u64,
+    /// The number of the last entry that discards a trip.
+    discarding_entry: Option<u64>,
     waiting: usize,
     waiting_bytes: usize,
     /// Size of the previous entry, used as an estimate for the next.
@@ -53,6 +57,7 @@ pub(crate) struct Sequencer {
 struct PendingEntry {
     entry: EntryWriter,
     waiters: Waiters,
+    deadlines: Deadlines,
     arrival: Arrival,
 }
 
@@ -68,6 +73,8 @@ struct InFlight {
     proposal: u64,
     arrival: Arrival,
     proposed: Proposed,
+    /// They apply again if the entry is requeued.
+    deadlines: Deadlines,
     bytes: usize,
 }
 
@@ -96,6 +103,16 @@ pub(crate) struct QueueTiming {
     pub(crate) now_ms: u64,
     /// The command is refused if the oldest queued one has waited this long.
     pub(crate) max_wait_ms: u64,
+    /// The caller's deadline, in monotonic time.
+    pub(crate) wanted_until_ms: u64,
+    /// The latest log time of its entry, if it names a layout by its digest.
+    pub(crate) digest_lease: Option<Timestamp>,
+}
+
+impl QueueTiming {
+    pub(crate) fn without_deadline(now_ms: u64, max_wait_ms: u64) -> Self {
+        Self { now_ms, max_wait_ms, wanted_until_ms: NEVER, digest_lease: None }
+    }
 }
 
 impl Sequencer {
@@ -114,6 +131,7 @@ impl Sequencer {
             idempotency_window_ms: 0,
             max_payload_bytes: usize::MAX,
             entries_created: 0,
+            discarding_entry: None,
             waiting: 0,
             waiting_bytes: 0,
             last_commands: 0,
@@ -128,7 +146,7 @@ impl Sequencer {
     /// `max_wait_ms`. That delay limit does not apply to internal commands.
     pub(crate) fn push(
         &mut self,
-        QueueTiming { now_ms, max_wait_ms }: QueueTiming,
+        QueueTiming { now_ms, max_wait_ms, wanted_until_ms, digest_lease }: QueueTiming,
         trip: &TripId,
         command: &[u8],
         waiter: Option<Waiter>,
@@ -147,9 +165,36 @@ impl Sequencer {
         let pending = self.open_entry(now_ms, bytes);
         pending.entry.push(trip, command);
         pending.waiters.push(waiter);
+        pending.deadlines.push(wanted_until_ms, digest_lease);
         fetch_to_write(&pending.waiters);
         self.waiting += 1;
         self.waiting_bytes += bytes;
+        Ok(())
+    }
+
+    /// Like [`Sequencer::push`], for the deletion of a damaged trip. It begins a new entry.
+    pub(crate) fn push_discard(
+        &mut self,
+        timing: QueueTiming,
+        trip: &TripId,
+        command: &[u8],
+        waiter: Option<Waiter>,
+        discard: Discard,
+    ) -> Result<(), (Option<Waiter>, Failure)> {
+        // A discard describes the applied state, which an earlier one is about to change.
+        let pending = self.pending.iter().map(|entry| entry.arrival);
+        let mut open = pending.chain(self.in_flight.iter().map(|entry| entry.arrival));
+        if open.any(|arrival| Some(arrival.number) == self.discarding_entry) {
+            return Err((waiter, Failure::Overloaded));
+        }
+        self.begin(timing.now_ms);
+        if let Err(refused) = self.push(timing, trip, command, waiter) {
+            self.pending.pop_back();
+            return Err(refused);
+        }
+        let pending = self.pending.back_mut().expect("an entry was begun");
+        pending.entry.discard = Some(Box::new(discard));
+        self.discarding_entry = Some(pending.arrival.number);
         Ok(())
     }
 
@@ -208,7 +253,31 @@ impl Sequencer {
         self.entries_created += 1;
         let entry = EntryWriter::with_capacity(self.last_bytes.next_power_of_two());
         let waiters = Vec::with_capacity(self.last_commands.next_power_of_two());
-        self.pending.push_back(PendingEntry { entry, waiters, arrival });
+        let deadlines = Deadlines::with_capacity(waiters.capacity());
+        self.pending.push_back(PendingEntry { entry, waiters, deadlines, arrival });
+    }
+
+    /// Removes the next entry if it names a layout that a replica may lack at log time `now`.
+    pub(crate) fn remove_unleased(&mut self, now: Timestamp) -> Option<Waiters> {
+        let next = self.pending.pop_front_if(|next| next.deadlines.has_lost_lease(now))?;
+        self.waiting -= next.entry.commands();
+        self.waiting_bytes = self.waiting_bytes.saturating_sub(next.entry.bytes());
+        Some(next.waiters)
+    }
+
+    /// Removes the commands of the next entry whose own deadlines have passed.
+    pub(crate) fn remove_late(&mut self, now_ms: u64) -> Waiters {
+        // A discard applies to whichever command comes first.
+        let next = self.pending.front_mut().filter(|next| next.entry.discard.is_none());
+        let Some(next) = next else { return Vec::new() };
+        let Some(is_late) = next.deadlines.remove_late(now_ms) else { return Vec::new() };
+        let bytes_before = next.entry.bytes();
+        next.entry.remove(&is_late);
+        let mut is_late = is_late.into_iter();
+        let late = Vec::from_iter(next.waiters.extract_if(.., |_| is_late.next() == Some(true)));
+        self.waiting -= late.len();
+        self.waiting_bytes = self.waiting_bytes.saturating_sub(bytes_before - next.entry.bytes());
+        late
     }
 
     /// Seals the next entry, if there is one and the in-flight limit allows it.
@@ -216,12 +285,15 @@ impl Sequencer {
         if !self.has_room_in_flight() {
             return None;
         }
-        let Some(PendingEntry { mut entry, waiters, arrival }) = self.pending.pop_front() else {
+        let Some(PendingEntry { mut entry, waiters, deadlines, arrival }) =
+            self.pending.pop_front()
+        else {
             let proposal = self.marks.pop_front()?;
             let Stamp { at, micros: proposed_at_micros } = stamp();
             let proposed = Proposed { waiters: Vec::new(), proposed_at_micros };
             let arrival = Arrival::default();
-            self.in_flight.push_back(InFlight { proposal, arrival, proposed, bytes: 0 });
+            let deadlines = Deadlines::with_capacity(0);
+            self.in_flight.push_back(InFlight { proposal, arrival, proposed, deadlines, bytes: 0 });
             let mark = entry::audit_mark(at, proposal, self.settings(at), self.history.next(at));
             return Some((proposal, mark));
         };
@@ -235,7 +307,8 @@ impl Sequencer {
         self.last_bytes = entry.bytes();
         let proposal = self.next_id();
         let proposed = Proposed { waiters, proposed_at_micros };
-        self.in_flight.push_back(InFlight { proposal, arrival, proposed, bytes: entry.bytes() });
+        let bytes = entry.bytes();
+        self.in_flight.push_back(InFlight { proposal, arrival, proposed, deadlines, bytes });
         entry.history = self.history.next(at);
         Some((proposal, entry.seal(at, proposal, self.settings(at))))
     }
@@ -297,12 +370,13 @@ impl Sequencer {
         let Some(at) = self.in_flight.iter().position(|entry| entry.proposal == proposal) else {
             return;
         };
-        let InFlight { arrival, proposed, .. } =
+        let InFlight { arrival, proposed, deadlines, .. } =
             self.in_flight.remove(at).expect("it was found there");
         self.waiting += entry.commands();
         self.waiting_bytes += entry.bytes();
         let at = self.pending.partition_point(|later| later.arrival.number < arrival.number);
-        self.pending.insert(at, PendingEntry { entry, waiters: proposed.waiters, arrival });
+        let waiters = proposed.waiters;
+        self.pending.insert(at, PendingEntry { entry, waiters, deadlines, arrival });
     }
 
     /// Drops all unproposed commands after a loss of leadership and returns their waiters.
@@ -345,130 +419,4 @@ impl Sequencer {
 }
 
 #[cfg(test)]
-mod tests {
-    use std::sync::Arc;
-
-    use super::*;
-    use crate::limits::{MAX_WAIT_AGAIN_MS, MIN_FOLLOWING_COMMANDS};
-    use crate::request::{Answer, AnswerSink};
-
-    struct NullSink;
-
-    impl AnswerSink for NullSink {
-        fn answer(&self, _tag: u32, _answer: Answer) {}
-    }
-
-    fn push(sequencer: &mut Sequencer, now_ms: u64, has_waiter: bool) -> Result<(), Failure> {
-        push_within(sequencer, QueueTiming { now_ms, max_wait_ms: MAX_WAIT_MS }, has_waiter)
-    }
-
-    fn push_within(
-        sequencer: &mut Sequencer,
-        timing: QueueTiming,
-        has_waiter: bool,
-    ) -> Result<(), Failure> {
-        let trip = TripId::new("trip").expect("a word is a trip id");
-        let waiter = has_waiter.then(|| Waiter { sink: Arc::new(NullSink), tag: 0 });
-        let pushed = sequencer.push(timing, &trip, &[1; 18], waiter);
-        pushed.map_err(|(_, failure)| failure)
-    }
-
-    #[test]
-    fn a_shard_rejects_commands_while_its_oldest_has_waited_too_long() {
-        let mut sequencer = Sequencer::new(7);
-        push(&mut sequencer, 1_000, true).expect("the queue is empty");
-        push(&mut sequencer, 999 + MAX_WAIT_MS, true).expect("the first has not waited for long");
-        let refused = push(&mut sequencer, 1_000 + MAX_WAIT_MS, true);
-        assert_eq!(refused, Err(Failure::Overloaded));
-        push(&mut sequencer, 1_000 + MAX_WAIT_MS, false).expect("internal commands are exempt");
-        let mut again = |now_ms| {
-            push_within(
-                &mut sequencer,
-                QueueTiming { now_ms, max_wait_ms: MAX_WAIT_AGAIN_MS },
-                true,
-            )
-        };
-        again(1_000 + MAX_WAIT_MS).expect("retries have a higher limit");
-        assert_eq!(again(1_000 + MAX_WAIT_AGAIN_MS), Err(Failure::Overloaded));
-        sequencer.next(Default::default).expect("an entry");
-        push(&mut sequencer, 1_000 + MAX_WAIT_MS, true).expect("the queue is empty again");
-    }
-
-    #[test]
-    fn no_entry_exceeds_the_limit_of_the_log() {
-        let mut sequencer = Sequencer::new(1);
-        sequencer.raise_version(ClusterVersion::LATEST);
-        sequencer.history.wanted = u64::MAX;
-        sequencer.idempotency_window_ms = u64::MAX;
-        sequencer.max_payload_bytes = FRAMING_BYTES + 10;
-        assert_eq!(push(&mut sequencer, 0, true), Err(Failure::TooLarge));
-        for limit in 150..400 {
-            sequencer.max_payload_bytes = limit;
-            (0..50).for_each(|_| push(&mut sequencer, 0, true).unwrap());
-            let mut commands = 0;
-            while let Some((proposal, payload)) = sequencer.next(Default::default) {
-                assert!(payload.len() <= limit, "{} of {limit}", payload.len());
-                commands += sequencer.complete(proposal).unwrap().waiters.len();
-            }
-            assert_eq!(commands, 50);
-        }
-    }
-
-    #[test]
-    fn many_entries_are_in_flight_only_while_they_are_small() {
-        let entries_in_flight = |commands: usize| {
-            let mut sequencer = Sequencer::new(1);
-            loop {
-                (0..commands).for_each(|_| push(&mut sequencer, 0, true).unwrap());
-                if sequencer.next(Default::default).is_none() {
-                    assert_eq!(sequencer.backlog().waiting, 0, "it must not ask for a round");
-                    return sequencer.in_flight();
-                }
-            }
-        };
-        assert_eq!(entries_in_flight(1), MAX_ENTRIES_IN_FLIGHT);
-        assert_eq!(entries_in_flight(MAX_ENTRY_COMMANDS / 8), 8);
-        assert_eq!(entries_in_flight(MAX_ENTRY_COMMANDS), MAX_LARGE_ENTRIES_IN_FLIGHT);
-    }
-
-    #[test]
-    fn a_shard_whose_commits_have_stalled_soon_refuses_commands() {
-        let mut sequencer = Sequencer::new(1);
-        let refused_at = (0..).step_by(50).find(|&now_ms| {
-            let is_refused = push(&mut sequencer, now_ms, true).is_err();
-            sequencer.next(|| Stamp { at: Timestamp::default(), micros: now_ms * 1_000 });
-            is_refused
-        });
-        assert_eq!(refused_at, Some(2 * MAX_WAIT_MS + 50));
-    }
-
-    #[test]
-    fn entries_that_the_log_has_not_taken_keep_their_order() {
-        let mut sequencer = Sequencer::new(1);
-        let stamp = || Stamp { at: Timestamp::from_unix_ms(1), micros: 1 };
-        let next = |sequencer: &mut Sequencer| sequencer.next(stamp);
-        let mut sealed = Vec::new();
-        for count in [1, MIN_FOLLOWING_COMMANDS, 2 * MIN_FOLLOWING_COMMANDS] {
-            (0..count).for_each(|_| push(&mut sequencer, 5, true).expect("there is room"));
-            sealed.push(next(&mut sequencer).expect("it is worth an entry"));
-        }
-        push(&mut sequencer, 6, true).expect("there is room");
-        // The second entry is rejected before the first.
-        for at in [1, 0, 2] {
-            let (proposal, payload) = &sealed[at];
-            sequencer.requeue(*proposal, EntryWriter::reopen(payload).expect("it has commands"));
-        }
-        assert_eq!(
-            (sequencer.in_flight(), sequencer.waiting()),
-            (0, 3 * MIN_FOLLOWING_COMMANDS + 2)
-        );
-        let mut counts = Vec::new();
-        while let Some((proposal, payload)) = next(&mut sequencer) {
-            let proposed = sequencer.complete(proposal).expect("it is under way");
-            let reader = crate::log::entry::EntryReader::new(&payload).expect("it was sealed here");
-            assert_eq!((reader.left(), reader.proposal), (proposed.waiters.len(), proposal));
-            counts.push(reader.left());
-        }
-        assert_eq!(counts, [1, MIN_FOLLOWING_COMMANDS, 2 * MIN_FOLLOWING_COMMANDS, 1]);
-    }
-}
+mod tests;

@@ -12,7 +12,7 @@ use super::finality::{self, Source};
 use super::mailbox::{Mailbox, Overload};
 use super::prefetch::{PREFETCH_WINDOW, find_trips};
 use super::tenants::Tenants;
-use super::{Shard, closed};
+use super::{Shard, closed, deletion, discard};
 use crate::ids::{LogPosition, Timestamp};
 use crate::limits::MAX_COUNTED_GAP_MS;
 use crate::log::sequencer::QueueTiming;
@@ -20,9 +20,10 @@ use crate::request::{Answer, Failure, Waiter};
 use crate::seat_map::codec::{self, Layouts};
 use crate::seat_map::{
     Check, Command, CommandRef, Manage, OpRef, Outcome, Refusal, Reply, ReplyStatus, SeatMap,
-    derived_id,
+    derived_id, gate,
 };
 use crate::telemetry::spans;
+use crate::trips::trip::CommandContext;
 
 /// What decides whether a command may wait for the log, before any trip is read.
 pub(super) struct Admission {
@@ -55,6 +56,8 @@ impl Admission {
 enum Decision {
     Answer(Response),
     Propose,
+    /// Propose it, and have its damaged trip removed.
+    Discard,
 }
 
 /// An answer, with its status unless the answer implies it.
@@ -137,7 +140,7 @@ impl Decision {
     fn code(&self) -> &'static str {
         match self {
             Self::Answer(response) => response.answer.code(),
-            Self::Propose => "PROPOSE",
+            Self::Propose | Self::Discard => "PROPOSE",
         }
     }
 }
@@ -215,19 +218,35 @@ impl Shard {
         if context.traced {
             self.trace_admit(trip, command, decision.code());
         }
+        let discards = matches!(decision, Decision::Discard);
         if let Decision::Answer(answer) = decision {
             self.answers.metrics.before_log += 1;
             return self.answers.answer(kind, waiter, answer.for_open(trip.as_str(), command));
         }
         let waiter = Some(waiter);
         hook!(let waiter = super::planted::answer_early(self, context.now, trip, command, waiter));
-        let bytes = match &request.payload {
-            Payload::Encoded(range) => &context.bytes[range.clone()],
-            Payload::Unencoded(owned) => &codec::encode_command(owned, self.layouts_for(owned)),
+        let encoded;
+        let (bytes, digest_lease) = match &request.payload {
+            Payload::Encoded(range) => (&context.bytes[range.clone()], None),
+            Payload::Unencoded(owned) => {
+                let (layouts, lease) = self.layouts_for(owned, context.now);
+                encoded = codec::encode_command(owned, layouts);
+                (encoded.as_slice(), lease)
+            }
         };
         let max_wait_ms = self.admission.load.hot.max_wait_ms(request);
-        let timing = QueueTiming { now_ms: context.monotonic_ms, max_wait_ms };
-        match self.proposer.sequencer.push(timing, trip, bytes, waiter) {
+        let timing = QueueTiming {
+            now_ms: context.monotonic_ms,
+            max_wait_ms,
+            wanted_until_ms: request.wanted_until_ms,
+            digest_lease,
+        };
+        let pushed = if discards {
+            self.push_discard(timing, trip, command, bytes, waiter)
+        } else {
+            self.proposer.sequencer.push(timing, trip, bytes, waiter)
+        };
+        match pushed {
             Ok(()) => {
                 let window_ms = self.proposer.sequencer.idempotency_window_ms;
                 self.admission.tenants.count(trip.as_str(), context.monotonic_ms, window_ms);
@@ -246,14 +265,12 @@ impl Shard {
         let Incoming { request, command, number } = incoming;
         let now = context.now;
         let may_answer = context.may_answer;
-        let redirect =
-            || Decision::Answer(Answer::Failed(Failure::NotLeader { leader: None }).into());
         // A deletion may have been recorded by the shard rather than the trip.
         if let Some(Manage::Delete { .. }) = command.body.manage() {
-            if number.is_some_and(|number| self.is_unreadable(number)) {
-                return redirect();
-            }
-            return Decision::Propose;
+            return match number.filter(|&number| self.is_unreadable(number)) {
+                Some(number) => self.precheck_damaged(now, incoming, number),
+                None => Decision::Propose,
+            };
         }
         let Some(number) = number else {
             if may_answer && command.body.opening().is_none() {
@@ -267,8 +284,8 @@ impl Shard {
             Ok(Some(trip)) => trip,
             Ok(None) => return Decision::Answer(Answer::Failed(Failure::Fenced).into()),
             Err(_) => {
-                if self.directory.snapshots().is_damaged() {
-                    return redirect();
+                if self.is_damage(number) {
+                    return self.precheck_damaged(now, incoming, number);
                 }
                 // Apply will hit the same error and stop the replica with the reason.
                 return propose_if_decodable(request);
@@ -312,21 +329,52 @@ impl Shard {
         }
     }
 
+    /// The pre-check of a command whose trip is damaged.
+    #[cold]
+    fn precheck_damaged(&self, now: Timestamp, incoming: Incoming<'_>, number: u32) -> Decision {
+        let Incoming { request, command, .. } = incoming;
+        let fail = |failure| Decision::Answer(Answer::Failed(failure).into());
+        if !self.is_beyond_repair(number) {
+            return fail(Failure::NotLeader { leader: None });
+        }
+        // A late retry of an earlier deletion must not remove this trip.
+        let version = self.proposer.sequencer.version();
+        let settings = self.progress.read_settings(version);
+        let after_all =
+            CommandContext { at: now, position: LogPosition::from_packed(u64::MAX), settings };
+        match deletion::replay(&self.directory.spill, after_all, request.trip.as_str(), command) {
+            Ok(Some(first)) => return Decision::Answer(first),
+            Ok(None) => {}
+            Err(_) => return fail(Failure::NotLeader { leader: None }),
+        }
+        if !discard::may_discard(command) {
+            return fail(Failure::TripDamaged);
+        }
+        if !version.has(gate::DISCARDS) {
+            return fail(Failure::VersionInactive { required: gate::DISCARDS });
+        }
+        match propose_if_decodable(request) {
+            Decision::Propose => Decision::Discard,
+            refusal => refusal,
+        }
+    }
+
     fn shed(&mut self, cause: Overload) -> Decision {
         self.answers.metrics.shed_commands += 1;
         self.admission.mailbox.set_overload(cause);
         Decision::Answer(Answer::Failed(Failure::Overloaded).into())
     }
 
-    /// Sends an already applied layout by digest, since every replica will have it.
-    fn layouts_for(&self, command: &Command) -> Layouts {
+    /// Sends a layout by its digest if every replica will have it. Returns the lease for that.
+    fn layouts_for(&self, command: &Command, now: Timestamp) -> (Layouts, Option<Timestamp>) {
         let open = match command.body.manage() {
             Some(Manage::Restore(step)) => step.source().map(|source| &source.open),
             _ => command.body.opens().map(|(open, _)| open),
         };
-        match open {
-            Some(open) if !self.directory.layouts.knows(open.layout.digest()) => Layouts::Inline,
-            _ => Layouts::ByDigest,
+        let Some(open) = open else { return (Layouts::ByDigest, None) };
+        match self.digest_lease(open.layout.digest(), now) {
+            Some(until) => (Layouts::ByDigest, Some(until)),
+            None => (Layouts::Inline, None),
         }
     }
 

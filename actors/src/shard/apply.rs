@@ -15,19 +15,19 @@ use crate::ids::{LogPosition, Timestamp, TripId};
 use crate::log::entry::{EntryReader, Kind};
 use crate::log::outage::GapTotals;
 use crate::request::{Answer, Failure, Waiter};
-use crate::seat_map::{CommandRef, EntrySettings, OpRef, Refusal, Reply, SeatMap, gate};
+use crate::seat_map::{CommandRef, EntrySettings, OpRef, Refusal, Reply, SeatMap};
 use crate::telemetry::spans;
 use crate::trips::directory::{Load, Slot};
 use crate::trips::trip::{CommandContext, Recorded, Trip, guarded};
 
 /// Values shared by all commands of an entry.
 #[derive(Clone, Copy)]
-struct EntryContext {
+pub(super) struct EntryContext {
     /// The entry's log time.
-    at: Timestamp,
-    settings: EntrySettings,
+    pub(super) at: Timestamp,
+    pub(super) settings: EntrySettings,
     /// The restored snapshot covers the entry, except in trip records that are older.
-    is_covered: bool,
+    pub(super) is_covered: bool,
     /// This replica has proposed the entry.
     own: bool,
     /// Whether hold tracing is enabled.
@@ -35,7 +35,7 @@ struct EntryContext {
 }
 
 impl EntryContext {
-    fn command_at(self, position: LogPosition) -> CommandContext {
+    pub(super) fn command_at(self, position: LogPosition) -> CommandContext {
         CommandContext { at: self.at, position, settings: self.settings }
     }
 }
@@ -66,7 +66,7 @@ impl Shard {
 
     fn apply_entry(&mut self, entry: &Committed, follows: bool) -> Result<(), String> {
         self.snapshot.throttle.bytes += entry.payload.len();
-        let reader = EntryReader::new(&entry.payload).map_err(|bad| bad.0.to_owned())?;
+        let mut reader = EntryReader::new(&entry.payload).map_err(|bad| bad.0.to_owned())?;
         let proposed = self.proposer.sequencer.complete(reader.proposal);
         self.activate_version(reader.version);
         let own = proposed.is_some();
@@ -95,6 +95,7 @@ impl Shard {
         let mut slot = 0;
         let removed = self.directory.removed.len();
         let history = reader.history;
+        let mut discard = reader.discard.take();
         let mut commands = Lookahead::new(reader, at);
         while let Some(Upcoming { trip, number, command, .. }) = commands.next(&self.directory)? {
             let position = history.position(entry.index, slot);
@@ -102,6 +103,14 @@ impl Shard {
             let waiter = waiters.next().flatten();
             fetch_to_read(waiters.as_slice());
 
+            if let Some(discard) = discard.take() {
+                let answer = self.apply_discard(context, position, trip, command, *discard);
+                if let Some(waiter) = waiter {
+                    self.answers.metrics.through_log += 1;
+                    self.answers.answer(command.body.kind() as usize, waiter, answer);
+                }
+                continue;
+            }
             // A deletion invalidates the numbers that the lookahead found.
             let number = number.filter(|_| self.directory.removed.len() == removed);
             self.apply_command(context, position, Target { trip, number }, command, waiter)?;
@@ -129,20 +138,13 @@ impl Shard {
     /// Moves the changes of the last command to the feed.
     fn emit_changes(&mut self, context: EntryContext, number: u32) {
         let cell = &self.directory.cells()[number as usize];
-        let changes = self.changes.feed.pending();
-        if changes == 0 {
+        if self.changes.feed.pending() == 0 {
             return;
         }
         if matches!(cell.slot, Slot::Active(_))
             && (!context.is_covered || planted(Mutant::RepeatsFeedOnReplay))
         {
-            if !context.settings.version.has(gate::CHANGE_FEED) {
-                self.changes.feed.skip_to(self.changes.feed.end_offset(), context.at);
-            } else if self.changes.retention.feed_bytes == 0 {
-                self.changes.feed.skip_to(self.changes.feed.end_offset() + changes, context.at);
-            } else {
-                return self.changes.feed.append(cell.id.as_str());
-            }
+            return self.changes.append(cell.id.as_str(), context.at, context.settings.version);
         }
         self.changes.feed.discard();
     }
@@ -201,8 +203,10 @@ impl Shard {
     ) -> Result<Option<Response>, String> {
         let tick = self.upkeep.tick;
         self.audit_before_change(number);
-        let Some(trip) = self.directory.activate(number).map_err(|bad| bad.0)? else {
-            return Ok(Some(Answer::Failed(Failure::Fenced).into()));
+        let trip = match self.directory.activate(number) {
+            Ok(Some(trip)) => trip,
+            Ok(None) => return Ok(Some(Answer::Failed(Failure::Fenced).into())),
+            Err(bad) => return self.apply_to_unreadable(number, position, command, bad),
         };
         trip.touched_at_tick = tick;
         let had = Load::of(trip.map());

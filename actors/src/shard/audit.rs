@@ -16,6 +16,7 @@ use crate::request::Failure;
 use crate::seat_map::invariants::{self, Violation};
 use crate::trips::audit::{Audit, AuditProgress, Tally, share};
 use crate::trips::directory::{Cell, Slot};
+use crate::trips::record::Passive;
 use crate::trips::trip::{is_large, long_running_if};
 
 /// The audits of a shard.
@@ -170,6 +171,9 @@ impl Running {
                     let what = || format!("trip {id}: places are not conserved: {tally:?}");
                     note(&mut audit.violations, what);
                 }
+                if *digest == Passive::UNKNOWN_DIGEST {
+                    audit.skipped_digest = audit.skipped_digest.wrapping_add(share(id, *digest));
+                }
                 self.holds_found += live_holds;
                 audit.tally.add(tally);
                 audit.digest = audit.digest.wrapping_add(share(id, *digest));
@@ -215,8 +219,9 @@ impl Shard {
             self.upkeep.audits.running.pop_front();
         }
         let trips = self.directory.cells().len();
+        let skipped_digest = self.directory.damaged.skips().map_or(0, |skips| skips.digest);
         self.upkeep.audits.running.push_back(Running {
-            audit: Audit { index, ..Audit::default() },
+            audit: Audit { index, skipped_digest, ..Audit::default() },
             started_at: Instant::now(),
             trips,
             next: 0,

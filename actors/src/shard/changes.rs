@@ -8,6 +8,7 @@ use super::Retention;
 use crate::feed::{Feed, FeedInfo, Group, GroupError, Groups};
 use crate::ids::Timestamp;
 use crate::log::entry::EntryReader;
+use crate::seat_map::{ClusterVersion, gate};
 
 pub(crate) type GroupReply = oneshot::Sender<Result<Option<Group>, GroupError>>;
 
@@ -39,6 +40,19 @@ impl Changes {
             groups: self.groups.to_vec(),
             gaps: self.feed.gaps.clone(),
         }
+    }
+
+    /// Numbers the journal's pending changes, and keeps them if this replica has a feed.
+    #[inline]
+    pub(super) fn append(&mut self, trip: &str, at: Timestamp, version: ClusterVersion) {
+        if !version.has(gate::CHANGE_FEED) {
+            self.feed.skip_to(self.feed.end_offset(), at);
+        } else if self.retention.feed_bytes == 0 {
+            self.feed.skip_to(self.feed.end_offset() + self.feed.pending(), at);
+        } else {
+            return self.feed.append(trip);
+        }
+        self.feed.discard();
     }
 
     pub(super) fn apply_group_commands(&mut self, index: u64, entry: &EntryReader<'_>) {

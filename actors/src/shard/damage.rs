@@ -1,25 +1,36 @@
 //! What a shard does when a stored record that it needs is damaged.
 //!
 //! The failed read has already told the replica, which steps down and repairs the record. A command
-//! or read of that trip is redirected, and the other trips are served as before. Only a committed
-//! entry cannot be refused. The shard then halts until the replica restores it and replays the log.
+//! or read of that trip is redirected, and fails once the repair has found no intact copy. The other
+//! trips are served as before.
+//!
+//! Only a committed command cannot be refused. If its trip is damaged, the shard
+//! [skips](super::skipping) it. If a record that all trips share is damaged, the shard halts until
+//! the replica restores it and replays the log.
 
 use raft::{Leadership, MachineFailed};
 use tracing::warn;
 
-use super::{ReadFailure, Shard, ShardMessage};
-use crate::trips::directory::Directory;
-use crate::trips::record::BadRecord;
+use super::{ReadFailure, Shard, ShardHandle, ShardMessage};
+use crate::ids::{LogPosition, TripId};
+use crate::trips::damaged::Lack;
+use crate::trips::directory::Slot;
+use crate::trips::record::{self, BadRecord, Passive};
 
 impl Shard {
     /// Fails, stopping the actor, for any other cause than damage.
     pub(super) fn dispatch_or_halt(&mut self, message: ShardMessage) -> Result<(), MachineFailed> {
         if self.directory.snapshots().is_halted() {
             self.release_callers();
-            // The state is not that of any log index. A dropped reply aborts the snapshot.
-            if matches!(message, ShardMessage::Apply(..) | ShardMessage::TakeRecords { .. }) {
+            if matches!(message, ShardMessage::Apply(..)) {
                 return Ok(());
             }
+        }
+        // The state is not that of any log index. A dropped reply aborts the snapshot.
+        if matches!(message, ShardMessage::TakeRecords { .. })
+            && self.directory.snapshots().needs_reload()
+        {
+            return Ok(());
         }
         let is_apply = matches!(message, ShardMessage::Apply(..));
         let done = self.dispatch(message);
@@ -59,16 +70,86 @@ impl Shard {
     }
 
     /// Loads a trip, and returns whether that has failed for damage. A command for such a trip must
-    /// not be proposed, because applying it would halt the shard.
+    /// not be proposed, because this replica would not learn its outcome.
     pub(super) fn is_unreadable(&mut self, number: u32) -> bool {
-        self.directory.activate(number).is_err() && self.directory.snapshots().is_damaged()
+        self.directory.activate(number).is_err() && self.is_damage(number)
+    }
+
+    /// Whether damage explains why a trip could not be loaded.
+    pub(super) fn is_damage(&self, number: u32) -> bool {
+        self.directory.snapshots().is_damaged() || self.directory.damaged.get(number).is_some()
+    }
+
+    /// Whether there is no point in asking another replica for a damaged trip. A leader that still
+    /// leads after a failed repair has found none in a better condition.
+    pub(super) fn is_beyond_repair(&self, number: u32) -> bool {
+        let is_left_out = self.directory.damaged.get(number) == Some(Lack::LeftOut);
+        is_left_out || self.leadership().leads && self.directory.snapshots().is_beyond_repair()
+    }
+
+    /// The failure of a read whose trip cannot be loaded.
+    pub(super) fn unreadable(&self, number: u32, bad: BadRecord) -> ReadFailure {
+        if !self.is_damage(number) {
+            ReadFailure::Damaged(bad.0)
+        } else if self.is_beyond_repair(number) {
+            ReadFailure::TripDamaged
+        } else {
+            self.redirect_read()
+        }
+    }
+
+    /// Sends a read to the leader, or to the successor of this one.
+    pub(super) fn redirect_read(&self) -> ReadFailure {
+        let Leadership { leader, leads, .. } = self.leadership();
+        ReadFailure::NotLeader { leader: leader.filter(|_| !leads), leads: false }
+    }
+
+    /// Adds a trip whose seat map the loaded snapshot lacks.
+    pub(super) fn add_left_out(&mut self, id: TripId, mut header: Passive) {
+        let mut lack = Lack::LeftOut;
+        if header.position == LogPosition::default() {
+            lack = Lack::StandIn;
+            // Later commands are replayed, and then skipped. The snapshot's index is that of the
+            // group, so it can be beyond the last entry of this shard.
+            let index = self.progress.replayed_index.min(self.progress.applied.index);
+            header.position = self.progress.history.last_position(index);
+        }
+        let number = self.directory.add(id, Slot::Passive(Box::new(header.into())));
+        self.directory.damaged.insert(number, lack);
+    }
+
+    /// Asks for a reload once the records behind the stand-ins have been repaired.
+    pub(super) fn replace_stand_ins(&self) {
+        let has_stand_ins = self.directory.damaged.iter().any(|(_, lack)| lack == Lack::StandIn);
+        let store = self.directory.snapshots();
+        if has_stand_ins && !store.is_damaged() && !store.is_behind() {
+            store.skip();
+        }
+    }
+
+    /// See [`ShardHandle::left_out_record`].
+    fn left_out_record(&self, trip: &str, snapshot_index: u64) -> Option<Vec<u8>> {
+        let store = self.directory.snapshots();
+        let number = self.directory.find(trip)?;
+        if !store.is_beyond_repair() && self.directory.damaged.get(number) != Some(Lack::LeftOut) {
+            return None;
+        }
+        let Slot::Passive(header) = &self.directory.cells()[number as usize].slot else {
+            return None;
+        };
+        // The header describes the newest record, and the exported snapshot may have an older one.
+        let is_newest = store.current()?.manifest().last?.index == snapshot_index;
+        let is_unchanged = header.position <= self.progress.history.last_position(snapshot_index);
+        (is_newest || is_unchanged).then(|| record::encode_left_out(header))
     }
 }
 
-/// The failure of a read whose trip cannot be loaded. After damage, another replica can serve it.
-pub(super) fn unreadable(directory: &Directory, bad: BadRecord) -> ReadFailure {
-    if directory.snapshots().is_damaged() {
-        return ReadFailure::NotLeader { leader: None, leads: false };
+impl ShardHandle {
+    /// What a backup of the snapshot at `snapshot_index` has in place of a trip's damaged record.
+    /// `None` while a repair or a later snapshot may still supply the trip.
+    #[doc(hidden)]
+    pub async fn left_out_record(&self, trip: &str, snapshot_index: u64) -> Option<Vec<u8>> {
+        let trip = trip.to_owned();
+        self.inspect(move |shard| shard.left_out_record(&trip, snapshot_index)).await.ok()?
     }
-    ReadFailure::Damaged(bad.0)
 }

@@ -8,6 +8,7 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::admit::Response;
 use crate::ids::{LogPosition, Timestamp};
 use crate::request::Answer;
+use crate::seat_map::limits::REMEMBER_MS;
 use crate::seat_map::{
     CommandRef, Manage, Receipt, Refusal, Reply, ReplyStatus, RetiredIds, derived_id,
 };
@@ -19,6 +20,9 @@ const TOMBSTONE_SCOPE_BIT: u64 = 1 << 63;
 
 /// No trip is opened at log position 0, so that scope is free.
 const RETIRED_IDS_SCOPE: u64 = 0;
+
+/// Entry 0 has no commands, so this scope is free too.
+const VOIDED_SCOPE: u64 = 1;
 
 #[derive(prost::Message)]
 struct Tombstone {
@@ -55,6 +59,11 @@ pub(super) fn replay(
         return Ok(None);
     };
     let first = Tombstone::decode(&stored[..]).map_err(|error| error.to_string())?;
+    if let Some(voided) = spill.try_get(voided_key(trip), position.packed(), now)?
+        && first.position < u64::decode(&voided[..]).map_err(|error| error.to_string())?
+    {
+        return Ok(None);
+    }
     let replayed = (first.archive, first.force) == (archive, force);
     let outcome = if replayed { Ok(Reply::Managed(first.receipt)) } else { Err(Refusal::IdReused) };
     let answer = Answer::Decided {
@@ -74,6 +83,7 @@ pub(super) fn retired_ids(
 ) -> Result<Option<RetiredIds>, String> {
     let stored =
         spill.try_get(retired_key(trip), position.packed(), settings.retention_time(at))?;
+    let stored = stored.filter(|bytes| !bytes.is_empty());
     stored.map(|bytes| RetiredIds::decode(&bytes[..])).transpose().map_err(|e| e.to_string())
 }
 
@@ -94,6 +104,22 @@ pub(super) fn record(
         let tombstone = Tombstone { position: position.packed(), receipt, archive, force };
         spill.insert(key, position.packed(), until, &tombstone.encode_to_vec());
     }
+}
+
+/// Hides what earlier deletions of a trip have left. A replica that has skipped one lacks that.
+pub(super) fn void_earlier(
+    spill: &SharedSpill,
+    CommandContext { at, position, .. }: CommandContext,
+    trip: &str,
+) {
+    // No earlier entry is kept for longer.
+    let until = at.plus_ms(REMEMBER_MS);
+    spill.insert(retired_key(trip), position.packed(), until, &[]);
+    spill.insert(voided_key(trip), position.packed(), until, &position.packed().encode_to_vec());
+}
+
+fn voided_key(trip: &str) -> SpillKey {
+    SpillKey::new(VOIDED_SCOPE, derived_id::of_open(trip))
 }
 
 fn key(trip: &str, command: &CommandRef<'_>) -> SpillKey {

@@ -41,7 +41,7 @@ struct Slice {
 }
 
 impl ShardHandle {
-    /// The first departures of this replica's trips. Fenced trips are left out.
+    /// The first departures of this replica's trips. Fenced and damaged trips are left out.
     ///
     /// # Errors
     /// See [`ReadFailure`].
@@ -52,12 +52,14 @@ impl ShardHandle {
     ) -> Result<Vec<(TripId, Departure)>, ReadFailure> {
         let mut page = Vec::new();
         let mut visited = String::new();
+        let mut damaged = Vec::new();
         loop {
             let own = Arc::clone(search);
             let after = visited.clone();
-            let slice = self.inspect(move |shard| shard.departure_slice(&own, &after)).await?;
+            let mut slice = self.inspect(move |shard| shard.departure_slice(&own, &after)).await?;
+            slice.unread.retain(|trip| !damaged.contains(trip));
             if !slice.unread.is_empty() {
-                self.summarise(slice.unread).await?;
+                damaged.extend(self.summarise(slice.unread).await?);
                 continue;
             }
             page.extend(slice.found);
@@ -68,24 +70,27 @@ impl ShardHandle {
         }
     }
 
-    /// An enquiry makes the shard build a trip's summary, within the node's CPU budget.
-    async fn summarise(&self, trips: Vec<TripId>) -> Result<(), ReadFailure> {
+    /// An enquiry makes the shard build a trip's summary, within the node's CPU budget. Returns the
+    /// trips that are damaged, and so get none.
+    async fn summarise(&self, trips: Vec<TripId>) -> Result<Vec<TripId>, ReadFailure> {
         let item = |trip| EnquiryItem { trip, enquiry: Enquiry::default(), after: None };
         let mut open = trips.len();
-        let items = Arc::new(trips.into_iter().map(item).collect());
+        let items = Arc::new(trips.iter().cloned().map(item).collect());
+        let mut damaged = Vec::new();
         let (sink, mut answers) = mpsc::unbounded_channel();
         self.enquire(items, (0..open).collect(), Recency::Linearizable, sink);
         while open > 0 {
             for outcome in answers.recv().await.ok_or(ReadFailure::Stopped)? {
                 open -= 1;
-                if let Err(EnquiryFailure::Read(failure)) = outcome.result
-                    && !matches!(failure, ReadFailure::NotFound | ReadFailure::Fenced)
-                {
-                    return Err(failure);
+                let Err(EnquiryFailure::Read(failure)) = outcome.result else { continue };
+                match failure {
+                    ReadFailure::NotFound | ReadFailure::Fenced => {}
+                    ReadFailure::TripDamaged => damaged.push(trips[outcome.index].clone()),
+                    failure => return Err(failure),
                 }
             }
         }
-        Ok(())
+        Ok(damaged)
     }
 }
 

@@ -3,7 +3,7 @@
 use std::ops::Bound;
 use std::sync::atomic::Ordering;
 
-use super::damage::unreadable;
+use super::read_loads::Purpose;
 use super::read_queue::Query;
 use super::{ReadFailure, Shard};
 use crate::ids::TripId;
@@ -67,7 +67,7 @@ impl Shard {
         let Some(number) = self.directory.find(trip.as_str()) else {
             return query.run(Err(ReadFailure::NotFound));
         };
-        if !query.is_part_of_sale() && self.sheds_read_of(number) {
+        if !self.admits_read_of(number, query.purpose()) {
             return query.run(Err(ReadFailure::Overloaded));
         }
         let tick = self.upkeep.tick;
@@ -83,7 +83,7 @@ impl Shard {
                 self.directory.spill.clear_failure();
             }
             Ok(None) => query.run(Err(ReadFailure::Fenced)),
-            Err(bad) => query.run(Err(unreadable(&self.directory, bad))),
+            Err(bad) => query.run(Err(self.unreadable(number, bad))),
         }
     }
 
@@ -95,12 +95,12 @@ impl Shard {
     ) -> Result<(), ReadFailure> {
         self.check_version()?;
         let number = self.directory.find(trip.as_str()).ok_or(ReadFailure::NotFound)?;
-        if self.sheds_read_of(number) {
+        if !self.admits_read_of(number, Purpose::Watch) {
             return Err(ReadFailure::Overloaded);
         }
         let trip = match self.directory.activate(number) {
             Ok(trip) => trip,
-            Err(bad) => return Err(unreadable(&self.directory, bad)),
+            Err(bad) => return Err(self.unreadable(number, bad)),
         };
         let trip = trip.ok_or(ReadFailure::Fenced)?;
         // The names id of a snapshot depends on the apply rules, which a loaded trip lacks.
@@ -128,13 +128,12 @@ impl Shard {
     }
 
     pub(super) fn may_have_holds(&self, trip: &TripId) -> bool {
-        match self
-            .directory
-            .find(trip.as_str())
-            .map(|number| &self.directory.cells()[number as usize].slot)
-        {
-            Some(Slot::Passive(passive)) => passive.tally.sold > 0,
-            slot => slot.is_some(),
+        let Some(number) = self.directory.find(trip.as_str()) else { return false };
+        match &self.directory.cells()[number as usize].slot {
+            Slot::Passive(passive) => {
+                passive.tally.sold > 0 || self.directory.damaged.get(number).is_some()
+            }
+            _ => true,
         }
     }
 
@@ -169,6 +168,9 @@ impl Shard {
         metrics.spilled_bytes = self.directory.spill.lock().usage().page_bytes;
         metrics.remember_limit_bytes = self.idempotency_limit();
         metrics.archiving_paused_ms = self.clock.wait_ms();
+        let damaged = self.directory.damaged.iter().take(10);
+        let id_of = |number: u32| self.directory.cells()[number as usize].id.to_string();
+        metrics.damaged_trips = damaged.map(|(number, _)| id_of(number)).collect();
         metrics.restoring_trips =
             self.directory.restoring().take(10).map(ToString::to_string).collect();
         metrics

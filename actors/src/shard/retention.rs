@@ -83,9 +83,15 @@ impl Shard {
         let obsolete = usage.obsolete_pages
             + self.changes.feed.pages.obsolete()
             + self.directory.removed.len() as u64;
+        // The removed trip may be the damaged one. A start must not need its record.
+        let store = self.directory.snapshots();
+        let may_end_damage =
+            store.is_damaged() && !store.needs_reload() && !self.directory.removed.is_empty();
         let wanted = self.upkeep.eviction.needs_snapshot(&usage)
             || self.changes.feed.pages.memory_bytes() > MAX_UNSTORED_FEED_BYTES
             || self.upkeep.passivation.needs_snapshot()
+            || self.upkeep.unused_layouts.needs_snapshot
+            || may_end_damage
             || obsolete > MAX_OBSOLETE_RECORDS;
         self.signals.wants_snapshot.store(wanted, Ordering::Relaxed);
     }

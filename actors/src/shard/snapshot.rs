@@ -1,6 +1,5 @@
 //! Incremental snapshots of a shard, and restoring from them.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use mutants::{Mutant, hook, planted};
@@ -151,7 +150,7 @@ impl SnapshotWriter {
                 Slot::Passive(_) | Slot::Vacant => {}
             }
         }
-        directory.layouts.iter_mut().for_each(|(_, recorded)| settle(recorded));
+        directory.layouts.in_memory().for_each(|(_, recorded)| settle(recorded));
         let written = std::mem::take(&mut self.removals_written);
         if committed {
             directory.removed.drain(..written);
@@ -180,6 +179,7 @@ impl Shard {
     pub(super) fn snapshot_done(&mut self, committed: bool) {
         self.snapshot.finish(&mut self.directory, committed);
         self.upkeep.passivation.snapshot_done();
+        self.upkeep.unused_layouts.snapshot_done(committed);
         self.changes.feed.pages.snapshot_done(committed);
         self.directory.spill.lock().snapshot_done(committed);
         self.enforce_retention();
@@ -203,17 +203,10 @@ impl Shard {
         if self.progress.version.has(gate::LOST_POSITIONS) {
             shard.lost_positions.clone_from(&self.progress.lost_positions);
         }
+        shard.unused_layouts = self.take_layout_records(records);
         records.push(Changed::new(record::SHARD_KEY.to_vec(), record::encode_shard(&shard)));
         self.changes.feed.take_records(records);
         self.directory.spill.lock().take_records(records);
-        let is_damaged = self.directory.snapshots().is_damaged();
-        for (layout, recorded) in self.directory.layouts.iter_mut() {
-            if is_damaged || *recorded != Recorded::Yes {
-                *recorded = Recorded::Writing;
-                let value = record::encode_layout(layout);
-                records.push(Changed::new(record::layout_key(layout.digest()), value));
-            }
-        }
     }
 
     /// Replaces the shard's state with a snapshot.
@@ -252,14 +245,19 @@ impl Shard {
         self.changes.feed.gaps.0 = shard.feed_gaps;
         self.publish_feed_end();
         self.changes.groups = Groups::restored(shard.groups);
-        for layout in restored.layouts {
-            self.directory.layouts.restored(Arc::clone(&layout));
+        self.upkeep.unused_layouts = Default::default();
+        for (digest, layout) in restored.layouts {
+            self.directory.layouts.restored(digest, layout);
         }
+        shard.unused_layouts.into_iter().for_each(|it| self.directory.layouts.mark_unused(it));
         for (id, trip) in restored.trips {
             match trip {
-                RestoredTrip::Passive(passive) => {
-                    self.directory.add(id, Slot::Passive(Box::new(passive.into())));
+                RestoredTrip::Passive(passive, layouts) => {
+                    let number = self.directory.add(id, Slot::Passive(Box::new(passive.into())));
+                    self.directory.layout_users.is_incomplete |= layouts.is_none();
+                    self.directory.layout_users.set(number, layouts.unwrap_or_default());
                 }
+                RestoredTrip::LeftOut(passive) => self.add_left_out(id, passive),
                 RestoredTrip::Fenced(why) => {
                     self.directory.add(id, Slot::Fenced(why, Recorded::Yes));
                 }

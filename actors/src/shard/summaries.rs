@@ -8,7 +8,6 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::damage::unreadable;
 use super::enquiries::EnquiryBatch;
 use super::{ReadFailure, Shard, ShardMessage};
 use crate::limits::{LARGE_TRIP_PLACES, MAX_AWAITING_SUMMARY, SUMMARY_STEP_MICROS};
@@ -55,10 +54,12 @@ impl Shard {
     fn summarise_and_answer(&mut self, batch: EnquiryBatch) {
         let trip = &batch.items[batch.open[0]].trip;
         let number = self.directory.find(trip.as_str());
-        match number.map_or(Ok(()), |number| summarise(&mut self.directory, number)) {
-            Ok(()) => drop(self.answer_enquiries(batch, u64::MAX)),
-            Err(bad) => batch.fail(&unreadable(&self.directory, bad)),
+        if let Some(number) = number
+            && let Err(bad) = summarise(&mut self.directory, number)
+        {
+            return batch.fail(&self.unreadable(number, bad));
         }
+        drop(self.answer_enquiries(batch, u64::MAX));
     }
 
     fn reserve_summary_step(&mut self) {

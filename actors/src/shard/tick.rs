@@ -5,6 +5,7 @@ use super::audit::Audits;
 use super::eviction::Eviction;
 use super::expire::Expirer;
 use super::passivation::Passivation;
+use super::unused_layouts::UnusedLayouts;
 use crate::ids::CommandId;
 use crate::limits::{BUSY_TIME_MARK_MS, MAX_ENTRY_COMMANDS, TIME_MARK_MS};
 use crate::log::sequencer::QueueTiming;
@@ -23,6 +24,7 @@ pub(super) struct Upkeep {
     pub(super) eviction: Eviction,
     pub(super) passivation: Passivation,
     pub(super) audits: Audits,
+    pub(super) unused_layouts: UnusedLayouts,
 }
 
 impl Upkeep {
@@ -33,6 +35,7 @@ impl Upkeep {
             eviction: Eviction::new(remember_bytes),
             passivation: Passivation::new(passivate_after_ticks),
             audits: Audits::default(),
+            unused_layouts: UnusedLayouts::default(),
         }
     }
 }
@@ -59,7 +62,9 @@ impl Shard {
         }
         self.readers.catch_watchers_up(&mut self.directory, &mut self.changes.feed.journal);
         self.scan_trips(leadership.leads);
+        self.release_layouts();
         self.enforce_retention();
+        self.replace_stand_ins();
         self.admission
             .tenants
             .expire(self.clock.monotonic_ms(), self.proposer.sequencer.idempotency_window_ms);
@@ -73,7 +78,7 @@ impl Shard {
         let trip = &self.directory.cells()[number].id;
         let now_ms = self.clock.monotonic_ms();
         let bytes = codec::encode_command(&command, Layouts::ByDigest);
-        let timing = QueueTiming { now_ms, max_wait_ms: 0 };
+        let timing = QueueTiming::without_deadline(now_ms, 0);
         let _ = self.proposer.sequencer.push(timing, trip, &bytes, None);
     }
 

@@ -41,7 +41,8 @@ impl Shard {
             return Ok(());
         }
         for number in (0..).take(self.directory.cells().len()) {
-            if matches!(self.directory.cells()[number as usize].slot, Slot::Vacant) {
+            let is_vacant = matches!(self.directory.cells()[number as usize].slot, Slot::Vacant);
+            if is_vacant || self.directory.damaged.get(number).is_some() {
                 continue;
             }
             let Some(trip) = self.directory.activate(number).map_err(|bad| bad.0)? else {

@@ -114,6 +114,8 @@ pub struct ShardMetrics {
     pub remember_limit_bytes: usize,
     /// The time for which no trip is archived, after a large jump of log time.
     pub archiving_paused_ms: u64,
+    /// Up to ten trips whose state the replica does not have.
+    pub damaged_trips: Vec<String>,
     /// Up to ten trips whose restore has not finished.
     pub restoring_trips: Vec<String>,
     /// The busiest trips of the last few seconds, busiest first.
@@ -149,6 +151,7 @@ impl Default for ShardMetrics {
             feed_backlog_percent: Vec::new(),
             remember_limit_bytes: 0,
             archiving_paused_ms: 0,
+            damaged_trips: Vec::new(),
             restoring_trips: Vec::new(),
             hot_trips: Vec::new(),
             cluster_version: ClusterVersion::V1,

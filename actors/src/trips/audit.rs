@@ -80,6 +80,9 @@ pub struct Audit {
     pub tally: Tally,
     /// Descriptions of violated invariants.
     pub violations: Vec<String>,
+    /// Not 0 if the replica does not know the state of a damaged trip. Its results are then
+    /// comparable only with those that have the same value.
+    pub skipped_digest: u64,
 }
 
 /// How far a replica is with an audit. Both numbers may include removed trips.

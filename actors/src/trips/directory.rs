@@ -5,8 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 use std::sync::Arc;
 
-use foldhash::fast::FixedState;
-use hashbrown::HashMap;
 use mutants::{Mutant, planted};
 use raft::snapshot::ShardSnapshots;
 use xxhash_rust::xxh3::xxh3_64;
@@ -15,8 +13,10 @@ use crate::collections::id_table::IdTable;
 use crate::collections::prefetch::{LINE_BYTES, fetch_whole};
 use crate::ids::TripId;
 use crate::limits::LARGE_TRIP_PLACES;
-use crate::seat_map::{Layout, LayoutDigest, SeatMap};
+use crate::seat_map::SeatMap;
 use crate::storage::spill::{SharedSpill, SpillLog};
+use crate::trips::damaged::DamagedTrips;
+use crate::trips::layouts::{LayoutUsers, Layouts};
 use crate::trips::passive::PassiveTrip;
 use crate::trips::record::{self, BadRecord};
 use crate::trips::trip::{Recorded, Trip, is_large, long_running_if};
@@ -54,6 +54,8 @@ pub(crate) struct Directory {
     pub(crate) is_snapshotting: bool,
     pub(crate) spill: Arc<SharedSpill>,
     pub(crate) layouts: Layouts,
+    pub(crate) layout_users: LayoutUsers,
+    pub(crate) damaged: DamagedTrips,
     snapshots: ShardSnapshots,
     active: usize,
     fenced: usize,
@@ -104,7 +106,9 @@ impl Directory {
             removed: Vec::new(),
             is_snapshotting: false,
             spill: Arc::new(SharedSpill::new(spill, snapshots.clone())),
-            layouts: Layouts::default(),
+            layouts: Layouts::new(snapshots.clone()),
+            layout_users: LayoutUsers::default(),
+            damaged: DamagedTrips::default(),
             snapshots,
             active: 0,
             fenced: 0,
@@ -239,18 +243,23 @@ impl Directory {
         })
     }
 
-    /// Removes an active trip, which disconnects its watchers.
+    /// Removes a trip, which disconnects its watchers.
     pub(crate) fn remove(&mut self, number: u32) {
         let cell = &mut self.cells[number as usize];
-        let Slot::Active(trip) = std::mem::replace(&mut cell.slot, Slot::Vacant) else {
-            unreachable!("a trip is active when it is deleted")
-        };
-        self.active -= 1;
-        self.load.change(Load::of(trip.map()), Load::default());
-        self.unestimated_bytes -= trip.unestimated_bytes;
+        match std::mem::replace(&mut cell.slot, Slot::Vacant) {
+            Slot::Active(trip) => {
+                self.active -= 1;
+                self.load.change(Load::of(trip.map()), Load::default());
+                self.unestimated_bytes -= trip.unestimated_bytes;
+            }
+            Slot::Passive(_) => self.damaged.remove(number),
+            Slot::Fenced(..) => self.fenced -= 1,
+            Slot::Vacant => unreachable!("a trip exists when it is deleted"),
+        }
         self.by_id.remove(hash(cell.id.as_str()), number);
         self.ordered.remove(cell.id.as_str());
         self.vacant.push(number);
+        self.layout_users.set(number, Box::default());
         self.restoring.remove(&number);
         self.removed.push(cell.id.clone());
     }
@@ -265,10 +274,11 @@ impl Directory {
         if let Slot::Active(trip) = &mut self.cells[number as usize].slot {
             let layout = self.layouts.intern(&trip.map().trip().layout);
             trip.map_mut().share_layout(layout);
+            self.layout_users.set(number, trip.map().layout_digests());
         }
     }
 
-    /// Adds a trip that is not here yet.
+    /// Adds a trip that is not here yet. The caller registers the layouts of a passive one.
     pub(crate) fn add(&mut self, id: TripId, mut slot: Slot) -> u32 {
         let number = self.next_number();
         match &mut slot {
@@ -276,6 +286,7 @@ impl Directory {
                 trip.map_mut().spill_to(self.spill.clone());
                 self.active += 1;
                 self.load.change(Load::default(), Load::of(trip.map()));
+                self.layout_users.set(number, trip.map().layout_digests());
             }
             Slot::Fenced(..) => self.fenced += 1,
             Slot::Passive(_) | Slot::Vacant => {}
@@ -324,6 +335,10 @@ impl Directory {
         let cell = &self.cells[number as usize];
         let failed =
             |why: String| BadRecord(format!("trip {} cannot be activated: {why}", cell.id));
+        // A repair may have made the record readable, but it can lack commands.
+        if self.damaged.get(number).is_some() {
+            return Err(failed("it is damaged".into()));
+        }
         let stored = self.snapshots.get(&record::trip_key(&cell.id));
         let stored = stored.map_err(|e| failed(e.to_string()))?;
         let (bytes, pages) = stored.ok_or_else(|| failed("snapshot record is missing".into()))?;
@@ -377,6 +392,7 @@ impl Directory {
         }
         self.fenced += usize::from(!matches!(cell.slot, Slot::Fenced(..)));
         cell.slot = Slot::Fenced(why.into(), Recorded::No);
+        self.layout_users.set(number, Box::default());
     }
 }
 
@@ -392,37 +408,4 @@ impl Borrow<str> for Key {
 
 fn hash(id: &str) -> u32 {
     xxh3_64(id.as_bytes()) as u32
-}
-
-/// A shard's layouts, deduplicated by digest.
-#[derive(Clone, Default)]
-pub(crate) struct Layouts(Arc<LayoutMap>);
-
-/// Copied on write, because every read of the feed takes it to another thread.
-type LayoutMap = HashMap<LayoutDigest, (Arc<Layout>, Recorded), FixedState>;
-
-impl Layouts {
-    pub(crate) fn get(&self, digest: LayoutDigest) -> Option<Arc<Layout>> {
-        self.0.get(&digest).map(|(layout, _)| Arc::clone(layout))
-    }
-
-    pub(crate) fn knows(&self, digest: LayoutDigest) -> bool {
-        self.0.contains_key(&digest)
-    }
-
-    /// The shared copy of a layout.
-    pub(crate) fn intern(&mut self, layout: &Arc<Layout>) -> Arc<Layout> {
-        self.get(layout.digest()).unwrap_or_else(|| {
-            Arc::make_mut(&mut self.0).insert(layout.digest(), (Arc::clone(layout), Recorded::No));
-            Arc::clone(layout)
-        })
-    }
-
-    pub(crate) fn restored(&mut self, layout: Arc<Layout>) {
-        Arc::make_mut(&mut self.0).insert(layout.digest(), (layout, Recorded::Yes));
-    }
-
-    pub(crate) fn iter_mut(&mut self) -> impl Iterator<Item = (&Arc<Layout>, &mut Recorded)> {
-        Arc::make_mut(&mut self.0).values_mut().map(|(layout, recorded)| (&*layout, recorded))
-    }
 }

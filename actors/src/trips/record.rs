@@ -24,6 +24,8 @@ const MAP: u8 = 1;
 const FENCED: u8 = 2;
 /// A seat map whose summary begins with the time at which it is archived.
 const MAP_WITH_ARCHIVE_TIME: u8 = 3;
+/// A trip whose seat map was damaged. Only its position, digest and tally follow.
+const LEFT_OUT: u8 = 4;
 
 /// The values of the summary's flag that says whether the trip is idle.
 const BUSY: u8 = 0;
@@ -49,6 +51,9 @@ pub(crate) struct Passive {
 }
 
 impl Passive {
+    /// The digest of a trip whose record was damaged before the node started.
+    pub(crate) const UNKNOWN_DIGEST: u64 = 0;
+
     pub(crate) fn of(map: &SeatMap) -> Self {
         Self {
             position: map.position(),
@@ -65,6 +70,8 @@ pub(crate) enum TripRecord<'a> {
     Map { passive: Passive, idle: bool, map: &'a [u8] },
     /// The trip is fenced.
     Fenced(&'a str),
+    /// The seat map was damaged. A [`stand_in`] has the default position.
+    LeftOut(Passive),
 }
 
 /// A record with a valid checksum that cannot be decoded, due to a version mismatch or a bug.
@@ -119,6 +126,25 @@ pub(crate) fn encode_fenced(why: &str) -> Vec<u8> {
     out
 }
 
+/// What a backup has in place of a damaged record. The trip is never archived.
+pub(crate) fn encode_left_out(passive: &Passive) -> Vec<u8> {
+    let mut out = vec![VERSION, LEFT_OUT];
+    out.put_u64_le(passive.position.packed());
+    out.put_u64_le(passive.digest);
+    passive.tally.encode(&mut out);
+    out
+}
+
+/// What a reader of a whole snapshot gets in place of a trip's damaged record. It is never stored.
+pub(crate) fn stand_in() -> Vec<u8> {
+    encode_left_out(&Passive {
+        position: LogPosition::default(),
+        digest: Passive::UNKNOWN_DIGEST,
+        tally: Tally::default(),
+        archive_at: None,
+    })
+}
+
 pub(crate) fn decode_trip(bytes: &[u8]) -> Result<TripRecord<'_>, BadRecord> {
     let bad = |why: &str| BadRecord(format!("a trip record {why}"));
     let (&[version, kind], mut rest) =
@@ -139,6 +165,12 @@ pub(crate) fn decode_trip(bytes: &[u8]) -> Result<TripRecord<'_>, BadRecord> {
             let tally = Tally::decode(&mut rest);
             let passive = Passive { position, digest, tally, archive_at };
             Ok(TripRecord::Map { passive, idle, map: rest })
+        }
+        LEFT_OUT if rest.len() == 2 * size_of::<u64>() + Tally::BYTES => {
+            let position = LogPosition::from_packed(rest.get_u64_le());
+            let digest = rest.get_u64_le();
+            let tally = Tally::decode(&mut rest);
+            Ok(TripRecord::LeftOut(Passive { position, digest, tally, archive_at: None }))
         }
         _ => Err(bad("is truncated or has an unknown kind")),
     }
@@ -205,6 +237,45 @@ pub(crate) struct ShardRecord {
     /// One range for each restore or unsafe recovery, from version 7 on.
     #[prost(message, repeated, tag = "12")]
     pub(crate) lost_positions: Vec<LostPositions>,
+    /// From version 8 on. It is not replicated state.
+    #[prost(message, repeated, tag = "13")]
+    pub(crate) unused_layouts: Vec<UnusedLayout>,
+}
+
+/// When a replica found that no trip uses a layout.
+#[derive(Clone, Copy, prost::Message)]
+pub(crate) struct UnusedLayout {
+    #[prost(fixed64, tag = "1")]
+    digest_high: u64,
+    #[prost(fixed64, tag = "2")]
+    digest_low: u64,
+    #[prost(uint64, tag = "3")]
+    since_ms: u64,
+    /// No change from this offset on names the layout.
+    #[prost(uint64, tag = "4")]
+    pub(crate) feed_end_offset: u64,
+}
+
+impl UnusedLayout {
+    pub(crate) fn new(digest: LayoutDigest, since: Timestamp, feed_end_offset: u64) -> Self {
+        let digest = u128::from_be_bytes(digest.0);
+        let digest_high = (digest >> 64) as u64;
+        Self {
+            digest_high,
+            digest_low: digest as u64,
+            since_ms: since.as_unix_ms(),
+            feed_end_offset,
+        }
+    }
+
+    pub(crate) fn digest(&self) -> LayoutDigest {
+        let digest = (u128::from(self.digest_high) << 64) | u128::from(self.digest_low);
+        LayoutDigest(digest.to_be_bytes())
+    }
+
+    pub(crate) fn since(&self) -> Timestamp {
+        Timestamp::from_unix_ms(self.since_ms)
+    }
 }
 
 impl ShardRecord {

@@ -4,8 +4,10 @@
 
 mod background;
 mod closed;
+mod discards;
 mod enquiries;
 mod gaps;
+mod layouts;
 mod leadership;
 mod long_commands;
 mod overload;

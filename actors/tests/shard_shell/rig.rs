@@ -157,7 +157,7 @@ pub(crate) struct Rig {
     pub(crate) log: Arc<InstantLog>,
     pub(crate) time: Arc<ManualClock>,
     pub(crate) snapshots: raft::snapshot::ShardSnapshots,
-    _dir: tempfile::TempDir,
+    pub(crate) dir: tempfile::TempDir,
 }
 
 impl Rig {
@@ -215,7 +215,7 @@ impl Rig {
             newest: parking_lot::Mutex::default(),
         });
         handle.attach(log.clone());
-        Self { handle, log, time, snapshots, _dir: dir }
+        Self { handle, log, time, snapshots, dir }
     }
 
     pub(crate) async fn ask(&self, id: u128, body: CommandBody) -> Answer {

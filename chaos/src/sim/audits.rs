@@ -43,7 +43,8 @@ pub(super) async fn audit(world: &World, audits: &Mutex<u64>) {
         tokio::time::sleep(APPLIED_WITHIN).await;
         for node in 1..=world.nodes {
             let Some(handle) = at(node) else { continue };
-            if let Some(audit) = handle.audit(mark).await {
+            // A replica that skips a damaged trip says that its result is not comparable.
+            if let Some(audit) = handle.audit(mark).await.filter(|it| it.skipped_digest == 0) {
                 *audits.lock() += 1;
                 world.oracle.audited(node, ShardId::new(shard), &audit);
             }

@@ -179,7 +179,8 @@ impl From<Error> for Failure {
             Error::Overloaded { .. }
             | Error::Unavailable { .. }
             | Error::DeadlineExceeded { .. }
-            | Error::Unknown { .. } => Exit::Unavailable,
+            | Error::Unknown { .. }
+            | Error::Internal { code: Code::TripDamaged, .. } => Exit::Unavailable,
             _ => Exit::Failed,
         };
         let mut detail = json!({ "code": code.name, "retryable": error.is_retryable() });
@@ -205,6 +206,12 @@ impl From<Error> for Failure {
             Error::Unknown { .. } => {
                 let advice = "a read can be repeated; a change may have taken effect, so check \
                               first, or retry with the same id if the command has --id";
+                hint = Some(advice.to_owned());
+            }
+            Error::Internal { code: Code::TripDamaged, .. } => {
+                let advice = "start the nodes that are down; if none has the trip, run `seatgrid \
+                              trip restore TRIP --from BACKUP` or `seatgrid trip delete TRIP \
+                              --force`";
                 hint = Some(advice.to_owned());
             }
             Error::CursorExpired { shard, first_offset, lost_history, .. } => {

@@ -4419,8 +4419,7 @@ type GetTripRequest struct {
 	// command, and any replica that has applied it and has a leader may answer. Fails with
 	// HISTORY_CHANGED if the cluster has lost the command, as in a restore.
 	MinPosition uint64 `protobuf:"varint,11,opt,name=min_position,json=minPosition,proto3" json:"min_position,omitempty"`
-	// A sale waits for this read, so a full memory budget does not shed it. It loads the trip as a
-	// hold would. Has no effect with `as_of_ms` or `min_position`. Do not set it in reports.
+	// Ignored. No read of a single trip is shed for the memory of the trips.
 	ForSale       bool `protobuf:"varint,12,opt,name=for_sale,json=forSale,proto3" json:"for_sale,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

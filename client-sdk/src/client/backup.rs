@@ -68,11 +68,31 @@ impl Client {
         shard: ShardId,
         max_mib_per_second: u32,
     ) -> Result<ShardExport, Error> {
+        self.export_from_leader(shard, max_mib_per_second, false).await
+    }
+
+    /// Like [`Client::export_shard`], but has only a mark for each trip without an intact copy.
+    #[doc(hidden)]
+    pub async fn export_damaged_shard(
+        &self,
+        shard: ShardId,
+        max_mib_per_second: u32,
+    ) -> Result<ShardExport, Error> {
+        self.export_from_leader(shard, max_mib_per_second, true).await
+    }
+
+    async fn export_from_leader(
+        &self,
+        shard: ShardId,
+        max_mib_per_second: u32,
+        accepts_damage: bool,
+    ) -> Result<ShardExport, Error> {
         let request = pb::ExportShardRequest {
             shard: shard.get(),
             max_mib_per_second,
             accepts_fragments: true,
             accepts_follower: false,
+            accepts_damage,
         };
         let call = move |target: Target| async move {
             // A record can be as large as in a snapshot transfer between nodes.
@@ -99,6 +119,7 @@ impl Client {
             max_mib_per_second,
             accepts_fragments: true,
             accepts_follower: true,
+            accepts_damage: false,
         });
         let mut backup = BackupClient::new(target.channel.clone())
             .max_decoding_message_size(MAX_PEER_MESSAGE_BYTES);

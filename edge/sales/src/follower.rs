@@ -111,14 +111,19 @@ impl Follower<'_> {
         }
     }
 
-    /// Leaves blocked trips for later, so that they do not hold up the others.
+    /// Leaves blocked and damaged trips for later, so that they do not hold up the others.
     async fn sync_outdated(&mut self) -> Result<()> {
         let gate = self.app.cluster.gate();
         for trip in std::mem::take(&mut self.outdated) {
             if gate.blocked.contains(&trip) {
                 self.outdated.insert(trip);
-            } else {
-                sync::run(self.app, &trip, None).await?;
+                continue;
+            }
+            match sync::run(self.app, &trip, None).await {
+                Err(error) if error.is(pb::Code::TripDamaged) => {
+                    self.outdated.insert(trip);
+                }
+                synced => synced?,
             }
         }
         Ok(())

@@ -116,7 +116,9 @@ async fn compare(auditor: &Auditor, shard: ShardId, index: u64) {
     let voters = auditor.shards.info(shard).voters;
     let fetch = |&voter: &u64| async move {
         let result = results::wait_for(&auditor.shards, &auditor.peers, voter, shard, index);
-        Some((voter, timeout(RESULT_TIMEOUT, result).await.ok()??))
+        let result = timeout(RESULT_TIMEOUT, result).await.ok()??;
+        // A replica that lacks a damaged trip reports that itself.
+        (result.skipped_digest == 0).then_some((voter, result))
     };
     let results: Vec<_> = join_all(voters.iter().map(fetch)).await.into_iter().flatten().collect();
     let mut violations = super::violations(&results);

@@ -58,6 +58,7 @@ pub(crate) async fn local(
         blocked_seat_legs: audit.tally.blocked,
         violations: audit.violations,
         fenced_trips: audit.fenced,
+        skipped_digest: audit.skipped_digest,
         ..Default::default()
     })
 }

@@ -55,7 +55,7 @@ pub(super) async fn take(taker: &CutTaker) -> Result<pb::TakeCutResponse, Proble
     let header = |(shard, (leader, last_index))| async move {
         let shard = ShardId::new(shard);
         let audit = results::wait_for(&taker.shards, &taker.peers, leader, shard, last_index).await;
-        let pb::GetAuditResponse { digest, trips, fenced_trips, .. } =
+        let pb::GetAuditResponse { digest, trips, fenced_trips, skipped_digest, .. } =
             audit.ok_or_else(|| unavailable(format!("node {leader} does not respond")))?;
         Ok::<_, Problem>(pb::ExportHeader {
             snapshot_index: 0,
@@ -63,6 +63,7 @@ pub(super) async fn take(taker: &CutTaker) -> Result<pb::TakeCutResponse, Proble
             digest,
             trips,
             fenced_trips,
+            skipped_digest,
         })
     };
     let shards = stream::iter(marks).map(header).buffered(CONCURRENT_RESULTS).try_collect();

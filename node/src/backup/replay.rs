@@ -307,6 +307,8 @@ impl Replay<'_> {
     /// No node starts from these generations, so their manifests are empty.
     async fn write_snapshot(&mut self) -> Result<(), RestoreError> {
         let shard = self.shard;
+        // No repair can bring back a trip that the backup lacks, so its commands stay skipped.
+        self.snapshots.end_skipping();
         let writer = self.snapshots.begin().await.map_err(|e| failed(shard, e))?;
         let writer = self.machine.write_snapshot(writer).await.map_err(|e| failed(shard, e))?;
         writer.commit(Manifest::default()).await.map_err(|e| failed(shard, e))?;

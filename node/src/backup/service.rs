@@ -43,6 +43,9 @@ const MAX_WAL_GROWTH_BYTES: u64 = 8 << 30;
 /// How long the audit at the end of an export's log may take.
 pub(super) const AUDIT_TIMEOUT: Duration = Duration::from_secs(120);
 
+/// How long the export of a damaged shard waits for a new snapshot.
+const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(5);
+
 const AUDIT_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The retry delay for a call that exceeds a concurrency limit.
@@ -90,6 +93,13 @@ impl BackupService {
     ) -> Result<mpsc::Receiver<ExportMessage>, Problem> {
         let Shard { handle, replica } = self.shard(request.shard)?;
         let permit = admit(&self.exports)?;
+        // The previous export may have found damage, which the replica is replacing.
+        replica.wait_for_repair().await;
+        if request.accepts_damage && replica.snapshots().is_beyond_repair() {
+            // This replaces the damaged records of the trips in memory. The log stays, because an
+            // archiver may need it. After a failure, the export names what is still damaged.
+            let _ = replica.write_snapshot_keeping(SNAPSHOT_TIMEOUT, || Some(0)).await;
+        }
         // Pinned first, so that no record is newer than the audit entry.
         let export = replica.export();
         let last_index = self.append_audit_entry(&handle, request.accepts_follower).await?;
@@ -100,6 +110,7 @@ impl BackupService {
             last_index,
             max_mib_per_second: request.max_mib_per_second,
             accepts_fragments: request.accepts_fragments,
+            accepts_damage: request.accepts_damage,
             messages,
         };
         let closing = closed(self.closing.clone());
@@ -228,6 +239,7 @@ struct ExportStream {
     last_index: u64,
     max_mib_per_second: u32,
     accepts_fragments: bool,
+    accepts_damage: bool,
     messages: mpsc::Sender<ExportMessage>,
 }
 
@@ -246,6 +258,7 @@ impl ExportStream {
                 blocking(move || Ok((export.next_chunk(last_index)?, export))).await?;
             let Some(mut chunk) = chunk else { break };
             add_log_times(&mut chunk.entries);
+            self.mark_damaged_trips(&mut chunk.records, export.snapshot_index()).await?;
             let bytes = chunk.encoded_len();
             total += bytes;
             for chunk in if self.accepts_fragments { fragments(chunk) } else { vec![chunk] } {
@@ -264,6 +277,25 @@ impl ExportStream {
         Ok(total)
     }
 
+    /// Gives the stand-in of each damaged trip what the shard knows of that trip, so that a restore
+    /// reaches the digest of the audit.
+    async fn mark_damaged_trips(
+        &self,
+        records: &mut [pb::BackupRecord],
+        snapshot_index: u64,
+    ) -> Result<(), Problem> {
+        for record in records {
+            let Some(trip) = actors::left_out_trip(&record.key, &record.value) else { continue };
+            let damaged = || unavailable(format!("the record of trip {trip} is damaged"));
+            if !self.accepts_damage {
+                return Err(damaged());
+            }
+            let mark = self.handle.left_out_record(trip, snapshot_index).await;
+            record.value = mark.ok_or_else(damaged)?.into();
+        }
+        Ok(())
+    }
+
     /// Waits for the result of the audit.
     async fn header(&self, export: &mut Export) -> pb::ExportHeader {
         loop {
@@ -274,6 +306,7 @@ impl ExportStream {
                     digest: audit.digest,
                     trips: audit.trips,
                     fenced_trips: audit.fenced,
+                    skipped_digest: audit.skipped_digest,
                 };
             }
             export.renew();

@@ -7,7 +7,7 @@ use actors::seat_map::{Manage, SeatMap};
 use actors::shard::ShardHandle;
 use bytes::Bytes;
 use proto::ids::{HoldId, TripId};
-use proto::limits::{MAX_REQUEST_BYTES, MAX_RESPONSE_BYTES};
+use proto::limits::{MAX_RESPONSE_BYTES, MAX_RESTORE_STEP_BYTES};
 use proto::pb::trip_restore_server::{TripRestore, TripRestoreServer};
 use proto::pb::{self, Problem, pipeline_reply};
 use tonic::{Request, Response, Status};
@@ -32,7 +32,7 @@ pub(crate) struct TripRestoreService {
 
 pub(crate) fn server(node: Backend) -> TripRestoreServer<TripRestoreService> {
     TripRestoreServer::new(TripRestoreService { forwarder: Forwarder::new(node.clone()), node })
-        .max_decoding_message_size(MAX_REQUEST_BYTES)
+        .max_decoding_message_size(MAX_RESTORE_STEP_BYTES)
         .max_encoding_message_size(MAX_RESPONSE_BYTES)
 }
 
@@ -62,13 +62,16 @@ impl TripRestoreService {
     ) -> Result<pb::ExportTripChangesResponse, Problem> {
         let trip = trip_id(&request.trip_id)?;
         let shard = self.shard(&trip)?;
-        let batch = shard.read_feed(Cursor::Offset(request.offset), MAX_SCANNED_CHANGES).await;
-        let batch = batch.map_err(|error| self.node.feed_problem(shard.shard(), error))?;
+        let cursor = Cursor::Offset(request.offset);
+        let read = shard.read_feed_for(trip.clone(), cursor, MAX_SCANNED_CHANGES).await;
+        let (batch, lacks_changes) =
+            read.map_err(|error| self.node.feed_problem(shard.shard(), error))?;
         let own = batch.changes.into_iter().filter(|change| change.trip == trip);
         Ok(pb::ExportTripChangesResponse {
             changes: export_changes(own).into(),
             next_offset: batch.next_offset,
             end_offset: batch.end_offset,
+            lacks_changes,
         })
     }
 

@@ -215,7 +215,8 @@ pub fn lost_position() -> Problem {
 /// Marks the error of a request that is invalid in itself. Every attempt has the same request, so
 /// none can run.
 pub(crate) fn malformed(problem: Problem) -> Problem {
-    Problem { is_final: true, ..problem }
+    // Reading a layout file can also run out of memory, which passes.
+    Problem { is_final: problem.code() != Code::Overloaded, ..problem }
 }
 
 /// Converts a shard failure. `hint` resolves the leader's address.
@@ -237,6 +238,11 @@ pub fn failure_problem(
         Failure::Fenced => Problem::new(
             Code::TripFenced,
             "the trip is disabled after an internal error and needs operator attention",
+        ),
+        Failure::TripDamaged => Problem::new(
+            Code::TripDamaged,
+            "the trip's stored data is damaged, and no running node has an intact copy; an \
+             operator must restore or delete the trip",
         ),
         Failure::Stopped => Problem::new(Code::ShuttingDown, "the node is stopping"),
         Failure::VersionInactive { required } => Problem::new(
@@ -272,6 +278,7 @@ pub fn read_problem(
             ..Problem::new(Code::TripNotFound, "the trip is not on sale")
         },
         ReadFailure::Fenced => failure_problem(Failure::Fenced, hint),
+        ReadFailure::TripDamaged => failure_problem(Failure::TripDamaged, hint),
         ReadFailure::Damaged(why) => Problem::new(Code::Internal, why),
         ReadFailure::TooManyWatchers => Problem {
             retry_after_ms: OVERLOAD_RETRY_MS,

@@ -68,7 +68,7 @@ impl RaftSnapshotBuilder<TypeConfig> for Machines {
             let store = &self.shards.slot(shard).snapshots;
             match self.snapshot_shard(shard).await {
                 // An error would stop the node. The group's snapshot keeps its index instead.
-                Err(error) if store.is_damaged() || store.is_halted() => {
+                Err(error) if store.is_damaged() || store.needs_reload() => {
                     warn!(shard, %error, "a damaged shard cannot write its snapshot");
                     self.shards.skipped_snapshot.send_replace(());
                 }

@@ -104,6 +104,19 @@ pub(crate) fn put(out: &mut Vec<u8>, trip: &str, change: &NewChange<'_>, layout:
     });
 }
 
+/// Appends a change that has no hold and no places.
+pub(crate) fn put_without_places(out: &mut Vec<u8>, trip: &str, change: &Change) {
+    let stored = StoredChange {
+        trip: trip.to_owned(),
+        version: change.version,
+        position: change.pos.packed(),
+        at_ms: change.at.as_unix_ms(),
+        kind: change.kind as u32,
+        ..StoredChange::default()
+    };
+    stored.encode_length_delimited(out).expect("a Vec grows as needed");
+}
+
 /// The fields for the definitions of a trip before and after a change.
 pub(crate) fn encode_definitions(old: Option<&Replaced>, new: Option<StoredDefinition>) -> Vec<u8> {
     let mut fields = StoredChange { definition: new.map(Box::new), ..StoredChange::default() };

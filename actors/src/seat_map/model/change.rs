@@ -15,7 +15,7 @@ use super::ride::Ride;
 /// One change of a trip.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Change {
-    /// The trip's version after the change: from 1, without gaps.
+    /// The trip's version after the change: from 1, without gaps, unless the trip is damaged.
     pub version: u64,
     /// Log position of the command that made the change.
     pub pos: LogPosition,
@@ -31,6 +31,32 @@ pub struct Change {
     pub legs: Option<Legs>,
     /// The places that changed.
     pub places: Places,
+}
+
+/// The version of a damaged trip is not known, so its removal has one that no other removal has.
+/// The first says that the feed has all earlier changes, and the second that some are lost.
+const DISCARDED: u64 = 0;
+const DISCARDED_WITH_LOSS: u64 = 1;
+
+impl Change {
+    /// The deletion of a damaged trip. Its holds, bookings and blocks end without changes.
+    pub(crate) fn of_discard(pos: LogPosition, at: Timestamp, lacks_changes: bool) -> Self {
+        Self {
+            version: if lacks_changes { DISCARDED_WITH_LOSS } else { DISCARDED },
+            pos,
+            at,
+            kind: ChangeKind::Deleted,
+            hold: None,
+            buyer: BuyerId::default(),
+            legs: None,
+            places: Places::none(),
+        }
+    }
+
+    /// Whether it deletes a damaged trip, and follows all other changes of that trip.
+    pub(crate) fn is_discard(&self) -> bool {
+        self.kind == ChangeKind::Deleted && self.version == DISCARDED
+    }
 }
 
 /// The kind of change. Discriminants are stored, so new variants go last.

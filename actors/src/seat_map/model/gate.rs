@@ -102,5 +102,9 @@ pub const SUSPENSIONS: ClusterVersion = ClusterVersion::V8;
 pub const ENTITLED_SEATING: ClusterVersion = ClusterVersion::V8;
 /// A party in one compartment or at one table sits together.
 pub const COMPARTMENTS: ClusterVersion = ClusterVersion::V8;
+/// A trip that the leader cannot read is deleted without being read.
+pub const DISCARDS: ClusterVersion = ClusterVersion::V8;
+/// An entry names only a recently used layout by its digest, so replicas can remove the others.
+pub const DIGEST_LEASES: ClusterVersion = ClusterVersion::V8;
 /// An update keeps the level of a berth where it can, and moves or lists the booking otherwise.
 pub const BERTH_LEVELS: ClusterVersion = ClusterVersion::V8;

@@ -104,6 +104,16 @@ impl Journal {
 
     /// Appends a change linked to `before` and returns its number.
     pub(super) fn push(&mut self, before: u64, change: &NewChange<'_>, layout: &Layout) -> u64 {
+        self.append(before, change.at, |out, trip| change::put(out, trip, change, layout))
+    }
+
+    /// Appends a change of a whole trip that has no seat map in memory.
+    pub(crate) fn push_unlinked(&mut self, change: &Change) {
+        self.append(NOWHERE, change.at, |out, trip| change::put_without_places(out, trip, change));
+    }
+
+    #[inline]
+    fn append(&mut self, before: u64, at: Timestamp, put: impl FnOnce(&mut Vec<u8>, &str)) -> u64 {
         let pages = self.pages();
         if pages.open.bytes.len() >= PAGE_BYTES {
             pages.close_page();
@@ -113,8 +123,8 @@ impl Journal {
         let start = open.bytes.len();
         // A cloned trip still refers to a change in the journal of its original.
         let before = if before < number { before } else { NOWHERE };
-        open.entries.push(Entry { before, at: change.at, start, decoded: OnceLock::new() });
-        change::put(&mut open.bytes, trip, change, layout);
+        open.entries.push(Entry { before, at, start, decoded: OnceLock::new() });
+        put(&mut open.bytes, trip);
         fetch_to_write(&open.bytes);
         *oldest = (number + 1).saturating_sub(*limit).max(*oldest);
         number

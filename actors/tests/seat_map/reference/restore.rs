@@ -108,7 +108,9 @@ fn play(open: &Open, steps: &[Action<'_>], story: &Story) {
         }
         world.rig.is_dropping = GAP.contains(&index);
         if index == story.delete_at {
+            world.rig.is_damaged = index % 3 == 0;
             world.send(Manage::Delete { archive: index % 2 == 0, force: true }.into());
+            world.rig.is_damaged = false;
         }
         if world.rig.map.is_none() && story.reopens {
             world.rig.ok(CommandBody::Open(open.clone().into()));

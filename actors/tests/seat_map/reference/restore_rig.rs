@@ -23,6 +23,8 @@ pub(crate) struct Rig {
     /// A feed that drops the changes for as long as `is_dropping` is set.
     pub(crate) with_gap: TripChanges,
     pub(crate) is_dropping: bool,
+    /// Whether a deletion is that of a damaged trip, which leaves only one change and no ids.
+    pub(crate) is_damaged: bool,
     /// Whether each command is compared with a restarted replica and with a reader of the feed.
     pub(crate) checks: bool,
     pub(crate) version: ClusterVersion,
@@ -42,6 +44,7 @@ impl Rig {
             last_changes: Default::default(),
             with_gap: Default::default(),
             is_dropping: false,
+            is_damaged: false,
             checks: true,
             version: ClusterVersion::LATEST,
             index: 1,
@@ -68,16 +71,25 @@ impl Rig {
         let Some(mut map) = self.map.take() else { return self.open(pos, command) };
         map.configure(settings(self.version));
         let twin = self.checks.then(|| self.store.restored(&map));
+        let feeds = self.is_damaged.then(|| (self.changes.clone(), self.with_gap.clone()));
         let outcome = self.record(&mut map, |map| map.apply(at, pos, command));
         if let Some(mut twin) = twin {
             twin.configure(settings(self.version));
             assert_eq!(replay(&mut twin, at, pos, command), outcome);
             assert_eq!(twin.digest(), map.digest());
         }
-        if map.is_removed() {
-            self.retired = map.retire();
-        } else {
+        if !map.is_removed() {
             self.keep(map);
+        } else if let Some((changes, with_gap)) = feeds {
+            self.retired = None;
+            self.changes = changes;
+            self.with_gap = with_gap;
+            self.changes.add_discard(&map, at, false);
+            if !self.is_dropping {
+                self.with_gap.add_discard(&map, at, false);
+            }
+        } else {
+            self.retired = map.retire();
         }
         outcome
     }

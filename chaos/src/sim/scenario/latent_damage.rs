@@ -2,14 +2,18 @@
 
 use std::time::Duration;
 
+use actors::ids::{CommandId, TripId};
+use actors::seat_map::LatePolicy;
 use raft::disk::SECTOR_BYTES;
 
 use super::all_nodes::{book_with_snapshots, restart_and_resend, write_snapshots};
-use super::script::{Script, hold};
+use super::script::{Script, confirm, hold};
 use super::steps::Steps;
 use super::wait_for_stable_leaders;
 use crate::sim::cluster::Cluster;
 use crate::sim::nemesis::Nemesis;
+use crate::sim::node::End;
+use crate::trips::TTL_DEFAULT_MS;
 
 /// Holds are left to expire.
 const TTL_MS: u64 = 1_000;
@@ -20,6 +24,9 @@ const IDLE_TIME: Duration = Duration::from_secs(10);
 pub(super) async fn run(nemesis: &mut Nemesis, mut script: Script) -> Result<(), String> {
     let bookings = book_with_snapshots(nemesis, &mut script).await?;
     let trip = &bookings[0].0;
+    let idle_trip = script.open(0).await?;
+    let booking = script.execute(&idle_trip, hold(1, TTL_DEFAULT_MS)).await?.id;
+    script.execute(&idle_trip, confirm(booking.into(), LatePolicy::Refuse)).await?;
     let mut steps = Steps(nemesis);
 
     for (what, damage) in
@@ -36,10 +43,12 @@ pub(super) async fn run(nemesis: &mut Nemesis, mut script: Script) -> Result<(),
         wait_for_repair(&mut steps, leader, repairs).await?;
     }
 
-    steps.begin("a follower needs a damaged record to apply a command");
     steps.observe_for(IDLE_TIME).await;
     write_snapshots(steps.0).await?;
     steps.observe_for(IDLE_TIME).await;
+    lose_the_only_intact_replica(&mut steps, &mut script, &idle_trip, booking).await?;
+
+    steps.begin("a follower needs a damaged record to apply a command");
     let leader = wait_for_stable_leaders(steps.0, None).await?;
     let voters = steps.0.cluster.running[&leader].shards[0].1.status().voters;
     let follower = voters.into_keys().find(|&node| node != leader).ok_or("there is no follower")?;
@@ -53,6 +62,35 @@ pub(super) async fn run(nemesis: &mut Nemesis, mut script: Script) -> Result<(),
     wait_for_repair(&mut steps, follower, repairs).await?;
 
     restart_and_resend(nemesis, &mut script, &bookings).await
+}
+
+/// The followers skip a command on `trip`, and one of them then leads the other trips.
+async fn lose_the_only_intact_replica(
+    steps: &mut Steps<'_>,
+    script: &mut Script,
+    trip: &TripId,
+    booking: CommandId,
+) -> Result<(), String> {
+    steps.begin("only the leader can read a trip, and stops after a command on it");
+    let leader = wait_for_stable_leaders(steps.0, None).await?;
+    let cluster = &steps.0.cluster;
+    let mut followers = cluster.running[&leader].shards[0].1.status().voters;
+    followers.remove(&leader);
+    for &node in followers.keys() {
+        damage_records_with(cluster, node, booking.as_bytes());
+    }
+    script.execute(trip, hold(1, TTL_MS)).await?;
+    steps.0.cluster.end(leader, End::Kill);
+    let other = script.open(0).await?;
+    script.execute(&other, hold(1, TTL_MS)).await?;
+
+    steps.0.cluster.start(leader).await.map_err(|_| format!("node {leader} did not start"))?;
+    let is_intact = |cluster: &mut Cluster| {
+        let mut shards = cluster.running.values().flat_map(|process| &process.shards);
+        shards.all(|(_, replica)| !replica.is_damaged())
+    };
+    steps.wait("the followers have the trip again", is_intact).await?;
+    script.execute(trip, hold(1, TTL_MS)).await.map(drop)
 }
 
 /// Waits until `node`, without a restart, has made more than `repairs` and is intact.
@@ -73,6 +111,18 @@ fn damage_snapshots(cluster: &Cluster, node: u64) {
     let machine = &cluster.machines[&node];
     for path in machine.long_records(cluster.world.shards) {
         machine.disk.damage(&path, |bytes| bytes.iter_mut().step_by(64).for_each(|it| *it ^= 1));
+    }
+}
+
+/// Changes the long values that contain `id`.
+fn damage_records_with(cluster: &Cluster, node: u64, id: &[u8]) {
+    let machine = &cluster.machines[&node];
+    for path in machine.long_records(cluster.world.shards) {
+        machine.disk.damage(&path, |bytes| {
+            while let Some(at) = bytes.windows(id.len()).position(|window| window == id) {
+                bytes[at] ^= 1;
+            }
+        });
     }
 }
 

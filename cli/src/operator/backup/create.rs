@@ -13,7 +13,7 @@ use super::KeyArg;
 use super::cluster::Cluster;
 use super::export::Exporter;
 use super::location::{StoreArg, TIMESTAMPED_NAME};
-use super::summary::Summary;
+use super::summary::{Summary, warn_of_damaged_trips};
 use crate::base::escape;
 use crate::base::failure::{Exit, Failure};
 use crate::base::output::progress;
@@ -90,6 +90,7 @@ pub(super) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
         let what = "the backup is complete, but the cluster has not recorded its time";
         context.output.warn(&format!("{what}: {error}"));
     }
+    warn_of_damaged_trips(context.output, &backup);
     context.print(&Summary::of(&backup))
 }
 

@@ -2,6 +2,8 @@
 
 use std::time::{Duration, Instant};
 
+use actors::entry::EntryReader;
+use actors::left_out_trip;
 use backup::manifest::ShardManifest;
 use backup::objects::{CHUNK_BYTES, Objects};
 use client_sdk::ids::ShardId;
@@ -27,6 +29,24 @@ const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// An export begins with an audit on every replica, whose CPU cost the byte rate does not limit.
 /// A throttled backup therefore pauses for as long as the previous shard took, up to this long.
 const MAX_PAUSE: Duration = Duration::from_secs(10);
+
+/// The replica that exports a shard.
+#[derive(Clone, Copy)]
+enum Source<'a> {
+    Leader,
+    /// With its endpoint.
+    Follower(&'a str),
+    LeaderDespiteDamage,
+}
+
+fn has_command_for(entry: &pb::BackupEntry, trips: &[String]) -> bool {
+    if trips.is_empty() {
+        return false;
+    }
+    let Ok(mut commands) = EntryReader::new(&entry.payload) else { return false };
+    let mut ids = std::iter::from_fn(|| commands.next().ok().flatten().map(|(trip, _)| trip));
+    ids.any(|id| trips.iter().any(|trip| trip == id))
+}
 
 pub(super) struct Exporter<'a> {
     pub(super) client: &'a Client,
@@ -71,12 +91,16 @@ impl Exporter<'_> {
         Err(Failure::new("the nodes purge their log faster than the backup copies it").hint(hint))
     }
 
-    /// Appends the log up to `end`. Returns false if the nodes no longer have all of it.
+    /// Appends the log up to `end`. Returns false if the nodes no longer have all of it, or if a
+    /// replay of the copy would not reach the digest of `end`.
     async fn extend(
         &self,
         copy: &mut ShardManifest,
         end: &pb::ExportHeader,
     ) -> Result<bool, BackupError> {
+        if copy.skipped_digest != end.skipped_digest {
+            return Ok(false);
+        }
         let mut log = Vec::new();
         let mut progressed_at = Instant::now();
         while copy.last_index < end.last_index {
@@ -90,6 +114,10 @@ impl Exporter<'_> {
             let Some(last) = entries.last().filter(|_| entries[0].index == next) else {
                 return Ok(false);
             };
+            // The trip was repaired, restored or deleted since the export.
+            if entries.iter().any(|entry| has_command_for(entry, &copy.damaged_trips)) {
+                return Ok(false);
+            }
             copy.last_index = last.index;
             copy.last_time_ms = last.time_ms;
             let chunk = pb::BackupChunk { entries, records: Vec::new() }.encode_to_vec();
@@ -126,7 +154,8 @@ impl Exporter<'_> {
     }
 
     /// Exports a shard from its leader. After the first failure it tries each follower, because the
-    /// leader's own copy may be damaged. Then it returns to the leader, which may be a new one.
+    /// leader's own copy may be damaged. Then it returns to the leader, which may be a new one,
+    /// and does without the trips that no replica can read.
     async fn export_with_retries(
         &self,
         context: &Context,
@@ -138,7 +167,12 @@ impl Exporter<'_> {
         loop {
             let mut copy = ShardManifest::new(shard, attempt);
             let follower: Option<String> = followers.pop();
-            let error = match self.export(&mut copy, follower.as_deref()).await {
+            let source = match &follower {
+                Some(endpoint) => Source::Follower(endpoint),
+                None if leader_failures == 0 => Source::Leader,
+                None => Source::LeaderDespiteDamage,
+            };
+            let error = match self.export(&mut copy, source).await {
                 Ok(()) => return Ok(copy),
                 Err(BackupError::Cluster(error)) => error,
                 Err(error) => return Err(error.into()),
@@ -179,20 +213,22 @@ impl Exporter<'_> {
     async fn export(
         &self,
         copy: &mut ShardManifest,
-        follower: Option<&str>,
+        source: Source<'_>,
     ) -> Result<(), BackupError> {
         let shard = ShardId::new(copy.shard);
-        let mut export = match follower {
-            Some(endpoint) => self.client.export_shard_from(endpoint, shard, self.max_rate).await?,
-            None => self.client.export_shard(shard, self.max_rate).await?,
+        let Self { client, max_rate, .. } = *self;
+        let mut export = match source {
+            Source::Leader => client.export_shard(shard, max_rate).await?,
+            Source::Follower(node) => client.export_shard_from(node, shard, max_rate).await?,
+            Source::LeaderDespiteDamage => client.export_damaged_shard(shard, max_rate).await?,
         };
-        let pb::ExportHeader { snapshot_index, last_index, digest, trips, fenced_trips } =
-            *export.header();
-        copy.snapshot_index = snapshot_index;
-        copy.last_index = last_index;
-        copy.digest = digest;
-        copy.trips = trips;
-        copy.fenced_trips = fenced_trips;
+        let header = *export.header();
+        copy.snapshot_index = header.snapshot_index;
+        copy.last_index = header.last_index;
+        copy.digest = header.digest;
+        copy.trips = header.trips;
+        copy.fenced_trips = header.fenced_trips;
+        copy.skipped_digest = header.skipped_digest;
         // Concatenated chunks decode as one.
         let mut log = Vec::new();
         let mut records = Vec::new();
@@ -201,6 +237,8 @@ impl Exporter<'_> {
             if let Some(chunk) = &chunk {
                 let pending = if chunk.entries.is_empty() { &mut records } else { &mut log };
                 pending.extend(chunk.encode_to_vec());
+                let marks = chunk.records.iter().map(|it| left_out_trip(&it.key, &it.value));
+                copy.damaged_trips.extend(marks.flatten().map(str::to_owned));
                 copy.last_time_ms = chunk.entries.last().map_or(copy.last_time_ms, |e| e.time_ms);
             }
             let min_bytes = if chunk.is_some() { CHUNK_BYTES } else { 1 };

@@ -52,6 +52,8 @@ impl Show for Listing {
                     [entry.location.as_str(), kind, entry.state.into()].into_iter().chain(details),
                 );
                 warnings.extend(entry.problem.iter().map(|it| format!("{}: {it}", entry.location)));
+                let lacks = |trip| format!("{}: it lacks the damaged trip {trip}", entry.location);
+                warnings.extend(entry.damaged_trips.iter().map(lacks));
             }
         }
         let rows =

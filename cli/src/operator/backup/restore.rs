@@ -133,6 +133,7 @@ pub(super) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     bar.finish_and_clear();
     let shards = shards?;
     restore.finish(&metadata)?;
+    super::summary::warn_of_damaged_trips(context.output, &backup);
     if shards.iter().any(|shard| is_in_future(shard.time_ms)) {
         context.output.warn(&format!(
             "log time is ahead of this machine's clock; to correct it, restore every node into an \
@@ -147,6 +148,7 @@ pub(super) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
         archive: plan.as_ref().map(|plan| plan.location().to_owned()),
         node: args.id,
         shards,
+        damaged_trips: backup.manifest.damaged_trips(),
         sales_until_ms,
         next_steps: next_steps(sales_until_ms, plan.is_some()),
     })
@@ -261,6 +263,8 @@ struct Report {
     archive: Option<String>,
     node: u64,
     shards: Vec<RestoredShard>,
+    /// The trips that the backup lacks.
+    damaged_trips: Vec<String>,
     /// Every shard of the cluster has all sales up to this log time.
     sales_until_ms: u64,
     next_steps: Vec<String>,

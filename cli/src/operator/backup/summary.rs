@@ -4,7 +4,8 @@ use backup::manifest::{Backup, ShardManifest};
 use serde::Serialize;
 
 use super::{size_text, time_text};
-use crate::base::output::{Show, pairs};
+use crate::base::escape;
+use crate::base::output::{Output, Show, pairs};
 
 /// A backup as commands print it.
 #[derive(Serialize)]
@@ -16,6 +17,8 @@ pub(super) struct Summary {
     encrypted: bool,
     time_ms: u64,
     trips: u64,
+    /// The trips that it lacks.
+    damaged_trips: Vec<String>,
     pub(super) bytes: u64,
     shards: Vec<ShardManifest>,
 }
@@ -31,13 +34,14 @@ impl Summary {
             encrypted: backup.objects.cipher.key_check().is_some(),
             time_ms: backup.time_ms(),
             trips: shards.iter().map(|shard| shard.trips).sum(),
+            damaged_trips: backup.manifest.damaged_trips(),
             bytes: shards.iter().map(|shard| shard.bytes).sum(),
             shards: shards.clone(),
         }
     }
 
     pub(super) fn lines(&self) -> Vec<(&'static str, String)> {
-        vec![
+        let mut lines = vec![
             ("backup", self.id.clone()),
             ("location", self.location.clone()),
             ("cluster", format!("{}, {} shards", self.cluster_id, self.shards.len())),
@@ -46,7 +50,21 @@ impl Summary {
             ("trips", self.trips.to_string()),
             ("size", size_text(self.bytes)),
             ("encrypted", if self.encrypted { "yes" } else { "no" }.to_owned()),
-        ]
+        ];
+        if !self.damaged_trips.is_empty() {
+            lines.push(("lacks", escape::inline(&self.damaged_trips.join(", "))));
+        }
+        lines
+    }
+}
+
+/// Warns of the trips that a backup lacks.
+pub(super) fn warn_of_damaged_trips(output: Output, backup: &Backup) {
+    for trip in backup.manifest.damaged_trips() {
+        output.warn(&escape::inline(&format!(
+            "the backup lacks trip {trip}, which was damaged on every node; bring it back from an \
+             earlier backup with `seatgrid trip restore {trip}`"
+        )));
     }
 }
 

@@ -142,6 +142,9 @@ async fn audit_shard(
             continue;
         }
         match wait_for_audit(client, &info.endpoint, number, index, progress).await {
+            Ok(answer) if answer.skipped_digest != 0 => {
+                unchecked.push(format!("node {node} lacks the state of a damaged trip"));
+            }
             Ok(answer) => answers.push((node, answer)),
             Err(cause) => {
                 let only = std::slice::from_ref(info);

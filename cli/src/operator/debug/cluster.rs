@@ -39,7 +39,7 @@ pub(super) async fn collect(
     // Users choose the names of trips, tenants, consumer groups and credentials.
     for status in health.statuses.values_mut().flatten() {
         let names = status.resources.iter_mut().map(|it| &mut it.name);
-        let names = names.chain(&mut status.restoring_trip_ids);
+        let names = names.chain(&mut status.restoring_trip_ids).chain(&mut status.damaged_trip_ids);
         for name in names.chain(status.credentials.iter_mut().map(|it| &mut it.name)) {
             *name = "[name]".to_owned();
         }

@@ -157,8 +157,8 @@ fn a_single_node_loses_only_a_damaged_trip_and_what_follows_a_gap_in_its_log() {
     // Both generations have the first booking of the first trip.
     (0..2).for_each(|_| flip_booking(&hosts.data_dir(1).join("snapshots/long"), &bookings[0], 0));
     hosts.start(1);
-    assert_eq!(hosts.nodes.get_mut(&1).unwrap().exit_code("the node"), Some(1));
-    assert!(hosts.log(1).contains("seatgrid data inspect"));
+    assert_eq!(hosts.missing(&bookings), [0, 2, 4, 6].map(|n| bookings[n].clone()));
+    hosts.nodes.clear();
     // The purged start of the log, and the last hold of the second trip.
     flip_booking(&hosts.data_dir(1).join("wal"), &bookings[0], 0);
     flip_booking(&hosts.data_dir(1).join("wal"), &bookings[7], 1);

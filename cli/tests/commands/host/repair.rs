@@ -149,15 +149,15 @@ fn commands_and_reads_succeed_on_a_damaged_leader_and_a_damaged_follower() {
     idle.damage(2, 0, 2);
     idle.book(&idle.trip(0));
     idle.wait_for_repair(2);
-    assert!(idle.hosts.log(2).contains("a shard has halted"));
+    assert!(idle.hosts.log(2).contains("skipping the commands"));
 
     idle.damage(1, 1, 2);
     idle.book(&idle.trip(1));
     idle.wait_for_repair(1);
-    // As a follower, it may halt on the entry of the next leader.
+    // As a follower, it may skip the command of the next leader.
     let log = idle.hosts.log(1);
     let (as_leader, _) = log.split_once("steps down").unwrap();
-    assert!(!as_leader.contains("a shard has halted"), "the command was proposed");
+    assert!(!as_leader.contains("skipping the commands"), "the command was proposed");
 
     idle.hosts.elect(3, "");
     idle.damage(3, 2, 2);
@@ -212,10 +212,10 @@ fn without_an_intact_copy_the_damage_is_reported_and_the_other_trips_sell() {
 }
 
 #[test]
-fn a_rebuild_uses_the_next_replica_when_its_source_fails() {
+fn a_repair_takes_each_record_from_the_next_replica_when_its_source_fails() {
     let idle = Idle::start(3, "");
     idle.hosts.elect(3, "");
-    // Node 2 learns of its damage only as it sends its snapshot, or just before.
+    // Node 2 learns of its damage only as it reads a record for node 1.
     for id in [1, 2] {
         for path in contents(&idle.hosts.data_dir(id).join("snapshots/long/0")).keys() {
             fs::File::options().write(true).open(path).unwrap().set_len(0).unwrap();
@@ -223,8 +223,8 @@ fn a_rebuild_uses_the_next_replica_when_its_source_fails() {
     }
     idle.hosts.json("cluster scrub --node 1 --wait 100s", 0);
     let log = idle.hosts.log(1);
-    assert!(log.contains("cannot rebuild from a peer"));
-    assert!(log.contains("rebuilt a shard from a peer's snapshot"));
+    assert!(log.contains("replaced damaged records with those of the peers"));
+    assert!(log.contains("rebuilt a page of the feed from the peers"));
     idle.wait_for_repair(2);
     idle.assert_whole();
 }

@@ -80,6 +80,7 @@ class Code(_WireEnum):
     UNAUTHENTICATED = 69
     QUOTA_EXCEEDED = 70
     HISTORY_CHANGED = 71
+    TRIP_DAMAGED = 72
 
 
 class SaleStatus(_WireEnum):

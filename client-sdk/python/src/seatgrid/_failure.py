@@ -18,7 +18,7 @@ from seatgrid.v1.types_pb2 import Problem
 # A test compares these with the table in proto/src/code.rs.
 _IN_DOUBT = {Code.DEADLINE_EXCEEDED, Code.UNKNOWN_OUTCOME}
 _RETRYABLE = {Code.OVERLOADED, Code.NOT_LEADER, Code.UNAVAILABLE, Code.SHUTTING_DOWN, *_IN_DOUBT}
-_INTERNAL = {Code.UNSPECIFIED, Code.INTERNAL, Code.TRIP_FENCED}
+_INTERNAL = {Code.UNSPECIFIED, Code.INTERNAL, Code.TRIP_FENCED, Code.TRIP_DAMAGED}
 _REFUSAL_RANGES = (range(1, 60), range(100, 500))
 _INVALID = {
     Code.UNAUTHENTICATED,

@@ -16,7 +16,7 @@ import { LayoutError } from "../layout/error.js";
 import { errorCode, legs, optionalMs, seatState, type ErrorCode } from "../model/basics.js";
 
 /** Codes that are neither refusals nor retried. They mirror the table in `proto/src/code.rs`. */
-const INTERNAL = new Set<ErrorCode>(["UNSPECIFIED", "INTERNAL", "TRIP_FENCED"]);
+const INTERNAL = new Set<ErrorCode>(["UNSPECIFIED", "INTERNAL", "TRIP_FENCED", "TRIP_DAMAGED"]);
 const INVALID = new Set<ErrorCode>([
   "BUYER_REQUIRED",
   "WRONG_ZONE",
@@ -129,7 +129,7 @@ export class Failure {
     }
     if (this.retryable || problem === undefined) return new UnavailableError(message);
     if (INTERNAL.has(code) && !isInRefusalRange(problem.code)) {
-      return new InternalError(code === "TRIP_FENCED" ? code : "INTERNAL", message);
+      return new InternalError(code === "UNSPECIFIED" ? "INTERNAL" : code, message);
     }
     const { field, replayed, layoutFile } = problem;
     if (layoutFile !== undefined) return new LayoutError(message, layoutFile, isFinal);

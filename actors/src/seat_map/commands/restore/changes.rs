@@ -1,7 +1,7 @@
 //! Decides whether the change feed leads from a trip's backup to exactly its present state.
 //!
 //! 1. Each change has the next version of its incarnation. After a deletion, only an opening can
-//!    follow, with version 1.
+//!    follow, with version 1. The discard of a damaged trip can follow any version.
 //! 2. Each opening and update has its definition.
 //! 3. The last change leaves the incarnation and version that the trip has, or deletes a trip that
 //!    is missing.
@@ -37,6 +37,26 @@ impl TripChanges {
             self.0.push(get_change(reader)?);
         }
         Ok(())
+    }
+
+    /// Appends the discard with which the restore of a damaged trip begins. `lacks_changes` says
+    /// whether some of the trip's last changes are unknown.
+    pub fn add_discard(&mut self, backup: &SeatMap, at: Timestamp, lacks_changes: bool) {
+        let last = self.0.last().map_or(backup.position, |one| one.change.pos.max(backup.position));
+        let pos = LogPosition::from_packed(last.packed() + 1);
+        self.0.push(TripChange {
+            change: Change::of_discard(pos, at, lacks_changes),
+            definition: None,
+            names: Vec::new(),
+            note: Default::default(),
+            options: Default::default(),
+            history: Default::default(),
+        });
+    }
+
+    /// Whether a damaged trip was discarded. The versions do not show a gap just before that.
+    pub fn has_discard(&self) -> bool {
+        self.0.iter().any(|one| one.change.is_discard())
     }
 
     /// The bundles whose cancellation has reached their part on this trip, and when.
@@ -107,6 +127,9 @@ fn advance(before: Option<Progress>, next: &TripChange) -> Result<Option<Progres
         None if kind == ChangeKind::Opened => Progress { incarnation: pos, version: 0 },
         None => return Err(PlanError::ChangesMissing),
     };
+    if next.change.is_discard() {
+        return Ok(None);
+    }
     if version != before.version + 1 {
         return Err(PlanError::ChangesMissing);
     }

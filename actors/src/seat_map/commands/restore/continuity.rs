@@ -22,7 +22,9 @@ use crate::seat_map::model::{ChangeKind, Open, Places, TripChange};
 impl Ledger<'_> {
     /// Whether the changes of one command can follow those so far.
     pub(super) fn can_follow(&self, command: &[TripChange]) -> bool {
-        if command.iter().any(removes_trip) && !self.ends_all_live_records(command) {
+        // A discard does not name the records that end.
+        let lists_records = |one: &TripChange| removes_trip(one) && !one.change.is_discard();
+        if command.iter().any(lists_records) && !self.ends_all_live_records(command) {
             return false;
         }
         // Each change uses the names of the definition that is current when it is written.

@@ -16,6 +16,7 @@ use super::exchanges;
 use super::itinerary::Itinerary;
 use super::report::NamedPlaces;
 use super::timeline::Timeline;
+use crate::seat_map::encoding::history;
 use crate::seat_map::model::{Claim, Layout, Places, Record, Seating, TripChange};
 
 /// A hold, booking or block.
@@ -79,8 +80,11 @@ impl Entry {
         // The backup's layout does not have the places of an unseated record.
         let is_seated = !record.is_unseated();
         let places = if is_seated { record.places.clone() } else { Places::none() };
+        // After a discard or a gap in the feed, no change reports the history that it had.
+        let mut claim = Claim::of(record);
+        claim.set_history(history::summarize(record));
         Self {
-            claim: Claim::of(record),
+            claim,
             itinerary: None,
             basis: is_seated.then_some(0),
             last: NamedPlaces::of(layout, &places),

@@ -257,7 +257,7 @@ impl<'a> Ledger<'a> {
             match (one.change.kind, record) {
                 (Opened | Updated, _) => self.redefine(one, ends_or_moves),
                 (TripCancelled, None) => self.timeline.cancel(one.change.at),
-                (Deleted | Archived, None) => self.delete(one.change.at),
+                (Deleted | Archived, None) => self.delete(&one.change),
                 // The freeze with which a restore opens a trip says nothing about its sale.
                 (kind @ (Frozen | Thawed), _) if !opens => self.sale.frozen = kind == Frozen,
                 // Cancelling the trip closes its sale, and that is undone with it.
@@ -292,12 +292,19 @@ impl<'a> Ledger<'a> {
         }
     }
 
-    fn delete(&mut self, at: Timestamp) {
+    fn delete(&mut self, change: &Change) {
         // A restore brings back the original trip, not one that replaced it.
         if !self.is_replacement {
             self.deleted_sale = self.sale;
         }
-        self.timeline.delete(at);
+        if !change.is_discard() {
+            return self.timeline.delete(change.at);
+        }
+        for entry in self.entries.values_mut().filter(|entry| entry.state.is_live()) {
+            entry.revoke_at(change.at);
+        }
+        self.waiting.values_mut().for_each(|party| party.is_revoked = true);
+        self.timeline.discard(change.at);
     }
 
     fn redefine(&mut self, one: &TripChange, moves_records: bool) {

@@ -48,6 +48,8 @@ struct Basis {
 #[derive(Debug)]
 enum Undone {
     Deletion,
+    /// The deletion of a damaged trip.
+    Discard,
     Cancellation,
     /// With the names of the parts in which the new trip differs from the backup.
     Opening(Vec<&'static str>),
@@ -115,6 +117,11 @@ impl Timeline {
     pub(super) fn delete(&mut self, at: Timestamp) {
         self.current.channels.clear();
         self.undone.push((at, Undone::Deletion));
+    }
+
+    pub(super) fn discard(&mut self, at: Timestamp) {
+        self.current.channels.clear();
+        self.undone.push((at, Undone::Discard));
     }
 
     pub(super) fn cancel(&mut self, at: Timestamp) {
@@ -198,6 +205,7 @@ impl Timeline {
         self.undone.iter().map(move |(at, command)| {
             let command = match command {
                 Undone::Deletion => "deletion".to_owned(),
+                Undone::Discard => "loss of the damaged trip".to_owned(),
                 Undone::Cancellation => "cancellation of the trip".to_owned(),
                 Undone::Opening(parts) => format!("opening that changed the {}", parts.join(", ")),
                 Undone::Update(parts) => format!("update of the {}", parts.join(", ")),

@@ -1,5 +1,6 @@
 //! The trip in the running cluster: reads it and its changes, plans against them, and sends steps.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -32,7 +33,8 @@ pub(super) struct LiveTrip<'a> {
     offset: u64,
     /// Whether the feed may lack some of the trip's changes.
     may_have_gap: bool,
-    layouts: Layouts,
+    /// Whether the last read found the trip damaged. The step that opens it then discards it.
+    is_damaged: bool,
 }
 
 impl<'a> LiveTrip<'a> {
@@ -43,7 +45,7 @@ impl<'a> LiveTrip<'a> {
             changes: TripChanges::default(),
             offset: 0,
             may_have_gap: false,
-            layouts: Layouts::ByDigest,
+            is_damaged: false,
         }
     }
 
@@ -51,18 +53,21 @@ impl<'a> LiveTrip<'a> {
     pub(super) fn start_from(&mut self, source: &Source) {
         self.changes = source.archived.clone().unwrap_or_default();
         self.offset = source.feed_offset;
-        // A shard has every layout that its trips ever had, unless a recovery has lost it.
         if source.is_earlier_history {
             self.may_have_gap = true;
-            self.layouts = Layouts::Inline;
         }
     }
 
-    /// A copy of the trip; `None` if it does not exist.
-    pub(super) async fn read(&self) -> Result<Option<SeatMap>, Failure> {
+    /// A copy of the trip; `None` if it does not exist or is damaged.
+    pub(super) async fn read(&mut self) -> Result<Option<SeatMap>, Failure> {
+        self.is_damaged = false;
         'attempt: for _ in 0..ATTEMPTS {
             let mut page = match self.client.export_trip(self.id, Bytes::new()).await {
                 Err(error) if error.code() == Code::TripNotFound => return Ok(None),
+                Err(error) if error.code() == Code::TripDamaged => {
+                    self.is_damaged = true;
+                    return Ok(None);
+                }
                 page => page.map_err(failure)?,
             };
             let mut import = TripImport::new(&page.page).map_err(undecodable)?;
@@ -89,11 +94,17 @@ impl<'a> LiveTrip<'a> {
             let read = read_changes(self.client, self.id, self.offset, &mut self.changes).await?;
             self.offset = read.next_offset;
             self.may_have_gap |= read.has_skipped;
-            let ledger = match Ledger::new(&source.trip, &self.changes, present.as_ref()) {
+            let now = Timestamp::from_unix_ms(now_ms());
+            let mut changes = Cow::Borrowed(&self.changes);
+            if self.is_damaged {
+                let lacks_changes = read.lacks_changes || self.may_have_gap;
+                changes.to_mut().add_discard(&source.trip, now, lacks_changes);
+            }
+            let across_gap = || Ledger::across_gap(&source.trip, &changes, present.as_ref());
+            let ledger = match Ledger::new(&source.trip, &changes, present.as_ref()) {
                 Err(PlanError::Outdated) if !self.may_have_gap => continue,
-                Err(PlanError::Outdated | PlanError::ChangesMissing) => {
-                    Ledger::across_gap(&source.trip, &self.changes, present.as_ref())
-                }
+                Err(PlanError::Outdated | PlanError::ChangesMissing) => across_gap(),
+                Ok(_) if self.may_have_gap && changes.has_discard() => across_gap(),
                 ledger => ledger,
             };
             let ledger = ledger.map_err(refusal)?;
@@ -103,7 +114,6 @@ impl<'a> LiveTrip<'a> {
             choices.is_earlier_history = source.is_earlier_history;
             choices.is_before_version_6 = source.is_before_version_6;
             self.check_bundles(&ledger, &mut choices).await?;
-            let now = Timestamp::from_unix_ms(now_ms());
             let plan = RestorePlan::new(self.id, &ledger, &choices, now).map_err(refusal)?;
             return Ok((present, plan));
         }
@@ -111,7 +121,8 @@ impl<'a> LiveTrip<'a> {
     }
 
     pub(super) async fn send(&self, step: &Command) -> Result<(), Failure> {
-        let step = encode_command(step, self.layouts).into();
+        // The shard may have freed the layout of a deleted trip.
+        let step = encode_command(step, Layouts::Inline).into();
         self.client.restore_trip(self.id, step).await.map_err(failure)
     }
 
@@ -164,6 +175,8 @@ struct FeedRead {
     next_offset: u64,
     /// Whether it has passed changes that are no longer retained, or that a recovery has lost.
     has_skipped: bool,
+    /// Whether the replica has skipped commands of the trip, because it is damaged.
+    lacks_changes: bool,
 }
 
 /// Reads up to where the feed ends now, although other trips keep adding to it.
@@ -173,13 +186,14 @@ async fn read_changes(
     offset: u64,
     changes: &mut TripChanges,
 ) -> Result<FeedRead, Failure> {
-    let mut read = FeedRead { next_offset: offset, has_skipped: false };
+    let mut read = FeedRead { next_offset: offset, has_skipped: false, lacks_changes: false };
     let mut end = None;
     while end.is_none_or(|end| read.next_offset < end) {
         match client.export_trip_changes(trip, read.next_offset).await {
             Ok(page) => {
                 changes.add(&page.changes).map_err(undecodable)?;
                 read.next_offset = page.next_offset;
+                read.lacks_changes |= page.lacks_changes;
                 end = end.or(Some(page.end_offset));
             }
             Err(Error::Refused(refusal))

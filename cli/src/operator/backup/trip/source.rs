@@ -66,6 +66,11 @@ impl Source {
         let config = single_node(backup.manifest.shards.len());
         let restore = Restore::begin(&config, &StartOptions::default(), NODE, directory.path())?;
         let copy = &backup.manifest.shards[cluster.client.shard_of(&args.trip).get() as usize];
+        if copy.damaged_trips.iter().any(|trip| trip == args.trip.as_str()) {
+            let message = format!("the backup lacks trip {}, which was damaged", args.trip);
+            let hint = "use an earlier backup; `seatgrid backup list` says which lack it";
+            return Err(Failure::with_exit(Exit::NotFound, message).hint(hint));
+        }
         let bar = progress(copy.bytes, BYTES_BAR);
         let replayed = replay_shard(&restore, &backup, copy, plan.as_ref(), &bar).await;
         bar.finish_and_clear();
