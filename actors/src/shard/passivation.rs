@@ -23,6 +23,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::cpu_budget::CpuBudget;
+use super::read_loads::ReadLoads;
 use super::trip_budget::{BudgetShare, Pressure, TripBudget};
 use super::{Shard, ShardMessage};
 use crate::limits::{PASSIVATION_STEP, PASSIVATION_STEP_MICROS, TICK_MS};
@@ -67,6 +68,7 @@ struct Round {
 
 pub(super) struct Passivation {
     pub(super) share: BudgetShare,
+    pub(super) read_loads: ReadLoads,
     /// Idle ticks after which a trip is due.
     after_ticks: u64,
     /// The pressure at the start of this tick's scan.
@@ -88,6 +90,7 @@ impl Passivation {
     pub(super) fn new(after_ticks: u64) -> Self {
         Self {
             share: BudgetShare::default(),
+            read_loads: ReadLoads::default(),
             after_ticks,
             pressure: Pressure::None,
             round: Round::default(),
@@ -118,11 +121,13 @@ impl Passivation {
     /// Begins a new round, after the directory has been replaced.
     pub(super) fn restart_scan(&mut self) {
         self.round = Round::default();
+        self.read_loads = ReadLoads::default();
     }
 
     /// The trips that this tick scans. Call [`Passivation::end_scan`] after visiting them.
     pub(super) fn next_scan(&mut self, directory: &Directory) -> Range<usize> {
         self.pressure = self.share.report(directory.active_bytes());
+        self.read_loads.refresh(directory, &mut self.share);
         self.peak_bytes = self.peak_bytes.max(directory.active_bytes());
         let first = self.round.next;
         self.round.next = directory.cells().len().min(first + PASSIVATION_STEP);

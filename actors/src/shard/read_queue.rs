@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use tokio::sync::oneshot;
 
 use super::enquiries::EnquiryBatch;
+use super::read_loads::Purpose;
 use super::{ReadFailure, Shard, ShardMessage};
 use crate::ids::{LogPosition, TripId};
 use crate::limits::{MAX_READ_STEP_MICROS, MAX_WAITING_READS, READ_SHARE, READ_STEP_MICROS};
@@ -68,9 +69,9 @@ pub(crate) trait Query: Send {
     /// Whether the caller is still waiting.
     fn is_wanted(&self) -> bool;
 
-    /// Whether a sale depends on it. Such a query loads its trip even if the budget is used up.
-    fn is_part_of_sale(&self) -> bool {
-        false
+    /// Decides whether it loads its trip while the budget is full.
+    fn purpose(&self) -> Purpose {
+        Purpose::Read
     }
 
     /// Runs the query or reports the failure. Blocks the shard actor, so it must be fast.

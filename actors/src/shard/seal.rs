@@ -9,6 +9,7 @@ use super::scheduler::Proposal;
 use crate::log::entry::EntryReader;
 use crate::log::outage::GapTotals;
 use crate::log::sequencer::Stamp;
+use crate::request::Failure;
 use crate::telemetry::spans;
 
 impl Shard {
@@ -38,6 +39,7 @@ impl Shard {
         self.proposer.sequencer.is_closed = self.is_closed();
         self.proposer.sequencer.outage.stepped(self.clock.take_steps_ms());
         self.proposer.sequencer.outage.skipped = self.clock.follow_advance();
+        self.drop_overdue_commands();
         let stamp = || Stamp { at: self.clock.stamp(), micros: self.clock.micros() };
         let (id, payload) = self.proposer.sequencer.next(stamp)?;
         if spans::is_followed() {
@@ -47,6 +49,15 @@ impl Shard {
             self.proposer.sequencer.announce_proposal();
         }
         Some(Proposal { log, term, id, payload, actor: self.myself.clone() })
+    }
+
+    /// Answers the commands that must no longer be proposed. None of them has been executed.
+    fn drop_overdue_commands(&mut self) {
+        while let Some(waiters) = self.proposer.sequencer.remove_unleased(self.clock.now()) {
+            self.answers.fail_waiters(waiters, Failure::Overloaded);
+        }
+        let late = self.proposer.sequencer.remove_late(self.clock.monotonic_ms());
+        self.answers.fail_waiters(late, Failure::Late);
     }
 
     /// Adopts the time and version of the last log entry, which a new leader may not have applied.

@@ -4,24 +4,23 @@
 //! |---|---|
 //! | 50 % | The shards sort their trips by last use |
 //! | 70 % | They unload the least recently used trips |
-//! | 85 % | A read that would load a trip gets `OVERLOADED` |
+//! | 85 % | Searches are shed, and [other reads](super::read_loads) load trips within an allowance |
 //!
 //! The rest is kept for sales. A command always loads its trip, on the leader and on followers, so
 //! the budget never changes replicated state. Trips that cannot be unloaded can therefore exceed it.
 //!
-//! Example: with a budget of 100 MiB, a report reads every trip. The node unloads trips from 70 MiB
-//! on. If the report loads them faster, it has to retry at 85 MiB, while holds still load theirs.
+//! Example: with a budget of 100 MiB, a search reads every trip. The node unloads trips from 70 MiB
+//! on. If the search loads them faster, it has to retry at 85 MiB, while holds still load theirs.
 //!
 //! The budget is not divided between the shards, because one large trip could fill a shard's part.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
-use super::read_queue::{Query, Read};
-use super::{ReadFailure, Shard, ShardHandle, ShardMessage};
-use crate::ids::TripId;
-use crate::seat_map::SeatMap;
-use crate::trips::directory::Slot;
+use super::{ShardHandle, ShardMessage};
+
+/// The part of the budget's size that reads may load while it is full.
+const ALLOWANCE_DIVISOR: usize = 8;
 
 /// How much of the budget is used.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -40,6 +39,8 @@ pub struct TripBudget(Arc<Totals>);
 struct Totals {
     limit_bytes: AtomicUsize,
     used_bytes: AtomicUsize,
+    /// The part of it that reads have loaded while the budget was full.
+    read_load_bytes: AtomicUsize,
     unloaded_early: AtomicU64,
     shed_reads: AtomicU64,
 }
@@ -90,6 +91,14 @@ impl TripBudget {
         self.0.unloaded_early.fetch_add(1, Ordering::Relaxed);
     }
 
+    pub(super) fn count_shed_read(&self) {
+        self.0.shed_reads.fetch_add(1, Ordering::Relaxed);
+    }
+
+    pub(super) fn is_allowance_full(&self) -> bool {
+        self.0.read_load_bytes.load(Ordering::Relaxed) > self.limit_bytes() / ALLOWANCE_DIVISOR
+    }
+
     pub(super) fn pressure(&self) -> Pressure {
         match self.used_bytes() / (self.limit_bytes() / 100).max(1) {
             0..50 => Pressure::None,
@@ -105,44 +114,37 @@ impl TripBudget {
 pub(super) struct BudgetShare {
     pub(super) budget: TripBudget,
     reported_bytes: usize,
+    read_load_bytes: usize,
 }
 
 impl BudgetShare {
     pub(super) fn of(budget: TripBudget) -> Self {
-        Self { budget, reported_bytes: 0 }
+        Self { budget, reported_bytes: 0, read_load_bytes: 0 }
     }
 
     /// Reports the size of the shard's active trips. Commands do not call this, so that they write
     /// nothing that other shards read.
     pub(super) fn report(&mut self, bytes: usize) -> Pressure {
-        // The addition wraps, so it also subtracts.
-        let change = bytes.wrapping_sub(self.reported_bytes);
-        self.budget.0.used_bytes.fetch_add(change, Ordering::Relaxed);
-        self.reported_bytes = bytes;
+        replace_part(&self.budget.0.used_bytes, &mut self.reported_bytes, bytes);
         self.budget.pressure()
     }
+
+    /// Reports the size of the shard's trips within the allowance.
+    pub(super) fn report_read_loads(&mut self, bytes: usize) {
+        replace_part(&self.budget.0.read_load_bytes, &mut self.read_load_bytes, bytes);
+    }
+}
+
+fn replace_part(total: &AtomicUsize, part: &mut usize, bytes: usize) {
+    // The addition wraps, so it also subtracts.
+    total.fetch_add(bytes.wrapping_sub(*part), Ordering::Relaxed);
+    *part = bytes;
 }
 
 impl Drop for BudgetShare {
     fn drop(&mut self) {
         self.report(0);
-    }
-}
-
-/// A query that is never shed for memory.
-struct SaleQuery(Box<dyn Query>);
-
-impl Query for SaleQuery {
-    fn is_wanted(&self) -> bool {
-        self.0.is_wanted()
-    }
-
-    fn is_part_of_sale(&self) -> bool {
-        true
-    }
-
-    fn run(self: Box<Self>, map: Result<&SeatMap, ReadFailure>) {
-        self.0.run(map);
+        self.report_read_loads(0);
     }
 }
 
@@ -151,43 +153,5 @@ impl ShardHandle {
     #[doc(hidden)]
     pub fn set_trip_budget(&self, budget: TripBudget) {
         self.tell(ShardMessage::SetTripBudget(budget));
-    }
-
-    /// Like [`ShardHandle::read`], for a step of a sale. It loads the trip as a command does.
-    #[doc(hidden)]
-    pub async fn read_for_sale<T: Send + 'static>(
-        &self,
-        trip: TripId,
-        stale: bool,
-        query: impl FnOnce(&SeatMap) -> T + Send + 'static,
-    ) -> Result<T, ReadFailure> {
-        let request = |query| Read::Trip { trip, stale, query: Box::new(SaleQuery(query)) };
-        self.read_trip(query, request).await
-    }
-
-    /// Whether the last read that got [`ReadFailure::Overloaded`] was shed for the trips' memory.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn last_read_lacked_memory(&self) -> bool {
-        self.read_limiter.lacked_memory.load(Ordering::Relaxed)
-    }
-}
-
-impl Shard {
-    /// Decides whether to reject a read of a trip, and counts the rejection.
-    pub(super) fn sheds_read_of(&mut self, number: u32) -> bool {
-        let needs_loading =
-            matches!(self.directory.cells()[number as usize].slot, Slot::Passive(_));
-        if !needs_loading {
-            return false;
-        }
-        let share = &mut self.upkeep.passivation.share;
-        let pressure = share.report(self.directory.active_bytes());
-        if pressure < Pressure::Shedding {
-            return false;
-        }
-        share.budget.0.shed_reads.fetch_add(1, Ordering::Relaxed);
-        self.readers.limiter.lacked_memory.store(true, Ordering::Relaxed);
-        true
     }
 }

@@ -11,7 +11,7 @@ impl ShardHandle {
         self.inspect(|shard| shard.progress.version.has(gate::TRIP_RESTORE)).await
     }
 
-    /// Decodes a command that may name any layout that a trip of the shard has ever had.
+    /// Decodes a command that may name a layout of the shard by its digest.
     pub async fn decode_command(
         &self,
         bytes: &[u8],

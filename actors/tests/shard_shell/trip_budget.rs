@@ -59,24 +59,34 @@ async fn the_least_recently_used_trips_leave_once_a_snapshot_has_them() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_full_budget_sheds_only_the_reads_that_would_load_a_trip() {
-    let (rig, budget) = rig_with_budget(5).await;
+async fn a_full_budget_serves_every_trip_within_an_allowance_and_sheds_what_spans_many() {
+    let (rig, budget) = rig_with_budget(8).await;
     assert!(is_held(&rig.ask_trip(id(1).as_str(), NEVER, 1, hold_of("1A")).await));
     rig.snapshot().await;
     budget.set_limit(100);
     sleep(2 * SECOND).await;
     assert_eq!(active(&rig).await, [id(1)], "a live hold keeps its trip in memory");
 
-    assert_eq!(read(&rig, 2).await, Err(ReadFailure::Overloaded));
-    assert_eq!(rig.handle.watch(id(2), None).await.err(), Some(ReadFailure::Overloaded));
+    for number in 2..8 {
+        assert!(read(&rig, number).await.is_ok());
+        assert_eq!(active(&rig).await, [id(1), id(number)], "each makes room for the next");
+    }
+    let _watcher = rig.handle.watch(id(2), None).await.unwrap();
+    assert_eq!(budget.shed_reads(), 0);
+
+    let search = async |number| rig.handle.read_in_search(id(number), |_| ()).await;
+    assert_eq!(search(3).await, Err(ReadFailure::Overloaded));
+    assert_eq!(search(1).await, Ok(()));
+    assert_eq!(rig.handle.watch(id(3), None).await.err(), Some(ReadFailure::Overloaded));
+    assert!(read(&rig, 3).await.is_ok());
+    assert_eq!(rig.handle.watch(id(3), None).await.err(), Some(ReadFailure::Overloaded));
     assert!(rig.handle.last_read_lacked_memory());
-    assert_eq!(budget.shed_reads(), 2);
-    assert!(read(&rig, 1).await.is_ok());
-    assert!(rig.handle.read_for_sale(id(3), false, |_| ()).await.is_ok());
+    assert_eq!(budget.shed_reads(), 3);
+    assert!(rig.handle.watch(id(2), None).await.is_ok(), "the trip is watched already");
     assert!(is_held(&rig.ask_trip(id(4).as_str(), NEVER, 2, hold_of("1A")).await));
 
     budget.set_limit(1 << 20);
-    assert!(read(&rig, 2).await.is_ok());
+    assert_eq!(search(5).await, Ok(()));
 }
 
 #[tokio::test(start_paused = true)]

@@ -77,7 +77,7 @@ async fn read_when_caught_up(
     let deadline = Instant::now() + EVEN_WITHIN;
     loop {
         // The memory budget must not hide a trip from this check.
-        let map = handle.read_for_sale(trip.clone(), true, Clone::clone).await?;
+        let map = handle.read(trip.clone(), true, Clone::clone).await?;
         let newest = world.oracle.newest(handle.shard(), trip);
         if Some(map.position()) >= newest || Instant::now() >= deadline {
             return Ok(map);

@@ -231,8 +231,7 @@ impl Client {
             let look = look.clone();
             async move {
                 let hint = |leader| hint(shard.get(), leader);
-                // The steps of bundles use this. Session reads and watches can be shed.
-                let read = handle.read_for_sale(trip.clone(), false, look).await;
+                let read = handle.read(trip.clone(), false, look).await;
                 match read.map_err(|failure| read_problem(failure, hint)) {
                     Err(why) if why.code() == Code::TripNotFound => Ok(None),
                     read => Ok(Some(read?)),

@@ -143,6 +143,13 @@ pub fn layout_of_state(bytes: &[u8]) -> Result<LayoutDigest, DecodeError> {
     reader.digest()
 }
 
+/// Like [`layout_of_state`], and with the layouts of the trip's earlier definitions.
+pub(crate) fn all_layouts_of_state(bytes: &[u8]) -> Result<Box<[LayoutDigest]>, DecodeError> {
+    let mut reader = Reader::new(bytes);
+    reader.version(STATE_VERSION)?;
+    state::get_layouts(&mut reader)
+}
+
 impl SeatMap {
     /// A platform-independent hash of the state, equal on replicas that applied the same log. Costs
     /// about as much as encoding the live records.

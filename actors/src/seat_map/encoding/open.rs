@@ -96,6 +96,18 @@ pub(crate) fn get(reader: &mut Reader<'_>, resolver: Resolver<'_>) -> Result<Ope
     Ok(Open { title, stops: get_stops(reader)?, layout, rules: get_rules(reader)? })
 }
 
+/// Passes over a trip that names its layout by digest, and returns that digest.
+pub(crate) fn skip(reader: &mut Reader<'_>) -> Result<LayoutDigest, DecodeError> {
+    let digest = reader.digest()?;
+    if reader.byte()? != tags::layout::BY_DIGEST {
+        return invalid("form of the layout");
+    }
+    reader.text(MAX_TITLE_BYTES, "title")?;
+    get_stops(reader)?;
+    get_rules(reader)?;
+    Ok(digest)
+}
+
 pub(super) fn get_stops(reader: &mut Reader<'_>) -> Result<Box<[Stop]>, DecodeError> {
     let count = reader.count(MAX_LEGS + 1, "number of stops")?;
     // Allocate the exact capacity, since the trip retains the stops.

@@ -12,7 +12,8 @@ const BOOKING_BYTES: usize = 384;
 impl SeatMap {
     /// The size of the parts that sales enlarge. It reads only fields that a hold reads anyway.
     #[inline]
-    pub(crate) fn estimated_bytes(&self) -> usize {
+    #[must_use]
+    pub fn estimated_bytes(&self) -> usize {
         let holds = self.view().live_holds();
         let bookings = self.record_count().saturating_sub(holds);
         let records = holds * HOLD_BYTES + bookings * BOOKING_BYTES;

@@ -16,7 +16,7 @@ use super::map::SeatMap;
 use super::occupancy::Occupancy;
 use super::terms::Terms;
 use crate::seat_map::matching::{LayoutMatch, SeatMatch};
-use crate::seat_map::model::{FareClass, Open, Record, Replaced, ZoneMapping, gate};
+use crate::seat_map::model::{FareClass, LayoutDigest, Open, Record, Replaced, ZoneMapping, gate};
 
 #[derive(Clone, Debug)]
 pub(crate) struct Revision {
@@ -42,6 +42,12 @@ impl SeatMap {
     pub(in crate::seat_map) fn add_revision(&mut self, revision: Revision) {
         self.revisions =
             std::mem::take(&mut self.revisions).into_iter().chain([revision]).collect();
+    }
+
+    /// The layouts of the present definition and of the earlier ones. One can occur several times.
+    pub(crate) fn layout_digests(&self) -> Box<[LayoutDigest]> {
+        let earlier = self.revisions.iter().map(|old| old.definition.open.layout.digest());
+        earlier.chain([self.open.layout.digest()]).collect()
     }
 
     /// The definition that the outcome of the command at `position` refers to.

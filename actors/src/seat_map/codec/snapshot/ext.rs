@@ -7,11 +7,11 @@ use proto::ids::{LogPosition, Timestamp};
 use crate::seat_map::encoding::error::DecodeError;
 use crate::seat_map::encoding::manage::StoredJoin;
 use crate::seat_map::encoding::open::{Resolver, get_replaced, put_replaced};
-use crate::seat_map::encoding::wire::{from_bytes, invalid, to_bytes};
+use crate::seat_map::encoding::wire::{Reader, from_bytes, invalid, to_bytes};
 use crate::seat_map::model::limits::{MAX_CHANNELS, MAX_REVISIONS};
 use crate::seat_map::model::{
-    Channel, FareClass, HoldBest, RestoreStatus, Span, TripDetails, TripPolicy, WaitlistEntry,
-    ZoneRef,
+    Channel, FareClass, HoldBest, LayoutDigest, RestoreStatus, Span, TripDetails, TripPolicy,
+    WaitlistEntry, ZoneRef,
 };
 use crate::seat_map::prepare::bounds::check_channel;
 use crate::seat_map::state::SeatMap;
@@ -148,6 +148,11 @@ impl StateExt {
             restore: map.restore.clone(),
         };
         (ext != Self::default()).then_some(ext)
+    }
+
+    /// The layouts of the earlier definitions.
+    pub(super) fn layouts(&self) -> Result<Vec<LayoutDigest>, DecodeError> {
+        self.revisions.iter().map(|old| Reader::new(&old.definition).digest()).collect()
     }
 
     /// Sets the fields of a state that has no records yet.

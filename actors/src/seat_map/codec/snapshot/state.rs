@@ -18,7 +18,7 @@ use crate::seat_map::encoding::open::{Layouts, Resolver};
 use crate::seat_map::encoding::record::{get_record, put_record};
 use crate::seat_map::encoding::wire::{Reader, flag_if, invalid, put_message, put_number};
 use crate::seat_map::model::limits::MAX_TTL_MS;
-use crate::seat_map::model::{Layout, Places, Record, ZoneKind};
+use crate::seat_map::model::{Layout, LayoutDigest, Places, Record, ZoneKind};
 use crate::seat_map::state::SeatMap;
 use crate::seat_map::state::invariants::is_in_step_with_segments;
 
@@ -99,6 +99,20 @@ pub(crate) fn get(
     }
     idempotency::get(reader, &mut map, pages)?;
     if map.is_waitlist_consistent() { Ok(map) } else { invalid("waitlist") }
+}
+
+/// Reads a state only as far as it names layouts.
+pub(crate) fn get_layouts(reader: &mut Reader<'_>) -> Result<Box<[LayoutDigest]>, DecodeError> {
+    let present = open::skip(reader)?;
+    let _opened_by = reader.command_id()?;
+    let _opened_at = reader.number()?;
+    let _clock = reader.timestamp()?;
+    let _position = reader.number()?;
+    let _version = reader.number()?;
+    let has_ext = reader.byte()? & HAS_EXT != 0;
+    let mut digests = if has_ext { reader.message::<StateExt>()?.layouts()? } else { Vec::new() };
+    digests.push(present);
+    Ok(digests.into())
 }
 
 /// Adds a live record, if its places are free.
