@@ -298,6 +298,8 @@ tests:
       - {series: 'seatgrid_health_warning{job="bad", kind="credential_expiry", name="token shop"}', values: 0x9 1}
       - {series: 'seatgrid_health_warning{job="bad", kind="idempotency_memory"}', values: 1x10}
       - {series: 'seatgrid_health_warning{job="burst", kind="idempotency_memory"}', values: 0x7 1x2}
+      - {series: 'seatgrid_health_warning{job="bad", kind="trip_memory"}', values: 1x10}
+      - {series: 'seatgrid_health_warning{job="burst", kind="call_memory"}', values: 0x7 1x2}
       - {series: 'seatgrid_health_warning{job="bad", kind="tenant_trips", name="acme"}', values: 1x10}
       - {series: 'seatgrid_health_warning{job="burst", kind="tenant_rate", name="acme"}', values: 0x7 1x2}
       - {series: 'seatgrid_health_warning{job="bad", kind="feed_retention", name="mail"}', values: 1x10}
@@ -321,6 +323,7 @@ tests:
           - {labels: '{alertname="SeatgridOpenFilesHigh", job="bad", kind="open_files"}', value: 1}
           - {labels: '{alertname="SeatgridCredentialExpiring", job="bad", name="token shop"}', value: 1}
           - {labels: '{alertname="SeatgridIdempotencyMemoryHigh", job="bad", kind="idempotency_memory"}', value: 1}
+          - {labels: '{alertname="SeatgridMemoryBudgetFull", job="bad", kind="trip_memory"}', value: 1}
           - {labels: '{alertname="SeatgridTenantNearLimit", job="bad", kind="tenant_trips", name="acme"}', value: 1}
           - {labels: '{alertname="SeatgridFeedRetentionLow", job="bad", name="mail"}', value: 1}
           - {labels: '{alertname="SeatgridConsumerGroupsNearLimit", job="bad"}', value: 1}

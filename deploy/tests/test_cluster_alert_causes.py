@@ -234,6 +234,14 @@ def test_idempotency_records_fill_their_memory(site: Deployment) -> None:
         start_load(site, "--confirm=0", "--release=100")
 
 
+def test_trips_in_use_fill_their_budget(site: Deployment) -> None:
+    site.start_cluster()
+    site.cli("trip", "open", "hall", "--layout", HALL)
+    restart_with(site, "[memory]", "[memory]\ntrips_mib = 1")
+    with site.monitor().fires("MemoryBudgetFull"):
+        start_load(site, "--confirm=0", "--release=100")
+
+
 def test_consumers_and_an_archiver_near_their_limits(site: Deployment) -> None:
     site.start_cluster()
     restart_with(site, "[memory]", "[retention]\nfeed_s = 1\n[memory]")

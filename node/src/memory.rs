@@ -11,6 +11,9 @@ use crate::config::options::MemoryOptions;
 /// The part of the memory limit that the active trips get by default.
 const TRIPS_DIVISOR: u64 = 3;
 
+/// The part that the calls in progress get.
+const CALLS_DIVISOR: u64 = 6;
+
 /// Resident memory of the process in bytes, or 0 if unavailable.
 #[must_use]
 pub fn resident_bytes() -> u64 {
@@ -75,6 +78,13 @@ pub fn fit_defaults(config: &mut Config, limit_bytes: u64) {
 #[must_use]
 pub fn trip_budget_bytes(options: &MemoryOptions, limit_bytes: u64) -> u64 {
     options.trips_mib.map_or(limit_bytes / TRIPS_DIVISOR, |mib| u64::from(mib) << 20)
+}
+
+/// The budget of the calls in progress: the configured one, or their share of `limit_bytes`.
+#[doc(hidden)]
+#[must_use]
+pub fn call_budget_bytes(options: &MemoryOptions, limit_bytes: u64) -> u64 {
+    options.calls_mib.map_or(limit_bytes / CALLS_DIVISOR, |mib| u64::from(mib) << 20)
 }
 
 #[cfg(test)]

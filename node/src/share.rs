@@ -46,34 +46,63 @@ impl Pool {
         tenant: Option<String>,
         amount: usize,
     ) -> Option<Taken> {
-        let mut used = self.0.lock();
-        let total = used.total + amount;
-        if total > capacity {
-            return None;
+        let mut taken = Taken { pool: self.clone(), tenant, amount: 0 };
+        taken.resize(capacity, amount).then_some(taken)
+    }
+
+    pub(crate) fn used(&self) -> usize {
+        self.0.lock().total
+    }
+}
+
+impl Used {
+    /// Replaces a part of size `old` with one of size `new`, if that is smaller or has room.
+    fn replace(&mut self, capacity: usize, tenant: Option<&str>, old: usize, new: usize) -> bool {
+        let total = self.total - old + new;
+        let grows = new > old;
+        if grows && total > capacity {
+            return false;
         }
-        if let Some(tenant) = &tenant {
-            let own = used.by_tenant.get(tenant).copied().unwrap_or(0);
+        if let Some(tenant) = tenant {
+            let others = self.by_tenant.get(tenant).copied().unwrap_or(0) - old;
             // A single request that is larger than the share would otherwise never run.
-            let exceeds_share = own > 0 && own + amount > of_one_tenant(capacity);
-            if exceeds_share || total > open_to_tenants(capacity) {
-                return None;
+            let exceeds_share = others > 0 && others + new > of_one_tenant(capacity);
+            if grows && (exceeds_share || total > open_to_tenants(capacity)) {
+                return false;
             }
-            used.by_tenant.insert(tenant.clone(), own + amount);
+            match others + new {
+                0 => self.by_tenant.remove(tenant),
+                own => self.by_tenant.insert(tenant.to_owned(), own),
+            };
         }
-        used.total = total;
-        Some(Taken { pool: self.clone(), tenant, amount })
+        self.total = total;
+        true
+    }
+}
+
+impl Taken {
+    pub(crate) fn amount(&self) -> usize {
+        self.amount
+    }
+
+    pub(crate) fn is_from(&self, pool: &Pool) -> bool {
+        Arc::ptr_eq(&self.pool.0, &pool.0)
+    }
+
+    /// Returns false, and changes nothing, if a larger amount has no room.
+    pub(crate) fn resize(&mut self, capacity: usize, amount: usize) -> bool {
+        let fits =
+            self.pool.0.lock().replace(capacity, self.tenant.as_deref(), self.amount, amount);
+        if fits {
+            self.amount = amount;
+        }
+        fits
     }
 }
 
 impl Drop for Taken {
     fn drop(&mut self) {
-        let mut used = self.pool.0.lock();
-        used.total -= self.amount;
-        let Some(tenant) = self.tenant.take() else { return };
-        let left = used.by_tenant.remove(&tenant).unwrap_or(0) - self.amount;
-        if left > 0 {
-            used.by_tenant.insert(tenant, left);
-        }
+        self.resize(0, 0);
     }
 }
 

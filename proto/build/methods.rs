@@ -26,7 +26,7 @@ pub(crate) fn access(spec: &Spec) -> String {
     format!("[{}] {}", roles.join(" "), spec.scope.to_upper_camel_case())
 }
 
-/// For example `Inventory Hold [Booking] Tenant Id AnyNode false;`.
+/// For example `Inventory Hold [Booking] Tenant Id AnyNode false HoldRequest;`.
 fn row(spec: &Spec) -> String {
     let service = spec.rpc.parent_service().name();
     let name = spec.rpc.name();
@@ -34,7 +34,8 @@ fn row(spec: &Spec) -> String {
     let class = spec.retry.to_upper_camel_case();
     let route = spec.route.to_upper_camel_case();
     let streams = spec.rpc.is_server_streaming();
-    format!("    {service} {name} {access} {class} {route} {streams};\n")
+    let request = spec.rpc.input().name().to_owned();
+    format!("    {service} {name} {access} {class} {route} {streams} {request};\n")
 }
 
 /// For example `DeleteTrip Trips delete_trip(DeleteTripRequest);`, where `Trips` is an `AuditLog`.

@@ -4,6 +4,9 @@
 /// fits; larger ones are streamed.
 pub const MAX_REQUEST_BYTES: usize = 4 << 20;
 
+/// Largest request of `RestoreTrip`, in bytes. A step can carry the largest layout.
+pub const MAX_RESTORE_STEP_BYTES: usize = 16 << 20;
+
 /// Largest message that a client accepts from a node, in bytes: the seat map of the largest trip.
 pub const MAX_RESPONSE_BYTES: usize = 32 << 20;
 

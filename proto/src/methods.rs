@@ -3,13 +3,15 @@
 //! `build/methods.rs` writes the rows from the option `(method)` of each RPC, which `MethodSpec` in
 //! `types.proto` describes. It also writes the macro `audited_methods!`.
 
+use crate::codec::shape::{Shape, Shaped};
+use crate::limits::{MAX_REQUEST_BYTES, MAX_RESTORE_STEP_BYTES};
 use crate::pb::GroupAction;
 pub use crate::pb::method_spec::{RetryClass as Class, Role, Route, Scope};
 
 macro_rules! methods {
     ($(
         $service:ident $method:ident [$($role:ident)+] $scope:ident $class:ident $route:ident
-        $streams:literal;
+        $streams:literal $request:ident;
     )*) => {
         /// An RPC. Its name is unique among all services.
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -50,6 +52,11 @@ macro_rules! methods {
             pub const fn streams(self) -> bool {
                 match self { $(Self::$method => $streams,)* }
             }
+
+            /// The repeated fields of its request.
+            pub const fn request_shape(self) -> &'static Shape {
+                match self { $(Self::$method => <crate::pb::$request as Shaped>::SHAPE,)* }
+            }
         }
     };
 }
@@ -61,6 +68,14 @@ impl Method {
     pub fn of_path(path: &str) -> Option<Self> {
         let (service, method) = path.strip_prefix("/seatgrid.v1.")?.split_once('/')?;
         Self::of_rpc(service, method)
+    }
+
+    /// The largest request message that a node accepts for it, in bytes.
+    pub const fn max_request_bytes(self) -> usize {
+        match self {
+            Self::RestoreTrip => MAX_RESTORE_STEP_BYTES,
+            _ => MAX_REQUEST_BYTES,
+        }
     }
 }
 

@@ -65,6 +65,8 @@ pub(crate) enum Kind {
     CredentialExpiry,
     Memory,
     IdempotencyMemory,
+    TripMemory,
+    CallMemory,
     TenantTrips,
     TenantRecords,
     TenantRate,

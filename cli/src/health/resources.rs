@@ -146,6 +146,16 @@ fn low_resource(usage: &pb::ResourceUse, nodes: Vec<u64>) -> Option<Finding> {
             ),
             "raise `memory.remember_mib`, or shorten `retention.idempotency_window_s`",
         ),
+        pb::Resource::TripMemory => (
+            Kind::TripMemory,
+            format!("{on}: the trips in memory take {size}; searches across trips are shed at 85%"),
+            "raise `memory.trips_mib`, or add nodes",
+        ),
+        pb::Resource::CallMemory => (
+            Kind::CallMemory,
+            format!("{on}: large requests or replies have filled {size}, and calls are shed"),
+            "send fewer large calls at once, read in pages, or raise `memory.calls_mib`",
+        ),
         pb::Resource::TenantTrips => (
             Kind::TenantTrips,
             format!("tenant {name} has {used} of {limit} trips"),

@@ -49,9 +49,13 @@ pub(crate) fn fit(config: &mut Config, options: &MemoryOptions, reserve_mib: Opt
     let log_cache_mib = *config.storage.log_cache_mib.get_ref();
     let limit_mib = limit >> 20;
     let trips_mib = node::memory::trip_budget_bytes(options, limit) >> 20;
-    info!(limit_mib, reserve_mib, remember_mib, trips_mib, log_cache_mib, "memory settings");
+    let calls_mib = node::memory::call_budget_bytes(options, limit) >> 20;
+    info!(
+        limit_mib,
+        reserve_mib, remember_mib, trips_mib, calls_mib, log_cache_mib, "memory settings"
+    );
     // The reserve is reused for the others, and the trips include some idempotency records.
-    let budgets_mib = trips_mib.max(remember_mib.into()) + u64::from(log_cache_mib);
+    let budgets_mib = trips_mib.max(remember_mib.into()) + calls_mib + u64::from(log_cache_mib);
     if budgets_mib.max(reserve_mib.into()) > limit_mib {
         warn!("the memory settings exceed the limit; lower them, or remove them to use what fits");
     }

@@ -59,8 +59,6 @@ pub struct Client {
     hedges: bool,
     /// See [`Client::with_final_refusal`].
     final_refusal: bool,
-    /// See [`Client::with_reads_for_sales`].
-    reads_for_sales: bool,
     /// See [`Client::with_close_timeout`].
     close_timeout: Duration,
     /// See [`Client::with_polling`].
@@ -135,7 +133,6 @@ impl Client {
             guarded: Arc::default(),
             hedges: true,
             final_refusal: false,
-            reads_for_sales: false,
             close_timeout: CLOSE_TIMEOUT,
             poll_for: Duration::ZERO,
             routes: Default::default(),

@@ -42,11 +42,11 @@ impl TripView {
 }
 
 impl Client {
-    /// Says that sales wait for this client's reads of trips, so that a node whose memory budget is
-    /// full does not shed them. Do not use it for reports. It also applies to later clones.
+    /// Has no effect.
+    #[deprecated(note = "remove the call; nodes serve every read of a single trip")]
     #[must_use]
-    pub fn with_reads_for_sales(self, reads_for_sales: bool) -> Self {
-        Self { reads_for_sales, ..self }
+    pub fn with_reads_for_sales(self, _reads_for_sales: bool) -> Self {
+        self
     }
 
     /// Returns a trip, its totals and optionally its seats.
@@ -140,7 +140,6 @@ impl Client {
             mode: read_mode(view.stale).into(),
             seats: view.seats,
             legs: view.legs.map(legs),
-            for_sale: self.reads_for_sales,
             ..extras
         };
         let send = |target: Target| {

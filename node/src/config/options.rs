@@ -134,6 +134,9 @@ pub struct MemoryOptions {
     /// The budget of the trips in memory. The default depends on the process's memory limit.
     #[serde(deserialize_with = "budget_mib")]
     pub trips_mib: Option<u32>,
+    /// The budget of the requests and replies in progress. Its default depends on that limit too.
+    #[serde(deserialize_with = "budget_mib")]
+    pub calls_mib: Option<u32>,
 }
 
 impl MemoryOptions {
@@ -141,6 +144,7 @@ impl MemoryOptions {
     pub(super) fn remove_keys(file: &mut DeTable<'_>) {
         if let Some(DeValue::Table(memory)) = file.get_mut("memory").map(|it| it.get_mut()) {
             memory.remove("trips_mib");
+            memory.remove("calls_mib");
         }
     }
 }

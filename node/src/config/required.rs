@@ -39,7 +39,7 @@ fn settings(options: &StartOptions) -> [(&'static str, bool); 10] {
         ("[audit]", *audit != Default::default()),
         ("[scrub]", *scrub != Default::default()),
         ("[disk]", *disk != Default::default()),
-        ("memory.trips_mib", *memory != Default::default()),
+        ("memory.trips_mib or calls_mib", *memory != Default::default()),
         ("[clients]", *clients != Default::default()),
         ("a node's listen address, zone or weight", cluster.has_optional_keys()),
     ]

@@ -33,6 +33,7 @@ pub(crate) struct Reading {
     /// Number of active injected faults.
     pub(crate) faults: usize,
     pub(crate) trip_budget: TripBudget,
+    pub(crate) call_memory: crate::call_memory::CallMemory,
     /// Metrics by shard id.
     pub(crate) shards: Vec<(u32, Counts, Box<ShardMetrics>)>,
 }
@@ -64,6 +65,10 @@ impl Reading {
         gauge!("seatgrid_trip_memory_budget_bytes").set(budget.limit_bytes() as f64);
         counter!("seatgrid_trip_memory_evictions_total").absolute(budget.unloaded_early());
         counter!("seatgrid_trip_memory_shed_reads_total").absolute(budget.shed_reads());
+        let calls = &self.call_memory;
+        gauge!("seatgrid_call_memory_bytes").set(calls.used_bytes() as f64);
+        gauge!("seatgrid_call_memory_budget_bytes").set(calls.limit_bytes() as f64);
+        counter!("seatgrid_call_memory_shed_calls_total").absolute(calls.shed_calls());
         gauge!("seatgrid_ready").set(f64::from(u8::from(self.ready)));
         gauge!("seatgrid_node_ready").set(f64::from(u8::from(self.can_serve)));
         gauge!("seatgrid_faults_ordered").set(self.faults as f64);
@@ -228,8 +233,14 @@ pub(crate) fn describe() {
     describe_gauge!("seatgrid_trip_memory_budget_bytes", "Budget of the trips in memory.");
     // Early eviction starts at 70% of the budget.
     describe_counter!("seatgrid_trip_memory_evictions_total", "Trips evicted before their time.");
-    // From 85% of the budget, a read of an evicted trip gets `OVERLOADED`.
+    // From 85% of the budget, a search that needs an evicted trip gets `OVERLOADED`.
     describe_counter!("seatgrid_trip_memory_shed_reads_total", "Reads shed for the budget.");
+    // It is an estimate, and leaves out calls of up to 16 KiB.
+    describe_gauge!("seatgrid_call_memory_bytes", "Memory of the calls in progress.");
+    // The budget is `memory.calls_mib` or its default.
+    describe_gauge!("seatgrid_call_memory_budget_bytes", "Budget of the calls in progress.");
+    // They got `OVERLOADED`.
+    describe_counter!("seatgrid_call_memory_shed_calls_total", "Calls shed for that budget.");
     // A stalled node reports 0.
     describe_gauge!(
         "seatgrid_ready",

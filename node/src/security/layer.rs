@@ -8,15 +8,13 @@ use axum::extract::{ConnectInfo, State};
 use axum::http::StatusCode;
 use axum::middleware::Next;
 use axum::response::IntoResponse as _;
-use bytes::{Buf as _, Bytes};
 use futures::FutureExt as _;
 use futures::future::{BoxFuture, Either};
 use proto::code::meaning;
-use proto::limits::MAX_REQUEST_BYTES;
+use proto::limits::MAX_RESTORE_STEP_BYTES;
 use proto::pb::{AuditLogEntry, Code, Problem};
 use tls::Certificate;
 use tonic::body::Body;
-use tonic::codec::{CompressionEncoding, DecodeBuf, Decoder};
 use tonic::codegen::http::{HeaderMap, Request, Response};
 use tonic::metadata::MetadataMap;
 use tonic::{Status, Streaming};
@@ -31,11 +29,12 @@ use super::directory::Tenant;
 use super::rate::Priority;
 use super::rules::{self, MONITOR, Rule};
 use super::scope::CALLER;
+use crate::call_memory::{Charge, Undecoded};
 use crate::net::connection::ClientInfo;
 use crate::net::until_revoked::UntilRevoked;
 
-/// The header of a gRPC message: a compression flag and a length.
-const MESSAGE_HEADER_BYTES: usize = 5;
+/// The largest message of any method, with its header of a compression flag and a length.
+const MAX_BODY_BYTES: usize = MAX_RESTORE_STEP_BYTES + 5;
 
 #[derive(Clone)]
 pub(crate) struct AccessLayer(pub(crate) Arc<Access>);
@@ -137,6 +136,11 @@ async fn admit(
     {
         access.admit_connection(connection, &tenant.settings.name).map_err(Problem::into_status)?;
     }
+    if let Some(tenant) = &grant.tenant
+        && let Some(memory) = Charge::current()
+    {
+        memory.set_tenant(&tenant.settings.name);
+    }
     if rule.is_charged() && !caller.is_forwarded {
         grant.charge(Priority::Read, 1).map_err(Problem::into_status)?;
     }
@@ -167,15 +171,17 @@ async fn record(
     audit: Audited,
     request: &mut Request<Body>,
 ) -> Result<Action, Status> {
-    let is_gzip = request.headers().get("grpc-encoding").is_some_and(|name| name == "gzip");
     let body = axum::body::Body::new(std::mem::take(request.body_mut()));
-    let bytes = axum::body::to_bytes(body, MAX_REQUEST_BYTES + MESSAGE_HEADER_BYTES).await;
-    // `CallLimits` gives this status its message.
-    let bytes = bytes.map_err(|_| Status::out_of_range("the request is too large"))?;
+    let bytes = axum::body::to_bytes(body, MAX_BODY_BYTES).await;
+    let bytes = bytes.map_err(|error| {
+        // The layer of the calls' memory refuses a message with a status of its own.
+        let refusal = Status::try_from_error(error.into_inner());
+        refusal.unwrap_or_else(|_| Status::out_of_range("the request is too large"))
+    })?;
     *request.body_mut() = Body::new(axum::body::Body::from(bytes.clone()));
     let body = axum::body::Body::from(bytes);
-    let encoding = is_gzip.then_some(CompressionEncoding::Gzip);
-    let mut messages = Streaming::new_request(Undecoded, body, encoding, Some(MAX_REQUEST_BYTES));
+    // That layer has also decompressed it.
+    let mut messages = Streaming::new_request(Undecoded, body, None, Some(MAX_BODY_BYTES));
     let detail = (audit.describe)(messages.message().await?.unwrap_or_default());
     let entry = AuditLogEntry {
         actor: caller.claims.to_string(),
@@ -186,17 +192,6 @@ async fn record(
     let request = Record { entry, tenant: caller.claims.tenant.clone() };
     let actions = tenant.map(|tenant| Arc::clone(&tenant.actions));
     caller.access.audit.begin(audit.log, request, actions).await.map_err(Problem::into_status)
-}
-
-struct Undecoded;
-
-impl Decoder for Undecoded {
-    type Item = Bytes;
-    type Error = Status;
-
-    fn decode(&mut self, bytes: &mut DecodeBuf<'_>) -> Result<Option<Bytes>, Status> {
-        Ok(Some(bytes.copy_to_bytes(bytes.remaining())))
-    }
 }
 
 /// Lets only probes through without a credential, because metrics name tenants and their groups.

@@ -9,6 +9,7 @@ use tokio::sync::watch;
 use super::layout_files::LayoutFiles;
 use super::trip_reservations::TripReservations;
 use crate::bundle::pause::BundlePause;
+use crate::call_memory::CallMemory;
 use crate::faults::Faults;
 use crate::peers::Peers;
 use crate::shards::ShardTable;
@@ -25,6 +26,7 @@ pub(crate) struct Backend {
     pub(crate) traffic: Arc<Traffic>,
     pub(crate) bundle_pause: Arc<BundlePause>,
     pub(crate) layout_files: LayoutFiles,
+    pub(crate) call_memory: CallMemory,
     pub(crate) trip_reservations: Arc<TripReservations>,
     /// Set when open streams must end.
     pub(crate) closing: watch::Receiver<bool>,

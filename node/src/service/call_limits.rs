@@ -105,6 +105,7 @@ fn with_typed_error(response: Response<Body>) -> Response<Body> {
 /// Translates an error that tonic raised while reading a request message.
 pub(super) fn decoding_problem(status: &Status) -> Option<Problem> {
     match status.code() {
+        _ if status.metadata().contains_key(PROBLEM_KEY) => None,
         // The limit was exceeded before or after decompression, respectively.
         tonic::Code::OutOfRange | tonic::Code::ResourceExhausted => {
             let message = format!("the request exceeds the limit of {MAX_REQUEST_BYTES} bytes");

@@ -21,8 +21,9 @@ use tonic::{Request, Response, Status};
 
 use super::backend::Backend;
 use super::forward::{Call, CallKind, Forwarder};
-use super::local::respond;
+use super::local::copy_bytes;
 use super::progress::with_marks;
+use crate::call_memory::{self, stream_response};
 use crate::history::Histories;
 use crate::net::closed;
 use crate::peers::Client;
@@ -51,7 +52,10 @@ impl ChangesService {
         if local.is_cut_off() {
             return Err(table.cut_off_problem(shard));
         }
-        let events = subscribe(&local.handle, &trip, &request).await;
+        let start = starting_point(&local.handle, &trip, &request).await;
+        let (has, snapshot_bytes) = start.map_err(|failure| table.read_problem(shard, failure))?;
+        call_memory::reserve(snapshot_bytes)?;
+        let events = subscribe(&local.handle, &trip, has).await;
         let events = events.map_err(|failure| table.read_problem(shard, failure))?;
         let node = self.node.clone();
         let marked = Arc::clone(&local);
@@ -87,7 +91,8 @@ impl Changes for ChangesService {
             events = self.forwarder.run(call, body.clone(), local, watch_remote).await;
         }
         let closing = closed(self.node.closing.clone());
-        let mut response = respond(events.map(|events| events.take_until(closing).boxed()))?;
+        let events = events.map_err(Problem::into_status)?;
+        let mut response = stream_response(events.take_until(closing).boxed());
         response.metadata_mut().insert(HISTORY_KEY, self.history.id().into());
         Ok(response)
     }
@@ -128,16 +133,28 @@ async fn watch_remote(
     Ok(to.changes().watch(request).await?.map(|events| events.map_err(retryable).boxed()))
 }
 
+/// The version that the watcher has of this trip, and the memory of a snapshot if it needs one.
+async fn starting_point(
+    handle: &ShardHandle,
+    trip: &TripId,
+    request: &pb::WatchRequest,
+) -> Result<(Option<u64>, usize), ReadFailure> {
+    let pb::WatchRequest { incarnation, from_version, .. } = *request;
+    let read = move |map: &SeatMap| {
+        let is_outdated = incarnation != 0 && map.opened_at().packed() != incarnation;
+        let has = Some(from_version).filter(|&version| version > 0 && !is_outdated);
+        let resumes = has.is_some_and(|has| map.changes_since(has).is_some());
+        (has, if resumes { 0 } else { copy_bytes(map) })
+    };
+    handle.read(trip.clone(), true, read).await
+}
+
 /// Starts the watch. Changes that have left the shard's journal are taken from the feed.
 async fn subscribe(
     handle: &ShardHandle,
     trip: &TripId,
-    request: &pb::WatchRequest,
+    has: Option<u64>,
 ) -> Result<BoxStream<'static, TripEvent>, ReadFailure> {
-    let is_outdated = request.incarnation != 0
-        && handle.read(trip.clone(), true, SeatMap::opened_at).await?.packed()
-            != request.incarnation;
-    let has = Some(request.from_version).filter(|&version| version > 0 && !is_outdated);
     let mut events = handle.watch_events(trip.clone(), has).await?;
     let mut first = Vec::from_iter(events.try_recv().ok());
     if let ([TripEvent::Snapshot(map)], Some(has)) = (&first[..], has)

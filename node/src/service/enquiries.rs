@@ -15,13 +15,13 @@ use futures::stream::FuturesUnordered;
 use proto::code::{Retry, meaning};
 use proto::ids::ShardId;
 use proto::pb::{self, Problem};
-use raft::ShardLog as _;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout_at};
 
 use super::call_limits::deadline_exceeded;
-use super::enquiry_forwarding::Forwarded;
+use super::enquiry_forwarding::{Forwarded, Forwarding, Routed};
 use super::forward::Forwarder;
+use crate::call_memory::Charge;
 use crate::security::scope;
 use crate::shards::LocalShard;
 use crate::wire::{self, enquiry};
@@ -34,7 +34,10 @@ struct OpenCall {
     results: Vec<pb::EnquiryResult>,
     /// The items that have no result yet.
     missing: usize,
+    max_staleness_ms: u32,
     local_only: bool,
+    /// When its missing items fail.
+    deadline: Instant,
 }
 
 /// Where the result of an item goes.
@@ -59,8 +62,6 @@ struct Results {
     calls: Vec<OpenCall>,
     /// For each item, until it has a result.
     origins: Vec<Option<Origin>>,
-    /// The items that have no result yet.
-    missing: usize,
     finished: Vec<Finished>,
 }
 
@@ -74,18 +75,24 @@ impl Results {
         let call = &mut self.calls[origin.call];
         call.results[origin.place] = result;
         call.missing -= 1;
-        self.missing -= 1;
         if call.missing == 0 {
             self.finished.push((call.tag, response(std::mem::take(&mut call.results))));
         }
     }
 
-    fn fail_missing(&mut self, problem: impl Fn(ShardId) -> Problem) {
+    /// Fails the missing items of the calls whose deadline is not after `until`.
+    fn fail_missing(&mut self, until: Instant, problem: impl Fn(ShardId) -> Problem) {
         for index in 0..self.origins.len() {
-            if let Some(origin) = self.origins[index] {
+            if let Some(origin) = self.origins[index]
+                && self.calls[origin.call].deadline <= until
+            {
                 self.set(index, enquiry::failed(problem(origin.shard)));
             }
         }
+    }
+
+    fn open_deadlines(&self) -> impl Iterator<Item = Instant> {
+        self.calls.iter().filter(|call| call.missing > 0).map(|call| call.deadline)
     }
 }
 
@@ -103,7 +110,13 @@ fn response(results: Vec<pb::EnquiryResult>) -> Result<pb::EnquireResponse, Prob
 
 impl Enquiries {
     /// Adds a call. An item that is invalid, or about another tenant's trip, fails at once.
-    pub(super) fn add(&mut self, node: &Forwarder, tag: u32, request: pb::EnquireRequest) {
+    pub(super) fn add(
+        &mut self,
+        node: &Forwarder,
+        tag: u32,
+        request: pb::EnquireRequest,
+        deadline: Instant,
+    ) {
         let call = self.results.calls.len();
         let first = self.items.len();
         let mut results = Vec::with_capacity(request.items.len());
@@ -128,23 +141,30 @@ impl Enquiries {
         if missing == 0 {
             return self.results.finished.push((tag, response(results)));
         }
-        self.results.missing += missing;
-        self.results.calls.push(OpenCall { tag, results, missing, local_only: request.local_only });
+        self.results.calls.push(OpenCall {
+            tag,
+            results,
+            missing,
+            max_staleness_ms: request.max_staleness_ms,
+            local_only: request.local_only,
+            // The items of a shard that hangs must fail while the caller still waits for the others.
+            deadline: deadline - deadline.saturating_duration_since(Instant::now()) / 5,
+        });
     }
 
     /// Sends the items to their shards.
-    pub(super) fn start(self, node: &Forwarder, deadline: Instant) -> Running<'_> {
-        // The items of a shard that hangs must fail while the caller still waits for the others.
-        let deadline = deadline - deadline.saturating_duration_since(Instant::now()) / 5;
+    pub(super) fn start(self, node: &Forwarder, charge: Option<Charge>) -> Running<'_> {
+        let deadline = self.results.open_deadlines().max().unwrap_or_else(Instant::now);
         let items = Arc::new(self.items);
         let (sink, outcomes) = mpsc::unbounded_channel();
         let mut running = Running {
             node,
             items,
             deadline,
+            charge,
             results: self.results,
             outcomes: Some(outcomes),
-            elsewhere: Vec::new(),
+            elsewhere: BTreeMap::new(),
             forwarded: FuturesUnordered::new(),
         };
         for ((shard, max_staleness_ms), indexes) in self.batches {
@@ -170,24 +190,22 @@ fn recency(local: &LocalShard, max_staleness_ms: u32) -> Recency {
             Recency::LinearizableOrAfter
         };
     }
-    if local.replica.leadership().leads {
-        return Recency::Linearizable;
-    }
     let max = Duration::from_millis(max_staleness_ms.into());
-    let position = local.leader_reports.take_position(Instant::now(), max);
-    position.map_or(Recency::Linearizable, Recency::Including)
+    if local.replica.is_within_staleness(max) { Recency::Local } else { Recency::Linearizable }
 }
 
 /// Calls that wait for their results. Dropping it cancels them.
 pub(super) struct Running<'a> {
     node: &'a Forwarder,
     items: Arc<Vec<EnquiryItem>>,
+    /// The latest deadline of the calls. They share what is forwarded.
     deadline: Instant,
+    charge: Option<Charge>,
     results: Results,
     /// `None` once no local shard has any of the items.
     outcomes: Option<mpsc::UnboundedReceiver<Vec<EnquiryOutcome>>>,
-    /// The items that are to be forwarded, with their shards.
-    elsewhere: Vec<(usize, ShardId)>,
+    /// The items that are to be forwarded, by maximum staleness.
+    elsewhere: BTreeMap<u32, Vec<Routed>>,
     forwarded: FuturesUnordered<BoxFuture<'a, Forwarded>>,
 }
 
@@ -195,11 +213,9 @@ impl Running<'_> {
     /// Waits for the next calls to finish. `None` after the last.
     pub(super) async fn next(&mut self) -> Option<Vec<Finished>> {
         while self.results.finished.is_empty() {
-            if self.results.missing == 0 {
-                return None;
-            }
-            if timeout_at(self.deadline, self.advance()).await.is_err() {
-                self.results.fail_missing(|_| deadline_exceeded());
+            let earliest = self.results.open_deadlines().min()?;
+            if timeout_at(earliest, self.advance()).await.is_err() {
+                self.results.fail_missing(earliest, |_| deadline_exceeded());
             }
         }
         Some(std::mem::take(&mut self.results.finished))
@@ -207,8 +223,12 @@ impl Running<'_> {
 
     /// Waits for at least one more outcome.
     async fn advance(&mut self) {
-        let elsewhere = std::mem::take(&mut self.elsewhere);
-        self.forwarded.extend(self.node.forward_enquiries(&self.items, elsewhere, self.deadline));
+        for (max_staleness_ms, routed) in std::mem::take(&mut self.elsewhere) {
+            let items = Arc::clone(&self.items);
+            let forwarding =
+                Forwarding { node: self.node, items, max_staleness_ms, deadline: self.deadline };
+            self.forwarded.extend(forwarding.calls(&routed));
+        }
         let shards = &self.node.node.shards;
         let outcomes = &mut self.outcomes;
         let local = async { Some(outcomes.as_mut()?.recv().await) };
@@ -219,10 +239,13 @@ impl Running<'_> {
                 None => self.outcomes = None,
             },
             Some(results) = self.forwarded.next() => {
-                results.into_iter().for_each(|(index, result)| self.results.set(index, result));
+                results.into_iter().for_each(|(index, result)| self.set_charged(index, result));
             }
             // A shard that stops drops its items.
-            else => self.results.fail_missing(|it| shards.read_problem(it, ReadFailure::Stopped)),
+            else => {
+                let stopped = |shard| shards.read_problem(shard, ReadFailure::Stopped);
+                self.results.fail_missing(self.deadline, stopped);
+            }
         }
     }
 
@@ -235,13 +258,18 @@ impl Running<'_> {
     }
 
     fn take(&mut self, EnquiryOutcome { index, position, result }: EnquiryOutcome) {
-        let shard = self.results.origin(index).shard;
+        // Its call may have timed out while others still wait.
+        let Some(Origin { shard, call, .. }) = self.results.origins[index] else { return };
+        let accepts_staleness = self.results.calls[call].max_staleness_ms > 0;
         let shards = &self.node.node.shards;
         let problem = match result {
             Ok(answer) => {
-                return self.results.set(index, enquiry::answered(&answer, shard, position));
+                return self.set_charged(index, enquiry::answered(&answer, shard, position));
             }
-            Err(EnquiryFailure::Read(failure @ ReadFailure::NotLeader { leads: false, .. })) => {
+            // Another replica can be more recent than a leader that has no lease.
+            Err(EnquiryFailure::Read(failure @ ReadFailure::NotLeader { leads, .. }))
+                if !leads || accepts_staleness =>
+            {
                 return self.redirect(index, || shards.read_problem(shard, failure));
             }
             Err(EnquiryFailure::Read(failure)) => shards.read_problem(shard, failure),
@@ -251,13 +279,23 @@ impl Running<'_> {
         self.results.set(index, enquiry::failed(problem));
     }
 
+    /// An answer with many zones or classes fails if the memory of the calls is full.
+    fn set_charged(&mut self, index: usize, result: pb::EnquiryResult) {
+        let charged = match (&self.charge, enquiry::large_answer_bytes(&result)) {
+            (Some(charge), Some(bytes)) => charge.add_part(bytes),
+            _ => Ok(()),
+        };
+        self.results.set(index, charged.map_or_else(enquiry::failed, |()| result));
+    }
+
     /// Forwards an item that this node cannot answer, unless its caller has asked for the error.
     fn redirect(&mut self, index: usize, problem: impl FnOnce() -> Problem) {
         let origin = self.results.origin(index);
-        if self.results.calls[origin.call].local_only {
+        let OpenCall { max_staleness_ms, local_only, .. } = self.results.calls[origin.call];
+        if local_only {
             return self.results.set(index, enquiry::failed(problem()));
         }
-        self.elsewhere.push((index, origin.shard));
+        self.elsewhere.entry(max_staleness_ms).or_default().push((index, origin.shard));
     }
 }
 
@@ -270,8 +308,8 @@ impl Forwarder {
     ) -> BoxFuture<'_, Result<pb::EnquireResponse, Problem>> {
         Box::pin(async move {
             let mut enquiries = Enquiries::default();
-            enquiries.add(self, 0, request);
-            let finished = enquiries.start(self, deadline).next().await;
+            enquiries.add(self, 0, request, deadline);
+            let finished = enquiries.start(self, Charge::current()).next().await;
             let (_, result) = finished.and_then(|mut all| all.pop()).expect("every call finishes");
             result
         })

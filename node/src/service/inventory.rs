@@ -16,7 +16,6 @@ use tonic::{Request, Response, Status, Streaming};
 
 use super::backend::Backend;
 use super::forward::{Call, CallKind, Forwarder};
-use super::layout_files::{LayoutFiles, Reservation};
 use super::listing::merge_trips;
 use super::local::respond;
 use super::pipeline;
@@ -43,9 +42,8 @@ impl InventoryService {
         request: pb::OpenTripRequest,
         resent: bool,
     ) -> Result<pb::OpenTripResponse, Problem> {
-        let file_size = layout_file::size(request.layout.as_ref());
-        let routed =
-            self.node.layout_files.convert(file_size, || wire::route_open(request)).await?;
+        let has_file = layout_file::is_file(request.layout.as_ref());
+        let routed = self.node.layout_files.convert(has_file, || wire::route_open(request)).await?;
         match self.execute(routed, resent).await? {
             Reply::Opened(opened) => Ok(opened),
             _ => Err(reply_mismatch()),
@@ -142,7 +140,7 @@ impl Inventory for InventoryService {
         request: Request<Streaming<pb::OpenTripStreamRequest>>,
     ) -> Result<Response<pb::OpenTripStreamResponse>, Status> {
         let (metadata, extensions, stream) = request.into_parts();
-        let trip = gather_trip(stream, &self.node.layout_files).await?;
+        let trip = gather_trip(stream).await?;
         let request = Request::from_parts(metadata, extensions, ());
         let call = self.forwarder.call(CallKind::Command, &trip.trip_id, &request)?;
         let local = |trip| async move {
@@ -251,13 +249,10 @@ impl Inventory for InventoryService {
 /// Reassembles a streamed trip.
 async fn gather_trip(
     mut stream: Streaming<pb::OpenTripStreamRequest>,
-    files: &LayoutFiles,
 ) -> Result<pb::OpenTripRequest, Status> {
     let mut parts = TripParts::default();
-    let mut reservation = Reservation::default();
     while let Some(part) = stream.next().await.transpose()? {
         parts.take(part).map_err(Problem::into_status)?;
-        files.reserve(&mut reservation, parts.file_size()).map_err(Problem::into_status)?;
     }
     // tonic reports a cancelled stream as a normal end. Yielding lets hyper see the reset and drop
     // this call, which would otherwise open a trip with part of its layout.

@@ -3,12 +3,16 @@
 
 use std::sync::Arc;
 
+use actors::shard::ReadFailure;
 use prost::Message as _;
 use proto::ids::TripId;
-use proto::pb::{self, Code, Problem};
+use proto::pb::{self, Problem};
 
 use super::backend::Backend;
+use super::local::charged;
+use crate::call_memory::Charge;
 use crate::shards::LocalShard;
+use crate::wire::query::Query;
 use crate::wire::{self, holds, query};
 
 /// Trips that one node searches for holds in one call.
@@ -104,9 +108,12 @@ impl Backend {
         if !wants_ended && local.handle.may_have_holds(trip).await == Ok(false) {
             return Ok(Default::default());
         }
-        match self.run_query(holds::list(request, self.now())).await {
-            Err(problem) if problem.code() == Code::TripNotFound => Ok(Default::default()),
-            result => result,
+        let Query { trip, read, .. } =
+            charged(holds::list(request, self.now())?, Charge::current());
+        match local.handle.read_in_search(trip, move |map| read(map, shard)).await {
+            Ok(page) => page,
+            Err(ReadFailure::NotFound) => Ok(Default::default()),
+            Err(failure) => Err(self.shards.read_problem(shard, failure)),
         }
     }
 }

@@ -10,6 +10,7 @@ use proto::pb::{self, Code, Problem, pipeline_reply};
 use super::backend::Backend;
 use super::inventory::reply_mismatch;
 use super::reply_sinks::{Answered, UnarySink, encode};
+use crate::call_memory::Charge;
 use crate::security::scope;
 use crate::wire::{self, Origin, Routed, load, malformed};
 
@@ -42,7 +43,11 @@ impl Backend {
                 caller.grant()?.check_command(&routed, false)?;
             }
             let (sink, answer) = UnarySink::new();
-            batch.push(routed.trip, &routed.command, Waiter { sink, tag: 0 }, false, NEVER);
+            let mut waiter = Waiter { sink, tag: 0 };
+            if let Some(charge) = Charge::current() {
+                waiter.sink = charge.until_answered(waiter.sink);
+            }
+            batch.push(routed.trip, &routed.command, waiter, false, NEVER);
             answers.push(Ok(answer));
         }
         let shard = self.shards.shard_of(&trip);

@@ -61,8 +61,8 @@ impl ManagementService {
     }
 }
 
-fn file_size(update: Option<&pb::TripUpdate>) -> Option<usize> {
-    layout_file::size(update?.layout.as_ref())
+fn has_file(update: Option<&pb::TripUpdate>) -> bool {
+    layout_file::is_file(update.and_then(|update| update.layout.as_ref()))
 }
 
 fn holds_of_plan(
@@ -118,9 +118,9 @@ impl Management for ManagementService {
         request: Request<pb::UpdateTripRequest>,
     ) -> Result<Response<pb::UpdateTripResponse>, Status> {
         let call = self.forwarder.call(CallKind::Command, &request.get_ref().trip_id, &request)?;
-        let file_size = file_size(request.get_ref().update.as_ref());
+        let has_file = has_file(request.get_ref().update.as_ref());
         let local = |body| async move {
-            let routed = self.node.layout_files.convert(file_size, || manage::update_trip(body));
+            let routed = self.node.layout_files.convert(has_file, || manage::update_trip(body));
             Ok(pb::UpdateTripResponse { receipt: self.execute(routed.await?, call).await? })
         };
         let remote =
@@ -145,11 +145,10 @@ impl Management for ManagementService {
         request: Request<pb::PreviewUpdateRequest>,
     ) -> Result<Response<pb::PreviewUpdateResponse>, Status> {
         let call = self.forwarder.call(CallKind::Read, &request.get_ref().trip_id, &request)?;
-        let file_size = file_size(request.get_ref().update.as_ref());
+        let has_file = has_file(request.get_ref().update.as_ref());
         let local = |body| async move {
             let now = self.node.now();
-            let query =
-                self.node.layout_files.convert(file_size, move || preview::query(body, now));
+            let query = self.node.layout_files.convert(has_file, move || preview::query(body, now));
             self.node.run_query(query.await?).await
         };
         let remote =

@@ -109,9 +109,8 @@ impl Leaders {
         request: pb::GetAvailabilityRequest,
     ) -> Result<pb::GetAvailabilityResponse, Problem> {
         let local = |body| async move {
-            // Sales of seasons choose their seats from these answers.
             let query = availability::query(&body, self.node().now())?;
-            let found = self.node().run_sale_query(query).await?;
+            let found = self.node().run_own_query(query).await?;
             Ok(availability::response(&body, found))
         };
         let remote =
@@ -124,7 +123,8 @@ impl Leaders {
         call: Call,
         request: pb::ListTicketsRequest,
     ) -> Result<pb::ListTicketsResponse, Problem> {
-        let local = |body| self.node().run_query(bundle::list_tickets(&body));
+        let local =
+            |body| async move { self.node().run_own_query(bundle::list_tickets(&body)?).await };
         let remote = |to: Client, request| async move { to.parts().list_tickets(request).await };
         self.forwarder.run(call, request, local, remote).await
     }
@@ -135,7 +135,7 @@ impl Leaders {
         request: pb::ListPartiesRequest,
     ) -> Result<pb::ListPartiesResponse, Problem> {
         let local = |body| async move {
-            self.node().run_sale_query(rebooking::list_parties(&body, self.node().now())?).await
+            self.node().run_own_query(rebooking::list_parties(&body, self.node().now())?).await
         };
         let remote = |to: Client, request| async move { to.parts().list_parties(request).await };
         self.forwarder.run(call, request, local, remote).await
@@ -148,7 +148,7 @@ impl Leaders {
     ) -> Result<pb::GetOccupancyResponse, Problem> {
         let local = |body| async move {
             let query = rebooking::get_occupancy(&body, self.node().now())?;
-            let state = self.node().run_sale_query(query).await?;
+            let state = self.node().run_own_query(query).await?;
             Ok(pb::GetOccupancyResponse { state: state.encode().into() })
         };
         let remote = |to: Client, request| async move { to.parts().get_occupancy(request).await };
@@ -255,7 +255,7 @@ impl Backend {
             bundle::read_part(map, &name, shard, id, now, executed.unwrap_or_default())
                 .map(|part| bundle::dry_run_response(map, &call, part))
         };
-        self.run_sale_query(Query { trip, freshness, read }).await
+        self.run_own_query(Query { trip, freshness, read }).await
     }
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use actors::clock::Clock;
 use actors::limits::OVERLOAD_RETRY_MS;
@@ -12,6 +12,8 @@ use actors::shard::CommandBatch;
 use actors::telemetry::spans::is_followed;
 use futures::StreamExt as _;
 use futures::stream::BoxStream;
+use prost::Message as _;
+use proto::codec::shape::Shaped as _;
 use proto::codec::unreadable;
 use proto::ids::ShardId;
 use proto::limits::PIPELINE_WINDOW;
@@ -22,7 +24,7 @@ use tonic::{Request, Status, Streaming};
 use tracing::debug;
 
 use super::backend::Backend;
-use super::call_limits::decoding_problem;
+use super::call_limits::{deadline_exceeded, decoding_problem};
 use super::forward::Forwarder;
 use super::pipeline_enquiries::{self, StreamEnquiries};
 use super::pipeline_reads::{self, Read};
@@ -30,6 +32,7 @@ use super::pipeline_writer::Writer;
 use super::reply_sinks::{Attempt, Queue, StreamSink, tagged};
 use super::spans;
 use super::trip_reservations::Opening;
+use crate::call_memory::{Charge, PipelineMessages, request_bytes};
 use crate::faults::{Faults, Injection, Late, overloaded};
 use crate::net::closed;
 use crate::net::task_group::Spawner;
@@ -42,6 +45,9 @@ use crate::wire::{Incoming, RoutedRef, Unrouted};
 /// Capacity of the queue of rejected batches. Rejections bypass the window, so this bound applies
 /// backpressure to a client that does not read them.
 const REFUSALS_QUEUED: usize = 1;
+
+/// Shorter commands are not measured. The window and the shards' queues bound their number.
+const MIN_CHARGED_COMMAND_BYTES: usize = 512;
 
 /// The request stream, which ends at shutdown.
 type Inbound = BoxStream<'static, Result<Commands, Status>>;
@@ -64,13 +70,20 @@ pub(super) fn serve(node: &Backend, request: Request<Streaming<Commands>>) -> Ou
         traffic: Arc::clone(&node.traffic),
         clock: Arc::clone(&node.clock),
         faults: Arc::clone(&node.faults),
+        charge: Charge::current().unwrap_or_else(|| node.call_memory.charge()),
         while_closed: crate::history::closed::is_exempt(),
         enquiries: Some(StreamEnquiries::new(Forwarder::new(node.clone()), scope::caller())),
         guard: scope::caller()
             .map(|caller| Guard { caller, forwarder: Forwarder::new(node.clone()) }),
     };
     let connection = request.extensions().get::<Spawner>().cloned();
-    let requests = request.into_inner().take_until(closed(node.closing.clone())).boxed();
+    let messages = request.extensions().get::<PipelineMessages>().and_then(PipelineMessages::take);
+    let messages = messages.expect("the layer of the calls' memory adds them to every pipeline");
+    // A client that cancels its stream has only ended it.
+    let is_cancel = |status: &Status| status.code() == tonic::Code::Cancelled;
+    let messages =
+        messages.take_while(move |it| std::future::ready(!it.as_ref().is_err_and(is_cancel)));
+    let requests = messages.take_until(closed(node.closing.clone())).boxed();
     connection.expect("the client port adds it to every pipeline").spawn(reader.run(requests));
     let writer = Writer::new(node, queue, in_flight, refused);
     futures::stream::unfold(writer, |mut writer| async move {
@@ -113,6 +126,8 @@ struct Reader {
     traffic: Arc<Traffic>,
     clock: Arc<dyn Clock>,
     faults: Arc<Faults>,
+    /// It stays empty. Each large command, each read and each message's enquiries get another.
+    charge: Charge,
     /// Whether its commands run although the cluster is closed.
     while_closed: bool,
     /// `None` for a reader without a node, which answers no enquiry.
@@ -129,6 +144,13 @@ struct Guard {
 
 /// Replies to reads and rejected commands, or the error that ends the stream.
 pub(super) type Refused = Result<Vec<pb::PipelineReply>, Status>;
+
+/// What is decoded of a command that has no room in memory.
+#[derive(prost::Message)]
+struct Tagged {
+    #[prost(uint32, tag = "1")]
+    tag: u32,
+}
 
 /// Admission state for one request message.
 struct Admission {
@@ -148,6 +170,8 @@ struct Admission {
     enquiries: pipeline_enquiries::Admitted,
     /// The reservation of the next command, which opens a trip of a tenant.
     opening: Option<Opening>,
+    /// The charge of the next command, if it is long enough to be measured.
+    charge: Option<Charge>,
     /// Replies to rejected commands.
     refused: Vec<pb::PipelineReply>,
 }
@@ -187,7 +211,16 @@ impl Reader {
     ) -> Refused {
         let mut admission = self.admission(commands.usual_count());
         let read = commands.pieces().try_for_each(|command| {
-            Incoming::read(command?, |command| take(command, &mut admission))
+            let command = command?;
+            admission.charge = None;
+            if command.len() >= MIN_CHARGED_COMMAND_BYTES {
+                let charge = self.charge.another();
+                if let Err(full) = charge.add(request_bytes(pb::PipelineCommand::SHAPE, command)) {
+                    return Tagged::decode(command).map(|it| admission.refuse(it.tag, full.into()));
+                }
+                admission.charge = Some(charge);
+            }
+            Incoming::read(command, |command| take(command, &mut admission))
         });
         read.map_err(|error| unreadable(&error).into_status())?;
         Ok(self.dispatch(admission))
@@ -197,6 +230,8 @@ impl Reader {
     async fn admit_checked(&self, commands: Commands, guard: &Guard) -> Refused {
         let Guard { caller, forwarder } = guard;
         let grant = caller.grant().map_err(Problem::into_status)?;
+        let arrived = Instant::now();
+        let now_ms = self.clock.monotonic_ms();
         let mut opens = Vec::new();
         let mut refused = self.admit(commands, |command, admission| {
             let envelope = command.envelope;
@@ -205,7 +240,8 @@ impl Reader {
                     return admission.refuse(envelope.tag, problem.into());
                 }
                 if let Some(tenant) = grant.trip_limit(routed) {
-                    return opens.push((tenant, envelope, command.traceparent, routed.to_routed()));
+                    let open = (envelope, command.traceparent, routed.to_routed());
+                    return opens.push((tenant, open, admission.charge.take()));
                 }
             } else if let Err(Unrouted::Read(read)) = &command.routed
                 && let Err(problem) = grant.check_read(&read.trip_id)
@@ -214,9 +250,16 @@ impl Reader {
             }
             self.take(command, admission);
         })?;
-        for (tenant, envelope, traceparent, routed) in opens {
-            let checked = forwarder.check_trip_limit(&tenant, &routed.trip, envelope.resent).await;
-            let mut admission = self.admission(1);
+        for (tenant, (envelope, traceparent, routed), charge) in opens {
+            let check = forwarder.check_trip_limit(&tenant, &routed.trip, envelope.resent);
+            // Its timeout runs from its arrival, also while the opens before it are checked.
+            let left = match envelope.timeout_ms {
+                0 => Duration::MAX,
+                ms => Duration::from_millis(ms.into()).saturating_sub(arrived.elapsed()),
+            };
+            let checked = tokio::time::timeout(left, check).await;
+            let checked = checked.unwrap_or_else(|_| Err(deadline_exceeded()));
+            let mut admission = Admission { now_ms, charge, ..self.admission(1) };
             let command = Incoming { envelope, traceparent, routed: Ok(&routed.borrowed()) };
             match checked {
                 Ok(opening) => {
@@ -242,6 +285,7 @@ impl Reader {
             reads: Vec::new(),
             enquiries: Default::default(),
             opening: None,
+            charge: None,
             refused: Vec::new(),
         }
     }
@@ -256,7 +300,7 @@ impl Reader {
             self.start_reads(admission.reads);
         }
         if let Some(enquiries) = &self.enquiries {
-            enquiries.start(admission.enquiries, &self.refusals);
+            enquiries.start(admission.enquiries, &self.refusals, &self.charge);
         }
         admission.refused
     }
@@ -268,14 +312,15 @@ impl Reader {
         let in_flight = Arc::clone(&self.in_flight);
         let reach = self.guard.as_ref().map_or(Reach::All, |guard| guard.caller.reach());
         let now = shards.now(&*self.clock);
+        let stream = self.charge.clone();
         tokio::spawn(async move {
-            let replies = pipeline_reads::replies(&shards, &reach, reads, now);
+            let replies = pipeline_reads::replies(&shards, &reach, reads, now, &stream);
             let mut replies = std::pin::pin!(replies.take_until(writer.closed()));
             while let Some(replies) = replies.next().await
                 && let Ok(room) = writer.reserve().await
             {
                 in_flight.leave(replies.len());
-                room.send(Ok(replies));
+                room.send(Ok(replies.into_iter().map(|(reply, _charge)| reply).collect()));
             }
         });
     }
@@ -377,6 +422,10 @@ impl Reader {
                 queue: Arc::clone(&self.queue),
             }),
         };
+        let sink = match admission.charge.take() {
+            Some(charge) => charge.until_answered(sink),
+            None => sink,
+        };
         Ok((shard, Waiter { sink, tag }))
     }
 }
@@ -419,6 +468,7 @@ mod tests {
             traffic: Arc::default(),
             clock: Arc::new(SystemClock::start()),
             faults: Arc::default(),
+            charge: crate::call_memory::CallMemory::new(1, 1 << 20).charge(),
             while_closed: false,
             enquiries: None,
             guard: None,

@@ -12,9 +12,10 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio::time::Instant;
 use tonic::Status;
 
-use super::enquiries::{Enquiries, Finished};
+use super::enquiries::{Enquiries, Finished, Running};
 use super::forward::{DEFAULT_TIMEOUT, Forwarder};
 use super::reply_sinks::tagged;
+use crate::call_memory::Charge;
 use crate::security::{Caller, scope};
 use crate::wire::enquiry;
 
@@ -30,9 +31,8 @@ pub(super) struct StreamEnquiries {
 /// The enquiries of one request message.
 #[derive(Default)]
 pub(super) struct Admitted {
-    calls: Vec<(u32, pb::EnquireRequest)>,
-    /// The longest of their timeouts.
-    timeout: Duration,
+    /// Each with its tag and its timeout.
+    calls: Vec<(u32, Duration, pb::EnquireRequest)>,
     room: Option<OwnedSemaphorePermit>,
 }
 
@@ -59,8 +59,7 @@ impl StreamEnquiries {
             0 => DEFAULT_TIMEOUT,
             ms => Duration::from_millis(ms.into()),
         };
-        into.timeout = into.timeout.max(timeout);
-        into.calls.push((tag, request));
+        into.calls.push((tag, timeout, request));
         Ok(())
     }
 
@@ -80,28 +79,47 @@ impl StreamEnquiries {
     /// The calls keep their room until the writer has taken the last of their replies.
     pub(super) fn start(
         &self,
-        Admitted { calls, timeout, room }: Admitted,
+        Admitted { calls, room }: Admitted,
         writer: &mpsc::Sender<Result<Vec<pb::PipelineReply>, Status>>,
+        stream: &Charge,
     ) {
         if calls.is_empty() {
             return;
         }
         let node = Arc::clone(&self.node);
         let writer = writer.clone();
-        let deadline = Instant::now() + timeout;
+        let arrived = Instant::now();
+        let charge = stream.another();
         tokio::spawn(scope::run_as(self.caller.clone(), async move {
             let _room = room;
             let mut enquiries = Enquiries::default();
-            for (tag, request) in calls {
-                enquiries.add(&node, tag, request);
+            for (tag, timeout, request) in calls {
+                enquiries.add(&node, tag, request, arrived + timeout);
             }
-            let mut running = enquiries.start(&node, deadline);
-            while let Some(finished) = running.next().await {
-                if writer.send(Ok(finished.into_iter().map(reply).collect())).await.is_err() {
-                    return;
-                }
-            }
+            send_replies(enquiries.start(&node, Some(charge)), &writer).await;
         }));
+    }
+}
+
+/// Keeps taking results while the writer is busy, so that they are charged as the shards send them.
+async fn send_replies(
+    mut running: Running<'_>,
+    writer: &mpsc::Sender<Result<Vec<pb::PipelineReply>, Status>>,
+) {
+    let mut replies = Vec::new();
+    let mut is_running = true;
+    while is_running || !replies.is_empty() {
+        tokio::select! {
+            biased;
+            room = writer.reserve(), if !replies.is_empty() => match room {
+                Ok(room) => room.send(Ok(std::mem::take(&mut replies))),
+                Err(_) => return,
+            },
+            finished = running.next(), if is_running => match finished {
+                Some(finished) => replies.extend(finished.into_iter().map(reply)),
+                None => is_running = false,
+            },
+        }
     }
 }
 

@@ -7,8 +7,9 @@ use futures::stream::FuturesUnordered;
 use futures::{Stream, StreamExt as _};
 use proto::pb::{self, Code, Problem, pipeline_reply::Reply};
 
-use super::local::run_query;
+use super::local::{charged, run_query};
 use super::reply_sinks::tagged;
+use crate::call_memory::Charge;
 use crate::security::Reach;
 use crate::shards::ShardTable;
 use crate::wire::query;
@@ -29,8 +30,9 @@ pub(super) fn replies<'a>(
     reach: &'a Reach,
     reads: Vec<Read>,
     now: Timestamp,
-) -> impl Stream<Item = Vec<pb::PipelineReply>> {
-    let replies = reads.into_iter().map(|read| read.answer(shards, reach, now));
+    stream: &Charge,
+) -> impl Stream<Item = Vec<(pb::PipelineReply, Charge)>> + use<'a> {
+    let replies = reads.into_iter().map(|read| read.answer(shards, reach, now, stream.another()));
     let replies = FuturesUnordered::from_iter(replies);
     replies.ready_chunks(MAX_REPLIES_PER_MESSAGE)
 }
@@ -44,21 +46,29 @@ pub(super) fn refusal(mut problem: Problem) -> Box<Problem> {
 }
 
 impl Read {
-    async fn answer(self, shards: &ShardTable, reach: &Reach, now: Timestamp) -> pb::PipelineReply {
-        let mut hold = self.run(shards, now).await;
+    async fn answer(
+        self,
+        shards: &ShardTable,
+        reach: &Reach,
+        now: Timestamp,
+        charge: Charge,
+    ) -> (pb::PipelineReply, Charge) {
+        let mut hold = self.run(shards, now, charge.clone()).await;
         reach.hide_other_trips(&mut hold);
-        match hold {
-            Ok(hold) => tagged(self.tag, Reply::Hold(hold.into())),
-            Err(problem) => tagged(self.tag, Reply::Problem(refusal(problem))),
-        }
+        let reply = match hold {
+            Ok(hold) => Reply::Hold(hold.into()),
+            Err(problem) => Reply::Problem(refusal(problem)),
+        };
+        (tagged(self.tag, reply), charge)
     }
 
     async fn run(
         &self,
         shards: &ShardTable,
         now: Timestamp,
+        charge: Charge,
     ) -> Result<pb::GetHoldResponse, Problem> {
-        let read = run_query(shards, query::get_hold(&self.request, now)?);
+        let read = run_query(shards, charged(query::get_hold(&self.request, now)?, Some(charge)));
         if self.timeout_ms == 0 {
             return read.await;
         }

@@ -30,6 +30,7 @@ use super::{
 };
 use crate::backup::{ArchiveRetention, BackupService};
 use crate::bundle::season_store::SeasonStore;
+use crate::call_memory::{CallMemoryLayer, own_encoding};
 use crate::clock::test_clock::TestClock;
 use crate::control::Control;
 use crate::error::StartError;
@@ -67,6 +68,7 @@ pub(crate) fn client_services(handles: Handles) -> Result<Services, StartError> 
     let health = HealthService::new(monitor.readiness.clone(), backend.closing.clone());
     let security = security::server(backend.clone(), Arc::clone(&access), metadata.clone());
     let node = backend.shards.node();
+    let memory = backend.call_memory.clone();
     let peers = Arc::clone(&backend.peers);
     let store = SeasonStore::new(node, metadata.clone(), Arc::clone(&peers));
     let coordinators = Arc::new(Coordinators::new(backend.clone()));
@@ -97,6 +99,7 @@ pub(crate) fn client_services(handles: Handles) -> Result<Services, StartError> 
         .layer_fn(|inner| AddresseeCheck { inner, own })
         .layer_fn(|inner| ReleaseCheck { inner })
         .layer(CallLimitsLayer)
+        .layer_fn(|inner| CallMemoryLayer { inner, memory: memory.clone() })
         .layer(AccessLayer(access))
         .layer_fn(|inner| ClusterCheck { inner, directory: Arc::clone(directory) })
         .layer(HistoryLayer(Arc::clone(history)))
@@ -104,6 +107,7 @@ pub(crate) fn client_services(handles: Handles) -> Result<Services, StartError> 
             inner,
             history: Arc::clone(history),
             authorize: scope::check_while_closed,
-        });
+        })
+        .map_response(own_encoding);
     Ok(Services::new(layers.service(Relay { routes: routes.prepare(), own, peers })))
 }

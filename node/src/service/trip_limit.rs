@@ -120,7 +120,7 @@ impl Forwarder {
     async fn exists(&self, trip: &TripId) -> Result<bool, Problem> {
         let table = &self.node.shards;
         let shard = self.node.shards.shard_of(trip);
-        match table.readable(shard)?.handle.read_for_sale(trip.clone(), false, |_| ()).await {
+        match table.readable(shard)?.handle.read(trip.clone(), false, |_| ()).await {
             Ok(()) => Ok(true),
             Err(ReadFailure::NotFound) => Ok(false),
             Err(failure) => Err(table.read_problem(shard, failure)),

@@ -91,6 +91,17 @@ pub(crate) fn answered(
     pb::EnquiryResult { result: Some(Outcome::Answer(answer)) }
 }
 
+/// The memory of an answer, unless it is so small that the window of enquiries bounds it.
+pub(crate) fn large_answer_bytes(result: &pb::EnquiryResult) -> Option<usize> {
+    /// A zone or a class with its name, decoded and encoded.
+    const LINE_BYTES: usize = 192;
+    const MAX_SMALL_LINES: usize = 16;
+
+    let Some(Outcome::Answer(answer)) = &result.result else { return None };
+    let lines = answer.zones.len() + answer.classes.len();
+    (lines > MAX_SMALL_LINES).then_some(lines * LINE_BYTES)
+}
+
 pub(crate) fn failed(problem: Problem) -> pb::EnquiryResult {
     pb::EnquiryResult { result: Some(Outcome::Problem(problem.into())) }
 }

@@ -69,13 +69,27 @@ pub(crate) fn read_layout(file: &pb::LayoutFile) -> Result<pb::ReadLayoutRespons
 
 /// A file can be valid and exceed a limit of the cluster, such as its number of decks.
 fn of_file(file: &pb::LayoutFile, parsed: pb::Layout) -> Result<Arc<Layout>, Problem> {
+    // A short file can describe many seats, so the size of the request has not covered them.
+    crate::call_memory::reserve(place_count(&parsed) * crate::call_memory::SEAT_BYTES)?;
     listed(parsed).map_err(|problem| {
         layout_file::invalid(file, &format!("{}: {}", problem.field, problem.message))
     })
 }
 
-/// Converts a layout that lists its zones and rows.
-fn listed(mut wire: pb::Layout) -> Result<Arc<Layout>, Problem> {
+/// Converts a layout that lists its zones and rows. Other calls do not wait for a large one.
+fn listed(wire: pb::Layout) -> Result<Arc<Layout>, Problem> {
+    const MANY_PLACES: usize = 2_000;
+    if place_count(&wire) < MANY_PLACES {
+        return index(wire);
+    }
+    raft::runtime::long_running(|| index(wire))
+}
+
+fn place_count(wire: &pb::Layout) -> usize {
+    wire.rows.iter().map(|row| row.places.len()).sum()
+}
+
+fn index(mut wire: pb::Layout) -> Result<Arc<Layout>, Problem> {
     let drawing = wire.geometry.take().unwrap_or_default();
     let places = wire.rows.iter().flat_map(|row| &row.places);
     let units = places.filter(|place| !place.seat.is_empty()).map(|place| place.unit).collect();

@@ -10,9 +10,9 @@ use proto::pb::{self, Code, Problem};
 /// The name in errors of a file that has none.
 const DEFAULT_NAME: &str = "layout";
 
-/// The size of a request's layout file, if it has one.
-pub(crate) fn size(layout: Option<&pb::Layout>) -> Option<usize> {
-    Some(layout?.file.as_ref()?.content.len())
+/// Whether a request's layout is a file.
+pub(crate) fn is_file(layout: Option<&pb::Layout>) -> bool {
+    layout.is_some_and(|layout| layout.file.is_some())
 }
 
 pub(super) fn parse(file: &pb::LayoutFile) -> Result<LayoutDocument, Problem> {
@@ -93,11 +93,6 @@ impl FileChunks {
         }
         self.content.extend_from_slice(chunk);
         Ok(())
-    }
-
-    /// The number of bytes received.
-    pub(crate) fn size(&self) -> usize {
-        self.content.len()
     }
 
     pub(crate) fn whole(self) -> pb::LayoutFile {

@@ -99,7 +99,7 @@ fn convert(wire: Wire) -> Result<Command, Problem> {
         Wire::Unblock(r) => unblock(r),
         Wire::SetSale(r) => set_sale(&r),
         // Reading a file would delay the other commands of the pipeline.
-        Wire::OpenTrip(r) if layout_file::size(r.layout.as_ref()).is_some() => {
+        Wire::OpenTrip(r) if layout_file::is_file(r.layout.as_ref()) => {
             Err(Problem::invalid("layout.file", "send a file with OpenTrip or OpenTripStream"))
         }
         Wire::OpenTrip(r) => open_trip(*r),

@@ -69,11 +69,6 @@ impl TripParts {
         Ok(())
     }
 
-    /// How many bytes of a layout file have arrived.
-    pub(crate) fn file_size(&self) -> usize {
-        self.file.as_ref().map_or(0, FileChunks::size)
-    }
-
     /// Returns the assembled request.
     pub(crate) fn whole(self) -> Result<pb::OpenTripRequest, Problem> {
         let mut trip =

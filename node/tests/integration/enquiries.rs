@@ -1,6 +1,6 @@
 //! Enquiries about trips of all shards: on any node, with each freshness, and after a restart.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use proto::ids::TripId;
 use proto::pb::enquiry_result::Result as Outcome;
@@ -9,7 +9,7 @@ use proto::pb::pipeline_reply::Reply;
 use proto::pb::{self, Code, Problem};
 use seatgrid_client_sdk::{Client, Enquiry, Hold, Options};
 use seatgrid_node::StartOptions;
-use testkit::{DEADLINE, eventually};
+use testkit::{DEADLINE, eventually, until};
 
 use crate::calls::TRIP;
 use crate::support::Cluster;
@@ -82,35 +82,76 @@ async fn any_node_answers_for_every_shard_and_an_item_fails_on_its_own() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_follower_answers_within_the_staleness_and_never_beyond_it() {
-    let cluster = Cluster::start().await;
-    cluster.open(TRIP, 4).await;
-    let position = cluster.hold(TRIP, 1, "1A").await.unwrap().position.unwrap();
-    let follower = cluster.leader_of(TRIP).await % 3 + 1;
-    let inventory = cluster.inventory(follower).await;
-    let enquire = async |max_staleness_ms, min_position, local_only| {
-        let items = vec![pb::Enquiry { min_position, ..item(TRIP) }];
-        let request = pb::EnquireRequest { items, max_staleness_ms, local_only };
-        let response = inventory.clone().enquire(request).await;
-        response.map(|it| places(it.into_inner())).map_err(|it| Problem::from_status(&it).code())
-    };
+async fn a_replica_answers_within_the_staleness_even_without_a_quorum_and_never_beyond_it() {
     const HOUR_MS: u32 = 3_600_000;
-    let three = Ok(vec![Ok(3)]);
-    assert_eq!(enquire(0, 0, true).await, Err(Code::NotLeader));
-    assert_eq!(enquire(HOUR_MS, 0, true).await, Err(Code::NotLeader), "its age is unknown");
-    assert_eq!(enquire(HOUR_MS, 0, false).await, three);
-    for (max_staleness_ms, min_position) in [(HOUR_MS, 0), (0, position.index)] {
-        let local = async || enquire(max_staleness_ms, min_position, true).await.ok();
-        assert_eq!(Ok(eventually("the follower has the hold", local).await), three);
-    }
+    let is_refused =
+        |result: Result<Vec<_>, Code>| matches!(result, Err(Code::NotLeader | Code::Unavailable));
+    let leader = 1;
+    for lone in [leader, 2] {
+        let mut cluster = Cluster::start().await;
+        cluster.open(TRIP, 4).await;
+        cluster.make_leader(leader).await;
+        let position = cluster.hold(TRIP, 1, "1A").await.unwrap().position.unwrap().index;
+        let inventory = cluster.inventory(lone).await;
+        let enquire = async |max_staleness_ms, min_position, local_only| {
+            let items = vec![pb::Enquiry { min_position, ..item(TRIP) }];
+            let request = pb::EnquireRequest { items, max_staleness_ms, local_only };
+            let response = inventory.clone().enquire(request).await;
+            response
+                .map(|it| places(it.into_inner()))
+                .map_err(|it| Problem::from_status(&it).code())
+        };
+        let three = Ok(vec![Ok(3)]);
+        // Nothing is forwarded, so the follower knows its age without having asked.
+        for (max_staleness_ms, min_position) in [(0, position), (HOUR_MS, 0)] {
+            let has_hold = async || enquire(max_staleness_ms, min_position, true).await == three;
+            until("the replica answers with the hold", has_hold).await;
+        }
 
-    // Nothing has been forwarded since, so the follower's knowledge ages with every round trip.
-    cluster.audit().await;
-    assert_eq!(enquire(HOUR_MS, 0, true).await, three);
-    // The first of these is meant for the leader in any case, to renew the position.
-    for _ in 0..2 {
-        assert_eq!(enquire(1, 0, true).await, Err(Code::NotLeader));
+        for other in (1..=3).filter(|&id| id != lone) {
+            cluster.stop_node(other).await;
+        }
+        until("there is no lease", async || is_refused(enquire(0, 0, true).await)).await;
+        let lost_at = Instant::now();
+        // A position does not waive the staleness, even for an item that waits for a leader.
+        assert!(is_refused(enquire(1, position, false).await));
+        assert_eq!(enquire(HOUR_MS, 0, true).await, three);
+
+        // The client has not seen the cluster before, and learns of the stopped nodes too.
+        let options = Options::default().deadline(DEADLINE);
+        let client = Client::connect([cluster.endpoint(lone)], options).await.unwrap();
+        let items = [Enquiry::new(&TripId::new(TRIP).unwrap())];
+        let answers = client.enquire_stale(items, Duration::from_hours(1)).await.unwrap();
+        assert_eq!(answers[0].as_ref().unwrap().zones[0].available, 3);
+
+        let outage_ms = u32::try_from(lost_at.elapsed().as_millis()).unwrap();
+        assert!(is_refused(enquire(outage_ms, 0, true).await));
+        cluster.stop().await;
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_without_a_replica_asks_a_follower_that_has_lost_its_leader() {
+    let mut options = StartOptions::default();
+    options.membership.replication_factor = 2;
+    let mut cluster = Cluster::with_options("", options).await.with_coach().await;
+    let leader = cluster.leader_of(TRIP).await;
+    let stale = pb::EnquireRequest { max_staleness_ms: 3_600_000, ..request([item(TRIP)]) };
+    let local = pb::EnquireRequest { local_only: true, ..stale.clone() };
+    let others = Vec::from_iter((1..=3).filter(|&id| id != leader));
+    let follower = eventually("the follower has the trip", async || {
+        for &id in &others {
+            let response = cluster.inventory(id).await.enquire(local.clone()).await;
+            if response.is_ok_and(|it| places(it.into_inner()) == [Ok(40)]) {
+                return Some(id);
+            }
+        }
+        None
+    })
+    .await;
+    let outsider = others.into_iter().find(|&id| id != follower).unwrap();
+    cluster.stop_node(leader).await;
+    assert_eq!(places(rpc!(cluster, Inventory.enquire, stale, [outsider]).unwrap()), [Ok(40)]);
     cluster.stop().await;
 }
 
@@ -158,5 +199,39 @@ async fn a_full_window_of_enquiries_leaves_the_room_for_holds() {
     }
     let count = |kind| kinds.iter().filter(|&&it| it == kind).count();
     assert_eq!(["answered", "shed", "held"].map(count), [64, 16, 1]);
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn each_enquiry_of_a_pipeline_message_keeps_its_own_timeout() {
+    let mut cluster = Cluster::start().await.with_coach().await;
+    let mut inventory = cluster.inventory(2).await;
+    // A leader that stops in order would hand its shards to node 2.
+    cluster.stop_node(1).await;
+    cluster.start_killable_node(1).await;
+    cluster.make_leader(1).await;
+    cluster.stop_node(3).await;
+    cluster.kill_node(1);
+    let local = pb::EnquireRequest { local_only: true, ..request([item(TRIP)]) };
+    until("there is no lease", async || inventory.clone().enquire(local.clone()).await.is_err())
+        .await;
+
+    // Both wait for a leader. The tag is the timeout.
+    let commands = [60_000, 20].map(|timeout_ms| pb::PipelineCommand {
+        tag: timeout_ms,
+        timeout_ms,
+        command: Some(Command::Enquire(request([item(TRIP)]))),
+        ..Default::default()
+    });
+    let message = tokio_stream::once(pb::PipelineRequest { commands: commands.into() });
+    let mut stream = inventory.pipeline(message).await.unwrap().into_inner();
+    let mut failures = Vec::new();
+    while let Some(message) = stream.message().await.unwrap() {
+        for reply in message.replies {
+            let Some(Reply::Problem(problem)) = reply.reply else { panic!("{}", reply.tag) };
+            failures.push((reply.tag, problem.code()));
+        }
+    }
+    assert_eq!(failures, [(20, Code::DeadlineExceeded), (60_000, Code::NotLeader)]);
     cluster.stop().await;
 }

@@ -107,6 +107,14 @@ impl Shape {
             Ok(()) | Err(Stop::Unreadable) => Ok(()),
         }
     }
+
+    /// The decoded size of a message's repeated fields, as far as [`Shape::check`] counts it.
+    pub fn list_bytes(&'static self, mut message: &[u8]) -> usize {
+        let mut count = Count { bytes: 0 };
+        // Decoding reports the error.
+        let _ = count.message(self, &mut message, 0, MAX_DEPTH);
+        count.bytes
+    }
 }
 
 /// The reason counting stopped early.

@@ -1,13 +1,14 @@
 //! The memory of the trips of node processes: its budget, and its return to the system.
 
 use std::fs;
+use std::time::Duration;
 
 use client_sdk::ids::TripId;
-use client_sdk::{Client, HoldBest, TripView};
+use client_sdk::{Client, HoldBest};
 use futures::future::join_all;
 use testkit::blocking::until;
 
-use super::Hosts;
+use super::{Hosts, LAYOUT};
 
 const USED: &str = "seatgrid_trip_memory_bytes";
 const RESIDENT: &str = "seatgrid_resident_bytes";
@@ -74,10 +75,15 @@ fn all_manifests_are_read_and_no_sale_fails_with_more_trips_than_the_budget_hold
 }
 
 #[test]
-fn a_read_that_is_shed_names_the_setting_and_holds_go_on() {
+fn a_full_budget_sheds_only_searches_and_health_names_it() {
     let hosts = start(1, "trips_mib = 1", "");
+    hosts.json("trip open idle --layout coach.json --stops A,B --departure A=2090-01-01T08:00Z", 0);
+    fs::write(hosts.path("short.json"), LAYOUT.replace(r#""to": 12"#, r#""to": 11"#)).unwrap();
     let trips = open(&hosts, 120, "--layout coach.json");
     let client = hosts.client();
+    let idle = TripId::new("idle").unwrap();
+    let booking = hosts.runtime.block_on(client.hold_best(HoldBest::new(&idle, 1))).unwrap();
+    hosts.runtime.block_on(client.book(&booking)).unwrap();
     // Live holds keep these trips in memory.
     for _ in 0..45 {
         let holds = trips.iter().map(|trip| client.hold_best(HoldBest::new(trip, 1)));
@@ -85,42 +91,62 @@ fn a_read_that_is_shed_names_the_setting_and_holds_go_on() {
             assert!(held.is_ok(), "{held:?}");
         }
     }
-    hosts.json("cluster snapshot", 0);
-    let evictions = || hosts.metric(1, "seatgrid_trip_memory_evictions_total");
-    until("both unused trips are unloaded", || evictions() >= 2.0);
+    let evict = || {
+        hosts.json("cluster snapshot", 0);
+        let list = || hosts.runtime.block_on(client.list_trips("idle", 1)).unwrap();
+        until("the trip is unloaded", || !list()[0].active);
+    };
+    evict();
 
-    let output = hosts.command("trip manifest a --timeout 2s").output().unwrap();
+    let output = hosts.command("holds --timeout 2s").output().unwrap();
     let error = String::from_utf8(output.stderr).unwrap();
     assert!(error.contains("the trips in memory fill memory.trips_mib of node 1"), "{error}");
-    assert!(hosts.metric(1, "seatgrid_trip_memory_shed_reads_total") > 1.0, "the SDK retries");
-    let seller = client.clone().with_reads_for_sales(true);
-    let trip = TripId::new("a").unwrap();
-    let read = hosts.runtime.block_on(seller.trip(&trip, TripView::default()));
-    assert!(read.is_ok(), "the read of a sale loads its trip: {read:?}");
+    let shed_reads = || hosts.metric(1, "seatgrid_trip_memory_shed_reads_total");
+    assert!(shed_reads() > 1.0, "the SDK retries");
+    assert!(hosts.health("").contains("trip_memory"));
+
+    // Each of these finds its trip evicted.
+    let shed_before = shed_reads();
+    assert!(hosts.missing(&[(idle, booking.hold)]).is_empty());
+    evict();
+    assert_eq!(hosts.json("trip manifest idle", 0)["bookings"].as_array().unwrap().len(), 1);
+    evict();
+    hosts.json("trip update idle --expected-delay 10m", 0);
+    evict();
+    hosts.json("trip swap-vehicle idle --layout short.json", 0);
+    assert_eq!(shed_reads(), shed_before);
     hosts.book(&mut Vec::new());
 }
 
 #[test]
 fn memory_returns_after_a_rush_although_some_trips_stay_in_use() {
+    const LARGE_BYTES: f64 = 40.0 * MIB;
+    const MAX_RUSHES: u32 = 100;
     let hosts = start(1, "reserve_mib = 1", "[trips]\npassivate_after_s = 4\n");
     fs::write(hosts.path("train.json"), TRAIN).unwrap();
     let trips = open(&hosts, 160, "--layout train.json --stops A,B,C,D,E,F,G,H");
     let client = hosts.client();
-    // The bookings of these trips will lie between those of all others.
-    for trip in &trips[..8] {
-        let held = hosts.runtime.block_on(client.hold_best(HoldBest::new(trip, 1)));
-        assert!(held.is_ok(), "{held:?}");
-    }
-    let mut seed = 0;
-    until("the trips are large", || {
-        seed += 1;
-        let rush =
-            "load --trips ride- --confirm 100 --leave-seats-taken --legs random --pick random";
-        hosts.json(&format!("{rush} --duration 2s --warmup 0s --seed {seed}"), 0);
-        hosts.metric(1, USED) > 40.0 * MIB
+    // A live hold keeps its trip in memory, however slowly the rush runs.
+    let holds = trips.iter().map(|trip| {
+        let hold = HoldBest::new(trip, 1).ttl(Duration::from_mins(15));
+        hosts.runtime.block_on(client.hold_best(hold)).unwrap()
     });
-    let trip_bytes = hosts.metric(1, USED);
+    let holds = Vec::from_iter(holds);
+    let rush = "load --trips ride- --confirm 100 --leave-seats-taken --legs random --pick random";
+    let mut trip_bytes = 0.0;
+    for seed in 1..=MAX_RUSHES {
+        hosts.json(&format!("{rush} --duration 5s --warmup 0s --seed {seed}"), 0);
+        trip_bytes = hosts.metric(1, USED);
+        if trip_bytes > LARGE_BYTES {
+            break;
+        }
+    }
+    assert!(trip_bytes > LARGE_BYTES, "the trips take only {trip_bytes} bytes");
     let peak = hosts.metric(1, RESIDENT);
+    // The bookings of the first eight trips lie between those of all others.
+    for held in &holds[8..] {
+        hosts.runtime.block_on(client.release(held)).unwrap();
+    }
     until("memory returns", || hosts.metric(1, RESIDENT) < peak - 0.75 * trip_bytes);
     assert!(hosts.metric(1, USED) > MIB, "the trips with holds stay");
     hosts.json("check", 0);

@@ -401,6 +401,14 @@ groups:
         annotations:
           summary: "The idempotency records of {{ $labels.instance }} are close to their memory limit"
           runbook_url: docs/OPERATIONS.md#idempotency-memory
+      - alert: SeatgridMemoryBudgetFull
+        # Tested cause: Load with `trips_mib = 1`.
+        expr: seatgrid_health_warning{kind=~"trip_memory|call_memory"} > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} sheds searches or large calls for its {{ $labels.kind }}"
+          runbook_url: docs/OPERATIONS.md#full-memory-budget
       - alert: SeatgridTenantNearLimit
         # Tested cause: A tenant with as many trips as it may have.
         expr: max by (job, kind, name) (seatgrid_health_warning{kind=~"tenant_.*"}) > 0

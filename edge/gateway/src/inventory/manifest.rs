@@ -56,8 +56,7 @@ impl From<client_sdk::Manifest> for Manifest {
 
 async fn read(app: &App, trip: &TripId, query: ManifestQuery) -> Result<client_sdk::Manifest> {
     let legs = legs(query.from_stop, query.to_stop)?;
-    // No sale waits for a manifest, and a report may read those of all trips.
-    let read = async |client: Client| client.with_reads_for_sales(false).manifest(trip, legs).await;
+    let read = async |client: Client| client.manifest(trip, legs).await;
     app.cluster.call(trip, |client| read(client.clone())).await
 }
 
