@@ -189,6 +189,20 @@ pub(crate) enum Command {
     Man(crate::developer::man::Args),
 }
 
+impl Command {
+    /// Whether the command runs servers in child processes, which inherit its settings of memory.
+    pub(crate) fn starts_servers(&self) -> bool {
+        match self {
+            Self::Dev(_) => true,
+            #[cfg(feature = "bench")]
+            Self::Bench(_) | Self::Capacity(_) | Self::BenchNullServer { .. } => true,
+            #[cfg(feature = "edge")]
+            Self::Gateway(command) => command.is_rush(),
+            _ => false,
+        }
+    }
+}
+
 #[derive(Debug, Subcommand)]
 pub(crate) enum TripCommand {
     /// Open a trip for sale.

@@ -25,12 +25,17 @@ pub(crate) enum GatewayCommand {
 }
 
 impl GatewayCommand {
+    #[cfg(feature = "edge")]
+    pub(crate) fn is_rush(&self) -> bool {
+        matches!(self, Self::Shop(ShopCommand::Rush(_)))
+    }
+
     /// Whether the command has work to do after a shutdown signal.
     pub(crate) fn handles_signals(&self) -> bool {
         match self {
             Self::Edge(_) => true,
             #[cfg(feature = "edge")]
-            Self::Shop(command) => matches!(command, ShopCommand::Rush(_)),
+            Self::Shop(_) => self.is_rush(),
             Self::User(_) | Self::ApiKey(_) => false,
         }
     }

@@ -112,7 +112,7 @@ fn start(
     subject: Option<Subject>,
     small_pages: Option<crate::process::huge_pages::Suspended>,
 ) -> Result<(), Failure> {
-    let small_pages = small_pages.filter(|_| matches!(cli.command, Command::Node(_)));
+    let mut small_pages = small_pages.filter(|_| !cli.command.starts_servers());
     #[cfg(feature = "bench")]
     if let Command::BenchNullServer { port, grpc, durable, follower } = cli.command {
         use benches::systems::{bare_quorum, null, null_call};
@@ -133,6 +133,10 @@ fn start(
         builder.worker_threads(threads.get());
     }
     let runtime = builder.enable_all().build()?;
+    // A node decides this itself, because its reserve needs huge pages from the start.
+    if let Some(small_pages) = small_pages.take_if(|_| !matches!(cli.command, Command::Node(_))) {
+        runtime.spawn(small_pages.until_large());
+    }
     let context = Context::from(cli.global);
     let finished = runtime.block_on(async {
         match cli.command {

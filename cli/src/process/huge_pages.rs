@@ -1,11 +1,12 @@
-//! Keeps transparent huge pages off while a node is small.
+//! Keeps transparent huge pages off while the process is small.
 //!
 //! The allocator asks for them, and they make holds about a tenth cheaper. But it also touches its
-//! heap sparsely, so they triple the heap of an idle node.
+//! heap sparsely, so they triple the heap of an idle node, and a short command spends its time
+//! zeroing them.
 
 use std::time::Duration;
 
-/// Resident memory from which a node uses them, or its growth after it has returned memory.
+/// Resident memory from which a process uses them, or its growth after it has returned memory.
 pub(super) const FROM_BYTES: u64 = 96 << 20;
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
