@@ -1,16 +1,46 @@
 //! The scratch database. Tests use only the job queue and the sandbox provider's ledger.
 
+use std::fs::{self, File};
+use std::io::Write as _;
+use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
 
 use anyhow::{Result, ensure};
+use seatgrid_edge_server::Config;
 pub(crate) use shop_invariants::Ledger;
 use sqlx::any::AnyPoolOptions;
 use sqlx::{AnyPool, AssertSqlSafe};
+use tokio::sync::OnceCell;
 
 /// Names a PostgreSQL server, on which each app creates a database.
 const SERVER_VARIABLE: &str = "SEATGRID_TEST_POSTGRES";
 /// Some kinds of job are retried without limit.
 const MAX_ATTEMPTS: i64 = 5;
+
+/// Each app starts with a copy, because the migrations cost more than most tests.
+static MIGRATED_SQLITE: OnceCell<Vec<u8>> = OnceCell::const_new();
+
+fn sqlite_url(path: &Path) -> String {
+    format!("sqlite://{}", path.display())
+}
+
+async fn migrate_sqlite() -> Result<Vec<u8>> {
+    let directory = tempfile::tempdir()?;
+    let url = sqlite_url(&directory.path().join("edge.db"));
+    let config = Config::parse(
+        include_str!("edge.toml"),
+        [
+            ("SEATGRID_EDGE__DATABASE_URL".to_owned(), url.clone()),
+            ("SEATGRID_EDGE__EMAIL__DIRECTORY".to_owned(), directory.path().display().to_string()),
+        ],
+    )?;
+    seatgrid_edge_server::Database::open(&config).await?;
+    // The file alone lacks what is still in the write-ahead log.
+    let copy = directory.path().join("copy.db");
+    let vacuum = sqlx::query("VACUUM INTO $1").bind(copy.display().to_string());
+    vacuum.execute(&AnyPool::connect(&url).await?).await?;
+    Ok(fs::read(copy)?)
+}
 
 pub(crate) struct Database {
     pub(crate) url: String,
@@ -25,7 +55,10 @@ impl Database {
         let options = AnyPoolOptions::new().max_connections(1).test_before_acquire(false);
         let Some(server_url) = std::env::var(SERVER_VARIABLE).ok().filter(|_| may_use_server)
         else {
-            let url = format!("sqlite://{}/edge.db", directory.display());
+            let path = directory.join("edge.db");
+            let mut file = File::options().create_new(true).write(true).mode(0o600).open(&path)?;
+            file.write_all(MIGRATED_SQLITE.get_or_try_init(migrate_sqlite).await?)?;
+            let url = sqlite_url(&path);
             return Ok(Self { pool: options.connect_lazy(&url)?, url, server: None });
         };
         let server = options.clone().connect(&server_url).await?;
