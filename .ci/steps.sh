@@ -58,6 +58,9 @@ count_unfinished() {
   awk '/not reached/ && !/: nothing$/ { n++ } END { print n + 0 }' "$SEATGRID_CI_NOTES"
 }
 
+# A script with a time budget replaces this.
+is_too_late_for() { false; }
+
 # Runs steps in order and records their results. A failure does not stop the later ones. Never call
 # this in a condition, where bash would ignore failing commands inside the steps.
 run() {
@@ -66,7 +69,11 @@ run() {
     printf '\n== %s (after %d s)\n' "$name" "$SECONDS"
     started=$SECONDS result=passed unfinished=$(count_unfinished)
     set +e
-    (set -e; "step_${name//-/_}")
+    if is_too_late_for "$name"; then
+      result='not started'
+    else
+      (set -e; "step_${name//-/_}")
+    fi
     status=$?
     set -e
     [[ $(count_unfinished) == "$unfinished" ]] || result='out of time'
@@ -91,7 +98,7 @@ run_side_by_side() {
   for worker in "${workers[@]}"; do wait "$worker"; done
 }
 
-has_passed() { grep -qE "^$1 .* (passed|out of time)$" "$logs/results"; }
+has_passed() { grep -qE "^$1 .* (passed|out of time|not started)$" "$logs/results"; }
 
 # Adds a line to the summary.
 note() { echo "$*" >>"$SEATGRID_CI_NOTES"; }
