@@ -18,7 +18,7 @@ var (
 	ErrUnavailable = errors.New("seatgrid: the cluster is unavailable")
 	// ErrOverloaded means that the leader shed the request. Nothing was executed.
 	ErrOverloaded = errors.New("seatgrid: the cluster is overloaded")
-	// ErrInternal reports a bug. The command may have executed.
+	// ErrInternal reports a bug or a damaged trip. The command may have executed.
 	ErrInternal = errors.New("seatgrid: internal error")
 	// ErrClosed means that the client, watch, tail or consumer has been closed.
 	ErrClosed = errors.New("seatgrid: closed")
