@@ -118,7 +118,8 @@ impl Shard {
         Ok(())
     }
 
-    /// Applies the parts of an entry that concern the shard. Returns whether a snapshot covers them.
+    /// Applies the parts of an entry that concern the shard. Returns whether a snapshot covers
+    /// them.
     fn advance(&mut self, index: u64, entry: &EntryReader<'_>) -> bool {
         let is_covered = index <= self.progress.applied.index;
         self.progress.replayed_index = index;
@@ -169,8 +170,8 @@ impl Shard {
         let answer = match number.or_else(|| self.directory.find(trip)) {
             _ if repeated.is_some() => repeated,
             Some(number) => self.apply_to_trip(context, position, number, command, wanted)?,
-            // The snapshot has every trip that existed at its index, so this one was deleted by then.
-            // Unless replay has deleted it: a salvaged record can be that of an earlier trip.
+            // The snapshot has every trip that existed at its index, so this one was deleted by
+            // then. Unless replay has deleted it: a salvaged record can be that of an earlier trip.
             None if context.is_covered && !self.directory.has_removed(trip) => None,
             None => {
                 self.apply_to_missing_trip(context, position, trip, command)?.map(Response::from)

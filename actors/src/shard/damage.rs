@@ -1,8 +1,8 @@
 //! What a shard does when a stored record that it needs is damaged.
 //!
 //! The failed read has already told the replica, which steps down and repairs the record. A command
-//! or read of that trip is redirected, and fails once the repair has found no intact copy. The other
-//! trips are served as before.
+//! or read of that trip is redirected, and fails once the repair has found no intact copy. The
+//! other trips are served as before.
 //!
 //! Only a committed command cannot be refused. If its trip is damaged, the shard
 //! [skips](super::skipping) it. If a record that all trips share is damaged, the shard halts until

@@ -1,6 +1,6 @@
-//! Deduplicates deletions. A trip's own records go with it, so the shard keeps this outcome. A retry
-//! then gets the first answer, and cannot delete a new trip of the same id. The shard also passes
-//! the ids of all other commands on to such a trip, which refuses them.
+//! Deduplicates deletions. A trip's own records go with it, so the shard keeps this outcome. A
+//! retry then gets the first answer, and cannot delete a new trip of the same id. The shard also
+//! passes the ids of all other commands on to such a trip, which refuses them.
 
 use prost::Message as _;
 use xxhash_rust::xxh3::xxh3_64;

@@ -1,9 +1,9 @@
 //! Answers enquiries, from the active trip or else from its summary.
 //!
 //! An enquiry never activates a trip, and does not count as a use of an active one. A caller shares
-//! one list of items among all shards, and sends each shard the indexes of its own. So a batch costs
-//! one message and one reply, however many items it has. Batches wait in the queue of reads, which
-//! takes turns with commands.
+//! one list of items among all shards, and sends each shard the indexes of its own. So a batch
+//! costs one message and one reply, however many items it has. Batches wait in the queue of reads,
+//! which takes turns with commands.
 
 use std::sync::Arc;
 
@@ -42,7 +42,8 @@ pub enum Recency {
     Linearizable,
     /// Likewise, but the position of an item that has one is enough.
     LinearizableOrAfter,
-    /// The entries that the shard has been passed so far. The caller knows them to be recent enough.
+    /// The entries that the shard has been passed so far. The caller knows them to be recent
+    /// enough.
     Local,
 }
 

@@ -72,8 +72,8 @@ impl ShardHandle {
         self.inspect(|shard| shard.check_offsets().map(|()| shard.changes.info())).await?
     }
 
-    /// The changes that led to a state and have a version above `after`, oldest first. The search is
-    /// bounded, so the oldest may be missing even if they are retained.
+    /// The changes that led to a state and have a version above `after`, oldest first. The search
+    /// is bounded, so the oldest may be missing even if they are retained.
     pub async fn recent_changes(
         &self,
         trip: TripState,

@@ -1,7 +1,7 @@
 //! The shard's part in the repair of its snapshot.
 //!
-//! The replica copies the records that mean the same on every replica. The shard replaces those that
-//! it has in memory, and rebuilds the [pages of its feed](crate::feed::repair) from its peers.
+//! The replica copies the records that mean the same on every replica. The shard replaces those
+//! that it has in memory, and rebuilds the [pages of its feed](crate::feed::repair) from its peers.
 
 use std::ops::Range;
 

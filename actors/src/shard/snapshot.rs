@@ -185,8 +185,8 @@ impl Shard {
         self.enforce_retention();
     }
 
-    /// Collects everything but the trips. It comes last and in one step, so that it is at least as new
-    /// as every trip record.
+    /// Collects everything but the trips. It comes last and in one step, so that it is at least as
+    /// new as every trip record.
     fn take_shard_records(&mut self, records: &mut Vec<Changed>) {
         let mut shard = ShardRecord::new(self.progress.applied.at, self.progress.version);
         shard.history = self.progress.history.stored();

@@ -7,7 +7,8 @@
 //! | 85 % | Searches are shed, and [other reads](super::read_loads) load trips within an allowance |
 //!
 //! The rest is kept for sales. A command always loads its trip, on the leader and on followers, so
-//! the budget never changes replicated state. Trips that cannot be unloaded can therefore exceed it.
+//! the budget never changes replicated state. Trips that cannot be unloaded can therefore exceed
+//! it.
 //!
 //! Example: with a budget of 100 MiB, a search reads every trip. The node unloads trips from 70 MiB
 //! on. If the search loads them faster, it has to retry at 85 MiB, while holds still load theirs.

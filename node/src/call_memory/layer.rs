@@ -20,7 +20,8 @@ use super::CallMemory;
 use super::request::{HEADER_BYTES, Messages};
 use super::response::ChargedBody;
 
-/// Must wrap every layer that reads a request. No message is read or charged before they ask for it.
+/// Must wrap every layer that reads a request. No message is read or charged before they ask for
+/// it.
 #[derive(Clone)]
 pub(crate) struct CallMemoryLayer<S> {
     pub(crate) inner: S,

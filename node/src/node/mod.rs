@@ -284,7 +284,8 @@ impl Node {
         map::state_of(&self.components.control.directory.map(), self.id) == pb::MemberState::Removed
     }
 
-    /// Makes the next command on a trip panic on this node: see [`actors::shard::ShardHandle::inject_panic`].
+    /// Makes the next command on a trip panic on this node: see
+    /// [`actors::shard::ShardHandle::inject_panic`].
     pub async fn inject_panic(&self, trip: &TripId) -> bool {
         let shards = &self.components.shards;
         let Some(shard) = shards.get(shards.shard_of(trip).get()) else { return false };

@@ -147,7 +147,8 @@ impl Enquiries {
             missing,
             max_staleness_ms: request.max_staleness_ms,
             local_only: request.local_only,
-            // The items of a shard that hangs must fail while the caller still waits for the others.
+            // The items of a shard that hangs must fail while the caller still waits for the
+            // others.
             deadline: deadline - deadline.saturating_duration_since(Instant::now()) / 5,
         });
     }

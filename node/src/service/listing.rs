@@ -93,7 +93,8 @@ impl Backend {
         Ok(page)
     }
 
-    /// Skips a trip of other shards, a passive trip without bookings, and one that was just removed.
+    /// Skips a trip of other shards, a passive trip without bookings, and one that was just
+    /// removed.
     async fn search_trip(
         &self,
         trip: TripId,

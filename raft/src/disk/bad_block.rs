@@ -23,7 +23,8 @@ const PROBE_FILE: &str = "PROBE";
 /// Concurrent probes would use the same file.
 static PROBING: Mutex<()> = Mutex::new(());
 
-/// Runs `read`, and returns `None` if it meets a bad block. `dir` is a directory on the same device.
+/// Runs `read`, and returns `None` if it meets a bad block. `dir` is a directory on the same
+/// device.
 ///
 /// # Errors
 /// When `read` fails for any other cause, such as a device that fails as a whole.

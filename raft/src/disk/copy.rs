@@ -26,7 +26,8 @@ pub(crate) fn named(dir: &Path, prefix: &str) -> io::Result<Vec<PathBuf>> {
 }
 
 /// Copies a file or a directory. The copy is writable and not synced. It has zeros where the
-/// original has bad blocks, so its readers find ordinary damage. Returns the number of those blocks.
+/// original has bad blocks, so its readers find ordinary damage. Returns the number of those
+/// blocks.
 pub(crate) fn copy_path(from: &Path, to: &Path) -> io::Result<u64> {
     if !fs::metadata(from)?.is_dir() {
         return match io::copy(&mut fs::File::open(from)?, &mut fs::File::create(to)?) {

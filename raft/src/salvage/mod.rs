@@ -2,8 +2,8 @@
 //! one.
 //!
 //! It reads the current, quarantined and retained parts of each directory, and changes none. The
-//! state of a group is one snapshot per shard and one sequence of entries that passes them all. Each
-//! record and each entry may come from a different node.
+//! state of a group is one snapshot per shard and one sequence of entries that passes them all.
+//! Each record and each entry may come from a different node.
 
 mod entries;
 mod inventory;

@@ -1,9 +1,9 @@
 //! The damage state of one shard, which its machine shares with its replica.
 //!
 //! Every read that fails a checksum marks the shard as damaged. A machine that needs the record for
-//! one command skips that command and goes on. If it cannot go on, it halts: it discards entries and
-//! serves nothing. Either way it writes no snapshot, while its replica keeps the log and votes. The
-//! replica repairs the records, and reloads the machine from them and the log.
+//! one command skips that command and goes on. If it cannot go on, it halts: it discards entries
+//! and serves nothing. Either way it writes no snapshot, while its replica keeps the log and votes.
+//! The replica repairs the records, and reloads the machine from them and the log.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 

@@ -101,8 +101,9 @@ impl SnapshotView {
         self.records_or(Records::INDIVISIBLE.stand_in)
     }
 
-    /// Like [`SnapshotView::records`], but a damaged record that has a stand-in is no error. It gets
-    /// that value, and the shard is marked as damaged. Its parts up to the damage still precede it.
+    /// Like [`SnapshotView::records`], but a damaged record that has a stand-in is no error. It
+    /// gets that value, and the shard is marked as damaged. Its parts up to the damage still
+    /// precede it.
     #[must_use]
     pub fn records_or(&self, stand_in: StandIn) -> ViewIter {
         ViewIter {

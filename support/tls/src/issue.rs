@@ -103,7 +103,8 @@ impl Authority {
         check_hosts(hosts).map_err(|why| FileError::new(&path, why))?;
         let (ca, ca_key) = self.signer(CA_KEY_FILE)?;
         let holder = old.map(|old| HolderId::of_serial(&old.serial));
-        // A renewal must not look newer than the deletion of its tenant, which has ended the old one.
+        // A renewal must not look newer than the deletion of its tenant, which has ended the old
+        // one.
         let issued = match (old, identity) {
             (Some(old), Identity::Client { tenant: Some(_), .. }) => {
                 UNIX_EPOCH + Duration::from_secs(u64::try_from(old.issued_at_s).unwrap_or(0))

@@ -394,7 +394,8 @@ impl World {
     }
 }
 
-/// A ride that was over when it lost its last leg does not get legs again. It still names its stops.
+/// A ride that was over when it lost its last leg does not get legs again. It still names its
+/// stops.
 fn is_past_ride(map: &SeatMap, is: &bookings::Booking, was: &bookings::Booking) -> bool {
     let Some((ride, legs)) = is.ride.as_ref().zip(was.legs) else { return false };
     let stops = [legs.from(), legs.to()].map(|it| &*map.trip().stops[usize::from(it)].name);

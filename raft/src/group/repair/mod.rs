@@ -1,7 +1,7 @@
 //! What a replica does about damage to its stored data, whichever reader has found it.
 //!
-//! The replica keeps its log and its vote, so the group keeps its quorum. It hands the leadership to
-//! a replica in a better condition, and repairs itself:
+//! The replica keeps its log and its vote, so the group keeps its quorum. It hands the leadership
+//! to a replica in a better condition, and repairs itself:
 //!
 //! * Snapshots are repaired shard by shard; see [`snapshots`].
 //! * A damaged segment of the log is recycled, once a verified snapshot covers its entries.

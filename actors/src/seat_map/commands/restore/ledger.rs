@@ -213,7 +213,8 @@ impl<'a> Ledger<'a> {
         followed
     }
 
-    /// A booking that keeps some places returns with the link to the one that has replaced the rest.
+    /// A booking that keeps some places returns with the link to the one that has replaced the
+    /// rest.
     pub(super) fn follow_links(&mut self, command: &[TripChange]) {
         for one in command.iter().filter(|one| one.options.exchange.is_some()) {
             if let Some(entry) = one.change.hold.and_then(|id| self.entries.get_mut(&id)) {
