@@ -93,7 +93,7 @@ fn causes(
     }
 
     let mut causes = Vec::from_iter((newest.leader == 0).then(faults::no_leader));
-    // Such a leader may be moving the group to an earlier target, which nobody else knows.
+    // A leader with an older map may still be making an earlier move, which only it knows about.
     if let Some(revision) = baseline.move_revision(head)
         && statuses.map_revision(newest.leader).is_some_and(|known| known < revision)
     {
