@@ -30,3 +30,25 @@ def test_bad_calls_fail_as_a_whole(client: Client, trip: str) -> None:
         client.enquire([Enquiry(trip)] * 257)
     with pytest.raises(InvalidRequestError, match=r"items\[0\]"):
         client.enquire([trip])
+
+
+@pytest.mark.parametrize(
+    ("items", "field"),
+    [
+        ("", "items"),
+        (None, "items"),
+        ({Enquiry("a")}, "items"),
+        ([Enquiry(None)], "items[0].trip"),
+        ([Enquiry("a"), Enquiry("a", legs=3)], "items[1].legs"),
+        ([Enquiry("a", from_stop=2)], "items[0].from_stop"),
+        ([Enquiry("a", channel=None)], "items[0].channel"),
+        ([Enquiry("a", entitlements=-1)], "items[0].entitlements"),
+        ([Enquiry("a", cheapest_class="no")], "items[0].cheapest_class"),
+        ([Enquiry("a", party_size="2")], "items[0].party_size"),
+        ([Enquiry("a", after=7)], "items[0].after"),
+    ],
+)
+def test_an_enquiry_names_its_invalid_field(client, items, field):
+    with pytest.raises(InvalidRequestError) as raised:
+        client.enquire(items)
+    assert raised.value.field == field

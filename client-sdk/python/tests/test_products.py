@@ -1,5 +1,6 @@
 """Fare classes, selection rules, split seats, bundles and seasons."""
 
+import asyncio
 import json
 from dataclasses import replace
 from datetime import UTC, datetime
@@ -7,6 +8,7 @@ from datetime import UTC, datetime
 import pytest
 
 from seatgrid import (
+    AsyncClient,
     BundleRef,
     Channel,
     Code,
@@ -22,6 +24,8 @@ from seatgrid import (
     commands,
     new_id,
 )
+from seatgrid._manifest import read_manifest
+from seatgrid.v1.inventory_pb2 import GetHoldResponse
 
 
 def tables(*units):
@@ -100,6 +104,28 @@ def test_a_split_hold_is_guarded_and_listed_as_one(client, cli, name):
         assert [(it.id, it.ride) for it in manifest.bookings] == [(booking.id, (0, 2))]
     assert '"1A; change to 1B at Bonn","",1,"Köln","Mainz"' in manifest.to_csv()
     assert manifest.to_csv() == cli("trip", "manifest", name, "--csv").stdout
+
+
+@pytest.mark.parametrize("is_cancelled", [False, True])
+def test_a_manifest_looks_up_a_split_booking_whose_first_segment_was_not_listed(
+    client, endpoint, patient, name, is_cancelled
+):
+    client.open_trip(name, Layout.grid(1, "AB"), stops=["Köln", "Bonn", "Mainz"])
+    client.hold(name, "1A", legs=(1, 2))
+    client.hold(name, "1B", legs=(0, 1))
+    booking = client.confirm(client.hold_best(name, 1, split_seats=True))
+    if is_cancelled:
+        client.cancel(booking)
+
+    async def only_a_later_segment():
+        yield GetHoldResponse(hold_id=new_id().bytes, split_of=booking.id.bytes)
+
+    async def read():
+        async with AsyncClient(endpoint, options=patient) as reader:
+            return await read_manifest(reader, name, None, only_a_later_segment())
+
+    expected = [] if is_cancelled else [booking.id]
+    assert [it.id for it in asyncio.run(read()).bookings] == expected
 
 
 def test_a_bundle_that_has_ended_promises_nothing(client, trip):

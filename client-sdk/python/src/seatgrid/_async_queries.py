@@ -194,7 +194,7 @@ class AsyncQueries(AsyncBase):
             0,
             _LIST_TRIPS,
             request,
-            lambda page: [TripSummary(it.trip_id, it.shard, it.active) for it in page.trips],
+            lambda page: map(views.from_summary, page.trips),
         )
 
     @checked
@@ -224,7 +224,7 @@ class AsyncQueries(AsyncBase):
             0,
             _LIST_DEPARTURES,
             request,
-            lambda page: [from_departure(it) for it in page.departures],
+            lambda page: map(from_departure, page.departures),
         )
 
     @checked
@@ -253,9 +253,9 @@ class AsyncQueries(AsyncBase):
             displaced=displaced,
         )
 
-        def holds(page: management.ListHoldsResponse) -> list[HoldInfo]:
+        def holds(page: management.ListHoldsResponse) -> Iterable[HoldInfo]:
             # A node of 0.5.0 ignores the filter.
-            return [views.from_hold(it) for it in page.holds if it.ride.displaced or not displaced]
+            return (views.from_hold(it) for it in page.holds if not displaced or it.ride.displaced)
 
         return pages(self._session, trip or 0, _LIST_HOLDS, request, holds)
 
@@ -268,7 +268,7 @@ class AsyncQueries(AsyncBase):
             trip,
             _LIST_BLOCKS,
             request,
-            lambda page: [views.from_block(it) for it in page.blocks],
+            lambda page: map(views.from_block, page.blocks),
         )
 
     @one_call
@@ -277,7 +277,9 @@ class AsyncQueries(AsyncBase):
 
         Raises VERSION_MISMATCH if the trip's stops change while the bookings are read.
         """
-        return await read_manifest(self, trip, legs)
+        request = management.ListHoldsRequest(trip_id=trip, states=[pb.HOLD_STATE_CONFIRMED])
+        confirmed = pages(self._session, trip, _LIST_HOLDS, request, lambda page: page.holds)
+        return await read_manifest(self, trip, legs, confirmed)
 
     @one_call
     async def waitlist_status(self, trip: str, hold_id: Id) -> WaitlistEntry | HoldInfo:
@@ -298,7 +300,7 @@ class AsyncQueries(AsyncBase):
             trip,
             _LIST_WAITLIST,
             request,
-            lambda page: [views.from_entry(it, trip) for it in page.entries],
+            lambda page: (views.from_entry(it, trip) for it in page.entries),
         )
 
     @one_call

@@ -3,10 +3,12 @@
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
+from seatgrid._deferred import defer_each, deferrable
 from seatgrid._definition import FareClass, from_class
 from seatgrid.v1 import inventory_pb2 as pb
 
 
+@deferrable("seats")
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Availability:
     """What a hold can get under channels, fare classes, entitlements and whole units together."""
@@ -27,6 +29,6 @@ def availability_of(trip: pb.GetTripResponse) -> Availability:
         version=trip.version,
         zones={it.zone: it.available for it in trip.availability.zones},
         classes=tuple(map(from_class, trip.classes)),
-        seats=tuple(trip.availability.seats),
+        seats=defer_each(str, trip.availability.seats),
         names_id=trip.names_id,
     )

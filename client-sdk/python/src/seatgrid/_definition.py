@@ -6,6 +6,7 @@ from datetime import datetime, timedelta
 from typing import Self
 
 from seatgrid import _wire as wire
+from seatgrid._constructors import fast_constructor
 from seatgrid._enums import Attribute, LatePolicy
 from seatgrid._errors import invalid
 from seatgrid._ids import Id, parse_id
@@ -218,8 +219,11 @@ def _to_stop(stop: Stop | str) -> types_pb2.Stop:
     )
 
 
+_new_stop = fast_constructor(Stop)
+
+
 def from_stop(stop: types_pb2.Stop) -> Stop:
-    return Stop(
+    return _new_stop(
         stop.name,
         wire.from_optional_unix_ms(stop.arrival_ms),
         wire.from_optional_unix_ms(stop.departure_ms),

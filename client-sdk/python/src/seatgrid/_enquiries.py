@@ -5,8 +5,10 @@ from dataclasses import KW_ONLY, dataclass, field
 
 from seatgrid import _wire as wire
 from seatgrid._arguments import check
+from seatgrid._constructors import fast_constructor
+from seatgrid._deferred import defer, defer_each, deferrable
 from seatgrid._enums import Attribute, Code, SaleStatus
-from seatgrid._errors import InternalError, SeatgridError
+from seatgrid._errors import InternalError, InvalidRequestError, SeatgridError
 from seatgrid._failure import AttemptError, to_error
 from seatgrid._reads import min_position
 from seatgrid._results import Legs, Position
@@ -17,6 +19,8 @@ from seatgrid.v1 import inventory_pb2 as pb
 
 _ENQUIRE = Method("Inventory/Enquire", pb.EnquireResponse)
 _MAX_STALENESS_MS = 2**32 - 1
+# The channel, entitlements, fare class and `cheapest_class` of an enquiry that names no seller.
+_GENERAL_SALE = "", Attribute.NONE, "", False
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,6 +67,7 @@ class ClassPlaces:
     available: int
 
 
+@deferrable("zones", "classes")
 @dataclass(frozen=True, slots=True, kw_only=True)
 class EnquiryAnswer:
     """The answer to an `Enquiry`."""
@@ -81,17 +86,32 @@ class EnquiryAnswer:
     position: Position
 
 
+_new_answer = fast_constructor(EnquiryAnswer)
+_new_class_places = fast_constructor(ClassPlaces)
+_new_zone_places = fast_constructor(ZonePlaces)
+
+
 async def enquire(
     session: Session, items: Sequence[Enquiry], max_staleness: Duration | None
 ) -> list[EnquiryAnswer | SeatgridError]:
-    check("items", items, Sequence[Enquiry])
+    # Checking every field takes longer than the call. A list with a wrong item fails to convert,
+    # and `checked` then names it. Another kind of argument, such as "", might not fail.
+    if not isinstance(items, list | tuple):
+        check("items", items, Sequence[Enquiry])
     if not items:
         return []
     staleness_ms = wire.to_ms("max_staleness", max_staleness or None)
-    request = pb.EnquireRequest(
-        items=[await _to_wire(session, item) for item in items],
-        max_staleness_ms=min(staleness_ms, _MAX_STALENESS_MS),
-    )
+    request = pb.EnquireRequest(max_staleness_ms=min(staleness_ms, _MAX_STALENESS_MS))
+    try:
+        for item in items:
+            message = request.items.add()
+            _fill(message, item)
+            if item.after is not None:
+                message.min_position = await min_position(session, item.trip, item.after)
+    except InvalidRequestError:
+        # The error for a wrong type should say which item has it.
+        check("items", items, Sequence[Enquiry])
+        raise
     any_replica = staleness_ms > 0 or all(item.min_position for item in request.items)
     # After a restart a node builds summaries, and an early attempt would add to its work.
     response = await session.call(
@@ -100,22 +120,20 @@ async def enquire(
     return [_from_wire(*pair) for pair in zip(items, response.results, strict=True)]
 
 
-async def _to_wire(session: Session, item: Enquiry) -> pb.Enquiry:
-    seller = pb.Seller(
-        channel=item.channel,
-        entitlements=item.entitlements,
-        fare_class=item.fare_class,
-        cheapest_class=item.cheapest_class,
-    )
-    return pb.Enquiry(
-        trip_id=item.trip,
-        legs=wire.to_legs(item.legs),
-        from_stop=item.from_stop,
-        to_stop=item.to_stop,
-        seller=seller if seller.ByteSize() else None,
-        party_size=wire.to_uint("party_size", item.party_size),
-        min_position=await min_position(session, item.trip, item.after),
-    )
+def _fill(message: pb.Enquiry, item: Enquiry) -> None:
+    """Assigns the fields in place, which is several times faster than nested constructors."""
+    message.trip_id = item.trip
+    message.from_stop = item.from_stop
+    message.to_stop = item.to_stop
+    message.party_size = wire.to_uint("party_size", item.party_size)
+    if item.legs is not None:
+        wire.fill_legs(message.legs, item.legs)
+    seller = item.channel, item.entitlements, item.fare_class, item.cheapest_class
+    if seller != _GENERAL_SALE:
+        message.seller.channel = item.channel
+        message.seller.entitlements = item.entitlements
+        message.seller.fare_class = item.fare_class
+        message.seller.cheapest_class = item.cheapest_class
 
 
 def _from_wire(item: Enquiry, result: pb.EnquiryResult) -> EnquiryAnswer | SeatgridError:
@@ -124,8 +142,21 @@ def _from_wire(item: Enquiry, result: pb.EnquiryResult) -> EnquiryAnswer | Seatg
     if not result.HasField("answer"):
         return InternalError(Code.INTERNAL, "an item of an enquiry has no result")
     answer = result.answer
-    zones = {
-        it.zone: ZonePlaces(
+    return _new_answer(
+        trip=item.trip,
+        sale=wire.from_sale_status(answer.sale),
+        zones=defer(_zones_of, answer),
+        classes=defer_each(_from_class, answer.classes),
+        version=answer.version,
+        legs=wire.from_legs(answer.legs),
+        names_id=answer.names_id,
+        position=wire.from_position(answer.position),
+    )
+
+
+def _zones_of(answer: pb.EnquiryAnswer) -> dict[str, ZonePlaces]:
+    return {
+        it.zone: _new_zone_places(
             available=it.available,
             free=it.free,
             taken=it.taken,
@@ -133,17 +164,7 @@ def _from_wire(item: Enquiry, result: pb.EnquiryResult) -> EnquiryAnswer | Seatg
         )
         for it in answer.zones
     }
-    classes = tuple(
-        ClassPlaces(name=it.name, zone=it.zone, rank=it.rank, available=it.available)
-        for it in answer.classes
-    )
-    return EnquiryAnswer(
-        trip=item.trip,
-        sale=SaleStatus(answer.sale),
-        zones=zones,
-        classes=classes,
-        version=answer.version,
-        legs=wire.from_legs(answer.legs),
-        names_id=answer.names_id,
-        position=wire.from_position(answer.position),
-    )
+
+
+def _from_class(it: pb.ClassPlaces) -> ClassPlaces:
+    return _new_class_places(name=it.name, zone=it.zone, rank=it.rank, available=it.available)

@@ -10,6 +10,8 @@ from uuid import UUID
 from google.protobuf.message import Message
 
 from seatgrid import _wire as wire
+from seatgrid._constructors import fast_constructor
+from seatgrid._deferred import defer, defer_each, deferrable
 from seatgrid._definition import TripDefinition, from_definition
 from seatgrid._enums import Code
 from seatgrid._errors import CursorExpiredError, RefusedError, SeatgridError, invalid
@@ -39,6 +41,7 @@ _POLL_WAIT = 2.0
 _ERROR_DELAY = 1.0
 
 
+@deferrable("definition")
 @dataclass(frozen=True, slots=True)
 class FeedChange:
     """Identified by its shard and offset."""
@@ -66,6 +69,7 @@ class FeedChange:
     exchange: ExchangeLinks | None = None
 
 
+@deferrable("changes")
 @dataclass(frozen=True, slots=True)
 class FeedBatch:
     """Consecutive changes of one shard, oldest first."""
@@ -113,17 +117,26 @@ def from_group(state: pb.GroupState) -> GroupState:
     return GroupState(state.offset, state.consumer, lease_until, state.skipped_offsets)
 
 
+_new_feed_change = fast_constructor(FeedChange)
+
+
+def _defer_definition(definition: pb.TripDefinition) -> TripDefinition:
+    # The message itself would keep its whole batch in memory for as long as the change.
+    encoded = definition.SerializeToString()
+    return defer(lambda it: from_definition(pb.TripDefinition.FromString(it)), encoded)
+
+
 def _from_batch(shard: int, batch: pb.ReadFeedResponse) -> FeedBatch:
     def convert(it: pb.FeedChange) -> FeedChange:
-        return FeedChange(
+        return _new_feed_change(
             shard=shard,
             offset=it.offset,
             trip=it.trip_id,
             change=from_change(it.change),
-            seats=tuple(it.seat_names),
+            seats=wire.from_repeated(it.seat_names),
             reference=it.reference,
             channel=it.channel,
-            definition=from_definition(it.definition) if it.HasField("definition") else None,
+            definition=_defer_definition(it.definition) if it.HasField("definition") else None,
             fare_class=it.fare_class,
             split_of=wire.from_optional_id(it.split_of),
             bundle_trip=it.bundle_trip_id,
@@ -132,7 +145,8 @@ def _from_batch(shard: int, batch: pb.ReadFeedResponse) -> FeedBatch:
             exchange=wire.from_exchange(it.exchange) if it.HasField("exchange") else None,
         )
 
-    return FeedBatch(shard, tuple(map(convert, batch.changes)), batch.next_offset, batch.end_offset)
+    changes = defer_each(convert, batch.changes)
+    return FeedBatch(shard, changes, batch.next_offset, batch.end_offset)
 
 
 def read_options(max_changes: int, large_layouts: bool) -> pb.ReadFeedRequest:

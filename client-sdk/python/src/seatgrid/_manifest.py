@@ -3,14 +3,20 @@
 import csv
 import io
 import re
+from collections.abc import AsyncIterable
 from dataclasses import dataclass
+from functools import partial
 from typing import TYPE_CHECKING
+from uuid import UUID
 
 from seatgrid import _ride_text as ride_text
+from seatgrid._deferred import defer, deferrable
 from seatgrid._definition import Stop
 from seatgrid._enums import Code, HoldState
 from seatgrid._errors import RefusedError
-from seatgrid._views import HoldInfo, Trip
+from seatgrid._results import Legs
+from seatgrid._views import HoldInfo, Trip, from_hold
+from seatgrid.v1 import inventory_pb2 as pb
 
 if TYPE_CHECKING:
     from seatgrid._async_queries import AsyncQueries
@@ -24,6 +30,7 @@ _VALUE_WORD = re.compile(
 )
 
 
+@deferrable("bookings")
 @dataclass(frozen=True, slots=True)
 class Manifest:
     """The confirmed bookings of a trip."""
@@ -87,26 +94,42 @@ def _text_cell(text: str) -> str:
 
 
 async def read_manifest(
-    client: "AsyncQueries", trip: str, legs: tuple[int, int] | None
+    client: "AsyncQueries",
+    trip: str,
+    legs: tuple[int, int] | None,
+    confirmed: AsyncIterable[pb.GetHoldResponse],
 ) -> Manifest:
     # The read refuses legs that the trip does not have.
     before = await client.get_trip(trip, legs=legs)
-    listed = client.list_holds(trip, states=[HoldState.CONFIRMED])
-    holds = [hold async for hold in listed]
-    bookings = [hold for hold in holds if not hold.split_of]
+    listed: list[pb.GetHoldResponse] = []
+    split_ids: set[bytes] = set()
+    async for hold in confirmed:
+        if hold.split_of:
+            split_ids.add(hold.split_of)
+        else:
+            listed.append(hold)
     # A split booking that was confirmed between two pages may lack its first segment.
-    for key in {it.split_of for it in holds if it.split_of} - {it.id for it in bookings}:
-        if (booking := await client.get_hold(trip, key)).state is HoldState.CONFIRMED:
-            bookings.append(booking)
+    unlisted_ids = split_ids - {it.hold_id for it in listed} if split_ids else ()
+    unlisted = [await client.get_hold(trip, UUID(bytes=key)) for key in unlisted_ids]
     after = await client.get_trip(trip)
     if (before.stops, before.incarnation) != (after.stops, after.incarnation):
         message = "the trip changed while its manifest was read"
         raise RefusedError(Code.VERSION_MISMATCH, message)
+    # A copy, because the caller may pass a list and change it before it reads the bookings.
+    ride = None if legs is None else Legs(*legs)
+    return Manifest(after, defer(partial(_bookings, ride, unlisted), listed))
+
+
+def _bookings(
+    legs: Legs | None, unlisted: list[HoldInfo], listed: list[pb.GetHoldResponse]
+) -> tuple[HoldInfo, ...]:
+    bookings = list(map(from_hold, listed))
+    bookings += (it for it in unlisted if it.state is HoldState.CONFIRMED)
     # The legs on which a booking has no place count too, which a listing by legs may not see.
     if legs is not None:
         bookings = [it for it in bookings if _travels_on(it, legs)]
     bookings.sort(key=lambda it: (it.ride.start if _is_served(it) else -1, it.granted_at))
-    return Manifest(after, tuple(bookings))
+    return tuple(bookings)
 
 
 def _is_served(booking: HoldInfo) -> bool:

@@ -1,7 +1,7 @@
 """Lists that a node returns in pages."""
 
 import copy
-from collections.abc import AsyncIterator, Callable, Coroutine
+from collections.abc import AsyncIterator, Callable, Coroutine, Iterable
 from typing import Any, Generic, TypeVar
 
 from google.protobuf.message import Message
@@ -16,9 +16,11 @@ _PAGE_SIZE = 1000
 
 
 class AsyncPages(Generic[T]):
-    """Iterates over a list, and reads each page when it is needed."""
+    """Iterates over a list. It reads each page and converts each item when that is needed."""
 
-    def __init__(self, fetch: Callable[[str], Coroutine[Any, Any, tuple[list[T], str]]]) -> None:
+    def __init__(
+        self, fetch: Callable[[str], Coroutine[Any, Any, tuple[Iterable[T], str]]]
+    ) -> None:
         #: Takes a page token, and returns the page and the next token.
         self._fetch = fetch
 
@@ -35,9 +37,9 @@ def pages(
     target: str | int,
     method: Method[R],
     filters: Message,
-    items: Callable[[R], list[T]],
+    items: Callable[[R], Iterable[T]],
 ) -> AsyncPages[T]:
-    async def fetch(token: str) -> tuple[list[T], str]:
+    async def fetch(token: str) -> tuple[Iterable[T], str]:
         request: Any = copy.copy(filters)
         request.page_size, request.page_token = _PAGE_SIZE, token
         with session.admitted():

@@ -30,5 +30,5 @@ def list_seasons(session: Session, prefix: str) -> AsyncPages[Season]:
         0,
         _LIST,
         pb.ListSeasonsRequest(prefix=prefix),
-        lambda page: [Season(it.name, tuple(it.trip_ids)) for it in page.seasons],
+        lambda page: (Season(it.name, tuple(it.trip_ids)) for it in page.seasons),
     )

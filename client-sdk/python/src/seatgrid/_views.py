@@ -1,11 +1,14 @@
 """The results of queries."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
+from functools import partial
 from uuid import UUID
 
 from seatgrid import _wire as wire
+from seatgrid._constructors import fast_constructor
+from seatgrid._deferred import defer, defer_each, deferrable
 from seatgrid._definition import (
     Channel,
     FareClass,
@@ -80,6 +83,7 @@ class Owner:
     reason: str
 
 
+@deferrable("seats", "owners", "geometry")
 @dataclass(frozen=True, slots=True)
 class Trip:
     id: str
@@ -270,20 +274,37 @@ class BlockInfo:
     created_at: datetime
 
 
+_new_change = fast_constructor(Change)
+_new_hold = fast_constructor(HoldInfo)
+_new_owner = fast_constructor(Owner)
+_new_seat = fast_constructor(Seat)
+_new_summary = fast_constructor(TripSummary)
+_new_totals = fast_constructor(Totals)
+
+
 def _from_totals(it: pb.Totals) -> Totals:
-    return Totals(it.capacity, it.free, it.held, it.paying, it.sold, it.blocked)
+    return _new_totals(it.capacity, it.free, it.held, it.paying, it.sold, it.blocked)
 
 
 def _from_seat(it: pb.SeatInfo) -> Seat:
-    state, attributes = SeatState(it.state), Attribute(it.attributes)
-    at = it.deck, it.row if it.HasField("row") else None, it.place
-    return Seat(it.number, it.name, it.zone, state, attributes, *at, it.rank, it.unit)
+    return _new_seat(
+        it.number,
+        it.name,
+        it.zone,
+        wire.from_seat_state(it.state),
+        wire.from_attributes(it.attributes),
+        it.deck,
+        it.row if it.HasField("row") else None,
+        it.place,
+        it.rank,
+        it.unit,
+    )
 
 
-def _from_trip_owner(it: pb.Owner, seats: tuple[Seat, ...]) -> Owner:
-    return Owner(
+def _from_trip_owner(seats: Sequence[pb.SeatInfo], it: pb.Owner) -> Owner:
+    return _new_owner(
         id=UUID(bytes=it.hold_id),
-        state=SeatState(it.state),
+        state=wire.from_seat_state(it.state),
         buyer=it.buyer_id,
         legs=wire.from_legs(it.legs),
         seats=tuple(seats[number].name for number in it.seats),
@@ -296,7 +317,6 @@ def _from_trip_owner(it: pb.Owner, seats: tuple[Seat, ...]) -> Owner:
 
 
 def from_trip(trip: pb.GetTripResponse) -> Trip:
-    seats = tuple(map(_from_seat, trip.seats))
     return Trip(
         id=trip.trip_id,
         title=trip.title,
@@ -309,17 +329,17 @@ def from_trip(trip: pb.GetTripResponse) -> Trip:
         cancelled=trip.cancelled,
         totals=_from_totals(trip.totals),
         zones={zone.zone: _from_totals(zone.totals) for zone in trip.zones},
-        seats=seats,
+        seats=defer_each(_from_seat, trip.seats),
         channels=tuple(map(from_channel, trip.channels)),
         live_holds=trip.live_holds,
         position=wire.from_position(trip.position),
         general_admission=tuple(zone.zone for zone in trip.zones if zone.general_admission),
         source=trip.source,
         source_key=trip.source_key,
-        owners=tuple(_from_trip_owner(owner, seats) for owner in trip.owners),
+        owners=defer_each(partial(_from_trip_owner, trip.seats), trip.owners),
         classes=tuple(map(from_class, trip.classes)),
         geometry_id=trip.geometry_id,
-        geometry=from_geometry(trip.geometry) if trip.HasField("geometry") else None,
+        geometry=defer(from_geometry, trip.geometry) if trip.HasField("geometry") else None,
         names_id=trip.names_id,
         progress=from_progress(trip.progress) if trip.HasField("progress") else None,
         displaced=DisplacedTotals(trip.displaced.bookings, trip.displaced.passengers),
@@ -327,14 +347,18 @@ def from_trip(trip: pb.GetTripResponse) -> Trip:
     )
 
 
+def from_summary(it: pb.TripSummary) -> TripSummary:
+    return _new_summary(it.trip_id, it.shard, it.active)
+
+
 def from_hold(hold: pb.GetHoldResponse) -> HoldInfo:
-    return HoldInfo(
+    return _new_hold(
         hold.trip_id,
         UUID(bytes=hold.hold_id),
         hold.fence,
-        state=HoldState(hold.state),
+        state=wire.from_hold_state(hold.state),
         buyer=hold.buyer_id,
-        seats=tuple(hold.seats),
+        seats=wire.from_repeated(hold.seats),
         zone=hold.zone,
         quantity=hold.quantity,
         legs=wire.from_legs(hold.legs),
@@ -342,9 +366,9 @@ def from_hold(hold: pb.GetHoldResponse) -> HoldInfo:
         expires_at=wire.from_unix_ms(hold.expires_at_ms),
         reference=hold.reference,
         channel=hold.channel,
-        entitlements=Attribute(hold.entitlements),
+        entitlements=wire.from_attributes(hold.entitlements),
         fare_class=hold.fare_class,
-        segments=tuple(map(wire.from_segment, hold.segments)),
+        segments=tuple(map(wire.from_segment, hold.segments)) if hold.segments else (),
         split_of=wire.from_optional_id(hold.split_of),
         bundle_trip=hold.bundle_trip_id,
         booked_to_stop=hold.booked_to_stop,
@@ -374,18 +398,18 @@ def from_entry(entry: waitlist_pb2.WaitlistEntry, trip: str) -> WaitlistEntry:
 
 
 def from_change(change: pb.Change) -> Change:
-    return Change(
+    return _new_change(
         version=change.version,
-        kind=ChangeKind(change.kind),
+        kind=wire.from_change_kind(change.kind),
         at=wire.from_unix_ms(change.at_ms),
         hold_id=wire.from_optional_id(change.hold_id),
         buyer=change.buyer_id,
         legs=wire.from_legs(change.legs),
-        seat_numbers=tuple(change.seats),
+        seat_numbers=wire.from_repeated(change.seats),
         zone=change.zone,
         quantity=change.quantity,
         position=wire.from_position(change.position),
-        state=SeatState(change.state),
+        state=wire.from_seat_state(change.state),
         fence=change.fence,
         expires_at=wire.from_optional_unix_ms(change.expires_at_ms),
         previous_buyer=change.previous_buyer_id,

@@ -1,12 +1,13 @@
 """Validates arguments and converts them to and from protobuf fields."""
 
 import math
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from datetime import UTC, datetime, timedelta
-from typing import Literal, TypeAlias
+from functools import cache, lru_cache
+from typing import Literal, TypeAlias, TypeVar
 from uuid import UUID
 
-from seatgrid._enums import Attribute
+from seatgrid._enums import Attribute, ChangeKind, HoldState, SaleStatus, SeatState
 from seatgrid._errors import invalid
 from seatgrid._results import (
     ExchangeLinks,
@@ -21,6 +22,8 @@ from seatgrid._results import (
 )
 from seatgrid.v1 import inventory_pb2, types_pb2
 
+T = TypeVar("T")
+
 #: A number is in seconds.
 Duration: TypeAlias = float | timedelta
 #: A single string is one seat.
@@ -29,6 +32,14 @@ Seats: TypeAlias = str | Iterable[str]
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 _MILLISECOND = timedelta(milliseconds=1)
 _LAST_MS = (datetime.max.replace(tzinfo=UTC) - _EPOCH) // _MILLISECOND
+
+# Finding these values in a cache is several times faster than calling their classes.
+from_attributes = cache(Attribute)
+from_change_kind = cache(ChangeKind)
+from_hold_state = cache(HoldState)
+from_sale_status = cache(SaleStatus)
+from_seat_state = cache(SeatState)
+_shared_legs = lru_cache(maxsize=1024)(Legs)
 
 
 def to_names(field: str, seats: Seats) -> list[str]:
@@ -90,7 +101,7 @@ def to_changed_time(field: str, value: datetime | Literal[0] | None) -> int | No
 
 
 def from_unix_ms(ms: int) -> datetime:
-    return datetime.fromtimestamp(min(ms, _LAST_MS) / 1000, UTC)
+    return datetime.fromtimestamp((ms if ms < _LAST_MS else _LAST_MS) / 1000, UTC)
 
 
 def from_optional_unix_ms(ms: int) -> datetime | None:
@@ -100,13 +111,25 @@ def from_optional_unix_ms(ms: int) -> datetime | None:
 def to_legs(legs: tuple[int, int] | None) -> types_pb2.Legs | None:
     if legs is None:
         return None
+    message = types_pb2.Legs()
+    fill_legs(message, legs)
+    return message
+
+
+def fill_legs(message: types_pb2.Legs, legs: tuple[int, int]) -> None:
     start, end = legs
     # `from` is a Python keyword.
-    return types_pb2.Legs(**{"from": to_uint("legs", start), "to": to_uint("legs", end)})
+    setattr(message, "from", to_uint("legs", start))
+    message.to = to_uint("legs", end)
 
 
 def from_legs(legs: types_pb2.Legs) -> Legs:
-    return Legs(getattr(legs, "from"), legs.to)
+    return _shared_legs(getattr(legs, "from"), legs.to)
+
+
+def from_repeated(values: Sequence[T]) -> tuple[T, ...]:
+    # Iterating over a repeated field ends with an exception, which costs more than a short copy.
+    return tuple(values[:])
 
 
 def from_segment(it: inventory_pb2.SeatSegment) -> Segment:
