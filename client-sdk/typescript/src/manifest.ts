@@ -51,7 +51,7 @@ export async function manifest(
   // Options can be shared with other reads, but the comparison below needs the leader's state.
   const options = { ...given, after: undefined };
   const readTrip = (query: Partial<TripQuery> = {}): Promise<Trip> =>
-    getTrip(dispatcher, { tripId, seats: true, ...query }, options);
+    getTrip(dispatcher, { tripId, ...query }, options);
   for (let attempt = 0; attempt < READ_ATTEMPTS; attempt++) {
     // The read refuses legs that the trip does not have.
     const before = await readTrip({ legs });
@@ -59,12 +59,12 @@ export async function manifest(
     // The legs on which a booking has no place count too, which a listing by legs may not see.
     const bookings = holds
       .filter((booking) => !legs || travelsOn(booking, legs))
-      .map((booking) => withStops(booking, before));
+      .map((booking) => addStops(booking, before));
     const trip = await readTrip();
     if (!isDeepStrictEqual(placeNames(before), placeNames(trip))) continue;
     const boardsAt = (booking: Hold): number => legsOf(booking)?.from ?? -1;
     bookings.sort((a, b) => boardsAt(a) - boardsAt(b) || a.grantedAtMs - b.grantedAtMs);
-    return { trip: { ...trip, seats: [] }, bookings };
+    return { trip, bookings };
   }
   throw new RefusedError("VERSION_MISMATCH", "the trip changed while its manifest was read");
 }
@@ -98,20 +98,20 @@ function travelsOn(booking: Hold, { from, to }: Legs): boolean {
   return legs !== undefined && legs.from < to && from < legs.to;
 }
 
-function withStops(booking: Hold, { stops }: Trip): Manifest["bookings"][number] {
+/** Extends the booking in place, which is several times faster than copying it. */
+function addStops(booking: Hold, { stops }: Trip): Manifest["bookings"][number] {
   const [legs, note] = [legsOf(booking), noteOf(booking, stops)];
-  return {
-    ...booking,
+  return Object.assign(booking, {
     origin: legs ? stopName(stops, legs.from) : booking.ride!.fromStop,
     destination: legs ? stopName(stops, legs.to) : booking.ride!.toStop,
     ...(booking.segments && { seatChanges: seatChanges(booking, stops) }),
     ...(note && { note }),
-  };
+  });
 }
 
 /** What the legs and places of a booking refer to. */
-function placeNames({ incarnation, stops, zones, seats }: Trip): unknown {
-  return [incarnation, stops, zones.map(({ zone }) => zone), seats.map(({ name }) => name)];
+function placeNames({ incarnation, stops, zones, namesId }: Trip): unknown {
+  return [incarnation, stops, zones.map(({ zone }) => zone), namesId];
 }
 
 /**

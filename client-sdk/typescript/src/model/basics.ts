@@ -61,11 +61,19 @@ export function attributeBits(field: string, attributes?: readonly SeatAttribute
   return bits;
 }
 
-const ATTRIBUTES = Object.entries(types.SeatAttribute).filter(([, value]) => value > 0);
+/** In the order of their bits. */
+const ATTRIBUTES = Object.entries(types.SeatAttribute)
+  .filter(([, value]) => value > 0)
+  .map(([name, value]) => ({ name: name as SeatAttribute, bit: 2 ** (value - 1) }))
+  .sort((a, b) => a.bit - b.bit);
 
 export function attributeNames(bits: number): SeatAttribute[] {
-  const present = ATTRIBUTES.filter(([, value]) => (bits & (1 << (value - 1))) !== 0);
-  return present.map(([name]) => name as SeatAttribute);
+  const names: SeatAttribute[] = [];
+  for (const { name, bit } of ATTRIBUTES) {
+    if (bit > bits) break;
+    if ((bits & bit) !== 0) names.push(name);
+  }
+  return names;
 }
 
 const MAX_UINT64 = 2n ** 64n - 1n;

@@ -268,12 +268,7 @@ export function trip(wire: pb.GetTripResponse): Trip {
     cancelled: wire.cancelled,
     totals: pb.Totals.create(wire.totals),
     zones: wire.zones.map((zone) => ({ ...zone, totals: pb.Totals.create(zone.totals) })),
-    seats: wire.seats.map(({ unit, ...seat }) => ({
-      ...seat,
-      ...(unit > 0 && { unit }),
-      state: seatState(seat.state),
-      attributes: attributeNames(seat.attributes),
-    })),
+    seats: wire.seats.map(seat),
     liveHolds: wire.liveHolds,
     channels: wire.channels.map((each) => ({ ...channel(each), used: each.used })),
     source: wire.source,
@@ -288,25 +283,48 @@ export function trip(wire: pb.GetTripResponse): Trip {
   };
 }
 
-export function hold(response: pb.GetHoldResponse): Hold {
-  const { fareClass, splitOf, bundleTripId, exchange, segments, ...unlinked } = response;
-  const { bookedToStop, formerPlaces, ride, revision, ...wire } = unlinked;
+// A response can have many thousands of seats or holds. Their conversions name each field, because
+// V8 copies an object with `...` or a rest pattern several times more slowly.
+
+function seat(wire: pb.SeatInfo): Seat {
+  return {
+    number: wire.number,
+    name: wire.name,
+    zone: wire.zone,
+    state: seatState(wire.state),
+    attributes: attributeNames(wire.attributes),
+    row: wire.row,
+    place: wire.place,
+    deck: wire.deck,
+    rank: wire.rank,
+    ...(wire.unit > 0 && { unit: wire.unit }),
+  };
+}
+
+export function hold(wire: pb.GetHoldResponse): Hold {
   const holdId = formatId(wire.holdId);
   return AllPlaces.bind({
-    ...wire,
     holdId,
-    allPlaces: new AllPlaces(holdId, wire.seats, wire.quantity),
+    buyerId: wire.buyerId,
     state: holdState(wire.state),
+    seats: wire.seats,
+    zone: wire.zone,
+    quantity: wire.quantity,
     legs: legs(wire.legs),
-    grantedAtMs: Number(wire.grantedAtMs),
+    fence: wire.fence,
     expiresAtMs: Number(wire.expiresAtMs),
     position: position(wire.position),
+    reference: wire.reference,
+    channel: wire.channel,
     entitlements: attributeNames(wire.entitlements),
-    ...holdLinks({ fareClass, splitOf, bundleTripId, exchange }),
-    ...presentSegments(segments),
-    ...rideChanges({ bookedToStop, formerPlaces }),
-    ...presentRide(ride),
-    ...(revision > 0 && { revision }),
+    tripId: wire.tripId,
+    grantedAtMs: Number(wire.grantedAtMs),
+    allPlaces: new AllPlaces(holdId, wire.seats, wire.quantity),
+    ...holdLinks(wire),
+    ...presentSegments(wire.segments),
+    ...rideChanges(wire),
+    ...presentRide(wire.ride),
+    ...(wire.revision > 0 && { revision: wire.revision }),
   });
 }
 
