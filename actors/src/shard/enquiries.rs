@@ -10,6 +10,7 @@ use std::sync::Arc;
 use raft::Leadership;
 use tokio::sync::mpsc;
 
+use super::prefetch::find_trips;
 use super::read_queue::Read;
 use super::{ReadFailure, SessionFailure, Shard, ShardHandle, ShardMessage};
 use crate::ids::{LogPosition, Timestamp, TripId};
@@ -149,23 +150,25 @@ impl Shard {
         let position = self.progress.included_position();
         let mut outcomes = Vec::with_capacity(batch.open.len());
         let mut without_summary = Vec::new();
-        let mut left_in_group = 0;
-        while let Some(&index) = batch.open.last() {
-            if left_in_group == 0 {
-                let group = batch.open.iter().rev().take(ITEMS_PER_GROUP);
-                self.fetch_counts(group.map(|&index| batch.items[index].trip.as_str()));
-                left_in_group = ITEMS_PER_GROUP;
+        loop {
+            let group = batch.open.iter().rev().take(ITEMS_PER_GROUP);
+            let group_size = group.len();
+            let trips = group.map(|&index| batch.items[index].trip.as_str());
+            let numbers = find_trips(&self.directory, trips);
+            self.fetch_counts(&numbers);
+            for &number in &numbers[..group_size] {
+                let index = batch.open.pop().expect("the group is part of the open items");
+                let item = &batch.items[index];
+                match self.answer_enquiry(item, number, turn).transpose() {
+                    Some(result) => outcomes.push(EnquiryOutcome { index, position, result }),
+                    None => without_summary.push(index),
+                }
+                // The search for a party can take a hundred times as long as a count.
+                if item.enquiry.party_size > 0 && self.clock.micros() >= until {
+                    break;
+                }
             }
-            batch.open.pop();
-            left_in_group -= 1;
-            let item = &batch.items[index];
-            match self.answer_enquiry(item, turn).transpose() {
-                Some(result) => outcomes.push(EnquiryOutcome { index, position, result }),
-                None => without_summary.push(index),
-            }
-            // The search for a party can take a hundred times as long as a count.
-            let reads_clock = item.enquiry.party_size > 0 || left_in_group == 0;
-            if reads_clock && self.clock.micros() >= until {
+            if batch.open.is_empty() || self.clock.micros() >= until {
                 break;
             }
         }
@@ -183,11 +186,11 @@ impl Shard {
     fn answer_enquiry(
         &mut self,
         item: &EnquiryItem,
+        number: Option<u32>,
         turn: Turn,
     ) -> Result<Option<EnquiryAnswer>, EnquiryFailure> {
         self.check_version().map_err(EnquiryFailure::Read)?;
         self.check_recency(item, turn)?;
-        let number = self.directory.find(item.trip.as_str());
         let number = number.ok_or(EnquiryFailure::Read(ReadFailure::NotFound))?;
         // The answer must follow the rules that the next hold gets. A trip has those of its last
         // command, or none after a restart.

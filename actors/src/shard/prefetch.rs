@@ -53,9 +53,8 @@ impl Shard {
         }
     }
 
-    /// Prefetches what enquiries read from these trips, at most [`PREFETCH_WINDOW`] of them.
-    pub(super) fn fetch_counts<'a>(&self, trips: impl Iterator<Item = &'a str> + Clone) {
-        let numbers = find_trips(&self.directory, trips);
+    /// Prefetches what enquiries read from these trips.
+    pub(super) fn fetch_counts(&self, numbers: &Numbers) {
         let cells = self.directory.cells();
         let slots = numbers.iter().flatten().map(|&number| &cells[number as usize].slot);
         for slot in slots.clone() {
@@ -63,7 +62,7 @@ impl Shard {
                 fetch(&passive.summary);
             }
         }
-        for stage in [CountStage::Fields, CountStage::Tables, CountStage::Seats] {
+        for stage in [CountStage::Fields, CountStage::Tables] {
             for slot in slots.clone() {
                 match slot {
                     Slot::Active(trip) => trip.map().prefetch_counts(stage),

@@ -16,7 +16,6 @@ pub(super) mod mutations;
 mod occupancy;
 #[cfg(test)]
 mod occupancy_tests;
-mod packed;
 mod pages;
 pub(super) mod pauses;
 #[cfg(feature = "mutants")]

@@ -2,20 +2,10 @@
 
 use proto::ids::{Legs, SeatNo};
 
-use super::occupancy::{Occupancy, mask};
+use super::occupancy::Occupancy;
 
 fn legs(from: u16, to: u16) -> Legs {
     Legs::new(from, to).expect("from is smaller")
-}
-
-#[test]
-fn a_mask_covers_exactly_its_legs() {
-    assert_eq!(mask(legs(0, 1), 0), 1);
-    assert_eq!(mask(legs(0, 64), 0), u64::MAX);
-    assert_eq!(mask(legs(63, 64), 0), 1 << 63);
-    assert_eq!(mask(legs(60, 70), 0), 0xf << 60);
-    assert_eq!(mask(legs(60, 70), 1), 0x3f);
-    assert_eq!(mask(legs(60, 200), 1), u64::MAX);
 }
 
 /// The one-word path and the many-word path must agree with counting leg by leg.

@@ -29,8 +29,6 @@ pub(crate) enum CountStage {
     Fields,
     /// What those fields point to.
     Tables,
-    /// The occupancy of the seats.
-    Seats,
 }
 
 impl SeatMap {
@@ -77,9 +75,8 @@ impl SeatMap {
             CountStage::Tables => {
                 fetch_whole(&raw const *self.open);
                 self.counters.prefetch_class(Class::Blocked);
-                self.occupancy.packed().into_iter().for_each(fetch);
+                self.occupancy.prefetch_seats();
             }
-            CountStage::Seats => self.occupancy.prefetch_seats(),
         }
     }
 

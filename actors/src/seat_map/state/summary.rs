@@ -136,9 +136,9 @@ impl SeatMap {
 
     /// Whether a hold or booking has the seat on any of the legs.
     pub(in crate::seat_map) fn has_party(&self, seat: SeatNo, legs: Legs) -> bool {
-        match self.occupancy.packed() {
-            Some(packed) => packed.has_party(seat.index(), legs),
-            None => self.owners_are_blocks(seat, legs).any(|is_block| !is_block),
+        match self.occupancy.has_owners() {
+            false => self.occupancy.has_party(seat, legs),
+            true => self.owners_are_blocks(seat, legs).any(|is_block| !is_block),
         }
     }
 
@@ -152,9 +152,9 @@ impl SeatMap {
             let counts = (legs.from()..legs.to()).map(|leg| self.view().zone(zone, leg));
             return counts.min_by_key(|counts| counts.free()).map_or(0, |counts| counts.blocked);
         }
-        let has_block = |&seat: &SeatNo| match self.occupancy.packed() {
-            Some(packed) => packed.has_block(seat.index(), legs),
-            None => self.owners_are_blocks(seat, legs).any(|is_block| is_block),
+        let has_block = |&seat: &SeatNo| match self.occupancy.has_owners() {
+            false => self.occupancy.has_block(seat, legs),
+            true => self.owners_are_blocks(seat, legs).any(|is_block| is_block),
         };
         let seats = self.layout().runs_of(zone).iter().cloned().flatten().map(SeatNo::new);
         seats.filter(has_block).count() as u32

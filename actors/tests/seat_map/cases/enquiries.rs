@@ -16,7 +16,7 @@ fn on(from: u16, to: u16) -> Enquiry {
 
 #[test]
 fn a_summary_counts_alike_in_each_width_of_its_words() {
-    for count in [1, 16, 17, 32, 33, 64, 65, 130] {
+    for count in [1, 2, 3, 8, 16, 17, 32, 33, 64, 65, 130] {
         let mut venue = Venue::new(hall(12, 4, 1), count);
         venue.ok(block(&names([11])));
         for seat in 0..8 {

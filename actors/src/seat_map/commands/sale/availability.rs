@@ -177,7 +177,9 @@ impl<'a> Seller<'a> {
         let restricted = map.layout().restricted_seats_of(zone).iter();
         let free_restricted = restricted.filter(|&&seat| map.occupancy.is_free(seat, legs)).count();
         let singles = free - free_restricted as u32 + self.restricted_singles(zone).len() as u32;
-        Supply { quota: access.available(zone, legs), by_size: SmallVec::from([(1, singles)]) }
+        // Without channels, no leg has fewer places than are free on the whole ride.
+        let quota = if map.channels.is_empty() { free } else { access.available(zone, legs) };
+        Supply { quota, by_size: SmallVec::from([(1, singles)]) }
     }
 
     fn suits(self, seat: SeatNo) -> bool {

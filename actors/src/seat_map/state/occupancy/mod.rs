@@ -1,11 +1,12 @@
 //! Seat ownership: one bit per seat and leg, and a list of claims per seat.
 //!
-//! The bits give availability and the claims identify owners. A seat's only claim is stored next to
-//! its bits; multiple claims form a linked list.
+//! The bits give availability and the claims identify owners. One table has the bits of all seats,
+//! and after them a word for the claims of each seat. Multiple claims form a linked list.
 //!
 //! The table is allocated once a trip has two claims at the same time. Most scheduled trips are
 //! idle for weeks, and this spares their first buyer an access to cold memory.
 
+mod bits;
 mod summary;
 
 use std::collections::BTreeMap;
@@ -14,7 +15,7 @@ use std::ops::Range;
 use mutants::hook;
 use proto::ids::{Legs, SeatNo};
 
-use super::packed::{LegBits, Packed};
+use self::bits::{SeatBits, mask, short_mask, words_touched};
 use super::steps::step;
 use crate::collections::prefetch::{fetch, fetch_item, fetch_start};
 use crate::seat_map::model::NONE;
@@ -29,16 +30,17 @@ const MAX_UNINDEXED_LEGS: u16 = 128;
 /// Ownership of every seat on every leg.
 #[derive(Clone, Debug)]
 pub(crate) struct Occupancy {
-    /// Words of 64 legs for each seat: at least 1.
-    words_per_seat: u16,
+    seat_bits: SeatBits,
     /// Legs of the trip.
     leg_count: u16,
     /// Seats of the trip.
     seat_count: u32,
     /// The first free cell of `lists`, or [`NONE`].
     free: u32,
-    /// Each seat's occupancy bits, then its packed [`Claims`]. Empty until there are two claims.
-    seats: Box<[u64]>,
+    /// False only in a summary, whose table ends after the bits and never changes.
+    has_owners: bool,
+    /// The bits of all seats, then each seat's packed [`Claims`]. Empty until there are two claims.
+    table: Box<[u64]>,
     /// The only claim, before the table is allocated.
     only: Option<(SeatNo, Claim)>,
     /// The claims on seats that have more than one: lists in order of legs, and one list of free
@@ -46,8 +48,8 @@ pub(crate) struct Occupancy {
     lists: Vec<Cell>,
     /// Only on trips with more than [`MAX_UNINDEXED_LEGS`].
     index: Option<Box<CellIndex>>,
-    /// Only in a summary, which has no table and no claims, and never changes.
-    packed: Option<Box<Packed>>,
+    /// Only in a summary with blocks: the seats and legs that are blocked.
+    blocks: Option<Box<Self>>,
 }
 
 /// The cell of each listed claim, by seat and first leg.
@@ -109,62 +111,47 @@ impl Claims {
 impl Occupancy {
     /// All seats free on all legs.
     pub(crate) fn new(seats: usize, leg_count: u16) -> Self {
-        let words_per_seat = leg_count.div_ceil(64);
-        let seat_count = u32::try_from(seats).expect("seats are numbered in 32 bits");
-        let seats = Box::default();
-        let lists = Vec::new();
-        let index = (leg_count > MAX_UNINDEXED_LEGS).then(Box::default);
         Self {
-            words_per_seat,
+            seat_bits: SeatBits::of(leg_count),
             leg_count,
-            seat_count,
+            seat_count: u32::try_from(seats).expect("seats are numbered in 32 bits"),
             free: NONE,
-            seats,
+            has_owners: true,
+            table: Box::default(),
             only: None,
-            lists,
-            index,
-            packed: None,
+            lists: Vec::new(),
+            index: (leg_count > MAX_UNINDEXED_LEGS).then(Box::default),
+            blocks: None,
         }
-    }
-
-    /// What a summary has instead of claims.
-    pub(super) fn packed(&self) -> Option<&Packed> {
-        self.packed.as_deref()
     }
 
     /// Whether the seat is free on all of the legs.
     #[inline]
     pub(crate) fn is_free(&self, seat: SeatNo, legs: Legs) -> bool {
         step();
-        if self.words_per_seat == 1 {
-            return self.word(seat.index() * 2) & short_mask(legs) == 0;
+        if self.seat_bits.fit_one_word() {
+            return self.word(seat, 0) & short_mask(legs) == 0;
         }
         self.is_free_in_all_words(seat, legs)
     }
 
     #[inline(never)]
     fn is_free_in_all_words(&self, seat: SeatNo, legs: Legs) -> bool {
-        let start = self.start_of(seat);
-        words_touched(legs).all(|word| self.word(start + word) & mask(legs, word) == 0)
+        words_touched(legs).all(|word| self.word(seat, word) & mask(legs, word) == 0)
     }
 
     /// How many of these seats are free on all of the legs.
     pub(crate) fn count_free(&self, seats: Range<u32>, legs: Legs) -> u32 {
-        if let Some(packed) = &self.packed {
-            return packed.occupied.count_clear(seats, legs);
-        }
-        if self.seats.is_empty() {
+        let all = seats.len() as u32;
+        if self.table.is_empty() {
             let taken =
                 |(seat, _): (SeatNo, _)| seats.contains(&seat.get()) && !self.is_free(seat, legs);
-            return seats.len() as u32 - u32::from(self.only.is_some_and(taken));
+            return all - u32::from(self.only.is_some_and(taken));
         }
-        if self.words_per_seat == 1 {
-            let mask = short_mask(legs);
-            let (pairs, _) = self.seats.as_chunks::<2>();
-            let pairs = &pairs[seats.start as usize..seats.end as usize];
-            return pairs.iter().map(|[word, _]| u32::from(word & mask == 0)).sum();
+        if self.seat_bits.fit_one_word() {
+            return all - self.seat_bits.count_taken(&self.table, seats, legs);
         }
-        seats.map(|seat| u32::from(self.is_free(SeatNo::new(seat), legs))).sum()
+        seats.map(|seat| u32::from(self.is_free_in_all_words(SeatNo::new(seat), legs))).sum()
     }
 
     /// Whether the seat's bits are exactly those of its claims.
@@ -178,13 +165,13 @@ impl Occupancy {
 
     /// The words of a seat.
     pub(super) fn words_of(&self, seat: SeatNo) -> impl Iterator<Item = u64> {
-        (self.start_of(seat)..).take(self.words_per_seat.into()).map(|at| self.word(at))
+        (0..self.seat_bits.words_per_seat()).map(move |word| self.word(seat, word))
     }
 
     /// Length of the seat's run of free legs that contains `legs`, which must be free.
     pub(crate) fn free_run(&self, seat: SeatNo, legs: Legs) -> u16 {
-        if self.words_per_seat == 1 {
-            let word = self.word(seat.index() * 2);
+        if self.seat_bits.fit_one_word() {
+            let word = self.word(seat, 0);
             let before = word << (63 - legs.from()) << 1;
             let before = (before.leading_zeros() as u16).min(legs.from());
             let after = if legs.to() == 64 { 0 } else { word >> legs.to() };
@@ -193,9 +180,7 @@ impl Occupancy {
         }
         let taken = |part: Legs| {
             words_touched(part)
-                .map(move |at| {
-                    (at as u32 * 64, self.word(self.start_of(seat) + at) & mask(part, at))
-                })
+                .map(move |at| (at as u32 * 64, self.word(seat, at) & mask(part, at)))
                 .filter(|&(_, bits)| bits != 0)
         };
         let before = Legs::new(0, legs.from()).ok().and_then(|part| taken(part).next_back());
@@ -205,19 +190,17 @@ impl Occupancy {
         (to - from) as u16
     }
 
-    /// Prefetches a seat's table entry.
+    /// Prefetches a seat's bits and claims.
     #[inline]
     pub(crate) fn prefetch(&self, seat: SeatNo) {
-        fetch_item(&self.seats, self.start_of(seat));
+        fetch_item(&self.table, self.seat_bits.locate(seat).0);
+        fetch_item(&self.table, self.claims_at(seat));
     }
 
     /// Prefetches the first seats, for [`Occupancy::count_free`].
     #[inline]
     pub(crate) fn prefetch_seats(&self) {
-        match self.packed() {
-            Some(packed) => packed.occupied.prefetch(),
-            None => fetch_start(&self.seats),
-        }
+        fetch_start(self.bits());
     }
 
     /// Whether any seat has, or had, more than one claim.
@@ -262,7 +245,7 @@ impl Occupancy {
     pub(crate) fn take(&mut self, seat: SeatNo, legs: Legs, owner: u32) {
         assert!(self.is_free(seat, legs), "seat {seat} is taken on {legs}");
         let claim = Claim { owner, legs };
-        if self.seats.is_empty() {
+        if self.table.is_empty() {
             if self.only.is_none() {
                 self.only = Some((seat, claim));
                 return;
@@ -286,7 +269,7 @@ impl Occupancy {
     /// Like [`Occupancy::take`], without an owner. For planning, where only availability matters.
     pub(crate) fn mark_taken(&mut self, seat: SeatNo, legs: Legs) {
         assert!(self.is_free(seat, legs), "seat {seat} is taken on {legs}");
-        if self.seats.is_empty() {
+        if self.table.is_empty() {
             self.make_table();
         }
         self.flip(seat, legs);
@@ -319,42 +302,42 @@ impl Occupancy {
 
     /// Bytes on the heap.
     pub(crate) fn heap_bytes(&self) -> usize {
-        size_of_val(&*self.seats)
+        size_of_val(&*self.table)
             + self.lists.capacity() * size_of::<Cell>()
-            + self.packed().map_or(0, Packed::boxed_bytes)
+            + self.blocks.as_ref().map_or(0, |blocks| size_of::<Self>() + blocks.heap_bytes())
             + self.index.as_ref().map_or(0, |index| index.0.len() * size_of::<(SeatNo, u16, u32)>())
     }
 
     /// Allocates the table and inserts the existing claim.
     #[cold]
     fn make_table(&mut self) {
-        self.seats = vec![0; self.start_of(SeatNo::new(self.seat_count))].into();
+        self.table = vec![0; self.claims_at(SeatNo::new(self.seat_count))].into();
         let Some((seat, claim)) = self.only.take() else { return };
         self.flip(seat, claim.legs);
         self.set_claims(seat, Claims::One(claim));
     }
 
-    /// Reads a table word, or computes it if the table is not allocated.
+    /// The part of the table that has the bits.
     #[inline]
-    fn word(&self, at: usize) -> u64 {
-        if self.seats.is_empty() { self.word_without_table(at) } else { self.seats[at] }
+    fn bits(&self) -> &[u64] {
+        self.table.get(..self.seat_bits.words_for(self.seat_count)).unwrap_or_default()
+    }
+
+    /// One of a seat's words of 64 legs.
+    #[inline]
+    fn word(&self, seat: SeatNo, word: usize) -> u64 {
+        if self.table.is_empty() {
+            return self.word_without_table(seat, word);
+        }
+        self.seat_bits.read(&self.table, seat, word)
     }
 
     #[inline(never)]
-    fn word_without_table(&self, at: usize) -> u64 {
-        if let Some(packed) = &self.packed {
-            let words_per_seat = u32::from(self.words_per_seat);
-            let seat = at as u32 / (words_per_seat + 1);
-            let word = at as u32 % (words_per_seat + 1);
-            if word == words_per_seat {
-                return Claims::None.pack();
+    fn word_without_table(&self, seat: SeatNo, word: usize) -> u64 {
+        match self.claims(seat) {
+            Claims::One(claim) if words_touched(claim.legs).contains(&word) => {
+                mask(claim.legs, word)
             }
-            return packed.occupied.word(seat as usize, word as usize);
-        }
-        let Some((seat, claim)) = self.only else { return 0 };
-        match at.wrapping_sub(self.start_of(seat)) {
-            word if word == usize::from(self.words_per_seat) => Claims::One(claim).pack(),
-            word if words_touched(claim.legs).contains(&word) => mask(claim.legs, word),
             _ => 0,
         }
     }
@@ -430,53 +413,31 @@ impl Occupancy {
 
     #[inline]
     fn claims(&self, seat: SeatNo) -> Claims {
-        Claims::unpack(self.word(self.start_of(seat) + usize::from(self.words_per_seat)))
+        if !self.table.is_empty() && self.has_owners {
+            return Claims::unpack(self.table[self.claims_at(seat)]);
+        }
+        match self.only {
+            Some((taken, claim)) if taken == seat => Claims::One(claim),
+            _ => Claims::None,
+        }
     }
 
     #[inline]
     fn set_claims(&mut self, seat: SeatNo, claims: Claims) {
-        let at = self.start_of(seat) + usize::from(self.words_per_seat);
-        self.seats[at] = claims.pack();
+        let at = self.claims_at(seat);
+        self.table[at] = claims.pack();
     }
 
-    /// Where a seat begins in `seats`.
+    /// Where the table has a seat's claims.
     #[inline]
-    fn start_of(&self, seat: SeatNo) -> usize {
-        seat.index() * (usize::from(self.words_per_seat) + 1)
+    fn claims_at(&self, seat: SeatNo) -> usize {
+        self.seat_bits.words_for(self.seat_count) + seat.index()
     }
 
     /// Toggles the bits of the legs.
     #[inline]
     fn flip(&mut self, seat: SeatNo, legs: Legs) {
         hook!(let legs = super::planted::drop_last_leg(legs));
-        let start = self.start_of(seat);
-        if self.words_per_seat == 1 {
-            self.seats[start] ^= short_mask(legs);
-            return;
-        }
-        for word in words_touched(legs) {
-            self.seats[start + word] ^= mask(legs, word);
-        }
+        self.seat_bits.flip(&mut self.table, seat, legs);
     }
-}
-
-/// The words of a seat in which the legs have bits.
-#[inline]
-pub(super) fn words_touched(legs: Legs) -> Range<usize> {
-    usize::from(legs.from()) / 64..usize::from(legs.to()).div_ceil(64)
-}
-
-/// The bits of legs that lie within the first 64.
-#[inline]
-fn short_mask(legs: Legs) -> u64 {
-    u64::MAX >> (64 - legs.count()) << legs.from()
-}
-
-/// The bits of the legs within one word of 64 legs that they touch.
-#[inline]
-pub(crate) fn mask(legs: Legs, word: usize) -> u64 {
-    let start = word * 64;
-    let from = usize::from(legs.from()).max(start) - start;
-    let to = usize::from(legs.to()).min(start + 64) - start;
-    u64::MAX >> (64 - (to - from)) << from
 }
