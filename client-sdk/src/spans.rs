@@ -72,7 +72,7 @@ fn trace_submit(shard: ShardId, command: Sendable<'_>) {
         CommandRef::Any(Command::Hold(hold)) => (&hold.hold_id[..], hold.trip_id.as_str()),
         CommandRef::Any(Command::HoldBest(hold)) => (&hold.hold_id[..], hold.trip_id.as_str()),
         CommandRef::Any(Command::HoldQuantity(hold)) => (&hold.hold_id[..], hold.trip_id.as_str()),
-        CommandRef::Any(_) | CommandRef::End(_) => return,
+        CommandRef::Any(_) | CommandRef::End(_) | CommandRef::Enquire(_) => return,
     };
     // An invalid id is not traced. The node will reject it.
     if let Ok(hold) = HoldId::from_slice(hold) {

@@ -20,7 +20,9 @@ pub fn incoming(command: &[u8]) -> Result<Result<(TripId, Command), Problem>, De
         Ok(routed) => Ok((routed.trip.clone(), routed.command.to_command())),
         Err(crate::wire::Unrouted::Invalid(problem)) => Err(*problem),
         Err(crate::wire::Unrouted::Read(read)) => route(pipeline_command::Command::GetHold(*read)),
-        Err(crate::wire::Unrouted::Enquiry(it)) => route(pipeline_command::Command::Enquire(it)),
+        Err(crate::wire::Unrouted::Enquiry(_)) => {
+            route(pipeline_command::Command::Enquire(Default::default()))
+        }
     })
 }
 

@@ -51,10 +51,18 @@ impl Shared {
 }
 
 /// One attempt at a command, or at a read that a pipeline carries.
-pub(super) async fn send(mut attempt: Attempt<Node>, command: &Command) -> Progress<'_, Reply> {
+pub(super) async fn send(attempt: Attempt<Node>, command: &Command) -> Progress<'_, Reply> {
     if attempt.forward {
         return send_unary(attempt, command).await;
     }
+    send_pipelined(attempt, command.into()).await
+}
+
+/// One attempt on the node's pipeline.
+pub(super) async fn send_pipelined(
+    mut attempt: Attempt<Node>,
+    command: Sendable<'_>,
+) -> Progress<'_, Reply> {
     let (mut pending, replies) = match submit(&mut attempt, command).await {
         Ok(submitted) => submitted,
         Err(failure) => return Progress::Done(Err(failure)),
@@ -75,8 +83,11 @@ pub(super) async fn send(mut attempt: Attempt<Node>, command: &Command) -> Progr
 }
 
 /// Also returns the number of replies that the connection had delivered.
-async fn submit(attempt: &mut Attempt<Node>, command: &Command) -> Result<(Pending, u64), Failure> {
-    let command = Sendable::from(command).sent_before(attempt.resent);
+async fn submit(
+    attempt: &mut Attempt<Node>,
+    command: Sendable<'_>,
+) -> Result<(Pending, u64), Failure> {
+    let command = command.sent_before(attempt.resent);
     let deadline = Deadline::new(attempt.deadline.into_std(), attempt.sent_at.into_std());
     loop {
         let pipe = attempt.node.pipe(attempt.overlaps);
@@ -121,7 +132,7 @@ pub(super) fn send_unary(
     unary::attempt(attempt, |target| Box::pin(call_rpc(target, command)))
 }
 
-async fn call_rpc(target: Target, command: &Command) -> Result<Reply, tonic::Status> {
+pub(super) async fn call_rpc(target: Target, command: &Command) -> Result<Reply, tonic::Status> {
     let _room = target.node.unary_commands.acquire().await;
     let mut inventory =
         InventoryClient::new(target.channel.clone()).max_decoding_message_size(MAX_RESPONSE_BYTES);

@@ -10,12 +10,14 @@ use proto::pb::enquiry_result::Result as Outcome;
 use proto::pb::pipeline_command::Command;
 use proto::pb::pipeline_reply::Reply;
 use proto::pb::{self, Code};
+use proto::pipeline::enquire::EncodedEnquire;
 use tokio::sync::Semaphore;
 use tracing::Instrument as _;
 
-use crate::client::{Client, call};
+use crate::client::{Client, call, unary};
 use crate::error::Error;
 use crate::options::Options;
+use crate::pipeline::Sendable;
 use crate::reply::unexpected;
 use crate::request::Enquiry;
 use crate::retry::attempt::Failure;
@@ -28,6 +30,14 @@ const MIN_ITEMS_PER_CALL: usize = 8;
 
 /// The result of each item, in their order.
 type Answers = Vec<Result<pb::EnquiryAnswer, Error>>;
+
+/// The items of one call.
+struct Request {
+    encoded: EncodedEnquire,
+    count: usize,
+    /// Whether any of them is linearizable.
+    needs_leader: bool,
+}
 
 /// Room for the items that a client has in flight. Its enquiries take at most a third of a stream's
 /// window, so its holds never wait behind them.
@@ -60,37 +70,36 @@ impl Client {
         let Some(shard) = items.peek().map(|first| self.shard_of(&first.trip)) else {
             return Ok(Vec::new());
         };
-        let request = pb::EnquireRequest {
-            items: items.map(|item| self.wire_enquiry(item)).collect::<Result<_, _>>()?,
-            max_staleness_ms: u32::try_from(max_staleness.as_millis()).unwrap_or(u32::MAX),
-            local_only: false,
+        let max_staleness_ms = u32::try_from(max_staleness.as_millis()).unwrap_or(u32::MAX);
+        let mut request = Request {
+            encoded: EncodedEnquire::with_capacity(items.size_hint().0.min(MAX_ENQUIRY_ITEMS)),
+            count: 0,
+            needs_leader: false,
         };
+        for item in items {
+            let min_position = self.min_position(&item.trip, item.after)?;
+            request.encoded.push(item.to_wire(min_position));
+            request.count += 1;
+            request.needs_leader |= max_staleness_ms == 0 && min_position == 0;
+        }
+        request.encoded.set_max_staleness_ms(max_staleness_ms);
         self.send_enquiries(shard, request).await
-    }
-
-    fn wire_enquiry(&self, Enquiry { trip, after, wire }: Enquiry) -> Result<pb::Enquiry, Error> {
-        let min_position = self.min_position(&trip, after)?;
-        Ok(pb::Enquiry { trip_id: trip.as_str().to_owned(), min_position, ..wire })
     }
 
     /// Boxed, so that the retry loop is compiled once. The node forwards the items of other leaders.
     fn send_enquiries(
         &self,
         shard: ShardId,
-        request: pb::EnquireRequest,
+        Request { encoded, count, needs_leader }: Request,
     ) -> BoxFuture<'_, Result<Answers, Error>> {
         Box::pin(async move {
-            let count = request.items.len();
-            let needs_leader = request.max_staleness_ms == 0
-                && request.items.iter().any(|item| item.min_position == 0);
             // After a restart a node builds summaries, and an early attempt would add to its work.
             let call = Call::to(Method::Enquire, shard).slow(self.options().attempt_timeout);
             let call = call.on_any_replica(!needs_leader);
             let weight = count.clamp(MIN_ITEMS_PER_CALL, MAX_ENQUIRY_ITEMS) as u32;
             let _room = self.enquiry_room.acquire_many(weight).await;
-            let command = Command::Enquire(request);
             let span = spans::call(shard);
-            let attempts = self.shared.attempts(call, |attempt| try_enquire(attempt, &command));
+            let attempts = self.shared.attempts(call, |attempt| try_enquire(attempt, &encoded));
             let reply = attempts.instrument(span.clone()).await;
             spans::record_result(&span, &reply);
             match reply? {
@@ -113,17 +122,22 @@ fn answer(result: pb::EnquiryResult) -> Result<pb::EnquiryAnswer, Error> {
 }
 
 /// Uses the pipeline, unless the credential cannot open one or the call is traced.
-async fn try_enquire(attempt: Attempt<Node>, command: &Command) -> Progress<'_, Reply> {
+async fn try_enquire(attempt: Attempt<Node>, request: &EncodedEnquire) -> Progress<'_, Reply> {
     let node = attempt.node.clone();
     if node.needs_unary_enquiries.get().is_none() && proto::trace::current().is_none() {
         // A node forwards the items of a pipeline too.
         let pipelined = Attempt { node: node.clone(), forward: false, ..attempt };
-        match call::send(pipelined, command).await {
+        match call::send_pipelined(pipelined, Sendable::enquire(request)).await {
             Progress::Done(Err(Failure::Problem(it))) if it.code() == Code::PermissionDenied => {
                 node.needs_unary_enquiries.get_or_init(|| ());
             }
             progress => return progress,
         }
     }
-    call::send_unary(attempt, command).await
+    unary::attempt(attempt, |target| {
+        Box::pin(
+            async move { call::call_rpc(target, &Command::Enquire(request.to_request())).await },
+        )
+    })
+    .await
 }

@@ -4,6 +4,7 @@ use std::cell::RefCell;
 
 use bytes::{Buf, BufMut};
 use proto::pb::pipeline_command::Command;
+use proto::pipeline::enquire::EncodedEnquire;
 use proto::pipeline::fields::append;
 use proto::pipeline::hold_end::HoldEnd;
 use proto::pipeline::seat_hold::SeatHold;
@@ -28,6 +29,7 @@ pub(crate) enum CommandRef<'a> {
     /// The stream overrides the hold's `tag`, `timeout_ms` and `resent`.
     Seats(&'a SeatHold<'a>),
     End(&'a HoldEnd<'a>),
+    Enquire(&'a EncodedEnquire),
 }
 
 impl<'a> From<&'a Command> for Sendable<'a> {
@@ -48,7 +50,11 @@ impl<'a> From<&'a HoldEnd<'a>> for Sendable<'a> {
     }
 }
 
-impl Sendable<'_> {
+impl<'a> Sendable<'a> {
+    pub(crate) fn enquire(request: &'a EncodedEnquire) -> Self {
+        Self { command: CommandRef::Enquire(request), sent_before: false }
+    }
+
     /// Marks the command as a retry after an unknown outcome. The node then stores its result, even
     /// a refusal, and prefers it over new commands when shedding load.
     #[must_use]
@@ -64,7 +70,7 @@ impl Sendable<'_> {
                 Command::Hold(_) | Command::HoldBest(_) | Command::HoldQuantity(_)
             ),
             CommandRef::Seats(_) => true,
-            CommandRef::End(_) => false,
+            CommandRef::End(_) | CommandRef::Enquire(_) => false,
         }
     }
 
@@ -79,6 +85,7 @@ impl Sendable<'_> {
         match self.command {
             CommandRef::Seats(hold) => work(Body::Seats(hold)),
             CommandRef::End(end) => work(Body::End(end)),
+            CommandRef::Enquire(request) => work(Body::Enquire(request)),
             CommandRef::Any(command) => SCRATCH.with_borrow_mut(|bytes| {
                 bytes.clear();
                 command.encode(bytes);
@@ -96,6 +103,7 @@ pub(crate) enum Body<'a> {
     Encoded(&'a [u8]),
     Seats(&'a SeatHold<'a>),
     End(&'a HoldEnd<'a>),
+    Enquire(&'a EncodedEnquire),
 }
 
 impl Body<'_> {
@@ -105,6 +113,7 @@ impl Body<'_> {
             Self::Encoded(bytes) => bytes.len(),
             Self::Seats(hold) => hold.max_bytes(),
             Self::End(end) => end.max_bytes(),
+            Self::Enquire(request) => request.max_bytes(),
         }
     }
 }
@@ -116,6 +125,7 @@ pub(crate) fn put_command(envelope: Envelope, body: Body<'_>, into: &mut Vec<u8>
             Body::Encoded(bytes) => into.encoded(bytes),
             Body::Seats(hold) => hold.write(into),
             Body::End(end) => end.write(into),
+            Body::Enquire(request) => request.write(into),
         });
     });
 }

@@ -99,6 +99,8 @@ async fn serve_connection(
             .max_pending_accept_reset_streams(MAX_CANCELLED_UNSTARTED_CALLS)
             // The count never falls, so a limit would close a proxy's long-lived connection.
             .max_local_error_reset_streams(None)
+            // No gRPC client reads it, and each response would encode it.
+            .auto_date_header(false)
             .keep_alive_interval(KEEP_ALIVE_INTERVAL)
             .serve_connection(TokioIo::new(socket), service)
     );

@@ -24,14 +24,15 @@ use super::forward::Forwarder;
 use crate::call_memory::Charge;
 use crate::security::scope;
 use crate::shards::LocalShard;
-use crate::wire::{self, enquiry};
+use crate::wire;
+use crate::wire::enquiry::{self, Counted, EnquiryCall, ItemResult};
 
 /// The result of a call, with the tag that it was added with.
-pub(super) type Finished = (u32, Result<pb::EnquireResponse, Problem>);
+pub(super) type Finished = (u32, Result<Vec<ItemResult>, Problem>);
 
 struct OpenCall {
     tag: u32,
-    results: Vec<pb::EnquiryResult>,
+    results: Vec<Option<ItemResult>>,
     /// The items that have no result yet.
     missing: usize,
     max_staleness_ms: u32,
@@ -49,7 +50,6 @@ struct Origin {
 }
 
 /// Calls whose items have not been sent to their shards yet.
-#[derive(Default)]
 pub(super) struct Enquiries {
     items: Vec<EnquiryItem>,
     /// The indexes of the items, by shard and maximum staleness.
@@ -70,10 +70,10 @@ impl Results {
         self.origins[index].expect("an item has one result")
     }
 
-    fn set(&mut self, index: usize, result: pb::EnquiryResult) {
+    fn set(&mut self, index: usize, result: ItemResult) {
         let Some(origin) = self.origins[index].take() else { return };
         let call = &mut self.calls[origin.call];
-        call.results[origin.place] = result;
+        call.results[origin.place] = Some(result);
         call.missing -= 1;
         if call.missing == 0 {
             self.finished.push((call.tag, response(std::mem::take(&mut call.results))));
@@ -86,7 +86,7 @@ impl Results {
             if let Some(origin) = self.origins[index]
                 && self.calls[origin.call].deadline <= until
             {
-                self.set(index, enquiry::failed(problem(origin.shard)));
+                self.set(index, ItemResult::failed(problem(origin.shard)));
             }
         }
     }
@@ -98,44 +98,53 @@ impl Results {
 
 /// A call in which nothing but passing errors has happened fails as a whole. Clients then retry it,
 /// on another node if this one is the cause.
-fn response(results: Vec<pb::EnquiryResult>) -> Result<pb::EnquireResponse, Problem> {
-    let is_retryable = |result| {
-        enquiry::problem_of(result).is_some_and(|it| meaning(it.code()).retry == Retry::SameId)
+fn response(results: Vec<Option<ItemResult>>) -> Result<Vec<ItemResult>, Problem> {
+    let results = Vec::from_iter(results.into_iter().map(|it| it.expect("no item is missing")));
+    let is_retryable = |result: &ItemResult| {
+        result.problem().is_some_and(|it| meaning(it.code()).retry == Retry::SameId)
     };
-    match results.first().and_then(enquiry::problem_of) {
+    match results.first().and_then(ItemResult::problem) {
         Some(problem) if results.iter().all(is_retryable) => Err(problem.clone()),
-        _ => Ok(pb::EnquireResponse { results }),
+        _ => Ok(results),
     }
 }
 
 impl Enquiries {
+    /// For calls that together have this many items.
+    pub(super) fn with_capacity(items: usize) -> Self {
+        let results = Results { origins: Vec::with_capacity(items), ..Results::default() };
+        Self { items: Vec::with_capacity(items), batches: BTreeMap::new(), results }
+    }
+
     /// Adds a call. An item that is invalid, or about another tenant's trip, fails at once.
     pub(super) fn add(
         &mut self,
         node: &Forwarder,
         tag: u32,
-        request: pb::EnquireRequest,
+        request: EnquiryCall,
         deadline: Instant,
     ) {
         let call = self.results.calls.len();
         let first = self.items.len();
         let mut results = Vec::with_capacity(request.items.len());
-        self.items.reserve(request.items.len());
-        for (place, wire) in request.items.into_iter().enumerate() {
-            let item = scope::check_trip(&wire.trip_id).and_then(|()| enquiry::item(wire));
+        for (place, item) in request.items.into_iter().enumerate() {
             let item = match item {
                 Ok(item) => item,
-                Err(problem) => {
-                    results.push(enquiry::failed(problem));
+                Err(invalid) => {
+                    results.push(Some(ItemResult::failed(*invalid)));
                     continue;
                 }
             };
+            if let Err(denied) = scope::check_trip(item.trip.as_str()) {
+                results.push(Some(ItemResult::failed(denied)));
+                continue;
+            }
             let shard = node.node.shards.shard_of(&item.trip);
             let batch = self.batches.entry((shard, request.max_staleness_ms)).or_default();
             batch.push(self.items.len());
             self.items.push(item);
             self.results.origins.push(Some(Origin { call, place, shard }));
-            results.push(pb::EnquiryResult::default());
+            results.push(None);
         }
         let missing = self.items.len() - first;
         if missing == 0 {
@@ -240,7 +249,9 @@ impl Running<'_> {
                 None => self.outcomes = None,
             },
             Some(results) = self.forwarded.next() => {
-                results.into_iter().for_each(|(index, result)| self.set_charged(index, result));
+                for (index, result) in results {
+                    self.set_charged(index, ItemResult::Message(Box::new(result)));
+                }
             }
             // A shard that stops drops its items.
             else => {
@@ -265,7 +276,8 @@ impl Running<'_> {
         let shards = &self.node.node.shards;
         let problem = match result {
             Ok(answer) => {
-                return self.set_charged(index, enquiry::answered(&answer, shard, position));
+                let counted = Counted { answer, shard, position };
+                return self.set_charged(index, ItemResult::Counted(counted));
             }
             // Another replica can be more recent than a leader that has no lease.
             Err(EnquiryFailure::Read(failure @ ReadFailure::NotLeader { leads, .. }))
@@ -277,16 +289,18 @@ impl Running<'_> {
             Err(EnquiryFailure::Refused(refusal)) => wire::refusal_problem(&refusal, None, true),
             Err(EnquiryFailure::Lost) => wire::lost_position(),
         };
-        self.results.set(index, enquiry::failed(problem));
+        self.results.set(index, ItemResult::failed(problem));
     }
 
     /// An answer with many zones or classes fails if the memory of the calls is full.
-    fn set_charged(&mut self, index: usize, result: pb::EnquiryResult) {
-        let charged = match (&self.charge, enquiry::large_answer_bytes(&result)) {
-            (Some(charge), Some(bytes)) => charge.add_part(bytes),
-            _ => Ok(()),
-        };
-        self.results.set(index, charged.map_or_else(enquiry::failed, |()| result));
+    fn set_charged(&mut self, index: usize, result: ItemResult) {
+        if let Some(bytes) = result.large_answer_bytes()
+            && let Some(charge) = &self.charge
+            && let Err(full) = charge.add_part(bytes)
+        {
+            return self.results.set(index, ItemResult::failed(full));
+        }
+        self.results.set(index, result);
     }
 
     /// Forwards an item that this node cannot answer, unless its caller has asked for the error.
@@ -294,7 +308,7 @@ impl Running<'_> {
         let origin = self.results.origin(index);
         let OpenCall { max_staleness_ms, local_only, .. } = self.results.calls[origin.call];
         if local_only {
-            return self.results.set(index, enquiry::failed(problem()));
+            return self.results.set(index, ItemResult::failed(problem()));
         }
         self.elsewhere.entry(max_staleness_ms).or_default().push((index, origin.shard));
     }
@@ -308,11 +322,12 @@ impl Forwarder {
         deadline: Instant,
     ) -> BoxFuture<'_, Result<pb::EnquireResponse, Problem>> {
         Box::pin(async move {
-            let mut enquiries = Enquiries::default();
-            enquiries.add(self, 0, request, deadline);
+            let call = EnquiryCall::new(&request)?;
+            let mut enquiries = Enquiries::with_capacity(call.items.len());
+            enquiries.add(self, 0, call, deadline);
             let finished = enquiries.start(self, Charge::current()).next().await;
             let (_, result) = finished.and_then(|mut all| all.pop()).expect("every call finishes");
-            result
+            result.map(enquiry::response)
         })
     }
 }

@@ -28,7 +28,7 @@ use super::call_limits::{deadline_exceeded, decoding_problem};
 use super::forward::Forwarder;
 use super::pipeline_enquiries::{self, StreamEnquiries};
 use super::pipeline_reads::{self, Read};
-use super::pipeline_writer::Writer;
+use super::pipeline_writer::{Encoded, Writer, encode};
 use super::reply_sinks::{Attempt, Queue, StreamSink, tagged};
 use super::spans;
 use super::trip_reservations::Opening;
@@ -40,6 +40,7 @@ use crate::security::{Caller, Reach, scope};
 use crate::shards::ShardTable;
 use crate::telemetry::traces;
 use crate::telemetry::traffic::{Timed, Traffic};
+use crate::wire::enquiry::EnquiryCall;
 use crate::wire::{Incoming, RoutedRef, Unrouted};
 
 /// Capacity of the queue of rejected batches. Rejections bypass the window, so this bound applies
@@ -122,7 +123,7 @@ struct Reader {
     sinks: Vec<Arc<StreamSink>>,
     queue: Arc<Queue>,
     in_flight: Arc<Window>,
-    refusals: mpsc::Sender<Refused>,
+    refusals: mpsc::Sender<Encoded>,
     traffic: Arc<Traffic>,
     clock: Arc<dyn Clock>,
     faults: Arc<Faults>,
@@ -142,8 +143,8 @@ struct Guard {
     forwarder: Forwarder,
 }
 
-/// Replies to reads and rejected commands, or the error that ends the stream.
-pub(super) type Refused = Result<Vec<pb::PipelineReply>, Status>;
+/// Replies to rejected commands, or the error that ends the stream.
+type Refused = Result<Vec<pb::PipelineReply>, Status>;
 
 /// What is decoded of a command that has no room in memory.
 #[derive(prost::Message)]
@@ -196,7 +197,7 @@ impl Reader {
             }
             let last = refused.is_err();
             let nothing = refused.as_ref().is_ok_and(Vec::is_empty);
-            if !nothing && self.refusals.send(refused).await.is_err() || last {
+            if !nothing && self.refusals.send(refused.map(encode)).await.is_err() || last {
                 return;
             }
         }
@@ -320,7 +321,7 @@ impl Reader {
                 && let Ok(room) = writer.reserve().await
             {
                 in_flight.leave(replies.len());
-                room.send(Ok(replies.into_iter().map(|(reply, _charge)| reply).collect()));
+                room.send(Ok(encode(replies.into_iter().map(|(reply, _charge)| reply).collect())));
             }
         });
     }
@@ -364,11 +365,12 @@ impl Reader {
     fn take_enquiry(
         &self,
         Envelope { tag, timeout_ms, .. }: Envelope,
-        request: pb::EnquireRequest,
+        request: Result<EnquiryCall, Box<Problem>>,
         admission: &mut Admission,
     ) {
         let Some(enquiries) = &self.enquiries else { return };
-        if let Err(problem) = enquiries.admit(&mut admission.enquiries, tag, timeout_ms, request) {
+        let admit = |request| enquiries.admit(&mut admission.enquiries, tag, timeout_ms, request);
+        if let Err(problem) = request.and_then(admit) {
             admission.refuse(tag, problem);
         }
     }
@@ -477,7 +479,7 @@ mod tests {
         assert!(reading.as_mut().now_or_never().is_none());
         assert_eq!(read.load(Ordering::Relaxed), REFUSALS_QUEUED + 1);
         // Consuming one batch of rejections admits one more message.
-        assert_eq!(refused.try_recv().unwrap().unwrap().len(), 100);
+        assert_eq!(refused.try_recv().unwrap().unwrap()[0].pieces().count(), 100);
         assert!(reading.as_mut().now_or_never().is_none());
         assert_eq!(read.load(Ordering::Relaxed), REFUSALS_QUEUED + 2);
     }

@@ -4,13 +4,14 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use actors::telemetry::spans::is_followed;
+use proto::pb::PipelineReply;
 use proto::pipeline::Replies;
 use proto::pipeline::replies::ReplyWriter;
 use tokio::sync::mpsc;
 use tonic::Status;
 
 use super::backend::Backend;
-use super::pipeline::{Refused, Window};
+use super::pipeline::Window;
 use super::reply_sinks::{Queue, put};
 use crate::shards::ShardTable;
 use crate::telemetry::traffic::OpenPipeline;
@@ -21,11 +22,14 @@ const MAX_REPLIES_PER_MESSAGE: usize = 2_048;
 /// A message of this size takes no further reply. Only the replies to enquiries reach it.
 const FULL_MESSAGE_BYTES: usize = 1 << 20;
 
+/// Messages with the replies to reads and rejected commands, or the error that ends the stream.
+pub(super) type Encoded = Result<VecDeque<Replies>, Status>;
+
 pub(super) struct Writer {
     shards: ShardTable,
     queue: Arc<Queue>,
     in_flight: Arc<Window>,
-    refused: mpsc::Receiver<Refused>,
+    refused: mpsc::Receiver<Encoded>,
     /// Whether the reader or one of its reads is still running.
     open: bool,
     /// The reader's error, sent as the final status after all pending replies.
@@ -40,7 +44,7 @@ impl Writer {
         node: &Backend,
         queue: Arc<Queue>,
         in_flight: Arc<Window>,
-        refused: mpsc::Receiver<Refused>,
+        refused: mpsc::Receiver<Encoded>,
     ) -> Self {
         Self {
             shards: node.shards.clone(),
@@ -73,7 +77,7 @@ impl Writer {
                     self.ready = messages(answers, put);
                 }
                 refused = self.refused.recv(), if self.open => match refused {
-                    Some(Ok(replies)) => self.ready = messages(replies, |into, one| into.push(&one)),
+                    Some(Ok(messages)) => self.ready = messages,
                     Some(Err(status)) => self.broken = Some(status),
                     None => self.open = false,
                 },
@@ -82,8 +86,15 @@ impl Writer {
     }
 }
 
+pub(super) fn encode(replies: Vec<PipelineReply>) -> VecDeque<Replies> {
+    messages(replies, |into, one| into.push(&one))
+}
+
 /// Writes replies into messages of at most [`MAX_REPLIES_PER_MESSAGE`].
-fn messages<T>(all: Vec<T>, mut put: impl FnMut(&mut ReplyWriter, T)) -> VecDeque<Replies> {
+pub(super) fn messages<T>(
+    all: Vec<T>,
+    mut put: impl FnMut(&mut ReplyWriter, T),
+) -> VecDeque<Replies> {
     let mut all = all.into_iter();
     let mut writer = ReplyWriter::default();
     let mut messages = VecDeque::new();

@@ -5,11 +5,12 @@ use actors::seat_map::limits::{MAX_SEAT_NAME_BYTES, MAX_SEATS_PER_COMMAND};
 use actors::seat_map::{CommandRef, SeatNames};
 use prost::{DecodeError, Message as _};
 use proto::pb::pipeline_command::Command as Wire;
-use proto::pb::{EnquireRequest, GetHoldRequest, Legs, PipelineCommand, Problem};
+use proto::pb::{GetHoldRequest, Legs, PipelineCommand, Problem};
 use proto::pipeline::Envelope;
 use proto::pipeline::hold_end::HoldEnd;
 use proto::pipeline::seat_hold::{OptionalFields, SeatHold};
 
+use super::enquiry::EnquiryCall;
 use super::problem::malformed;
 use super::request::{RoutedRef, hold_end, route, seat_hold, set_optional_fields};
 
@@ -25,7 +26,7 @@ pub(crate) struct Incoming<'a> {
 pub(crate) enum Unrouted {
     Invalid(Box<Problem>),
     Read(Box<GetHoldRequest>),
-    Enquiry(EnquireRequest),
+    Enquiry(Result<EnquiryCall, Box<Problem>>),
 }
 
 impl Incoming<'_> {
@@ -38,7 +39,13 @@ impl Incoming<'_> {
             &Some((envelope, ref routed)) => {
                 Ok(take(Incoming { envelope, traceparent: None, routed: Ok(routed) }))
             }
-            None => decode(command, take),
+            None => match EnquiryCall::read(command) {
+                Some((envelope, call)) => {
+                    let routed = Err(Unrouted::Enquiry(Ok(call)));
+                    Ok(take(Incoming { envelope, traceparent: None, routed }))
+                }
+                None => decode(command, take),
+            },
         }
     }
 }
@@ -83,7 +90,9 @@ fn decode<T>(command: &[u8], take: impl FnOnce(Incoming<'_>) -> T) -> Result<T, 
     let traceparent = is_traced.then(|| traceparent.into());
     let routed = match command {
         Ok(Wire::GetHold(read)) => Err(Unrouted::Read(read.into())),
-        Ok(Wire::Enquire(enquiry)) => Err(Unrouted::Enquiry(enquiry)),
+        Ok(Wire::Enquire(request)) => {
+            Err(Unrouted::Enquiry(EnquiryCall::new(&request).map_err(Box::new)))
+        }
         command => command.and_then(route).map_err(|it| Unrouted::Invalid(malformed(it).into())),
     };
     Ok(match routed {

@@ -81,6 +81,39 @@ async fn any_node_answers_for_every_shard_and_an_item_fails_on_its_own() {
     cluster.stop().await;
 }
 
+/// The calls are submitted together, so one message has several groups of them.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn concurrent_calls_on_a_pipeline_get_the_answers_of_unary_calls() {
+    const ITEMS: usize = 100;
+    let cluster = Cluster::start().await;
+    let trips = [4, 8, 12].map(|seats| (TripId::new(&format!("t{seats}")).unwrap(), seats));
+    for (trip, seats) in &trips {
+        cluster.open(trip.as_str(), *seats).await;
+    }
+    let client = client(&cluster).await;
+    let _held = client.hold(Hold::seats(&trips[0].0, ["1A"])).await.unwrap();
+    let party = |trip: &TripId| pb::Enquiry { party_size: 4, ..item(trip.as_str()) };
+    let unary = request(trips.iter().map(|(trip, _)| party(trip)));
+    let unary = rpc!(cluster, Inventory.enquire, unary, [1]).unwrap();
+    assert_eq!(places(unary.clone()), [Ok(3), Ok(8), Ok(12)]);
+
+    let calls = (0..20).map(|call| {
+        let items = (call..call + ITEMS).map(|at| Enquiry::new(&trips[at % 3].0).party_size(4));
+        client.enquire(Vec::from_iter(items))
+    });
+    for (call, answers) in futures::future::join_all(calls).await.into_iter().enumerate() {
+        let answers = answers.unwrap();
+        assert_eq!(answers.len(), ITEMS);
+        for (at, answer) in (call..).zip(answers) {
+            let Some(Outcome::Answer(expected)) = &unary.results[at % 3].result else { panic!() };
+            // The shard's position also advances without a change of the trip.
+            let answer = pb::EnquiryAnswer { position: expected.position, ..answer.unwrap() };
+            assert_eq!(&answer, expected);
+        }
+    }
+    cluster.stop().await;
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_replica_answers_within_the_staleness_even_without_a_quorum_and_never_beyond_it() {
     const HOUR_MS: u32 = 3_600_000;
@@ -106,6 +139,10 @@ async fn a_replica_answers_within_the_staleness_even_without_a_quorum_and_never_
         for (max_staleness_ms, min_position) in [(0, position), (HOUR_MS, 0)] {
             let has_hold = async || enquire(max_staleness_ms, min_position, true).await == three;
             until("the replica answers with the hold", has_hold).await;
+        }
+        if lone != leader {
+            assert_eq!(enquire(0, 0, true).await, Err(Code::NotLeader));
+            assert_eq!(enquire(0, 0, false).await, three);
         }
 
         for other in (1..=3).filter(|&id| id != lone) {

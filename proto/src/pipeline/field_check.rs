@@ -45,4 +45,13 @@ check_fields! {
     };
     BlockingSeat { seat, legs, state };
     Position { shard, index };
+
+    // `EncodedEnquire`, `EnquireRef` and `EncodedResults`.
+    EnquireRequest { items, max_staleness_ms, local_only };
+    Enquiry { trip_id, legs, from_stop, to_stop, seller, party_size, min_position };
+    EnquireResponse { results };
+    EnquiryResult { result };
+    EnquiryAnswer { sale, zones, classes, version, legs, names_id, position };
+    ZonePlaces { zone, available, free, taken, together };
+    ClassPlaces { name, zone, rank, available };
 }

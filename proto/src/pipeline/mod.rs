@@ -1,9 +1,11 @@
 //! Encodes and decodes pipeline messages one command or reply at a time.
 //!
 //! A message can have thousands of elements, which would overflow the CPU cache if decoded
-//! together. The most common commands ([`seat_hold`], [`hold_end`]) and [`replies`] also have
-//! hand-written, allocation-free fast paths.
+//! together. The most common commands ([`seat_hold`], [`hold_end`], enquiries) and [`replies`] also
+//! have hand-written fast paths.
 
+#[doc(hidden)]
+pub mod enquire;
 mod field_check;
 pub mod fields;
 pub mod hold_end;

@@ -101,6 +101,15 @@ impl Writer<'_> {
         }
     }
 
+    /// Writes the fixed64 field with this tag unless it is zero.
+    #[inline]
+    pub(crate) fn fixed64(&mut self, tag: u64, number: u64) {
+        if number != 0 {
+            self.varint(tag << 3 | 1);
+            self.encoded(&number.to_le_bytes());
+        }
+    }
+
     /// Writes a bytes field unless it is empty.
     #[inline]
     pub fn bytes(&mut self, key: u64, bytes: &[u8]) {

@@ -2,6 +2,8 @@
 //! refusals, have allocation-free fast paths. Replayed replies use prost.
 
 mod answer;
+#[doc(hidden)]
+pub mod enquired;
 mod problem;
 mod read;
 
@@ -25,6 +27,7 @@ mod key {
     pub(super) const HELD: u64 = 3 << 3 | BYTES;
     pub(super) const CONFIRMED: u64 = 6 << 3 | BYTES;
     pub(super) const RELEASED: u64 = 7 << 3 | BYTES;
+    pub(super) const ENQUIRED: u64 = 16 << 3 | BYTES;
     pub(super) const CODE: u64 = 1 << 3 | VARINT;
     pub(super) const BLOCKING: u64 = 4 << 3 | BYTES;
     pub(super) const RETRY_AT_MS: u64 = 5 << 3 | VARINT;
@@ -137,6 +140,12 @@ impl ReplyWriter {
             into.pair(key::ENDED_POSITION, shard.into(), index);
             into.number(key::RELEASED_STATE, HoldState::Released as u64);
         });
+    }
+
+    /// Appends an `EnquireResponse`.
+    #[doc(hidden)]
+    pub fn enquired(&mut self, tag: u32, results: &enquired::EncodedResults) {
+        self.write(tag, key::ENQUIRED, |into| into.encoded(&results.0));
     }
 
     /// Appends a `SEAT_TAKEN` problem.

@@ -3,6 +3,7 @@
 use prost::{DecodeError, Message as _};
 
 use super::answer::{Answer, Taken};
+use super::enquired::enquired;
 use super::key;
 use super::problem::{position, problem};
 use crate::pb::{
@@ -38,7 +39,7 @@ pub fn read_reply_into(reply: &[u8], into: &mut Option<Answer>) -> Result<u32, D
 fn read_fast(reply: &[u8], into: &mut Option<Answer>) -> Option<u32> {
     let mut fields = Fields::of(reply);
     let tag = fields.number(key::TAG)? as u32;
-    let kinds = [key::HELD, key::PROBLEM, key::CONFIRMED, key::RELEASED];
+    let kinds = [key::HELD, key::PROBLEM, key::CONFIRMED, key::RELEASED, key::ENQUIRED];
     let kind = kinds.into_iter().find(|&kind| fields.has(kind))?;
     let bytes = fields.content()?;
     fields.end()?;
@@ -46,6 +47,7 @@ fn read_fast(reply: &[u8], into: &mut Option<Answer>) -> Option<u32> {
         key::HELD => *into = Some(Reply::Held(held(bytes)?).into()),
         key::CONFIRMED => *into = Some(Reply::Confirmed(confirmed(bytes)?).into()),
         key::RELEASED => *into = Some(Reply::Released(released(bytes)?).into()),
+        key::ENQUIRED => *into = Some(Reply::Enquired(enquired(bytes)?).into()),
         _ => match Taken::new(bytes) {
             Some(taken) => *into = Some(Answer::Taken(taken)),
             None => *into = Some(Reply::Problem(problem(bytes)?.into()).into()),
