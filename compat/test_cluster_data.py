@@ -37,11 +37,20 @@ def test_a_backup_restores(cluster: Cluster) -> None:
 
 
 def assert_intact(cluster: Cluster) -> None:
+    assert_searches_match_a_scan(cluster)
     for command, answer in recorded_answers(cluster).items():
         assert_keeps(cluster.cli(*command.split()), answer, f"{command}: ")
     run(*cluster.client_flags(), "hold", "old-coach", "1A", "--buyer=new", status=EXIT_REFUSED)
     cluster.cli("hold", "old-coach", "9A", "--buyer=new")
     cluster.cli("check")
+
+
+def assert_searches_match_a_scan(cluster: Cluster) -> None:
+    holds = cluster.cli("holds", "--limit=100000")["holds"]
+    for field in "buyer", "reference":
+        for text in sorted({hold[field] for hold in holds if hold.get(field)})[:3]:
+            found = cluster.cli("holds", f"--{field}={text}", "--limit=100000")["holds"]
+            assert found == [hold for hold in holds if hold.get(field) == text], text
 
 
 def assert_keeps(new: object, old: object, at: str) -> None:

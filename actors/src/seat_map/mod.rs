@@ -50,6 +50,7 @@ pub use commands::{Availability, Availability as WholeTripAvailability, ClassSta
 #[doc(hidden)]
 pub use commands::{ClassPlaces, Enquiry, EnquiryAnswer, SaleStatus, Summary, ZonePlaces};
 #[doc(hidden)]
+pub(crate) use commands::Boarding;
 pub use commands::{Departure, DepartureQuery, rebook};
 pub use hashes::derived_id;
 pub use model::*;
@@ -60,3 +61,5 @@ pub use state::{
     Counts, DisplacedTotals, HoldDetails, HoldFilter, HoldView, Journal, KeptPages, Link, Owner,
     PagesToWrite, RetiredIds, SeatMap, SeatStory, SpillStore, View, invariants,
 };
+#[doc(hidden)]
+pub use state::{SearchKey, SearchKeys};

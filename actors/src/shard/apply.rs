@@ -239,6 +239,7 @@ impl Shard {
                 let retired = if trip.map().is_removed() { trip.map_mut().retire() } else { None };
                 let has = Load::of(trip.map());
                 self.directory.load_changed(had, has);
+                self.directory.index_new_keys(number);
                 self.emit_changes(context, number);
                 if !stalled.is_empty() {
                     let trip = &self.directory.cells()[number as usize].id;
@@ -254,6 +255,7 @@ impl Shard {
                     }
                     Some((_, false)) => {
                         self.directory.intern_layout(number);
+                        self.directory.index_departures(number);
                         self.directory.track_restore(number);
                     }
                     None => {}

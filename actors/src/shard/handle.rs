@@ -245,11 +245,6 @@ impl ShardHandle {
         self.inspect(|shard| shard.leadership().may_answer).await
     }
 
-    /// Whether a trip has held or booked places, or is in memory. This does not load it.
-    pub async fn may_have_holds(&self, trip: TripId) -> Result<bool, ReadFailure> {
-        self.inspect(move |shard| shard.may_have_holds(&trip)).await
-    }
-
     /// Whether the replica should write a snapshot soon. Spilled records, feed pages and changed
     /// trips stay in memory until it does.
     #[must_use]

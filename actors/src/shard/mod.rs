@@ -47,6 +47,7 @@ mod restored;
 mod retention;
 mod scheduler;
 mod seal;
+mod search;
 mod session;
 mod skipping;
 mod snapshot;
@@ -78,6 +79,8 @@ pub use mailbox::Overload;
 pub use read::{Counts, Page};
 pub use retention::Retention;
 pub use scheduler::ShardScheduler;
+#[doc(hidden)]
+pub use search::{Candidates, HoldSearch};
 #[doc(hidden)]
 pub use session::SessionFailure;
 pub use tenants::TenantLimits;

@@ -127,16 +127,6 @@ impl Shard {
         }
     }
 
-    pub(super) fn may_have_holds(&self, trip: &TripId) -> bool {
-        let Some(number) = self.directory.find(trip.as_str()) else { return false };
-        match &self.directory.cells()[number as usize].slot {
-            Slot::Passive(passive) => {
-                passive.tally.sold > 0 || self.directory.damaged.get(number).is_some()
-            }
-            _ => true,
-        }
-    }
-
     pub(super) fn count(&self) -> Counts {
         Counts {
             trips: self.directory.len(),

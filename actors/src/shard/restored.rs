@@ -13,6 +13,7 @@ use crate::storage::key_prefix;
 use crate::storage::spill::SpillLog;
 use crate::trips::record::{self, Passive, ShardRecord, TripRecord};
 use crate::trips::salvage::RECORDS;
+use crate::trips::search_index::SearchIndex;
 use crate::trips::trip::Trip;
 
 /// Shard state decoded from a snapshot.
@@ -27,12 +28,24 @@ pub(crate) struct Restored {
     pub(crate) manifest_index: u64,
     /// A layout that no trip uses is not decoded.
     pub(crate) layouts: BTreeMap<LayoutDigest, Option<Arc<Layout>>>,
+    /// In the order of their numbers in the new directory.
     pub(crate) trips: Vec<(TripId, RestoredTrip)>,
+    /// Has the keys of the passive trips.
+    pub(crate) index: SearchIndex,
 }
 
 impl Restored {
     fn saw(&mut self, position: LogPosition) {
         self.upto = self.upto.max(position.index().get());
+    }
+
+    /// Indexes the trip that is added next. If its pages are separate records (legacy format), its
+    /// keys stay unknown until it is loaded.
+    fn index_next_trip(&mut self, map: &[u8], mut pages: Parts) {
+        let number = u32::try_from(self.trips.len()).expect("a shard has fewer than 2^32 trips");
+        if let Ok(keys) = codec::search_keys_of_state(map, &mut |page| pages.remove(&page)) {
+            self.index.set_keys(number, &keys);
+        }
     }
 }
 
@@ -91,6 +104,7 @@ pub(super) fn read(view: SnapshotView) -> Result<Restored, MachineFailed> {
                         restored.saw(passive.position);
                         let layouts = codec::all_layouts_of_state(map).ok();
                         used_layouts.extend(layouts.iter().flatten().copied());
+                        restored.index_next_trip(map, pages);
                         restored.trips.push((id, RestoredTrip::Passive(passive, layouts)));
                     }
                     TripRecord::Map { map, .. } => {

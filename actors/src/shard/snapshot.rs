@@ -212,6 +212,7 @@ impl Shard {
     /// Replaces the shard's state with a snapshot.
     pub(super) fn restore(&mut self, restored: Restored) {
         self.directory = Directory::new(self.directory.snapshots().clone(), restored.spill);
+        self.directory.index = restored.index;
         self.upkeep.expiry.deadlines = Default::default();
         self.readers.forget_watched();
         self.upkeep.passivation.restart_scan();

@@ -62,6 +62,7 @@ impl Shard {
         }
         self.readers.catch_watchers_up(&mut self.directory, &mut self.changes.feed.journal);
         self.scan_trips(leadership.leads);
+        self.directory.index.sweep_step();
         self.release_layouts();
         self.enforce_retention();
         self.replace_stand_ins();

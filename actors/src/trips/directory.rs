@@ -6,6 +6,7 @@ use std::ops::Bound;
 use std::sync::Arc;
 
 use mutants::{Mutant, planted};
+use parking_lot::Mutex;
 use raft::snapshot::ShardSnapshots;
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -16,9 +17,11 @@ use crate::limits::LARGE_TRIP_PLACES;
 use crate::seat_map::SeatMap;
 use crate::storage::spill::{SharedSpill, SpillLog};
 use crate::trips::damaged::DamagedTrips;
+use crate::trips::departures::DepartureIndex;
 use crate::trips::layouts::{LayoutUsers, Layouts};
 use crate::trips::passive::PassiveTrip;
 use crate::trips::record::{self, BadRecord};
+use crate::trips::search_index::SearchIndex;
 use crate::trips::trip::{Recorded, Trip, is_large, long_running_if};
 
 /// A trip of the shard, active or not.
@@ -56,6 +59,9 @@ pub(crate) struct Directory {
     pub(crate) layouts: Layouts,
     pub(crate) layout_users: LayoutUsers,
     pub(crate) damaged: DamagedTrips,
+    pub(crate) index: SearchIndex,
+    /// `None` until departures are first listed. A read builds it, and so needs the lock.
+    pub(crate) departures: Mutex<Option<DepartureIndex>>,
     snapshots: ShardSnapshots,
     active: usize,
     fenced: usize,
@@ -109,6 +115,8 @@ impl Directory {
             layouts: Layouts::new(snapshots.clone()),
             layout_users: LayoutUsers::default(),
             damaged: DamagedTrips::default(),
+            index: SearchIndex::default(),
+            departures: Mutex::new(None),
             snapshots,
             active: 0,
             fenced: 0,
@@ -188,6 +196,17 @@ impl Directory {
         };
     }
 
+    /// Updates the index of departures after a trip was added, managed or removed.
+    pub(crate) fn index_departures(&mut self, number: u32) {
+        let Some(index) = self.departures.get_mut() else { return };
+        let Cell { id, slot } = &self.cells[number as usize];
+        match slot {
+            Slot::Active(trip) => index.set(id.as_str(), number, &trip.map().boardings()),
+            Slot::Passive(_) => index.add_pending(id.as_str()),
+            Slot::Fenced(..) | Slot::Vacant => index.set(id.as_str(), number, &[]),
+        }
+    }
+
     /// Memory usage of all active trips.
     pub(crate) fn load(&self) -> Load {
         self.load
@@ -211,6 +230,25 @@ impl Directory {
         self.unestimated_bytes -= trip.unestimated_bytes;
         trip.measure();
         self.unestimated_bytes += trip.unestimated_bytes;
+    }
+
+    /// Adds the buyers and references of an active trip's last command to the search index.
+    #[inline]
+    pub(crate) fn index_new_keys(&mut self, number: u32) {
+        let Slot::Active(trip) = &mut self.cells[number as usize].slot else { return };
+        match trip.map_mut().take_new_keys() {
+            Some(keys) => self.index.add_keys(number, &keys),
+            None => self.index_all_keys(number),
+        }
+    }
+
+    /// Replaces what the search index has of an active trip. This visits every record.
+    #[cold]
+    fn index_all_keys(&mut self, number: u32) {
+        let Slot::Active(trip) = &mut self.cells[number as usize].slot else { return };
+        let map = trip.map_mut();
+        long_running_if(is_large(map), || self.index.set_keys(number, &map.search_keys()));
+        map.collect_new_keys();
     }
 
     /// Moves the state of an active trip to newly allocated memory.
@@ -261,7 +299,9 @@ impl Directory {
         self.vacant.push(number);
         self.layout_users.set(number, Box::default());
         self.restoring.remove(&number);
+        self.index.remove_trip(number);
         self.removed.push(cell.id.clone());
+        self.index_departures(number);
     }
 
     /// Whether a trip of this id was removed since the last snapshot.
@@ -298,6 +338,9 @@ impl Directory {
             None => self.cells.push(Cell { id, slot }),
         }
         self.by_id.insert(key, number);
+        self.index.add_trip(number);
+        self.index_all_keys(number);
+        self.index_departures(number);
         self.measure(number);
         self.track_restore(number);
         number
@@ -323,7 +366,16 @@ impl Directory {
         let mut trip = self.decode(number)?;
         trip.map_mut().spill_to(self.spill.clone());
         self.load.change(Load::default(), Load::of(trip.map()));
-        self.cells[number as usize].slot = Slot::Active(Box::new(trip));
+        trip.map_mut().collect_new_keys();
+        // A repair can bring a record with commands that this replica has yet to apply, and then
+        // passes over.
+        let position = trip.map().position();
+        let slot = &mut self.cells[number as usize].slot;
+        let is_newer = matches!(slot, Slot::Passive(header) if header.position != position);
+        *slot = Slot::Active(Box::new(trip));
+        if is_newer || self.index.unknown().contains(&number) {
+            self.index_all_keys(number);
+        }
         self.active += 1;
         self.measure(number);
         self.track_restore(number);
@@ -377,6 +429,7 @@ impl Directory {
     pub(crate) fn passivate(&mut self, number: u32) {
         let cell = &mut self.cells[number as usize];
         let Slot::Active(trip) = &cell.slot else { return };
+        self.index.set_keys(number, &trip.map().search_keys());
         self.unestimated_bytes -= trip.unestimated_bytes;
         self.load.change(Load::of(trip.map()), Load::default());
         cell.slot = Slot::Passive(Box::new(PassiveTrip::of(trip.map())));

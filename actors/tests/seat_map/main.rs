@@ -17,6 +17,7 @@ mod promises;
 mod reference;
 mod replay;
 mod scripts;
+mod search_keys;
 mod situations;
 mod store;
 mod venue;

@@ -20,7 +20,9 @@ impl Store {
     /// The state after a restart from a snapshot. Call it at least once under each layout.
     pub(crate) fn restored(self: &Arc<Self>, map: &SeatMap) -> SeatMap {
         self.layouts.lock().insert(map.layout().digest(), Arc::clone(&map.trip().layout));
-        let mut restored = self.decode(&codec::encode_state(map)).unwrap();
+        let state = codec::encode_state(map);
+        assert_eq!(codec::search_keys_of_state(&state, &mut |_| None), Ok(map.search_keys()));
+        let mut restored = self.decode(&state).unwrap();
         assert_eq!(restored.digest(), map.digest());
         assert_eq!(restored.position(), map.position());
         assert_eq!(restored.next_deadline(), map.next_deadline());

@@ -12,7 +12,7 @@ use seatgrid_actors::seat_map::{ChangeKind, Manage};
 use crate::rig::*;
 
 /// Unloads the trips, and overwrites all stored records.
-async fn damage(rig: &Rig) {
+pub(crate) async fn damage(rig: &Rig) {
     rig.snapshot().await;
     rig.wait_for("the trip is passive", async |rig| rig.handle.count().await.active == 0).await;
     for file in fs::read_dir(rig.dir.path().join("long/0")).unwrap() {

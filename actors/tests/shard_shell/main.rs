@@ -13,6 +13,7 @@ mod long_commands;
 mod overload;
 mod reads;
 mod rig;
+mod search;
 mod session_reads;
 mod trip_budget;
 mod upgrade;

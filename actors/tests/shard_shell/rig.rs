@@ -48,6 +48,8 @@ pub(crate) struct InstantLog {
     pub(crate) stalled: AtomicBool,
     pub(crate) moved: Arc<Notify>,
     pub(crate) newest: parking_lot::Mutex<Bytes>,
+    /// All entries that it has committed.
+    pub(crate) payloads: parking_lot::Mutex<Vec<Bytes>>,
 }
 
 impl InstantLog {
@@ -74,6 +76,7 @@ impl ShardLog for InstantLog {
         let index = self.entries.fetch_add(1, Ordering::SeqCst) + 1;
         let machine = Arc::clone(&self.machine);
         self.newest.lock().clone_from(&payload);
+        self.payloads.lock().push(payload.clone());
         tokio::spawn(async move { machine.apply(vec![Committed { index, payload }]).await });
         Box::pin(async { Ok(()) })
     }
@@ -213,6 +216,7 @@ impl Rig {
             stalled: AtomicBool::new(false),
             moved: Arc::default(),
             newest: parking_lot::Mutex::default(),
+            payloads: parking_lot::Mutex::default(),
         });
         handle.attach(log.clone());
         Self { handle, log, time, snapshots, dir }

@@ -1,11 +1,12 @@
 //! Compares a replica of the idle cluster with the oracle.
 
+use std::ops::Bound;
 use std::time::Duration;
 
 use actors::feed::{Cursor, FeedError};
 use actors::ids::TripId;
-use actors::seat_map::SeatMap;
-use actors::shard::{ReadFailure, ShardHandle};
+use actors::seat_map::{HoldFilter, SeatMap};
+use actors::shard::{HoldSearch, ReadFailure, ShardHandle};
 use tokio::time::Instant;
 
 use crate::world::World;
@@ -13,8 +14,8 @@ use crate::world::World;
 /// Time allowed for a replica to reach the latest position.
 const EVEN_WITHIN: Duration = Duration::from_secs(2);
 
-/// Checks a replica's trips and feed. Fails if it is not idle or cannot be read. If the shard
-/// `archives`, no trip may be left that its policy archives.
+/// Checks a replica's trips, search index and feed. Fails if it is not idle or cannot be read. If
+/// the shard `archives`, no trip may be left that its policy archives.
 pub(super) async fn check(
     world: &World,
     node: u64,
@@ -41,8 +42,30 @@ pub(super) async fn check(
         if archives && map.archive_at().is_some() {
             return Err(format!("trip {trip} was never archived"));
         }
+        check_searches(handle, &trip, &map).await?;
     }
     check_feed(world, node, handle, info.end_offset).await
+}
+
+/// A search for the buyer and the reference of each booking must read its trip.
+async fn check_searches(handle: &ShardHandle, trip: &TripId, map: &SeatMap) -> Result<(), String> {
+    let bookings = map.list_holds(&HoldFilter::default(), usize::MAX);
+    let bookings = Vec::from_iter(bookings.into_iter().map(|it| (it.hold, it.options.reference)));
+    for (booking, reference) in bookings {
+        let mut filter = HoldFilter::default();
+        filter.buyer = Some(booking.buyer);
+        filter.reference = Some(reference);
+        let prefix = trip.to_string();
+        let search = HoldSearch { filter, prefix, first: Bound::Unbounded, limit: 1 };
+        let found = handle.candidates(search).await;
+        if !found.as_ref().is_ok_and(|found| found.trips.contains(trip)) {
+            return Err(format!(
+                "a search misses booking {} of trip {trip}: {found:?}",
+                booking.id
+            ));
+        }
+    }
+    Ok(())
 }
 
 async fn check_feed(

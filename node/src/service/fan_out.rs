@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use futures::future::join_all;
+use futures::future::{join_all, try_join_all};
 use proto::ids::ShardId;
 use proto::metadata::{select_shards, selected_shards};
 use proto::pb::{Code, Problem};
@@ -119,8 +119,7 @@ async fn fresh_replicas(
     kind: CallKind,
     shards: Vec<ShardId>,
 ) -> Result<Vec<Arc<LocalShard>>, Problem> {
-    let mut replicas = Vec::new();
-    for shard in shards {
+    let fresh_replica = |shard: ShardId| async move {
         let replica = table.readable(shard)?;
         // A replica that has missed a booking would report that there is none.
         if kind != CallKind::StaleRead {
@@ -130,9 +129,9 @@ async fn fresh_replicas(
                 return Err(wire::not_leader(table.hint(shard, None)));
             }
         }
-        replicas.push(replica);
-    }
-    Ok(replicas)
+        Ok(replica)
+    };
+    try_join_all(shards.into_iter().map(fresh_replica)).await
 }
 
 fn unreachable(kind: CallKind, shard: ShardId) -> Problem {

@@ -1,9 +1,11 @@
 //! Lists trips and searches holds across shards. Each node makes a page from its replicas, and the
 //! node that was called merges the pages.
 
+use std::ops::Bound;
 use std::sync::Arc;
 
-use actors::shard::ReadFailure;
+use actors::shard::{Candidates, HoldSearch, ReadFailure};
+use futures::future::try_join_all;
 use prost::Message as _;
 use proto::ids::TripId;
 use proto::pb::{self, Problem};
@@ -15,8 +17,8 @@ use crate::shards::LocalShard;
 use crate::wire::query::Query;
 use crate::wire::{self, holds, query};
 
-/// Trips that one node searches for holds in one call.
-const MAX_SEARCHED_TRIPS: u32 = 1_000;
+/// Trips that one node reads in one call of a search.
+const MAX_SEARCHED_TRIPS: usize = 1_000;
 
 impl Backend {
     /// A page of the trips of `shards`.
@@ -50,70 +52,83 @@ impl Backend {
         let (after, within) = split_token(&request.page_token);
         let filter =
             holds::filter(&pb::ListHoldsRequest { page_token: within.into(), ..request.clone() })?;
-        let wants_ended = filter.states.iter().any(|state| state.class().is_none());
-        let listing = pb::ListTripsRequest {
-            page_size: MAX_SEARCHED_TRIPS,
-            page_token: after.to_owned(),
-            prefix: request.trip_prefix.clone(),
+        let first = if within.is_empty() {
+            Bound::Excluded(after.to_owned())
+        } else {
+            wire::trip_id(after).map_err(|_| holds::invalid_page_token())?;
+            Bound::Included(after.to_owned())
         };
-        let listed = self.list_trips(listing, shards).await?;
-        let unfinished =
-            (!within.is_empty() && after.starts_with(&request.trip_prefix)).then_some(after);
-        let trips = unfinished.into_iter().chain(listed.trips.iter().map(|trip| &*trip.trip_id));
+        let prefix = request.trip_prefix.clone();
+        let search = HoldSearch { filter, prefix, first, limit: MAX_SEARCHED_TRIPS };
+        let candidates = self.candidates(&search, shards).await?;
+
         let mut page = pb::ListHoldsResponse::default();
         let mut bytes = 0;
         let size = query::page_size(request.page_size);
-        for trip_id in trips {
+        let mut last = candidates.last.as_ref();
+        for (at, trip) in candidates.trips.iter().enumerate() {
             let one = pb::ListHoldsRequest {
-                trip_id: trip_id.to_owned(),
+                trip_id: trip.to_string(),
                 page_size: (size - page.holds.len()) as u32,
                 page_token: within.into(),
                 // The fan-out has already checked that the replicas are fresh enough.
                 mode: pb::ReadMode::Stale.into(),
                 ..request.clone()
             };
-            let trip = wire::trip_id(trip_id).map_err(|_| holds::invalid_page_token())?;
-            let found = self.search_trip(trip, &one, wants_ended, shards).await?;
+            let found = self.search_trip(trip, &one, shards).await?;
             bytes += found.encoded_len();
             page.holds.extend(found.holds);
             if !found.next_page_token.is_empty() {
                 let next_page_token = format!(" {}", found.next_page_token);
                 return Ok(pb::ListHoldsResponse { next_page_token, ..page });
             }
-            let is_last = listed.trips.last().is_none_or(|last| last.trip_id == trip_id);
             let is_full = page.holds.len() == size || bytes > holds::PAGE_BYTES;
-            let has_more = !is_last || !listed.next_page_token.is_empty();
-            if has_more && (is_full || is_last) {
-                return Ok(pb::ListHoldsResponse {
-                    next_page_token: format!("{trip_id} "),
-                    ..page
-                });
+            if is_full && at + 1 < candidates.trips.len() {
+                last = Some(trip);
+                break;
             }
         }
+        page.next_page_token = last.map_or_else(String::new, |trip| format!("{trip} "));
         Ok(page)
     }
 
-    /// Skips a trip of other shards, a passive trip without bookings, and one that was just
-    /// removed.
+    /// The trips of `shards` that the next page of a search must read.
+    async fn candidates(
+        &self,
+        search: &HoldSearch,
+        shards: &[Arc<LocalShard>],
+    ) -> Result<Candidates, Problem> {
+        let mut pages = Vec::new();
+        for local in shards {
+            pages.push(async move {
+                let page = local.handle.candidates(search.clone()).await;
+                page.map_err(|failure| self.shards.read_problem(local.handle.shard(), failure))
+            });
+        }
+        Ok(merge_candidates(try_join_all(pages).await?, search.limit))
+    }
+
+    /// Skips a trip that was just removed.
     async fn search_trip(
         &self,
-        trip: TripId,
+        trip: &TripId,
         request: &pb::ListHoldsRequest,
-        wants_ended: bool,
         shards: &[Arc<LocalShard>],
     ) -> Result<pb::ListHoldsResponse, Problem> {
-        let shard = self.shards.shard_of(&trip);
-        let Some(local) = shards.iter().find(|local| local.handle.shard() == shard) else {
-            return Ok(Default::default());
-        };
-        if !wants_ended && local.handle.may_have_holds(trip).await == Ok(false) {
-            return Ok(Default::default());
-        }
+        let shard = self.shards.shard_of(trip);
+        let local = shards.iter().find(|local| local.handle.shard() == shard);
+        let local = local.expect("one of these shards has named the trip");
         let Query { trip, read, .. } =
             charged(holds::list(request, self.now())?, Charge::current());
         match local.handle.read_in_search(trip, move |map| read(map, shard)).await {
             Ok(page) => page,
             Err(ReadFailure::NotFound) => Ok(Default::default()),
+            Err(failure @ (ReadFailure::TripDamaged | ReadFailure::Fenced)) => {
+                let problem = self.shards.read_problem(shard, failure);
+                let trip = &request.trip_id;
+                let message = format!("trip {trip} may have a match, but {}", problem.message);
+                Err(Problem { message, ..problem })
+            }
             Err(failure) => Err(self.shards.read_problem(shard, failure)),
         }
     }
@@ -124,6 +139,20 @@ impl Backend {
 fn split_token(token: &str) -> (&str, &str) {
     let (after, within) = token.split_once(' ').unwrap_or(("", token));
     (within.split_once('/').map_or(after, |(_, trip)| trip), within)
+}
+
+/// Merges the candidates of different shards. The result ends no later than the page that got least
+/// far.
+fn merge_candidates(pages: Vec<Candidates>, limit: usize) -> Candidates {
+    let mut last = pages.iter().filter_map(|page| page.last.clone()).min();
+    let mut trips: Vec<_> = pages.into_iter().flat_map(|page| page.trips).collect();
+    trips.retain(|trip| last.as_ref().is_none_or(|last| trip <= last));
+    trips.sort_unstable();
+    if trips.len() > limit {
+        trips.truncate(limit);
+        last = trips.last().cloned();
+    }
+    Candidates { trips, last }
 }
 
 /// Merges pages of different shards that start at the same token.
@@ -173,6 +202,18 @@ mod tests {
         };
         let holds = trips.iter().map(hold).collect();
         pb::ListHoldsResponse { holds, next_page_token: next.to_owned(), version: 0 }
+    }
+
+    fn candidates(trips: &[&str], last: Option<&str>) -> Candidates {
+        let id = |trip: &str| TripId::new(trip).unwrap();
+        Candidates { trips: trips.iter().copied().map(id).collect(), last: last.map(id) }
+    }
+
+    #[test]
+    fn merged_candidates_end_where_a_shard_stopped_or_at_the_limit() {
+        let pages = vec![candidates(&["b", "f"], None), candidates(&["a", "c"], Some("e"))];
+        assert_eq!(merge_candidates(pages.clone(), 3), candidates(&["a", "b", "c"], Some("e")));
+        assert_eq!(merge_candidates(pages, 2), candidates(&["a", "b"], Some("b")));
     }
 
     #[test]

@@ -10,8 +10,8 @@ mod snapshot;
 use super::encoding::wire::Reader;
 use super::encoding::{command, layout};
 use super::model::{Command, CommandRef, Layout, LayoutDigest};
-use super::state::SeatMap;
-use snapshot::{idempotency, state};
+use super::state::{SearchKeys, SeatMap};
+use snapshot::{idempotency, search_keys, state};
 
 pub(crate) use super::encoding::change::{StoredChange, StoredDefinition};
 pub use super::encoding::error::DecodeError;
@@ -148,6 +148,15 @@ pub(crate) fn all_layouts_of_state(bytes: &[u8]) -> Result<Box<[LayoutDigest]>, 
     let mut reader = Reader::new(bytes);
     reader.version(STATE_VERSION)?;
     state::get_layouts(&mut reader)
+}
+
+/// The [`SeatMap::search_keys`] of an encoded state. This is far cheaper than decoding it.
+#[doc(hidden)]
+pub fn search_keys_of_state(bytes: &[u8], pages: PageStore<'_>) -> Result<SearchKeys, DecodeError> {
+    from_bytes(bytes, |reader| {
+        reader.version(STATE_VERSION)?;
+        search_keys::get(reader, pages)
+    })
 }
 
 impl SeatMap {

@@ -5,7 +5,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::error::DecodeError;
 use super::outcome;
-use super::record::{get_fingerprint, get_record, put_record, state_of};
+use super::record::{Searchable, get_fingerprint, get_record, put_record, skim_record, state_of};
 use super::stored_outcome::StoredOutcome;
 use super::tags;
 use super::wire::{Reader, invalid, put_number};
@@ -93,6 +93,17 @@ pub(crate) fn get(reader: &mut Reader<'_>) -> Result<(Timestamp, Finished), Deco
     let position = LogPosition::from_packed(reader.number()?);
     let answer = get_answer(reader)?;
     Ok((at, Finished::Command { id, fingerprint, position, answer }))
+}
+
+/// What a search needs of an entry; `None` for the outcome of a command.
+pub(crate) fn skim(entry: &[u8]) -> Result<Option<Searchable<'_>>, DecodeError> {
+    let mut reader = Reader::new(entry);
+    reader.timestamp()?;
+    match reader.byte()? {
+        tags::entry::RECORD => skim_record(&mut reader).map(Some),
+        tags::entry::COMMAND => Ok(None),
+        _ => invalid("entry"),
+    }
 }
 
 /// The digest of an entry. The sum over a page is the page's.

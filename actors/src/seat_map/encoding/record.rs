@@ -131,6 +131,39 @@ pub(crate) fn get_record(reader: &mut Reader<'_>) -> Result<Record, DecodeError>
     })
 }
 
+/// The fields of a record by which a search finds it.
+#[derive(Clone, Copy)]
+pub(crate) struct Searchable<'a> {
+    pub(crate) state: HoldState,
+    pub(crate) buyer: &'a str,
+    pub(crate) reference: &'a str,
+}
+
+/// Passes over a record like [`get_record`], without building it.
+pub(crate) fn skim_record<'a>(reader: &mut Reader<'a>) -> Result<Searchable<'a>, DecodeError> {
+    let _id = reader.hold()?;
+    let tag = reader.byte()?;
+    let buyer = reader.text(usize::MAX, "buyer")?;
+    let _legs = reader.legs()?;
+    let _places = reader.places()?;
+    let _fence = reader.number()?;
+    let _granted_at = reader.number()?;
+    let _ttl_ms = reader.number()?;
+    let _deadline = reader.number()?;
+    let _fingerprint = get_fingerprint(reader)?;
+    if tag & HAS_FIRST != 0 {
+        reader.grant()?;
+    }
+    if tag & HAS_NOTE != 0 {
+        reader.delimited("note")?;
+    }
+    let reference = if tag & HAS_OPTIONS != 0 { options::get(reader)?.reference } else { "" };
+    if tag & HAS_EXT != 0 {
+        reader.delimited("message length")?;
+    }
+    Ok(Searchable { state: state_of(tag)?, buyer, reference })
+}
+
 /// Reads a fingerprint.
 pub(crate) fn get_fingerprint(reader: &mut Reader<'_>) -> Result<u64, DecodeError> {
     Ok(u64::from_le_bytes(reader.take(8)?.try_into().expect("8 bytes were taken")))

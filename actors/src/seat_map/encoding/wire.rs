@@ -221,10 +221,16 @@ impl<'a> Reader<'a> {
         Ok(self.take(N)?.try_into().expect("N bytes were taken"))
     }
 
+    /// Reads bytes that follow their length.
+    #[inline]
+    pub(crate) fn delimited(&mut self, what: &'static str) -> Result<&'a [u8], DecodeError> {
+        let len = self.count(usize::MAX, what)?;
+        self.take(len)
+    }
+
     /// Reads a length-delimited protobuf message.
     pub(crate) fn message<M: Message + Default>(&mut self) -> Result<M, DecodeError> {
-        let len = self.count(usize::MAX, "message length")?;
-        decode_message(self.take(len)?)
+        decode_message(self.delimited("message length")?)
     }
 
     pub(crate) fn digest(&mut self) -> Result<LayoutDigest, DecodeError> {

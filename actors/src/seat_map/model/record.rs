@@ -357,6 +357,12 @@ impl Record {
         (!options.is_empty()).then_some(options)
     }
 
+    /// The caller's order number; empty for none.
+    #[inline]
+    pub(crate) fn reference(&self) -> &str {
+        self.stored_options().map_or("", |options| &options.reference)
+    }
+
     /// The fare class; empty for none.
     #[inline]
     pub(crate) fn fare_class(&self) -> &str {

@@ -1,12 +1,15 @@
 //! Live records and the idempotency log, indexed by id.
 
 use std::borrow::Cow;
+use std::sync::OnceLock;
 
 use mutants::{Mutant, planted};
 use proto::ids::{CommandId, HoldId, Timestamp};
 use slab::Slab;
 
 use super::idempotency::{Entry, IdempotencyLog, Place};
+use super::listing::{Key, Listings};
+use super::search_keys::NewKeys;
 use super::spill::{Spill, Window};
 use crate::collections::id_table::IdTable;
 use crate::collections::prefetch::fetch_whole;
@@ -30,12 +33,16 @@ pub(crate) struct Registry {
     ids: IdTable,
     /// Live holds, bookings and blocks.
     records: Slab<Box<Record>>,
+    /// Further indexes of `records`, once the trip has been listed.
+    listings: OnceLock<Box<Listings>>,
     /// Finished records and command outcomes.
     idempotency: IdempotencyLog,
     /// Entries that have left the log.
     pub(crate) spill: Spill,
     /// The retention lag of the trip's settings. Not stored.
     pub(super) lag_ms: u64,
+    /// Set while a shard collects them for its search index. Not stored.
+    pub(super) new_keys: Option<NewKeys>,
 }
 
 /// What is stored under an id, in memory or spilled.
@@ -74,7 +81,36 @@ impl Registry {
     /// Mutable access to the record in a slot.
     #[inline]
     pub(crate) fn record_mut(&mut self, slot: u32) -> &mut Record {
+        self.update_listings(slot, |listings, record| listings.begin_edit(slot, record));
         &mut self.records[slot as usize]
+    }
+
+    /// Tells the listings, if there are any, about the record in `slot`.
+    #[inline]
+    fn update_listings(&mut self, slot: u32, update: impl FnOnce(&mut Listings, &Record)) {
+        let Some(listings) = self.listings.get_mut() else { return };
+        let record_in = |slot: u32| -> &Record { &self.records[slot as usize] };
+        listings.end_edit(record_in);
+        update(listings, record_in(slot));
+    }
+
+    /// The live records above `after` that may have the key, by id. [`Registry::unlisted`] may have
+    /// it too.
+    pub(super) fn listed(&self, key: Key, after: Option<HoldId>) -> impl Iterator<Item = &Record> {
+        let records = self.records().map(|(_, record)| record);
+        let ids = self.listings.get_or_init(Box::default).ids(key, after, records);
+        ids.filter_map(|id| Some(self.record(self.live_slot(id)?)))
+    }
+
+    /// The only live record that [`Registry::listed`] can miss.
+    pub(super) fn unlisted(&self) -> Option<&Record> {
+        Some(self.record(self.listings.get()?.edited()?))
+    }
+
+    pub(super) fn listings_match_records(&self) -> bool {
+        let Some(mut listings) = self.listings.get().cloned() else { return true };
+        listings.end_edit(|slot| self.record(slot));
+        listings.match_records(&Vec::from_iter(self.records().map(|(_, record)| record)))
     }
 
     /// The idempotency log.
@@ -192,9 +228,13 @@ impl Registry {
     /// Adds a live hold, booking or block whose id is not known.
     #[inline]
     pub(crate) fn insert(&mut self, record: Record) -> u32 {
+        if let Some(new_keys) = &mut self.new_keys {
+            new_keys.add(&record);
+        }
         let id = record.id.into();
         let slot = self.records.insert(Box::new(record)) as u32;
         self.ids.insert(hash(id), slot);
+        self.update_listings(slot, Listings::insert);
         slot
     }
 
@@ -208,6 +248,7 @@ impl Registry {
 
     /// Moves a record to the idempotency log. Its final state must already be set.
     pub(crate) fn finish(&mut self, slot: u32, at: Timestamp) {
+        self.update_listings(slot, Listings::remove);
         let record = *self.records.remove(slot as usize);
         let id = record.id.into();
         let what = Finished::Record(record);
@@ -236,6 +277,7 @@ impl Registry {
 
     /// Removes a live record without remembering it.
     pub(super) fn remove(&mut self, slot: u32) {
+        self.update_listings(slot, Listings::remove);
         let record = self.records.remove(slot as usize);
         self.ids.remove(hash(record.id.into()), slot);
     }
@@ -276,7 +318,8 @@ impl Registry {
     pub(crate) fn heap_bytes(&self) -> usize {
         let slots = self.records.capacity() * size_of::<(usize, Box<Record>)>();
         let records = slots + self.records.len() * size_of::<Record>();
-        self.ids.heap_bytes() + records + self.idempotency.heap_bytes()
+        let listings = self.listings.get().map_or(0, |listings| listings.heap_bytes());
+        self.ids.heap_bytes() + records + listings + self.idempotency.heap_bytes()
     }
 
     #[inline]

@@ -160,7 +160,7 @@ impl World {
         self.previous = self.venue.map.clone();
         let now = self.venue.now;
         let position = self.venue.next_position();
-        let apply = |map: &mut SeatMap| map.apply(now, position, command);
+        let apply = |map: &mut SeatMap| crate::search_keys::apply(map, now, position, command);
         let (outcome, changes) =
             record_feed(&TripId::new("T").unwrap(), &mut self.venue.map, apply);
         self.trace.push((command.clone(), outcome.clone()));

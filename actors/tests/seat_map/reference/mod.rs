@@ -235,7 +235,7 @@ fn run(
         let outcome = match &mut consumer {
             Some(consumer) => {
                 consumer.credit_outage(step.outage_ms);
-                consume(consumer, &mut map, |map| map.apply(at, pos, command))
+                consume(consumer, &mut map, |map| crate::search_keys::apply(map, at, pos, command))
             }
             None => map.apply(at, pos, command),
         };

@@ -72,7 +72,8 @@ impl Rig {
         map.configure(settings(self.version));
         let twin = self.checks.then(|| self.store.restored(&map));
         let feeds = self.is_damaged.then(|| (self.changes.clone(), self.with_gap.clone()));
-        let outcome = self.record(&mut map, |map| map.apply(at, pos, command));
+        let apply = if self.checks { crate::search_keys::apply } else { SeatMap::apply };
+        let outcome = self.record(&mut map, |map| apply(map, at, pos, command));
         if let Some(mut twin) = twin {
             twin.configure(settings(self.version));
             assert_eq!(replay(&mut twin, at, pos, command), outcome);

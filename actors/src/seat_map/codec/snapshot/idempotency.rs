@@ -13,7 +13,7 @@ use crate::seat_map::state::SeatMap;
 use crate::seat_map::state::registry::Registry;
 
 /// The version of pages.
-const PAGE_VERSION: u8 = 2;
+pub(super) const PAGE_VERSION: u8 = 2;
 
 /// Loads a sealed idempotency page by number.
 pub type PageStore<'a> = &'a mut dyn FnMut(u64) -> Option<Vec<u8>>;

@@ -5,4 +5,5 @@ mod ext;
 pub(super) mod idempotency;
 #[cfg(feature = "mutants")]
 mod planted;
+pub(super) mod search_keys;
 pub(super) mod state;

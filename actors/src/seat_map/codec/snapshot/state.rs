@@ -103,16 +103,21 @@ pub(crate) fn get(
 
 /// Reads a state only as far as it names layouts.
 pub(crate) fn get_layouts(reader: &mut Reader<'_>) -> Result<Box<[LayoutDigest]>, DecodeError> {
-    let present = open::skip(reader)?;
+    let (present, has_ext) = skip_header(reader)?;
+    let mut digests = if has_ext { reader.message::<StateExt>()?.layouts()? } else { Vec::new() };
+    digests.push(present);
+    Ok(digests.into())
+}
+
+/// Reads a state up to its flags. Returns its layout, and whether a [`StateExt`] follows.
+pub(super) fn skip_header(reader: &mut Reader<'_>) -> Result<(LayoutDigest, bool), DecodeError> {
+    let layout = open::skip(reader)?;
     let _opened_by = reader.command_id()?;
     let _opened_at = reader.number()?;
     let _clock = reader.timestamp()?;
     let _position = reader.number()?;
     let _version = reader.number()?;
-    let has_ext = reader.byte()? & HAS_EXT != 0;
-    let mut digests = if has_ext { reader.message::<StateExt>()?.layouts()? } else { Vec::new() };
-    digests.push(present);
-    Ok(digests.into())
+    Ok((layout, reader.byte()? & HAS_EXT != 0))
 }
 
 /// Adds a live record, if its places are free.

@@ -28,6 +28,7 @@ pub(crate) fn apply(
     history::put_replaced_buyer(&mut record.extra_mut().history, &previous);
     record.fence = ctx.pos.into();
     record.options_mut().entitlements = transfer.entitlements.bits();
+    map.note_new_buyer(slot);
     map.take_places(slot, &places);
     map.record_change(ctx.at, ctx.pos, ChangeKind::Transferred, slot, places);
     Ok(Receipt::default())
