@@ -131,7 +131,8 @@ pub fn read_entry(bytes: &[u8]) -> Result<(Kind, Timestamp, u64, Commands<'_>), 
 /// Decodes a page of the change feed.
 #[must_use]
 pub fn read_feed_page(page: &[u8]) -> Option<Vec<crate::feed::FeedChange>> {
-    crate::feed::decode_page(page, 0, None).map(|(_, changes)| changes)
+    crate::feed::decode_page(page, 0, None, crate::feed::FeedChange::decode)
+        .map(|(_, changes)| changes)
 }
 
 /// Applies commands to a copy of a trip and returns the first feed page of their changes.

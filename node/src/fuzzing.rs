@@ -64,7 +64,7 @@ pub fn explain_seat(
     request: pb::ExplainSeatRequest,
     map: &SeatMap,
 ) -> Result<pb::ExplainSeatResponse, Problem> {
-    query::explain_seat(request, Vec::new())
+    query::explain_seat(request, Default::default())
         .and_then(|Query { read, .. }| read(map, ShardId::new(0)))
 }
 

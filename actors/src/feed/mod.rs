@@ -20,7 +20,7 @@ pub(crate) use gaps::Gap;
 pub(crate) use groups::Groups;
 pub use groups::{Group, GroupAction, GroupCommand, GroupError, MAX_GROUPS, MAX_LEASE_MS};
 pub(crate) use reader::RewindStart;
-pub use reader::{Cursor, FeedBatch, FeedError, TripState};
+pub use reader::{Cursor, FeedBatch, FeedError, SeatChanges, TripState};
 pub use record::FeedChange;
 #[cfg(feature = "fuzzing")]
 pub(crate) use record::decode_page;

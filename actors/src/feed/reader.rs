@@ -1,17 +1,17 @@
 //! Reads selected pages. This does disk I/O, so it runs off the shard actor.
 
 use std::collections::BTreeSet;
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 
 use raft::snapshot::ShardSnapshots;
 
 use super::gaps::{Gap, Gaps};
 use super::record::{FeedChange, PageHeader, decode_page};
-use crate::ids::{LogPosition, Timestamp, TripId};
+use crate::ids::{LogPosition, SeatNo, Timestamp, TripId};
 use crate::request::ReadFailure;
-use crate::seat_map::codec::Resolver;
+use crate::seat_map::codec::{Resolver, StoredChange};
 use crate::seat_map::limits::MAX_SEATS;
-use crate::seat_map::{Rewind, SeatMap};
+use crate::seat_map::{Change, Rewind, SeatMap};
 use crate::storage::page_log::PageRef;
 
 /// A place in a shard's feed.
@@ -86,6 +86,17 @@ impl TripState {
     }
 }
 
+/// What a search of the feed has found about one seat.
+#[derive(Clone, Debug, Default)]
+pub struct SeatChanges {
+    /// Tells the trip that was searched from a later one with its id.
+    pub opened_at: LogPosition,
+    /// The versions of the trip that were searched; `None` if the feed has none.
+    pub versions: Option<RangeInclusive<u64>>,
+    /// The changes that may concern the seat, oldest first.
+    pub changes: Vec<Change>,
+}
+
 /// A trip's present state, from which its changes are undone.
 pub(crate) struct RewindStart {
     trip: TripState,
@@ -129,7 +140,7 @@ impl Selection {
         };
         let mut changes = Vec::new();
         for page in self.pages {
-            let (header, loaded) = load(snapshots, page, from, None)?;
+            let (header, loaded) = load(snapshots, page, from, None, FeedChange::decode)?;
             // A hole has no times, but all that precedes an early change is early too.
             let early = loaded.iter().rfind(|one| one.change.at < since);
             let start = early.map_or(from, |one| one.offset);
@@ -138,7 +149,9 @@ impl Selection {
             let is_wanted = |one: &FeedChange| one.change.at >= since && one.offset < end;
             changes.extend(loaded.into_iter().filter(is_wanted));
             // A batch ends before a hole, so that the next read reports it.
-            if let Some(hole) = hole.filter(|_| changes.is_empty()) {
+            if changes.is_empty()
+                && let Some(hole) = hole
+            {
                 return Err(hole_error(&header, hole, &self.lost, &self.gaps));
             }
             if hole.is_some() || changes.len() >= max {
@@ -162,15 +175,61 @@ impl Selection {
         self,
         snapshots: &ShardSnapshots,
         trip: &TripState,
-        mut visit: impl FnMut(FeedChange) -> bool,
+        visit: impl FnMut(FeedChange) -> bool,
+    ) -> Result<(), FeedError> {
+        let decode = |offset, bytes: &[u8]| {
+            FeedChange::decode(offset, bytes).map(|one| (one.change.pos, one))
+        };
+        self.visit_as(snapshots, trip, decode, visit)
+    }
+
+    /// The changes that led to a state and list one of these seat numbers. The others are only
+    /// skimmed, because a large trip has a thousand of them for each one that is wanted.
+    pub(crate) fn seat_changes(
+        self,
+        snapshots: &ShardSnapshots,
+        trip: &TripState,
+        seats: &[SeatNo],
+    ) -> Result<SeatChanges, FeedError> {
+        let mut numbers = Vec::new();
+        let decode = |offset, bytes: &[u8]| {
+            let (version, position, has_seat) =
+                StoredChange::skim(bytes, seats, &mut numbers).ok()?;
+            let change =
+                if has_seat { Some(FeedChange::decode(offset, bytes)?.change) } else { None };
+            Some((position, (version, change)))
+        };
+        let mut found = SeatChanges { opened_at: trip.opened_at, ..SeatChanges::default() };
+        let visited = self.visit_as(snapshots, trip, decode, |(version, change)| {
+            let newest = found.versions.as_ref().map_or(version, |known| *known.end());
+            found.versions = Some(version..=newest);
+            found.changes.extend(change);
+            true
+        });
+        match visited {
+            // The search ends at lost changes, as it does at the start of the feed.
+            Ok(()) | Err(FeedError::Lost { .. }) => {}
+            Err(error) => return Err(error),
+        }
+        found.changes.reverse();
+        Ok(found)
+    }
+
+    /// Like [`Selection::visit`], for what `decode` makes of a change besides its position.
+    fn visit_as<T>(
+        self,
+        snapshots: &ShardSnapshots,
+        trip: &TripState,
+        mut decode: impl FnMut(u64, &[u8]) -> Option<(LogPosition, T)>,
+        mut visit: impl FnMut(T) -> bool,
     ) -> Result<(), FeedError> {
         for page in self.pages {
-            let (header, loaded) = load(snapshots, page, 0, Some(&trip.id))?;
+            let with_offset = |offset: u64, bytes: &[u8]| Some((offset, decode(offset, bytes)?));
+            let (header, loaded) = load(snapshots, page, 0, Some(&trip.id), with_offset)?;
             let hole = header.missing.last();
             let start = hole.map_or(0, |hole| hole.end);
-            for one in loaded.into_iter().rev().take_while(|one| one.offset >= start) {
-                if one.change.pos < trip.opened_at || one.change.pos <= trip.position && !visit(one)
-                {
+            for (_, (position, one)) in loaded.into_iter().rev().take_while(|it| it.0 >= start) {
+                if position < trip.opened_at || position <= trip.position && !visit(one) {
                     return Ok(());
                 }
             }
@@ -233,19 +292,20 @@ fn hole_error(page: &PageHeader, hole: &Gap, lost: &Gaps, skipped: &Gaps) -> Fee
     FeedError::Lost { next_offset: skipped.pass(lost.pass(hole.end)) }
 }
 
-fn load(
+fn load<T>(
     snapshots: &ShardSnapshots,
     SelectedPage { offsets, page }: SelectedPage,
     from: u64,
     trip: Option<&TripId>,
-) -> Result<(PageHeader, Vec<FeedChange>), FeedError> {
+    decode: impl FnMut(u64, &[u8]) -> Option<T>,
+) -> Result<(PageHeader, Vec<T>), FeedError> {
     let page = match page.read(snapshots) {
         // A snapshot can remove or replace a page after it was selected. The caller then retries.
         Ok(page) => page.ok_or(ReadFailure::Overloaded)?,
         Err(_) if snapshots.is_damaged() => return Err(FeedError::Repairing),
         Err(why) => return Err(ReadFailure::Damaged(why).into()),
     };
-    match decode_page(&page, from, trip) {
+    match decode_page(&page, from, trip, decode) {
         Some((header, changes)) if header.offsets() == offsets => Ok((header, changes)),
         Some(_) => Err(ReadFailure::Overloaded.into()),
         None => Err(ReadFailure::Damaged("a feed page is malformed".into()).into()),

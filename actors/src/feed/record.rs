@@ -39,6 +39,11 @@ pub struct FeedChange {
 }
 
 impl FeedChange {
+    /// `None` if the bytes are malformed.
+    pub(crate) fn decode(offset: u64, bytes: &[u8]) -> Option<Self> {
+        Self::new(offset, StoredChange::decode(bytes).ok()?)
+    }
+
     pub(super) fn new(offset: u64, stored: StoredChange) -> Option<Self> {
         let (change, owner) = stored.load()?;
         Some(Self {
@@ -160,17 +165,18 @@ pub(super) fn split_page<'a>(
 }
 
 /// Returns a page's header and its changes from offset `from` on, optionally of one trip.
-pub(crate) fn decode_page(
+pub(crate) fn decode_page<T>(
     page: &[u8],
     from: u64,
     trip: Option<&TripId>,
-) -> Option<(PageHeader, Vec<FeedChange>)> {
+    mut decode: impl FnMut(u64, &[u8]) -> Option<T>,
+) -> Option<(PageHeader, Vec<T>)> {
     // The trip is the first field, so other trips' changes need not be decoded.
     let prefix = StoredChange::prefix_of(trip.map_or("", TripId::as_str));
     let mut changes = Vec::new();
     let header = split_page(page, |offset, bytes| {
         if offset >= from && bytes.starts_with(&prefix) {
-            changes.push(FeedChange::new(offset, StoredChange::decode(bytes).ok()?)?);
+            changes.push(decode(offset, bytes)?);
         }
         Some(())
     })?;

@@ -1,9 +1,9 @@
-//! Bounds on the work of commands, in seats and waitlist entries visited.
+//! Bounds on the work of commands and lists, in seats, records and waitlist entries visited.
 
 #[path = "../../tests/seat_map/venue.rs"]
 mod venue;
 
-use proto::ids::SeatNo;
+use proto::ids::{HoldId, SeatNo};
 use venue::*;
 
 use super::limits::*;
@@ -278,4 +278,76 @@ fn a_rollback_restores_a_full_idempotency_log_in_place() {
         venue.ok(reacquire(expired));
         venue.ok(hold("s100"));
     }
+}
+
+/// The ids of the first ten matches, and the steps of that list. An earlier one builds the index.
+fn listed(venue: &Venue, set: impl FnOnce(&mut HoldFilter)) -> (Vec<HoldId>, u64) {
+    let mut filter = HoldFilter::default();
+    set(&mut filter);
+    venue.map.list_holds(&filter, 10);
+    STEPS.set(0);
+    let ids = venue.map.list_holds(&filter, 10).iter().map(|found| found.hold.id).collect();
+    (ids, STEPS.get())
+}
+
+fn order(venue: &mut Venue, number: u32) -> HoldId {
+    let hold = hold_for(&format!("b{number}"), &names([number]), Span::Whole, 0);
+    venue.ok(with(hold, |options| options.reference = format!("order-{number}")))
+}
+
+#[test]
+fn a_list_of_holds_reads_only_its_page_at_any_size() {
+    let [small, large] = [50, 5000].map(|count| {
+        let mut venue = Venue::new(hall(count + 2, 100, 1), 1);
+        let ids = Vec::from_iter((0..count).map(|number| order(&mut venue, number)));
+        for &id in &ids {
+            venue.ok(confirm(id));
+        }
+        let held = order(&mut venue, count);
+        let blocked = venue.ok(block(&names([count + 1])));
+        let lists = [
+            (listed(&venue, |it| it.buyer = Some(buyer("b7"))), &ids[7..8]),
+            (listed(&venue, |it| it.reference = Some("order-8".into())), &ids[8..9]),
+            (listed(&venue, |it| it.after = Some(ids[19])), &ids[20..30]),
+            (listed(&venue, |it| it.states = vec![HoldState::Held]), &[held][..]),
+            (listed(&venue, |it| it.states = vec![HoldState::Blocked]), &[blocked][..]),
+            (listed(&venue, |it| it.displaced_at = Some(venue.now)), &[][..]),
+        ];
+        lists.map(|((found, steps), expected)| {
+            assert_eq!(found, expected);
+            steps
+        })
+    });
+    assert_eq!(small, large);
+    assert!(large.iter().all(|&steps| steps <= 22), "{large:?}");
+}
+
+#[test]
+fn lists_follow_the_changes_after_their_indexes_were_built() {
+    let mut venue = Venue::new(hall(10, 10, 1), 1);
+    let lists = |venue: &Venue| {
+        invariants::check(&venue.map).unwrap();
+        [
+            listed(venue, |it| it.states = vec![HoldState::Sold]).0,
+            listed(venue, |it| it.buyer = Some(buyer("b0"))).0,
+            listed(venue, |it| it.buyer = Some(buyer("b1"))).0,
+            listed(venue, |it| it.reference = Some("order-0".into())).0,
+        ]
+    };
+    let first = order(&mut venue, 0);
+    assert_eq!(lists(&venue), [vec![], vec![first], vec![], vec![first]]);
+    venue.ok(confirm(first));
+    assert_eq!(lists(&venue), [vec![first], vec![first], vec![], vec![first]]);
+    venue.ok(transfer(first, "b1"));
+    assert_eq!(lists(&venue), [vec![first], vec![], vec![first], vec![first]]);
+    let second = order(&mut venue, 1);
+    let refused = venue.batch([confirm(second), cancel(first, ""), hold("s1")]);
+    venue.run(refused).unwrap_err();
+    assert_eq!(lists(&venue), [vec![first], vec![], vec![first, second], vec![first]]);
+    venue.ok(cancel(first, ""));
+    venue.now = venue.now.plus_ms(DEFAULT_TTL_MS);
+    venue.ok(CommandBody::Thaw);
+    assert!(lists(&venue).iter().all(Vec::is_empty));
+    venue.ok(reacquire(second));
+    assert_eq!(lists(&venue), [vec![second], vec![], vec![second], vec![]]);
 }

@@ -9,11 +9,11 @@ use super::changes::GroupReply;
 use super::{ReadFailure, Shard, ShardHandle, ShardMessage};
 use crate::feed::{
     Cursor, FeedBatch, FeedChange, FeedError, FeedInfo, Group, GroupCommand, GroupError,
-    RewindStart, TripState,
+    RewindStart, SeatChanges, TripState,
 };
-use crate::ids::{Timestamp, TripId};
+use crate::ids::{SeatNo, Timestamp, TripId};
 use crate::request::Failure;
-use crate::seat_map::{Change, SeatMap};
+use crate::seat_map::SeatMap;
 
 /// How long a group command may take to commit.
 const GROUP_TIMEOUT: Duration = Duration::from_secs(3);
@@ -72,17 +72,40 @@ impl ShardHandle {
         self.inspect(|shard| shard.check_offsets().map(|()| shard.changes.info())).await?
     }
 
-    /// The changes that led to a state and have a version above `after`, oldest first. The search
-    /// is bounded, so the oldest may be missing even if they are retained.
-    pub async fn recent_changes(
-        &self,
-        trip: TripState,
-        after: u64,
-    ) -> Result<Vec<Change>, FeedError> {
-        Ok(self.recent_feed(trip, after).await?.into_iter().map(|one| one.change).collect())
+    /// Like [`ShardHandle::feed_info`], also on a replica that skips a damaged trip. Its feed then
+    /// ends at the last offset that is known to be that of an intact replica.
+    pub async fn describe_feed(&self) -> Result<FeedInfo, ReadFailure> {
+        self.inspect(|shard| {
+            let mut info = shard.changes.info();
+            if let Some(skips) = shard.directory.damaged.skips() {
+                let group_offsets = info.groups.iter().map(|group| group.offset);
+                info.end_offset = group_offsets.fold(skips.common_feed_end, u64::max);
+                info.first_offset = info.first_offset.min(info.end_offset);
+            }
+            info
+        })
+        .await
     }
 
-    /// Like [`ShardHandle::recent_changes`], with all that the feed has except definitions.
+    /// The changes that led to a state and list one of these seat numbers. The search is bounded as
+    /// for [`ShardHandle::recent_feed`].
+    pub async fn seat_changes(
+        &self,
+        trip: TripState,
+        seats: Vec<SeatNo>,
+    ) -> Result<SeatChanges, FeedError> {
+        let id = trip.id.clone();
+        let select = move |shard: &Shard| {
+            Ok(shard.changes.feed.select_trip(&id, Timestamp::default(), MAX_TRIP_PAGES))
+        };
+        self.read_pages(select, move |pages, snapshots| {
+            pages.seat_changes(snapshots, &trip, &seats)
+        })
+        .await
+    }
+
+    /// The changes that led to a state and have a version above `after`, oldest first and without
+    /// definitions. The search is bounded, so the oldest may be missing even if they are retained.
     pub async fn recent_feed(
         &self,
         trip: TripState,
@@ -172,9 +195,12 @@ impl Shard {
 
     pub(super) fn propose_group_command(&mut self, command: GroupCommand, reply: GroupReply) {
         let leadership = self.leadership();
+        // Only an offset from before the first skipped command means the same on every replica.
+        let skips = self.directory.damaged.skips();
+        let has_unknown_offset = skips.is_some_and(|it| command.offset > it.common_feed_end);
         let pushed = if !leadership.leads {
             Err(Failure::NotLeader { leader: leadership.leader })
-        } else if self.is_skipping() {
+        } else if has_unknown_offset {
             Err(Failure::NotLeader { leader: None })
         } else {
             self.proposer.sequencer.push_group_command(self.clock.monotonic_ms(), command)

@@ -5,8 +5,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use futures::future::{FutureExt as _, join_all};
+use seatgrid_actors::feed::TripState;
 use seatgrid_actors::ids::TripId;
 use seatgrid_actors::limits::{MAX_WAITING_READS, READ_STEP_MICROS};
+use seatgrid_actors::seat_map::{Layout, Manage, SeatMap, Update};
 use seatgrid_actors::shard::ReadFailure;
 
 use super::rig::{DEADLINE, Rig, is_held};
@@ -75,4 +77,24 @@ async fn a_hold_does_not_wait_for_all_reads_that_came_before_it() {
     // The runtime lets the actor handle a few hundred messages before the log task runs.
     assert!(before < MAX_WAITING_READS / 4, "{before} reads came first");
     assert!(join_all(reads).await.iter().all(Result::is_ok));
+}
+
+#[tokio::test]
+async fn the_history_of_a_seat_decodes_only_changes_with_its_present_or_earlier_number() {
+    let rig = Rig::new(DEADLINE).await;
+    for (id, seat) in [(1, "1A"), (2, "1B"), (3, "1C")] {
+        assert!(is_held(&rig.hold(id, seat).await));
+    }
+    // 1A trades its number with 1D.
+    let mut spec = super::rig::trip().layout.spec().clone();
+    spec.seats.swap(0, 3);
+    let mut update = Update::default();
+    update.layout = Some(Arc::new(Layout::new(spec).unwrap()));
+    assert_eq!(rig.ask(4, Manage::Update(Box::new(update)).into()).await.code(), "OK");
+
+    let read = |map: &SeatMap| (TripState::of(trip(), map), map.seat_numbers("1A"), map.version());
+    let (state, seats, version) = rig.handle.read(trip(), false, read).await.unwrap();
+    let found = rig.handle.seat_changes(state, seats).await.unwrap();
+    assert_eq!(Vec::from_iter(found.changes.iter().map(|change| change.version)), [2]);
+    assert_eq!(found.versions, Some(1..=version));
 }

@@ -131,10 +131,11 @@ impl Backend {
         let local = self.shards.readable(self.shards.shard_of(&trip))?;
         let handle = &local.handle;
         let id = trip.clone();
-        let read = |map: &SeatMap, _| Ok(TripState::of(id, map));
-        let state =
+        let seat = request.seat.clone();
+        let read = move |map: &SeatMap, _| Ok((TripState::of(id, map), map.seat_numbers(&seat)));
+        let (state, seats) =
             self.run_own_query(Query { trip, freshness: Freshness::Linearizable, read }).await?;
-        let earlier = handle.recent_changes(state, 0).await;
+        let earlier = handle.seat_changes(state, seats).await;
         let earlier = earlier.map_err(|error| self.feed_problem(handle.shard(), error))?;
         self.run_query(query::explain_seat(request, earlier)).await
     }

@@ -2,8 +2,9 @@
 
 use std::ops::Range;
 
+use actors::feed::SeatChanges;
 use actors::ids::{LogPosition, Timestamp, TripId};
-use actors::seat_map::{Change, NameMapping, SeatMap};
+use actors::seat_map::{NameMapping, SeatMap};
 use proto::ids::ShardId;
 use proto::limits::{MAX_PAGE_SIZE, MAX_SEAT_PAGE_SIZE};
 use proto::pb::{self, Code, Problem, ReadMode};
@@ -124,7 +125,7 @@ pub(crate) fn get_hold(
 /// Queries a seat's owners and history.
 pub(crate) fn explain_seat(
     request: pb::ExplainSeatRequest,
-    from_feed: Vec<Change>,
+    from_feed: SeatChanges,
 ) -> Result<Query<impl ReadFn<pb::ExplainSeatResponse>>, Problem> {
     let trip = trip_id(&request.trip_id)?;
     let span = legs(request.legs)?;

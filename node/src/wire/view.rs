@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use actors::feed::SeatChanges;
 use actors::ids::{HoldId, Legs, LogPosition, SeatNo, Timestamp};
 use actors::seat_map::{
     Change, ChangeKind, Class, ClassStatus, Counts, Geometry, HoldView, Layout, OwnerState, Places,
@@ -195,12 +196,10 @@ fn state(class: Option<Class>) -> pb::SeatState {
 fn seats(map: &SeatMap, legs: Legs, page: Range<u32>) -> Vec<pb::SeatInfo> {
     let layout = &map.trip().layout;
     let zone_name = |zone| layout.zone(zone).map_or_else(String::new, |z| z.name.to_string());
-    let states = layout.seats().iter().zip(map.view().seats(legs));
-    (0..)
-        .zip(states)
-        .skip(page.start as usize)
-        .take(page.len())
-        .map(|(number, (seat, class))| {
+    let rest = layout.seats().get(page.start as usize..).unwrap_or_default();
+    page.zip(rest)
+        .map(|(number, seat)| {
+            let class = map.view().seat(SeatNo::new(number), legs);
             let place = layout.place(SeatNo::new(number));
             pb::SeatInfo {
                 number,
@@ -237,7 +236,7 @@ pub(crate) fn explain(
     shard: ShardId,
     seat: &str,
     span: Span,
-    from_feed: &[Change],
+    from_feed: &SeatChanges,
 ) -> Result<pb::ExplainSeatResponse, Problem> {
     let legs = resolve(map, span)?;
     let layout = &map.trip().layout;
@@ -246,13 +245,15 @@ pub(crate) fn explain(
         ..Problem::new(Code::UnknownSeat, format!("there is no seat {seat}"))
     })?;
     let story = map.seat_story(number, legs);
-    let from_feed = &from_feed[from_feed.partition_point(|change| change.pos < map.opened_at())..];
+    // The trip may have been deleted and opened again since the feed was searched.
+    let nothing = SeatChanges::default();
+    let from_feed = if from_feed.opened_at == map.opened_at() { from_feed } else { &nothing };
     let concerns = |change: &&Change| map.concerns(change, number, legs);
-    let recent = from_feed.iter().filter(concerns).chain(story.changes);
+    let recent = from_feed.changes.iter().filter(concerns).chain(story.changes);
     let mut changes: BTreeMap<_, _> = recent.map(|change| (change.version, change)).collect();
-    let mut story_from_version = match (from_feed.first(), from_feed.last()) {
-        (Some(first), Some(last)) if last.version + 1 >= story.kept_from => {
-            first.version.min(story.kept_from)
+    let mut story_from_version = match &from_feed.versions {
+        Some(searched) if searched.end() + 1 >= story.kept_from => {
+            story.kept_from.min(*searched.start())
         }
         _ => story.kept_from,
     };

@@ -91,9 +91,10 @@ pub(crate) fn list(
     });
     let size = page_size(request.page_size);
     let read = move |map: &SeatMap, _| {
-        let mut matches = map.waitlist().iter().enumerate().filter(|(_, entry)| {
-            entry.position >= first && (buyer.is_anonymous() || entry.join.request.buyer == buyer)
-        });
+        let start = map.waitlist().partition_point(|entry| entry.position < first);
+        let mut matches = (start..)
+            .zip(&map.waitlist()[start..])
+            .filter(|(_, entry)| buyer.is_anonymous() || entry.join.request.buyer == buyer);
         let page = matches.by_ref().take(size);
         let entries = page.map(|(index, entry)| describe(map.layout(), index, entry)).collect();
         let next_page_token =

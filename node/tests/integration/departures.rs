@@ -134,6 +134,34 @@ async fn departures_are_listed_by_time_and_activate_no_trip() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_list_follows_the_changes_since_an_earlier_one() {
+    let cluster = Cluster::start().await;
+    let start_ms = now_ms() + HOUR_MS;
+    let at = |trip, hour: u64, stop| line(trip, start_ms + hour * HOUR_MS, &[stop, "Cedar"]);
+    let from = async |stop: &str| trips(&cluster, between(stop, "")).await;
+    rpc!(cluster, Inventory.open_trip, at("a", 0, "Köln")).unwrap();
+    assert_eq!(from("Ko\u{308}ln").await, "a");
+    rpc!(cluster, Inventory.open_trip, at("b", 1, "Köln")).unwrap();
+    assert_eq!(from("Köln").await, "a b");
+
+    for (number, stop, from_koeln, from_ash) in [(1, "Köln", "b a", ""), (2, "Ash", "b", "a")] {
+        let update = pb::UpdateTripRequest {
+            trip_id: "a".into(),
+            command_id: id(number),
+            update: Some(pb::TripUpdate { stops: at("a", 2, stop).stops, ..Default::default() }),
+            ..Default::default()
+        };
+        rpc!(cluster, Management.update_trip, update).unwrap();
+        assert_eq!([from("Köln").await, from("Ash").await], [from_koeln, from_ash]);
+    }
+    let trip_id = "b".to_owned();
+    let delete = pb::DeleteTripRequest { trip_id, command_id: id(3), ..Default::default() };
+    rpc!(cluster, Management.delete_trip, delete).unwrap();
+    assert_eq!(from("Köln").await, "");
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_shard_with_more_stops_than_one_read_visits_lists_them_all() {
     let cluster = Cluster::start().await;
     let start_ms = now_ms() + HOUR_MS;

@@ -34,6 +34,7 @@ pub use restore::{
 pub use sale::{
     Availability, ClassPlaces, ClassStatus, Enquiry, EnquiryAnswer, SaleStatus, Summary, ZonePlaces,
 };
+pub(crate) use sale::Boarding;
 pub use sale::{Departure, DepartureQuery};
 pub use update::{
     AllocationChange, ClassChange, Departures, KeptBooking, Move, Retiming, UnitChange,

@@ -1,6 +1,6 @@
 //! Encoding of a change, for watchers and the feed: protobuf with a length.
 
-use prost::encoding::{DecodeContext, decode_key, skip_field};
+use prost::encoding::{DecodeContext, decode_key, skip_field, uint32, uint64};
 use prost::{DecodeError, Message as _};
 use proto::ids::{BuyerId, BuyerRef, Fence, HoldId, Legs, LogPosition, SeatNo, Timestamp, ZoneNo};
 use proto::pipeline::fields::{self, Writer, delimited, varint};
@@ -265,6 +265,30 @@ impl StoredChange {
             }
         }
         Ok(change)
+    }
+
+    /// Decodes only a change's version and position, and whether it may list one of `seats`. That
+    /// allocates nothing but the scratch space `numbers`.
+    pub(crate) fn skim(
+        mut bytes: &[u8],
+        seats: &[SeatNo],
+        numbers: &mut Vec<u32>,
+    ) -> Result<(u64, LogPosition, bool), DecodeError> {
+        let mut version = 0;
+        let mut position = 0;
+        numbers.clear();
+        while !bytes.is_empty() {
+            let (tag, kind) = decode_key(&mut bytes)?;
+            let context = DecodeContext::default();
+            match u64::from(tag) {
+                change::VERSION => uint64::merge(kind, &mut version, &mut bytes, context)?,
+                change::POSITION => uint64::merge(kind, &mut position, &mut bytes, context)?,
+                change::NUMBERS => uint32::merge_repeated(kind, numbers, &mut bytes, context)?,
+                _ => skip_field(kind, tag, &mut bytes, context)?,
+            }
+        }
+        let has_seat = seats.iter().any(|seat| numbers.contains(&seat.get()));
+        Ok((version, LogPosition::from_packed(position), has_seat))
     }
 
     /// The first field of every change of the trip.

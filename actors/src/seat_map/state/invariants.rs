@@ -238,6 +238,7 @@ fn check_ids(map: &SeatMap) -> Result<(), Violation> {
     let finished = |(place, entry): (_, Entry<'_>)| registry.resolves_to(entry.id(), place);
     let sound = registry.id_count() == registry.record_count() + registry.idempotency().len()
         && registry.records().all(live)
+        && registry.listings_match_records()
         && registry.idempotency().iter().all(finished)
         && map.is_waitlist_consistent()
         && map.is_displaced_index_consistent();

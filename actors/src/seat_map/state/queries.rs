@@ -6,7 +6,9 @@ use std::sync::Arc;
 
 use proto::ids::{BuyerId, HoldId, Legs, SeatNo, Timestamp};
 
+use super::listing::Key;
 use super::map::SeatMap;
+use super::steps::step;
 use super::view::{HoldView, hold_view};
 use crate::seat_map::encoding::finished::Finished;
 use crate::seat_map::encoding::history::{self, Item, Step};
@@ -33,6 +35,23 @@ pub struct HoldFilter {
     pub season: Option<String>,
     /// Only the first segments of the bookings that are displaced at this time.
     pub displaced_at: Option<Timestamp>,
+}
+
+impl HoldFilter {
+    /// Each live match has one of these keys. They are of the field that is likely to select the
+    /// fewest records.
+    fn keys(&self) -> Vec<Key> {
+        if let Some(reference) = &self.reference {
+            return vec![Key::reference(reference)];
+        }
+        if let Some(buyer) = &self.buyer {
+            return vec![Key::buyer(buyer)];
+        }
+        if self.states.is_empty() {
+            return [HoldState::Held, HoldState::Paying, HoldState::Sold].map(Key::state).to_vec();
+        }
+        self.states.iter().copied().map(Key::state).collect()
+    }
 }
 
 /// A hold with everything needed to display it.
@@ -99,6 +118,7 @@ impl SeatMap {
     pub fn list_holds(&self, filter: &HoldFilter, limit: usize) -> Vec<HoldDetails<'_>> {
         let departed_stops = filter.displaced_at.map(|at| self.departed_stops(at));
         let is_wanted = |record: &Record| {
+            step();
             let is_displaced = |departed_stops| {
                 let ride = record.sold_ride().filter(|ride| ride.is_displaced);
                 ride.is_some_and(|ride| ride.is_displaced_after(departed_stops))
@@ -108,7 +128,18 @@ impl SeatMap {
                 && departed_stops.is_none_or(is_displaced)
                 && self.matches(filter, record)
         };
-        let live = self.registry.records().map(|(_, record)| Cow::Borrowed(record));
+        let mut live = Vec::from_iter(self.registry.unlisted());
+        if filter.displaced_at.is_some() {
+            let records =
+                self.displaced_slots_after(filter.after).map(|slot| self.registry.record(slot));
+            live.extend(records.filter(|record| is_wanted(record)).take(limit));
+        } else {
+            for key in filter.keys() {
+                let records = self.registry.listed(key, filter.after);
+                live.extend(records.filter(|record| is_wanted(record)).take(limit));
+            }
+        }
+        let live = live.into_iter().map(Cow::Borrowed);
         let wants_finished = filter.states.iter().any(|state| state.class().is_none());
         let finished =
             self.registry.idempotency().iter().take_while(|_| wants_finished).filter_map(
@@ -252,6 +283,16 @@ impl SeatMap {
             }
         }
         changes
+    }
+
+    /// The numbers that a seat has now and had in earlier layouts. Each change that
+    /// [concerns](SeatMap::concerns) it lists one of them.
+    pub fn seat_numbers(&self, name: &str) -> Vec<SeatNo> {
+        let Some(seat) = self.layout().find_seat(name) else { return Vec::new() };
+        let name = &self.layout().seats()[seat.index()].name;
+        let layouts = self.revisions.iter().map(|old| &old.definition.open.layout);
+        let earlier = layouts.filter_map(|layout| layout.find_seat(name));
+        BTreeSet::from_iter(earlier.chain([seat])).into_iter().collect()
     }
 
     /// Whether a change, possibly from before an update, concerns a current seat on these legs.

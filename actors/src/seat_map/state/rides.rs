@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
+use std::ops::Bound;
 
 use proto::ids::{HoldId, Legs, Timestamp, ZoneNo};
 
@@ -70,7 +71,13 @@ impl SeatMap {
 
     /// The first segment of each displaced booking, by id.
     pub(in crate::seat_map) fn displaced_slots(&self) -> impl Iterator<Item = u32> {
-        let ids = self.displaced.iter().flat_map(|displaced| &displaced.bookings);
+        self.displaced_slots_after(None)
+    }
+
+    /// Like [`SeatMap::displaced_slots`], for the ids above `after`.
+    pub(super) fn displaced_slots_after(&self, after: Option<HoldId>) -> impl Iterator<Item = u32> {
+        let range = (after.map_or(Bound::Unbounded, Bound::Excluded), Bound::Unbounded);
+        let ids = self.displaced.iter().flat_map(move |displaced| displaced.bookings.range(range));
         ids.filter_map(|&id| self.registry.live_slot(id))
     }
 

@@ -10,7 +10,7 @@ use super::Run;
 use crate::wire::departures;
 use crate::wire::rebooking::MAX_TARGETS;
 
-/// Each search visits every trip of the cluster.
+/// Each ride takes up to two searches of all shards.
 const MAX_RIDES: usize = 8;
 
 const DEPARTURES_PER_RIDE: usize = 5;

@@ -26,4 +26,5 @@ pub(super) mod transfer;
 pub use availability::{Availability, ClassStatus};
 pub use enquiry::{ClassPlaces, Enquiry, EnquiryAnswer, SaleStatus, ZonePlaces};
 pub use summary::Summary;
+pub(crate) use timetable::Boarding;
 pub use timetable::{Departure, DepartureQuery};

@@ -3,7 +3,7 @@
 use proto::ids::Timestamp;
 
 use super::enquiry::{self, Enquiry, EnquiryAnswer};
-use super::timetable::{self, Departure, DepartureQuery};
+use super::timetable::{self, Boarding, Departure, DepartureQuery};
 use crate::seat_map::commands::resolve::ride::{self, StopNames};
 use crate::seat_map::model::{EntrySettings, Open, Refusal};
 use crate::seat_map::state::{CountStage, SeatMap};
@@ -49,6 +49,11 @@ impl Summary {
     /// Like [`SeatMap::departure`].
     pub fn departure(&self, query: &DepartureQuery) -> Option<Departure> {
         timetable::find(&self.map, &self.stops, query)
+    }
+
+    /// Like [`SeatMap::boardings`].
+    pub(crate) fn boardings(&self) -> Vec<Boarding> {
+        timetable::boardings(&self.map, &self.stops)
     }
 
     pub(crate) fn stop_count(&self) -> usize {

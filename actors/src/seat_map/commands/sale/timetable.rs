@@ -1,6 +1,8 @@
 //! Finds a trip's departure from a stop. It reads no record, so it runs on a summary too.
 
 use proto::ids::{Legs, Timestamp};
+use unicode_normalization::UnicodeNormalization as _;
+use xxhash_rust::xxh3::xxh3_64;
 
 use crate::seat_map::commands::resolve::ride::{StopNames, visits};
 use crate::seat_map::state::SeatMap;
@@ -37,11 +39,51 @@ pub struct Departure {
     pub names_id: u64,
 }
 
+/// A time at which a trip can be boarded at a stop.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Boarding {
+    /// The hash of the stop's id, station or name.
+    pub(crate) stop_hash: u32,
+    pub(crate) at: Timestamp,
+}
+
+impl DepartureQuery {
+    /// Each departure that the query finds is a [`Boarding`] with this hash.
+    pub(crate) fn stop_hash(&self) -> u32 {
+        stop_hash(&self.from_stop)
+    }
+}
+
+/// A caller can write a name in any Unicode normalization.
+fn stop_hash(text: &str) -> u32 {
+    if text.is_ascii() {
+        return xxh3_64(text.as_bytes()) as u32;
+    }
+    xxh3_64(String::from_iter(text.nfc()).as_bytes()) as u32
+}
+
 impl SeatMap {
+    /// One for each name of each stop at which the trip can be boarded.
+    pub(crate) fn boardings(&self) -> Vec<Boarding> {
+        boardings(self, self.route())
+    }
+
     /// `None` if the trip is cancelled or makes no such ride.
     pub fn departure(&self, query: &DepartureQuery) -> Option<Departure> {
         find(self, self.route(), query)
     }
+}
+
+pub(super) fn boardings(map: &SeatMap, names: impl StopNames) -> Vec<Boarding> {
+    let route = map.route();
+    let mut all = Vec::new();
+    for (index, stop) in route.stops.iter().enumerate() {
+        let Some(at) = route.leaving_time(index).filter(|_| stop.boarding) else { continue };
+        let texts = [names.id(index), names.station(index), names.name(index)];
+        let texts = texts.into_iter().filter(|text| !text.is_empty());
+        all.extend(texts.map(|text| Boarding { stop_hash: stop_hash(text), at }));
+    }
+    all
 }
 
 pub(super) fn find(

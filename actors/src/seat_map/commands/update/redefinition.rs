@@ -219,7 +219,8 @@ fn changes_meanings(map: &SeatMap, new: &Open) -> bool {
         && old.rules.payment_window_ms == new.rules.payment_window_ms
         && old.rules.late == new.rules.late;
     let has_same_zones = zone_meanings(&old.layout).eq(zone_meanings(&new.layout));
-    let has_same_seats = old.layout.seats() == new.layout.seats();
+    // Layouts compare by their digests, so a delay does not visit the seats.
+    let has_same_seats = old.layout == new.layout || old.layout.seats() == new.layout.seats();
     if !has_same_defaults || !has_same_zones || !has_same_seats {
         return true;
     }
