@@ -1,8 +1,9 @@
 //! A trip's passenger list.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeSet, HashMap};
 
 use futures::TryStreamExt as _;
+use futures::future::try_join;
 use proto::ids::{HoldId, Legs, TripId};
 use proto::limits::MAX_PAGE_SIZE;
 use proto::pb::{self, Code, Problem};
@@ -28,7 +29,7 @@ pub struct Manifest {
     /// with its `segments` and its `ride`.
     pub bookings: Vec<pb::GetHoldResponse>,
     /// By seat name: what buyers see, where that is not the name.
-    labels: BTreeMap<String, String>,
+    labels: HashMap<String, String>,
     /// The stops of the rides that the trip does not serve.
     unserved_stops: BTreeSet<String>,
 }
@@ -47,17 +48,14 @@ impl Client {
             ..Default::default()
         };
         let before = self.trip(id, TripView::default()).await?;
-        let listed = self.list_holds(request).try_collect().await?;
+        let listed = self.list_holds(request).try_collect::<Vec<_>>();
+        let (listed, labels) = try_join(listed, self.seat_labels(id, before.geometry_id)).await?;
         let mut bookings = self.join_segments(id, listed).await?;
         // The legs on which a booking has no place count too, which a listing by legs may not see.
         if let Some(wanted) = wire_legs(legs) {
             let overlaps = |legs: pb::Legs| legs.from < wanted.to && wanted.from < legs.to;
             bookings.retain(|booking| booking.ride_legs().is_some_and(overlaps));
         }
-        let labels = match before.geometry_id {
-            0 => BTreeMap::new(),
-            _ => self.seat_labels(id).await?,
-        };
         let trip = self.trip(id, TripView::default()).await?;
         if trip.stops != before.stops
             || trip.incarnation != before.incarnation
@@ -66,7 +64,8 @@ impl Client {
             let message = "the trip changed while its manifest was read";
             return Err(Problem::new(Code::VersionMismatch, message).into());
         }
-        bookings.sort_by_key(|it| (it.ride_legs().map(|legs| legs.from), it.granted_at_ms));
+        // A booking is large, so only the keys are moved while they are sorted.
+        bookings.sort_by_cached_key(|it| (it.ride_legs().map(|legs| legs.from), it.granted_at_ms));
         let rides = bookings.iter().filter_map(|booking| booking.ride.as_deref());
         let unserved = rides.filter(|ride| ride.legs.is_none());
         let unserved_stops =
@@ -74,12 +73,21 @@ impl Client {
         Ok(Manifest { trip, bookings, labels, unserved_stops })
     }
 
-    async fn seat_labels(&self, id: &TripId) -> Result<BTreeMap<String, String>, Error> {
+    async fn seat_labels(
+        &self,
+        id: &TripId,
+        geometry_id: u64,
+    ) -> Result<HashMap<String, String>, Error> {
+        if geometry_id == 0 {
+            return Ok(HashMap::new());
+        }
         let view = TripView { seats: true, ..TripView::default() };
-        let plan = Plan::from_trip(&self.trip_with_geometry(id, view).await?);
-        let texts = plan.seats.iter().enumerate().map(|(at, seat)| (seat, plan.seat_text(at)));
-        let labelled = texts.filter(|(seat, text)| seat.name != *text);
-        Ok(labelled.map(|(seat, text)| (seat.name.clone(), text)).collect())
+        let trip = self.trip_with_geometry(id, view).await?;
+        let texts = Plan::seat_texts(&trip);
+        let mut labels = HashMap::with_capacity(trip.seats.len());
+        let names = trip.seats.into_iter().map(|seat| seat.name);
+        labels.extend(names.zip(texts).filter(|(name, text)| name != text));
+        Ok(labels)
     }
 
     /// Replaces the later segments of split bookings with their bookings, which a listing lacks if

@@ -16,6 +16,11 @@ pub(crate) fn json(text: &str) -> String {
 }
 
 fn replace_unsafe(text: &str, escape: impl Fn(char) -> String) -> String {
+    // A manifest has megabytes. Without an early exit, this check of a chunk is vectorised.
+    let is_printable = |chunk: &[u8]| chunk.iter().fold(true, |all, b| all & (32..127).contains(b));
+    if text.as_bytes().chunks(64).all(is_printable) {
+        return text.to_owned();
+    }
     let mut escaped = String::with_capacity(text.len());
     for c in text.chars() {
         // The ranges are Unicode's line separators and bidirectional overrides and isolates.

@@ -17,6 +17,29 @@ pub(super) fn plan<'a>(
     seats: &[pb::SeatInfo],
     geometry: Option<&pb::Geometry>,
 ) -> Plan {
+    let mut plan = labelled(zones, seats, geometry);
+    if geometry.is_none_or(|geometry| geometry.x.is_empty()) {
+        arrange::place_seats(&mut plan);
+    } else {
+        arrange::separate_sections(&mut plan);
+    }
+    add_outlines(&mut plan);
+    arrange::add_standing_areas(&mut plan);
+    if let Some(Bounds { min, max }) = arrange::extent(&plan) {
+        let margin = MARGIN * f64::from(plan.seat_size);
+        let [left, top] = to_integer(min.map(|edge| edge - margin));
+        let [right, bottom] = to_integer(max.map(|edge| edge + margin));
+        plan.bounds = [left, top, right, bottom];
+    }
+    plan
+}
+
+/// A plan whose labels are final, but which is not arranged for drawing yet.
+pub(super) fn labelled<'a>(
+    zones: impl Iterator<Item = (&'a String, Option<u32>)>,
+    seats: &[pb::SeatInfo],
+    geometry: Option<&pb::Geometry>,
+) -> Plan {
     let absent = pb::Geometry::default();
     let geometry = geometry.unwrap_or(&absent);
     let zones = Vec::from_iter(zones.enumerate().map(|(index, (name, capacity))| Zone {
@@ -36,19 +59,6 @@ pub(super) fn plan<'a>(
     let sections = add_seats(&mut plan, seats, geometry);
     plan.shapes.extend(geometry.shapes.iter().filter_map(|it| shape(it, &plan.zones, &sections)));
     make_labels_unique(&mut plan);
-    if geometry.x.is_empty() {
-        arrange::place_seats(&mut plan);
-    } else {
-        arrange::separate_sections(&mut plan);
-    }
-    add_outlines(&mut plan);
-    arrange::add_standing_areas(&mut plan);
-    if let Some(Bounds { min, max }) = arrange::extent(&plan) {
-        let margin = MARGIN * f64::from(seat_size);
-        let [left, top] = to_integer(min.map(|edge| edge - margin));
-        let [right, bottom] = to_integer(max.map(|edge| edge + margin));
-        plan.bounds = [left, top, right, bottom];
-    }
     plan
 }
 

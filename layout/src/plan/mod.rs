@@ -149,6 +149,13 @@ impl Plan {
         build::plan(zones, &trip.seats, trip.geometry.as_deref())
     }
 
+    /// [`Plan::seat_text`] for each seat of such a trip, in their order. It draws nothing, and so
+    /// costs less than [`Plan::from_trip`].
+    pub fn seat_texts(trip: &pb::GetTripResponse) -> impl Iterator<Item = String> + use<> {
+        let plan = build::labelled(std::iter::empty(), &trip.seats, trip.geometry.as_deref());
+        (0..plan.seats.len()).map(move |seat| plan.seat_text(seat))
+    }
+
     /// A seat as it is shown to a buyer: `Stalls, row C, seat 12`, or its name if it has no label.
     ///
     /// # Panics

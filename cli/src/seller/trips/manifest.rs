@@ -92,7 +92,10 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
         let view = HoldView::with_stops(booking.clone(), &manifest.trip.stops);
         let seat_labels =
             if booking.former_places { None } else { manifest.seat_labels(&booking.seats) };
-        let label_text = manifest.label_text(booking);
+        let label_text = match context.output {
+            Output::Table => manifest.label_text(booking),
+            Output::Json => String::new(),
+        };
         bookings.push(Entry { booking: view, origin, destination, seat_labels, label_text });
     }
     context.print(&ManifestView {
@@ -107,7 +110,7 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
 /// The trip's own totals would include the bookings that `--legs` leaves out.
 fn count_displaced(manifest: &Manifest) -> DisplacedView {
     // The bookings of a cancelled trip stay displaced when its times pass.
-    let progress = manifest.trip.progress.as_ref().filter(|_| !manifest.trip.cancelled);
+    let progress = if manifest.trip.cancelled { None } else { manifest.trip.progress.as_ref() };
     let departed_stops = progress.map_or(0, |it| it.departed_stops);
     let rides = manifest.bookings.iter().filter_map(|booking| booking.ride.as_deref());
     let mut totals = DisplacedView::default();
