@@ -5,10 +5,13 @@
 //! * [`system`] describes the configurations; [`systems`] has their launchers and clients.
 //! * [`comparison`] runs trials, [`results`] stores them and [`report`] renders them.
 //! * [`sale`] finds the highest rate that a system sustains in a steady-state sale.
+//! * [`calls`] times the everyday calls of one caller.
 //! * [`capacity`] estimates the cluster size for a target load.
 
 #![warn(missing_docs)]
 
+#[cfg(feature = "comparison")]
+pub mod calls;
 #[cfg(feature = "comparison")]
 pub mod capacity;
 #[cfg(feature = "comparison")]

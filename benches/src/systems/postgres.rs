@@ -208,7 +208,7 @@ impl Postgres {
         }
     }
 
-    pub(super) async fn connect(&self) -> io::Result<Client> {
+    pub(crate) async fn connect(&self) -> io::Result<Client> {
         let port = self.address.port();
         let config = format!("host=127.0.0.1 port={port} user=bench dbname=postgres");
         let (client, connection) =

@@ -32,6 +32,25 @@ fn enquiries_are_measured_beside_bookings() {
 }
 
 #[test]
+fn everyday_calls_are_timed_and_their_answers_checked() {
+    let line = "bench --calls --systems seatgrid,seatgrid-http --on coach,fleet --trips 3 \
+                --trip-bookings 4 --shards 1 --rounds 2 -o json";
+    let report = json(&seatgrid(&Vec::from_iter(line.split_whitespace())));
+    assert_eq!(report["failed"], serde_json::json!([]));
+    let rows = report["rows"].as_array().unwrap();
+    let systems = |call: &str| {
+        let timed = rows.iter().filter(|row| row["call"] == call && row["count"] != 0);
+        Vec::from_iter(timed.map(|row| row["system"].as_str().unwrap()))
+    };
+    let both: &[&str] = if cfg!(feature = "gateway") { &["sdk", "http"] } else { &["sdk"] };
+    for call in ["confirm", "exchange", "rebook a displaced booking", "search by reference"] {
+        assert_eq!(systems(call), both, "{call}");
+    }
+    assert_eq!(systems("first search after a restart"), ["sdk"]);
+    assert_eq!(seatgrid(&["bench", "--calls", "--systems=redis"]).status.code(), Some(2));
+}
+
+#[test]
 fn every_client_mode_is_measured_and_reported() {
     let folder = tempfile::tempdir().unwrap();
     let path = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();

@@ -4,10 +4,11 @@ use std::io;
 use std::net::SocketAddr;
 use std::path::Path;
 
+use bytes::Bytes;
 use http_body_util::BodyExt as _;
 use hyper::client::conn::http1::{self, SendRequest};
 use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HOST};
-use hyper::{Request, StatusCode};
+use hyper::{Method, Request, StatusCode};
 use hyper_util::rt::TokioIo;
 use tokio::net::TcpStream;
 use tokio::time::{Instant, sleep};
@@ -46,14 +47,56 @@ impl Edge {
     pub(super) async fn lane(&self, epoch: u32, depth: u32) -> io::Result<HttpLane> {
         let mut idle = Vec::new();
         for _ in 0..depth {
-            let stream = TcpStream::connect(self.address).await?;
-            stream.set_nodelay(true)?;
-            let handshake = http1::handshake(TokioIo::new(stream)).await;
-            let (connection, driver) = handshake.map_err(io::Error::other)?;
-            tokio::spawn(driver);
-            idle.push(connection);
+            idle.push(self.connect().await?);
         }
         Ok(HttpLane { edge: self.clone(), epoch, idle, calls: Calls::new() })
+    }
+
+    pub(super) async fn session(&self) -> io::Result<HttpSession> {
+        Ok(HttpSession { edge: self.clone(), connection: self.connect().await? })
+    }
+
+    async fn connect(&self) -> io::Result<Connection> {
+        let stream = TcpStream::connect(self.address).await?;
+        stream.set_nodelay(true)?;
+        let handshake = http1::handshake(TokioIo::new(stream)).await;
+        let (connection, driver) = handshake.map_err(io::Error::other)?;
+        tokio::spawn(driver);
+        Ok(connection)
+    }
+
+    /// A GET without a body, or else a POST with a new idempotency key.
+    fn request(&self, path: &str, body: Option<String>) -> Request<String> {
+        let mut request = Request::builder()
+            .uri(format!("/api/v1{path}"))
+            .header(HOST, self.address.to_string())
+            .header(AUTHORIZATION, &self.bearer);
+        if body.is_some() {
+            request = request
+                .method(Method::POST)
+                .header(CONTENT_TYPE, "application/json")
+                .header("idempotency-key", client_sdk::new_hold_id().to_string());
+        }
+        request.body(body.unwrap_or_default()).expect("the path and the headers are ASCII")
+    }
+}
+
+/// One connection to the edge.
+pub(crate) struct HttpSession {
+    edge: Edge,
+    connection: Connection,
+}
+
+impl HttpSession {
+    /// Sends a GET, or a POST if there is a body. Returns the body of a successful response.
+    pub(crate) async fn send(&mut self, path: &str, body: Option<String>) -> io::Result<Bytes> {
+        let request = self.edge.request(path, body);
+        let response = exchange(&mut self.connection, request).await;
+        let (status, body) = response.map_err(io::Error::other)?;
+        if !status.is_success() {
+            return Err(io::Error::other(format!("{status}: {}", String::from_utf8_lossy(&body))));
+        }
+        Ok(body)
     }
 }
 
@@ -74,13 +117,8 @@ impl HttpLane {
             "from_stop": ask.legs().map(|legs| *legs.start()),
             "to_stop": ask.legs().map(|legs| *legs.end() + 1),
         });
-        Request::post(format!("/api/v1/trips/{}/holds", trip(self.epoch, ask.trip)))
-            .header(HOST, self.edge.address.to_string())
-            .header(AUTHORIZATION, &self.edge.bearer)
-            .header(CONTENT_TYPE, "application/json")
-            .header("idempotency-key", client_sdk::new_hold_id().to_string())
-            .body(body.to_string())
-            .expect("the path and the headers are ASCII")
+        let path = format!("/trips/{}/holds", trip(self.epoch, ask.trip));
+        self.edge.request(&path, Some(body.to_string()))
     }
 }
 
@@ -108,11 +146,18 @@ impl Lane for HttpLane {
     }
 }
 
-async fn call(connection: &mut Connection, request: Request<String>) -> hyper::Result<Answer> {
+async fn exchange(
+    connection: &mut Connection,
+    request: Request<String>,
+) -> hyper::Result<(StatusCode, Bytes)> {
     connection.ready().await?;
     let response = connection.send_request(request).await?;
     let status = response.status();
-    response.into_body().collect().await?;
+    Ok((status, response.into_body().collect().await?.to_bytes()))
+}
+
+async fn call(connection: &mut Connection, request: Request<String>) -> hyper::Result<Answer> {
+    let (status, _) = exchange(connection, request).await?;
     Ok(match status {
         _ if status.is_success() => Answer::Held,
         StatusCode::CONFLICT => Answer::Taken,

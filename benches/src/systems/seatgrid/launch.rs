@@ -27,10 +27,11 @@ impl Launch {
         self,
         program: &Path,
         folder: &Path,
-        ports: Ports,
+        ports: &Arc<Ports>,
     ) -> io::Result<(Vec<Server>, Vec<Link>)> {
         if self.has_edge || self.setup == Setup::default() {
-            let dev = Server::start(&mut self.dev_command(program, &ports), folder, ports)?;
+            let dev =
+                Server::start(&mut self.dev_command(program, ports), folder, Arc::clone(ports))?;
             return Ok((vec![dev], Vec::new()));
         }
         // As `seatgrid dev` does.
@@ -38,16 +39,15 @@ impl Launch {
         let workers = self.setup.workers.map_or(share, |workers| workers.get().into());
         let links = (100..103).map(|peer| Link::to(ports.address(peer), self.setup.round_trip));
         let links = links.collect::<io::Result<Vec<_>>>()?;
-        fs::write(folder.join("cluster.toml"), self.config(&ports, &links))?;
-        let ports = Arc::new(ports);
+        fs::write(folder.join("cluster.toml"), self.config(ports, &links))?;
         let start = |id| {
             let folder = folder.join(id);
-            fs::create_dir(&folder)?;
+            fs::create_dir_all(&folder)?;
             let mut command = Command::new(program);
             command.args(["node", "--config", "../cluster.toml", "--data-dir", "data", "--id", id]);
             command.args(["--workers", &workers.to_string()]);
             command.args(["--reserve-mib", &self.reserve_mib.to_string()]);
-            Server::start(&mut command, &folder, Arc::clone(&ports))
+            Server::start(&mut command, &folder, Arc::clone(ports))
         };
         Ok((["1", "2", "3"].into_iter().map(start).collect::<io::Result<_>>()?, links))
     }

@@ -12,6 +12,7 @@ mod upkeep;
 use std::io;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -24,6 +25,7 @@ use futures::{StreamExt as _, TryStreamExt as _};
 use tempfile::TempDir;
 
 use self::batch::BatchLane;
+pub(crate) use self::http::HttpSession;
 use self::http::{Edge, HttpLane};
 pub(crate) use self::launch::Launch;
 pub use self::pipeline::PipelineLane;
@@ -64,6 +66,7 @@ pub struct Seatgrid {
     /// Inventory generation, part of each trip id.
     epoch: u32,
     folder: TempDir,
+    ports: Arc<Ports>,
     poll_for: Duration,
     _links: Vec<Link>,
 }
@@ -92,12 +95,28 @@ impl Seatgrid {
     }
 
     async fn try_start(program: &Path, launch: Launch) -> io::Result<Self> {
-        let folder = tempfile::tempdir()?;
-        let ports = Ports::take(&PORTS)?;
+        Self::start_in(tempfile::tempdir()?, Arc::new(Ports::take(&PORTS)?), program, launch).await
+    }
+
+    /// Stops the servers, and starts them again on their data.
+    pub(crate) async fn restart(self, program: &Path, launch: Launch) -> io::Result<Self> {
+        let Self { servers, client, folder, ports, .. } = self;
+        drop(client);
+        // A node that stops waits for its clients, whose tasks must go on.
+        tokio::task::spawn_blocking(move || drop(servers)).await?;
+        Self::start_in(folder, ports, program, launch).await
+    }
+
+    async fn start_in(
+        folder: TempDir,
+        ports: Arc<Ports>,
+        program: &Path,
+        launch: Launch,
+    ) -> io::Result<Self> {
         let first = ports.address(0).port();
         let http = ports.address(HTTP_PORT);
         let admins = [200, 201, 202].map(|offset| ports.address(offset));
-        let (servers, _links) = launch.spawn(program, folder.path(), ports)?;
+        let (servers, _links) = launch.spawn(program, folder.path(), &ports)?;
         let endpoints: Vec<String> =
             (first..first + 3).map(|port| format!("http://127.0.0.1:{port}")).collect();
         // Check every node, since a quorum would serve without the third.
@@ -111,7 +130,32 @@ impl Seatgrid {
             false => None,
         };
         let poll_for = launch.setup.poll_for;
-        Ok(Self { servers, endpoints, admins, client, edge, epoch: 0, folder, poll_for, _links })
+        Ok(Self {
+            servers,
+            endpoints,
+            admins,
+            client,
+            edge,
+            epoch: 0,
+            folder,
+            ports,
+            poll_for,
+            _links,
+        })
+    }
+
+    /// A client whose deadline is long enough for a busy machine.
+    pub(crate) fn client(&self) -> &Client {
+        &self.client
+    }
+
+    /// Connects to the edge.
+    pub(crate) async fn http_session(&self) -> io::Result<HttpSession> {
+        self.edge()?.session().await
+    }
+
+    fn edge(&self) -> io::Result<&Edge> {
+        self.edge.as_ref().ok_or_else(|| io::Error::other("no edge is running"))
     }
 
     pub(crate) fn endpoints(&self) -> &[String] {
@@ -202,8 +246,7 @@ impl Seatgrid {
 
     /// Connects a lane to the edge.
     pub(crate) async fn http_lane(&self, depth: u32) -> io::Result<HttpLane> {
-        let edge = self.edge.as_ref().ok_or_else(|| io::Error::other("no edge is running"))?;
-        edge.lane(self.epoch, depth).await
+        self.edge()?.lane(self.epoch, depth).await
     }
 
     /// Creates `count` pipeline lanes on a new client, each with `depth` requests in flight.

@@ -4,6 +4,7 @@ use std::num::NonZeroU16;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use benches::calls;
 use benches::comparison::{Driver, Load, Setup};
 use benches::enquiries::trial;
 use benches::load_driver::MAX_SLICES;
@@ -33,6 +34,10 @@ const SALE_SYSTEMS: &[SystemChoice] = &[SystemChoice::Seatgrid, SystemChoice::Re
 const ENQUIRY_SYSTEMS: &[SystemChoice] =
     &[SystemChoice::Seatgrid, SystemChoice::Redis, SystemChoice::Postgres];
 
+/// The systems that support `--calls`.
+const CALL_SYSTEMS: &[SystemChoice] =
+    &[SystemChoice::Seatgrid, SystemChoice::SeatgridHttp, SystemChoice::Postgres];
+
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
     /// Workload to run.
@@ -45,6 +50,8 @@ pub(crate) struct Args {
     pub(super) sale: bool,
     #[command(flatten)]
     pub(super) enquiry: super::enquiry_args::Options,
+    #[command(flatten)]
+    pub(super) call: super::call_args::Options,
     /// Seats per hold.
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=4))]
     seats: u16,
@@ -68,10 +75,11 @@ pub(crate) struct Args {
     pub(super) round_trips: Vec<Duration>,
     /// Trials per system and concurrency level.
     #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u32).range(1..=1_000))]
+    #[arg(default_value_if("calls", "true", "20"))]
     pub(super) rounds: u32,
     /// Duration of a trial. It ends early if all seats are sold.
     #[arg(long, default_value = "3s", value_parser = duration)]
-    #[arg(default_value_if("sale", "true", "3m"))]
+    #[arg(default_value_if("sale", "true", "3m"), default_value_if("calls", "true", "1s"))]
     pub(super) duration: Duration,
     /// Also report results, memory and disk usage at this interval.
     #[arg(long, value_name = "DURATION", value_parser = positive_duration)]
@@ -108,7 +116,7 @@ pub(crate) struct Args {
     workers: Option<NonZeroU16>,
     /// Another seatgrid binary, whose nodes are also measured in each round.
     #[arg(long, value_name = "FILE")]
-    baseline: Option<PathBuf>,
+    pub(super) baseline: Option<PathBuf>,
     /// Connections that the callers of redis-waitaof share for writes.
     #[arg(long, value_name = "COUNT", default_value = "2")]
     redis_connections: NonZeroU16,
@@ -346,6 +354,24 @@ impl Args {
         Size { trips, seats: self.trip_seats.first().copied().unwrap_or(404) }
     }
 
+    /// What `--calls` measures.
+    pub(super) fn call_plan(&self) -> calls::Plan {
+        let wants = |system| self.systems.is_empty() || self.systems.contains(&system);
+        calls::Plan {
+            scopes: self.call.scopes(),
+            sdk: wants(SystemChoice::Seatgrid),
+            http: wants(SystemChoice::SeatgridHttp),
+            postgres: wants(SystemChoice::Postgres),
+            arena_seats: self.call.arena_seats,
+            trips: self.trips.first().copied().unwrap_or(2_000),
+            trip_bookings: self.call.trip_bookings,
+            shards: self.shards[0],
+            passivate_after_s: self.passivate_after_s,
+            rounds: self.rounds,
+            duration: self.duration,
+        }
+    }
+
     /// The selected workload at its default size.
     fn workload(&self) -> Workload {
         match self.workload {
@@ -386,6 +412,16 @@ impl Args {
                 return Some(
                     "--enquiries takes one value of --trips, --trip-seats and --shards".into(),
                 );
+            }
+        }
+        if self.call.calls {
+            if !self.systems.iter().all(|it| CALL_SYSTEMS.contains(it)) {
+                return Some(
+                    "--calls supports only --systems seatgrid,seatgrid-http,postgres".into(),
+                );
+            }
+            if self.trips.len().max(self.shards.len()) > 1 {
+                return Some("--calls takes one value of --trips and --shards".into());
             }
         }
         if let Some(path) = self.baseline.as_ref().filter(|path| !path.is_file()) {

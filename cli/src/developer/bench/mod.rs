@@ -1,6 +1,8 @@
 //! `seatgrid bench`: runs one workload against Seatgrid and other systems in interleaved trials.
 
 mod args;
+mod call_args;
+mod calls;
 mod enquiries;
 mod enquiry_args;
 mod metadata;
@@ -33,6 +35,9 @@ const ROUND_TRIP: &str = "round trip of";
 pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     if let Some(message) = args.usage_error() {
         return Err(Failure::usage(message));
+    }
+    if args.call.calls {
+        return calls::run(context, &args).await;
     }
     if args.enquiry.enquiries {
         return context.print(&enquiries::measure(context, &args).await?);
