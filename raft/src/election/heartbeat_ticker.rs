@@ -139,6 +139,7 @@ impl<M: Machine> Ticked<M> {
         self.replica.follow_membership();
         self.replica.check_stall(tick.now - self.followed_at);
         self.replica.check_damage();
+        self.replica.report_needed_entries();
         let leadership = self.replica.leadership();
         let timeout = tick.config.election_timeout_max;
         let may_send =

@@ -4,6 +4,7 @@ pub(crate) mod clocks;
 mod election_timer;
 pub(crate) mod hand_over;
 mod heartbeats;
+mod log_cache;
 pub(crate) mod membership;
 #[cfg(feature = "mutants")]
 mod planted;

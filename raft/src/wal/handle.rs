@@ -258,6 +258,12 @@ impl Wal {
         }
     }
 
+    /// Says that no replica needs the group's entries before `index`, so that the cache keeps only
+    /// the most recent of them. All of them can still be read.
+    pub(crate) fn set_needed_from(&self, group: GroupId, index: u64) {
+        self.inner.shared.state.lock().index.set_needed_from(group, index);
+    }
+
     fn is_at(&self, group: GroupId, index: u64, place: Location) -> bool {
         self.inner.shared.state.lock().index.is_at(group, index, place)
     }

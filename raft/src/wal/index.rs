@@ -2,7 +2,7 @@
 
 use super::disk_state::{CHECKPOINT_END_BYTES, CHECKPOINT_GROUP_BYTES, checkpoint_value_bytes};
 use super::error::Refusal;
-use super::limits::SegmentLayout;
+use super::limits::{RECENT_CACHE_BYTES, SegmentLayout};
 use super::op::{Bounds, GroupId, Op};
 use bytes::Bytes;
 use std::collections::{BTreeMap, VecDeque};
@@ -36,6 +36,8 @@ struct Group {
     /// absent.
     slots: VecDeque<Slot>,
     metas: BTreeMap<u8, Bytes>,
+    /// The first entry that a replica has yet to receive or apply.
+    needed_from: u64,
 }
 
 impl Group {
@@ -224,7 +226,7 @@ impl Index {
         self.remove(id);
         let values: usize = metas.values().map(|data| checkpoint_value_bytes(data)).sum();
         self.checkpoint_bytes += CHECKPOINT_GROUP_BYTES + values;
-        let group = Group { bounds, slots: VecDeque::new(), metas: metas.clone() };
+        let group = Group { bounds, metas: metas.clone(), ..Group::default() };
         self.groups.insert(id, group);
     }
 
@@ -237,8 +239,10 @@ impl Index {
                 self.evictable.push_back((id, index, serial));
             }
         }
-        while self.cached_bytes > self.cache_limit {
-            let Some((id, index, serial)) = self.evictable.pop_front() else { break };
+        while let Some(&(id, index, serial)) = self.evictable.front()
+            && self.cached_bytes > self.cache_limit_for(id, index)
+        {
+            self.evictable.pop_front();
             let slot = self.groups.get_mut(&id).and_then(|group| group.slot_mut(index));
             let slot = slot.filter(|slot| slot.serial == serial);
             if let Some(data) = slot.and_then(|slot| slot.data.take()) {
@@ -246,6 +250,19 @@ impl Index {
                 self.cached_bytes -= data.len();
             }
         }
+    }
+
+    /// See [`Wal::set_needed_from`](super::Wal::set_needed_from).
+    pub(super) fn set_needed_from(&mut self, id: GroupId, index: u64) {
+        if let Some(group) = self.groups.get_mut(&id) {
+            group.needed_from = index;
+        }
+    }
+
+    /// The size of the cache up to which it keeps this entry.
+    fn cache_limit_for(&self, id: GroupId, index: u64) -> usize {
+        let is_needed = self.groups.get(&id).is_some_and(|group| index >= group.needed_from);
+        if is_needed { self.cache_limit } else { self.cache_limit.min(RECENT_CACHE_BYTES) }
     }
 
     /// Drops purged and truncated entries from the eviction queue once they outnumber live ones.
@@ -341,6 +358,24 @@ mod tests {
         let found = index.find(1, 0..9, usize::MAX);
         assert!(matches!(found[0], Found::OnDisk { index: 0, len: 60, .. }));
         assert!(matches!(found[2], Found::Cached(2, _)));
+    }
+
+    #[test]
+    fn the_cache_grows_beyond_recent_entries_only_while_a_replica_needs_them() {
+        const ENTRY_BYTES: usize = RECENT_CACHE_BYTES / 4;
+        let mut index = Index::new(10 * ENTRY_BYTES);
+        let mut entries_cached_after = |entries: Range<u64>, needed_from| {
+            index.set_needed_from(1, needed_from);
+            for at in entries {
+                let serial = index.apply(1, &[entry(at, ENTRY_BYTES)]);
+                flush(&mut index, 1, at..at + 1, serial);
+            }
+            index.cached_bytes() / ENTRY_BYTES
+        };
+        assert_eq!(entries_cached_after(0..8, 0), 8, "a follower lags");
+        assert_eq!(entries_cached_after(8..12, 0), 10, "the limit still applies");
+        assert_eq!(entries_cached_after(12..13, 7), 6, "it is catching up");
+        assert_eq!(entries_cached_after(13..14, 13), 4, "it has caught up");
     }
 
     #[test]

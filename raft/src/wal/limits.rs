@@ -31,6 +31,10 @@ pub const QUEUED_OP_BYTES: usize = 64;
 /// Default payload cache size, enough to serve a slightly lagging follower.
 pub const DEFAULT_CACHE_BYTES: usize = 64 << 20;
 
+/// The part of that cache for entries that no replica needs any more. It serves the archiver, which
+/// reads the end of the log, and a follower that lags slightly when the leader changes.
+pub(super) const RECENT_CACHE_BYTES: usize = 4 << 20;
+
 /// Default number of spare segments.
 pub const DEFAULT_SPARE_SEGMENTS: usize = 2;
 
