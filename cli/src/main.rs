@@ -110,9 +110,11 @@ fn asks_for_json(words: &[OsString]) -> bool {
 fn start(
     cli: Cli,
     subject: Option<Subject>,
-    small_pages: Option<crate::process::huge_pages::Suspended>,
+    mut small_pages: Option<crate::process::huge_pages::Suspended>,
 ) -> Result<(), Failure> {
-    let mut small_pages = small_pages.filter(|_| !cli.command.starts_servers());
+    if cli.command.starts_servers() {
+        drop(small_pages.take());
+    }
     #[cfg(feature = "bench")]
     if let Command::BenchNullServer { port, grpc, durable, follower } = cli.command {
         use benches::systems::{bare_quorum, null, null_call};
@@ -131,6 +133,9 @@ fn start(
     };
     if let Some(threads) = threads {
         builder.worker_threads(threads.get());
+    }
+    if matches!(cli.command, Command::Node(_)) {
+        builder.on_thread_start(crate::process::scheduling::wake_without_preempting);
     }
     let runtime = builder.enable_all().build()?;
     // A node decides this itself, because its reserve needs huge pages from the start.
