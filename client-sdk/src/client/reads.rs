@@ -42,13 +42,6 @@ impl TripView {
 }
 
 impl Client {
-    /// Has no effect.
-    #[deprecated(note = "remove the call; nodes serve every read of a single trip")]
-    #[must_use]
-    pub fn with_reads_for_sales(self, _reads_for_sales: bool) -> Self {
-        self
-    }
-
     /// Returns a trip, its totals and optionally its seats.
     pub async fn trip(&self, trip: &TripId, view: TripView) -> Result<pb::GetTripResponse, Error> {
         self.get_trip(trip, view, pb::GetTripRequest::default()).await
