@@ -72,19 +72,24 @@ impl Shard {
     }
 
     fn discard_of(&self, trip: &TripId) -> Discard {
-        let number = self.directory.find(trip.as_str());
-        let has_skipped = number.is_some_and(|number| self.has_skipped(number));
-        let loss = self.directory.damaged.skips().filter(|_| has_skipped).map(|skips| {
-            let mut groups = self.changes.groups.to_vec();
-            // Later offsets are those of an intact replica. These changes are delivered again.
-            for group in &mut groups {
-                group.offset = group.offset.min(skips.common_feed_end);
-            }
-            // Twice as far as a skip, so that it is beyond the end of every replica's feed.
-            let feed_offset = self.changes.feed.end_offset() + 2 * SKIPPED_OFFSETS;
-            Loss { skipped_digest: skips.digest, feed_offset, groups }
-        });
-        Discard { seen_position: self.progress.included_position().packed(), loss }
+        let seen_position = self.progress.included_position().packed();
+        Discard { seen_position, loss: self.loss_of(trip) }
+    }
+
+    /// `None` unless this replica has skipped commands of the trip.
+    fn loss_of(&self, trip: &TripId) -> Option<Loss> {
+        if !self.has_skipped(self.directory.find(trip.as_str())?) {
+            return None;
+        }
+        let skips = self.directory.damaged.skips()?;
+        let mut groups = self.changes.groups.to_vec();
+        // Later offsets are those of an intact replica. These changes are delivered again.
+        for group in &mut groups {
+            group.offset = group.offset.min(skips.common_feed_end);
+        }
+        // Twice as far as a skip, so that it is beyond the end of every replica's feed.
+        let feed_offset = self.changes.feed.end_offset() + 2 * SKIPPED_OFFSETS;
+        Some(Loss { skipped_digest: skips.digest, feed_offset, groups })
     }
 
     /// Applies the deletion that begins an entry with a discard.
@@ -132,6 +137,7 @@ impl Shard {
             if was_skipping && !self.is_skipping() {
                 self.directory.snapshots().end_skipping();
             }
+            self.directory.snapshots().retry_repair();
         }
         Answer::Decided { outcome: Ok(Reply::Managed(receipt)), position, layout: None }.into()
     }

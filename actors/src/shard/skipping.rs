@@ -4,7 +4,8 @@
 //! and sell them. What depends on the skipped commands is withheld:
 //!
 //! * The trip itself, even if its record becomes readable.
-//! * The feed and its consumer groups, because the number of skipped changes is not known.
+//! * The feed, because the number of skipped changes is not known. Its consumer groups can be read,
+//!   and changed up to the last known offset.
 //! * Snapshots, so that the log keeps the skipped commands.
 //!
 //! That ends when a repair reloads the shard, or when the trip is [discarded](super::discard).

@@ -153,8 +153,10 @@ async fn run_splits(control: Arc<Control>, shard: Arc<LocalShard>, order: Order)
         let _ = replica.write_snapshot_keeping(SNAPSHOT_TIMEOUT, || Some(0)).await;
     }
     while let Some(at) = next() {
-        // If this fails, another node leads or the next attempt succeeds.
-        let _ = replica.split(at).await;
+        if !replica.has_follower_to_repair().await {
+            // If this fails, another node leads or a later attempt succeeds.
+            let _ = replica.split(at).await;
+        }
         tokio::time::sleep(STEP_INTERVAL).await;
     }
 }

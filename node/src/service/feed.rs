@@ -127,7 +127,7 @@ impl FeedService {
         let mut shards = Vec::new();
         let prefix = scope::group_prefix()?;
         for local in local {
-            let info = local.handle.feed_info().await;
+            let info = local.handle.describe_feed().await;
             let shard = local.handle.shard();
             let info = info.map_err(|failure| self.node.shards.read_problem(shard, failure))?;
             let mut info = feed::info(info, shard);

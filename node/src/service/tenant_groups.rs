@@ -87,7 +87,7 @@ impl FeedService {
     /// The stored names of all groups on the local replica.
     async fn group_names(&self, shard: ShardId) -> Result<Vec<String>, Problem> {
         let table = &self.node.shards;
-        let info = table.readable(shard)?.handle.feed_info().await;
+        let info = table.readable(shard)?.handle.describe_feed().await;
         let info = info.map_err(|failure| table.read_problem(shard, failure))?;
         Ok(info.groups.into_iter().map(|group| group.name).collect())
     }

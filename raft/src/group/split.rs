@@ -30,6 +30,9 @@ pub enum SplitError {
     /// Another split or a membership change is running.
     #[error("another split or a membership change is running")]
     Busy,
+    /// A shard of this replica lacks commands, so its peers may not be able to store it either.
+    #[error("a damaged shard has skipped commands")]
+    Damaged,
     /// Every WAL segment begins with the state of all groups, and has no room for another.
     #[error("the WAL segments are too small for another group; see storage.segment_mib")]
     SegmentsTooSmall,
@@ -134,6 +137,9 @@ impl<M: Machine> Replica<M> {
         }
         if at == self.group() || !self.shards().contains(&at) {
             return Err(SplitError::NoBoundary);
+        }
+        if self.lacks_entries() {
+            return Err(SplitError::Damaged);
         }
         let groups = self.inner.shards.wal.groups().len() + 1;
         if groups * GROUP_STATE_BYTES > self.inner.max_entry_bytes() {

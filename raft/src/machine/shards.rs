@@ -28,6 +28,9 @@ pub(crate) struct GroupShards {
     slots: Vec<Slot>,
     /// The new groups whose machines have the state at their split.
     pub(crate) forked: Mutex<Vec<Range<u32>>>,
+    /// The new group of a split that damage keeps this replica from storing. The repair clears it
+    /// once the peers have that group.
+    pub(crate) blocked_split: Mutex<Option<u32>>,
     /// Set when the replica stops. Nothing is stored after that, because its data may be deleted.
     pub(crate) stopping: watch::Sender<bool>,
     /// Notified when damage has kept a shard from writing its snapshot.
@@ -50,6 +53,7 @@ impl GroupShards {
             range: watch::Sender::new(range),
             slots: stores.into_iter().map(slot).collect(),
             forked: Mutex::default(),
+            blocked_split: Mutex::default(),
             stopping: watch::Sender::new(false),
             skipped_snapshot: watch::Sender::new(()),
         }

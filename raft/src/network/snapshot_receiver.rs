@@ -51,8 +51,9 @@ pub(super) async fn stage<M: Machine>(
             let claimed = shards.slot(shard).snapshots.claim_space(bytes, Reserve::Partial);
             claim = Some(claimed.map_err(|error| LinkError(error.to_string()))?);
         }
-        if !receive_records(&mut parts, &mut writer, failed).await?.is_empty() {
-            return Err(LinkError("the snapshot has damaged records".into()));
+        for key in receive_records(&mut parts, &mut writer, failed).await? {
+            replica.check_lost_record(shard, &key)?;
+            writer.put_unreadable(&key).map_err(failed)?;
         }
         writer.remove_others().map_err(failed)?;
         views.push(writer.stage(manifest.clone()).await.map_err(failed)?);

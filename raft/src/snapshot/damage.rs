@@ -20,6 +20,7 @@ pub(super) struct ShardDamage {
     has_skipped: AtomicBool,
     is_reloading: AtomicBool,
     lacks_pieces: AtomicBool,
+    wants_retry: AtomicBool,
     /// Set if the last copy did not fit on the disk.
     pub(super) shortage: Mutex<Option<Shortage>>,
     /// The number of the last damage that an attempt has failed to repair, counted from 1.
@@ -72,6 +73,17 @@ impl ShardSnapshots {
     #[doc(hidden)]
     pub fn note_failed_repair(&self) {
         self.damage.unrepaired.store(self.damage.flag.counts().found, Ordering::Release);
+    }
+
+    /// Notes that the machine no longer needs a damaged record, so that the repair need not wait.
+    #[doc(hidden)]
+    pub fn retry_repair(&self) {
+        self.damage.wants_retry.store(true, Ordering::Release);
+    }
+
+    /// True once after [`ShardSnapshots::retry_repair`].
+    pub(crate) fn take_retry(&self) -> bool {
+        self.damage.wants_retry.swap(false, Ordering::AcqRel)
     }
 
     /// Whether the shard is damaged, and a repair has already found no intact copy.

@@ -131,6 +131,13 @@ pub(super) fn encode_value(sled_key: &[u8], value: Option<&[u8]>) -> Vec<u8> {
     encode(sled_key, flag, value.unwrap_or_default())
 }
 
+/// A sled value that fails its checksum. It is long, so that the damage is in the heap.
+pub(super) fn encode_unreadable(sled_key: &[u8]) -> Vec<u8> {
+    let mut stored = encode(sled_key, PRESENT, &[0; SHORT_BYTES + 1]);
+    stored[HEADER_BYTES] = 1;
+    stored
+}
+
 /// The sled value of a record that has parts, in the order of their numbers.
 pub(super) fn encode_with_parts(sled_key: &[u8], parts: Vec<Part>, value: &[u8]) -> Vec<u8> {
     let mut body = PartList { parts }.encode_length_delimited_to_vec();

@@ -81,6 +81,11 @@ impl SnapshotView {
         self.shard.copy_bytes()
     }
 
+    /// See [`ShardSnapshots::is_beyond_repair`].
+    pub(crate) fn is_beyond_repair(&self) -> bool {
+        self.shard.is_beyond_repair()
+    }
+
     /// The snapshot's metadata.
     #[must_use]
     pub fn manifest(&self) -> &Manifest {
@@ -225,10 +230,10 @@ impl ViewIter {
     /// Continues the current record with its stand-in, or fails if `why` allows none.
     fn replace(&mut self, why: SnapshotError) -> Result<(), SnapshotError> {
         let why = self.unless_gone(why);
-        let is_damaged = matches!(why, SnapshotError::Damaged { .. });
-        let Some(value) = (self.stand_in)(self.current_key()).filter(|_| is_damaged) else {
+        if !matches!(why, SnapshotError::Damaged { .. }) {
             return Err(why);
-        };
+        }
+        let Some(value) = (self.stand_in)(self.current_key()) else { return Err(why) };
         self.report(&why);
         self.first_replaced.get_or_insert(why);
         self.is_stand_in = true;

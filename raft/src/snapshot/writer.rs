@@ -93,6 +93,14 @@ impl SnapshotWriter {
         self.put_and_keep(key, value, 0..0)
     }
 
+    /// Writes a version that every reader finds damaged, in place of one that a peer has lost.
+    pub(crate) fn put_unreadable(&mut self, key: &[u8]) -> Result<(), SnapshotError> {
+        let newest = self.newest(key)?;
+        let sled_key = record::version_key(key, self.generation);
+        let stored = record::encode_unreadable(&sled_key);
+        self.insert(sled_key, newest, &stored)
+    }
+
     /// Writes a value that inherits the parts numbered `kept` from the key's newest version. Newly
     /// written parts take precedence.
     ///
@@ -295,7 +303,6 @@ impl SnapshotWriter {
         value: Option<Value<'_>>,
     ) -> Result<(), SnapshotError> {
         let sled_key = record::version_key(key, self.generation);
-        let is_tombstone = value.is_none();
         let stored = match value {
             Some(Value { parts, bytes }) => {
                 let parts = parts.into_iter().chain(std::mem::take(&mut self.parts));
@@ -310,6 +317,16 @@ impl SnapshotWriter {
             }
             None => record::encode_value(&sled_key, None),
         };
+        self.insert(sled_key, newest, &stored)
+    }
+
+    /// Supersedes `newest` with an encoded version.
+    fn insert(
+        &mut self,
+        sled_key: Vec<u8>,
+        newest: Option<Pair>,
+        stored: &[u8],
+    ) -> Result<(), SnapshotError> {
         let failed = |e| self.shard.store.failed(e);
         let mut digest = *self.shard.digest.lock();
         let mut written_before = None;
@@ -321,13 +338,13 @@ impl SnapshotWriter {
                 self.garbage.replaced.push(before);
             }
         }
-        digest.add(&stored);
+        digest.add(stored);
         self.shard.clean.store(false, Ordering::Release);
         // This write may include an fsync, so a failure must stop the store.
-        let inserted = self.shard.records.insert(&sled_key, &stored, written_before.as_ref());
+        let inserted = self.shard.records.insert(&sled_key, stored, written_before.as_ref());
         let inserted = inserted.map_err(failed);
         inserted.inspect_err(|why| self.shard.stop(why))?;
-        if is_tombstone {
+        if record::is_tombstone(stored) {
             self.garbage.tombstones.push(sled_key.into());
         }
         *self.shard.digest.lock() = digest;

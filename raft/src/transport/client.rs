@@ -34,12 +34,14 @@ use super::match_probe::MatchProbe;
 use super::snapshot_sender::{OnDamage, send_snapshot};
 use super::thrifty_replication::ThriftyQuorum;
 use super::throttle::Throttle;
+use super::version::DAMAGE_MARKS_VERSION;
 use super::{LinkError, Transport};
 use crate::lease::granted::GrantedLease;
 use crate::lease::grants::LeaseGrants;
 use crate::log::codec;
 use crate::log::store::LogStore;
 use crate::machine::OpenSnapshot;
+use crate::snapshot::SnapshotView;
 use crate::transport::fence::EpochFence;
 use crate::types::{AppendRequest, AppendResult, LogId, TypeConfig, Vote};
 use crate::wal::GroupId;
@@ -335,13 +337,18 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
         cancel: impl Future<Output = ReplicationClosed> + Send + 'static,
         _option: RPCOption,
     ) -> Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>> {
+        // A record that no replica has must not keep the peer from getting all others.
+        let has_lost_records = snapshot.snapshot.views.iter().any(SnapshotView::is_beyond_repair);
+        let knows_marks = self.link.supported_version() >= DAMAGE_MARKS_VERSION;
+        let on_damage =
+            if has_lost_records && knows_marks { OnDamage::Mark } else { OnDamage::Fail };
         // Held until the response, because the peer then needs the log that follows the snapshot.
         let (parts, _pins) = send_snapshot(
             self.envelope(),
             vote,
             *snapshot.snapshot,
             Arc::clone(&self.throttle),
-            OnDamage::Fail,
+            on_damage,
         );
         let send = self.transport.install_snapshot(&self.link.addr(), parts);
         let answer = tokio::select! {

@@ -39,7 +39,7 @@ const THROTTLE_POLL_INTERVAL: Duration = Duration::from_millis(100);
 pub(crate) enum OnDamage {
     /// Ends the stream.
     Fail,
-    /// Marks the record, so that the receiver can use its own.
+    /// Marks the record, so that the receiver can use its own, or note that it is lost.
     Mark,
 }
 

@@ -2,9 +2,9 @@
 //!
 //! The *peer protocol version* covers the RPCs, including the entry encoding and snapshot transfer.
 //! Every request envelope and replication response carries it, and the receiver rejects an
-//! incompatible one. The *supported cluster version* is opaque to this crate. Followers report it
-//! in replication responses; see [`crate::Replica::supported_version`]. It also shows whether a
-//! peer's release is too old; see [`OldestRelease`].
+//! incompatible one. Followers report their *supported cluster version* in replication responses;
+//! see [`crate::Replica::supported_version`]. It also shows whether a peer's release is too old;
+//! see [`OldestRelease`].
 
 use proto::pb;
 
@@ -12,6 +12,10 @@ use super::LinkError;
 
 /// The version, of either kind, assumed for a node that reports none.
 pub(crate) const BASE_VERSION: u32 = 1;
+
+/// A node that supports this cluster version knows the mark of a damaged record in a snapshot. An
+/// older one would store an empty value.
+pub(crate) const DAMAGE_MARKS_VERSION: u32 = 8;
 
 /// This build's peer protocol. Adding a field that older nodes can ignore needs no new version.
 pub(crate) const PROTOCOL: pb::PeerProtocol = pb::PeerProtocol { version: 1, min_version: 1 };

@@ -29,7 +29,7 @@ mod planted;
 mod quorum;
 mod seed;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -174,14 +174,26 @@ impl<M: Machine> Replica<M> {
             && metrics.last_applied.is_some_and(|id| own_term(&id))
     }
 
+    /// Whether enough peers have all data of another group for a recovery of it on this node.
+    pub(super) async fn could_recover(&self, group: u32) -> bool {
+        let Some(links) = self.inner.links.upgrade() else { return false };
+        let responses = self.query_peers(&links, group, None).await;
+        quorum::horizon(self.node_id(), &BTreeSet::new(), &responses).is_some()
+    }
+
     /// Queries every node in the address book, and the members that it lacks.
-    async fn query_peers(&self, links: &Links, reported: Option<&Membership>) -> Responses {
+    async fn query_peers(
+        &self,
+        links: &Links,
+        group: u32,
+        reported: Option<&Membership>,
+    ) -> Responses {
         let own = self.stored_membership();
         let members = own.nodes().chain(reported.into_iter().flat_map(Membership::nodes));
         let mut peers: BTreeMap<_, _> = members.map(|(id, it)| (*id, it.addr.clone())).collect();
         peers.extend(links.addresses());
         let initial: Vec<u64> = self.inner.initial_voters.iter().copied().collect();
-        let mut responses = links.recall(self.group(), &peers, &initial).await;
+        let mut responses = links.recall(group, &peers, &initial).await;
         responses.retain(|&id, it| links.check_release(id, it.supported_cluster_version).is_ok());
         responses
     }
@@ -215,7 +227,7 @@ pub(crate) async fn recover<M: Machine>(
         // is sufficient by itself, so a later one may replace it.
         let is_outdated = state.rejected_a_leader.load(Ordering::Acquire) || horizon.is_none();
         if is_outdated || replica.is_blank() || replica.log().seed().is_current {
-            let mut responses = replica.query_peers(&links, reported.as_ref()).await;
+            let mut responses = replica.query_peers(&links, shard, reported.as_ref()).await;
             let is_seeded = seeds.screen(&replica, &mut responses);
             let is_new = |all: &_| quorum::is_new_group(replica.node_id(), initial, all);
             let is_unused = replica.is_blank() && is_new(&responses);

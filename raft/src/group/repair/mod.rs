@@ -7,8 +7,9 @@
 //! * A damaged segment of the log is recycled, once a verified snapshot covers its entries.
 //!
 //! Nothing is overwritten until its replacement has been verified. Without one, the replica stays
-//! as it is, and tries again.
+//! as it is, and tries again. Its group [goes on](lost) meanwhile.
 
+mod lost;
 mod rebuild;
 mod records;
 mod snapshots;
@@ -92,7 +93,7 @@ impl<M: Machine> Replica<M> {
         self.inner.shards.stores().map(ShardSnapshots::missing_disk_bytes).max().unwrap_or(0)
     }
 
-    fn lacks_entries(&self) -> bool {
+    pub(super) fn lacks_entries(&self) -> bool {
         self.is_halted() || self.inner.shards.stores().any(ShardSnapshots::needs_reload)
     }
 
@@ -177,6 +178,7 @@ impl<M: Machine> Replica<M> {
             loop {
                 tokio::time::sleep(STEP_DOWN_INTERVAL).await;
                 self.step_down().await;
+                self.release_blocked_split().await;
             }
         };
         tokio::select! {
@@ -243,7 +245,9 @@ impl<M: Machine> Replica<M> {
                 self.inner.repair.wants_snapshot.store(is_safe, Ordering::Release);
             }
             // The damage may end meanwhile, and the next one must not inherit this delay.
-            pause_while(delay.max(scan_time * DELAY_PER_SCAN_TIME), || self.is_damaged()).await;
+            let is_unchanged =
+                || self.is_damaged() && !shards.stores().any(ShardSnapshots::take_retry);
+            pause_while(delay.max(scan_time * DELAY_PER_SCAN_TIME), is_unchanged).await;
             delay = MAX_RETRY_DELAY.min(2 * delay);
         }
     }
