@@ -51,7 +51,7 @@ pub enum Error {
     },
     /// A server bug, or a trip whose data is damaged. This attempt did not execute, but an earlier
     /// one with a lost reply may have.
-    #[error("internal error: {message}")]
+    #[error("{}{message}", if *code == Code::TripDamaged { "" } else { "internal error: " })]
     Internal {
         /// The server's error code.
         code: Code,

@@ -13,21 +13,32 @@ const DAMAGE_HINT: &str = "the replica repairs itself from an intact copy. A tri
                            ok-to-stop` says yes for the damaged node, restart that node; otherwise \
                            stop no node. See docs/cluster/damage.md";
 
-const TRIP_HINT: &str = "start the nodes that are down. If this stays, run `seatgrid trip restore` \
+const TRIP_HINT: &str = "if a node is down, start it. If this stays, run `seatgrid trip restore` \
                          or `seatgrid trip delete --force`. See docs/cluster/damage.md";
 
 const SPACE_HINT: &str = "free space on that node or enlarge its volume, and the replica \
                           continues by itself. See docs/cluster/damage.md";
 
 impl Health {
-    /// One finding for each node and cause. All groups of a node share a damaged log.
-    pub(super) fn damage(&self) -> Vec<Finding> {
-        let mut findings = Vec::new();
+    /// One finding for each trip, whichever nodes lack it.
+    fn damaged_trips(&self) -> Vec<Finding> {
+        let mut nodes_by_trip = BTreeMap::<&str, Vec<u64>>::new();
         for (node, status) in self.responses() {
             for trip in &status.damaged_trip_ids {
-                let problem = format!("trip {trip} is damaged");
-                findings.push(Finding::of_node(Kind::Damage, node, &problem, TRIP_HINT));
+                nodes_by_trip.entry(trip).or_default().push(node);
             }
+        }
+        let finding = |(trip, nodes): (&str, Vec<u64>)| {
+            let message = format!("trip {trip} is damaged on {}", list("node", &nodes));
+            Finding { nodes, ..Finding::new(Kind::Damage, message, TRIP_HINT) }
+        };
+        nodes_by_trip.into_iter().map(finding).collect()
+    }
+
+    /// The trips, and one finding for each node and cause. A node's groups share a damaged log.
+    pub(super) fn damage(&self) -> Vec<Finding> {
+        let mut findings = self.damaged_trips();
+        for (node, status) in self.responses() {
             let Some(quorum) = &status.quorum else { continue };
             let mut by_cause = BTreeMap::<&str, Vec<u64>>::new();
             for group in quorum.groups.iter().filter(|group| !group.damage.is_empty()) {

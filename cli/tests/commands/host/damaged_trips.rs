@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use client_sdk::ids::{ShardId, TripId};
-use client_sdk::pb::{ChangeKind, Code};
+use client_sdk::pb::{ChangeKind, Code, GroupAction, UpdateGroupRequest};
 use client_sdk::{Client, Error, FeedStart, HoldBest, TripView};
 use serde_json::json;
 use testkit::blocking::{retry, until};
@@ -72,6 +72,22 @@ fn followers_that_cannot_read_a_trip_sell_the_others_and_catch_up_when_its_copy_
     let mut idle = Idle::start(3, "");
     let sale = lose_the_only_intact_replica(&mut idle);
     assert!(feed(&idle, FeedStart::Oldest).is_err(), "the offsets after the sale are not known");
+    // The shop keeps its counter in a consumer group, and takes no payment without it.
+    let client = idle.hosts.client();
+    let claim = UpdateGroupRequest {
+        group: "counter".into(),
+        consumer: "edge".into(),
+        action: GroupAction::Claim.into(),
+        cursor: Some(FeedStart::Offset(0).into()),
+        ..Default::default()
+    };
+    idle.hosts.runtime.block_on(client.update_group(claim)).unwrap();
+    until("both feeds are described", || {
+        let feeds = idle.hosts.runtime.block_on(client.describe_feed()).unwrap();
+        let before_sale = 4 + 2 * 9;
+        assert_eq!((feeds.len(), feeds[0].end_offset), (2, before_sale));
+        feeds[0].groups.len() == 1
+    });
     let lacking = idle.hosts.json("backup create during --max-rate 0", 0);
     assert_eq!(lacking["damaged_trips"], json!([sale.0.as_str()]));
     // A restore compares the digest of the state with that of the export.
@@ -92,7 +108,8 @@ fn followers_that_cannot_read_a_trip_sell_the_others_and_catch_up_when_its_copy_
 fn a_replica_that_returns_with_sales_which_a_forced_restore_gave_up_reaches_the_same_state() {
     let mut idle = Idle::start(3, "");
     let sale = lose_the_only_intact_replica(&mut idle);
-    let restore = format!("trip restore {} --from before", sale.0);
+    // This does without the log, as a backup must that is older than it.
+    let restore = format!("trip restore {} --from before --to backup", sale.0);
     assert!(idle.hosts.text(&restore, 4).contains("need --force"));
     assert!(idle.hosts.text(&format!("{restore} --force"), 0).contains("it is frozen"));
 
@@ -114,6 +131,23 @@ fn a_replica_that_returns_with_sales_which_a_forced_restore_gave_up_reaches_the_
 }
 
 #[test]
+fn a_restore_takes_the_sales_that_a_restart_has_skipped_from_the_log() {
+    let mut idle = Idle::start(1, "");
+    let trip = idle.trip(0);
+    idle.hosts.text("backup create saved --max-rate 0", 0);
+    idle.book(&trip);
+    idle.hosts.nodes.clear();
+    damage(&idle, 1, 0);
+    idle.hosts.start(1);
+    wait_until_damaged(&idle, &trip);
+    assert!(idle.hosts.log(1).contains("skipping the commands"));
+
+    idle.hosts.text(&format!("trip restore {trip} --from saved"), 0);
+    idle.book(&trip);
+    idle.assert_whole();
+}
+
+#[test]
 fn a_single_node_backs_up_restores_and_deletes_damaged_trips() {
     let mut idle = Idle::start(1, "");
     let [restored, deleted] = [0, 1].map(|number| idle.trip(number));
@@ -121,6 +155,9 @@ fn a_single_node_backs_up_restores_and_deletes_damaged_trips() {
     (0..2).for_each(|trip| drop(damage(&idle, 1, trip)));
     let printed = idle.hosts.text(&format!("trip delete {deleted}"), 5);
     assert!(printed.contains(&format!("`seatgrid trip restore {deleted} --from")), "{printed}");
+    assert_eq!(idle.hosts.json("holds --buyer ann", 0)["holds"], json!([]));
+    let printed = idle.hosts.text(&format!("holds --prefix {deleted}"), 5);
+    assert!(printed.contains(&format!("trip {deleted} may have a match")), "{printed}");
     let printed = idle.hosts.text("backup create saved/lacking --max-rate 0", 0);
     assert!(printed.contains(&format!("the backup lacks trip {restored}")), "{printed}");
     idle.hosts.text("backup prune saved --keep 1", 0);
@@ -129,6 +166,8 @@ fn a_single_node_backs_up_restores_and_deletes_damaged_trips() {
 
     idle.hosts.start(1);
     idle.book(&idle.trip(2));
+    // The node has started without these trips, so it does not know their buyers.
+    assert!(idle.hosts.text("holds --buyer ann", 5).contains("may have a match"));
     idle.hosts.text(&format!("trip restore {restored} --from saved/good"), 0);
     let delete = format!("trip delete {deleted} --force --id 0123456789abcdef0123456789abcdef");
     idle.hosts.json(&delete, 0);
@@ -151,6 +190,75 @@ fn a_single_node_backs_up_restores_and_deletes_damaged_trips() {
     assert!(idle.hosts.health("").contains(&format!("trip {restored} is damaged")));
     idle.hosts.text(&format!("trip restore {restored} --from saved/good --force"), 0);
     assert_eq!(idle.hosts.missing(&idle.bookings[..6]), []);
+}
+
+#[test]
+fn a_lost_trip_keeps_no_emptied_node_from_voting_and_overwrites_no_last_copy() {
+    let mut idle = Idle::start(3, "");
+    idle.hosts.text("backup create saved --max-rate 0", 0);
+    // Node 3 has the last copy of trip 0, and returns after the log that it needs was purged.
+    idle.hosts.nodes.remove(&3);
+    (1..=2).for_each(|id| drop(damage(&idle, id, 0)));
+    wait_until_damaged(&idle, &idle.trip(0));
+    let client = idle.hosts.client();
+    for _ in 0..2 {
+        idle.book(&idle.trip(1));
+        for id in 1..=2 {
+            idle.hosts.runtime.block_on(client.snapshot_now(&idle.hosts.endpoint(id))).unwrap();
+        }
+    }
+    idle.hosts.start(3);
+    (1..=2).for_each(|id| idle.wait_for_repair(id));
+
+    // No node has trip 2.
+    let lost = idle.trip(2);
+    idle.hosts.nodes.remove(&3);
+    fs::remove_dir_all(idle.hosts.data_dir(3)).unwrap();
+    (1..=2).for_each(|id| drop(damage(&idle, id, 2)));
+    idle.hosts.start(3);
+    until("node 3 votes without the trip", || {
+        let status = idle.hosts.runtime.block_on(client.status(&idle.hosts.endpoint(3)));
+        status.is_ok_and(|status| {
+            let quorum = status.quorum.unwrap_or_default();
+            let all_vote = quorum.groups.iter().chain(&quorum.metadata).all(|it| it.may_vote);
+            all_vote && status.damaged_trip_ids == [lost.as_str()]
+        })
+    });
+    idle.hosts.nodes.remove(&1);
+    idle.book(&idle.trip(1));
+    wait_until_damaged(&idle, &lost);
+    idle.hosts.text(&format!("trip restore {lost} --from saved"), 0);
+
+    // A late retry of a restored booking's hold takes no second seat.
+    let hold = idle.bookings[2].1;
+    let retried = idle.hosts.runtime.block_on(client.hold_best(HoldBest::new(&lost, 1).id(hold)));
+    assert_eq!(retried.unwrap_err().code(), Code::IdReused);
+    let trip = idle.hosts.runtime.block_on(client.trip(&lost, TripView::default())).unwrap();
+    assert_eq!(trip.totals.map(|it| (it.sold, it.held)), Some((3, 0)));
+    idle.hosts.start(1);
+    idle.assert_whole();
+}
+
+#[test]
+fn a_replica_that_has_skipped_a_command_before_a_split_is_rebuilt_in_the_new_group() {
+    let mut idle = Idle::start(3, "");
+    let [_, in_new_group] = trips();
+    let first_booking = idle.bookings.len();
+    for _ in 0..2 {
+        idle.book(&in_new_group);
+        idle.hosts.wait_for_replicas();
+        idle.hosts.json("cluster snapshot", 0);
+    }
+    idle.hosts.nodes.remove(&3);
+    damage(&idle, 3, first_booking);
+    idle.book(&in_new_group);
+    assert_eq!(idle.hosts.json("cluster split 1", 0)["groups"], json!([0, 1]));
+
+    // Its peers have the shard in another group by now, so it cannot repair the trip first.
+    idle.hosts.start(3);
+    until("node 3 splits", || idle.hosts.log(3).contains("split a group without its damaged data"));
+    idle.book(&in_new_group);
+    idle.assert_whole();
 }
 
 /// Holds, reads and releases seats of the other trips. Returns the number of calls.

@@ -29,10 +29,14 @@ pub(super) fn change_byte((path, at): &Place, mask: u8) {
 
 /// The places below `dir` that have the id of a booking, newest first.
 pub(super) fn places(dir: &Path, (_, hold): &Booking) -> Vec<Place> {
+    places_of(dir, hold.as_bytes())
+}
+
+fn places_of(dir: &Path, wanted: &[u8]) -> Vec<Place> {
     let mut found = Vec::new();
     for (path, bytes) in contents(dir) {
-        let windows = bytes.windows(hold.as_bytes().len()).enumerate();
-        let matches = windows.filter(|(_, window)| *window == hold.as_bytes());
+        let windows = bytes.windows(wanted.len()).enumerate();
+        let matches = windows.filter(|(_, window)| *window == wanted);
         found.extend(matches.map(|(at, _)| (path.clone(), at as u64)));
     }
     found.reverse();
@@ -163,6 +167,20 @@ fn commands_and_reads_succeed_on_a_damaged_leader_and_a_damaged_follower() {
     idle.damage(3, 2, 2);
     assert_eq!(idle.hosts.missing(&idle.bookings), []);
     idle.wait_for_repair(3);
+
+    // The retry of a deletion needs a page of idempotency records, which all trips share.
+    let deleted = idle.trip(2);
+    let delete = format!("trip delete {deleted} --force --id {}", "5a".repeat(16));
+    idle.hosts.elect(1, "");
+    idle.hosts.json(&delete, 0);
+    idle.bookings.retain(|(trip, _)| *trip != deleted);
+    idle.hosts.wait_for_replicas();
+    idle.hosts.json("cluster snapshot", 0);
+    let pages = places_of(&idle.hosts.data_dir(2).join("snapshots/long"), &[0x5a; 8]);
+    change_byte(&pages[0], 1);
+    idle.hosts.json(&delete, 0);
+    until("the follower halts", || idle.hosts.log(2).contains("a shard has halted"));
+    idle.book(&idle.trip(0));
     idle.assert_whole();
 }
 

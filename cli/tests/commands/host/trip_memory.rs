@@ -97,6 +97,8 @@ fn a_full_budget_sheds_only_searches_and_health_names_it() {
         until("the trip is unloaded", || !list()[0].active);
     };
     evict();
+    let evictions = || hosts.metric(1, "seatgrid_trip_memory_evictions_total");
+    until("all three unused trips are unloaded", || evictions() >= 3.0);
 
     let output = hosts.command("holds --timeout 2s").output().unwrap();
     let error = String::from_utf8(output.stderr).unwrap();

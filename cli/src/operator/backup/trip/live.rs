@@ -34,7 +34,7 @@ pub(super) struct LiveTrip<'a> {
     /// Whether the feed may lack some of the trip's changes.
     may_have_gap: bool,
     /// Whether the last read found the trip damaged. The step that opens it then discards it.
-    is_damaged: bool,
+    pub(super) is_damaged: bool,
 }
 
 impl<'a> LiveTrip<'a> {
@@ -91,13 +91,18 @@ impl<'a> LiveTrip<'a> {
     ) -> Result<(Option<SeatMap>, RestorePlan), Failure> {
         for _ in 0..ATTEMPTS {
             let present = self.read().await?;
-            let read = read_changes(self.client, self.id, self.offset, &mut self.changes).await?;
-            self.offset = read.next_offset;
-            self.may_have_gap |= read.has_skipped;
+            let needs_feed = !(self.is_damaged && source.is_last_state);
+            let mut lacks_changes = false;
+            if needs_feed {
+                let read =
+                    read_changes(self.client, self.id, self.offset, &mut self.changes).await?;
+                self.offset = read.next_offset;
+                self.may_have_gap |= read.has_skipped;
+                lacks_changes = read.lacks_changes || self.may_have_gap;
+            }
             let now = Timestamp::from_unix_ms(now_ms());
             let mut changes = Cow::Borrowed(&self.changes);
             if self.is_damaged {
-                let lacks_changes = read.lacks_changes || self.may_have_gap;
                 changes.to_mut().add_discard(&source.trip, now, lacks_changes);
             }
             let across_gap = || Ledger::across_gap(&source.trip, &changes, present.as_ref());

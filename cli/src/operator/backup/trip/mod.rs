@@ -109,7 +109,7 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     // This also fails at once without the role.
     let present = live.read().await?;
     let Some(location) = &args.from else { return abandon(context, &live, present).await };
-    let source = Source::read(&cluster, location, &args, context.output).await?;
+    let source = Source::read(&cluster, location, &args, live.is_damaged, context.output).await?;
     live.start_from(&source);
     let (present, plan) = live.plan(&source, &args).await?;
     let unfinished = present.as_ref().and_then(unfinished_restore);

@@ -7,6 +7,7 @@ use actors::seat_map::codec::DecodeError;
 use actors::seat_map::restore::TripChanges;
 use backup::archive::Archive;
 use backup::manifest::Backup;
+use client_sdk::Client;
 use client_sdk::ids::TripId;
 use client_sdk::pb::Code;
 use futures::TryStreamExt as _;
@@ -37,6 +38,8 @@ pub(super) struct Source {
     /// Whether the cluster was restored or recovered since.
     pub(super) is_earlier_history: bool,
     pub(super) is_before_version_6: bool,
+    /// Whether the cluster's log has brought a damaged trip to the state after its last command.
+    pub(super) is_last_state: bool,
 }
 
 impl Source {
@@ -44,6 +47,7 @@ impl Source {
         cluster: &Cluster,
         location: &Path,
         args: &Args,
+        is_damaged: bool,
         output: Output,
     ) -> Result<Self, Failure> {
         let key = args.key.read()?;
@@ -90,9 +94,11 @@ impl Source {
             time_ms,
             is_earlier_history: backup.manifest.history < cluster.history,
             is_before_version_6,
+            is_last_state: false,
         };
 
         let next = cluster.client.export_trip_changes(&args.trip, source.feed_offset).await;
+        let feed_has_all = next.as_ref().is_ok_and(|page| !page.lacks_changes);
         let is_feed_short = next.is_err_and(|error| error.code() == Code::CursorExpired);
         if is_feed_short
             && let Some(archive) = args.store.archive_of(&backup, archive, key.as_ref()).await?
@@ -105,7 +111,41 @@ impl Source {
                 output.warn(&format!("the archive is used only up to this {cause}"));
             }
         }
+        // With --to, the operator has chosen another state than the last one.
+        let wants_last_state = is_damaged && args.to.is_none() && !source.is_earlier_history;
+        if wants_last_state && !feed_has_all {
+            source.read_log(&cluster.client, &mut replay, &args.trip).await?;
+        }
         Ok(source)
+    }
+
+    /// Replays the commands that the nodes have skipped, for which the feed has no changes. Leaves
+    /// the source as it is unless their log reaches back to the replay.
+    async fn read_log(
+        &mut self,
+        client: &Client,
+        replay: &mut Replay<'_>,
+        trip: &TripId,
+    ) -> Result<(), Failure> {
+        let shard = client.shard_of(trip);
+        // The leader proposes no command for a damaged trip, so later entries do not matter.
+        let end = client.read_log(shard, u64::MAX).await?.applied_index;
+        while replay.last().index < end {
+            let next = replay.last().index + 1;
+            let log = client.read_log(shard, next).await?;
+            if log.entries.first().is_none_or(|first| first.index != next) {
+                return Ok(());
+            }
+            replay.apply(log.entries).await?;
+        }
+        if let Some(last_state) = replay.trip(trip.clone()).await? {
+            self.trip = last_state;
+            self.archived = None;
+            self.feed_offset = replay.feed_end().await?;
+            self.time_ms = replay.time_ms();
+            self.is_last_state = true;
+        }
+        Ok(())
     }
 
     /// Replays the rest of the shard's archive, and collects the trip's changes.
