@@ -155,10 +155,12 @@ impl Error {
     }
 
     /// Whether a dependency failed to answer. Backpressure is an answer, and so is the refusal of a
-    /// closed cluster, which still serves reads and the reconciliation.
+    /// closed cluster, which still serves reads and the reconciliation. A damaged trip says nothing
+    /// about the other trips of its shard.
     #[doc(hidden)]
     pub fn is_outage(&self) -> bool {
-        self.status() >= 503 && !self.is(pb::Code::Overloaded) && !self.is(pb::Code::ClusterClosed)
+        let answers = [pb::Code::Overloaded, pb::Code::ClusterClosed, pb::Code::TripDamaged];
+        self.status() >= 503 && !answers.into_iter().any(|code| self.is(code))
     }
 
     /// Names the field at fault, and the trip of a bundle or season.
@@ -228,6 +230,9 @@ impl From<client_sdk::Error> for Error {
             // The edge's own credential is at fault, not that of its caller.
             _ if error.code() == client_sdk::pb::Code::Unauthenticated => {
                 Self::unavailable("the seat inventory", error)
+            }
+            _ if error.code() == pb::Code::TripDamaged => {
+                code.error("the trip's data is damaged; an operator must restore or delete it")
             }
             Refused(refusal) => code.error(&refusal.message).with_refusal(*refusal),
             Invalid(invalid) => {

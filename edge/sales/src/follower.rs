@@ -74,11 +74,16 @@ impl Follower<'_> {
             _ => self.sync_all().await?,
         };
         let mut saved_at = Instant::now();
+        let mut is_after_gap = false;
         loop {
             let wait = if self.outdated.is_empty() { READ_WAIT } else { READ_INTERVAL };
             let read = match self.read(start, wait).await {
-                Err(error) if error.is(pb::Code::CursorExpired) => {
-                    start = self.sync_all().await?;
+                Err(client_sdk::Error::CursorExpired { first_offset, .. }) => {
+                    let end = self.sync_all().await?;
+                    // Only the feed tells a deleted trip from an archived one, so the changes
+                    // after the gap are read too, unless they also expire.
+                    start = if is_after_gap { end } else { FeedStart::Offset(first_offset) };
+                    is_after_gap = true;
                     sleep(RESYNC_INTERVAL).await;
                     continue;
                 }
@@ -96,6 +101,7 @@ impl Follower<'_> {
             app.hooks()?.changed(&read.changes).await?;
             for record in &read.changes {
                 follow_booking(app, record).await?;
+                follow_damaged_trip(app, record).await?;
                 follow_trip_cancellation(app, record).await?;
             }
             start = FeedStart::Offset(read.next_offset);
@@ -106,6 +112,7 @@ impl Follower<'_> {
                 saved_at = Instant::now();
             }
             if read.next_offset >= read.end_offset {
+                is_after_gap = false;
                 sleep(READ_INTERVAL).await;
             }
         }
@@ -159,9 +166,9 @@ impl Follower<'_> {
         Ok(self.read(FeedStart::End, Duration::ZERO).await?.next_offset)
     }
 
-    async fn read(&self, start: FeedStart, wait: Duration) -> Result<FeedBatch> {
+    async fn read(&self, start: FeedStart, wait: Duration) -> Result<FeedBatch, client_sdk::Error> {
         let client = self.app.cluster.in_history(self.gate.history);
-        Ok(client.read_feed(ShardId::new(self.shard), start, BATCH_CHANGES, wait).await?)
+        client.read_feed(ShardId::new(self.shard), start, BATCH_CHANGES, wait).await
     }
 }
 
@@ -196,6 +203,31 @@ async fn follow_booking(app: &App, record: &pb::FeedChange) -> Result<()> {
     }
     let job = FollowBooking { booking: row.id, ended_at_ms, replaced_by };
     job.job(&row.tenant_id).submit(&app.store).await
+}
+
+/// The deletion of a damaged trip has no changes for its bookings, so it stands for all of them. A
+/// booking that a restore brings back keeps its tickets, as it does after any other deletion.
+async fn follow_damaged_trip(app: &App, record: &pb::FeedChange) -> Result<()> {
+    let Some(change) = &record.change else { return Ok(()) };
+    // Any other deletion has a later version than the opening, which has 1.
+    if change.kind() != ChangeKind::Deleted || change.version > 1 {
+        return Ok(());
+    }
+    let Some(show) = shows::find(&app.store, &shows::id_of(&record.trip_id)).await? else {
+        return Ok(());
+    };
+    // The show can also have bookings of earlier and later trips with this id.
+    let deleted_at = change.position.unwrap_or_default().index;
+    let published = show.terms.published_incarnation.filter(|&it| it < deleted_at);
+    let incarnations = published.unwrap_or(0)..deleted_at;
+    for row in bookings::sold(&app.store, &show.id).await? {
+        if row.ride.incarnation.is_none_or(|own| incarnations.contains(&own)) {
+            let ended_at_ms = Some(change.at_ms);
+            let job = FollowBooking { booking: row.id, ended_at_ms, replaced_by: None };
+            job.job(&row.tenant_id).submit(&app.store).await?;
+        }
+    }
+    Ok(())
 }
 
 async fn follow_trip_cancellation(app: &App, record: &pb::FeedChange) -> Result<()> {

@@ -46,7 +46,8 @@ impl Mark {
             group: format!("{SHOP_GROUP_PREFIX}{}.{}", self.shop, self.counter),
             action: action.into(),
             consumer: "edge".into(),
-            cursor: Some(FeedStart::End.into()),
+            // The end of the feed is not known while the shard skips a damaged trip.
+            cursor: Some(FeedStart::Offset(0).into()),
             ..Default::default()
         };
         Box::pin(client.update_group(request)).await?;

@@ -220,6 +220,13 @@ pub(crate) async fn by_hold(store: &Store, show: &str, hold: HoldId) -> Result<O
     sql!(select, hold, show).optional(&store.reader).await
 }
 
+/// The bookings of a show whose places are sold, also to the new owner of a transferred one.
+pub(crate) async fn sold(store: &Store, show: &str) -> Result<Vec<Booking>> {
+    let select = "SELECT * FROM bookings WHERE show_id = $1
+        AND (status IN ('confirming', 'review', 'confirmed') OR end_reason = $2)";
+    sql!(select, show, TRANSFERRED).all(&store.reader).await
+}
+
 pub async fn count_active(store: &Store) -> Result<i64> {
     let select =
         "SELECT COUNT(*) FROM bookings WHERE expires_at > $1 AND status IN ('reserved', 'paying')";

@@ -25,7 +25,7 @@ const ALL_CANCELLED: &str = "the operator cancelled the booking";
 const SHOW_CANCELLED: &str = "the show was cancelled";
 const TRIP_CANCELLED: &str = "the trip was cancelled";
 const PLACES_CANCELLED: &str = "the operator cancelled part of the booking";
-const LOST_IN_RESTORE: &str = "the booking was lost when the operator corrected a mistake";
+const LOST_IN_RESTORE: &str = "the booking was lost when the operator restored the trip's data";
 /// A restored database cannot tell whether the buyer or the operator gave the places up.
 const GIVEN_UP: &str = "the places had been returned, exchanged or cancelled";
 
