@@ -2,7 +2,8 @@
 //!
 //! With `SEATGRID_LARGEST_CALLS` set, 64 callers send what the limits allow to three nodes. These
 //! have the memory settings of a limit of 1 GiB, and must never be larger than that. By default a
-//! few callers send smaller calls to one node with a smaller budget.
+//! few callers send smaller calls to one node with a smaller budget. For the large run, set
+//! `SEATGRID_NODE` to an optimised binary.
 
 use std::fs;
 use std::sync::atomic::{AtomicBool, Ordering};

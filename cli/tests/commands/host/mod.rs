@@ -112,7 +112,9 @@ impl Hosts {
 
     fn command(&self, line: &str) -> Command {
         let endpoints = Vec::from_iter((1..=self.count).map(|id| self.endpoint(id)));
-        let mut command = Command::new(BINARY);
+        // A long run can use an optimised build.
+        let binary = std::env::var_os("SEATGRID_NODE").unwrap_or_else(|| BINARY.into());
+        let mut command = Command::new(binary);
         command.env_remove("RUST_LOG").env("SEATGRID_ENDPOINTS", endpoints.join(","));
         command.current_dir(&self.dir).args(line.split_whitespace());
         command
