@@ -69,7 +69,9 @@ pub fn ride_text(ride: &pb::Ride, stops: &[pb::Stop]) -> String {
     for gap in &ride.missing {
         parts.push(format!("{NO_PLACE} for {} {}", gap.quantity, from_to(stops, gap.legs)));
     }
-    if let Some(legs) = ride.legs.filter(|_| ride.shortened) {
+    if ride.shortened
+        && let Some(legs) = ride.legs
+    {
         let begins_as_sold = stop_name(stops, legs.from) == ride.from_stop;
         let booked = if begins_as_sold { format!("booked to {}", ride.to_stop) } else { booked };
         parts.push(format!("shortened, {booked}"));

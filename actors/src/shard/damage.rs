@@ -101,7 +101,9 @@ impl Shard {
     /// Sends a read to the leader, or to the successor of this one.
     pub(super) fn redirect_read(&self) -> ReadFailure {
         let Leadership { leader, leads, .. } = self.leadership();
-        ReadFailure::NotLeader { leader: leader.filter(|_| !leads), leads: false }
+        // A damaged leader does not know its successor yet.
+        let leader = if leads { None } else { leader };
+        ReadFailure::NotLeader { leader, leads: false }
     }
 
     /// Adds a trip whose seat map the loaded snapshot lacks.

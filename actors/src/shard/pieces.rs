@@ -98,7 +98,10 @@ impl ShardMachine {
         let selected = self.run(move |shard| {
             let store = shard.directory.snapshots().clone();
             let follows_log = !store.is_behind() && !store.needs_reload();
-            Some((shard.changes.feed.select_offsets(&wanted).filter(|_| follows_log)?, store))
+            if !follows_log {
+                return None;
+            }
+            Some((shard.changes.feed.select_offsets(&wanted)?, store))
         });
         let (pages, store) = selected.await??;
         runtime::blocking(move || pages.changes(&store, &offsets)).await.ok()

@@ -98,8 +98,8 @@ impl Shard {
     /// Makes room for a trip that is about to be read. Returns false if the read is shed instead.
     pub(super) fn admits_read_of(&mut self, number: u32, purpose: Purpose) -> bool {
         let directory = &mut self.directory;
-        let passivation = &mut self.upkeep.passivation;
-        let (share, loads) = (&mut passivation.share, &mut passivation.read_loads);
+        let share = &mut self.upkeep.passivation.share;
+        let loads = &mut self.upkeep.passivation.read_loads;
         let needs_loading = matches!(directory.cells()[number as usize].slot, Slot::Passive(_));
         let is_watched =
             |number: u32| directory.active_trip(number).is_some_and(|it| !it.watchers.is_empty());

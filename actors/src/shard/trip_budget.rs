@@ -4,11 +4,10 @@
 //! |---|---|
 //! | 50 % | The shards sort their trips by last use |
 //! | 70 % | They unload the least recently used trips |
-//! | 85 % | Searches are shed, and [other reads](super::read_loads) load trips within an allowance |
+//! | 85 % | Searches are shed. Other reads get an [allowance](super::read_loads) |
 //!
 //! The rest is kept for sales. A command always loads its trip, on the leader and on followers, so
-//! the budget never changes replicated state. Trips that cannot be unloaded can therefore exceed
-//! it.
+//! the budget never changes replicated state. Trips that cannot be unloaded can thus exceed it.
 //!
 //! Example: with a budget of 100 MiB, a search reads every trip. The node unloads trips from 70 MiB
 //! on. If the search loads them faster, it has to retry at 85 MiB, while holds still load theirs.

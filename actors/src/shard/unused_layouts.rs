@@ -43,7 +43,8 @@ pub(super) struct UnusedLayouts {
 impl UnusedLayouts {
     pub(super) fn snapshot_done(&mut self, committed: bool) {
         self.needs_snapshot = false;
-        if let Some(at) = self.saving_at.take().filter(|_| committed) {
+        let saving_at = self.saving_at.take();
+        if committed && let Some(at) = saving_at {
             self.saved_at = at;
             self.removed.clear();
         }

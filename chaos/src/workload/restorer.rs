@@ -50,9 +50,12 @@ impl Restorer {
             self.pause(MAX_PAUSE_MS).await;
             let trip =
                 self.trips[self.client.rng().below(self.trips.len() as u64) as usize].clone();
-            match backups.get(&trip).filter(|_| self.client.rng().per_mille(750)) {
-                Some(backup) => _ = self.restore(&trip, backup).await,
-                None => backups.extend(self.back_up(&trip).await.map(|backup| (trip, backup))),
+            if let Some(backup) = backups.get(&trip)
+                && self.client.rng().per_mille(750)
+            {
+                _ = self.restore(&trip, backup).await;
+            } else if let Some(backup) = self.back_up(&trip).await {
+                backups.insert(trip, backup);
             }
         }
     }

@@ -16,4 +16,5 @@ pub(crate) mod record;
 pub(crate) mod restore;
 pub(crate) mod stored_outcome;
 mod tags;
+mod update;
 pub(crate) mod wire;

@@ -90,7 +90,7 @@ async fn verify_kept(plan: &Plan, key: Option<&Key>) -> Result<(), Failure> {
             let Some(store) = entry.store() else { continue };
             bar.set_message(format!("verifying {}", escape::inline(&entry.location)));
             // A prefix can also have backups from before the key was introduced.
-            let key = key.filter(|_| entry.encrypted == Some(true));
+            let key = if entry.encrypted == Some(true) { key } else { None };
             let backup = Backup::open(store.clone(), key).await?;
             read_backup(&backup, &bar).await.map_err(|failure| {
                 failure.hint("delete that backup if it is damaged, and create a new one")

@@ -114,7 +114,7 @@ impl Request<'_> {
             let plan = self.plan().await?;
             // Sales must not hold up an update that cannot take anything away.
             let needs_guard = options.consent.is_given() || attempt < ATTEMPTS;
-            let guard = plan.as_ref().filter(|_| may_guard && needs_guard);
+            let guard = if may_guard && needs_guard { plan.as_ref() } else { None };
             let if_plan = options.plan.or(guard.map(|plan| plan.plan_id)).unwrap_or(0);
             let id = options.key.or_new();
             match self.send(id, if_plan).await {
@@ -179,7 +179,10 @@ impl Request<'_> {
         receipt: &pb::Receipt,
     ) -> Vec<String> {
         let Self { client, trip, update, .. } = self;
-        let Some(plan) = plan.filter(|_| !receipt.replayed) else { return Vec::new() };
+        if receipt.replayed {
+            return Vec::new();
+        }
+        let Some(plan) = plan else { return Vec::new() };
         let mut notes = plan_notes::warnings(update, plan);
         notes.extend(plan_notes::stayed_blocks(client, trip, update).await);
         if receipt.displaced > 0 {

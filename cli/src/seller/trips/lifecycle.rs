@@ -142,7 +142,8 @@ async fn preview_cancel(context: &Context, args: &CancelArgs) -> Result<(), Fail
     let pb::GetTripResponse { version, incarnation, .. } = trip;
     let holds = live_holds(&client, &args.trip).await?;
     let has_bookings = holds.iter().any(|hold| hold.state() == pb::HoldState::Confirmed);
-    let progress = trip.progress.clone().filter(|_| !args.not_departed).unwrap_or_default();
+    let progress = if args.not_departed { None } else { trip.progress.clone() };
+    let progress = progress.unwrap_or_default();
     let over = RidesOver::among(&holds, &progress);
     let has_rides_over = !over.bookings_over.is_empty();
     let holds = holds.into_iter().map(HoldView::from).collect();

@@ -118,8 +118,10 @@ pub(super) fn block_table(moves: &[Move]) -> Table {
 }
 
 fn new_destination<'a>(one: &pb::Move, stops: &'a [pb::Stop]) -> Option<&'a str> {
-    let legs = one.new_ride.as_ref().map_or(one.new_legs, |ride| ride.legs);
-    let end = legs.filter(|_| one.shortened)?.to;
+    if !one.shortened {
+        return None;
+    }
+    let end = one.new_ride.as_ref().map_or(one.new_legs, |ride| ride.legs)?.to;
     Some(&stops.get(end as usize)?.name)
 }
 

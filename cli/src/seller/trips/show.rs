@@ -108,9 +108,10 @@ impl TripDetails {
         // The times of a cancelled trip go on passing, but it does not run.
         let is_telling = !trip.cancelled || trip.progress.as_ref().is_some_and(|it| it.corrected);
         let progress = trip.progress.map(|progress| ProgressView::new(&progress, &trip.stops));
+        let progress_text = if is_telling { progress.as_ref().map(Show::text) } else { None };
         Self {
             sale,
-            progress_text: optional(progress.as_ref().filter(|_| is_telling).map(Show::text)),
+            progress_text: optional(progress_text),
             progress,
             trip: trip.trip_id,
             title: trip.title,

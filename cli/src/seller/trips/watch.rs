@@ -91,7 +91,7 @@ impl NamedChange {
         // Places that are given up come with the ride as it was, in the old numbering of the stops.
         let has_places = !change.seats.is_empty() || change.quantity > 0;
         let is_outdated = change.kind() == pb::ChangeKind::SwappedOut && has_places;
-        let ride = change.ride.as_deref().filter(|_| !is_outdated);
+        let ride = if is_outdated { None } else { change.ride.as_deref() };
         let note = ride.map(|ride| ride_text(ride, stops)).unwrap_or_default();
         Self { change: change.into(), names, note }
     }

@@ -59,7 +59,8 @@ impl InventoryTripPage {
     fn new(mut trips: Vec<pb::TripSummary>, limit: usize) -> Self {
         let has_more = trips.len() > limit;
         trips.truncate(limit);
-        let next_after = trips.last().filter(|_| has_more).map(|trip| trip.trip_id.clone());
+        let next_after =
+            if has_more { trips.last().map(|trip| trip.trip_id.clone()) } else { None };
         let summary =
             |trip: pb::TripSummary| TripSummary { trip_id: trip.trip_id, shard: trip.shard };
         Self { success: true, data: trips.into_iter().map(summary).collect(), next_after }

@@ -24,7 +24,8 @@ impl Spot {
 /// The seats that a hold has in the present layout, on any leg.
 pub(super) fn present_seats(hold: &pb::GetHoldResponse) -> impl Iterator<Item = &String> {
     let later = hold.segments.iter().flat_map(|segment| &segment.seats);
-    hold.seats.iter().chain(later).filter(|_| !hold.former_places)
+    let seats = if hold.former_places { None } else { Some(hold.seats.iter().chain(later)) };
+    seats.into_iter().flatten()
 }
 
 /// One spot for each member of the party, on the first leg on which any of them has a place. `None`

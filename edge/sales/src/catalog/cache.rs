@@ -18,7 +18,8 @@ use super::events;
 use super::fare_tables::{self, IndexedTable};
 use super::listing::{self, ShowFilter};
 use super::seat_labels::SeatLabels;
-use super::shows::{self, Show, ShowView};
+use super::show_view::ShowView;
+use super::shows::{self, Show};
 use crate::app::App;
 
 /// How soon a change made by another process is seen.

@@ -12,7 +12,7 @@ use utoipa_axum::routes;
 use super::events::{self, Event, EventRequest, Status};
 use super::listing;
 use super::performances::{self, ShowRequest};
-use super::shows::ShowView;
+use super::show_view::ShowView;
 use crate::app::{App, Routes};
 
 pub(super) fn routes() -> Routes {

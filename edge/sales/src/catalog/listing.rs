@@ -10,7 +10,8 @@ use serde::Deserialize;
 use utoipa::IntoParams;
 
 use super::local::Day;
-use super::shows::{Show, ShowView, like_pattern};
+use super::show_view::ShowView;
+use super::shows::{Show, like_pattern};
 use crate::app::App;
 use crate::search_text_matches;
 

@@ -34,6 +34,7 @@ pub mod schedule_classes;
 pub mod seat_labels;
 pub(crate) mod seating;
 mod show_routes;
+pub mod show_view;
 pub mod shows;
 pub mod spelling;
 pub(crate) mod split_offers;

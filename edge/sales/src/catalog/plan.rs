@@ -211,11 +211,10 @@ impl From<pb::PreviewUpdateResponse> for ChangePlan {
         let departed_stops = plan.progress.as_ref().map_or(0, |it| it.departed_stops);
         let moves = plan.moves.into_iter().map(|one| SwapMove {
             is_block: is_block(&one),
-            block_id: one
-                .hold
-                .as_ref()
-                .filter(|_| is_block(&one))
-                .and_then(|it| id_text(&it.hold_id)),
+            block_id: match &one.hold {
+                Some(block) if is_block(&one) => id_text(&block.hold_id),
+                _ => None,
+            },
             is_kept: one.is_kept || one.unfit_reason.is_empty(),
             missing: one.new_ride.as_ref().map_or(0, |ride| ride.missing_after(departed_stops)),
             other_zones: one.new_ride.map(|ride| ride.other_zones).unwrap_or_default(),

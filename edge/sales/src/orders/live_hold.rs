@@ -63,8 +63,8 @@ impl LiveHold<'_> {
             return Ok(ride);
         }
         // A party with general admission too has its first seats in any segment.
-        let segments = hold.segments.iter().filter(|_| !hold.has_plain_places());
-        let seats = hold.seats.iter().chain(segments.flat_map(|segment| &segment.seats));
+        let segments = if hold.has_plain_places() { &[][..] } else { &hold.segments[..] };
+        let seats = hold.seats.iter().chain(segments.iter().flat_map(|segment| &segment.seats));
         ride.seat_labels = self.labels().await?.only(seats);
         Ok(ride)
     }

@@ -77,7 +77,7 @@ impl Conditions {
     /// The later of the deadlines for a return and for an exchange.
     pub(crate) fn last_deadline(self) -> Option<Time> {
         if self.is_return_free {
-            self.start.filter(|_| !self.has_no_place)
+            if self.has_no_place { None } else { self.start }
         } else {
             self.deadline()
         }
@@ -88,7 +88,7 @@ impl Conditions {
         if self.is_overridden {
             return Ok(());
         }
-        let start = self.start.filter(|_| !self.has_no_place);
+        let start = if self.has_no_place { None } else { self.start };
         Self { start, ..self }.check_unused(ticket, now, "cancelled")?;
         if self.is_return_free {
             return Ok(());

@@ -127,7 +127,7 @@ pub fn finish_change(change: Change) -> (Order, Vec<OrderEvent>) {
 /// them have no place.
 pub fn follow_places(change: &mut Change, booking: &Booking, count: usize, displaced: usize) {
     let place = |index: usize| {
-        let zone = booking.zone.clone().filter(|_| index + displaced < count);
+        let zone = if index + displaced < count { booking.zone.clone() } else { None };
         let stretch = Stretch {
             from_stop: 0,
             to_stop: 1,

@@ -167,7 +167,7 @@ impl Order {
     pub fn ticket_view(&self, ticket: &Ticket) -> TicketView {
         let booking = self.booking(ticket.id.booking).ok();
         let seat_label = booking.and_then(|it| it.ride.seat_labels.get(ticket.seat.as_ref()));
-        let ride = booking.filter(|_| !ticket.is_void()).map(|it| &it.ride);
+        let ride = if ticket.is_void() { None } else { booking.map(|it| &it.ride) };
         let places = ride.map_or(&[][..], |ride| ride.places_of(ticket.id.number)).to_vec();
         let displaced = ride.is_some_and(|ride| ride.lacks_place(ticket.id.number));
         TicketView { ticket: ticket.clone(), seat_label, places, displaced }

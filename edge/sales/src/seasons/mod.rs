@@ -13,7 +13,7 @@ use utoipa::ToSchema;
 
 use crate::app::{App, Service};
 use crate::catalog::names::NamesId;
-use crate::catalog::shows::ShowView;
+use crate::catalog::show_view::ShowView;
 use crate::pricing::season::{Pause, Season, SeasonPrice, Terms, is_for_sale, names_id};
 
 pub(crate) use self::shop_routes::AvailabilityCache;

@@ -20,7 +20,8 @@ use utoipa_axum::routes;
 
 use crate::app::{App, Routes};
 use crate::catalog::seat_labels::SeatLabels;
-use crate::catalog::shows::{self, Show, ShowView};
+use crate::catalog::show_view::ShowView;
+use crate::catalog::shows::{self, Show};
 use crate::ids::TicketId;
 use crate::orders;
 use crate::orders::disruption::{self, Stretch};

@@ -122,9 +122,11 @@ impl<'a> Template<'a> {
         let scheduled = self.stops(day)?;
         let mut present = trip.stops.clone();
         // A trip that follows the schedule's times again loses its delay.
-        for stop in present.iter_mut().filter(|_| reset.contains(&Aspect::Times)) {
-            stop.expected_arrival_ms = 0;
-            stop.expected_departure_ms = 0;
+        if reset.contains(&Aspect::Times) {
+            for stop in &mut present {
+                stop.expected_arrival_ms = 0;
+                stop.expected_departure_ms = 0;
+            }
         }
         let merged = trip_stops::merge(&self.line.id, &present, scheduled, own);
         let stops = merged.before_renaming;

@@ -186,9 +186,11 @@ fn check_ends_of_ride(map: &SeatMap, record: &Record) -> Result<(), Refusal> {
     if let Some(legs) = record.sold_ride().and_then(Ride::legs) {
         return grant::check_stops(map, legs);
     }
-    let Some(split) = record.split().filter(|_| map.has(gate::DISPLACEMENT)) else {
+    // Older entries have checked the stops of each segment, and must replay to the same outcome.
+    if !map.has(gate::DISPLACEMENT) {
         return grant::check_stops(map, record.legs);
-    };
+    }
+    let Some(split) = record.split() else { return grant::check_stops(map, record.legs) };
     if split.index == 0 {
         grant::check_boarding(map, record.legs.from())?;
     }

@@ -82,7 +82,8 @@ impl From<pb::GetHoldResponse> for Hold {
 impl Hold {
     pub(crate) fn with_labels(mut self, labels: impl Fn(&[String]) -> Option<Vec<String>>) -> Self {
         // The present layout can have other seats with these names.
-        self.seat_labels = labels(&self.seats).filter(|_| self.changes.former_places.is_none());
+        let has_former_places = self.changes.former_places.is_some();
+        self.seat_labels = if has_former_places { None } else { labels(&self.seats) };
         for segment in self.segments.iter_mut().flatten() {
             segment.seat_labels = labels(&segment.seats);
         }

@@ -85,9 +85,10 @@ impl Order {
     pub(in crate::orders) fn losses(&self, booking: &Booking) -> Vec<(Ticket, i64)> {
         let is_open =
             booking.status == BookingStatus::Confirmed && !self.is_compensated(booking.id);
-        let Some(disruption) = booking.ride.disruption.as_ref().filter(|_| is_open) else {
+        if !is_open {
             return Vec::new();
-        };
+        }
+        let Some(disruption) = &booking.ride.disruption else { return Vec::new() };
         let loss = |ticket: Ticket| {
             let group = disruption.group_of(ticket.id.number)?;
             let may_have_stood = booking.ride.may_have_stood(&ticket);

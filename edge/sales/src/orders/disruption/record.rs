@@ -180,14 +180,18 @@ impl Recorder<'_> {
         };
         let legs = Vec::from_iter((new.from_stop..new.to_stop).enumerate().map(on_leg));
         let is_as_booked = !legs.iter().any(|it| matches!(it, Service::OtherZone { .. }));
-        let booked_zone = place.zone.as_ref().filter(|_| is_as_booked).unwrap_or(booked).clone();
+        let present_zone = if is_as_booked { place.zone.as_ref() } else { None };
+        let booked_zone = present_zone.unwrap_or(booked).clone();
         // A zone without a price has no name in the shop.
         let with_zone = |stretch: &Stretch| {
             let zone = stretch.zone.clone().or(stretch.seat.as_ref().map(|_| booked_zone.clone()));
             Stretch { zone, ..stretch.clone() }
         };
-        let listed = place.stretches.iter().filter(|_| self.state.signature.is_some());
-        let places = listed.map(with_zone).collect();
+        let places = if self.state.signature.is_some() {
+            place.stretches.iter().map(with_zone).collect()
+        } else {
+            Vec::new()
+        };
         Group { numbers: Vec::new(), booked_zone, legs, places }
     }
 
@@ -209,7 +213,7 @@ impl Recorder<'_> {
         // An update can add stops while it takes others away.
         let lost_legs = booked.legs.saturating_sub(new.to_stop - new.from_stop).max(1);
         let lost_legs = if is_short && !booked.is_left_to_staff { lost_legs } else { 0 };
-        let booked_from = old.ride.booked_from().filter(|_| stays_short).cloned();
+        let booked_from = if stays_short { old.ride.booked_from().cloned() } else { None };
         let disruption = Disruption {
             booked: (lost_legs > 0 || state.has_no_legs).then_some(booked),
             booked_from: state.booked_from.clone().or(booked_from),

@@ -40,8 +40,11 @@ struct TicketPlaces {
 
 impl DisruptionView {
     pub(in crate::orders) fn new(order: &Order, booking: &Booking) -> Option<Self> {
+        if booking.has_ended() {
+            return None;
+        }
         let ride = &booking.ride;
-        let disruption = ride.disruption.as_ref().filter(|_| !booking.has_ended())?;
+        let disruption = ride.disruption.as_ref()?;
         let void = order.tickets_of(booking.id).filter(|ticket| ticket.is_void());
         let void = BTreeSet::from_iter(void.map(|ticket| ticket.id.number));
         let mut tickets = Vec::new();

@@ -116,9 +116,7 @@ impl Rebooking<'_> {
                 continue;
             };
             let is_lost = trip.hold(booking.hold()).await?.is_none();
-            if let Some(hold) =
-                any_places(trip, booking, legs, &present.layout)?.filter(|_| is_lost)
-            {
+            if is_lost && let Some(hold) = any_places(trip, booking, legs, &present.layout)? {
                 self.grant_between(booking, hold, [origin, destination]).await?;
             }
         }
@@ -357,10 +355,11 @@ fn any_places(
     legs: Legs,
     layout: &pb::Layout,
 ) -> Result<Option<HoldWith>> {
-    let dearest = tickets::issue(booking).into_iter().max_by_key(|ticket| ticket.price);
-    let Some(ticket) = dearest.filter(|_| booking.status != BookingStatus::Confirming) else {
+    if booking.status == BookingStatus::Confirming {
         return Ok(None);
-    };
+    }
+    let dearest = tickets::issue(booking).into_iter().max_by_key(|ticket| ticket.price);
+    let Some(ticket) = dearest else { return Ok(None) };
     let name = booking.ride.booked_zone(ticket.id.number).unwrap_or(&ticket.zone);
     let Some(zone) = layout.zones.iter().find(|zone| zone.name == *name) else { return Ok(None) };
     let id = booking.hold();
