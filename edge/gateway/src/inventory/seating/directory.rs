@@ -1,7 +1,7 @@
 //! The zone, label and position of each seat of a trip, by its name.
 
 use std::collections::HashMap;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use base::error::Result;
 use client_sdk::ids::TripId;
@@ -24,6 +24,11 @@ pub(crate) struct Entry {
     pub(crate) row: Option<u32>,
     place: u32,
     unit: u32,
+}
+
+/// The names id covers the name and the labels of every seat.
+fn labels_key(id: &TripId, trip: &pb::GetTripResponse) -> String {
+    format!("{id} {} {}", trip.names_id, trip.geometry_id)
 }
 
 impl Directory {
@@ -68,14 +73,22 @@ impl Directory {
         Ok((found.trip.names_id == trip.names_id).then_some((directory, found.trip.version)))
     }
 
-    /// For [`Self::labels`]. Reads no seats of a trip that has no geometry, and so no labels.
+    /// For [`Self::labels`]. Reads a trip's seats only for its first labels. A trip without
+    /// geometry has none.
     pub(crate) async fn for_labels(app: &App, id: &TripId) -> Result<Arc<Self>> {
         let query = ReadQuery::default();
         let audience = Audience::Gateway;
-        if app.trips.get(id, query, Detail::Totals, audience).await?.trip.geometry_id == 0 {
+        let totals = app.trips.get(id, query, Detail::Totals, audience).await?;
+        if totals.trip.geometry_id == 0 {
             return Ok(Arc::default());
         }
-        Ok(Self::read(app, id, query, audience).await?.0)
+        let known = app.plans.labels.get(&labels_key(id, &totals.trip)).await;
+        if let Some(directory) = known.as_ref().and_then(Weak::upgrade) {
+            return Ok(directory);
+        }
+        let (directory, read) = Self::read(app, id, query, audience).await?;
+        app.plans.labels.insert(labels_key(id, &read.trip), Arc::downgrade(&directory)).await;
+        Ok(directory)
     }
 
     pub(super) fn new(trip: &pb::GetTripResponse) -> Self {

@@ -1,6 +1,6 @@
 //! Plans, addressed by the hash of their content. Knowing the hash is what permits reading one.
 
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use axum::extract::State;
@@ -44,6 +44,8 @@ pub(crate) struct Plans {
     bodies: Cache<Arc<Tagged>>,
     /// By trip and layout.
     directories: Cache<Arc<Directory>>,
+    /// The same directories, by what a read without seats says of the layout.
+    pub(super) labels: Cache<Weak<Directory>>,
 }
 
 impl Plans {
@@ -54,6 +56,7 @@ impl Plans {
             directories: Cache::weighted(MAX_DIRECTORY_SEATS, Some(TTL), |it: &Arc<Directory>| {
                 DIRECTORY_WEIGHT + it.seat_count() as u32
             }),
+            labels: Cache::new(MAX_HASHES, Some(TTL)),
         }
     }
 }
