@@ -116,15 +116,19 @@ impl Health {
         let idle: Vec<String> = shard.voters.iter().filter_map(why_idle).collect();
         let working = shard.voters.len() - idle.len();
         let wanted = self.replication_factor;
+        let damaged = shard.voters.iter().filter(|&&node| self.is_damaged(node, shard.shard));
+        let hint = if damaged.count() == idle.len() {
+            "stop no node until the damage is repaired; see its own finding"
+        } else {
+            "stop no other node; start those that are down, check the links between the peer \
+             ports, and let replicas catch up"
+        };
         (shard.leader != 0 && !idle.is_empty() && working < wanted).then(|| Diagnosis {
             problem: format!(
                 "under-replicated: {working} of {wanted} replicas; {}",
                 idle.join(", ")
             ),
-            hint:
-                "stop no other node; start those that are down, check the links between the peer \
-                   ports, and let replicas catch up"
-                    .to_owned(),
+            hint: hint.to_owned(),
         })
     }
 
