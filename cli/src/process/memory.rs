@@ -2,18 +2,43 @@
 //!
 //! First-touch page faults take microseconds each and used a sixth of CPU time in a burst of holds.
 //! A node therefore touches its reserve at startup and stops the allocator from returning memory to
-//! the OS. Beyond the reserve, it keeps a [margin](super::margin) while it grows. With a reserve of
-//! 0, freed memory is returned as usual. With any reserve, it is [returned](super::memory_release)
-//! after a rush.
+//! the OS. Beyond the reserve, a low-priority thread prefaults a margin ahead of the allocator,
+//! because a huge-page fault can stall a shard for milliseconds. With a reserve of 0, freed memory
+//! is returned as usual. With any reserve, it is [returned](super::memory_release) after a rush.
 
-use std::io;
+use std::hint::black_box;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+use std::{array, io, mem, thread};
 
 use node::memory::resident_bytes;
 use node::{Config, MemoryOptions};
+use rustix::param::page_size;
 use tracing::{info, warn};
 
-use super::allocator::{self, MEDIUM_BLOCK_BYTES, prefault};
-use super::margin;
+use super::allocator;
+
+/// Allocation size for the reserve: small enough to pack densely, large enough to be fast.
+const BLOCK_BYTES: usize = 64 << 10;
+
+/// Size of one margin step. mimalloc claims 32 MiB at a time for similar-sized blocks, so an
+/// allocation just below that lands in the region it will use next.
+const STEP_BYTES: usize = 31 << 20;
+
+/// One step stays available while the other is prefaulted.
+const MARGIN_STEPS: usize = 2;
+
+/// Interval between margin checks.
+const MARGIN_PERIOD: Duration = Duration::from_millis(100);
+
+/// The margin thread runs at the lowest priority.
+const MARGIN_NICENESS: i32 = 19;
+
+/// Smallest reserve that enables the margin. An idle node with a margin uses about this much.
+const MARGIN_FROM_MIB: u32 = 256;
+
+/// Set when the margin has been returned to the OS with all other free memory.
+static MARGIN_WAS_RELEASED: AtomicBool = AtomicBool::new(false);
 
 /// Fits the unset memory settings to the process's limit, and returns the reserve in MiB.
 pub(crate) fn fit(config: &mut Config, options: &MemoryOptions, reserve_mib: Option<u32>) -> u32 {
@@ -52,12 +77,13 @@ impl Reserve {
             return;
         }
         allocator::release_free_memory();
-        let missing_bytes = self.resident_bytes.saturating_sub(resident_bytes());
-        prefault(missing_bytes as usize, MEDIUM_BLOCK_BYTES);
+        prefault(self.resident_bytes.saturating_sub(resident_bytes()) as usize);
+        MARGIN_WAS_RELEASED.store(true, Ordering::Relaxed);
     }
 }
 
-/// Prefaults `mib` MiB, retains freed memory and starts the margin thread, unless `mib` is 0.
+/// Prefaults `mib` MiB and retains freed memory, unless `mib` is 0. Reserves of at least
+/// [`MARGIN_FROM_MIB`] also start the margin thread.
 ///
 /// # Errors
 /// If the thread cannot be spawned.
@@ -68,35 +94,84 @@ pub(crate) fn reserve(mib: u32) -> io::Result<Reserve> {
         return Ok(Reserve { resident_bytes: 0 });
     }
     allocator::retain_freed_memory();
-    prefault((mib as usize) << 20, MEDIUM_BLOCK_BYTES);
+    prefault((mib as usize) << 20);
     let reserve = Reserve { resident_bytes: resident_bytes() };
-    margin::start()?;
+    if mib >= MARGIN_FROM_MIB {
+        thread::Builder::new().name("margin".into()).spawn(keep_margin)?;
+    }
     Ok(reserve)
+}
+
+fn prefault(bytes: usize) {
+    let blocks = bytes / BLOCK_BYTES;
+    let taken: Vec<Vec<u8>> =
+        (0..blocks).map(|_| touched(Vec::with_capacity(BLOCK_BYTES))).collect();
+    // Later allocations reuse these pages.
+    drop(black_box(taken));
+}
+
+fn keep_margin() {
+    // Niceness is per thread only on Linux. Failing to set it is harmless.
+    if cfg!(target_os = "linux") {
+        let _ = rustix::process::setpriority_process(None, MARGIN_NICENESS);
+    }
+    let mut margin = Margin::default();
+    loop {
+        let was_released = MARGIN_WAS_RELEASED.swap(false, Ordering::Relaxed);
+        if was_released {
+            margin = Margin::default();
+        }
+        margin.renew();
+        thread::sleep(MARGIN_PERIOD);
+    }
+}
+
+/// The memory that the allocator hands out next.
+#[derive(Debug, Default)]
+struct Margin {
+    /// Addresses of the steps at the previous check.
+    addresses: [usize; MARGIN_STEPS],
+}
+
+impl Margin {
+    /// Touches the steps that have moved.
+    fn renew(&mut self) {
+        let address = |step: &Vec<u8>| step.as_ptr().addr();
+        let steps: [Vec<u8>; MARGIN_STEPS] = array::from_fn(|_| Vec::with_capacity(STEP_BYTES));
+        let before = mem::replace(&mut self.addresses, steps.each_ref().map(address));
+        // Free unmoved steps first, so that other threads can use them during prefaulting.
+        let moved = steps.map(|step| (!before.contains(&address(&step))).then_some(step));
+        moved.into_iter().flatten().map(touched).for_each(drop);
+    }
+}
+
+/// Touches every page of the block's capacity.
+fn touched(mut block: Vec<u8>) -> Vec<u8> {
+    for byte in block.spare_capacity_mut().iter_mut().step_by(page_size()) {
+        byte.write(1);
+    }
+    black_box(block)
 }
 
 #[cfg(test)]
 mod tests {
-    use std::hint::black_box;
-    use std::sync::mpsc;
-    use std::thread;
-    use std::time::{Duration, Instant};
+    use std::time::Instant;
 
     use super::*;
-    use crate::process::allocator::touched;
-    use crate::process::huge_pages::Suspended;
 
-    /// Allocates a MiB in blocks of this size, and returns the page faults that this caused.
-    fn faults_of_growth(block_bytes: usize) -> usize {
-        let faults = || -> usize {
-            let stat = std::fs::read_to_string("/proc/thread-self/stat").expect("this is Linux");
-            let fields = stat.rsplit(") ").next().expect("there is a last piece");
-            fields.split(' ').nth(7).expect("a field").parse().expect("a number")
-        };
+    fn field(file: &str, place: usize) -> usize {
+        let text = std::fs::read_to_string(file).expect("this is Linux");
+        let fields = text.rsplit(") ").next().expect("there is a last piece");
+        fields.split(' ').nth(place).expect("a field").parse().expect("a number")
+    }
+
+    /// Allocates one more step and returns whether that caused page faults.
+    fn step_causes_faults(taken: &mut Vec<Vec<u8>>) -> bool {
+        let faults = || field("/proc/thread-self/stat", 7);
         let before = faults();
-        for _ in 0..(1 << 20) / block_bytes {
-            touched(Vec::with_capacity(block_bytes)).leak();
-        }
-        faults() - before
+        taken.push(touched(Vec::with_capacity(STEP_BYTES)));
+        // A step spans sixteen pages even with huge pages.
+        faults() - before >= 8
     }
 
     fn a_thread_keeps_the_margin() -> bool {
@@ -128,7 +203,7 @@ mod tests {
         if has_passed_in_own_process() {
             return;
         }
-        reserve(1).expect("a thread can be started");
+        reserve(1).expect("no thread is needed");
         let block = touched(Vec::with_capacity(64 << 20));
         let peak = resident_bytes();
         drop(black_box(block));
@@ -136,67 +211,44 @@ mod tests {
     }
 
     #[test]
-    fn the_reserve_stays_resident_when_the_excess_is_released() {
+    fn reserve_stays_resident_and_margin_avoids_page_faults() {
         // The allocator is process-wide, so other tests would change the resident memory.
         if has_passed_in_own_process() {
             return;
         }
-        let before = resident_bytes();
-        let kept = reserve(64).expect("a thread can be started");
+        let resident = || field("/proc/self/statm", 1) * page_size();
+        let before = resident();
+        let kept = reserve(64).expect("no thread is needed");
         thread::sleep(Duration::from_millis(300));
         // Some of it may have been resident already.
-        assert!(resident_bytes() >= before + (48 << 20), "{} of {before}", resident_bytes());
+        assert!(resident() >= before + (48 << 20), "{} of {before}", resident());
 
-        let taken = Vec::from_iter((0..12).map(|_| touched(Vec::with_capacity(31 << 20))));
-        let peak = resident_bytes();
+        let mut taken = Vec::new();
+        let mut margin = Margin::default();
+        let waited = (0..8).filter(|_| step_causes_faults(&mut taken)).count();
+        assert!(waited >= 4, "without a margin {waited} steps of 8 waited");
+        let with_margin = (0..8).filter(|_| {
+            margin.renew();
+            step_causes_faults(&mut taken)
+        });
+        assert!(with_margin.count() <= 1);
+
+        margin.renew();
+        let before = resident();
+        (0..100).for_each(|_| margin.renew());
+        assert!(resident() < before + 4 * STEP_BYTES, "an idle margin must not grow");
+
+        let peak = resident();
         drop(taken);
         kept.release_excess();
-        assert!(resident_bytes() < peak - (248 << 20), "{} of {peak} are left", resident_bytes());
-        assert!(resident_bytes() >= kept.resident_bytes - (16 << 20), "the reserve stays");
+        assert!(resident() < peak - 8 * STEP_BYTES, "{} of {peak} are left", resident());
+        assert!(resident() as u64 >= kept.resident_bytes - (16 << 20), "the reserve stays");
 
+        reserve(MARGIN_FROM_MIB).expect("a thread can be started");
         let deadline = Instant::now() + Duration::from_secs(30);
         while !a_thread_keeps_the_margin() {
             assert!(Instant::now() < deadline, "no low-priority margin thread found");
             thread::yield_now();
         }
-    }
-
-    #[test]
-    fn the_margin_spares_other_threads_the_page_faults_of_growth() {
-        if has_passed_in_own_process() {
-            return;
-        }
-        // With huge pages, too few faults would be left to count.
-        let _small_pages = Suspended::begin();
-        allocator::retain_freed_memory();
-        // One lasting thread, as in a node. The allocator treats each new thread differently.
-        let (request, requests) = mpsc::channel::<mpsc::Sender<()>>();
-        thread::spawn(move || {
-            for done in requests {
-                margin::renew();
-                done.send(()).expect("the test waits");
-            }
-        });
-        let renew = || {
-            let (done, renewed) = mpsc::channel();
-            request.send(done).expect("the thread runs");
-            renewed.recv().expect("it does not panic");
-        };
-        // Records of holds, and pages of the feed.
-        let sizes = [128, 62 << 10];
-        let without = sizes.map(|size| (0..16).map(|_| faults_of_growth(size)).sum::<usize>());
-        for (size, without) in sizes.into_iter().zip(without) {
-            let mut with = 0;
-            for _ in 0..16 {
-                renew();
-                with += faults_of_growth(size);
-            }
-            assert!(with < without / 10, "{with} faults, and {without} without the margin");
-        }
-
-        renew();
-        let before = resident_bytes();
-        (0..20).for_each(|_| renew());
-        assert!(resident_bytes() < before + (4 << 20), "an unused margin must not grow");
     }
 }

@@ -3,7 +3,6 @@
 mod allocator;
 pub(crate) mod cpu_idle;
 pub(crate) mod huge_pages;
-mod margin;
 pub(crate) mod memory;
 pub(crate) mod memory_release;
 pub(crate) mod node_config;
