@@ -42,6 +42,7 @@ pub mod restore;
 mod state;
 
 pub use crate::collections::InlineVec;
+pub(crate) use commands::Boarding;
 pub use commands::{
     AllocationChange, ClassChange, Departures, KeptBooking, Move, NameMapping, Retiming,
     UnitChange, UpdatePreview, WaitlistChange,
@@ -50,7 +51,6 @@ pub use commands::{Availability, Availability as WholeTripAvailability, ClassSta
 #[doc(hidden)]
 pub use commands::{ClassPlaces, Enquiry, EnquiryAnswer, SaleStatus, Summary, ZonePlaces};
 #[doc(hidden)]
-pub(crate) use commands::Boarding;
 pub use commands::{Departure, DepartureQuery, rebook};
 pub use hashes::derived_id;
 pub use model::*;

@@ -31,10 +31,10 @@ pub use restore::{
     Choices, ItemAction, ItemKind, Ledger, PlanError, PlanItem, PlanNote, Prefer, RestorePlan,
     RestoreRun, RevokedPart, TripChanges,
 };
+pub(crate) use sale::Boarding;
 pub use sale::{
     Availability, ClassPlaces, ClassStatus, Enquiry, EnquiryAnswer, SaleStatus, Summary, ZonePlaces,
 };
-pub(crate) use sale::Boarding;
 pub use sale::{Departure, DepartureQuery};
 pub use update::{
     AllocationChange, ClassChange, Departures, KeptBooking, Move, Retiming, UnitChange,

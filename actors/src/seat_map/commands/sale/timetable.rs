@@ -78,7 +78,10 @@ pub(super) fn boardings(map: &SeatMap, names: impl StopNames) -> Vec<Boarding> {
     let route = map.route();
     let mut all = Vec::new();
     for (index, stop) in route.stops.iter().enumerate() {
-        let Some(at) = route.leaving_time(index).filter(|_| stop.boarding) else { continue };
+        if !stop.boarding {
+            continue;
+        }
+        let Some(at) = route.leaving_time(index) else { continue };
         let texts = [names.id(index), names.station(index), names.name(index)];
         let texts = texts.into_iter().filter(|text| !text.is_empty());
         all.extend(texts.map(|text| Boarding { stop_hash: stop_hash(text), at }));
