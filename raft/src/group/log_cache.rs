@@ -1,6 +1,6 @@
 //! Tells the WAL's cache which entries of a group are still needed.
 //!
-//! A cache that fills with entries which nobody reads costs a page fault for every 50 holds.
+//! Caching entries that no replica reads costs a page fault for every 50 holds.
 
 use openraft::async_runtime::watch::WatchReceiver as _;
 

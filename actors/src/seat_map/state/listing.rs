@@ -1,7 +1,7 @@
 //! The live records of a trip by state, buyer and reference, so that a list reads only its page.
 //!
-//! The first list that needs an index builds it, and the registry then keeps it current. So the
-//! holds of a trip that nobody lists pay nothing. The indexes are neither stored nor replicated.
+//! The first list that needs an index builds it, and the registry then keeps it current. A trip
+//! that is never listed has no index to update. The indexes are neither stored nor replicated.
 
 use std::collections::BTreeSet;
 use std::ops::Bound::{Excluded, Included, Unbounded};
