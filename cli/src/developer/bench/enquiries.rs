@@ -1,6 +1,7 @@
 //! `seatgrid bench --enquiries`: counts free places on Seatgrid, Redis and PostgreSQL.
 
 use std::io;
+use std::path::Path;
 use std::time::Duration;
 
 use benches::enquiries::Plan;
@@ -38,6 +39,31 @@ struct Row {
     trial: Trial,
 }
 
+/// One system of a round.
+#[derive(Clone, Copy)]
+struct Case<'a> {
+    subject: Subject,
+    /// The binary of Seatgrid's nodes, unless it is this one.
+    baseline: Option<&'a Path>,
+}
+
+impl Case<'_> {
+    fn name(self) -> &'static str {
+        if self.baseline.is_some() { "Baseline" } else { self.subject.name() }
+    }
+}
+
+fn cases(args: &Args) -> Vec<Case<'_>> {
+    let mut cases = Vec::new();
+    for subject in args.enquiry_subjects() {
+        cases.push(Case { subject, baseline: None });
+        if matches!(subject, Subject::Seatgrid { .. }) && args.baseline.is_some() {
+            cases.push(Case { subject, baseline: args.baseline.as_deref() });
+        }
+    }
+    cases
+}
+
 /// Runs all trials. The systems take turns, so that drift in machine speed affects them alike.
 pub(super) async fn measure(context: &Context, args: &Args) -> Result<Report, Failure> {
     let _awake = args.awake.then(|| disable_idle_states("--awake")).transpose()?;
@@ -45,12 +71,12 @@ pub(super) async fn measure(context: &Context, args: &Args) -> Result<Report, Fa
     let mut report =
         Report { run: metadata::this_run(), size, trials: Vec::new(), absent: Vec::new() };
     for round in 0..args.rounds {
-        for subject in args.enquiry_subjects() {
-            context.output.status(&format!("round {}: {}", round + 1, subject.name()));
-            if let Err(why) = report.run_trials(args, subject, round).await {
-                report.absent.push(format!("{}: {why}", subject.name()));
+        for case in cases(args) {
+            context.output.status(&format!("round {}: {}", round + 1, case.name()));
+            if let Err(why) = report.run_trials(args, case, round).await {
+                report.absent.push(format!("{}: {why}", case.name()));
             }
-            if matches!(subject, Subject::Seatgrid { .. }) {
+            if matches!(case.subject, Subject::Seatgrid { .. }) {
                 tokio::time::sleep(args.cool_down).await;
             }
         }
@@ -82,14 +108,15 @@ fn plans(args: &Args, round: u32) -> Vec<Plan> {
 }
 
 impl Report {
-    async fn run_trials(&mut self, args: &Args, subject: Subject, round: u32) -> io::Result<()> {
-        let program = std::env::current_exe()?;
-        let running = Running::start(subject, &program, self.size.trips, self.size.seats).await?;
+    async fn run_trials(&mut self, args: &Args, case: Case<'_>, round: u32) -> io::Result<()> {
+        let program = case.baseline.map_or_else(std::env::current_exe, std::path::absolute)?;
+        let running =
+            Running::start(case.subject, &program, self.size.trips, self.size.seats).await?;
         tokio::time::sleep(args.rest).await;
         for plan in plans(args, round) {
             let trial = running.run_trial(plan, args.enquiry.bookings.map(f64::from)).await?;
             let Plan { callers, rate, .. } = plan;
-            self.trials.push(Row { system: subject.name(), round, callers, rate, trial });
+            self.trials.push(Row { system: case.name(), round, callers, rate, trial });
         }
         Ok(())
     }

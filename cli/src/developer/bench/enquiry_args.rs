@@ -10,7 +10,7 @@ pub(super) struct Options {
     /// Count the free places of random rides on seatgrid, as cached counts on redis, and with a
     /// query on postgres. --rates then counts trips per second. Default: 2,000 trips of 404 seats.
     #[arg(long, conflicts_with_all = ["sale", "workload", "seats", "drivers", "loads", "slice",
-          "round_trips", "baseline", "save", "only_report", "report", "markdown"])]
+          "round_trips", "save", "only_report", "report", "markdown"])]
     pub(super) enquiries: bool,
     /// Trips in each call of --enquiries; each listed value is measured.
     #[arg(long, requires = "enquiries", value_name = "COUNT", value_delimiter = ',',
