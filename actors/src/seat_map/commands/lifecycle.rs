@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use super::displaced::booking::Booking;
+use super::displaced::stretches::first_remaining_leg;
 use super::displaced::{rewrite, ride};
 use super::parts::pins;
 use super::{exchange, waitlist};
@@ -109,18 +110,18 @@ fn displace_all(map: &mut SeatMap, ctx: ApplyContext) -> Receipt {
     for slot in paid {
         let mut booking = Booking::of(map, slot);
         let old_ride = booking.ride.clone();
-        // The cancellation can say that the trip never left, so that no ride is over.
-        if old_ride.was_over {
+        // The cancellation can say that the trip never left, so that no ride is over. While a ride
+        // was over, it did not follow the stops that were opened again.
+        let may_have_missed_stops = departed_stops == 0 && old_ride.is_shortened();
+        if old_ride.was_over || may_have_missed_stops {
             booking.ride = ride::reopened(&map.open, &old_ride, departed_stops);
         }
-        let remaining = booking.remaining_legs(departed_stops);
-        if remaining.is_none() && booking.ride == old_ride {
+        if booking.remaining_legs(departed_stops).is_none() && booking.ride == old_ride {
             continue;
         }
-        let lost = remaining.map(|legs| booking.places.split_off(legs.from()));
+        let lost = booking.places.split_off(first_remaining_leg(departed_stops));
         let settled = booking.settle(map, map.layout(), departed_stops);
-        let keeps_places = lost.is_none_or(|lost| lost.0.is_empty());
-        let is_unchanged = keeps_places && settled.ride == Some(old_ride);
+        let is_unchanged = lost.0.is_empty() && settled.ride == Some(old_ride);
         if !is_unchanged {
             rewrite::replace(map, ctx, slot, settled);
             receipt.moved += 1;

@@ -193,7 +193,7 @@ impl<'a> RouteChange<'a> {
     }
 }
 
-/// A ride that lost its stops when it was over, once the trip is back at `departed_stops`.
+/// A ride that may have counted as over, once the trip is back at `departed_stops`.
 pub(crate) fn reopened(open: &Open, ride: &Ride, departed_stops: u16) -> Ride {
     let same_stops = Vec::from_iter((0..open.stops.len() as u16).map(Some));
     let zones = &ZoneMapping::default();

@@ -48,6 +48,24 @@ fn a_ride_grows_again_with_each_stop_that_returns() {
 }
 
 #[test]
+fn a_shortened_ride_is_whole_again_if_the_trip_never_ran() {
+    let mut trip = coach();
+    let ann = trip.book(hold("1A"));
+    let alighting = |is_open| patch("D", |patch| patch.alighting = Some(is_open));
+    trip.ok(shortening(&alighting(false)));
+    trip.set_clock(3, 10);
+    trip.ok(alighting(true));
+    assert_eq!(trip.stretches(ann), "1A A-C", "a ride that is over does not grow");
+    trip.ok(cancel_trip_with(|how| {
+        how.ran = Some(false);
+        how.displace = true;
+    }));
+    let ride = trip.ride(ann).unwrap();
+    assert_eq!((ride.is_shortened(), ride.is_displaced), (false, true));
+    assert_eq!(trip.stretches(ann), "");
+}
+
+#[test]
 fn a_skipped_stop_shortens_the_rides_at_either_end() {
     let mut trip = coach();
     let [to, from, through] = [("1A", 0, 2), ("1B", 1, 3), ("2A", 0, 3)]
