@@ -113,8 +113,8 @@ pub(super) use restore::{Claim, Rearrangement, Rebooking, RestoreAction, Seating
 pub(crate) use restore::{HistorySummary, NewDefinition, Renaming, TripChange};
 pub use restore::{RestoreStatus, RestoreStep};
 pub(crate) use retention_lag::{RetentionLag, retention_time};
-pub(super) use ride::RideStop;
 pub use ride::{MissingPlaces, Ride, RideGroup};
+pub(super) use ride::{RideStop, Shortfall};
 pub(super) use ride_note::RideNote;
 pub use rule_scope::{RuleScope, RuleSet};
 pub use split::SeatSegment;

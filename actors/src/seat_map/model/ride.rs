@@ -7,6 +7,7 @@
 use std::cmp::Reverse;
 
 use proto::ids::{Legs, ZoneNo};
+use smallvec::SmallVec;
 
 use super::attributes::Attributes;
 use super::layout::Layout;
@@ -88,6 +89,19 @@ pub struct MissingPlaces {
     pub count: u32,
 }
 
+/// What a party lacks, for any progress of its trip: the stop at which each gap ends, and the
+/// number of members who have no place in it.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Shortfall(SmallVec<(u32, u32), 1>);
+
+impl Shortfall {
+    /// See [`Ride::missing_after`].
+    pub(crate) fn after(&self, departed_stops: u16) -> u32 {
+        let remaining = self.0.iter().filter(|&&(to, _)| to >= u32::from(departed_stops));
+        remaining.map(|&(_, count)| count).max().unwrap_or(0)
+    }
+}
+
 impl Ride {
     /// The name of the stop that it was sold from.
     pub fn from_stop(&self) -> &str {
@@ -129,11 +143,16 @@ impl Ride {
     /// The most members of the party who lack a place on one remaining leg, once the trip has left
     /// this many stops.
     pub fn missing_after(&self, departed_stops: u16) -> u32 {
-        if self.legs().is_none() {
-            return if self.was_over { 0 } else { self.quantity() };
+        self.shortfall().after(departed_stops)
+    }
+
+    pub(crate) fn shortfall(&self) -> Shortfall {
+        if self.legs().is_some() {
+            return Shortfall(self.missing.iter().map(|gap| (gap.to, gap.count)).collect());
         }
-        let remaining = self.missing.iter().filter(|gap| gap.to >= u32::from(departed_stops));
-        remaining.map(|gap| gap.count).max().unwrap_or(0)
+        // A ride without legs never ends by the trip's progress.
+        let missing = if self.was_over { 0 } else { self.quantity() };
+        Shortfall(SmallVec::from_iter([(u32::MAX, missing)]))
     }
 
     /// Whether the ride is not over and lacks a place or all its legs, once the trip has left this

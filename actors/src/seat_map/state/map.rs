@@ -9,13 +9,13 @@ use super::channels::Channels;
 use super::classes::Classes;
 use super::counters::Counters;
 use super::deadlines::Deadlines;
+use super::displaced::Displaced;
 use super::journal::{Journal, NOWHERE};
 use super::occupancy::Occupancy;
 use super::pauses::Pauses;
 use super::registry::Registry;
 use super::report::Report;
 use super::revisions::Revision;
-use super::rides::Displaced;
 use super::terms::Terms;
 use super::waitlist::Waitlist;
 use crate::seat_map::model::{

@@ -1,13 +1,12 @@
-//! The ride of a booking, its revision, and the index of the displaced bookings.
+//! The ride of a booking, its revision, and the upkeep of the index of displaced bookings.
 
 use std::borrow::Cow;
-use std::collections::BTreeSet;
-use std::ops::Bound;
 
 use proto::ids::{HoldId, Legs, Timestamp, ZoneNo};
 
 use super::channels::by_zone;
 use super::counters::Counters;
+use super::displaced::{Displaced, DisplacedTotals};
 use super::map::SeatMap;
 use crate::seat_map::encoding::history::{self, Item};
 use crate::seat_map::model::{
@@ -17,41 +16,11 @@ use crate::seat_map::model::{
 /// How often a trip whose seating is overdue looks whether the cluster has been reopened.
 const REOPEN_CHECK_MS: u64 = 5_000;
 
-/// The bookings that lack a place. A trip has this only while there are some.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Displaced {
-    /// The live bookings with [`Ride::is_displaced`]. Some of their rides may be over by now.
-    pub(crate) bookings: BTreeSet<HoldId>,
-    /// Whether places may have appeared since they were last seated. Between commands it is true
-    /// only while the cluster is closed or the trip is being restored.
-    pub(crate) is_due: bool,
-}
-
-/// The displaced bookings of a trip at one time.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct DisplacedTotals {
-    /// Their number.
-    pub bookings: u32,
-    /// The members of their parties who lack a place, each booking counted on its worst leg.
-    pub passengers: u32,
-}
-
 impl SeatMap {
     /// The bookings and payments that are displaced on a leg that remains at `at`.
     pub fn displaced_totals(&self, at: Timestamp) -> DisplacedTotals {
-        let mut totals = DisplacedTotals::default();
-        if self.displaced.is_none() {
-            return totals;
-        }
-        let departed_stops = self.departed_stops(at);
-        for slot in self.displaced_slots() {
-            let ride = self.registry.record(slot).sold_ride();
-            let missing = ride.map_or(0, |ride| ride.missing_after(departed_stops));
-            totals.bookings += u32::from(missing > 0);
-            totals.passengers += missing;
-        }
-        totals
+        let Some(displaced) = &self.displaced else { return DisplacedTotals::default() };
+        displaced.totals_after(self.departed_stops(at))
     }
 
     /// How many stops the trip has left at `at`, or at its own clock if that is later. A cancelled
@@ -76,9 +45,8 @@ impl SeatMap {
 
     /// Like [`SeatMap::displaced_slots`], for the ids above `after`.
     pub(super) fn displaced_slots_after(&self, after: Option<HoldId>) -> impl Iterator<Item = u32> {
-        let range = (after.map_or(Bound::Unbounded, Bound::Excluded), Bound::Unbounded);
-        let ids = self.displaced.iter().flat_map(move |displaced| displaced.bookings.range(range));
-        ids.filter_map(|&id| self.registry.live_slot(id))
+        let ids = self.displaced.iter().flat_map(move |displaced| displaced.ids_after(after));
+        ids.filter_map(|id| self.registry.live_slot(id))
     }
 
     /// Updates the index after the ride of a live record has changed.
@@ -86,10 +54,9 @@ impl SeatMap {
     pub(in crate::seat_map) fn note_ride(&mut self, slot: u32) {
         let record = self.registry.record(slot);
         let id = record.id;
-        if is_indexed(record) {
-            self.displaced.get_or_insert_default().bookings.insert(id);
-        } else {
-            self.forget_displaced(id);
+        match indexed_ride(record) {
+            Some(ride) => self.displaced.get_or_insert_default().insert(id, ride),
+            None => self.forget_displaced(id),
         }
     }
 
@@ -97,17 +64,24 @@ impl SeatMap {
     pub(super) fn forget_displaced(&mut self, id: HoldId) {
         // While a snapshot is loaded, an index that is still empty has `is_due`.
         if let Some(displaced) = &mut self.displaced
-            && displaced.bookings.remove(&id)
+            && displaced.remove(id)
         {
-            self.displaced.take_if(|displaced| displaced.bookings.is_empty());
+            self.displaced.take_if(|displaced| displaced.is_empty());
         }
     }
 
     pub(super) fn is_displaced_index_consistent(&self) -> bool {
-        let records = self.registry.records().filter(|(_, record)| is_indexed(record));
-        let expected = BTreeSet::from_iter(records.map(|(_, record)| record.id));
+        let mut expected = Displaced::default();
+        for (_, record) in self.registry.records() {
+            if let Some(ride) = indexed_ride(record) {
+                expected.insert(record.id, ride);
+            }
+        }
         match &self.displaced {
-            Some(displaced) => !expected.is_empty() && displaced.bookings == expected,
+            Some(displaced) => {
+                expected.is_due = displaced.is_due;
+                !expected.is_empty() && **displaced == expected
+            }
             None => expected.is_empty(),
         }
     }
@@ -224,8 +198,9 @@ impl SeatMap {
     }
 }
 
-fn is_indexed(record: &Record) -> bool {
-    record.sold_ride().is_some_and(|ride| ride.is_displaced) && !record.is_continuation()
+/// The ride of a displaced booking, if the record is its first segment.
+fn indexed_ride(record: &Record) -> Option<&Ride> {
+    record.sold_ride().filter(|ride| ride.is_displaced && !record.is_continuation())
 }
 
 fn last_change(record: &Record) -> u64 {

@@ -94,7 +94,7 @@ pub(crate) fn get(
     if !map.registry.records().all(|(_, record)| is_in_step_with_segments(&map, record)) {
         return invalid("split booking");
     }
-    if map.displaced.as_ref().is_some_and(|displaced| displaced.bookings.is_empty()) {
+    if map.displaced.as_ref().is_some_and(|displaced| displaced.is_empty()) {
         return invalid("index of displaced bookings");
     }
     idempotency::get(reader, &mut map, pages)?;
