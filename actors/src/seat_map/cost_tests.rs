@@ -230,6 +230,21 @@ fn a_delay_and_a_raised_capacity_visit_no_record() {
 }
 
 #[test]
+fn closing_a_stop_that_nobody_uses_places_no_record() {
+    let mut venue = Venue::new(hall(100, 10, 1), 2);
+    venue.ok(hold(&names(0..99)));
+    let with_middle_stop = |is_open| {
+        let mut stops = route(2);
+        stops[1].boarding = is_open;
+        stops[1].alighting = is_open;
+        update(|update| update.stops = Some(stops))
+    };
+    assert_eq!([false, true].map(|is_open| steps(&mut venue, with_middle_stop(is_open))), [0, 0]);
+    venue.ok(hold_on("s99", 1, 2));
+    assert_eq!(venue.run(with_middle_stop(false)).unwrap_err().code(), "BOOKINGS_AFFECTED");
+}
+
+#[test]
 fn a_trip_at_its_record_limit_refuses_more_from_version_4() {
     let mut venue = Venue::new(with_floor(hall(2, 2, 1), MAX_ZONE_CAPACITY), 2);
     let expired = venue.ok(hold("s0"));

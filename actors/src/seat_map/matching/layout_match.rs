@@ -76,6 +76,11 @@ impl Replaced {
 }
 
 impl<'a> LayoutMatch<'a> {
+    /// Whether every seat and zone is its own match, so that no name has to be looked up.
+    pub(crate) fn is_unchanged(self) -> bool {
+        self.old == self.new && self.zones.is_empty()
+    }
+
     /// The new places with the same names, in the matching zones.
     pub(crate) fn places(self, places: &Places) -> Option<Places> {
         convert(places, |seat| self.seat(seat), |zone| self.zone(zone))
@@ -120,8 +125,7 @@ impl<'a> LayoutMatch<'a> {
     /// The same seat, if it has restrictions and a zone with which its owner can keep it.
     pub(crate) fn seat(self, seat: SeatNo) -> Option<SeatNo> {
         let old = self.old.seat(seat)?;
-        let is_unchanged = self.old == self.new && self.zones.is_empty();
-        if is_unchanged {
+        if self.is_unchanged() {
             return Some(seat);
         }
         let same = self.find_seat(seat)?;

@@ -14,6 +14,7 @@ use super::classes::Classes;
 use super::counters::Counters;
 use super::map::SeatMap;
 use super::occupancy::Occupancy;
+use super::steps::step;
 use super::terms::Terms;
 use crate::seat_map::matching::{LayoutMatch, SeatMatch};
 use crate::seat_map::model::{FareClass, LayoutDigest, Open, Record, Replaced, ZoneMapping, gate};
@@ -206,6 +207,7 @@ impl SeatMap {
             records.map(|(slot, one)| (Reverse(one.legs.from()), slot)).collect();
         slots.sort_unstable();
         for (_, slot) in slots {
+            step();
             self.take_places(slot, &self.registry.record(slot).places.clone());
         }
         self.set_channels(channels);

@@ -322,6 +322,9 @@ impl<'a> Planner<'a> {
     }
 
     fn is_only_renumbered(&self, old: &Places, new: &Places) -> bool {
+        if self.layouts.is_unchanged() && self.layouts.seats.renamed.is_empty() {
+            return old == new;
+        }
         let by_name = LayoutMatch { seats: SeatMatch::BY_NAME, ..self.layouts };
         let has_same_names = by_name.places(old).as_ref() == Some(new);
         if !has_same_names {

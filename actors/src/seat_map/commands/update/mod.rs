@@ -17,6 +17,7 @@ mod preview;
 mod reallocate;
 pub(super) mod redefinition;
 pub(super) mod requests;
+mod scope;
 mod stop_patches;
 mod unit_changes;
 

@@ -33,8 +33,7 @@ pub(super) fn plan(map: &SeatMap, new: &Redefinition, makes_block: bool) -> Open
 }
 
 fn keeps_layout_and_stops(map: &SeatMap, new: &Redefinition) -> bool {
-    let layouts = new.layouts();
-    let keeps_layout = layouts.old == layouts.new && layouts.zones.is_empty();
+    let keeps_layout = new.layouts().is_unchanged();
     let keeps_indexes = (0..).zip(&new.replaced.stops).all(|(old, new)| *new == Some(old));
     let service = |stop: &Stop| (stop.boarding, stop.alighting);
     let keeps_service = map.open.stops.iter().map(service).eq(new.open.stops.iter().map(service));

@@ -16,12 +16,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use proto::ids::{HoldId, Legs, Timestamp, ZoneNo};
+use proto::ids::{HoldId, Legs, Timestamp};
 
 use super::departures::{self, Departures};
 use super::effects::{AllocationChange, ClassChange, Retiming, UnitChange};
 use super::redefinition::Redefinition;
 use super::requests::{self, PlannedBlock};
+use super::scope::Scope;
 use super::{carry_classes, open_exchanges, reallocate, unit_changes};
 use crate::seat_map::commands::displaced::ride::RouteChange;
 use crate::seat_map::commands::reseat::carried::Reseated;
@@ -33,8 +34,8 @@ use crate::seat_map::commands::reseat::with_rides::{self, Arrangement, Target};
 use crate::seat_map::commands::{reseat, waitlist};
 use crate::seat_map::model::stored_wording::ARCHIVED;
 use crate::seat_map::model::{
-    Cause, Channel, FareClass, HoldState, Open, PartForm, Record, Refusal, Replaced, Route, Stop,
-    TripDetails, TripPolicy, Update, gate,
+    Cause, Channel, FareClass, Open, PartForm, Record, Refusal, Replaced, Route, TripDetails,
+    TripPolicy, Update, gate,
 };
 use crate::seat_map::state::SeatMap;
 use crate::seat_map::state::revisions::map_legs;
@@ -72,34 +73,6 @@ pub(crate) struct UpdatePlan {
     pub(crate) departures: Departures,
 }
 
-/// What an update does with all of the trip's records.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Scope {
-    /// The trip would be archived at once. Listing its records as unfit makes that need consent.
-    Ends,
-    /// None has to be visited. Delays and raised capacities are frequent updates of this kind.
-    Keeps,
-    /// Each has to be placed.
-    Places,
-}
-
-impl Scope {
-    fn of(map: &SeatMap, update: &Update, new: &Redefinition, departures: &Departures) -> Self {
-        // A ride that was over may need places again. Other updates do not visit the records.
-        let may_seat_again = !departures.reopened.is_empty()
-            && map.registry.records().any(|(_, record)| record.is_unseated());
-        if map.has(gate::UPDATE_PLANS) && archives_early(map, new) {
-            Self::Ends
-        } else if update.changes_occupants() || may_change_rides(map, new, departures) {
-            Self::Places
-        } else if !new.is_revision && !may_seat_again && keeps_records(map, &new.open) {
-            Self::Keeps
-        } else {
-            Self::Places
-        }
-    }
-}
-
 impl UpdatePlan {
     pub(super) fn new(map: &SeatMap, at: Timestamp, update: &Update) -> Result<Self, Refusal> {
         // Admission refuses this earlier. The older planner would leave the block's places sold.
@@ -116,7 +89,7 @@ impl UpdatePlan {
         let block = block.transpose()?;
         let lifted = requests::lifted(map, &update.unblock)?;
         requests::check_other_zones(map, &open.layout, &update.other_zones)?;
-        let changes_places = layouts.old != layouts.new || !layouts.zones.is_empty();
+        let changes_places = !layouts.is_unchanged();
         // Rides can get longer when stops change their order, which leaves less room for quotas.
         let reorders_stops = !replaced.stops.iter().flatten().is_sorted();
         let reallocates =
@@ -384,25 +357,6 @@ fn taken_places<'a>(
     all
 }
 
-/// Whether an update that moves nobody else can lengthen a ride, or give a booking a place.
-fn may_change_rides(map: &SeatMap, new: &Redefinition, departures: &Departures) -> bool {
-    if !map.has(gate::DISPLACEMENT) {
-        return false;
-    }
-    let seat_rules = |policy: TripPolicy| (policy.entitlements, policy.companion_needs_accessible);
-    let may_free_places =
-        map.open.layout != new.open.layout || seat_rules(map.policy) != seat_rules(new.policy);
-    if map.displaced.is_some() && may_free_places {
-        return true;
-    }
-    let opens = |(was, is): (&Stop, &Stop)| {
-        (!was.boarding && is.boarding) || (!was.alighting && is.alighting)
-    };
-    let adds_legs =
-        map.open.stops.iter().zip(&new.open.stops).any(opens) || !departures.reopened.is_empty();
-    adds_legs && map.registry.records().any(|(_, record)| record.differs_from_sale())
-}
-
 /// See [`UpdatePlan::shortened`].
 fn shortened_records(map: &SeatMap, journey: Journey<'_>, placed: &[Placed]) -> BTreeMap<u32, u16> {
     let mut shortened = BTreeMap::new();
@@ -413,46 +367,4 @@ fn shortened_records(map: &SeatMap, journey: Journey<'_>, placed: &[Placed]) -> 
         }
     }
     shortened
-}
-
-/// For a definition with the same seats, zones and stops: whether every record is certain to fit,
-/// and to be counted as before.
-fn keeps_records(map: &SeatMap, new: &Open) -> bool {
-    let old = &map.open;
-    let closes = |(was, is): (&Stop, &Stop)| {
-        let ends_boarding = was.boarding && !is.boarding;
-        let ends_alighting = was.alighting && !is.alighting;
-        ends_boarding || ends_alighting
-    };
-    if old.stops.iter().zip(&new.stops).any(closes) {
-        return false;
-    }
-    // Places are counted by buyer only while there is a limit.
-    let counted_buyers = old.rules.max_seats_per_buyer != 0;
-    let counts_buyers = new.rules.max_seats_per_buyer != 0;
-    if counted_buyers != counts_buyers {
-        return false;
-    }
-    if old.layout == new.layout {
-        return true;
-    }
-    // Channels are carried over to another layout by the placements of the records.
-    if !map.channels.is_empty() {
-        return false;
-    }
-    // Other rows can separate a party, and other units can take its table away.
-    let keeps_rows = old.layout.rows() == new.layout.rows();
-    let keeps_units = !map.has(gate::RESEAT_UNITS) || old.layout.units() == new.layout.units();
-    let mut zones = (0..).map(ZoneNo::new).take(old.layout.zones().len());
-    let no_zone_shrinks = zones.all(|zone| old.layout.capacity(zone) <= new.layout.capacity(zone));
-    keeps_rows && keeps_units && no_zone_shrinks
-}
-
-/// Whether a trip with bookings or payments would be archived although it has not run yet.
-fn archives_early(map: &SeatMap, new: &Redefinition) -> bool {
-    let archive_at = new.route().archive_at(new.policy.archive_after_ms);
-    let would_be_due = archive_at.is_some_and(|due| due <= map.clock);
-    let is_upcoming = map.route().is_upcoming(map.clock);
-    let is_paid = |record: &Record| matches!(record.state, HoldState::Sold | HoldState::Paying);
-    would_be_due && is_upcoming && map.registry.records().any(|(_, record)| is_paid(record))
 }
