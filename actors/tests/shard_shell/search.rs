@@ -6,7 +6,8 @@ use std::ops::Bound;
 use raft::Committed;
 use seatgrid_actors::ids::{BuyerId, HoldId, Timestamp, TripId};
 use seatgrid_actors::seat_map::{
-    Cancel, Hold, HoldFilter, HoldOptions, HoldState, Manage, Part, SeatMap, Seats, Span, Transfer,
+    Block, Cancel, Hold, HoldFilter, HoldOptions, HoldState, Manage, Note, Part, SeatMap, Seats,
+    Span, Stock, Transfer,
 };
 use seatgrid_actors::shard::{HoldSearch, ReadFailure};
 use tokio::time::sleep;
@@ -229,6 +230,18 @@ async fn a_restart_indexes_ended_holds_in_both_formats_without_loading_a_trip() 
     rig.handle.read_in_search(TripId::new("trip").unwrap(), |_| ()).await.unwrap();
     assert!(candidates(&rig, &released("nobody"), "").await.is_empty());
     assert_eq!(candidates(&rig, &released("buyer-0"), "").await, ["trip"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_passive_trip_without_bookings_is_searched_for_blocks() {
+    let rig = Rig::new(IDLE_TIME).await;
+    let stock = Stock::Seats(Seats::Names(["1A".into()].into()));
+    let block = Block { stock, legs: Span::Whole, note: Note::default() };
+    assert_eq!(rig.ask(1, CommandBody::Block(block)).await.code(), "OK");
+    unload(&rig).await;
+    assert_eq!(rig.handle.count().await.active, 0);
+    assert_eq!(candidates(&rig, &filter("", "", &[HoldState::Blocked]), "").await, ["trip"]);
+    assert!(candidates(&rig, &filter("", "", &[HoldState::Sold]), "").await.is_empty());
 }
 
 #[tokio::test(start_paused = true)]
