@@ -149,7 +149,7 @@ impl Leaders {
         let local = |body| async move {
             let query = rebooking::get_occupancy(&body, self.node().now())?;
             let state = self.node().run_own_query(query).await?;
-            Ok(pb::GetOccupancyResponse { state: state.encode().into() })
+            Ok(pb::GetOccupancyResponse { state: state.encode(&body.known_layout).into() })
         };
         let remote = |to: Client, request| async move { to.parts().get_occupancy(request).await };
         self.forwarder.run(call, request, local, remote).await

@@ -1,9 +1,11 @@
 //! What a run reads from trips, and how it ends the exchanges that were interrupted.
 
+use std::sync::Arc;
+
 use actors::ids::{HoldId, TripId};
 use actors::request::Failure;
-use actors::seat_map::gate;
 use actors::seat_map::rebook::{Parties, Target};
+use actors::seat_map::{Layout, gate};
 use futures::future::try_join_all;
 use prost::Message as _;
 use proto::pb::{self, Code, Problem};
@@ -34,15 +36,26 @@ impl Run {
 
     /// In the order of the request.
     pub(super) async fn targets(&self) -> Result<Vec<Target>, Problem> {
-        try_join_all(self.request.targets.iter().map(|trip| self.target(trip.as_str()))).await
+        try_join_all(self.request.targets.iter().map(|trip| self.target(trip))).await
     }
 
-    async fn target(&self, trip: &str) -> Result<Target, Problem> {
-        let request = pb::GetOccupancyRequest { trip_id: trip.to_owned() };
+    async fn target(&self, id: &TripId) -> Result<Target, Problem> {
+        let trip = id.as_str();
+        let layout = self.local_layout(id).await;
+        let known_layout = layout.iter().flat_map(|layout| layout.digest().0).collect();
+        let request = pb::GetOccupancyRequest { trip_id: trip.to_owned(), known_layout };
         let found = self.leaders.occupancy(request).await.map_err(|why| of_trip(trip, why))?;
         let source = self.request.source.clone();
-        let decoded = compute(move || Target::decode(&found.state, source.as_str())).await?;
-        decoded.map_err(|error| unreadable(trip, &error))
+        let decode = move || Target::decode(&found.state, source.as_str(), layout.as_ref());
+        compute(decode).await?.map_err(|error| unreadable(trip, &error))
+    }
+
+    /// The layout of a trip on this node's replica. If it is outdated, the leader sends its own.
+    async fn local_layout(&self, trip: &TripId) -> Option<Arc<Layout>> {
+        let shards = &self.leaders.node().shards;
+        let local = shards.serving(shards.shard_of(trip))?;
+        let is_stale = true;
+        local.handle.read(trip.clone(), is_stale, |map| Arc::clone(&map.trip().layout)).await.ok()
     }
 
     /// Completes an exchange that was decided, and releases any other. Returns whether its new side

@@ -8,7 +8,7 @@ use crate::seat_map::encoding::error::DecodeError;
 use crate::seat_map::encoding::open::{self, Layouts};
 use crate::seat_map::encoding::wire::{from_bytes, invalid, put_message, to_bytes};
 use crate::seat_map::model::limits::MAX_CHANNELS;
-use crate::seat_map::model::{Channel, Open, Places, Record, TripDetails, TripPolicy};
+use crate::seat_map::model::{Channel, Layout, Open, Places, Record, TripDetails, TripPolicy};
 use crate::seat_map::state::SeatMap;
 
 /// What a plan needs to know about a trip. It has no buyers and no history.
@@ -90,10 +90,12 @@ impl TargetState {
         Self { open: Arc::clone(&map.open), facts }
     }
 
-    /// Includes the layout, so it takes long for a large hall.
-    pub fn encode(&self) -> Vec<u8> {
+    /// Includes the layout, unless the reader has one with its digest. That of a large hall takes
+    /// long to decode.
+    pub fn encode(&self, known_digest: &[u8]) -> Vec<u8> {
+        let is_known = self.open.layout.digest().0 == known_digest;
         to_bytes(|out| {
-            open::put(out, &self.open, Layouts::Inline);
+            open::put(out, &self.open, if is_known { Layouts::ByDigest } else { Layouts::Inline });
             put_message(out, &self.facts);
         })
     }
@@ -146,9 +148,13 @@ impl Taken {
 
 impl Target {
     /// Reads an encoded [`TargetState`], for the passengers of the trip `source`.
-    pub fn decode(bytes: &[u8], source: &str) -> Result<Self, DecodeError> {
+    pub fn decode(
+        bytes: &[u8],
+        source: &str,
+        known: Option<&Arc<Layout>>,
+    ) -> Result<Self, DecodeError> {
         let (open, facts) = from_bytes(bytes, |reader| {
-            Ok((open::get(reader, &|_| None)?, reader.message::<Facts>()?))
+            Ok((open::get(reader, &|_| known.cloned())?, reader.message::<Facts>()?))
         })?;
         let is_valid = open.check().is_ok() && facts.channels.len() <= MAX_CHANNELS;
         let opened_by = HoldId::from_slice(&facts.opened_by).ok();
