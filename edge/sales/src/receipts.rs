@@ -80,10 +80,10 @@ async fn list_receipts(
 
 /// List the organisation's receipts for an order
 #[utoipa::path(get, path = "/api/v1/operator/orders/{id}/receipts",
-    security(("token" = ["staff:check_in"])), responses((status = 200, body = Data<Vec<Receipt>>)))]
+    security(("token" = ["staff:counter"])), responses((status = 200, body = Data<Vec<Receipt>>)))]
 async fn list_own_receipts(
     State(app): State<App>,
-    staff: Staff<can::CheckIn>,
+    staff: Staff<can::Counter>,
     Path(id): Path<String>,
 ) -> Result<Data<Vec<Receipt>>> {
     let mut order = find(&app, &id).await?;

@@ -153,7 +153,7 @@ def test_an_exchange_of_an_earlier_release_is_completed(shop: Shop) -> None:
 
 
 def test_cash_for_an_exchange_is_recorded_once(shop: Shop) -> None:
-    sale, staff = Sale(shop), shop.shared_org.staff("dispatcher")
+    sale, staff = Sale(shop), shop.shared_org.staff("support")
     new = ok(sale.exchange(1, show_at(shop, FARE + 500)), 201)
     path = f"operator/exchanges/{new['id']}/complete"
     refused(staff.post(path, settlement="waive"), 403, "FORBIDDEN")

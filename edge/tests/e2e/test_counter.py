@@ -40,7 +40,7 @@ def audited(shop: Shop, subject: str) -> list[str]:
 
 def test_cash_and_complimentary_tickets_add_up_per_staff_member(shop: Shop) -> None:
     org = shop.org()
-    show, driver, email = org_show(shop, org), org.staff("conductor"), address()
+    show, driver, email = org_show(shop, org), org.staff("cashier"), address()
     ok(org.owner.put("operator/fraud", rules=[{"name": "All", "when": "true", "decision": "deny"}]))
     details = {"full_name": "First Name", "names": ["", "Second Name"], "email": email}
     sale = ok(sell(driver.keyed("k"), show, "1A", "9A", amount=5500, **details), 201)

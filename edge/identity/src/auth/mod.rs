@@ -104,7 +104,12 @@ fn routes() -> Routes {
 
 /// Registration and the routes that depend on messages. `gateway_only` leaves them out.
 pub fn shop_routes() -> Routes {
-    account_routes::shop_routes().merge(verification_routes::routes())
+    account_routes::shop_routes()
+}
+
+/// Like [`shop_routes`], but their responses hold no token and can be stored for a retry.
+pub fn stored_shop_routes() -> Routes {
+    verification_routes::routes()
 }
 
 pub fn bearer(headers: &HeaderMap) -> Option<&str> {

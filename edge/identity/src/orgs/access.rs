@@ -1,4 +1,4 @@
-//! Staff roles, their permissions, and the extractor that checks them.
+//! The member that makes a request, and the extractor that checks their permission.
 
 use std::marker::PhantomData;
 use std::ops::Deref;
@@ -8,11 +8,10 @@ use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use base::app::App;
 use base::error::{Code, Error, Result};
-use base::store::{Executor, Store, sql, text_enum};
-use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
+use base::store::{Executor, Store, sql};
 
 use super::Org;
+use super::roles::{Permission, Requirement, StaffRole};
 use crate::accounts::users::Role;
 use crate::audit::Actor;
 use crate::auth::{Principal, SignedIn};
@@ -20,75 +19,10 @@ use crate::auth::{Principal, SignedIn};
 /// Names the organisation that a request acts in.
 pub const HEADER: &str = "X-Organisation";
 
-/// Declares each permission as a variant and as a type parameter for [`Staff`].
-macro_rules! permissions {
-    ($($(#[$doc:meta])* $name:ident,)*) => {
-        #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-        #[serde(rename_all = "snake_case")]
-        pub enum Permission { $($(#[$doc])* $name,)* }
-
-        impl Permission {
-            pub(super) const ALL: &[Self] = &[$(Self::$name,)*];
-        }
-
-        pub mod can {
-            $(pub struct $name;
-
-            impl super::Requirement for $name {
-                const PERMISSION: super::Permission = super::Permission::$name;
-            })*
-        }
-    };
-}
-
-permissions! {
-    /// What every member may read.
-    View,
-    Fleet,
-    Catalog,
-    Pricing,
-    Fraud,
-    CheckIn,
-    Reports,
-    /// Inviting and removing staff.
-    People,
-    Audit,
-    /// The organisation's own details.
-    Settings,
-}
-text_enum!(Permission);
-
 impl Permission {
+    /// The counter still pays out what is owed. A sale checks the suspension itself.
     fn outlasts_suspension(self) -> bool {
-        matches!(self, Self::View | Self::CheckIn)
-    }
-}
-
-pub trait Requirement {
-    const PERMISSION: Permission;
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum StaffRole {
-    Owner,
-    Manager,
-    Dispatcher,
-    Analyst,
-    Conductor,
-}
-text_enum!(StaffRole);
-
-impl StaffRole {
-    pub fn may(self, permission: Permission) -> bool {
-        use Permission::{Audit, Catalog, CheckIn, Fleet, Reports, Settings, View};
-        match self {
-            Self::Owner => true,
-            Self::Manager => !matches!(permission, Audit | Settings),
-            Self::Dispatcher => matches!(permission, View | Fleet | Catalog | CheckIn),
-            Self::Analyst => matches!(permission, View | Reports),
-            Self::Conductor => matches!(permission, View | CheckIn),
-        }
+        matches!(self, Self::View | Self::CheckIn | Self::Counter)
     }
 }
 
@@ -105,11 +39,24 @@ impl Member {
         self.role.may(permission)
     }
 
-    /// While the organisation is suspended, its staff can only read, check tickets in and leave.
+    /// The error for an `action` that needs a permission which the member lacks. It names whom to
+    /// ask.
+    pub fn refusal(&self, action: &str, permission: Permission) -> Error {
+        let others = Vec::from_iter(permission.roles().iter().map(ToString::to_string));
+        let message = format!(
+            "{action} needs the permission {permission}, which the role {} lacks; \
+            ask a member with the role {}",
+            self.role,
+            others.join(" or ")
+        );
+        Code::FORBIDDEN.error(message).detail("permission", permission.to_string())
+    }
+
+    /// While the organisation is suspended, its staff can only read, check tickets in, pay out and
+    /// leave.
     pub fn require(&self, permission: Permission) -> Result<()> {
         if !self.may(permission) {
-            let message = format!("the role {} lacks the permission {permission}", self.role);
-            return Err(Code::FORBIDDEN.error(message));
+            return Err(self.refusal("this", permission));
         }
         let is_exempt =
             self.is_reading || permission.outlasts_suspension() || self.user.role == Role::Admin;
@@ -172,14 +119,13 @@ pub async fn permissions(store: &Store, user: &str) -> Result<Vec<(String, Permi
     let mut granted = Vec::new();
     for (org, role, suspended_at) in rows {
         let role: StaffRole = role.parse().map_err(Error::internal)?;
-        let applies =
-            |it: &Permission| role.may(*it) && (suspended_at.is_none() || it.outlasts_suspension());
-        granted.extend(Permission::ALL.iter().copied().filter(applies).map(|it| (org.clone(), it)));
+        let applies = |it: &Permission| suspended_at.is_none() || it.outlasts_suspension();
+        granted.extend(role.permissions().filter(applies).map(|it| (org.clone(), it)));
     }
     Ok(granted)
 }
 
-/// A member whose role has the permission `P`, one of the types in [`can`].
+/// A member whose role has the permission `P`, one of the types in [`can`](super::can).
 pub struct Staff<P>(Member, PhantomData<fn() -> P>);
 
 impl<P> Deref for Staff<P> {

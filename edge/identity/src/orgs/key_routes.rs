@@ -2,7 +2,8 @@
 
 use axum::extract::State;
 use base::error::{Code, Error, Result};
-use base::http::{Created, Data, Json, Path};
+use base::http::{Created, Data, IdempotencyKey, Json, Path};
+use base::store::created;
 use serde::Deserialize;
 use utoipa::ToSchema;
 use utoipa_axum::routes;
@@ -15,7 +16,12 @@ use crate::auth::api_keys::{self, ApiKey, NewApiKey, Scope};
 const MAX_KEYS: usize = 20;
 
 pub(super) fn routes() -> Routes {
-    Routes::new().routes(routes!(list_org_keys, create_org_key)).routes(routes!(delete_org_key))
+    Routes::new().routes(routes!(delete_org_key))
+}
+
+/// The response to a creation has the secret, and so must not be stored.
+pub(super) fn create_route() -> Routes {
+    Routes::new().routes(routes!(list_org_keys, create_org_key))
 }
 
 /// List the organisation's API keys
@@ -42,6 +48,7 @@ struct OrgKeyRequest {
 async fn create_org_key(
     State(app): State<App>,
     staff: Staff<can::Settings>,
+    retry_key: IdempotencyKey,
     Json(body): Json<OrgKeyRequest>,
 ) -> Result<Created<NewApiKey>> {
     let org = &staff.org.id;
@@ -52,6 +59,9 @@ async fn create_org_key(
         return Err(Code::CONFLICT.error(message));
     }
     let key = api_keys::insert(&mut tx, staff.actor(), org, &body.name, body.scope).await?;
+    if let Some(request) = retry_key.command_id(&staff.user.id) {
+        created::REQUEST.scope(request.to_string(), created::once(&mut tx, org, &key.id)).await?;
+    }
     tx.commit().await?;
     Ok(Created(key))
 }

@@ -1,10 +1,12 @@
 //! Organisations: the companies that sell through the shop, each a tenant of the cluster.
 
 mod access;
+mod currency;
 mod invitations;
 mod key_routes;
 pub mod personal;
 pub mod plans;
+mod roles;
 mod routes;
 pub mod seller;
 mod staff;
@@ -28,16 +30,19 @@ use self::seller::Seller;
 use crate::app::Service;
 use crate::audit::{self, Actor};
 
-pub use self::access::{HEADER, Member, Permission, Staff, StaffRole, can, permissions, role_of};
+pub use self::access::{HEADER, Member, Staff, permissions, role_of};
+pub use self::roles::{Permission, StaffRole, can};
 
 pub const SERVICE: Service = Service {
     routes: || {
         routes::routes()
+            .merge(roles::routes())
             .merge(staff::routes())
             .merge(invitations::routes())
             .merge(subscription_routes::routes())
+            .merge(key_routes::routes())
     },
-    direct_routes: || subscription_routes::admin_routes().merge(key_routes::routes()),
+    direct_routes: || subscription_routes::admin_routes().merge(key_routes::create_route()),
     tasks: |tasks| tasks.every("tenant sync", tenants::SYNC_INTERVAL_MS, tenants::sync),
     personal: PERSONAL,
     erase_at_once: &[

@@ -161,13 +161,17 @@ pub(super) async fn used(app: &App, org: &Org) -> Result<Used> {
     })
 }
 
-/// Asks the service that owns the resource.
 async fn count(app: &App, org: &Org, resource: Resource) -> Result<i64> {
+    count_named(app, org, &resource.to_string()).await
+}
+
+/// Asks the service that owns the resource.
+pub(super) async fn count_named(app: &App, org: &Org, resource: &str) -> Result<i64> {
     if app.manifest.undeclared_data.is_some() {
         // Only the shop has such resources.
         return app.manifest.ensure_covers(&app.store).await.map(|()| 0);
     }
-    let found = app.manifest.counts.iter().find(|(name, _)| *name == resource.to_string());
+    let found = app.manifest.counts.iter().find(|(name, _)| *name == resource);
     let (_, count) = found.ok_or_else(|| Error::internal(format!("nothing counts {resource}")))?;
     count(&app.store, &org.id).await
 }

@@ -34,8 +34,7 @@ pub(super) struct Membership {
 
 impl Membership {
     pub(super) fn new(org: Org, role: StaffRole) -> Self {
-        let permissions = Permission::ALL.iter().copied().filter(|&it| role.may(it)).collect();
-        Self { org, role, permissions }
+        Self { org, role, permissions: role.permissions().collect() }
     }
 }
 
@@ -166,13 +165,15 @@ async fn get_org(staff: Staff<can::View>) -> Data<Membership> {
     Membership::new(staff.org.clone(), staff.role).into()
 }
 
-/// Omitted fields keep their value. Existing schedules and prices do not change.
+/// Omitted fields keep their value.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 struct UpdateOrgRequest {
     #[schema(min_length = 1, max_length = 100)]
     name: Option<String>,
+    /// Existing routes and trips keep theirs.
     time_zone: Option<String>,
+    /// Fails with `CURRENCY_IN_USE` while there are prices in the present one.
     currency: Option<String>,
     /// Replaces all of these details, for new orders.
     seller: Option<Seller>,
@@ -231,6 +232,9 @@ async fn update_org(
     let mut tx = app.store.begin().await?;
     let old: Org = lock.one(&mut *tx).await?;
     let org = body.apply_to(old.clone())?;
+    if org.currency != old.currency {
+        super::currency::ensure_unused(&app, &old).await?;
+    }
     let Org { id, name, time_zone, currency, seller, reply_to, guest_checkout, .. } = &org;
     let update = sql!(update, id, name, time_zone, currency, seller, reply_to, guest_checkout);
     update.bind(&org.has_time_zone).execute(&mut *tx).await?;

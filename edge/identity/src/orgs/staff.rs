@@ -97,9 +97,14 @@ async fn leave_org(State(app): State<App>, staff: Staff<can::View>) -> Result<Da
     change(&app, &staff, &staff.user.id, None).await
 }
 
+/// Nobody grants a permission that they lack, or takes it from another member.
 pub(super) fn ensure_may_assign(member: &Member, role: StaffRole) -> Result<()> {
-    if role == StaffRole::Owner && member.role != StaffRole::Owner {
-        return Err(Code::FORBIDDEN.error("only an owner can add, change or remove an owner"));
+    if !member.role.includes(role) {
+        let message = format!(
+            "the role {role} has permissions that yours lacks; ask an owner to add, change or \
+            remove such a member"
+        );
+        return Err(Code::FORBIDDEN.error(message));
     }
     Ok(())
 }

@@ -92,6 +92,11 @@ impl<'a> Agent<'a> {
         matches!(self, Self::Buyer(..))
     }
 
+    /// False for an admin that acts on another user's booking.
+    pub(super) fn has_bought(self, booking: &Booking) -> bool {
+        self.is_buyer() && self.user().id == booking.user_id
+    }
+
     /// Other users' and other sellers' bookings look as if they did not exist.
     pub(super) async fn booking(self, app: &App, id: &str) -> Result<Booking> {
         let booking = bookings::get_if(&app.store, id, |_| true).await?;

@@ -44,6 +44,8 @@ struct TicketOptions {
     return_refusal: Option<String>,
     exchange_refusal: Option<String>,
     seat_change_refusal: Option<String>,
+    /// It cannot be refunded, but the user can return it with `without_refund`.
+    may_give_up: bool,
 }
 
 #[base::boxed]
@@ -77,6 +79,7 @@ pub(super) async fn read<'a>(app: &'a App, agent: Agent<'a>, id: &str) -> Result
         seat_change_refusal: refusal(
             seat_changes::check(app, agent, &order, booking, &ticket).map(drop),
         ),
+        may_give_up: agent.has_bought(booking) && conditions.check_forfeit(&ticket, now).is_ok(),
         ticket: order.ticket_view(&ticket),
     };
     Ok(BookingOptions {

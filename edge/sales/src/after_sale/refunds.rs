@@ -24,6 +24,10 @@ pub(super) struct ReturnRequest {
     /// Refunds the whole price, also after the deadline or a check-in. Needs `pricing`.
     #[serde(default)]
     override_policy: bool,
+    /// The buyer's consent to give up tickets that cannot be refunded, and to get nothing back.
+    /// Refused for a ticket that can be returned.
+    #[serde(default)]
+    without_refund: bool,
 }
 
 /// The tickets are void before their places are freed, so a place never has two valid tickets.
@@ -35,6 +39,9 @@ pub(super) async fn return_tickets<'a>(
     request: ReturnRequest,
 ) -> Result<BookingView> {
     let (order, booking) = agent.current(app, id).await?;
+    if request.without_refund && !agent.has_bought(&booking) {
+        return Err(Code::FORBIDDEN.error("only the buyer can give up a ticket without a refund"));
+    }
     let mut named = order.select_tickets(&booking, &request.tickets)?;
     named.retain(|ticket| !ticket.is_void());
     agent.check_kept_seats(app, &booking, &named).await?;
@@ -52,7 +59,11 @@ pub(super) async fn return_tickets<'a>(
         return booking.view(app).await;
     }
     order.ensure_no_exchange_is_decided()?;
-    let returned = locked.change.return_tickets(&booking, &chosen, conditions, true)?;
+    let returned = if request.without_refund {
+        locked.change.forfeit_tickets(&booking, &chosen, conditions)?
+    } else {
+        locked.change.return_tickets(&booking, &chosen, conditions, true)?
+    };
     let rest = locked.change.order.booking(booking.id)?.clone();
     let details = json!({"quantity": chosen.len(),
         "amount": returned.refund, "fee": returned.fee, "currency": booking.currency,

@@ -32,10 +32,10 @@ pub(super) fn exchange_routes() -> Routes {
 
 /// Read what can be done with a booking's tickets, and at what fee
 #[utoipa::path(get, path = "/api/v1/operator/bookings/{id}/options",
-    security(("token" = ["staff:catalog"])), responses((status = 200, body = Data<BookingOptions>)))]
+    security(("token" = ["staff:orders"])), responses((status = 200, body = Data<BookingOptions>)))]
 async fn get_booking_options_as_staff(
     State(app): State<App>,
-    seller: Seller<can::Catalog>,
+    seller: Seller<can::Orders>,
     Path(id): Path<String>,
 ) -> Result<Data<BookingOptions>> {
     Ok(options::read(&app, seller.agent(), &id).await?.into())
@@ -44,10 +44,10 @@ async fn get_booking_options_as_staff(
 /// List the next 50 shows that a booking's tickets can be exchanged to
 #[utoipa::path(get, path = "/api/v1/operator/bookings/{id}/alternatives",
     params(AlternativeFilter),
-    security(("token" = ["staff:catalog"])), responses((status = 200, body = Data<Vec<Alternative>>)))]
+    security(("token" = ["staff:orders"])), responses((status = 200, body = Data<Vec<Alternative>>)))]
 async fn list_alternatives_as_staff(
     State(app): State<App>,
-    seller: Seller<can::Catalog>,
+    seller: Seller<can::Orders>,
     Path(id): Path<String>,
     Query(filter): Query<AlternativeFilter>,
 ) -> Result<Data<Vec<Alternative>>> {
@@ -56,10 +56,10 @@ async fn list_alternatives_as_staff(
 
 /// Return some or all tickets of a booking
 #[utoipa::path(post, path = "/api/v1/operator/bookings/{id}/returns",
-    security(("token" = ["staff:catalog"])), responses((status = 200, body = Data<BookingView>)))]
+    security(("token" = ["staff:orders"])), responses((status = 200, body = Data<BookingView>)))]
 async fn return_tickets_as_staff(
     State(app): State<App>,
-    seller: Seller<can::Catalog>,
+    seller: Seller<can::Orders>,
     Path(id): Path<String>,
     Json(body): Json<ReturnRequest>,
 ) -> Result<Data<BookingView>> {
@@ -68,10 +68,10 @@ async fn return_tickets_as_staff(
 
 /// Move a ticket to another seat of its zone
 #[utoipa::path(post, path = "/api/v1/operator/bookings/{id}/seat-changes",
-    security(("token" = ["staff:catalog"])), responses((status = 200, body = Data<BookingView>)))]
+    security(("token" = ["staff:orders"])), responses((status = 200, body = Data<BookingView>)))]
 async fn change_seat_as_staff(
     State(app): State<App>,
-    seller: Seller<can::Catalog>,
+    seller: Seller<can::Orders>,
     Path(id): Path<String>,
     Json(body): Json<SeatChangeRequest>,
 ) -> Result<Data<BookingView>> {
@@ -80,10 +80,10 @@ async fn change_seat_as_staff(
 
 /// Cancel an exchange and keep the old tickets
 #[utoipa::path(post, path = "/api/v1/operator/exchanges/{id}/cancel",
-    security(("token" = ["staff:catalog"])), responses((status = 200, body = Data<BookingView>)))]
+    security(("token" = ["staff:orders"])), responses((status = 200, body = Data<BookingView>)))]
 async fn cancel_exchange_as_staff(
     State(app): State<App>,
-    seller: Seller<can::Catalog>,
+    seller: Seller<can::Orders>,
     Path(id): Path<String>,
     Json(_body): Json<Empty>,
 ) -> Result<Data<BookingView>> {
@@ -107,10 +107,10 @@ async fn refund_amount(
 
 /// Reserve other places in exchange for tickets, which stay valid until that is confirmed
 #[utoipa::path(post, path = "/api/v1/operator/bookings/{id}/exchanges",
-    security(("token" = ["staff:catalog"])), responses((status = 201, body = Data<BookingView>)))]
+    security(("token" = ["staff:orders"])), responses((status = 201, body = Data<BookingView>)))]
 async fn start_exchange_as_staff(
     State(app): State<App>,
-    seller: Seller<can::Catalog>,
+    seller: Seller<can::Orders>,
     Path(id): Path<String>,
     key: IdempotencyKey,
     Json(body): Json<ExchangeRequest>,
@@ -120,10 +120,10 @@ async fn start_exchange_as_staff(
 
 /// Settle the difference of an exchange and issue the new tickets
 #[utoipa::path(post, path = "/api/v1/operator/exchanges/{id}/complete",
-    security(("token" = ["staff:catalog"])), responses((status = 200, body = Data<BookingView>)))]
+    security(("token" = ["staff:orders"])), responses((status = 200, body = Data<BookingView>)))]
 async fn complete_exchange(
     State(app): State<App>,
-    seller: Seller<can::Catalog>,
+    seller: Seller<can::Orders>,
     Path(id): Path<String>,
     Json(body): Json<ExchangeCompletion>,
 ) -> Result<Data<BookingView>> {

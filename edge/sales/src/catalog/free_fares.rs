@@ -1,47 +1,28 @@
-//! A fare of zero needs the permission `pricing`, as a complimentary ticket does. Without it, staff
-//! can publish what is free in every zone, and keep the free fares that exist.
+//! Finds the changes that make tickets free without asking for a price of zero.
 
-use base::error::{Code, Error, Result};
+use base::error::{Error, Result};
 use client_sdk::pb;
-use identity::orgs::{Member, Permission};
 
 use super::fare_tables;
 use super::pricing::{Price, PricedZone};
 use super::shows::{Offer, Show};
 use crate::app::App;
 
-/// `field` is the part of the request that makes tickets free.
-pub fn require_pricing(staff: &Member, field: &str) -> Result<()> {
-    if staff.may(Permission::Pricing) {
-        return Ok(());
-    }
-    let role = staff.role;
-    let message = format!("making tickets free needs the permission pricing, which a {role} lacks");
-    Err(Code::FORBIDDEN.error(message).detail("field", field))
+pub(super) fn is_free(zone: &PricedZone) -> bool {
+    zone.price(1) == 0
 }
 
-pub fn is_free(zone: &PricedZone) -> bool {
-    zone.price(1) == 0
+/// Whether one of these zones is for sale at a price of zero.
+pub fn has_free_zone(prices: &[Price], names: &[String]) -> bool {
+    zones(prices, names).iter().any(is_free)
 }
 
 /// The named zones that are for sale, with their prices. The default price is listed as a zone
 /// without a name, because it applies to the zones of a later layout.
-pub fn zones(prices: &[Price], names: &[impl AsRef<str>]) -> Vec<PricedZone> {
+fn zones(prices: &[Price], names: &[impl AsRef<str>]) -> Vec<PricedZone> {
     let names = names.iter().map(AsRef::<str>::as_ref).chain([""]);
     let priced = names.filter_map(|name| PricedZone::new(prices, name, false));
     priced.filter(|zone| !zone.is_off_sale).collect()
-}
-
-/// `old` is empty for something new, and has several zones of one name if they are merged.
-pub fn check(staff: &Member, old: &[PricedZone], new: &[PricedZone]) -> Result<()> {
-    let was_free = |zone: &PricedZone| {
-        let mut former = old.iter().filter(|it| it.name == zone.name).peekable();
-        former.peek().is_some() && former.all(is_free)
-    };
-    if old.iter().chain(new).all(is_free) || new.iter().filter(|it| is_free(it)).all(was_free) {
-        return Ok(());
-    }
-    require_pricing(staff, "prices")
 }
 
 /// For changed prices, which take a trip off its fare table although staff have not asked for that.
@@ -66,27 +47,29 @@ pub async fn check_leaving_table(
     Ok(())
 }
 
-/// Checks the `offer` for a show that will have the zones `names`.
-pub async fn check_show(
-    app: &App,
-    staff: &Member,
+/// Whether the `offer` for a new layout with the zones `names` makes places free that were not.
+/// Merging a zone into a free one does that, although no price changes.
+pub fn frees_places(
     show: &Show,
     offer: &Offer,
     names: &[String],
     renamed: &[pb::ZoneMapping],
-) -> Result<()> {
-    let new = zones(&offer.prices, names);
-    // The show's own prices may be zero only because the table takes precedence.
-    let uses_own_zero = offer.ignores_fare_table && new.iter().any(is_free);
-    if uses_own_zero && fare_tables::of_show(app, show).await?.is_some() {
-        return require_pricing(staff, "prices");
-    }
+) -> bool {
     let present = Vec::from_iter(show.terms.zones.iter().map(|zone| zone.name.as_str()));
     let mut old = zones(&show.terms.offer().prices, &present);
+    let new = zones(&offer.prices, names);
+    if old.iter().chain(&new).all(is_free) {
+        return false;
+    }
+    // Zones that are merged then have the same name.
     for zone in &mut old {
         if let Some(mapping) = renamed.iter().find(|it| it.old_zone == zone.name) {
             zone.name.clone_from(&mapping.new_zone);
         }
     }
-    check(staff, &old, &new)
+    let was_free = |zone: &PricedZone| {
+        let mut former = old.iter().filter(|it| it.name == zone.name).peekable();
+        former.peek().is_some() && former.all(is_free)
+    };
+    new.iter().any(|zone| is_free(zone) && !was_free(zone))
 }

@@ -5,6 +5,7 @@ pub(crate) mod cache;
 pub mod changes;
 pub(crate) mod class_edit;
 pub(crate) mod classes;
+mod currency_use;
 pub(crate) mod definitions;
 mod earlier_prices;
 pub mod edit;
@@ -14,6 +15,7 @@ pub mod facilities;
 pub mod fare_tables;
 pub mod free_fares;
 pub mod halls;
+pub mod known_prices;
 mod layout_routes;
 pub mod legacy;
 mod listing;
@@ -63,6 +65,13 @@ pub const SERVICE: Service = Service {
         export: Some("SELECT id, slug, name, created_at FROM events WHERE organizer_id = $1"),
         erase: &[],
     }],
+    counts: &[
+        ("trips_in_currency", |store, org| Box::pin(currency_use::trips(store, org))),
+        ("fare_tables_in_currency", |store, org| Box::pin(currency_use::fare_tables(store, org))),
+        ("refund_policies_in_currency", |store, org| {
+            Box::pin(refund_policy::count_with_fixed_fees(store, org))
+        }),
+    ],
     expired: &["DELETE FROM facility_claims WHERE expires_at < $1"],
     audit_labels: &[
         "SELECT name, 0 FROM events WHERE id = $1 AND tenant_id = $2",

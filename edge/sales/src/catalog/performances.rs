@@ -16,11 +16,12 @@ use utoipa::ToSchema;
 
 use super::events::Event;
 use super::facilities::{self, Facility, Need};
+use super::known_prices::{self, Siblings};
 use super::pricing::{self, Price};
 use super::show_view::ShowView;
 use super::shows::{self, Offer, Show};
 use super::time_zones::{self, TimeZones};
-use super::{edit, free_fares, halls, publish};
+use super::{edit, halls, publish};
 use crate::app::App;
 
 /// How long an organisation's trip stays in the cluster, and counts towards its plan, once it is
@@ -61,7 +62,7 @@ pub(super) async fn create(
     body: ShowRequest,
 ) -> Result<ShowView> {
     let zone = time_zones::chosen(app, org, "time_zone", body.time_zone.as_deref())?;
-    let offer = Offer::new(&body.currency, body.prices, body.waiting_room)?
+    let mut offer = Offer::new(&body.currency, body.prices, body.waiting_room)?
         .time_zones(TimeZones::all(&zone));
     let (document, hall) = match (&body.layout, &body.hall_id) {
         (Some(file), None) => (file.parse(app, Some(org)).await?, None),
@@ -73,7 +74,9 @@ pub(super) async fn create(
     let zones = Vec::from_iter(document.layout.zones.iter().map(|zone| &*zone.name));
     pricing::check(&offer.prices, &zones)?;
     if let Some(staff) = staff {
-        free_fares::check(staff, &[], &free_fares::zones(&offer.prices, &zones))?;
+        let zones = Vec::from_iter(zones.into_iter().map(str::to_owned));
+        let siblings = Siblings::Event(&event.id);
+        offer.prices = known_prices::for_new(app, staff, siblings, &offer, &zones).await?;
     }
     let stops = stops(event, body.starts_at, body.ends_at)?;
     let mut rules = event.rules(pb::SaleRules {

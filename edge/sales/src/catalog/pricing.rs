@@ -10,7 +10,7 @@ use utoipa::ToSchema;
 use crate::payments::amounts;
 
 /// The price of one ticket, in minor units.
-#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct Price {
@@ -39,6 +39,10 @@ impl Price {
 
     pub(super) fn for_zone(self, zone: &str) -> Self {
         Self { zone: Some(zone.to_owned()), ..self }
+    }
+
+    pub(super) fn off_sale(self) -> Self {
+        Self { for_sale: Some(false), ..self }
     }
 
     fn is_for_sale(&self) -> bool {

@@ -97,6 +97,15 @@ pub async fn default_of(store: &Store, org: &str) -> Result<RefundPolicy> {
     Ok(own(store, &default_key(org)).await?.unwrap_or_default())
 }
 
+/// Counts the organisation's default and the policies of its events. A fixed fee has no currency of
+/// its own, so it would apply to new shows in another one.
+pub(super) async fn count_with_fixed_fees(store: &Store, org: &str) -> Result<i64> {
+    let select = "SELECT policy FROM refund_policies WHERE owner_id = $2 OR owner_id IN (
+        SELECT id FROM events WHERE tenant_id = $1 AND status <> 'cancelled')";
+    let all: Vec<Stored> = sql!(select, org, default_key(org)).all(&store.reader).await?;
+    Ok(all.iter().filter(|it| it.policy.fee > 0 || it.policy.exchange_fee > 0).count() as i64)
+}
+
 /// Sets or removes the policy of an event or a schedule, or without an `owner` the organisation's
 /// default. Applies to the reservations from now on.
 pub async fn set(

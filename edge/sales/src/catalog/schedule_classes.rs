@@ -35,14 +35,6 @@ pub struct ScheduleClass {
 }
 
 impl ScheduleClass {
-    /// Whether it is free, and has more places than it had for free among the `old` classes.
-    pub fn adds_free_places(&self, old: &[Self]) -> bool {
-        let covers = |it: &Self| {
-            it.name == self.name && it.zone == self.zone && it.amount == 0 && it.limit >= self.limit
-        };
-        self.amount == 0 && !old.iter().any(covers)
-    }
-
     /// With the trip's name for its zone. `None` if the trip lacks that zone.
     fn on_trip(&self, zones: &[(String, String)]) -> Option<Self> {
         let Some(wanted) = &self.zone else { return Some(self.clone()) };

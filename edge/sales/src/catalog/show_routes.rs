@@ -141,7 +141,7 @@ async fn update_show(
     Json(body): Json<ShowEdit>,
 ) -> Result<Data<ShowView>> {
     let show = managed(&app, &user, &id).await?;
-    edit::apply(&app, Actor::user(&show.tenant_id, &user.id), None, &show, body).await?;
+    edit::apply(&app, Actor::user(&show.tenant_id, &user.id), &show, body).await?;
     Ok(ShowView::load(&app, &shows::get(&app.store, &id).await?).await?.into())
 }
 

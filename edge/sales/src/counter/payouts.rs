@@ -40,10 +40,10 @@ row!(Owing: id, method);
 
 /// List the orders whose refund at the counter has not been handed back, newest first
 #[utoipa::path(get, path = "/api/v1/operator/counter/payouts", params(Paging),
-    security(("token" = ["staff:check_in"])), responses((status = 200, body = Page<OwedCash>)))]
+    security(("token" = ["staff:counter"])), responses((status = 200, body = Page<OwedCash>)))]
 async fn list_owed_cash(
     State(app): State<App>,
-    staff: Staff<can::CheckIn>,
+    staff: Staff<can::Counter>,
     Query(paging): Query<Paging>,
 ) -> Result<Page<OwedCash>> {
     let source = "(SELECT booking_id AS id, method, MAX(created_at) AS created_at FROM payments
@@ -85,10 +85,10 @@ struct PayoutRequest {
 
 /// Record that an order's refund was handed back in cash or on the terminal
 #[utoipa::path(post, path = "/api/v1/operator/counter/payouts",
-    security(("token" = ["staff:check_in"])), responses((status = 200, body = Data<Empty>)))]
+    security(("token" = ["staff:counter"])), responses((status = 200, body = Data<Empty>)))]
 async fn pay_out_cash(
     State(app): State<App>,
-    staff: Staff<can::CheckIn>,
+    staff: Staff<can::Counter>,
     Json(body): Json<PayoutRequest>,
 ) -> Result<Data<Empty>> {
     let method = body.method.unwrap_or(PaymentMethod::Cash);

@@ -66,10 +66,10 @@ struct CounterSale {
 ///
 /// Needs an `Idempotency-Key`.
 #[utoipa::path(post, path = "/api/v1/operator/counter/sales",
-    security(("token" = ["staff:check_in"])), responses((status = 201, body = Data<CounterSale>)))]
+    security(("token" = ["staff:counter"])), responses((status = 201, body = Data<CounterSale>)))]
 async fn sell_at_counter(
     State(app): State<App>,
-    staff: Staff<can::CheckIn>,
+    staff: Staff<can::Counter>,
     key: IdempotencyKey,
     Json(body): Json<CounterSaleRequest>,
 ) -> Result<Response> {

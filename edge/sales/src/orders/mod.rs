@@ -108,7 +108,8 @@ pub const SERVICE: Service = Service {
 /// A buyer without an account could not be told of a cancellation or show a ticket.
 const LIVE_BOOKINGS: ErasureBlocker = ErasureBlocker {
     name: "bookings",
-    message: "the account has reservations or upcoming bookings; cancel them first",
+    message: "the account has reservations or upcoming bookings; first cancel them, or give up \
+        the tickets that cannot be refunded",
     count: "SELECT COUNT(*) FROM bookings b
         WHERE b.user_id = $1 AND (b.status IN ('confirming', 'review')
             OR b.status = 'confirmed' AND b.starts_at > $2

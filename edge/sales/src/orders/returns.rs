@@ -75,6 +75,27 @@ impl Change {
         Ok(Returned { refund, fee })
     }
 
+    /// Voids live tickets that cannot be refunded. The seller keeps their price as a fee, so no money
+    /// moves. Their places are freed afterwards.
+    pub(crate) fn forfeit_tickets(
+        &mut self,
+        booking: &Booking,
+        tickets: &[Ticket],
+        conditions: Conditions,
+    ) -> Result<Returned> {
+        tickets.iter().try_for_each(|ticket| conditions.check_forfeit(ticket, self.now))?;
+        booking.check_separable(tickets.len(), "given up")?;
+        let fee = tickets::total(tickets);
+        let reason = if tickets.len() == booking.quantity as usize { CANCELLED } else { RETURNED };
+        let refund =
+            self.give_up(booking, tickets, Retained { fee, ..Retained::default() }, reason);
+        // The buyer was charged nothing new, so the message names no fee.
+        let notice = Notice::Returned { tickets: tickets.to_vec(), fee: 0, surcharge: 0 };
+        self.effects.push(Effect::Announce(booking.id, notice));
+        self.end_stale_exchanges();
+        Ok(Returned { refund, fee })
+    }
+
     /// Applies the [surcharges](Order::season_surcharges) for giving up tickets of `booking`, and
     /// returns their total.
     pub(super) fn surcharge_season(

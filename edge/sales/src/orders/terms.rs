@@ -96,6 +96,15 @@ impl Conditions {
         self.check_policy(self.policy.refundable, now, "refund")
     }
 
+    /// A buyer can give up an unused ticket for nothing, but not while a return would refund it.
+    pub(crate) fn check_forfeit(self, ticket: &Ticket, now: Time) -> Result<()> {
+        if self.check_return(ticket, now).is_ok() {
+            let message = "this ticket can be returned under its terms; return it instead";
+            return Err(Code::CONFLICT.error(message));
+        }
+        self.check_unused(ticket, now, "given up")
+    }
+
     pub(crate) fn check_exchange(self, ticket: &Ticket, now: Time) -> Result<()> {
         if !self.is_on_board {
             self.check_unused(ticket, now, "exchanged")?;

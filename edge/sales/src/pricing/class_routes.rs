@@ -15,9 +15,9 @@ use utoipa_axum::routes;
 use super::classes;
 use crate::app::{App, Routes};
 use crate::catalog::class_edit::{self, ClassEdit};
+use crate::catalog::edit;
 use crate::catalog::names::NamesId;
 use crate::catalog::shows::{self, Show};
-use crate::catalog::{edit, free_fares};
 
 pub(super) fn routes() -> Routes {
     Routes::new().routes(routes!(list_own_classes)).routes(routes!(set_own_class, remove_own_class))
@@ -65,41 +65,18 @@ struct ClassOffer {
     if_names: Option<NamesId>,
 }
 
-impl ClassOffer {
-    /// Whether it makes the class free, or raises a limit of a class that is free.
-    async fn adds_free_places(&self, app: &App, show: &Show, name: &str) -> Result<bool> {
-        let price = show.class_prices.of(name);
-        if self.amount.or(price) != Some(0) {
-            return Ok(false);
-        } else if price != Some(0) {
-            return Ok(true);
-        }
-        let Some(limit) = self.limit else { return Ok(false) };
-        let entries = edit::live_trip(app, show).await?.classes;
-        let zone = self.zone.as_deref().unwrap_or_default();
-        let entry = entries.iter().find(|it| it.name == name && it.zone == zone);
-        Ok(entry.is_none_or(|entry| {
-            entry.limit.is_some_and(|old| old < limit)
-                || entry.leg_limits.iter().any(|old| old.limit < limit)
-        }))
-    }
-}
-
 /// Create or change a fare class of one of the organisation's trips
 #[utoipa::path(put, path = "/api/v1/operator/seat-maps/{id}/classes/{class}",
-    security(("token" = ["staff:catalog"])), responses((status = 200, body = Data<Empty>)))]
+    security(("token" = ["staff:pricing"])), responses((status = 200, body = Data<Empty>)))]
 async fn set_own_class(
     State(app): State<App>,
-    staff: Staff<can::Catalog>,
+    staff: Staff<can::Pricing>,
     Path((id, name)): Path<(String, String)>,
     Json(body): Json<ClassOffer>,
 ) -> Result<Data<Empty>> {
     let show = shows::of_org(&app.store, &staff.org.id, &id).await?;
     let class = ClassEdit::new(&app, &show, &name).await?;
     NamesId::check(body.if_names, NamesId::from_wire(class.names_id))?;
-    if body.adds_free_places(&app, &show, &class.name).await? {
-        free_fares::require_pricing(&staff, "amount")?;
-    }
     if class.is_new() && body.zone.as_deref().is_none_or(str::is_empty) {
         classes::check_for_all_zones(&app, &show).await?;
     }
@@ -111,10 +88,10 @@ async fn set_own_class(
 
 /// Remove a fare class in all zones. Its reservations and bookings keep their price
 #[utoipa::path(delete, path = "/api/v1/operator/seat-maps/{id}/classes/{class}",
-    security(("token" = ["staff:catalog"])), responses((status = 200, body = Data<Empty>)))]
+    security(("token" = ["staff:pricing"])), responses((status = 200, body = Data<Empty>)))]
 async fn remove_own_class(
     State(app): State<App>,
-    staff: Staff<can::Catalog>,
+    staff: Staff<can::Pricing>,
     Path((id, name)): Path<(String, String)>,
 ) -> Result<Data<Empty>> {
     let show = shows::of_org(&app.store, &staff.org.id, &id).await?;
@@ -125,7 +102,7 @@ async fn remove_own_class(
 
 async fn record(
     app: &App,
-    staff: &Staff<can::Catalog>,
+    staff: &Staff<can::Pricing>,
     show: &Show,
     action: &str,
     details: Value,

@@ -19,7 +19,7 @@ use super::{Season, SeasonPrice, SeasonView, Terms, uncovered};
 use crate::app::{App, Routes};
 use crate::catalog::pricing::{self, Price};
 use crate::catalog::shows::{self, Show};
-use crate::catalog::{free_fares, sync};
+use crate::catalog::sync;
 use crate::ids::MAX_BOOKINGS;
 
 /// Per organisation. All share the cluster's room for seasons.
@@ -61,21 +61,17 @@ struct SeasonRequest {
 }
 
 /// Put a season on sale
-#[utoipa::path(post, path = "/api/v1/catalog/seasons", security(("token" = ["staff:catalog"])),
+#[utoipa::path(post, path = "/api/v1/catalog/seasons", security(("token" = ["staff:pricing"])),
     responses((status = 201, body = Data<SeasonView>)))]
 async fn create_season(
     State(app): State<App>,
-    staff: Staff<can::Catalog>,
+    staff: Staff<can::Pricing>,
     key: IdempotencyKey,
     Json(body): Json<SeasonRequest>,
 ) -> Result<Created<SeasonView>> {
     let title = validate::line("title", &body.title, 1..=200)?;
     let shows = dates(&app, &staff.org.id, &body.show_ids).await?;
     check_prices(&app, &shows, &body.prices)?;
-    // Also if its dates are free, because they can get prices later.
-    if body.prices.iter().any(|price| price.amount == 0) {
-        free_fares::require_pricing(&staff, "prices")?;
-    }
     let terms = Terms::new(&app, &shows, body.prices, body.prorated_returns).await?;
     let id = key.command_id(&staff.user.id).unwrap_or_else(new_command_id).to_string();
     let others = "SELECT COUNT(*) FROM seasons WHERE tenant_id = $1 AND id <> $2";
@@ -164,10 +160,10 @@ struct SeasonUpdate {
 
 /// Change a season's terms of return for new reservations
 #[utoipa::path(put, path = "/api/v1/catalog/seasons/{id}",
-    security(("token" = ["staff:catalog"])), responses((status = 200, body = Data<SeasonView>)))]
+    security(("token" = ["staff:pricing"])), responses((status = 200, body = Data<SeasonView>)))]
 async fn update_own_season(
     State(app): State<App>,
-    staff: Staff<can::Catalog>,
+    staff: Staff<can::Pricing>,
     Path(id): Path<String>,
     Json(body): Json<SeasonUpdate>,
 ) -> Result<Data<SeasonView>> {
@@ -183,10 +179,10 @@ async fn update_own_season(
 
 /// Take a season off sale. Its shows and its tickets stay
 #[utoipa::path(delete, path = "/api/v1/catalog/seasons/{id}",
-    security(("token" = ["staff:catalog"])), responses((status = 200, body = Data<Empty>)))]
+    security(("token" = ["staff:pricing"])), responses((status = 200, body = Data<Empty>)))]
 async fn delete_own_season(
     State(app): State<App>,
-    staff: Staff<can::Catalog>,
+    staff: Staff<can::Pricing>,
     Path(id): Path<String>,
 ) -> Result<Data<Empty>> {
     let season = own(&app, &staff, &id).await?;

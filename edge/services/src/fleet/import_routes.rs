@@ -5,7 +5,7 @@ use axum::http::StatusCode;
 use base::error::{Code, Error, Result};
 use base::http::{Created, Data, Json, Page, Paging, Path, Query};
 use base::jobs::Payload as _;
-use base::store::sql;
+use base::store::{created, sql};
 use base::time::Time;
 use base::{ids, validate};
 use base64::Engine as _;
@@ -13,14 +13,14 @@ use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use identity::audit;
 use identity::orgs::plans;
-use identity::orgs::{self, Member, Org, Staff, can};
-use sales::catalog::{free_fares, time_zones};
+use identity::orgs::{self, Member, Org, Permission, Staff, can};
+use sales::catalog::time_zones;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
 
-use super::import_rules::{Rules, Sale};
+use super::import_rules::Rules;
 use super::importer::RunImport;
 use super::imports::{self, Difference, FeedSummary, Import, ImportSettings, ImportState};
 use super::timetables;
@@ -32,12 +32,9 @@ const MAX_KEPT: u32 = 10;
 /// As the `time_zone` of an upload, ends the replacement of the agencies' zones.
 const AGENCY_ZONES: &str = "agency";
 
-pub(super) fn upload_route() -> Routes {
-    Routes::new().routes(routes!(list_imports, upload_timetable))
-}
-
 pub(super) fn routes() -> Routes {
     Routes::new()
+        .routes(routes!(list_imports, upload_timetable))
         .routes(routes!(get_import))
         .routes(routes!(preview_import))
         .routes(routes!(apply_import))
@@ -105,6 +102,7 @@ async fn upload_timetable(
     let store_file =
         "INSERT INTO import_files (import_id, tenant_id, archive_base64) VALUES ($1, $2, $3)";
     let mut tx = app.store.begin().await?;
+    created::once(&mut tx, org, &id).await?;
     let insert = sql!(insert, id, org, name, time_zone, summary, Time::now());
     let import = insert.one(&mut *tx).await?;
     sql!(store_file, id, org, archive).execute(&mut *tx).await?;
@@ -156,31 +154,24 @@ fn check_days(org: &Org, feed: &FeedSummary, settings: &ImportSettings) -> Resul
     Ok(())
 }
 
-/// Only new trips get the prices. They may keep the free zones of the timetable's last settings.
-async fn check_free_fares(app: &App, staff: &Member, import: &Import, rules: &Rules) -> Result<()> {
-    let select = "SELECT * FROM imports WHERE tenant_id = $1 AND name = $2
-        AND settings IS NOT NULL ORDER BY id DESC LIMIT 1";
-    let select = sql!(select, import.tenant_id, import.name);
-    let last = select.optional::<Import>(&app.store.reader).await?.and_then(|it| it.settings);
-    let mut free = Vec::new();
-    let mut sales = Vec::new();
-    for Sale { bus, offer } in rules.sales.iter().flatten() {
-        let last = last.as_ref().map(|it| it.prices_of(&bus.id)).unwrap_or_default();
-        let mut was_free = free_fares::zones(last, &bus.zones);
-        was_free.retain(free_fares::is_free);
-        free.push(was_free);
-        sales.push(free_fares::zones(&offer.prices, &bus.zones));
+/// Staff without the permission `pricing` keep the prices of the timetable, or those with which
+/// this upload was previewed.
+async fn check_prices(
+    app: &App,
+    staff: &Member,
+    import: &Import,
+    settings: &ImportSettings,
+) -> Result<()> {
+    if staff.may(Permission::Pricing) {
+        return Ok(());
     }
-    // A timetable that is free throughout needs no permission, but one free vehicle does.
-    let is_all_free = sales.iter().flatten().all(free_fares::is_free);
-    for (was_free, zones) in free.iter().zip(&sales) {
-        let is_newly_free = was_free.is_empty() && zones.iter().any(free_fares::is_free);
-        if is_newly_free && !is_all_free {
-            free_fares::require_pricing(staff, "prices")?;
-        }
-        free_fares::check(staff, was_free, zones)?;
+    let timetable = timetables::find(&app.store, &import.tenant_id, &import.name).await?;
+    let mut known = timetable.iter().map(|it| &it.settings).chain(&import.settings);
+    if known.any(|known| settings.has_prices_of(known, &staff.org)) {
+        return Ok(());
     }
-    Ok(())
+    let action = "a price that this timetable does not have yet";
+    Err(staff.refusal(action, Permission::Pricing).detail("field", "prices"))
 }
 
 /// Compare some days of an upload with the trips on sale, in the background
@@ -194,13 +185,16 @@ async fn preview_import(
 ) -> Result<(StatusCode, Data<Import>)> {
     let db = &app.store.reader;
     let org = &staff.org;
-    let mut import = imports::get(db, &org.id, &id).await?;
+    let import = imports::get(db, &org.id, &id).await?;
     if settings.fleet.is_none() {
-        let last = timetables::inherited(&app.store, &import).await?.or(import.settings.take());
-        settings.fleet = last.and_then(|it| it.fleet);
+        let inherited = timetables::inherited(&app.store, &import).await?;
+        settings.fleet =
+            inherited.as_ref().or(import.settings.as_ref()).and_then(|it| it.fleet.clone());
     }
-    let rules = Rules::load(&app, org, &settings).await?;
-    check_free_fares(&app, &staff, &import, &rules).await?;
+    // Stored, so that the amounts keep their meaning if the organisation's currency changes.
+    settings.currency.get_or_insert_with(|| org.currency.clone());
+    Rules::load(&app, org, &settings).await?;
+    check_prices(&app, &staff, &import, &settings).await?;
     check_days(org, &import.feed, &settings)?;
     // The new run number discards the result of a preview that is under way.
     let update = "UPDATE imports SET state = 'previewing', settings = $2, difference = NULL,

@@ -22,7 +22,7 @@ use crate::app::App;
 const MAX_RULES: usize = 100;
 
 /// Some trips of a feed, and their vehicle. A trip must match an entry of each list that has one.
-#[derive(Serialize, Deserialize, ToSchema)]
+#[derive(Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = TimetableRule)]
 pub(super) struct ImportRule {
@@ -130,9 +130,15 @@ impl ImportSettings {
         self.fleet.as_deref().unwrap_or_default()
     }
 
-    /// The prices that these settings give to a vehicle.
-    pub(super) fn prices_of(&self, bus: &str) -> &[Price] {
-        let rule = self.rules().iter().find(|rule| rule.bus_id.as_deref() == Some(bus));
-        rule.and_then(|rule| rule.prices.as_deref()).unwrap_or(&self.prices)
+    /// Whether every trip gets the prices that the `other` settings would give it.
+    pub(super) fn has_prices_of(&self, other: &Self, org: &Org) -> bool {
+        let currency = |it: &Self| it.currency.as_ref().unwrap_or(&org.currency).to_uppercase();
+        if currency(self) != currency(other) || self.prices != other.prices {
+            return false;
+        }
+        // Once a rule has prices, each rule decides which trips reach it.
+        let mut rules = self.rules().iter().chain(other.rules());
+        let has_priced_rule = rules.any(|rule| rule.prices.is_some());
+        !has_priced_rule || self.rules() == other.rules()
     }
 }

@@ -20,6 +20,7 @@ mod progress_routes;
 mod rebook_routes;
 mod refund_policy_routes;
 mod reseat_routes;
+mod schedule_prices;
 mod schedule_routes;
 mod schedules;
 mod sold;
@@ -45,7 +46,6 @@ use crate::app::{App, Routes, Service, Tasks};
 
 pub(crate) const SERVICE: Service = Service {
     routes,
-    direct_routes: import_routes::upload_route,
     uploads: &[Upload {
         route: "/api/v1/operator/imports",
         max_bytes: import_routes::MAX_UPLOAD_BYTES,
@@ -60,6 +60,7 @@ pub(crate) const SERVICE: Service = Service {
             let select = sql!("SELECT COUNT(*) FROM trip_schedules WHERE tenant_id = $1", org);
             Box::pin(select.count(&store.reader))
         }),
+        ("schedules_in_currency", |store, org| Box::pin(schedules::count_in_currency(store, org))),
     ],
     tasks,
     expired: &["DELETE FROM announced_endings WHERE created_at < $1"],

@@ -91,10 +91,10 @@ async fn get_event_refund_policy(
 
 /// Set an event's refund policy for new reservations
 #[utoipa::path(put, path = "/api/v1/catalog/events/{slug}/refund-policy",
-    security(("token" = ["staff:catalog"])), responses((status = 200, body = Data<RefundPolicy>)))]
+    security(("token" = ["staff:pricing"])), responses((status = 200, body = Data<RefundPolicy>)))]
 async fn set_event_refund_policy(
     State(app): State<App>,
-    staff: Staff<can::Catalog>,
+    staff: Staff<can::Pricing>,
     Path(slug): Path<String>,
     Json(policy): Json<RefundPolicy>,
 ) -> Result<Data<RefundPolicy>> {
@@ -105,10 +105,10 @@ async fn set_event_refund_policy(
 
 /// Make an event follow the organisation's default refund policy again
 #[utoipa::path(delete, path = "/api/v1/catalog/events/{slug}/refund-policy",
-    security(("token" = ["staff:catalog"])), responses((status = 200, body = Data<RefundPolicy>)))]
+    security(("token" = ["staff:pricing"])), responses((status = 200, body = Data<RefundPolicy>)))]
 async fn remove_event_refund_policy(
     State(app): State<App>,
-    staff: Staff<can::Catalog>,
+    staff: Staff<can::Pricing>,
     Path(slug): Path<String>,
 ) -> Result<Data<RefundPolicy>> {
     let owner = events::of_org(&app.store, &staff.org.id, &slug).await?.id;
@@ -130,10 +130,10 @@ async fn get_schedule_refund_policy(
 
 /// Set a schedule's refund policy for new reservations
 #[utoipa::path(put, path = "/api/v1/operator/schedules/{id}/refund-policy",
-    security(("token" = ["staff:catalog"])), responses((status = 200, body = Data<RefundPolicy>)))]
+    security(("token" = ["staff:pricing"])), responses((status = 200, body = Data<RefundPolicy>)))]
 async fn set_schedule_refund_policy(
     State(app): State<App>,
-    staff: Staff<can::Catalog>,
+    staff: Staff<can::Pricing>,
     Path(id): Path<String>,
     Json(policy): Json<RefundPolicy>,
 ) -> Result<Data<RefundPolicy>> {
@@ -144,10 +144,10 @@ async fn set_schedule_refund_policy(
 
 /// Make a schedule follow the organisation's default refund policy again
 #[utoipa::path(delete, path = "/api/v1/operator/schedules/{id}/refund-policy",
-    security(("token" = ["staff:catalog"])), responses((status = 200, body = Data<RefundPolicy>)))]
+    security(("token" = ["staff:pricing"])), responses((status = 200, body = Data<RefundPolicy>)))]
 async fn remove_schedule_refund_policy(
     State(app): State<App>,
-    staff: Staff<can::Catalog>,
+    staff: Staff<can::Pricing>,
     Path(id): Path<String>,
 ) -> Result<Data<RefundPolicy>> {
     let owner = schedules::get(&app.store.reader, &staff.org.id, &id).await?.id;

@@ -11,8 +11,6 @@ use base::{ids, validate};
 use identity::audit;
 use identity::orgs::plans::{self, Resource};
 use identity::orgs::{self, Member, Staff, can};
-use sales::catalog::fare_tables::FareTable;
-use sales::catalog::free_fares;
 use sales::catalog::local::{Day, TimeOfDay};
 use sales::catalog::pricing::Price;
 use sales::catalog::schedule_classes::{self, ScheduleClass};
@@ -27,7 +25,7 @@ use super::lines::{self, Line};
 use super::overlaps::{Demand, Runs};
 use super::schedules::{self, Definition, Schedule, Weekday};
 use super::template::{Template, Trips};
-use super::{buses, horizon, named_in};
+use super::{buses, horizon, named_in, schedule_prices};
 use crate::app::{App, Routes};
 
 /// How long a request waits for the trips. The work goes on afterwards.
@@ -60,8 +58,11 @@ struct ScheduleRequest {
     horizon_days: Option<u32>,
     /// The default is the organisation's. It cannot be changed.
     currency: Option<String>,
+    /// Without the permission `pricing`: the present ones, or for a new schedule or route those of
+    /// an upcoming trip of that route.
     prices: Vec<Price>,
-    /// Fare classes of every trip. Without this field, they stay as they are.
+    /// Fare classes of every trip. Without this field, they stay as they are. A change needs the
+    /// permission `pricing`.
     #[schema(max_items = 8)]
     classes: Option<Vec<ScheduleClass>>,
     #[serde(default)]
@@ -268,7 +269,7 @@ async fn revise(
     if old.as_ref().is_none_or(|old| old.bus_id != bus.id) {
         plans::check(app, org, Resource::Places, bus.capacity.into())?;
     }
-    let schedule = Schedule {
+    let mut schedule = Schedule {
         id: old.as_ref().map_or_else(ids::new, |old| old.id.clone()),
         tenant_id: org.id.clone(),
         route_id: line.id.clone(),
@@ -280,7 +281,11 @@ async fn revise(
         deleted: 0,
         problem: None,
     };
-    check_free_fares(app, staff, old.as_ref(), &schedule, &bus.zones).await?;
+    schedule.definition.prices =
+        schedule_prices::allowed(app, staff, old.as_ref(), &schedule, &bus.zones).await?;
+    if let Some(old) = &old {
+        schedule_prices::check_new_route(app, old, &schedule, &bus.zones).await?;
+    }
     if old.as_ref().is_none_or(|old| old.route_id != line.id) {
         line.check_time_zones(org)?;
     }
@@ -310,36 +315,6 @@ async fn check_vehicle(
     let old = stored.as_ref().map(|(line, schedule)| Runs { schedule, line });
     Demand::of_schedule(new, old).ensure_free(tx).await?;
     Ok(conflict)
-}
-
-async fn check_free_fares(
-    app: &App,
-    staff: &Member,
-    old: Option<&Schedule>,
-    new: &Schedule,
-    zone_names: &[String],
-) -> Result<()> {
-    let classes = old.map(|old| old.definition.classes.as_slice()).unwrap_or_default();
-    if new.definition.classes.iter().any(|class| class.adds_free_places(classes)) {
-        free_fares::require_pricing(staff, "classes")?;
-    }
-    let db = &app.store.reader;
-    let zones = free_fares::zones(&new.definition.prices, zone_names);
-    let Some(old) = old else { return free_fares::check(staff, &[], &zones) };
-    // The prices may be zero only because the old route's table takes precedence.
-    if old.route_id != new.route_id && zones.iter().any(free_fares::is_free) {
-        let had_table = FareTable::find(db, &old.route_id).await?.is_some();
-        if had_table && FareTable::find(db, &new.route_id).await?.is_none() {
-            let reason = "has no fare table, so a price of 0 would make rides free; save a table \
-                for it first, or set the prices";
-            return Err(Error::invalid("route_id", reason));
-        }
-        if had_table {
-            free_fares::require_pricing(staff, "route_id")?;
-        }
-    }
-    let old_names = buses::get(db, &old.tenant_id, &old.bus_id).await?.zones;
-    free_fares::check(staff, &free_fares::zones(&old.definition.prices, &old_names), &zones)
 }
 
 async fn save(

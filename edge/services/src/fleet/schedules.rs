@@ -120,3 +120,12 @@ pub(super) fn day_of(show: &Show) -> Option<Day> {
 pub(super) fn is_upcoming(show: &Show) -> bool {
     matches!(show.trip_state, TripState::Open | TripState::Unpriced) && !show.has_departed(0)
 }
+
+/// Counts the schedules in the organisation's present currency.
+pub(super) async fn count_in_currency(store: &Store, org: &str) -> Result<i64> {
+    // PostgreSQL refuses JSON with an escaped NUL.
+    let select = "SELECT COUNT(*) FROM trip_schedules s JOIN organisations o ON o.id = s.tenant_id
+        WHERE o.id = $1 AND deleted = 0
+            AND json(REPLACE(definition, 'u0000', 'u0020')) ->> 'currency' = o.currency";
+    sql!(select, org).count(&store.reader).await
+}

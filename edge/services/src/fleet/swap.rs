@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 
 use base::error::{Error, Result};
 use client_sdk::{UpdateTrip, pb};
-use identity::orgs::Member;
+use identity::orgs::{Member, Permission};
 use sales::catalog::edit::overrides::Aspect;
 use sales::catalog::plan::{self, ChangePlan};
 use sales::catalog::pricing::{self, Price};
 use sales::catalog::shows::{Offer, Show};
 use sales::catalog::zone_changes::ZoneChange;
-use sales::catalog::{edit, free_fares, names};
+use sales::catalog::{edit, free_fares, known_prices, names};
 use sales::pricing::paused_seasons;
 
 use crate::app::App;
@@ -28,6 +28,8 @@ pub(super) struct Swap {
     aspects: Vec<Aspect>,
     /// Of the trip whose prices the offer has carried over.
     if_names: u64,
+    /// Set if the member may preview the swap, but not apply it with these prices.
+    refusal: Option<Error>,
 }
 
 /// The show's offer for the zones of a new layout. `renamed` is the mapping of the update's preview.
@@ -45,6 +47,24 @@ pub(super) async fn carried_offer(
     let mut offer = show.terms.offer();
     ZoneChange::new(app, show, layout, &mapping).await?.apply(&mut offer);
     Ok(offer)
+}
+
+/// Gives the offer new prices. Returns whether a zone is then sold differently.
+async fn reprice(
+    app: &App,
+    show: &Show,
+    offer: &mut Offer,
+    prices: &[Price],
+    zones: &[String],
+) -> Result<bool> {
+    let has_other_amounts = pricing::differ(&offer.prices, prices, zones);
+    if has_other_amounts {
+        free_fares::check_leaving_table(app, show, prices, zones).await?;
+        offer.ignores_fare_table = true;
+    }
+    let has_other_zones_on_sale = pricing::differ_in_sale(&offer.prices, prices, zones);
+    offer.set_prices(prices.to_vec());
+    Ok(has_other_amounts || has_other_zones_on_sale)
 }
 
 impl Swap {
@@ -66,25 +86,34 @@ impl Swap {
             pb::TripUpdate { layout: Some(layout.clone()), zone_mapping: pairs.collect(), ..other };
         let preview = plan::preview(app, &show.trip_id, change.clone()).await?;
         let mut offer = carried_offer(app, show, &layout, &preview.zone_mapping).await?;
+        let may_set_prices = staff.may(Permission::Pricing);
+        let mut sets_prices = false;
         let mut repriced = false;
         if let Some(prices) = prices {
             pricing::check(prices, &Vec::from_iter(zones.iter().map(String::as_str)))?;
             pricing::check_payable(&app.config, &show.terms.currency, prices)?;
-            repriced = pricing::differ(&offer.prices, prices, &zones);
-            if repriced {
-                free_fares::check_leaving_table(app, show, prices, &zones).await?;
+            if !may_set_prices && let Some(kept) = known_prices::reuse(&offer, prices, &zones) {
+                repriced = pricing::differ_in_sale(&offer.prices, &kept, &zones);
+                offer.set_prices(kept);
+            } else {
+                sets_prices = true;
+                repriced = reprice(app, show, &mut offer, prices, &zones).await?;
             }
-            offer.ignores_fare_table |= repriced;
-            repriced |= pricing::differ_in_sale(&offer.prices, prices, &zones);
-            offer.set_prices(prices.to_vec());
         }
         if let Some(zone) = zones.iter().find(|zone| offer.price_of(zone).is_none()) {
             return Err(Error::invalid("prices", format!("zone {zone:?} has no price")));
         }
         pricing::check_for_sale(&offer.prices, &zones)?;
-        free_fares::check_show(app, staff, show, &offer, &zones, &preview.zone_mapping).await?;
-        let aspects = Aspect::select([(Aspect::Vehicle, true), (Aspect::Prices, repriced)]);
-        Ok(Self { change, offer, plan: preview.into(), aspects, if_names: show.terms.if_names() })
+        sets_prices |= free_fares::frees_places(show, &offer, &zones, &preview.zone_mapping);
+        Ok(Self {
+            change,
+            offer,
+            plan: preview.into(),
+            aspects: Aspect::select([(Aspect::Vehicle, true), (Aspect::Prices, repriced)]),
+            if_names: show.terms.if_names(),
+            refusal: (sets_prices && !may_set_prices)
+                .then(|| known_prices::refusal(staff, "prices")),
+        })
     }
 
     pub(super) async fn preview(self, app: &App, show: &Show) -> Result<ChangePlan> {
@@ -102,6 +131,9 @@ impl Swap {
         has_consent: bool,
         plan_id: u64,
     ) -> Result<()> {
+        if let Some(refusal) = self.refusal {
+            return Err(refusal);
+        }
         let request =
             UpdateTrip::new(&show.trip_id, self.change).displace(has_consent).if_plan(plan_id);
         let request = request.if_names(self.if_names);

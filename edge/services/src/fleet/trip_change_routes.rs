@@ -10,7 +10,7 @@ use client_sdk::{UpdateTrip, new_command_id, pb};
 use gateway::inventory::views::Stop;
 use identity::audit;
 use identity::orgs::plans::{self, Resource};
-use identity::orgs::{Member, Staff, can};
+use identity::orgs::{Member, Permission, Staff, can};
 use sales::catalog::edit::overrides::{self, Aspect};
 use sales::catalog::edit::times::Delay;
 use sales::catalog::edit::{self, ShowCancellation, ShowEdit};
@@ -19,7 +19,7 @@ use sales::catalog::names::NamesId;
 use sales::catalog::plan::{self, ChangePlan};
 use sales::catalog::pricing::Price;
 use sales::catalog::shows::{self, Show};
-use sales::catalog::stop_indexes;
+use sales::catalog::{known_prices, stop_indexes};
 use sales::orders::unrefunded::Unrefunded;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -55,7 +55,9 @@ async fn preview_trip_update(
     Path(id): Path<String>,
     Json(body): Json<ShowEdit>,
 ) -> Result<Data<ChangePlan>> {
-    Ok(edit::preview(&app, &own(&app, &staff, &id).await?, &body).await?.into())
+    let show = own(&app, &staff, &id).await?;
+    body.ensure_allowed(&staff)?;
+    Ok(edit::preview(&app, &show, &body).await?.into())
 }
 
 #[derive(Deserialize, ToSchema)]
@@ -159,7 +161,8 @@ async fn delay_trip(
 struct VehicleSwapRequest {
     bus_id: String,
     /// Needed if the vehicle has a zone that the trip's prices do not cover. A zone that replaces
-    /// another one takes its price.
+    /// another one takes its price. Without the permission `pricing`, each zone must keep that
+    /// price or be off sale; a preview does not check this.
     prices: Option<Vec<Price>>,
     /// Consents to the preview's losses. Bookings that do not fit are kept as displaced. Unpaid
     /// reservations and blocks that do not fit end, and allocations shrink.
@@ -258,7 +261,7 @@ async fn preview_vehicle_swap(
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 struct FollowRequest {
-    /// The overrides to drop.
+    /// The overrides to drop. `prices` needs the permission `pricing`.
     aspects: Vec<Aspect>,
     /// Fails with `VEHICLE_BUSY` if the vehicle has another trip at the same time.
     /// False allows that.
@@ -282,6 +285,9 @@ async fn follow_schedule(
     let Some((schedule, day)) = show.schedule_id.as_ref().zip(day) else {
         return Err(Code::CONFLICT.error("this is not an upcoming trip of a schedule"));
     };
+    if body.aspects.contains(&Aspect::Prices) && !staff.may(Permission::Pricing) {
+        return Err(known_prices::refusal(&staff, "aspects"));
+    }
     let aspects = Aspect::select(Aspect::ALL.map(|it| (it, body.aspects.contains(&it))));
     let schedule = schedules::get(db, &org.id, schedule).await?;
     let line = lines::get(db, &org.id, &schedule.route_id).await?;

@@ -14,12 +14,13 @@ use identity::orgs::{Member, Staff, can};
 use sales::catalog::edit::overrides::{self, Aspect};
 use sales::catalog::edit::{self, ShowEdit};
 use sales::catalog::facilities::{self, Facility, Need};
+use sales::catalog::known_prices::{self, Siblings};
 use sales::catalog::local::{Day, TimeOfDay};
 use sales::catalog::pricing::Price;
 use sales::catalog::publish::{self, Origin};
 use sales::catalog::show_view::ShowView;
 use sales::catalog::shows::{self, Show, TripState};
-use sales::catalog::{free_fares, time_zones};
+use sales::catalog::time_zones;
 use sales::orders::reads;
 use sales::orders::unrefunded::Unrefunded;
 use sales::pricing::{Depth, PriceReview};
@@ -185,6 +186,7 @@ struct TripFilter {
     bus_id: Option<String>,
     schedule_id: Option<String>,
     event_id: Option<String>,
+    route_id: Option<String>,
     /// A user in the crew.
     crew: Option<String>,
 }
@@ -201,6 +203,7 @@ macro_rules! filtered {
             sales::search_text_matches!("$5"),
             "AND ($6 IS NULL OR bus_id = $6)
             AND ($7 IS NULL OR schedule_id = $7) AND ($8 IS NULL OR event_id = $8)
+            AND ($10 IS NULL OR route_id = $10)
             AND ($9 IS NULL OR EXISTS (SELECT 1 FROM crew WHERE user_id = $9
                 AND subject_id = COALESCE(
                     (SELECT MIN(own.subject_id) FROM crew own WHERE own.subject_id = shows.id),
@@ -233,7 +236,7 @@ impl TripFilter {
         let pattern = shows::like_pattern(&text);
         let bind = |statement: Statement| {
             let statement = statement.bind(&staff.org.id).bind(&from).bind(&until);
-            let ids = [&self.bus_id, &self.schedule_id, &self.event_id, &self.crew];
+            let ids = [&self.bus_id, &self.schedule_id, &self.event_id, &self.crew, &self.route_id];
             ids.into_iter().fold(statement.bind(&now).bind(&pattern), |all, id| all.bind(id))
         };
         // With `NULLS LAST`, SQLite would read all past shows in the order of an index.
@@ -267,6 +270,7 @@ struct CatalogTripRequest {
     title: Option<String>,
     /// The default is the organisation's.
     currency: Option<String>,
+    /// Without the permission `pricing`, those of an upcoming trip of the route.
     prices: Vec<Price>,
     #[serde(default)]
     waiting_room: bool,
@@ -290,10 +294,11 @@ async fn create_catalog_trip(
     let line = named_in("route_id", lines::get(db, &org.id, &body.route_id).await)?;
     let bus = named_in("bus_id", buses::get(db, &org.id, &body.bus_id).await)?;
     let currency = body.currency.as_ref().unwrap_or(&org.currency);
-    let offer = bus
+    let mut offer = bus
         .offer(&app.config, currency, &body.prices, body.waiting_room)?
         .time_zones(line.time_zones());
-    free_fares::check(&staff, &[], &free_fares::zones(&body.prices, &bus.zones))?;
+    let siblings = Siblings::Route(&line.id);
+    offer.prices = known_prices::for_new(&app, &staff, siblings, &offer, &bus.zones).await?;
     let title = lines::title("title", body.title.as_ref().unwrap_or(&line.name))?;
     let departure = line.departure(body.date, body.departure)?;
     if departure.has_passed() {
@@ -321,7 +326,7 @@ async fn create_catalog_trip(
         publish::all(&app, std::slice::from_ref(&trip), &offer, origin).await
     };
     if facilities::if_free(&app, need, Box::pin(create)).await? > 0 {
-        let details = json!({"route_id": line.id, "bus_id": bus.id, "prices": body.prices});
+        let details = json!({"route_id": line.id, "bus_id": bus.id, "prices": offer.prices});
         audit::submit(&app.store, staff.actor(), "show.create", &id, details).await?;
     }
     present(&app, &staff, &id).await.map(Created)
@@ -348,7 +353,8 @@ async fn update_catalog_trip(
     Json(body): Json<ShowEdit>,
 ) -> Result<Data<CatalogTrip>> {
     let show = own(&app, &staff, &id).await?;
-    edit::apply(&app, staff.actor(), Some(&*staff), &show, body).await?;
+    body.ensure_allowed(&staff)?;
+    edit::apply(&app, staff.actor(), &show, body).await?;
     Ok(present(&app, &staff, &id).await?.into())
 }
 

@@ -61,7 +61,7 @@ pub(super) struct TicketName {
 
 /// Correct an order's e-mail address or the names on its tickets
 #[utoipa::path(post, path = "/api/v1/operator/orders/{id}/correct", request_body = OrderCorrection,
-    security(("token" = ["staff:catalog"])), responses((status = 200, body = Data<Empty>)))]
+    security(("token" = ["staff:orders"])), responses((status = 200, body = Data<Empty>)))]
 async fn correct_order(
     State(app): State<App>,
     seller: Seller,
@@ -158,7 +158,7 @@ struct Reissued {
 
 /// Replace one ticket's code, end the links to the old one, and e-mail the new one
 #[utoipa::path(post, path = "/api/v1/operator/orders/{id}/reissue", request_body = ReissueRequest,
-    security(("token" = ["staff:catalog"])), responses((status = 200, body = Data<Reissued>)))]
+    security(("token" = ["staff:orders"])), responses((status = 200, body = Data<Reissued>)))]
 async fn reissue_code(
     State(app): State<App>,
     seller: Seller,
@@ -186,7 +186,7 @@ async fn reissue_code(
 
 /// E-mail an order's present tickets again, in one message per confirmed booking
 #[utoipa::path(post, path = "/api/v1/operator/orders/{id}/resend",
-    security(("token" = ["staff:catalog"])), responses((status = 202, body = Data<Empty>)))]
+    security(("token" = ["staff:orders"])), responses((status = 202, body = Data<Empty>)))]
 async fn resend_tickets(
     State(app): State<App>,
     seller: Seller,

@@ -94,7 +94,7 @@ impl From<Payment> for PaymentSummary {
 }
 
 /// Read one of the organisation's orders, by its id or its reference
-#[utoipa::path(get, path = "/api/v1/operator/orders/{id}", security(("token" = ["staff:catalog"])),
+#[utoipa::path(get, path = "/api/v1/operator/orders/{id}", security(("token" = ["staff:orders"])),
     responses((status = 200, body = Data<SoldOrder>)))]
 async fn get_sold_order(
     State(app): State<App>,

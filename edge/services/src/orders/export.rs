@@ -57,7 +57,7 @@ struct ExportOptions {
 }
 
 /// Download the tickets of the matching orders as CSV, oldest first
-#[utoipa::path(get, path = "/api/v1/operator/orders.csv", security(("token" = ["staff:catalog"])),
+#[utoipa::path(get, path = "/api/v1/operator/orders.csv", security(("token" = ["staff:orders"])),
     params(OrderFilter, ExportOptions),
     responses((status = 200, content_type = "text/csv", body = String)))]
 async fn export_orders(

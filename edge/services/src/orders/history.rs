@@ -52,7 +52,7 @@ impl Entry {
 
 /// Read what has happened to one of the organisation's orders, oldest first
 #[utoipa::path(get, path = "/api/v1/operator/orders/{id}/history",
-    security(("token" = ["staff:catalog"])), responses((status = 200, body = Data<Vec<Entry>>)))]
+    security(("token" = ["staff:orders"])), responses((status = 200, body = Data<Vec<Entry>>)))]
 async fn get_order_history(
     State(app): State<App>,
     seller: Seller,

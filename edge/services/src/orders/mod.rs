@@ -26,7 +26,7 @@ pub(crate) const SERVICE: Service = Service {
 };
 
 /// Staff, or an admin for the shows of no organisation.
-type Seller = RuleOwner<can::Catalog>;
+type Seller = RuleOwner<can::Orders>;
 
 /// The seller's part of the order with this id or reference.
 async fn find(app: &App, seller: &Seller, id: &str) -> Result<Order> {

@@ -115,7 +115,7 @@ struct OrderMatch {
 }
 
 /// Search the organisation's orders, newest first, with one entry per booking
-#[utoipa::path(get, path = "/api/v1/operator/orders", security(("token" = ["staff:catalog"])),
+#[utoipa::path(get, path = "/api/v1/operator/orders", security(("token" = ["staff:orders"])),
     params(OrderFilter, Paging), responses((status = 200, body = Page<OrderMatch>)))]
 async fn search_orders(
     State(app): State<App>,

@@ -53,11 +53,11 @@ struct WaitingParty {
 }
 
 /// List upcoming and recent shows with waitlist entries, those with most waiting passengers first
-#[utoipa::path(get, path = "/api/v1/operator/waitlists", security(("token" = ["staff:catalog"])),
+#[utoipa::path(get, path = "/api/v1/operator/waitlists", security(("token" = ["staff:orders"])),
     params(Paging), responses((status = 200, body = Page<WaitlistSummary>)))]
 async fn list_waitlists(
     State(app): State<App>,
-    staff: Staff<can::Catalog>,
+    staff: Staff<can::Orders>,
     Query(paging): Query<Paging>,
 ) -> Result<Page<WaitlistSummary>> {
     // PostgreSQL refuses JSON with an escaped NUL. CROSS JOIN makes SQLite start from the shows.
@@ -88,11 +88,11 @@ async fn list_waitlists(
 
 /// List a show's waitlist entries in order of joining, open ones first
 #[utoipa::path(get, path = "/api/v1/operator/waitlists/{id}",
-    security(("token" = ["staff:catalog"])), params(Paging),
+    security(("token" = ["staff:orders"])), params(Paging),
     responses((status = 200, body = Page<WaitingParty>)))]
 async fn list_waiting_parties(
     State(app): State<App>,
-    staff: Staff<can::Catalog>,
+    staff: Staff<can::Orders>,
     Path(id): Path<String>,
     Query(paging): Query<Paging>,
 ) -> Result<Page<WaitingParty>> {
@@ -118,10 +118,10 @@ async fn list_waiting_parties(
 
 /// Remove a party from a waitlist, and tell its buyer
 #[utoipa::path(post, path = "/api/v1/operator/waitlist-entries/{id}/remove",
-    security(("token" = ["staff:catalog"])), responses((status = 200, body = Data<WaitingParty>)))]
+    security(("token" = ["staff:orders"])), responses((status = 200, body = Data<WaitingParty>)))]
 async fn remove_waiting_party(
     State(app): State<App>,
-    staff: Staff<can::Catalog>,
+    staff: Staff<can::Orders>,
     Path(id): Path<String>,
     Json(_body): Json<Empty>,
 ) -> Result<Data<WaitingParty>> {

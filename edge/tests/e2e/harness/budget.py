@@ -38,6 +38,7 @@ GUARANTEE_FILES = {
     # No trip is sold in a time zone that nobody chose.
     "test_time_zones.py",
     # The authorisation matrix.
+    "test_roles.py",
     "test_routes.py",
     # Structural checks.
     "test_budget.py",

@@ -20,9 +20,12 @@ ORGANIZERS = HOST | {"other organizer"}
 # The staff of one organisation. "rival" owns another and acts there; "intruder" is the same user
 # naming the first organisation.
 PERMISSIONS = {
-    "owner": "view fleet catalog pricing fraud check_in reports people audit settings",
-    "manager": "view fleet catalog pricing fraud check_in reports people",
-    "dispatcher": "view fleet catalog check_in",
+    "owner": "view check_in counter orders fleet catalog pricing reports fraud people"
+    " audit settings",
+    "manager": "view check_in counter orders fleet catalog pricing reports fraud people",
+    "dispatcher": "view check_in fleet catalog",
+    "support": "view check_in counter orders",
+    "cashier": "view check_in counter",
     "analyst": "view reports",
     "conductor": "view check_in",
 }

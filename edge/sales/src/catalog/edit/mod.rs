@@ -12,7 +12,7 @@ use base::validate;
 use client_sdk::{CancelTrip, TripView, UpdateTrip, pb};
 use gateway::inventory::views::{Stop, StopPatch};
 use identity::audit::{self, Actor};
-use identity::orgs::Member;
+use identity::orgs::{Member, Permission};
 use serde::Deserialize;
 use serde_json::json;
 use utoipa::ToSchema;
@@ -25,7 +25,7 @@ use super::pricing::{self, Price};
 use super::progress::Progress;
 use super::shows::{self, Offer, Show, TripState};
 use super::sync::{self, FollowShow};
-use super::{fare_tables, free_fares};
+use super::{fare_tables, free_fares, known_prices};
 use crate::app::App;
 
 /// Absent fields keep their value. Amounts that buyers have agreed to stay.
@@ -44,6 +44,7 @@ pub struct ShowEdit {
     /// For an event's show. Without `ends_at`, the show keeps its length.
     starts_at: Option<Time>,
     ends_at: Option<Time>,
+    /// Staff need the permission `pricing` for this and for `use_fare_table`.
     prices: Option<Vec<Price>>,
     /// Whether the route's fare table takes precedence over `prices`. If absent, changed prices
     /// replace the table.
@@ -75,6 +76,18 @@ pub struct ShowEdit {
 }
 
 impl ShowEdit {
+    fn is_repriced(&self) -> bool {
+        self.prices.is_some() || self.use_fare_table.is_some()
+    }
+
+    /// The rights of an organizer or an admin do not depend on a staff role, so they skip this.
+    pub fn ensure_allowed(&self, staff: &Member) -> Result<()> {
+        if self.is_repriced() && !staff.may(Permission::Pricing) {
+            return Err(known_prices::refusal(staff, "prices"));
+        }
+        Ok(())
+    }
+
     /// What the show needs for the `new` stops. `None` if they are empty, or if the request allows
     /// an overlap.
     fn need<'a>(&self, show: &'a Show, old: &[pb::Stop], new: &[pb::Stop]) -> Option<Need<'a>> {
@@ -166,14 +179,7 @@ pub async fn preview(app: &App, show: &Show, edit: &ShowEdit) -> Result<ChangePl
     plan.labelled(app, show, None).await
 }
 
-/// `staff` is absent for an organizer or an admin, whose rights do not depend on a staff role.
-pub async fn apply(
-    app: &App,
-    actor: Actor<'_>,
-    staff: Option<&Member>,
-    show: &Show,
-    edit: ShowEdit,
-) -> Result<()> {
+pub async fn apply(app: &App, actor: Actor<'_>, show: &Show, edit: ShowEdit) -> Result<()> {
     let trip = live_trip(app, show).await?;
     let names_id = NamesId::from_wire(trip.names_id);
     NamesId::check(edit.if_names, names_id)?;
@@ -210,13 +216,9 @@ pub async fn apply(
         details["time_zone"] = zone.as_str().into();
     }
     let aspects = changed_aspects(show, &trip, change.title.as_ref(), &new_stops, &offer);
-    let is_repriced = edit.prices.is_some() || edit.use_fare_table.is_some();
-    if let Some(staff) = staff.filter(|_| is_repriced) {
-        let zones = Vec::from_iter(trip.zones.iter().map(|zone| zone.zone.clone()));
-        free_fares::check_show(app, staff, show, &offer, &zones, &[]).await?;
-    }
-    let offer =
-        (is_repriced || edit.waiting_room.is_some() || edit.time_zone.is_some()).then_some(&offer);
+    let has_new_offer =
+        edit.is_repriced() || edit.waiting_room.is_some() || edit.time_zone.is_some();
+    let offer = has_new_offer.then_some(&offer);
     let request =
         UpdateTrip::new(&show.trip_id, change).displace(edit.force).if_names(trip.names_id);
     let request = request.if_plan(plan::parse_id(edit.plan_id.as_deref())?);

@@ -14,7 +14,6 @@ use base::{crash, money};
 use identity::audit;
 use identity::orgs::{self, Member, Org};
 use sales::catalog::fare_tables::{self, FareTable, PairFare};
-use sales::catalog::free_fares;
 use sales::catalog::pricing::{self, Price};
 use serde_json::json;
 
@@ -81,31 +80,6 @@ fn check(app: &App, mut table: FareTable, zones: &[String]) -> Result<FareTable>
     Ok(FareTable { fares: sorted.into_values().collect(), ..table })
 }
 
-/// By the stops and the zone.
-type Amounts<'a> = BTreeMap<(&'a str, &'a str, Option<&'a str>), u32>;
-
-/// Empty if the table is in another currency, and so for other trips.
-fn amounts<'a>(table: &'a FareTable, currency: &str) -> Amounts<'a> {
-    let fares = table.fares.iter().filter(|_| table.currency == currency);
-    fares.map(|it| ((it.from.as_str(), it.to.as_str(), it.zone.as_deref()), it.amount)).collect()
-}
-
-/// Whether the `new` table has a new fare of zero, or drops a fare that took precedence over one.
-async fn adds_free_fares(tx: &mut Transaction, route: &str, new: &FareTable) -> Result<bool> {
-    let old = FareTable::find(&mut **tx, route).await?.unwrap_or_default();
-    let before = amounts(&old, &new.currency);
-    let after = amounts(new, &new.currency);
-    if after.iter().any(|(ride, &amount)| amount == 0 && before.get(ride) != Some(&0)) {
-        return Ok(true);
-    }
-    let before = amounts(&old, &old.currency);
-    let after = amounts(new, &old.currency);
-    Ok(before.into_iter().any(|((from, to, zone), amount)| {
-        let replacement = after.get(&(from, to, zone)).or(after.get(&(from, to, None)));
-        amount > 0 && replacement == Some(&0)
-    }))
-}
-
 async fn save(
     app: &App,
     staff: &Member,
@@ -116,9 +90,6 @@ async fn save(
     let mut tx = app.store.begin().await?;
     orgs::lock(&mut tx, &staff.org.id).await?;
     let line = lines::get(&mut *tx, &staff.org.id, route).await?;
-    if adds_free_fares(&mut tx, route, &table).await? {
-        free_fares::require_pricing(staff, "fares")?;
-    }
     table.save(&mut tx, &staff.org.id, route).await?;
     if line.stop_names() != table.stops
         || if_version.is_some_and(|expected| i64::from(expected) != table.version - 1)

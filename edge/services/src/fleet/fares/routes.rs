@@ -46,10 +46,10 @@ struct FareTableRequest {
 
 /// Replace a route's fares. They apply to new reservations on all of its trips
 #[utoipa::path(put, path = "/api/v1/operator/routes/{id}/fares",
-    security(("token" = ["staff:catalog"])), responses((status = 200, body = Data<FareTable>)))]
+    security(("token" = ["staff:pricing"])), responses((status = 200, body = Data<FareTable>)))]
 async fn save_fare_table(
     State(app): State<App>,
-    staff: Staff<can::Catalog>,
+    staff: Staff<can::Pricing>,
     Path(id): Path<String>,
     Json(body): Json<FareTableRequest>,
 ) -> Result<Data<FareTable>> {
@@ -119,11 +119,11 @@ struct ImportedFareTable {
 /// Replace a route's fares with those of a CSV file
 #[utoipa::path(post, path = "/api/v1/operator/routes/{id}/fares.csv", params(ImportQuery),
     request_body(content = inline(FareFile), content_type = "application/octet-stream"),
-    security(("token" = ["staff:catalog"])),
+    security(("token" = ["staff:pricing"])),
     responses((status = 200, body = Data<ImportedFareTable>)))]
 async fn import_fare_table(
     State(app): State<App>,
-    staff: Staff<can::Catalog>,
+    staff: Staff<can::Pricing>,
     Path(id): Path<String>,
     Query(query): Query<ImportQuery>,
     file: Bytes,

@@ -25,7 +25,7 @@ class Resources(tickets.Resources, fleet.Resources):
 
 BOOKING = "bookings/{ticketed_booking}"
 TICKETS = {"tickets": lambda resources: [resources.ticket()]}
-CATALOG = can("catalog") - RIVAL
+ORDERS, PRICING = can("orders") - RIVAL, can("pricing") - RIVAL
 
 
 def shared(prefix: str, allowed: set) -> list[Rule]:
@@ -42,18 +42,16 @@ def shared(prefix: str, allowed: set) -> list[Rule]:
 
 RULES = [
     *shared("", OWNER | ADMIN),
-    *shared("operator/", CATALOG),
+    *shared("operator/", ORDERS),
     Rule(f"GET {BOOKING}/qr-codes", OWNER | ADMIN),
-    Rule(
-        f"POST operator/{BOOKING}/refunds", can("pricing") - RIVAL, {"amount": 100}, needs_key=True
-    ),
-    Rule("POST operator/exchanges/{exchange}/complete", CATALOG, {"settlement": "cash"}),
+    Rule(f"POST operator/{BOOKING}/refunds", PRICING, {"amount": 100}, needs_key=True),
+    Rule("POST operator/exchanges/{exchange}/complete", ORDERS, {"settlement": "cash"}),
     Rule("GET catalog/events/{own_event}/refund-policy", can("view") - RIVAL),
-    Rule("PUT catalog/events/{own_event}/refund-policy", CATALOG, {"fee": 200}),
+    Rule("PUT catalog/events/{own_event}/refund-policy", PRICING, {"fee": 200}),
     Rule("GET operator/schedules/{schedule}/refund-policy", can("view") - RIVAL),
-    Rule("PUT operator/schedules/{schedule}/refund-policy", CATALOG, {"fee": 200}),
-    Rule("DELETE catalog/events/{own_event}/refund-policy", CATALOG),
-    Rule("DELETE operator/schedules/{schedule}/refund-policy", CATALOG),
+    Rule("PUT operator/schedules/{schedule}/refund-policy", PRICING, {"fee": 200}),
+    Rule("DELETE catalog/events/{own_event}/refund-policy", PRICING),
+    Rule("DELETE operator/schedules/{schedule}/refund-policy", PRICING),
     Rule("GET operator/refund-policy", can("view")),
     Rule("PUT operator/refund-policy", can("settings"), {"fee": 0}),
 ]

@@ -43,6 +43,7 @@ class Resources(routes.Resources):
 
 MAP = "operator/seat-maps/{show}"
 VIEW, CHECK_IN, CATALOG = (can(name) - RIVAL for name in ("view", "check_in", "catalog"))
+COUNTER, PRICING = can("counter") - RIVAL, can("pricing") - RIVAL
 GUEST = {"show_id": "{shared_show}", "email": "{new_email}", "full_name": "Test Guest"}
 
 RULES = [
@@ -51,12 +52,12 @@ RULES = [
     Rule("POST auth/guests/resume", PUBLIC, {"booking_id": "x", "token": "x"}, refusals=(400,)),
     Rule(
         "POST operator/counter/sales",
-        CHECK_IN,
+        COUNTER,
         {"places": Resources.places, "method": "cash"},
         needs_key=True,
     ),
-    Rule("GET operator/counter/payouts", can("check_in")),
-    Rule("POST operator/counter/payouts", CHECK_IN, {"order_id": "{owed_order}", "amount": 1500}),
+    Rule("GET operator/counter/payouts", can("counter")),
+    Rule("POST operator/counter/payouts", COUNTER, {"order_id": "{owed_order}", "amount": 1500}),
     Rule("GET operator/counter/totals", can("view")),
     Rule("GET operator/boarding/{show}", CHECK_IN),
     Rule("GET operator/passengers", CHECK_IN, {"q": "guest", "show_id": "{show}"}),
@@ -76,6 +77,6 @@ RULES = [
     Rule(f"PUT {MAP}/wheelchair-places", CATALOG, {"kept": True}),
     Rule(f"PUT {MAP}/selection-rules", CATALOG, {"no_single_gaps": True}),
     Rule(f"GET {MAP}/classes", VIEW),
-    Rule(f"PUT {MAP}/classes/{{fare_class}}", CATALOG, {"amount": 999, "limit": 10}),
-    Rule(f"DELETE {MAP}/classes/{{fare_class}}", CATALOG),
+    Rule(f"PUT {MAP}/classes/{{fare_class}}", PRICING, {"amount": 999, "limit": 10}),
+    Rule(f"DELETE {MAP}/classes/{{fare_class}}", PRICING),
 ]

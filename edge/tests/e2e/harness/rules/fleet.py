@@ -25,6 +25,10 @@ class Resources(routes.Resources):
     def line(self):
         return self.fleet.route()["id"]
 
+    def priced_line(self):
+        """A dispatcher can use only the prices that a route has."""
+        return self.fleet.trip()["route_id"]
+
     def schedule(self):
         return self.fleet.schedule(self.fleet.schedule_body(last_day=day(2)))["id"]
 
@@ -44,6 +48,11 @@ class Resources(routes.Resources):
             "slug"
         ]
 
+    def priced_event(self):
+        slug = self.own_event()
+        ok(self.fleet.staff.post(f"catalog/events/{slug}/shows", **performance()), 201)
+        return slug
+
     def station(self):
         def found():
             return self.shop.public.get("search", to="Coast", **{"from": "Central"}).is_success
@@ -56,7 +65,7 @@ class Resources(routes.Resources):
 
 VIEW, FLEET, CATALOG = can("view"), can("fleet"), can("catalog")
 ROUTE = {"name": "Coast express", "stops": STOPS}
-RUN = {"route_id": "{line}", "bus_id": "{bus}", "departure": "08:00", "prices": PRICES}
+RUN = {"route_id": "{priced_line}", "bus_id": "{bus}", "departure": "08:00", "prices": PRICES}
 SCHEDULE = RUN | {"first_day": day(2), "last_day": day(2)}
 IMPORT = {"bus_id": "{bus}", "from": day(2), "days": 1, "prices": PRICES}
 RULES = [
@@ -83,7 +92,7 @@ RULES = [
     Rule("GET operator/imports", CATALOG),
     Rule("POST operator/imports", CATALOG, upload=lambda _: FEED),
     Rule("GET operator/imports/{upload}", CATALOG - RIVAL),
-    Rule("POST operator/imports/{upload}/preview", CATALOG - RIVAL, IMPORT),
+    Rule("POST operator/imports/{previewed}/preview", CATALOG - RIVAL, IMPORT),
     Rule("POST operator/imports/{previewed}/apply", CATALOG - RIVAL),
     Rule("GET catalog/trips", VIEW),
     Rule("POST catalog/trips", CATALOG, RUN | {"date": day(2)}),
@@ -100,5 +109,5 @@ RULES = [
     Rule("GET catalog/events/{own_event}", VIEW - RIVAL),
     Rule("PUT catalog/events/{own_event}", CATALOG - RIVAL, {"name": "Renamed"}),
     Rule("DELETE catalog/events/{own_event}", CATALOG - RIVAL),
-    Rule("POST catalog/events/{own_event}/shows", CATALOG - RIVAL, performance()),
+    Rule("POST catalog/events/{priced_event}/shows", CATALOG - RIVAL, performance()),
 ]

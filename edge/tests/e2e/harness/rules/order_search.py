@@ -19,10 +19,10 @@ class Resources(routes.Resources):
         return f"{self.sold()}.1"
 
 
-SELLER = can("catalog") - RIVAL
+SELLER = can("orders") - RIVAL
 RULES = [
-    Rule("GET operator/orders", can("catalog")),
-    Rule("GET operator/orders.csv", can("catalog")),
+    Rule("GET operator/orders", can("orders")),
+    Rule("GET operator/orders.csv", can("orders")),
     Rule("GET operator/orders/{sold}", SELLER),
     Rule("GET operator/orders/{sold}/history", SELLER),
     Rule("POST operator/orders/{sold}/correct", SELLER, {"email": "corrected@example.com"}),

@@ -30,6 +30,7 @@ RULES = [
     Rule("POST orgs", USERS, {"name": "Coast Coaches"}, changes_caller=True),
     Rule("GET orgs/current", can("view")),
     Rule("PUT orgs/current", can("settings"), {"name": "{new_name}"}),
+    Rule("GET orgs/roles", PUBLIC),
     Rule("GET orgs/staff", can("view")),
     Rule("PUT orgs/staff/{member}", can("people") - RIVAL, {"role": "analyst"}),
     Rule("DELETE orgs/staff/{member}", can("people") - RIVAL),

@@ -28,9 +28,9 @@ RULES = [
     Rule("GET catalog/seasons", can("view")),
     Rule(
         "POST catalog/seasons",
-        can("catalog") - RIVAL,
+        can("pricing") - RIVAL,
         {"title": "Winter", "show_ids": Resources.dates, "prices": PRICES},
     ),
-    Rule("PUT catalog/seasons/{season}", can("catalog") - RIVAL, {"prorated_returns": True}),
-    Rule("DELETE catalog/seasons/{season}", can("catalog") - RIVAL),
+    Rule("PUT catalog/seasons/{season}", can("pricing") - RIVAL, {"prorated_returns": True}),
+    Rule("DELETE catalog/seasons/{season}", can("pricing") - RIVAL),
 ]

@@ -12,12 +12,12 @@ class Resources(fleet.Resources, tickets.Resources):
 FARES = b"From,To,Fare\nCentral,Coast,15"
 RULES = [
     Rule("GET operator/routes/{line}/fares", can("view") - RIVAL),
-    Rule("PUT operator/routes/{line}/fares", can("catalog") - RIVAL, {"fares": []}),
+    Rule("PUT operator/routes/{line}/fares", can("pricing") - RIVAL, {"fares": []}),
     Rule("GET operator/routes/{line}/fares.csv", can("view") - RIVAL),
-    Rule("POST operator/routes/{line}/fares.csv", can("catalog") - RIVAL, upload=lambda _: FARES),
+    Rule("POST operator/routes/{line}/fares.csv", can("pricing") - RIVAL, upload=lambda _: FARES),
     Rule("POST catalog/layouts/zones", can("catalog"), {"layout": LAYOUT}),
     Rule("GET orders/{ticketed_booking}/receipts", OWNER | ADMIN),
-    Rule("GET operator/orders/{ticketed_booking}/receipts", can("check_in") - RIVAL),
+    Rule("GET operator/orders/{ticketed_booking}/receipts", can("counter") - RIVAL),
     *(
         Rule(f"GET operator/reports/{report}{suffix}", can("reports"))
         for report in ("shows", "routes")

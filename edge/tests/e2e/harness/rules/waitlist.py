@@ -31,7 +31,7 @@ RULES = [
     Rule("GET waitlist", USERS),
     Rule("GET waitlist/{entry}", OWNER | ADMIN),
     Rule("POST waitlist/{entry}/leave", OWNER),
-    Rule("GET operator/waitlists", can("catalog")),
-    Rule("GET operator/waitlists/{awaited_show}", can("catalog") - RIVAL),
-    Rule("POST operator/waitlist-entries/{party}/remove", can("catalog") - RIVAL),
+    Rule("GET operator/waitlists", can("orders")),
+    Rule("GET operator/waitlists/{awaited_show}", can("orders") - RIVAL),
+    Rule("POST operator/waitlist-entries/{party}/remove", can("orders") - RIVAL),
 ]
