@@ -3,16 +3,18 @@
 import { hasCode, ignoring } from "../api/http.js";
 import { currentUser, selectOrg, selectedOrgId, userRequest } from "../api/session.js";
 import { ADMIN_PAGES } from "../orgs/admin.js";
-import { capitalised } from "../orgs/roles.js";
+import { actAs, capitalised, loadRoles, may, whomToAsk } from "../orgs/roles.js";
 import { newOrgPage } from "../orgs/settings.js";
 import { errorPage, notFoundPage } from "../pages/error.js";
 import { mayLeave } from "../router.js";
 import { endWayBackIfSold, ownersFirstPath } from "../start/console.js";
 import { wayBack } from "../start/way-back.js";
 import { h } from "../ui/dom.js";
+import { linkButton } from "../ui/form.js";
 import { statusCard } from "../ui/layout.js";
 import { openOrg, staffRequest } from "./api.js";
-import { SECTIONS, menu } from "./menu.js";
+import { removeClosedLinks } from "./closed-links.js";
+import { allowedSections, findPage, menu } from "./menu.js";
 import { select } from "./ui.js";
 
 /** @import { Schema } from "#api" */
@@ -22,27 +24,34 @@ import { select } from "./ui.js";
 /** @typedef {Schema<"Membership">} Org */
 /** @typedef {PageContext & {org: Org}} ConsoleContext */
 /**
+ * @typedef {object} ConsoleRoute
+ * @property {RegExp} path Its first group is the page's `id`.
+ * @property {(context: ConsoleContext) => HTMLElement | Promise<HTMLElement>} page
+ * @property {Permission} [permission] Replaces that of its section.
+ */
+/**
  * An entry of the navigation. Paths are relative to #/console.
  * @typedef {object} Section
  * @property {string} label
  * @property {string} path
- * @property {Permission} permission
- * @property {{path: RegExp, page: (context: ConsoleContext) => HTMLElement | Promise<HTMLElement>}[]} routes
+ * @property {Permission | Permission[]} permission One of a list is enough.
+ * @property {ConsoleRoute[]} routes
  */
 
 /** @param {PageContext} context Its `id` is the path below #/console. */
 export async function consoleFrame(context) {
   const adminPages = currentUser()?.role === "admin" ? ADMIN_PAGES : [];
-  const choices = await organisations(adminPages.length > 0);
+  const [choices] = await Promise.all([organisations(adminPages.length > 0), loadRoles()]);
   // An admin that has created events still starts at the list of all organisations.
   const first = choices.find(({ organizer_id }) => !adminPages.length || !organizer_id);
   const org = choices.find(({ id }) => id === selectedOrgId()) ?? first;
   if (context.id === "/new" || (!org && !adminPages.length)) return newOrgPage();
   if (org) selectOrg(org.id);
-  const allowed = SECTIONS.filter(({ permission }) => org?.permissions.includes(permission));
+  actAs(org);
+  const allowed = allowedSections();
   const path = context.id.length > 1 ? context.id : await firstPath([...allowed, ...adminPages]);
   const adminPage = adminPages.find((page) => page.path === path);
-  const section = SECTIONS.find(({ routes }) => routes.some((route) => route.path.test(path)));
+  const section = findPage(path)?.section;
   const others = [...adminPages, { label: "New organisation", path: "/new" }];
   const side = h(
     "div",
@@ -51,18 +60,17 @@ export async function consoleFrame(context) {
     org && menuButton(),
     menu(allowed, others, adminPage ?? section),
   );
-  const page = adminPage?.page(context) ?? (org && content(section, path, { ...context, org }));
+  const page = adminPage?.page(context) ?? (org && content(path, { ...context, org }));
   const main = (await page) ?? notFoundPage();
   // The sale's own pages keep the link to the steps. It ends at the next page of the menu.
   if (org && path === section?.path) await endWayBackIfSold(org);
   const reason = !adminPage && org?.suspension_reason;
   const notices = [reason && suspensionNotice(reason), org && wayBack(org.id)].filter(Boolean);
-  return h(
-    "div",
-    "container page console",
-    side,
-    notices.length > 0 ? h("div", "stack", ...notices, main) : main,
-  );
+  const body = notices.length > 0 ? h("div", "stack", ...notices, main) : main;
+  const frame = h("div", "container page console", side, body);
+  // An admin that has opened no organisation has no role.
+  if (org) removeClosedLinks(frame, context.signal);
+  return frame;
 }
 
 /** @param {{path: string}[]} entries The pages that the user may open. */
@@ -121,18 +129,22 @@ function switcher(org, choices) {
   return field;
 }
 
-/** @param {Section | undefined} section @param {string} path @param {ConsoleContext} context */
-async function content(section, path, context) {
-  const route = section?.routes.find((candidate) => candidate.path.test(path));
-  if (!section || !route) return notFoundPage();
-  if (!context.org.permissions.includes(section.permission)) return noAccess();
+/** @param {string} path @param {ConsoleContext} context */
+async function content(path, context) {
+  const found = findPage(path);
+  if (!found) return notFoundPage();
+  const { route, needs } = found;
+  if (!may(...needs)) return noAccess(whomToAsk(...needs));
   try {
     return await route.page({ ...context, id: route.path.exec(path)?.[1] ?? "" });
   } catch (error) {
-    return hasCode(error, "FORBIDDEN") ? noAccess() : errorPage(error);
+    return hasCode(error, "FORBIDDEN") ? noAccess(whomToAsk("people")) : errorPage(error);
   }
 }
 
-function noAccess() {
-  return statusCard("lock", "No access", "Your role does not include this page. Ask an owner.");
+/** For a bookmark, or a link from a colleague. @param {string} advice */
+function noAccess(advice) {
+  const colleagues = linkButton("See the staff and their roles", "#/console/staff", "secondary");
+  const text = `Your role does not include this page. ${advice}`;
+  return statusCard("lock", "No access", text, colleagues);
 }

@@ -6,6 +6,7 @@ import { sections as fraud } from "../fraud/console.js";
 import { sections as halls } from "../halls/console.js";
 import { sections as orders } from "../orders/console.js";
 import { sections as orgs } from "../orgs/console.js";
+import { may } from "../orgs/roles.js";
 import { sections as payments } from "../payments/console.js";
 import { sections as pricing } from "../pricing/console.js";
 import { sections as reports } from "../reports/console.js";
@@ -26,7 +27,30 @@ const GROUPS = [
   { title: "Organisation", sections: orgs },
 ];
 
-export const SECTIONS = GROUPS.flatMap((group) => group.sections);
+const SECTIONS = GROUPS.flatMap((group) => group.sections);
+
+/** The sections that the member may open. */
+export function allowedSections() {
+  return SECTIONS.filter(({ permission }) => may(...[permission].flat()));
+}
+
+/**
+ * The page at a path below #/console, with the permissions of which it needs one.
+ * @param {string} path
+ */
+export function findPage(path) {
+  for (const section of SECTIONS) {
+    const route = section.routes.find((candidate) => candidate.path.test(path));
+    if (route) return { section, route, needs: [route.permission ?? section.permission].flat() };
+  }
+  return undefined;
+}
+
+/** @param {string} path Below #/console. No role restricts a path outside the sections. */
+export function mayOpen(path) {
+  const found = findPage(path);
+  return !found || may(...found.needs);
+}
 
 /**
  * A group without an allowed entry is left out.

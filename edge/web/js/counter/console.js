@@ -14,7 +14,7 @@ export const sections = [
   {
     label: "Counter",
     path: "/counter",
-    permission: "check_in",
+    permission: "counter",
     routes: [
       { path: /^\/counter$/, page: counterPage },
       { path: /^\/counter\/([\w-]+)$/, page: salePage },
@@ -24,7 +24,7 @@ export const sections = [
   {
     label: "Takings",
     path: "/takings",
-    permission: "view",
+    permission: ["counter", "reports"],
     routes: [{ path: /^\/takings$/, page: takingsPage }],
   },
 ];

@@ -17,7 +17,7 @@ export const tripSections = [
     permission: "view",
     routes: [
       { path: /^\/trips$/, page: tripsPage },
-      { path: /^\/trips\/new$/, page: newTripPage },
+      { path: /^\/trips\/new$/, page: newTripPage, permission: "catalog" },
       { path: /^\/trips\/([\w-]+)$/, page: tripPage },
     ],
   },
@@ -30,7 +30,7 @@ export const tripSections = [
       { path: /^\/schedules\/([\w-]+)$/, page: schedulePage },
       { path: /^\/routes$/, page: routesPage },
       { path: /^\/routes\/([\w-]+)$/, page: routePage },
-      { path: /^\/routes\/([\w-]+)\/fares$/, page: faresPage },
+      { path: /^\/routes\/([\w-]+)\/fares$/, page: faresPage, permission: "pricing" },
       { path: /^\/imports$/, page: importsPage },
       { path: /^\/imports\/([\w-]+)$/, page: importPage },
     ],

@@ -8,7 +8,7 @@ export const sections = [
   {
     label: "Orders",
     path: "/orders",
-    permission: "catalog",
+    permission: "orders",
     routes: [
       { path: /^\/orders$/, page: orderListPage },
       { path: /^\/orders\/([\w-]+)$/, page: orderPage },

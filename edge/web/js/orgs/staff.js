@@ -16,7 +16,7 @@ import { reloadPage } from "../router.js";
 import { h } from "../ui/dom.js";
 import { button, field, submitButton } from "../ui/form.js";
 import { dateAndTime } from "../ui/format.js";
-import { ROLES, capitalised } from "./roles.js";
+import { assignableRoles, capitalised, loadRoles, may } from "./roles.js";
 
 /** @import { Input, Schema } from "#api" */
 /** @import { ConsoleContext, Org } from "../console/frame.js" */
@@ -25,33 +25,40 @@ import { ROLES, capitalised } from "./roles.js";
 
 /** @param {ConsoleContext} context */
 export async function staffPage({ org }) {
-  const manages = org.permissions.includes("people");
-  const [members, invitations] = await Promise.all([
+  const manages = may("people");
+  const [roles, members, invitations] = await Promise.all([
+    loadRoles(),
     staffRequest("GET", "/orgs/staff"),
     manages && staffRequest("GET", "/orgs/invites"),
   ]);
-  const roles = Object.entries(ROLES).map(([role, text]) =>
-    h("div", {}, h("dt", {}, capitalised(role)), h("dd", {}, text)),
+  const descriptions = roles.map(({ role, description }) =>
+    h("div", {}, h("dt", {}, capitalised(role)), h("dd", {}, description)),
   );
   return consolePage(
     "Staff",
-    { intro: `The people who work for ${org.name}.`, actions: [manages && inviteButton(org)] },
+    { intro: `The people who work for ${org.name}.`, actions: [manages && inviteButton()] },
     memberTable(org, members.data),
     invitations && invitations.data.length > 0 && invitationPanel(org, invitations.data),
-    panel("What each role can use", h("dl", "definitions", ...roles)),
+    panel("What each role can do", h("dl", "definitions", ...descriptions)),
   );
 }
 
-/** @param {Org} org @param {string} role */
-function mayAssign(org, role) {
-  return org.permissions.includes("people") && (role !== "owner" || org.role === "owner");
+/** @param {string} role */
+function mayAssign(role) {
+  return assignableRoles().some((it) => it.role === role);
 }
 
-/** @param {Org} org @param {string} value */
-function roleField(org, value) {
-  const roles = Object.keys(ROLES).filter((role) => mayAssign(org, role));
-  const options = roles.map((role) => ({ value: role, label: capitalised(role) }));
-  return select("Role", { name: "role", value }, options);
+/** Its hint describes the chosen role. @param {string} value */
+function roleField(value) {
+  const roles = assignableRoles();
+  /** @param {string} role */
+  const describe = (role) => roles.find((it) => it.role === role)?.description ?? "";
+  const options = roles.map(({ role }) => ({ value: role, label: capitalised(role) }));
+  const element = select("Role", { name: "role", value }, options, describe(value));
+  const [choice] = element.getElementsByTagName("select");
+  const [hint] = element.getElementsByTagName("small");
+  choice.addEventListener("change", () => (hint.textContent = describe(choice.value)));
+  return element;
 }
 
 /** @param {Record<string, string>} values */
@@ -59,8 +66,7 @@ function readRole({ role }) {
   return /** @type {Input<"StaffRole">} */ (role);
 }
 
-/** @param {Org} org */
-function inviteButton(org) {
+function inviteButton() {
   /** @param {Record<string, string>} values */
   const invite = async (values) => {
     const body = { email: values.email, role: readRole(values) };
@@ -75,13 +81,7 @@ function inviteButton(org) {
     { name: "email", type: "email", required: true, autocomplete: "off" },
     "The link in the invitation is valid for seven days.",
   );
-  return dialogButton(
-    "Invite staff",
-    "Send invitation",
-    invite,
-    email,
-    roleField(org, "conductor"),
-  );
+  return dialogButton("Invite staff", "Send invitation", invite, email, roleField("conductor"));
 }
 
 /** @param {Org} org @param {Member[]} members */
@@ -110,16 +110,16 @@ function memberActions(org, { user_id, full_name, role }) {
       `Role of ${full_name}`,
       submitButton("Save role"),
       (values) => staffRequest("PUT", path, { body: { role: readRole(values) } }).then(reloadPage),
-      [roleField(org, role)],
+      [roleField(role)],
     );
   const remove = () => staffRequest("DELETE", path).then(reloadPage);
   const leave = () => staffCommand("/orgs/leave").then(reloadPage);
   const isSelf = user_id === currentUser()?.id;
-  if (!isSelf && !mayAssign(org, role)) return null;
+  if (!isSelf && !mayAssign(role)) return null;
   return h(
     "div",
     "toolbar",
-    mayAssign(org, role) && button("Change role", change),
+    mayAssign(role) && button("Change role", change),
     isSelf
       ? confirmAction("Leave", `You will need a new invitation to work for ${org.name}.`, leave)
       : confirmAction("Remove", `${full_name} loses access to ${org.name} at once.`, remove),
@@ -130,7 +130,7 @@ function memberActions(org, { user_id, full_name, role }) {
 function invitationPanel(org, invitations) {
   /** @param {Invitation} invitation */
   const withdraw = ({ id, email, role }) =>
-    mayAssign(org, role) &&
+    mayAssign(role) &&
     confirmAction("Withdraw", `The link sent to ${email} stops working.`, () =>
       staffRequest("DELETE", `/orgs/invites/${id}`).then(reloadPage),
     );
