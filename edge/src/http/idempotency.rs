@@ -49,6 +49,10 @@ async fn run_once(
     // Whitespace and key order do not make a different request.
     let mut json: Value = serde_json::from_slice(&body).unwrap_or_else(|_| ids::hash(&body).into());
     json.sort_all_objects();
+    // The fingerprint is a fast hash, which would make a password easier to guess.
+    if let Some(fields) = json.as_object_mut() {
+        fields.remove("password");
+    }
     let org = header(&parts.headers, orgs::HEADER).unwrap_or_default().to_owned();
     let store = &app.store;
     let lease = app.config.http.timeout();

@@ -42,9 +42,10 @@ pub(crate) fn resolve_alias(uri: &mut Uri) {
 }
 
 pub(crate) fn router(app: &App, detached: Detached) -> Result<Router> {
-    let ServiceRoutes { stored, mut direct } = app.routes();
+    let ServiceRoutes { mut stored, mut direct } = app.routes();
     if app.shop.is_some() {
         let state: &identity::app::App = app;
+        stored = stored.merge(identity::auth::stored_shop_routes().with_state(state.clone()));
         direct = direct.merge(identity::auth::shop_routes().with_state(state.clone()));
     }
     let (api, document) = stored
