@@ -74,6 +74,8 @@ export type Data<M extends Method, P> = DataOf<Success<Operation<M, P>>>;
 export interface Reply<M extends Method, P> {
   data: Data<M, P>;
   meta: MetaOf<Success<Operation<M, P>>>;
+  /** It is the reply to an earlier request with the same key. */
+  isReplayed: boolean;
 }
 
 /** The routes that return a list in pages. */
@@ -89,9 +91,14 @@ export interface RequestOptions<B> {
   /** Sent as JSON, unless it is a `Blob`. */
   body?: B;
   headers?: Record<string, string>;
-  /** The Idempotency-Key. */
+  /** The Idempotency-Key. `userRequest` sets it. */
   key?: string;
-  /** The request is safe to repeat without a key, which saves the edge two writes. */
+  /**
+   * What a change is for, if only its body says so. An unanswered change then does not hold up one
+   * for another subject. The browser stores it, so it must not be personal data.
+   */
+  subject?: string;
+  /** The request changes nothing, or is safe to repeat. It gets no key. */
   idempotent?: boolean;
   /** Returns the response's body as a `Blob` in `data`. */
   file?: boolean;
@@ -106,6 +113,7 @@ export type Requester = <M extends Method, P extends string>(
 export type Command = <P extends string>(
   path: Path<"POST", P>,
   body?: Body<"POST", P>,
+  subject?: string,
 ) => Promise<Reply<"POST", P>>;
 
 /** The columns of a seat list that was refused because some of them are unknown. */
@@ -126,6 +134,8 @@ export interface ListColumn {
 /** The entries of an error's `details` that the shop reads. The document leaves them open. */
 export interface ErrorDetails {
   field?: string;
+  /** Of the record that an earlier attempt has created. */
+  id?: string;
   line?: number;
   column?: number;
   open_mapping?: OpenMapping;

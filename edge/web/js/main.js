@@ -1,10 +1,13 @@
 // Entry point: the route table, and the header and footer around every page.
 
+import { REPLAY_EVENT } from "./api/intents.js";
 import { currentUser, onUserChange, selectedOrgId } from "./api/session.js";
 import { loadShop, shop } from "./api/shop.js";
 import { errorPage } from "./pages/error.js";
-import { display, renderRoute, signInLink } from "./router.js";
+import { display, renderAgain, renderRoute, signInLink } from "./router.js";
+import { watchShownAgain } from "./shown-again.js";
 import { byId, fill, h } from "./ui/dom.js";
+import { button } from "./ui/form.js";
 import { STYLESHEETS } from "./ui/styles.js";
 
 /** @type {import("./router.js").Route[]} */
@@ -134,6 +137,13 @@ function render() {
   renderRoute(ROUTES);
 }
 
+/** A press had no effect of its own, which the page alone would not show. */
+function announceReplay() {
+  const text = "This had already gone through at your earlier attempt. It was not done twice.";
+  const close = button("Close", () => fill(byId("replay")));
+  fill(byId("replay"), h("div", "notice info spread", text, close));
+}
+
 try {
   await loadShop();
   fill(byId("shop-name"), shop.name);
@@ -141,6 +151,9 @@ try {
   byId("sandbox").hidden = shop.payment_provider !== "sandbox";
   addEventListener("hashchange", render);
   onUserChange(render);
+  watchShownAgain(() => renderAgain(ROUTES));
+  addEventListener(REPLAY_EVENT, announceReplay);
+  addEventListener("submit", () => fill(byId("replay")));
   render();
 } catch (error) {
   display(errorPage(error));

@@ -5,6 +5,7 @@ import { ApiError, hasCode } from "./api/http.js";
 import { currentUser } from "./api/session.js";
 import { shop } from "./api/shop.js";
 import { errorPage, notFoundPage } from "./pages/error.js";
+import { forgetEdits, isInUse, replaceInPlace } from "./shown-again.js";
 import { byId, fill, focusHeading } from "./ui/dom.js";
 import { loadStylesheet } from "./ui/styles.js";
 
@@ -33,8 +34,8 @@ export async function renderRoute(routes) {
   controller.abort();
   controller = new AbortController();
   const { signal } = controller;
-  const { path, query } = parseLocation();
-  const route = routes.find((candidate) => candidate.path.test(path));
+  const { query } = parseLocation();
+  const route = currentRoute(routes);
   if (!route) return display(notFoundPage());
   if (route.access === "user" && !currentUser()) return location.replace(signInLink());
   if (route.access === "guest" && currentUser() && !currentUser()?.is_guest) {
@@ -43,13 +44,39 @@ export async function renderRoute(routes) {
   byId("page").setAttribute("aria-busy", "true");
   let content;
   try {
-    const page = await loadPage(route);
-    if (signal.aborted) return;
-    content = await render(page, { id: route.path.exec(path)?.[1] ?? "", query, signal });
+    content = await build(route, signal);
   } catch (error) {
     content = errorPage(error);
   }
   if (!signal.aborted) display(content);
+}
+
+/**
+ * Brings the present page up to date. It stays as it is if that fails, or if the user is using it.
+ * @param {Route[]} routes
+ */
+export async function renderAgain(routes) {
+  const route = currentRoute(routes);
+  if (!route || isInUse() || byId("page").hasAttribute("aria-busy")) return;
+  const [shown, next] = [controller, new AbortController()];
+  const content = await build(route, next.signal).catch(() => null);
+  if (!content || shown.signal.aborted || isInUse()) return next.abort();
+  shown.abort();
+  controller = next;
+  replaceInPlace(content);
+}
+
+/** @param {Route[]} routes */
+function currentRoute(routes) {
+  return routes.find((route) => route.path.test(parseLocation().path));
+}
+
+/** @param {Route} route @param {AbortSignal} signal */
+async function build(route, signal) {
+  const { path, query } = parseLocation();
+  const page = await loadPage(route);
+  signal.throwIfAborted();
+  return render(page, { id: route.path.exec(path)?.[1] ?? "", query, signal });
 }
 
 /**
@@ -107,6 +134,27 @@ export function renameLocation(hash) {
   history.replaceState(null, "", (shownHash = hash));
 }
 
+/**
+ * The present address with other parameters. An empty value removes its parameter.
+ * @param {Record<string, string>} changes
+ */
+export function linkWith(changes) {
+  const { path, query } = parseLocation();
+  for (const [name, value] of Object.entries(changes)) {
+    if (value) query.set(name, value);
+    else query.delete(name);
+  }
+  return query.size > 0 ? `#${path}?${query}` : `#${path}`;
+}
+
+/**
+ * Puts a choice on the page into its address, for a reload, Back and a second tab.
+ * @param {Record<string, string>} changes
+ */
+export function keepInUrl(changes) {
+  renameLocation(linkWith(changes));
+}
+
 export function reloadPage() {
   dispatchEvent(new HashChangeEvent("hashchange"));
 }
@@ -115,6 +163,7 @@ export function reloadPage() {
 export function display(content) {
   fill(byId("page"), content);
   byId("page").removeAttribute("aria-busy");
+  forgetEdits();
   scrollTo(0, 0);
   announcePage(content);
 }

@@ -1,6 +1,5 @@
 // Buyers and staff use the same dialogs, with different routes.
 
-import { newIdempotencyKey } from "../api/http.js";
 import { userRequest } from "../api/session.js";
 import { staffRequest } from "../console/api.js";
 
@@ -23,14 +22,4 @@ export const STAFF = { request: staffRequest, root: "/operator" };
 export async function loadSubject(agent, booking) {
   const { data } = await agent.request("GET", `${agent.root}/bookings/${booking.id}/options`);
   return { agent, booking, options: data };
-}
-
-/** Gives equal requests one key, so that repeating an unanswered one cannot act twice. */
-export function keysByBody() {
-  let last = { text: "", key: "" };
-  return (/** @type {unknown} */ body) => {
-    const text = JSON.stringify(body);
-    if (text !== last.text) last = { text, key: newIdempotencyKey() };
-    return last.key;
-  };
 }

@@ -6,7 +6,7 @@ import { paymentStep } from "../checkout/payment.js";
 import { countdown } from "../ui/countdown.js";
 import { h } from "../ui/dom.js";
 import { sentence } from "../ui/errors.js";
-import { form, linkButton, submitButton } from "../ui/form.js";
+import { form, linkButton, moneyButton } from "../ui/form.js";
 import { money } from "../ui/format.js";
 import { iconNote } from "../ui/icons.js";
 import { statusCard } from "../ui/layout.js";
@@ -101,7 +101,7 @@ export function exchangeCard(purchase, exchange, payment, context) {
     addedTerms(booking, exchange),
     exchange.amount_due > 0
       ? paymentStep(purchase, payment, context)
-      : form(confirm, submitButton("Confirm exchange")),
+      : form(confirm, moneyButton("Confirm exchange")),
     h("hr"),
     keep,
   );

@@ -2,11 +2,10 @@
 
 import { checkbox, fieldRow, openDialog, select } from "../console/ui.js";
 import { fill, h } from "../ui/dom.js";
-import { alertBox, describeError } from "../ui/errors.js";
+import { FormError, alertBox, describeError } from "../ui/errors.js";
 import { labelled, submitButton } from "../ui/form.js";
 import { count, dateAndTime, dayBounds, joined } from "../ui/format.js";
 import { iconNote } from "../ui/icons.js";
-import { keysByBody } from "./agent.js";
 import { placeChoice } from "./place-choice.js";
 import { passengerFields, readPassengers, stopFields } from "./ride-choice.js";
 import { ticketChoice } from "./ticket-choice.js";
@@ -17,10 +16,12 @@ import { termsText } from "./ticket-terms.js";
 /** @import { PlaceChoice } from "./place-choice.js" */
 /** @typedef {import("#api").Schema<"ExchangeAlternative">} Alternative */
 
+const NO_RIDE = "Choose what to exchange the tickets to.";
+
 /** @param {Subject} subject @param {(replacement: Booking) => unknown} done */
 export async function openExchange(subject, done) {
   const { agent, booking } = subject;
-  const [choice, keyOf] = [ticketChoice(subject, "exchange_refusal"), keysByBody()];
+  const choice = ticketChoice(subject, "exchange_refusal");
   const [area, problem] = [h("div", "stack place-choice"), alertBox()];
   /** @type {PlaceChoice | undefined} */
   let places;
@@ -52,7 +53,7 @@ export async function openExchange(subject, done) {
   async function submit(values) {
     const { zone, keep, from_stop, to_stop } = values;
     const tickets = choice.body();
-    if (!places) throw new Error("Choose what to exchange the tickets to.");
+    if (!places) throw new FormError(NO_RIDE, { field: "show_id" });
     const { show, source, map, namesId } = places.selection.availability;
     const present = choice.chosen().flatMap(({ ticket }) => ticket.seat ?? []);
     const seats = keep ? present : places.selection.choice.seats;
@@ -73,7 +74,7 @@ export async function openExchange(subject, done) {
       if_names: namesId,
       wheelchair: Boolean(source.wheelchair),
     };
-    const options = { body, key: keyOf(body), headers: places.headers };
+    const options = { body, headers: places.headers };
     const { data } = await agent
       .request("POST", `${agent.root}/bookings/${booking.id}/exchanges`, options)
       .catch(places.refuse);

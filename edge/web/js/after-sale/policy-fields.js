@@ -4,6 +4,7 @@ import { staffRequest } from "../console/api.js";
 import { checkbox, fieldRow, select } from "../console/ui.js";
 import { amountField, parseDecimal, readAmount } from "../ui/amount.js";
 import { fill, h } from "../ui/dom.js";
+import { FormError } from "../ui/errors.js";
 import { parsedField } from "../ui/form.js";
 import { UNITS, unitOf } from "./policy.js";
 
@@ -69,9 +70,12 @@ export function readPolicy(values, currency) {
     fee_percent: parseDecimal(text("fee_percent"), 0),
     exchange_fee: readAmount(text("exchange_fee"), currency),
   };
-  if (policy.fee_percent > 100) throw new Error("The return fee can be at most 100%.");
+  if (policy.fee_percent > 100) {
+    throw new FormError("The return fee can be at most 100%.", { field: `${PREFIX}fee_percent` });
+  }
   if (policy.deadline_minutes > MAX_DEADLINE_DAYS * 1440) {
-    throw new Error(`The deadline can be at most ${MAX_DEADLINE_DAYS} days before the start.`);
+    const reason = `The deadline can be at most ${MAX_DEADLINE_DAYS} days before the start.`;
+    throw new FormError(reason, { field: `${PREFIX}deadline` });
   }
   return policy;
 }
@@ -125,8 +129,8 @@ export class PolicyFields {
       ),
       save: async (owner) => {
         if (isSame) return;
-        if (body) await staffRequest("PUT", `${owner}/refund-policy`, { body, idempotent: true });
-        else await staffRequest("DELETE", `${owner}/refund-policy`, { idempotent: true });
+        if (body) await staffRequest("PUT", `${owner}/refund-policy`, { body });
+        else await staffRequest("DELETE", `${owner}/refund-policy`);
       },
     };
   }

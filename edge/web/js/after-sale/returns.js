@@ -7,7 +7,7 @@ import { h, setText } from "../ui/dom.js";
 import { form, submitButton } from "../ui/form.js";
 import { money } from "../ui/format.js";
 import { iconNote } from "../ui/icons.js";
-import { BUYER, keysByBody, loadSubject } from "./agent.js";
+import { BUYER, loadSubject } from "./agent.js";
 import { ticketChoice } from "./ticket-choice.js";
 import { termsText } from "./ticket-terms.js";
 
@@ -57,7 +57,7 @@ function refundText({ refund, fee, surcharge, isCapped }, currency) {
 /** @param {Subject} subject @param {() => unknown} done */
 export function openReturn(subject, done) {
   const { agent, booking } = subject;
-  const [choice, keyOf] = [ticketChoice(subject, "return_refusal"), keysByBody()];
+  const choice = ticketChoice(subject, "return_refusal");
   const total = h("p", { class: "notice info", role: "status" });
   const showTotal = () => {
     const amounts = quote(subject, choice.chosen(), choice.overrides(), true);
@@ -67,10 +67,7 @@ export function openReturn(subject, done) {
   showTotal();
   const submit = async () => {
     const body = choice.body();
-    await agent.request("POST", `${agent.root}/bookings/${booking.id}/returns`, {
-      body,
-      key: keyOf(body),
-    });
+    await agent.request("POST", `${agent.root}/bookings/${booking.id}/returns`, { body });
     await done();
   };
   const confirm = submitButton("Return and refund", "destructive");

@@ -1,6 +1,5 @@
 // The dialog that moves a ticket to another seat.
 
-import { newIdempotencyKey } from "../api/http.js";
 import { openDialog, select } from "../console/ui.js";
 import { sentence } from "../ui/errors.js";
 import { submitButton } from "../ui/form.js";
@@ -33,7 +32,7 @@ export async function openSeatChange(subject, done) {
       if_names: selection.availability.namesId,
       ...(other ? { take_withheld: true, trade: true } : {}),
     };
-    const options = { body, headers, key: newIdempotencyKey() };
+    const options = { body, headers };
     await agent
       .request("POST", `${agent.root}/bookings/${booking.id}/seat-changes`, options)
       .catch(refuse);

@@ -1,13 +1,13 @@
 // What staff can do with the tickets on the console's order page.
 
 import { seatSummary } from "../checkout/ticket.js";
-import { staffCommand, staffRequest } from "../console/api.js";
+import { staffCommand } from "../console/api.js";
 import { openDialog, panel } from "../console/ui.js";
 import { amountField, readAmount } from "../ui/amount.js";
 import { h } from "../ui/dom.js";
 import { form, submitButton } from "../ui/form.js";
 import { count, dateAndTime, joined, money, timeOfDay } from "../ui/format.js";
-import { STAFF, keysByBody } from "./agent.js";
+import { STAFF } from "./agent.js";
 import { changeButton, changeButtons } from "./buttons.js";
 import { addedTerms, isUnpaid, openExchangeOf, settlementLines } from "./exchange-card.js";
 import { ticketTerms } from "./ticket-terms.js";
@@ -52,11 +52,10 @@ function describe(booking) {
 function openGoodwill({ booking: { id, currency }, options }, done) {
   if (!options.may_override) throw new Error("Only an owner or a manager can refund an amount.");
   if (options.refundable_amount === 0) throw new Error("Nothing is left to refund.");
-  const keyOf = keysByBody();
   /** @param {Record<string, string>} values */
   const submit = async (values) => {
     const body = { amount: readAmount(values.amount, currency) };
-    await staffRequest("POST", `/operator/bookings/${id}/refunds`, { body, key: keyOf(body) });
+    await staffCommand(`/operator/bookings/${id}/refunds`, body);
     await done();
   };
   const hint = `At most ${money(options.refundable_amount, currency)}. The tickets stay as they are.`;

@@ -2,7 +2,7 @@
 
 import { PASSENGER_LABELS } from "../checkout/passengers.js";
 import { h } from "../ui/dom.js";
-import { sentence } from "../ui/errors.js";
+import { FormError, sentence } from "../ui/errors.js";
 import { joined, money } from "../ui/format.js";
 import { seatTitle } from "../ui/seats.js";
 
@@ -49,13 +49,20 @@ export function ticketChoice({ booking, options: { tickets, may_override } }, re
     element: h(
       "div",
       "stack",
-      h("fieldset", "ticket-choice", h("legend", {}, "Tickets"), ...rows),
+      h(
+        "fieldset",
+        { class: "ticket-choice", "data-field": "tickets" },
+        h("legend", {}, "Tickets"),
+        ...rows,
+      ),
       may_override && h("label", "checkbox", override, "Override the policy: no fee, no deadline"),
     ),
     chosen,
     overrides: () => override.checked,
     body() {
-      if (chosen().length === 0) throw new Error("Choose at least one ticket.");
+      if (chosen().length === 0) {
+        throw new FormError("Choose at least one ticket.", { field: "tickets" });
+      }
       return {
         tickets: chosen().map(({ ticket }) => ticket.id),
         override_policy: override.checked,

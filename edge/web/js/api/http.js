@@ -12,6 +12,11 @@ const MAX_ATTEMPTS = 3;
 const MAX_RETRY_WAIT_MS = 3000;
 
 export class ApiError extends Error {
+  /** An earlier attempt of the same call got no answer. */
+  followsLostAttempt = false;
+  /** The request was a change that may have run. It keeps its key, so it is safe to repeat. */
+  isUnansweredChange = false;
+
   /**
    * @param {{code: string, message?: string, details?: ErrorDetails}} error
    * @param {Response} [response] Absent if the API did not answer.
@@ -43,18 +48,16 @@ export function ignoring(...codes) {
   };
 }
 
-/** Unlike `crypto.randomUUID`, this also works on plain HTTP. */
-export function newIdempotencyKey() {
-  return crypto.getRandomValues(new Uint32Array(4)).join("-");
-}
-
 /** @type {Requester} */
 export async function request(method, path, options = {}) {
   const repeatable = method === "GET" || options.key !== undefined || options.idempotent;
+  let hasLostAttempt = false;
   for (let attempt = 1; ; attempt++) {
     const result = await send(method, path, options);
     // The route gives the reply its type. It is not validated at run time.
     if (!(result instanceof ApiError)) return /** @type {never} */ (result);
+    result.followsLostAttempt = hasLostAttempt;
+    hasLostAttempt ||= result.outcomeUnknown;
     const retry =
       hasCode(result, "RATE_LIMITED", "IDEMPOTENCY_IN_FLIGHT") ||
       (repeatable && result.outcomeUnknown);
@@ -90,7 +93,8 @@ async function send(method, path, { body, headers, key, file }) {
     // A stored reply keeps its old Date header.
     if (!isImmutable) synchronize(response);
     const envelope = file && response.ok ? { data: await response.blob() } : await response.json();
-    return response.ok ? envelope : new ApiError(envelope.error, response);
+    if (!response.ok) return new ApiError(envelope.error, response);
+    return { ...envelope, isReplayed: response.headers.has("Idempotent-Replayed") };
   } catch {
     return new ApiError({ code: "NETWORK" });
   }

@@ -1,10 +1,11 @@
 // The signed-in user's tokens, shared by all tabs, and requests that carry them.
 
 import { sleep } from "./clock.js";
-import { ApiError, ignoring, newIdempotencyKey, request } from "./http.js";
+import { ApiError, ignoring, request } from "./http.js";
+import { forget, sendOnce } from "./intents.js";
 import { acquireLease, releaseLease } from "./refresh-lease.js";
 
-/** @import { Command, Requester } from "#api" */
+/** @import { Command, RequestOptions, Requester } from "#api" */
 /** @import { Session } from "./types.js" */
 
 const STORAGE_KEY = "seatgrid.session";
@@ -49,13 +50,46 @@ export function onUserChange(listener) {
 }
 
 /**
- * Sends a request as the signed-in user, refreshing the access token if it is refused.
+ * Sends a request as the signed-in user. A change gets its idempotency key here.
  * @type {Requester}
  */
-export async function userRequest(method, path, options = {}) {
+export function userRequest(method, path, options = {}) {
+  if (method === "GET" || options.idempotent) return authorisedRequest(method, path, options);
+  const send = (/** @type {string} */ key) => authorisedRequest(method, path, { ...options, key });
+  return sendOnce(intentName(path, options), method, send);
+}
+
+/** @type {Command} */
+export function userCommand(path, body, subject) {
+  return userRequest("POST", path, { body, subject });
+}
+
+/**
+ * For a page that has found the result of a buyer's unanswered change in another way.
+ * @param {string} path
+ * @param {string} subject
+ */
+export function forgetChange(path, subject) {
+  forget(intentName(path, { subject }));
+}
+
+/**
+ * It leaves out the method, so that a later change of the same resource ends the intent.
+ * @param {string} path
+ * @param {RequestOptions<unknown>} options
+ */
+function intentName(path, { headers, subject }) {
+  return [currentUser()?.id, headers?.["X-Organisation"], path.split("?")[0], subject].join(" ");
+}
+
+/**
+ * Refreshes the access token if it is refused.
+ * @type {Requester}
+ */
+async function authorisedRequest(method, path, options = {}) {
   /** @param {Session | null} session */
   const send = async (session) => {
-    if (!session) throw new ApiError({ code: "UNAUTHORIZED", message: "Please sign in again." });
+    if (!session) throw new ApiError({ code: "SIGNED_OUT" });
     const headers = { ...options.headers, Authorization: `Bearer ${session.access_token}` };
     return request(method, path, { ...options, headers });
   };
@@ -64,14 +98,6 @@ export async function userRequest(method, path, options = {}) {
   if (response) return response;
   if (session) await refresh(session);
   return send(storedSession());
-}
-
-/**
- * A write with its own idempotency key.
- * @type {Command}
- */
-export function userCommand(path, body) {
-  return userRequest("POST", path, { body, key: newIdempotencyKey() });
 }
 
 /**

@@ -64,11 +64,16 @@ export function paymentStep({ id, bookings, amount, currency }, payment, { reloa
       : sandboxForm(payment, confirm);
   }
   const if_version = bookings.find((booking) => booking.id === id)?.version;
+  // A payment after a declined one is a new intent.
+  const subject = joined(id, payment?.id);
   const start = () =>
-    userCommand("/payments", { booking_id: id, if_version }).then(reload, async (error) => {
-      if (hasCode(error, "RESERVATION_CHANGED")) await reload();
-      throw error;
-    });
+    userCommand("/payments", { booking_id: id, if_version }, subject).then(
+      reload,
+      async (error) => {
+        if (hasCode(error, "RESERVATION_CHANGED")) await reload();
+        throw error;
+      },
+    );
   if (payment?.status === "failed") {
     const reason = payment.failed_reason ?? "The payment failed.";
     return form(start, alertBox(`${reason} You have not been charged.`), submitButton("Try again"));

@@ -3,7 +3,7 @@
 import { shop } from "../api/shop.js";
 import { assign, fill, h } from "../ui/dom.js";
 import { alertBox } from "../ui/errors.js";
-import { button, form, submitButton } from "../ui/form.js";
+import { button, form, moneyButton } from "../ui/form.js";
 import { money } from "../ui/format.js";
 import { iconNote } from "../ui/icons.js";
 
@@ -29,7 +29,7 @@ export function stripeForm(payment, confirm, signal) {
     if (signal.aborted) return;
     const elements = stripe.elements({ clientSecret: payment.client_secret ?? "" });
     const fields = h("div");
-    const pay = submitButton(`Pay ${money(payment.amount, payment.currency)}`);
+    const pay = moneyButton(`Pay ${money(payment.amount, payment.currency)}`);
     const submit = async () => {
       await confirmPayment(stripe, elements);
       const waiting = h("p", { class: "notice info", role: "status" }, "Waiting for your bank…");

@@ -1,6 +1,5 @@
 // Requests in the name of the selected organisation.
 
-import { newIdempotencyKey } from "../api/http.js";
 import { selectOrg, selectedOrgId, userRequest } from "../api/session.js";
 import { reloadPage } from "../router.js";
 import { saveFile } from "../ui/download.js";
@@ -23,20 +22,17 @@ export function staffRequest(method, path, options = {}) {
   return userRequest(method, path, { ...options, headers });
 }
 
-/**
- * A POST with its own idempotency key.
- * @type {Command}
- */
-export function staffCommand(path, body) {
-  return staffRequest("POST", path, { body, key: newIdempotencyKey() });
+/** @type {Command} */
+export function staffCommand(path, body, subject) {
+  return staffRequest("POST", path, { body, subject });
 }
 
 /**
- * Posts a file as the request's body.
+ * A POST that changes nothing, such as a preview.
  * @type {Command}
  */
-export function staffUpload(path, file) {
-  return staffRequest("POST", path, { body: file });
+export function staffQuery(path, body) {
+  return staffRequest("POST", path, { body, idempotent: true });
 }
 
 /**

@@ -193,4 +193,21 @@ export function openDialog(title, confirm, submit, fields) {
   addEventListener("hashchange", close, { once: true });
   document.body.append(fill(dialog, h("h2", {}, title), content));
   dialog.showModal();
+  return dialog;
+}
+
+/**
+ * Asks a question for a form, which then goes on and shows any error at its own fields.
+ * @param {string} title
+ * @param {Child[]} fields
+ * @returns {Promise<Record<string, string> | null>} Null if the user has gone back.
+ */
+export function askInDialog(title, fields) {
+  return new Promise((resolve) => {
+    /** @type {Record<string, string> | null} */
+    let answers = null;
+    const keep = async (/** @type {Record<string, string>} */ values) => (answers = values);
+    const dialog = openDialog(title, submitButton("Continue"), keep, fields);
+    dialog.addEventListener("close", () => resolve(answers));
+  });
 }

@@ -3,7 +3,7 @@
 import { hasPassed } from "../api/clock.js";
 import { hasCode, request } from "../api/http.js";
 import { seatSummary } from "../checkout/ticket.js";
-import { staffRequest } from "../console/api.js";
+import { staffCommand } from "../console/api.js";
 import { consolePage, panel, select } from "../console/ui.js";
 import { announcePage, reloadPage } from "../router.js";
 import { activeChannels, counterSource, readMap } from "../seat-control/source.js";
@@ -15,8 +15,10 @@ import { scheduleLine, stopPicker, validLegs } from "../show/stops.js";
 import { lineItems } from "../show/summary.js";
 import { wheelchairOption } from "../show/wheelchair.js";
 import { zoneList } from "../show/zones.js";
+import { neverRefresh } from "../shown-again.js";
 import { holderLabel } from "../ui/audience.js";
 import { assign, fill, h, setText } from "../ui/dom.js";
+import { FormError, describeError } from "../ui/errors.js";
 import { button, field, form, linkButton, submitButton } from "../ui/form.js";
 import { count, joined, money } from "../ui/format.js";
 import { statusCard } from "../ui/layout.js";
@@ -32,6 +34,7 @@ export async function salePage({ id, org, signal }) {
   const channels = activeChannels(await readMap(show, legs)).map(({ name }) => name);
   // A change of the trip must not reload the page once it shows the result.
   const sold = new AbortController();
+  neverRefresh(signal);
   const live = new LiveMap(AbortSignal.any([signal, sold.signal]));
   const availability = await live.load(show, legs, counterSource(undefined, false));
   const selection = new Selection(availability, [], "counter");
@@ -159,13 +162,20 @@ async function sell(selection, values) {
     names: nameLabels(selection).map((label) => values[encodeURI(label)]),
   };
   try {
-    return await selection.submit((places, key) =>
-      staffRequest("POST", "/operator/counter/sales", { body: { ...details, places }, key }),
+    return await selection.submit((places, subject) =>
+      staffCommand("/operator/counter/sales", { ...details, places }, subject),
     );
   } catch (error) {
     if (hasCode(error, "PRICE_CHANGED")) await availability.setLegs(availability.legs);
-    throw error;
+    throw hasCode(error, "IDEMPOTENCY_MISMATCH") ? earlierSale(availability.show, error) : error;
   }
+}
+
+/** This page does not list sales. @param {Availability["show"]} show @param {unknown} cause */
+function earlierSale(show, cause) {
+  const href = `#/console/passengers/${show.id}`;
+  const actions = [linkButton(`${holderLabel(show)} list`, href, "secondary")];
+  return new FormError(describeError(cause), { actions, cause });
 }
 
 /** @param {Sale} sale */

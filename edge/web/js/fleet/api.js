@@ -1,11 +1,12 @@
 // The fleet's objects, and requests that several of its pages make.
 
-import { ApiError, newIdempotencyKey } from "../api/http.js";
+import { ApiError } from "../api/http.js";
 import { staffRequest } from "../console/api.js";
 import { openDialog } from "../console/ui.js";
 import { h } from "../ui/dom.js";
 import { submitButton } from "../ui/form.js";
 import { count } from "../ui/format.js";
+import { wholeList } from "../ui/paged-list.js";
 
 /** @import { Body, Data, Method, PagedPath, Path, Schema } from "#api" */
 
@@ -38,12 +39,9 @@ export async function read(path) {
 export async function readAll(path) {
   /** @type {PagedPath} */
   const list = path;
-  const rows = [];
-  for (let page = 1; ; page++) {
-    const { data, meta } = await staffRequest("GET", `${list}?per_page=100&page=${page}`);
-    rows.push(...data);
-    if (page * 100 >= meta.total) return /** @type {Data<"GET", P>} */ (rows);
-  }
+  /** @type {(paging: string) => Promise<{data: unknown[], meta: Schema<"Meta">}>} */
+  const readPage = (paging) => staffRequest("GET", `${list}?${paging}`);
+  return /** @type {Data<"GET", P>} */ (await wholeList(readPage));
 }
 
 /**
@@ -54,7 +52,7 @@ export async function readAll(path) {
  * @param {Body<M, P>} [body]
  */
 export async function write(method, path, body) {
-  return (await staffRequest(method, path, { body, key: newIdempotencyKey() })).data;
+  return (await staffRequest(method, path, { body })).data;
 }
 
 /**

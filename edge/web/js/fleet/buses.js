@@ -1,6 +1,6 @@
 // The list of vehicles, and the form that adds or edits one.
 
-import { staffRequest } from "../console/api.js";
+import { staffQuery } from "../console/api.js";
 import { ColumnForm } from "../console/column-form.js";
 import { confirmAction, consolePage, fieldRow, fileField, panel, table } from "../console/ui.js";
 import { fill, h } from "../ui/dom.js";
@@ -79,16 +79,16 @@ function layoutChooser(present) {
   /** @param {Choice} next */
   async function choose(next) {
     choice = next;
+    fill(preview);
     try {
       const body = await next;
-      const { data } = await staffRequest("POST", "/operator/layouts/preview", { body });
+      const { data } = await staffQuery("/operator/layouts/preview", body);
       if (choice !== next) return;
       fill(alert);
       fill(preview, seatingPlan(data));
     } catch (error) {
       if (choice !== next) return;
       fill(alert, describeError(columns.offer(error)));
-      fill(preview);
     }
   }
   const range = { name: "capacity", type: "number", min: 1, max: 200 };
@@ -110,7 +110,9 @@ function layoutChooser(present) {
   numberInput.addEventListener("input", () => {
     fileInput.value = "";
     columns.reset();
-    if (numberInput.value) choose(Promise.resolve({ capacity: Number(numberInput.value) }));
+    if (numberInput.value) return choose(Promise.resolve({ capacity: Number(numberInput.value) }));
+    choice = Promise.resolve({});
+    fill(preview, present && seatingPlan(present));
   });
   if (!present) choose(Promise.resolve({ capacity: DEFAULT_SEATS }));
   return { fields: fieldRow(number, file), columns, preview, alert, chosen: () => choice };

@@ -10,7 +10,7 @@ import { button, field } from "../ui/form.js";
 const HINT = "A class sells the first places of every trip at a lower price, counted on each leg.";
 
 export class ClassFields {
-  #rows = h("div", "class-rows");
+  #rows = h("div", { class: "class-rows", "data-field": "classes" });
   #added = 0;
   #currency;
   #zones;

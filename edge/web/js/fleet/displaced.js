@@ -1,7 +1,7 @@
 // A trip's passengers who lack a place, and the other zones that staff can allow them.
 
 import { onTheWay } from "../checkout/stretches.js";
-import { staffRequest } from "../console/api.js";
+import { staffQuery } from "../console/api.js";
 import { badge, fieldRow, panel, select, table, withNote } from "../console/ui.js";
 import { holderNoun } from "../ui/audience.js";
 import { h } from "../ui/dom.js";
@@ -87,15 +87,20 @@ function openOtherZone(trip, passengers) {
   const hint =
     "This also applies to places that become free later. " +
     "The shop refunds a lower price afterwards, and charges nothing for a higher one.";
-  openPlannedChange("Allow another zone", "Seat and notify", {
-    fields: [
-      fieldRow(
-        select("Tickets for", { name: "zone" }, options(sold)),
-        select("May use", { name: "to", value: other }, options(trip.zones)),
-      ),
-      h("small", {}, hint),
-    ],
-    preview: (values) => staffRequest("POST", `${path}/preview`, { body: request(values) }),
-    apply: (values, consent) => write("POST", path, { ...request(values), ...consent }),
-  });
+  openPlannedChange(
+    "Allow another zone",
+    "Seat and notify",
+    {
+      fields: [
+        fieldRow(
+          select("Tickets for", { name: "zone" }, options(sold)),
+          select("May use", { name: "to", value: other }, options(trip.zones)),
+        ),
+        h("small", {}, hint),
+      ],
+      request,
+      preview: (body) => staffQuery(`${path}/preview`, body),
+    },
+    (body) => write("POST", path, body),
+  );
 }

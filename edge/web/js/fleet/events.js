@@ -1,7 +1,7 @@
 // The organisation's events, and the shows of one.
 
 import { PolicyFields } from "../after-sale/policy-fields.js";
-import { staffRequest } from "../console/api.js";
+import { staffQuery, staffRequest } from "../console/api.js";
 import { ColumnForm } from "../console/column-form.js";
 import {
   badge,
@@ -18,11 +18,11 @@ import {
   textArea,
 } from "../console/ui.js";
 import { fill, h } from "../ui/dom.js";
-import { alertBox, describeError } from "../ui/errors.js";
+import { FormError, alertBox, describeError } from "../ui/errors.js";
 import { readText } from "../ui/file-text.js";
 import { fileWarnings } from "../ui/file-warnings.js";
 import { field, form, labelled, linkButton, submitButton } from "../ui/form.js";
-import { pager } from "../ui/layout.js";
+import { pagedList } from "../ui/paged-list.js";
 import { go, read, readAll, write } from "./api.js";
 import { PriceFields, fromLocal, hallOptions, toLocal } from "./fields.js";
 import { OverlapConsent } from "./overlap.js";
@@ -63,8 +63,9 @@ export async function eventPage({ id, org, query }) {
   if (id === NEW) return consolePage("Add event", { back }, h("div", "card", await eventForm(org)));
   const path = /** @type {const} */ (`/catalog/events/${id}`);
   const event = await read(path);
-  const filter = new URLSearchParams({ event_id: event.id, page: query.get("page") ?? "1" });
-  const { data, meta } = await staffRequest("GET", `/catalog/trips?${filter}`);
+  const shows = await pagedList(query, (page) =>
+    staffRequest("GET", `/catalog/trips?event_id=${event.id}&page=${page}`),
+  );
   const remove = () => write("DELETE", path).then(() => go("/events"));
   const actions = [
     addShowButton(event, org, await readAll("/catalog/halls")),
@@ -77,8 +78,8 @@ export async function eventPage({ id, org, query }) {
   return consolePage(
     event.name,
     { back, actions, intro: event.venue },
-    tripTable(data, "No upcoming shows."),
-    pager(meta, `/console/events/${id}`, query),
+    tripTable(shows.rows, "No upcoming shows."),
+    shows.pager,
     panel("Details", await eventForm(org, event)),
   );
 }
@@ -91,6 +92,8 @@ async function eventForm({ time_zone, currency }, event) {
     { value: "draft", label: "Draft" },
   ];
   const start = event?.sale_start_at && toLocal(event.sale_start_at, time_zone);
+  // Not the time of the press, so that a second press sends the same request.
+  const openedAt = new Date().toJSON();
   const limit = { name: "max_per_user", type: "number", min: 1, max: 1000, required: "" };
   const total = { name: "max_total_per_user", type: "number", min: 1, max: 10_000 };
   const name = h("input", { name: "name", required: "", maxlength: 200, value: event?.name });
@@ -104,7 +107,7 @@ async function eventForm({ time_zone, currency }, event) {
         // The API cannot remove a start, but one in the past has the same effect.
         sale_start_at: values.sale_start_at
           ? fromLocal(values.sale_start_at, time_zone)
-          : start && new Date().toJSON(),
+          : start && openedAt,
       };
       const saved = await (event
         ? write("PUT", `/catalog/events/${event.slug}`, body)
@@ -172,7 +175,7 @@ function layoutChooser(halls, prices) {
     if (!file) return;
     try {
       const body = { layout: columns.layout(await readText(file)) };
-      const { data } = await staffRequest("POST", "/catalog/layouts/plan", { body });
+      const { data } = await staffQuery("/catalog/layouts/plan", body);
       if (own !== choices) return;
       checked = body.layout;
       prices.show(data.zones.map((zone) => zone.name));
@@ -201,7 +204,10 @@ function layoutChooser(halls, prices) {
   showChoice();
   const chosen = () => {
     if (hall.value) return { hall_id: hall.value };
-    if (!checked) throw new Error("Choose a valid layout file, then enter a fare for each zone.");
+    if (!checked) {
+      const reason = "Choose a valid layout file, then enter a fare for each zone.";
+      throw new FormError(reason, { field: "layout" });
+    }
     return { layout: checked };
   };
   return { fields: [saved, upload, problem, columns.element, warnings], chosen };

@@ -1,13 +1,14 @@
 // The editor of a route's fares by pair of stops.
 
 import { ignoring } from "../api/http.js";
-import { download, staffUpload } from "../console/api.js";
+import { download, staffQuery } from "../console/api.js";
 import { consolePage, fileField, panel, select } from "../console/ui.js";
 import { amountField, readAmount } from "../ui/amount.js";
 import { fill, h } from "../ui/dom.js";
 import { alertBox, describeError } from "../ui/errors.js";
 import { form, submitButton } from "../ui/form.js";
 import { count } from "../ui/format.js";
+import { Versioned } from "../ui/versioned.js";
 import { go, read, readAll, write } from "./api.js";
 
 /** @import { Schema } from "#api" */
@@ -20,11 +21,13 @@ const MAX_OPEN_STOPS = 12;
 /** @param {import("../console/frame.js").ConsoleContext} context */
 export async function faresPage({ id, query }) {
   const path = /** @type {const} */ (`/operator/routes/${id}/fares`);
-  const [route, { fares, currency, version }, buses] = await Promise.all([
+  const [route, stored, buses] = await Promise.all([
     read(`/operator/routes/${id}`),
     read(path),
     readAll("/operator/buses"),
   ]);
+  const { fares, currency } = stored;
+  const record = new Versioned(stored, () => read(path));
   const editor = new FareEditor(
     route.stops,
     buses.flatMap((bus) => bus.zones),
@@ -41,7 +44,7 @@ export async function faresPage({ id, query }) {
     if (!file) return;
     for (const notice of [saved, status, problem, warnings]) fill(notice);
     try {
-      const { data } = await staffUpload(`${path}.csv?dry_run=true`, file);
+      const { data } = await staffQuery(`${path}.csv?dry_run=true`, file);
       editor.load(data.fares);
       const texts = data.warnings ?? [];
       fill(warnings, ...texts.map((text) => h("p", {}, `Check the file: ${text}.`)));
@@ -59,7 +62,9 @@ export async function faresPage({ id, query }) {
     "Columns From, To, Fare and optionally Zone, or a grid of stops. It replaces the table.";
   const chooser = fileField("CSV file", { name: "file", accept: ".csv,.tsv,.txt" }, load, hint);
   const save = async () => {
-    await write("PUT", path, { fares: editor.fares, currency, if_version: version });
+    await record.save(({ version }) =>
+      write("PUT", path, { fares: editor.fares, currency, if_version: version }),
+    );
     go(`/routes/${id}/fares?saved`);
   };
   const saveFile = () => download(`${path}.csv`, `${route.name} fares.csv`);
@@ -137,7 +142,6 @@ class FareEditor {
     const draw = () =>
       fields.hasChildNodes() || fill(fields, ...later.map((to) => this.#field(from, to, zone)));
     group.addEventListener("toggle", draw);
-    group.addEventListener("invalid", () => (group.open = true), { capture: true });
     if (open) draw();
     return group;
   }

@@ -34,6 +34,7 @@ export class PriceFields {
     this.#initial = initial;
     this.#hasLegs = hasLegs;
     this.#scope = scope;
+    this.element.dataset.field = `${scope}prices`;
   }
 
   /** @param {"amount" | "leg" | "off-sale"} kind @param {number} index The zone's. */
@@ -185,7 +186,7 @@ export function crewFields(staff, crew) {
     const value = crew.find((member) => member.user_id === user_id)?.duty ?? "";
     return select(full_name, { name: `crew-${user_id}`, value }, options);
   });
-  return h("div", "crew-fields", ...fields);
+  return h("div", { class: "crew-fields", "data-field": "crew" }, ...fields);
 }
 
 /** @param {Record<string, string>} values @returns {CrewMember[]} */

@@ -14,7 +14,7 @@ const MAX_NAMES = 4;
 
 /** A list of rules that can grow and shrink. */
 export class RuleFields {
-  #list = h("div", "stack");
+  #list = h("div", { class: "stack", "data-field": "fleet" });
   element = h(
     "div",
     "stack",

@@ -1,6 +1,6 @@
 // GTFS uploads: choosing a file, previewing its difference, and applying it.
 
-import { staffUpload } from "../console/api.js";
+import { staffCommand } from "../console/api.js";
 import {
   badge,
   checkbox,
@@ -13,9 +13,10 @@ import {
   table,
 } from "../console/ui.js";
 import { h } from "../ui/dom.js";
-import { field, form, linkButton, submitButton } from "../ui/form.js";
+import { field, form, linkButton, moneyButton, submitButton } from "../ui/form.js";
 import { count, dateAndTime, dayText } from "../ui/format.js";
 import { polledView } from "../ui/polled-view.js";
+import { Preview } from "../ui/preview.js";
 import { CONSEQUENCES, go, read, readAll, write } from "./api.js";
 import { PriceFields, busField, prerequisite, timetablePage, today } from "./fields.js";
 import { acceptanceFields, closedTrips, readAcceptances } from "./import-closures.js";
@@ -61,7 +62,7 @@ export async function importsPage({ org }) {
     async ({ name, time_zone }) => {
       if (!archive) return;
       const query = new URLSearchParams({ name, ...(time_zone && { time_zone }) });
-      go(`/imports/${(await staffUpload(`/operator/imports?${query}`, archive)).data.id}`);
+      go(`/imports/${(await staffCommand(`/operator/imports?${query}`, archive)).data.id}`);
     },
     fileField(
       "GTFS zip file",
@@ -97,13 +98,19 @@ export async function importsPage({ org }) {
 /** @param {ConsoleContext} context */
 export async function importPage({ id, org, signal }) {
   const buses = await readAll("/operator/buses");
+  // A new preview replaces the ended one even if it has the same settings and result.
+  let submits = 0;
   return polledView(
     {
       /** @returns {Promise<Import>} */
       load: () => read(`/operator/imports/${id}`),
-      key: (upload) => JSON.stringify([upload.state, upload.settings]),
+      key: (upload) => JSON.stringify([upload.state, upload.settings, upload.difference, submits]),
       isSettled: (upload) => !isRunning(upload),
-      render: (upload, { reload }) => importView(upload, buses, org, reload),
+      render: (upload, { reload }) =>
+        importView(upload, buses, org, () => {
+          submits++;
+          return reload();
+        }),
     },
     signal,
   );
@@ -116,7 +123,7 @@ function isRunning({ state }) {
 
 /** @param {Import} upload @param {Bus[]} buses @param {Org} org @param {() => Promise<void>} reload */
 function importView(upload, buses, org, reload) {
-  const { feed, state, difference, error } = upload;
+  const { feed, state, error } = upload;
   const days = [feed.first_day, feed.last_day].map(dayText).join(" to ");
   const intro = `${count(feed.trips, "trip pattern")} from ${days} · ${feed.time_zones}`;
   const rows = `${count(feed.skipped_rows, "row")} skipped, ${feed.corrected_rows} corrected`;
@@ -136,10 +143,20 @@ function importView(upload, buses, org, reload) {
     unusedColumns(feed),
     error && h("p", "notice danger", `The import has failed: ${error}`),
     isRunning(upload) && h("p", "notice info", `${progress}. You can leave this page meanwhile.`),
-    difference && !isRunning(upload) && differencePanel(upload, difference, reload),
-    !isRunning(upload) &&
-      (prerequisite(buses) ?? panel("Days and prices", settingsForm(upload, buses, org, reload))),
+    ...(isRunning(upload) ? [] : differenceAndSettings(upload, buses, org, reload)),
   );
+}
+
+/** @param {Import} upload @param {Bus[]} buses @param {Org} org @param {() => Promise<void>} reload */
+function differenceAndSettings(upload, buses, org, reload) {
+  const settings =
+    prerequisite(buses) ?? panel("Days and prices", settingsForm(upload, buses, org, reload));
+  const result = upload.difference && differencePanel(upload, upload.difference, reload);
+  if (!result || upload.state === "applied") return [result, settings];
+  const preview = new Preview("You have changed the settings. Preview them again.", settings);
+  const show = preview.begin();
+  show(result);
+  return [preview.element, settings];
 }
 
 /** @param {Import["feed"]} feed */
@@ -258,7 +275,7 @@ function differencePanel({ id, state }, difference, reload) {
         plan_id,
       }).then(reload),
     needsForce && checkbox("Change these bookings and allocations", { name: "force" }),
-    submitButton("Apply changes"),
+    moneyButton("Apply changes"),
   );
   const warning = `${count(bookings, "booking")} and ${count(shrunk, "allocation")} would lose seats or stops. Unless you agree below, their trips stay as they are, and the affected rides go off sale. ${CONSEQUENCES}`;
   return panel(

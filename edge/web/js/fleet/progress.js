@@ -1,6 +1,6 @@
 // The dialogs that correct how far a trip has come, and that end it early.
 
-import { staffRequest } from "../console/api.js";
+import { staffQuery } from "../console/api.js";
 import { openDialog, select } from "../console/ui.js";
 import { reloadPage } from "../router.js";
 import { button, submitButton } from "../ui/form.js";
@@ -47,9 +47,14 @@ function openEarlyEnd(trip, ends) {
     "The shop refunds the rest of their ride afterwards. This cannot be undone here.";
   /** @param {Record<string, string>} values */
   const request = ({ last_stop }) => ({ last_stop: Number(last_stop), if_names: trip.names_id });
-  openPlannedChange("End early", "End and notify", {
-    fields: [select("Last stop", { name: "last_stop", value: `${next}` }, options, hint)],
-    preview: (values) => staffRequest("POST", `${path}/preview`, { body: request(values) }),
-    apply: (values, consent) => write("POST", path, { ...request(values), ...consent }),
-  });
+  openPlannedChange(
+    "End early",
+    "End and notify",
+    {
+      fields: [select("Last stop", { name: "last_stop", value: `${next}` }, options, hint)],
+      request,
+      preview: (body) => staffQuery(`${path}/preview`, body),
+    },
+    (body) => write("POST", path, body),
+  );
 }

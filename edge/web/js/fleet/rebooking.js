@@ -1,10 +1,10 @@
 // The dialog that moves a trip's passengers to other trips, with a preview of who goes where.
 
-import { staffRequest } from "../console/api.js";
-import { checkbox, openDialog, table, withNote } from "../console/ui.js";
+import { staffQuery } from "../console/api.js";
+import { openPreviewDialog } from "../console/preview-dialog.js";
+import { checkbox, table, withNote } from "../console/ui.js";
 import { reloadPage } from "../router.js";
-import { fill, h } from "../ui/dom.js";
-import { describeError } from "../ui/errors.js";
+import { h } from "../ui/dom.js";
 import { form, submitButton } from "../ui/form.js";
 import { count, dateAndTime, joined } from "../ui/format.js";
 import { write } from "./api.js";
@@ -29,10 +29,9 @@ export function rebookButton(trip) {
 /** @param {Trip} trip */
 async function openRebooking(trip) {
   const path = /** @type {const} */ (`/catalog/trips/${trip.id}/rebook`);
-  /** @param {string[]} to */
-  const preview = async (to) =>
-    (await staffRequest("POST", `${path}/preview`, { body: { to } })).data;
-  const { suggestions } = await preview([]);
+  /** @param {{to: string[]}} body */
+  const preview = (body) => staffQuery(`${path}/preview`, body);
+  const { suggestions } = (await preview({ to: [] })).data;
   if (suggestions.length === 0) {
     throw new Error("None of your later trips serves these rides. Add one, and try again.");
   }
@@ -46,31 +45,21 @@ async function openRebooking(trip) {
     checkbox(label, { value, checked: index === 0 }),
   );
   const choice = h("fieldset", "ticket-choice", h("legend", {}, "Move them to"), ...boxes);
-  const chosen = () =>
-    [...choice.querySelectorAll("input")].filter((it) => it.checked).map((it) => it.value);
-  const confirm = submitButton("Rebook and notify");
-  const outcome = h("div", { class: "stack", role: "status" });
-  let previews = 0;
-
-  async function refresh() {
-    const own = ++previews;
-    confirm.disabled = true;
-    if (chosen().length === 0) return void fill(outcome);
-    try {
-      const plan = await preview(chosen());
-      if (own !== previews) return;
-      fill(outcome, ...planView(plan, names));
-      confirm.disabled = plan.bookings.every((party) => party.left);
-    } catch (error) {
-      if (own === previews) fill(outcome, h("p", "notice danger", describeError(error)));
-    }
-  }
-
-  choice.addEventListener("change", refresh);
+  const request = () => {
+    const to = [...choice.querySelectorAll("input")]
+      .filter((it) => it.checked)
+      .map((it) => it.value);
+    return to.length > 0 ? { to } : null;
+  };
   const hint = "Buyers get new tickets at no charge, and can still take a full refund.";
-  const submit = () => write("POST", path, { to: chosen() }).then(reloadPage);
-  openDialog("Rebook passengers", confirm, submit, [h("p", "muted", hint), choice, outcome]);
-  await refresh();
+  openPreviewDialog("Rebook passengers", "Rebook and notify", {
+    fields: [h("p", "muted", hint), choice],
+    request,
+    preview,
+    view: (plan) => planView(plan, names),
+    canApply: (plan) => plan.bookings.some((party) => !party.left),
+    apply: (body) => write("POST", path, body).then(reloadPage),
+  });
 }
 
 /** @param {Plan} plan @param {Map<string, string>} names The trips, by id. */

@@ -1,6 +1,7 @@
 // The list of routes, and the editor of a route's stops.
 
-import { confirmAction, consolePage, openDialog, select, table } from "../console/ui.js";
+import { staffQuery } from "../console/api.js";
+import { askInDialog, confirmAction, consolePage, select, table } from "../console/ui.js";
 import { fill, h } from "../ui/dom.js";
 import { button, field, form, linkButton, submitButton } from "../ui/form.js";
 import { iconButton } from "../ui/icons.js";
@@ -71,17 +72,17 @@ export async function routePage({ id, query, org }) {
       stops[stops.length - 1].dwell_minutes = 0;
       const body = { name, stops, if_vehicle_free: overlap.isMissing };
       if (!route) return write("POST", "/operator/routes", body).then(done);
-      await askingAboutNewNames(stops, savedNames, async (identified) => {
-        const change = { ...body, stops: identified };
-        const plan = await write("POST", `${path}/preview`, change);
-        await askingToForce(
-          (consent) =>
-            write("PUT", path, { ...change, ...consent })
-              .catch(overlap.ask)
-              .then(done),
-          plan,
-        );
-      });
+      const identified = await identifyStops(stops, savedNames);
+      if (!identified) return;
+      const change = { ...body, stops: identified };
+      const plan = (await staffQuery(`${path}/preview`, change).catch(overlap.ask)).data;
+      await askingToForce(
+        (consent) =>
+          write("PUT", path, { ...change, ...consent })
+            .catch(overlap.ask)
+            .then(done),
+        plan,
+      );
     },
     field("Route name", { name: "name", required: "", maxlength: 200, value: route?.name }),
     h(
@@ -115,12 +116,12 @@ export async function routePage({ id, query, org }) {
 }
 
 /**
- * Saves the stops. If one has another name, first asks whether it is still the same place.
+ * A copy of the stops to save. If one has another name, asks whether it is still the same place.
  * @param {RouteStop[]} stops
  * @param {Map<string | undefined, string>} savedNames By stop id.
- * @param {(stops: RouteStop[]) => Promise<void>} save
+ * @returns {Promise<RouteStop[] | null>} Null if the user has gone back.
  */
-async function askingAboutNewNames(stops, savedNames, save) {
+async function identifyStops(stops, savedNames) {
   const questions = stops.flatMap((stop, index) => {
     const former = savedNames.get(stop.id);
     if (former === undefined || former === stop.name) return [];
@@ -130,17 +131,14 @@ async function askingAboutNewNames(stops, savedNames, save) {
       { value: "other", label: "Another place: its bookings lose the stop" },
     ]);
   });
-  /** @param {Record<string, string>} answers */
-  const submit = (answers) =>
-    save(
-      stops.map((stop, index) => {
-        const isNew = !stop.id || answers[`stop${index}`] === "other";
-        return isNew ? { ...stop, id: "new" } : stop;
-      }),
-    );
-  if (questions.length === 0) return submit({});
   const note = h("p", "muted", "Passengers who board or get off there are told in either case.");
-  openDialog("Is it the same place?", submitButton("Continue"), submit, [note, ...questions]);
+  const answers =
+    questions.length > 0 ? await askInDialog("Is it the same place?", [note, ...questions]) : {};
+  if (!answers) return null;
+  return stops.map((stop, index) => {
+    const isNew = !stop.id || answers[`stop${index}`] === "other";
+    return { ...stop, id: isNew ? "new" : stop.id };
+  });
 }
 
 /**

@@ -1,6 +1,7 @@
 // The list of recurring schedules, and the form that adds or edits one.
 
 import { PolicyFields } from "../after-sale/policy-fields.js";
+import { staffQuery } from "../console/api.js";
 import { badge, checkbox, confirmAction, consolePage, fieldRow, table } from "../console/ui.js";
 import { capitalised } from "../orgs/roles.js";
 import { readDates } from "../ui/dates.js";
@@ -97,7 +98,7 @@ export async function schedulePage({ id, org }) {
         save(`/operator/schedules/${saved.id}`).then(done);
       if (!schedule)
         return write("POST", "/operator/schedules", body).catch(overlap.ask).then(finish);
-      const plan = await write("POST", `${path}/preview`, body).catch(overlap.ask);
+      const plan = (await staffQuery(`${path}/preview`, body).catch(overlap.ask)).data;
       await askingToForce(
         (consent) => write("PUT", path, { ...body, ...consent }).then(finish),
         plan,
@@ -150,7 +151,12 @@ function dayFields(schedule, firstDay) {
       field("Last day (optional)", { name: "last_day", type: "date", value: schedule?.last_day }),
       field("Days on sale", { ...horizon, value: schedule?.horizon_days ?? 30 }, "Counting today."),
     ),
-    h("fieldset", "weekdays", h("legend", {}, "Runs on"), ...weekdays),
+    h(
+      "fieldset",
+      { class: "weekdays", "data-field": "weekdays" },
+      h("legend", {}, "Runs on"),
+      ...weekdays,
+    ),
     parsedField(
       "Except on (optional)",
       except,

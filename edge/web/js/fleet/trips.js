@@ -6,7 +6,7 @@ import { badge, checkbox, consolePage, fieldRow, table } from "../console/ui.js"
 import { h } from "../ui/dom.js";
 import { field, form, linkButton, submitButton } from "../ui/form.js";
 import { dateAndTime } from "../ui/format.js";
-import { pager } from "../ui/layout.js";
+import { pagedList } from "../ui/paged-list.js";
 import { go, readAll, write } from "./api.js";
 import { PriceFields, busField, prerequisite, routeField, today } from "./fields.js";
 import { OverlapConsent } from "./overlap.js";
@@ -90,7 +90,10 @@ export function tripTable(trips, emptyText) {
 
 /** @param {ConsoleContext} context */
 export async function tripsPage({ query, org }) {
-  const { data, meta } = await staffRequest("GET", `/catalog/trips?${query}`);
+  const { rows, pager } = await pagedList(query, (page) => {
+    const search = new URLSearchParams({ ...Object.fromEntries(query), page });
+    return staffRequest("GET", `/catalog/trips?${search}`);
+  });
   const filter = form(
     ({ q, date, crew }) => {
       const values = { ...Object.fromEntries(query), page: "", q, date, crew };
@@ -115,8 +118,8 @@ export async function tripsPage({ query, org }) {
       actions,
     },
     h("div", "trip-filter", filter),
-    tripTable(data, query.size ? "No trips match." : "No upcoming trips."),
-    pager(meta, "/console/trips", query),
+    tripTable(rows, query.size ? "No trips match." : "No upcoming trips."),
+    pager,
   );
 }
 

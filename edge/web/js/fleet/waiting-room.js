@@ -13,10 +13,10 @@ export async function waitingRoomPanel(id) {
   /** @param {string} text */
   const optional = (text) => (text ? Number(text) : null);
   /** @param {Record<string, string>} values */
-  const save = ({ admit, auto }) =>
+  const save = ({ admit_per_minute, auto_per_minute }) =>
     write("PUT", `/shows/${id}/waiting-room`, {
-      admit_per_minute: optional(admit),
-      auto_per_minute: optional(auto),
+      admit_per_minute: optional(admit_per_minute),
+      auto_per_minute: optional(auto_per_minute),
     }).then(reloadPage);
   return panel(
     "Waiting room",
@@ -25,12 +25,22 @@ export async function waitingRoomPanel(id) {
       h("p", "muted", active ? `On, with ${count(waiting, "buyer")} waiting.` : "Off."),
       field(
         "Buyers admitted per minute",
-        { name: "admit", type: "number", min: 1, value: `${settings.admit_per_minute ?? ""}` },
+        {
+          name: "admit_per_minute",
+          type: "number",
+          min: 1,
+          value: `${settings.admit_per_minute ?? ""}`,
+        },
         "Leave empty for no limit.",
       ),
       field(
         "Switch on above (requests per minute)",
-        { name: "auto", type: "number", min: 0, value: `${settings.auto_per_minute ?? ""}` },
+        {
+          name: "auto_per_minute",
+          type: "number",
+          min: 0,
+          value: `${settings.auto_per_minute ?? ""}`,
+        },
         "Leave empty for the shop's default. 0 never switches it on.",
       ),
       submitButton("Save waiting room", "secondary"),

@@ -6,6 +6,7 @@ import { saveForm } from "../pricing/save-form.js";
 import { ruleScope } from "../pricing/scope.js";
 import { h } from "../ui/dom.js";
 import { field } from "../ui/form.js";
+import { Versioned } from "../ui/versioned.js";
 import { fraudPage } from "./page.js";
 
 /** @import { Schema } from "#api" */
@@ -50,14 +51,18 @@ const EXAMPLES = [
 /** @param {import("../console/frame.js").ConsoleContext} context */
 export async function policyPage(context) {
   const scope = ruleScope(context, "/fraud/rules");
-  let { data: saved } = await scope.request("GET", "/operator/fraud");
+  const read = async () => (await scope.request("GET", "/operator/fraud")).data;
+  const saved = await read();
+  const record = new Versioned(saved, read);
   const editor = new RuleEditor(saved.rules, FIELDS, EXAMPLES);
   /** @param {Record<string, string>} values */
   const save = async (values) => {
     const limits = LIMITS.map(([name]) => [name, values[name] ? Number(values[name]) : null]);
     const policy = { limits: Object.fromEntries(limits), rules: editor.rules };
-    const body = { ...policy, if_version: saved.version };
-    saved = (await scope.request("PUT", "/operator/fraud", body).catch(editor.locate)).data;
+    await record.save(async ({ version }) => {
+      const body = { ...policy, if_version: version };
+      return (await scope.request("PUT", "/operator/fraud", body).catch(editor.locate)).data;
+    });
   };
   const range = { type: "number", min: 1, max: 1_000_000 };
   const fields = LIMITS.map(([name, label, hint]) => {

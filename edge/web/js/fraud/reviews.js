@@ -7,7 +7,7 @@ import { reloadPage } from "../router.js";
 import { h } from "../ui/dom.js";
 import { form, submitButton } from "../ui/form.js";
 import { count, dateAndTime, joined, money } from "../ui/format.js";
-import { pager } from "../ui/layout.js";
+import { pagedList } from "../ui/paged-list.js";
 import { fraudPage } from "./page.js";
 
 /** @import { Schema } from "#api" */
@@ -29,14 +29,15 @@ export async function reviewsPage(context) {
   const { id: isHistory, query, org } = context;
   const path = isHistory ? "/fraud/history" : "/fraud";
   const scope = ruleScope(context, path);
-  const filter = `page=${Number(query.get("page")) || 1}${isHistory ? "" : "&status=pending"}`;
-  const { data: reviews, meta } = await scope.request("GET", `/operator/reviews?${filter}`);
+  const { rows: reviews, pager } = await pagedList(query, (page) =>
+    scope.request("GET", `/operator/reviews?page=${page}${isHistory ? "" : "&status=pending"}`),
+  );
   const content = isHistory
     ? [history(reviews, org.time_zone)]
     : reviews.map((review) => reviewCard(review, scope, org.time_zone));
   const empty =
     !content.length && h("p", "table-empty muted", "No orders are waiting for a review.");
-  return fraudPage(scope, path, empty, ...content, pager(meta, `/console${path}`, query));
+  return fraudPage(scope, path, empty, ...content, pager);
 }
 
 /** @param {Review} review */

@@ -1,9 +1,9 @@
 // The page that draws a new hall or edits one.
 
-import { ApiError } from "../api/http.js";
-import { consolePage, openDialog } from "../console/ui.js";
+import { consolePage } from "../console/ui.js";
 import { read, write } from "../fleet/api.js";
 import { confirmLeaving, renameLocation } from "../router.js";
+import { neverRefresh } from "../shown-again.js";
 import { fill, h } from "../ui/dom.js";
 import { button, field, form, submitButton } from "../ui/form.js";
 import { count } from "../ui/format.js";
@@ -12,7 +12,7 @@ import { fileText, openFile, toFile } from "./file.js";
 import { Geometry } from "./geometry.js";
 import { inspector } from "./inspector.js";
 import { problems, seatCounts, shorten, standingAreas } from "./model.js";
-import { SHOWS_KEEP_PLAN, notEditable, planPreview, saveLayout } from "./parts.js";
+import { SHOWS_KEEP_PLAN, notEditable, planPreview, saveLayout, versionedHall } from "./parts.js";
 import { keepSeatNames, zoneRenames } from "./seat-names.js";
 import { EditorState } from "./state.js";
 import { workspace } from "./workspace.js";
@@ -20,6 +20,7 @@ import { zonePanel } from "./zones.js";
 
 /** @import { Schema } from "#api" */
 /** @import { ConsoleContext } from "../console/frame.js" */
+/** @import { Versioned } from "../ui/versioned.js" */
 /** @import { Hall } from "./model.js" */
 
 const MAX_LAYOUT_NAME_BYTES = 128;
@@ -42,6 +43,8 @@ export async function editorPage({ id, signal }) {
   await geometry.load();
   state.notify();
   confirmLeaving(signal, () => file.hasChanges);
+  // The undo history is only in memory, and a save checks the version.
+  neverRefresh(signal);
   addEventListener("keydown", (event) => historyKey(state, event), { signal });
   const side = h("div", "stack", selection.element, zones.element);
   const page = consolePage(
@@ -76,7 +79,8 @@ class SavedFile {
   #name;
   #state;
   #layoutName;
-  #hall;
+  /** Undefined until the first save. @type {Versioned<Schema<"Hall">> | undefined} */
+  #record;
   #savedText;
   #savedPlan;
 
@@ -88,7 +92,7 @@ class SavedFile {
   constructor(state, layoutName, hall) {
     this.#state = state;
     this.#layoutName = layoutName;
-    this.#hall = hall;
+    this.#record = hall && versionedHall(hall);
     this.#savedPlan = state.hall;
     const name = field("Hall name", {
       name: "name",
@@ -105,7 +109,11 @@ class SavedFile {
       submitButton("Save hall"),
     ];
     const bar = h("div", "hall-file", name, this.#status, h("div", "toolbar", ...buttons));
-    this.element = form(() => this.#save(this.#hall), bar);
+    this.element = form(() => this.#save(), bar);
+  }
+
+  get #hall() {
+    return this.#record?.stored;
   }
 
   get hasChanges() {
@@ -140,24 +148,22 @@ class SavedFile {
     return this.#text();
   }
 
-  /** @param {Schema<"Hall">} [stored] The version to replace. */
-  async #save(stored) {
+  async #save() {
     const [body, title] = [{ name: this.#name.value, layout: this.#validText() }, this.#title()];
     const plan = this.#plan();
-    try {
-      this.#hall = await (stored
-        ? write("PUT", `/catalog/halls/${stored.id}`, {
-            ...body,
-            if_version: stored.version,
-            rename_zones: this.#renames(stored),
-          })
-        : write("POST", "/catalog/halls", body));
-    } catch (error) {
-      if (!(error instanceof ApiError) || error.code !== "VERSION_MISMATCH") throw error;
-      return this.#offerToReplace(await read(`/catalog/halls/${stored?.id}`));
+    if (this.#record) {
+      await this.#record.save((stored) =>
+        write("PUT", `/catalog/halls/${stored.id}`, {
+          ...body,
+          if_version: stored.version,
+          rename_zones: this.#renames(stored),
+        }),
+      );
+    } else {
+      this.#record = versionedHall(await write("POST", "/catalog/halls", body));
     }
     [this.#savedText, this.#savedPlan, this.#layoutName] = [body.layout, plan, title];
-    renameLocation(`#/console/halls/${this.#hall.id}/edit`);
+    renameLocation(`#/console/halls/${this.#record.stored.id}/edit`);
     this.refresh();
   }
 
@@ -168,16 +174,6 @@ class SavedFile {
       ({ from, to }) => stored.zones.includes(from) && present.includes(to),
     );
     return Object.fromEntries(pairs.map(({ from, to }) => [from, to]));
-  }
-
-  /** @param {Schema<"Hall">} stored */
-  #offerToReplace(stored) {
-    const text =
-      "This hall was saved elsewhere after you opened it. Saving replaces those changes. To keep them, go back, download your drawing and reload the page.";
-    const confirm = submitButton("Replace them", "destructive");
-    openDialog("Replace other changes?", confirm, () => this.#save(stored), [
-      h("p", "muted", text),
-    ]);
   }
 
   #preview() {

@@ -2,7 +2,7 @@
 
 import { Plan } from "../../picker/plan.js";
 import { sleep } from "../api/clock.js";
-import { staffRequest } from "../console/api.js";
+import { staffQuery } from "../console/api.js";
 import { describeError } from "../ui/errors.js";
 import { BLOCK, toPlan } from "./edits.js";
 import { rowObject } from "./file-rows.js";
@@ -19,8 +19,7 @@ const SEAT_MARGIN = 15;
 
 /** @param {{layout: string} | {hall_id: string}} body A layout file's text, or a saved hall. */
 export async function previewPlan(body) {
-  const options = { body, idempotent: true };
-  return (await staffRequest("POST", "/catalog/layouts/plan", options)).data;
+  return (await staffQuery("/catalog/layouts/plan", body)).data;
 }
 
 /** The block at the origin, without all that leaves its form alone. @param {Block} block */

@@ -1,6 +1,5 @@
 // The list of halls, and one hall with its plan and its shows.
 
-import { hasCode } from "../api/http.js";
 import { ColumnForm } from "../console/column-form.js";
 import {
   badge,
@@ -20,7 +19,7 @@ import { readText } from "../ui/file-text.js";
 import { button, field, linkButton, submitButton } from "../ui/form.js";
 import { count, dateAndTime, joined } from "../ui/format.js";
 import { openFile } from "./file.js";
-import { SHOWS_KEEP_PLAN, notEditable, planPreview, saveLayout } from "./parts.js";
+import { SHOWS_KEEP_PLAN, notEditable, planPreview, saveLayout, versionedHall } from "./parts.js";
 
 /** @import { Input, Schema } from "#api" */
 /** @import { MappedLayout } from "../console/column-form.js" */
@@ -108,27 +107,27 @@ export async function hallPage({ id, org }) {
   );
 }
 
-/** @param {Hall} hall @param {Omit<Input<"HallEdit">, "if_version">} fields */
-async function save({ id, version }, fields) {
-  try {
-    await write("PUT", `/catalog/halls/${id}`, { ...fields, if_version: version });
-  } catch (error) {
-    if (!hasCode(error, "VERSION_MISMATCH")) throw error;
-    throw new Error("This hall was saved elsewhere after you opened it. Reload the page first.", {
-      cause: error,
-    });
-  }
-  reloadPage();
+/** Returns the function with which one dialog saves its changes. @param {Hall} hall */
+function saverOf(hall) {
+  const record = versionedHall(hall);
+  return async (/** @type {Omit<Input<"HallEdit">, "if_version">} */ fields) => {
+    await record.save(({ id, version }) =>
+      write("PUT", `/catalog/halls/${id}`, { ...fields, if_version: version }),
+    );
+    reloadPage();
+  };
 }
 
 /** @param {Hall} hall */
 function rename(hall) {
+  const save = saverOf(hall);
   const fields = [field("Hall name", { ...NAME, value: hall.name })];
-  openDialog("Rename hall", submitButton("Save name"), ({ name }) => save(hall, { name }), fields);
+  openDialog("Rename hall", submitButton("Save name"), ({ name }) => save({ name }), fields);
 }
 
 /** @param {Hall} hall */
 function renameZones(hall) {
+  const save = saverOf(hall);
   const fields = hall.zones.map((zone, index) =>
     field(`New name for ${zone}`, {
       name: `zone-${index}`,
@@ -140,7 +139,7 @@ function renameZones(hall) {
   /** @param {Record<string, string>} values */
   const submit = (values) => {
     const names = hall.zones.map((zone, index) => [zone, values[`zone-${index}`]]);
-    return save(hall, { rename_zones: Object.fromEntries(names) });
+    return save({ rename_zones: Object.fromEntries(names) });
   };
   const text = `${SHOWS_KEEP_PLAN} Their prices and fare classes then follow the new names.`;
   openDialog("Rename zones", submitButton("Save names"), submit, [
@@ -151,8 +150,9 @@ function renameZones(hall) {
 
 /** @param {Hall} hall */
 function replaceFile(hall) {
+  const save = saverOf(hall);
   const file = layoutField();
-  const submit = () => file.send((layout) => save(hall, { layout }));
+  const submit = () => file.send((layout) => save({ layout }));
   const fields = [h("p", "muted", SHOWS_KEEP_PLAN), ...file.fields];
   openDialog("Replace file", submitButton("Save hall"), submit, fields);
 }

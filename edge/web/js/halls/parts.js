@@ -1,10 +1,12 @@
 // What several pages about halls share.
 
 import { definePicker } from "../../picker/picker.js";
+import { read } from "../fleet/api.js";
 import { fill, h } from "../ui/dom.js";
 import { saveFile } from "../ui/download.js";
 import { alertBox, describeError } from "../ui/errors.js";
 import { fileWarnings } from "../ui/file-warnings.js";
+import { Versioned } from "../ui/versioned.js";
 import { previewPlan } from "./geometry.js";
 
 definePicker();
@@ -40,4 +42,9 @@ export function saveLayout(name, layout) {
   // Excel reads a CSV file as UTF-8 only if it has a byte order mark.
   const parts = extension === "csv" ? ["\ufeff", layout] : [layout];
   saveFile(new Blob(parts), `${name.trim() || "hall"}.${extension}`);
+}
+
+/** @param {import("#api").Schema<"Hall">} hall */
+export function versionedHall(hall) {
+  return new Versioned(hall, () => read(`/catalog/halls/${hall.id}`));
 }

@@ -1,9 +1,10 @@
 // A journey before it is reserved. The page's URL holds all choices, so they survive signing in.
 
-import { ApiError, newIdempotencyKey, request } from "../api/http.js";
+import { ApiError, request } from "../api/http.js";
 import { queuePlace } from "../api/queue.js";
 import { userRequest } from "../api/session.js";
 import { MAX_PASSENGERS, PASSENGER_TYPES, passengersOf } from "../checkout/passengers.js";
+import { renameLocation } from "../router.js";
 import { namesDiffer, tripText } from "../show/names.js";
 import { Observable } from "../show/observable.js";
 import { generalSale } from "../show/source.js";
@@ -16,12 +17,6 @@ const MAX_TRIPS = 6;
 const TRIP = /^([\w-]+)(?:\.(\w+))?:(\d+):(\d+)(?::(.+))?$/;
 
 export class Plan extends Observable {
-  /**
-   * A reservation that is unanswered.
-   * @type {{body: string, key: string} | null}
-   */
-  #attempt = null;
-
   /**
    * Null if the query describes no journey, and "outdated" if one of its trips has changed since.
    * @param {URLSearchParams} query
@@ -110,10 +105,7 @@ export class Plan extends Observable {
     this.#changed();
   }
 
-  /**
-   * Repeating an unanswered request reuses its key, so it cannot reserve twice.
-   * @returns {Promise<Journey>}
-   */
+  /** @returns {Promise<Journey>} */
   async reserve() {
     const trips = this.parts.map(({ show, from, to, zone }) => ({
       show_id: show.id,
@@ -123,18 +115,15 @@ export class Plan extends Observable {
       zone,
       passengers: this.passengers,
     }));
-    const body = JSON.stringify(trips);
-    const key = this.#attempt?.body === body ? this.#attempt.key : newIdempotencyKey();
-    this.#attempt = { body, key };
+    const subject = trips.map(({ show_id }) => show_id).join();
     const queued = this.parts.filter(({ show }) => show.waiting_room_active);
     const places = await Promise.all(queued.map(({ show }) => queuePlace(show.id)));
     const pass = places.flatMap((place) => place?.queue_token ?? []).join(",");
     const headers = pass ? { "Queue-Token": pass } : undefined;
     try {
-      return (await userRequest("POST", "/journeys", { body: { trips }, key, headers })).data;
+      return (await userRequest("POST", "/journeys", { body: { trips }, subject, headers })).data;
     } catch (error) {
-      if (error instanceof ApiError && !error.outcomeUnknown) {
-        this.#attempt = null;
+      if (error instanceof ApiError && !error.isUnansweredChange) {
         await Promise.allSettled(this.parts.map(refreshFares));
         this.#changed();
       }
@@ -161,8 +150,7 @@ export class Plan extends Observable {
       ]),
       ["passengers", this.passengers.join(",")],
     ]);
-    if (location.hash.startsWith("#/journey?"))
-      history.replaceState(null, "", `#/journey?${query}`);
+    if (location.hash.startsWith("#/journey?")) renameLocation(`#/journey?${query}`);
     this.notify();
   }
 }

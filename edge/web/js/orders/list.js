@@ -8,7 +8,7 @@ import { fill, h } from "../ui/dom.js";
 import { describeError } from "../ui/errors.js";
 import { field, form, labelled, submitButton } from "../ui/form.js";
 import { count, dateAndTime, joined, money } from "../ui/format.js";
-import { pager } from "../ui/layout.js";
+import { pagedList, wholeList } from "../ui/paged-list.js";
 
 /** @import { Schema } from "#api" */
 /** @typedef {Schema<"OrderMatch">} Match */
@@ -68,8 +68,7 @@ async function tripFields(selected, day) {
   /** @param {string} keep */
   const load = async (keep) => {
     const date = input.value;
-    const filter = withoutBlanks({ date, per_page: "100" });
-    const trips = (await staffRequest("GET", `/catalog/trips?${filter}`)).data;
+    const { trips, isCut } = await tripsOf(date);
     if (keep && !trips.some(({ id }) => id === keep)) {
       trips.unshift((await staffRequest("GET", `/catalog/trips/${encodeURIComponent(keep)}`)).data);
     }
@@ -80,6 +79,7 @@ async function tripFields(selected, day) {
         joined(title, dateAndTime(starts_at, time_zones[0])),
       ),
     );
+    if (isCut) options.push(h("option", { disabled: true }, "For a later one, choose its day"));
     if (date === input.value) fill(choice, h("option", { value: "" }, "Any"), ...options);
   };
   input.addEventListener("change", () => {
@@ -90,12 +90,23 @@ async function tripFields(selected, day) {
   return [labelled("Trip or show", choice), labelled("List the trips of", input)];
 }
 
+/** All trips of a day, or without one the next trips. @param {string} date */
+async function tripsOf(date) {
+  /** @param {string} paging */
+  const read = (paging) =>
+    staffRequest("GET", `/catalog/trips?${withoutBlanks({ date })}&${paging}`);
+  if (date) return { trips: await wholeList(read), isCut: false };
+  const { data, meta } = await read("per_page=100");
+  return { trips: data, isCut: meta.total > data.length };
+}
+
 /** @param {URLSearchParams} filter @param {URLSearchParams} query @param {string} timeZone */
 async function results(filter, query, timeZone) {
   try {
-    const page = Number(query.get("page")) || 1;
-    const { data, meta } = await staffRequest("GET", `/operator/orders?${filter}&page=${page}`);
-    return [matchTable(data, timeZone), pager(meta, "/console/orders", query)];
+    const { rows, pager } = await pagedList(query, (page) =>
+      staffRequest("GET", `/operator/orders?${filter}&page=${page}`),
+    );
+    return [matchTable(rows, timeZone), pager];
   } catch (error) {
     if (!(error instanceof ApiError) || !FIELD_NAMES[error.field ?? ""]) throw error;
     const text = error.message.replace(/^\w+:?/, FIELD_NAMES[error.field ?? ""]);

@@ -7,7 +7,7 @@ import { reloadPage } from "../router.js";
 import { h } from "../ui/dom.js";
 import { button, field, submitButton } from "../ui/form.js";
 import { dateAndTime } from "../ui/format.js";
-import { pager } from "../ui/layout.js";
+import { pagedList } from "../ui/paged-list.js";
 import { auditPage } from "./audit.js";
 import { capitalised } from "./roles.js";
 
@@ -27,8 +27,8 @@ export const ADMIN_PAGES = [
 
 /** @param {PageContext} context */
 async function organisationsPage({ query }) {
-  const [{ data, meta }, plans] = await Promise.all([
-    userRequest("GET", `/admin/orgs?page=${Number(query.get("page")) || 1}`),
+  const [{ rows, pager }, plans] = await Promise.all([
+    pagedList(query, (page) => userRequest("GET", `/admin/orgs?page=${page}`)),
     userRequest("GET", "/orgs/plans"),
   ]);
   const options = plans.data.map(({ name }) => ({
@@ -67,10 +67,10 @@ async function organisationsPage({ query }) {
         { label: "Created", cell: ({ created_at }) => dateAndTime(created_at) },
         { label: "Actions", cell: actions },
       ],
-      data,
+      rows,
       "No organisation has been created yet.",
     ),
-    pager(meta, "/console/admin", query),
+    pager,
   );
 }
 

@@ -7,7 +7,7 @@ import { consolePage, panel, table, withNote } from "../console/ui.js";
 import { assign, fill, h } from "../ui/dom.js";
 import { field, form, submitButton } from "../ui/form.js";
 import { count, dateAndTime, dayBounds } from "../ui/format.js";
-import { pager } from "../ui/layout.js";
+import { pagedList } from "../ui/paged-list.js";
 import { actionOf, actionText, detailLines, labelOf } from "./audit-text.js";
 
 /** @import { Schema } from "#api" */
@@ -22,14 +22,16 @@ import { actionOf, actionText, detailLines, labelOf } from "./audit-text.js";
  */
 export async function auditPage(api, path, query, org) {
   const timeZone = org?.time_zone ?? shop.time_zone;
-  const { q = "", date = "", page = "1" } = Object.fromEntries(query);
-  const filter = new URLSearchParams({ ...(await textFilter(q.trim(), Boolean(org))), page });
+  const { q = "", date = "" } = Object.fromEntries(query);
+  const filter = new URLSearchParams(await textFilter(q.trim(), Boolean(org)));
   if (Date.parse(date) > 0) {
     const [after, before] = dayBounds(date, timeZone);
     filter.set("after", after);
     filter.set("before", before);
   }
-  const { data, meta } = await staffRequest("GET", `${api}?${filter}`);
+  const { rows, pager } = await pagedList(query, (page) =>
+    staffRequest("GET", `${api}?${filter}&page=${page}`),
+  );
   const search = form(
     (values) => location.assign(`#/console${path}?${new URLSearchParams(values)}`),
     h(
@@ -49,8 +51,8 @@ export async function auditPage(api, path, query, org) {
     "Audit log",
     { intro: `Sensitive actions, newest first. Times are in ${timeZone}.` },
     search,
-    entryTable(data, timeZone, org?.currency),
-    pager(meta, `/console${path}`, query),
+    entryTable(rows, timeZone, org?.currency),
+    pager,
     verifyPanel(api),
   );
 }

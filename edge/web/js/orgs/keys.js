@@ -1,6 +1,7 @@
 // The organisation's API keys.
 
-import { staffRequest } from "../console/api.js";
+import { ApiError } from "../api/http.js";
+import { staffCommand, staffRequest } from "../console/api.js";
 import {
   badge,
   confirmAction,
@@ -20,6 +21,10 @@ import { capitalised } from "./roles.js";
 /** @import { Input, Schema } from "#api" */
 /** @import { ConsoleContext } from "../console/frame.js" */
 
+const LOST_KEY =
+  "Your earlier attempt has created the key, but its secret was lost on the way and cannot be " +
+  "shown again. Revoke that key in the list, and create another.";
+
 const SCOPES = [
   { value: "read", label: "Read: trips, bookings and changes" },
   { value: "book", label: "Book: also sell and cancel seats" },
@@ -30,10 +35,16 @@ const SCOPES = [
 /** @param {ConsoleContext} context */
 export async function keysPage({ org }) {
   const list = h("div", {}, await keyTable(org.time_zone));
+  /** @param {unknown} error @returns {Promise<never>} */
+  const explainLostKey = async (error) => {
+    if (!(error instanceof ApiError && error.details.id)) throw error;
+    fill(list, await keyTable(org.time_zone));
+    throw new Error(LOST_KEY, { cause: error });
+  };
   /** @param {Record<string, string>} values */
   const create = async ({ name, scope }) => {
     const body = { name, scope: /** @type {Input<"Scope">} */ (scope) };
-    const { key } = (await staffRequest("POST", "/orgs/api-keys", { body })).data;
+    const { key } = (await staffCommand("/orgs/api-keys", body).catch(explainLostKey)).data;
     const hint = "Copy it now. It is not shown again.";
     const secret = field("Secret", { name: "secret", value: key, readonly: true }, hint);
     openDialog("Key created", submitButton("Done"), () => Promise.resolve(), [secret]);

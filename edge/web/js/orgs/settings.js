@@ -30,7 +30,12 @@ function orgFields({ name, time_zone, currency }) {
 
 /** @param {import("../console/frame.js").Org} org */
 function sellerFields({ name, seller, reply_to, guest_checkout }) {
-  const rate = { name: "rate", inputmode: "decimal", value: seller.tax_percent };
+  const rate = {
+    name: "rate",
+    "data-field": "tax_percent",
+    inputmode: "decimal",
+    value: seller.tax_percent,
+  };
   return [
     h("h2", {}, "Buyers"),
     field(
@@ -101,7 +106,7 @@ export async function settingsPage({ org, query }) {
   /** @param {Record<string, string>} values */
   const savePolicy = async (values) => {
     const body = readPolicy(values, org.currency);
-    await staffRequest("PUT", "/operator/refund-policy", { body, idempotent: true });
+    await staffRequest("PUT", "/operator/refund-policy", { body });
     showSaved();
   };
   const defaults = "The time zone and currency are defaults. Existing trips keep theirs.";

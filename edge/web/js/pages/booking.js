@@ -93,7 +93,7 @@ function render(order, purchase, context) {
       ...(exchange ? [] : exchangeNotices(order)),
       ...bookings.map(disruptionNotice),
       card,
-      ...confirmed.map(qrTickets),
+      ...confirmed.map((booking) => qrTickets(booking, context.signal)),
     ),
     h("div", "stack", ...summaries, !exchange && cancelAll(purchase, context)),
   );

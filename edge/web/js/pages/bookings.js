@@ -4,15 +4,17 @@ import { userRequest } from "../api/session.js";
 import { placeOf, seatSummary, statusBadge } from "../checkout/ticket.js";
 import { h } from "../ui/dom.js";
 import { count, joined, money, timeOfDay } from "../ui/format.js";
-import { dateTile, emptyList, pager } from "../ui/layout.js";
+import { dateTile, emptyList } from "../ui/layout.js";
+import { pagedList } from "../ui/paged-list.js";
 import { waitlistsLink } from "../waitlist/links.js";
 
 /** @import { Booking } from "../api/types.js" */
 
 /** @param {import("../router.js").PageContext} context */
 export async function bookingsPage({ query }) {
-  const page = Number(query.get("page")) || 1;
-  const { data: bookings, meta } = await userRequest("GET", `/bookings?page=${page}`);
+  const { rows: bookings, pager } = await pagedList(query, (page) =>
+    userRequest("GET", `/bookings?page=${page}`),
+  );
   const list = bookings.length
     ? h("ul", "listings", ...bookings.map(listing))
     : emptyList("ticket", "No bookings yet", "Find tickets");
@@ -21,7 +23,7 @@ export async function bookingsPage({ query }) {
     "container page stack",
     h("div", "spread", h("h1", {}, "My bookings"), waitlistsLink()),
     list,
-    pager(meta, "/bookings", query),
+    pager,
   );
 }
 

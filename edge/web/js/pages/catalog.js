@@ -8,14 +8,15 @@ import { h } from "../ui/dom.js";
 import { field, form, submitButton } from "../ui/form.js";
 import { count, duration, money, timeOfDay } from "../ui/format.js";
 import { iconNote } from "../ui/icons.js";
-import { dateTile, emptyList, pager } from "../ui/layout.js";
+import { dateTile, emptyList } from "../ui/layout.js";
+import { pagedList } from "../ui/paged-list.js";
 
 /** @import { Show } from "../api/types.js" */
 
 /** @param {import("../router.js").PageContext} context */
 export async function catalogPage({ query }) {
-  const [{ data: shows, meta }, stations, seasons] = await Promise.all([
-    request("GET", `/shows?${filter(query)}`),
+  const [{ rows: shows, meta, pager }, stations, seasons] = await Promise.all([
+    pagedList(query, (page) => request("GET", `/shows?${filter(query)}&page=${page}`)),
     suggestStations(""),
     query.size === 0 && seasonLinks(),
   ]);
@@ -26,7 +27,7 @@ export async function catalogPage({ query }) {
     h("p", "muted", (meta.total_capped ? "At least " : "") + count(meta.total, "result")),
   );
   const results = shows.length
-    ? [h("ul", "listings", ...shows.map(listing)), pager(meta, "/", query)]
+    ? [h("ul", "listings", ...shows.map(listing)), pager]
     : [emptyList("search", "No trips or events found", "Clear the search")];
   // A shop that sells only events has no stations to search between.
   const hasStations = stations.length > 0;
@@ -38,8 +39,8 @@ export async function catalogPage({ query }) {
 
 /** @param {URLSearchParams} query */
 function filter(query) {
-  const { q = "", date = "", page = "1" } = Object.fromEntries(query);
-  const search = new URLSearchParams({ q, page, per_page: "10" });
+  const { q = "", date = "" } = Object.fromEntries(query);
+  const search = new URLSearchParams({ q, per_page: "10" });
   if (Date.parse(date) > 0) search.set("date", date);
   return search;
 }

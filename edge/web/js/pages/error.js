@@ -2,7 +2,7 @@
 
 import { hasCode } from "../api/http.js";
 import { h } from "../ui/dom.js";
-import { describeError } from "../ui/errors.js";
+import { describeError, waysForward } from "../ui/errors.js";
 import { button, linkButton } from "../ui/form.js";
 import { statusCard } from "../ui/layout.js";
 
@@ -16,6 +16,7 @@ export function notFoundPage() {
 export function errorPage(error) {
   if (hasCode(error, "NOT_FOUND")) return notFoundPage();
   const retry = button("Try again", () => location.reload());
-  const card = statusCard("alert", "This page did not load", describeError(error), retry);
+  const [way = retry] = waysForward(error);
+  const card = statusCard("alert", "This page did not load", describeError(error), way);
   return h("div", "container page narrow", card);
 }

@@ -75,7 +75,7 @@ export async function queuePage({ id, query, signal }) {
 function placeCard(place, { show_id, position, quantity, next }, { reload, signal }) {
   const join = joinForm(show_id, quantity, reload);
   const leave = confirmButton("Leave the queue", "If you join again, you start at the back.", () =>
-    userCommand("/queue/leave", { show_id }).then(reload),
+    userCommand("/queue/leave", { show_id }, show_id).then(reload),
   );
   switch (place?.status) {
     case "waiting":

@@ -10,11 +10,12 @@ import { passengerList } from "../show/passenger-list.js";
 import { ReservationSelection } from "../show/reservation-selection.js";
 import { Reservations } from "../show/reservations.js";
 import { seatPicker } from "../show/seat-picker.js";
-import { Selection } from "../show/selection.js";
+import { Selection, forgetAttempt } from "../show/selection.js";
 import { initialLegs, outdatedStopsNotice, scheduleLine, stopPicker } from "../show/stops.js";
 import { selectionSummary } from "../show/summary.js";
 import { buyerSource, buyerWheelchairOption } from "../show/wheelchair.js";
 import { zoneList } from "../show/zones.js";
+import { neverRefresh } from "../shown-again.js";
 import { countdown } from "../ui/countdown.js";
 import { h } from "../ui/dom.js";
 import { backLink } from "../ui/layout.js";
@@ -27,6 +28,9 @@ export async function showPage({ id, query, signal }) {
     Reservations.load(id),
   ]);
   const { legs, edited, isOutdated } = startOf(show, query, reservations);
+  if (edited) forgetAttempt(id);
+  // The seats follow a stream, and the reservations are watched.
+  neverRefresh(signal);
   const live = new LiveMap(signal);
   const [availability, place] = await Promise.all([
     live.load(show, legs, buyerSource(show)),

@@ -4,9 +4,9 @@ import { badge, consolePage, openDialog, table, tabs } from "../console/ui.js";
 import { ruleScope } from "../pricing/scope.js";
 import { reloadPage } from "../router.js";
 import { h } from "../ui/dom.js";
-import { button, field, submitButton } from "../ui/form.js";
+import { button, field, moneyButton } from "../ui/form.js";
 import { dateAndTime, joined, money } from "../ui/format.js";
-import { pager } from "../ui/layout.js";
+import { pagedList } from "../ui/paged-list.js";
 
 /** @import { Schema } from "#api" */
 /** @import { Scope } from "../pricing/scope.js" */
@@ -99,8 +99,9 @@ export async function issuesPage(context) {
   const closed = Boolean(context.id);
   const path = closed ? "/payments/history" : "/payments";
   const scope = ruleScope(context, path);
-  const filter = `page=${Number(query.get("page")) || 1}&closed=${closed}`;
-  const { data: issues, meta } = await scope.request("GET", `/operator/payment-issues?${filter}`);
+  const { rows: issues, pager } = await pagedList(query, (page) =>
+    scope.request("GET", `/operator/payment-issues?page=${page}&closed=${closed}`),
+  );
   const content = closed
     ? [history(issues, org.time_zone)]
     : issues.map((issue) => issueCard(issue, scope, org.time_zone));
@@ -114,7 +115,7 @@ export async function issuesPage(context) {
     ]),
     !content.length && h("p", "table-empty muted", "No payment needs attention."),
     ...content,
-    pager(meta, `/console${path}`, query),
+    pager,
   );
 }
 
@@ -163,7 +164,7 @@ function resolveButton(issue, resolution, scope) {
       .then(reloadPage);
   };
   return button(action, () =>
-    openDialog(`${action}: ${amountOf(issue)}`, submitButton("Confirm"), resolve, [
+    openDialog(`${action}: ${amountOf(issue)}`, moneyButton("Confirm"), resolve, [
       h("p", "muted", effect),
       field("Note", { name: "note", maxlength: 500 }, "Optional. Leave personal data out."),
     ]),

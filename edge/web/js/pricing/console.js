@@ -3,6 +3,7 @@
 import { consolePage, panel } from "../console/ui.js";
 import { h } from "../ui/dom.js";
 import { money } from "../ui/format.js";
+import { Versioned } from "../ui/versioned.js";
 import { RuleEditor, languageHelp } from "./rule-editor.js";
 import { saveForm } from "./save-form.js";
 import { ruleScope } from "./scope.js";
@@ -28,12 +29,16 @@ const EXAMPLES = [
 /** @param {import("../console/frame.js").ConsoleContext} context */
 async function pricingPage(context) {
   const scope = ruleScope(context, "/pricing");
-  let { data: saved } = await scope.request("GET", "/operator/pricing");
+  const read = async () => (await scope.request("GET", "/operator/pricing")).data;
+  const saved = await read();
+  const record = new Versioned(saved, read);
   const editor = new RuleEditor(saved.rules, ruleFields(context.org.currency), EXAMPLES);
   const preview = await whatIf(scope, editor, context.org.currency);
   const save = async () => {
-    const body = { rules: editor.rules, if_version: saved.version };
-    saved = (await scope.request("PUT", "/operator/pricing", body).catch(editor.locate)).data;
+    await record.save(async ({ version }) => {
+      const body = { rules: editor.rules, if_version: version };
+      return (await scope.request("PUT", "/operator/pricing", body).catch(editor.locate)).data;
+    });
     preview.refresh();
   };
   const explanation =

@@ -2,7 +2,8 @@
 
 import { ApiError } from "../api/http.js";
 import { select, table } from "../console/ui.js";
-import { assign, fill, h } from "../ui/dom.js";
+import { fill, h } from "../ui/dom.js";
+import { FormError } from "../ui/errors.js";
 import { button, labelled } from "../ui/form.js";
 
 /** @import { Schema } from "#api" */
@@ -50,7 +51,6 @@ export class RuleEditor {
     const [field, index, key] = /^rules\[(\d+)\]\.(\w+)$/.exec(error.field ?? "") ?? [];
     const control = field && this.#control(Number(index), key);
     if (!control) throw error;
-    assign(control, { "aria-invalid": true }).focus();
     const { line, column } = error.details;
     if (control instanceof HTMLTextAreaElement && line && column) {
       const lines = control.value.split("\n").slice(0, line);
@@ -62,7 +62,7 @@ export class RuleEditor {
     const label = this.#fields.find((candidate) => candidate.key === key)?.label ?? "Name";
     const reason = error.message.replace(`${field}: `, "").replace(/^line 1, /, "");
     const message = `Rule ${Number(index) + 1}, “${label}”${line ? "," : ":"} ${reason}`;
-    throw new Error(message, { cause: error });
+    throw new FormError(message, { control, cause: error });
   };
 
   /** @param {Rule} rule */

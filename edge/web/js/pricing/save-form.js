@@ -15,8 +15,6 @@ export function saveForm(label, save, ...children) {
     ...children,
     h("div", "toolbar save-bar", submitButton(label), status),
   );
-  // The error belongs next to the button, which can be far below the top of the form.
-  element.lastElementChild?.before(element.children[0]);
   element.addEventListener("input", () => setText(status, "Unsaved changes"));
   return element;
 }

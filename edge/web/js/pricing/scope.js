@@ -3,7 +3,7 @@
 import { currentUser, userRequest } from "../api/session.js";
 import { h } from "../ui/dom.js";
 
-/** @import { Body, Method, Path } from "#api" */
+/** @import { Body, Command, Method, Path } from "#api" */
 
 /** @param {import("../console/frame.js").ConsoleContext} context @param {string} path */
 export function ruleScope({ org, query }, path) {
@@ -21,6 +21,8 @@ export function ruleScope({ org, query }, path) {
      * @param {Body<M, P>} [body]
      */
     request: (method, route, body) => userRequest(method, route, { body, headers }),
+    /** A POST that changes nothing. @type {Command} */
+    query: (route, body) => userRequest("POST", route, { body, headers, idempotent: true }),
     /** Keeps the scope in a link. @param {string} target */
     link: (target) =>
       `#/console${target}${isPlatform ? `${target.includes("?") ? "&" : "?"}platform` : ""}`,

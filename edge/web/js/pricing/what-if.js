@@ -3,13 +3,14 @@
 import { PASSENGER_LABELS, PASSENGER_TYPES } from "../checkout/passengers.js";
 import { badge, checkbox, fieldRow, panel, select, stats, table } from "../console/ui.js";
 import { amountField, parseDecimal, readAmount } from "../ui/amount.js";
-import { fill, h } from "../ui/dom.js";
-import { field, form, submitButton } from "../ui/form.js";
+import { h } from "../ui/dom.js";
+import { field, form, submitButton, valuesOf } from "../ui/form.js";
 import { count, money } from "../ui/format.js";
+import { Preview } from "../ui/preview.js";
 
 /** @import { Input, Schema } from "#api" */
 /** @typedef {Schema<"PriceStep">} Step */
-/** @typedef {Schema<"PricePreview">} Preview */
+/** @typedef {Schema<"PricePreview">} Result */
 
 const WEEKDAYS = ["Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday"];
 const GRID_OCCUPANCIES = [0, 25, 50, 75, 95];
@@ -21,9 +22,12 @@ const GRID_HOURS = [60 * 24, 21 * 24, 7 * 24, 24, 2];
  * @param {string} currency
  */
 export async function whatIf(scope, editor, currency) {
-  const results = h("div", "stack");
+  const fields = scenarioFields(currency);
+  const ended = "The rules or the ticket have changed. Preview the prices again.";
+  const results = new Preview(ended, fields, editor.element);
   /** @param {Record<string, string>} values @param {boolean} [isDraft] */
   const run = async (values, isDraft = true) => {
+    const show = results.begin();
     const scenario = scenarioOf(values, currency);
     const grid = GRID_HOURS.flatMap((hours) =>
       GRID_OCCUPANCIES.map((occupancy_percent) => ({
@@ -33,19 +37,16 @@ export async function whatIf(scope, editor, currency) {
       })),
     );
     const body = { rules: isDraft ? editor.rules : null, scenarios: [scenario, ...grid] };
-    const answer = scope.request("POST", "/operator/pricing/preview", body);
+    const answer = scope.query("/operator/pricing/preview", body);
     const [preview, ...cells] = (await answer.catch(editor.locate)).data;
-    fill(results, ...explanation(preview, currency), ...priceGrid(cells, preview.price, currency));
+    show(...explanation(preview, currency), ...priceGrid(cells, preview.price, currency));
   };
-  const inputs = form(run, scenarioFields(currency), submitButton("Preview prices", "secondary"));
+  const inputs = form(run, fields, submitButton("Preview prices", "secondary"));
   // Rules that an earlier release saved may not pass as a draft.
-  await run(
-    Object.fromEntries([...new FormData(inputs)].map(([key, value]) => [key, `${value}`])),
-    false,
-  );
+  await run(valuesOf(inputs), false);
   const intro = "Try the rules above on a ticket before you save them.";
   return {
-    element: panel("What if", h("p", "muted", intro), inputs, results),
+    element: panel("What if", h("p", "muted", intro), inputs, results.element),
     refresh: () => inputs.requestSubmit(),
   };
 }
@@ -106,7 +107,7 @@ function priceText(price, currency) {
   return price === null ? "Not for sale" : money(price, currency);
 }
 
-/** @param {Preview} preview @param {string} currency */
+/** @param {Result} preview @param {string} currency */
 function explanation({ base_price, price, current_price, steps }, currency) {
   /** @param {Step} step */
   const effect = ({ price, error }) => {
@@ -131,12 +132,12 @@ function explanation({ base_price, price, current_price, steps }, currency) {
 }
 
 /**
- * @param {Preview[]} cells By hours, then by occupancy.
+ * @param {Result[]} cells By hours, then by occupancy.
  * @param {number | null} reference Cells with another price are highlighted.
  * @param {string} currency
  */
 function priceGrid(cells, reference, currency) {
-  /** @param {Preview} cell */
+  /** @param {Result} cell */
   const price = ({ price }) => {
     const isDearer = price === null || (reference !== null && price > reference);
     const tone = price === reference ? "" : isDearer ? "warning" : "success";

@@ -4,7 +4,7 @@ import { staffRequest } from "../console/api.js";
 import { stats, table } from "../console/ui.js";
 import { h } from "../ui/dom.js";
 import { dateAndTime, money } from "../ui/format.js";
-import { pager } from "../ui/layout.js";
+import { pagedList } from "../ui/paged-list.js";
 import { rangeOf, reportPage, tablePanel } from "./page.js";
 import { ticketFigures } from "./tickets.js";
 
@@ -22,15 +22,17 @@ const AMOUNTS = [
 export async function breakdownPage(context) {
   const report = context.id === "shows" ? "shows" : "routes";
   const { from, to } = rangeOf(context, -13, 0);
-  const query = new URLSearchParams({ from, to, page: context.query.get("page") ?? "1" });
+  const query = new URLSearchParams({ from, to });
   // Read first, so that the rows are complete if it is up to date.
   const sales = (await staffRequest("GET", `/operator/reports/sales?${query}`)).data;
-  const { data, meta } = await staffRequest("GET", `/operator/reports/${report}?${query}`);
+  const { rows, pager } = await pagedList(context.query, (page) =>
+    staffRequest("GET", `/operator/reports/${report}?${query}&page=${page}`),
+  );
   const label = report === "shows" ? "Show" : "Route or event";
   /** @param {Row} row */
   const cell = ({ name, starts_at }) =>
     h("div", {}, name, h("div", "muted", dateAndTime(starts_at, sales.time_zone)));
-  const figures = [...ticketFigures(data), ...AMOUNTS];
+  const figures = [...ticketFigures(rows), ...AMOUNTS];
   const columns = [{ label, cell }, ...figures.map((column) => ({ ...column, numeric: true }))];
   const totals = sales.currencies.map(({ currency, total }) => ({
     label: `Revenue in ${currency}`,
@@ -52,8 +54,8 @@ export async function breakdownPage(context) {
         "muted",
         "Sales and refunds count on the day on which they were made. An exchange moves its money to the new departure.",
       ),
-      table(title, columns, data, "Nothing was reserved or sold on these days."),
-      pager(meta, `/console/reports/${report}`, query),
+      table(title, columns, rows, "Nothing was reserved or sold on these days."),
+      pager,
     ),
   );
 }

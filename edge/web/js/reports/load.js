@@ -4,7 +4,7 @@ import { staffRequest } from "../console/api.js";
 import { stats, table } from "../console/ui.js";
 import { h } from "../ui/dom.js";
 import { dateAndTime, timeOfDay } from "../ui/format.js";
-import { pager } from "../ui/layout.js";
+import { pagedList } from "../ui/paged-list.js";
 import { barChart } from "./chart.js";
 import { percent, periodLabel, rangeOf, reportPage, tablePanel } from "./page.js";
 
@@ -23,14 +23,16 @@ const LOAD_COLUMNS = [
 export async function loadPage(context) {
   const range = rangeOf(context, 0, 13);
   const zone = context.org.time_zone;
-  const query = new URLSearchParams({ ...range, page: context.query.get("page") ?? "1" });
+  const query = new URLSearchParams(range);
   const [report, legs] = await Promise.all([
     staffRequest("GET", `/operator/reports/load?${query}`),
-    staffRequest("GET", `/operator/reports/legs?${query}`),
+    pagedList(context.query, (page) =>
+      staffRequest("GET", `/operator/reports/legs?${query}&page=${page}`),
+    ),
   ]);
   const { total, periods } = report.data;
-  const trips = legs.data;
-  if (!legs.meta?.total) {
+  const trips = legs.rows;
+  if (!legs.meta.total) {
     const empty = h("p", "table-empty muted", "No trip departs on these days.");
     return reportPage(context, "/reports/load", range, empty);
   }
@@ -54,7 +56,7 @@ export async function loadPage(context) {
       "legs",
       range,
       h("div", {}, ...trips.map((trip) => tripLegs(trip, zone))),
-      pager(legs.meta, "/console/reports/load", query),
+      legs.pager,
     ),
     tablePanel(
       title,

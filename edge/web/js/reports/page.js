@@ -3,6 +3,7 @@
 import { download } from "../console/api.js";
 import { consolePage, select, tabs } from "../console/ui.js";
 import { h } from "../ui/dom.js";
+import { FormError } from "../ui/errors.js";
 import { field, form, submitButton } from "../ui/form.js";
 import { datePart } from "../ui/format.js";
 
@@ -67,9 +68,12 @@ function rangeForm(path, { from, to, by }) {
   const show = (values) => {
     const days = (Date.parse(values.to) - Date.parse(values.from)) / DAY_MS + 1;
     const most = values.by === "hour" ? 31 : 366;
-    if (days < 1) throw new Error("The last day must not be before the first.");
-    if (days > most)
-      throw new Error(`A report by ${values.by ?? "day"} covers at most ${most} days.`);
+    if (days < 1)
+      throw new FormError("The last day must not be before the first.", { field: "to" });
+    if (days > most) {
+      const reason = `A report by ${values.by ?? "day"} covers at most ${most} days.`;
+      throw new FormError(reason, { field: "to" });
+    }
     // The time makes the address differ, so that the same range is loaded again.
     location.hash = `/console${path}?${new URLSearchParams({ ...values, at: `${Date.now()}` })}`;
   };

@@ -1,6 +1,7 @@
 // The form that searches between two stations.
 
 import { h } from "../ui/dom.js";
+import { FormError } from "../ui/errors.js";
 import { field, form, submitButton } from "../ui/form.js";
 import { StationField } from "./station-field.js";
 
@@ -24,7 +25,7 @@ export function journeyForm(query) {
   const search = form(
     (values) => {
       if (values.return && values.return < values.date) {
-        throw new Error("The return must not be before the departure.");
+        throw new FormError("The return must not be before the departure.", { field: "return" });
       }
       const given = Object.entries(values).filter(([, value]) => value);
       location.assign(`#/search?${new URLSearchParams(given)}`);

@@ -6,7 +6,7 @@ import { h } from "../ui/dom.js";
 import { alertBox, describeError } from "../ui/errors.js";
 import { labelled, linkButton } from "../ui/form.js";
 import { count, dateAndTime, datePart } from "../ui/format.js";
-import { pager } from "../ui/layout.js";
+import { pagedList } from "../ui/paged-list.js";
 import { journeyForm } from "./form.js";
 import { itineraryCard } from "./itinerary.js";
 
@@ -64,7 +64,9 @@ async function results(query) {
   const { isReturn, from, to, date } = step(query);
   let found;
   try {
-    found = await request("GET", `/search?${apiQuery(query)}`);
+    found = await pagedList(query, (page) =>
+      request("GET", `/search?${apiQuery(query)}&page=${page}`),
+    );
   } catch (error) {
     if (!(error instanceof ApiError && hasCode(error, "NOT_FOUND"))) {
       return [alertBox(describeError(error))];
@@ -74,14 +76,14 @@ async function results(query) {
   }
   const kind = isReturn ? "Return: " : query.has("return") ? "Outward: " : "";
   const title = h("h2", {}, `${kind}${query.get(from)} → ${query.get(to)}`);
-  const cards = found.data.map((itinerary) => itineraryCard(itinerary, action(itinerary, query)));
+  const cards = found.rows.map((itinerary) => itineraryCard(itinerary, action(itinerary, query)));
   return [
     isReturn && chosenOutward(query),
     h("div", "spread", title, h("p", "muted nowrap", count(found.meta.total, "result"))),
     days(query, date),
     filters(query),
     cards.length ? h("ul", "listings", ...cards) : nothingFound(),
-    pager(found.meta, "/search", query),
+    found.pager,
     cards.length > 0 && h("small", {}, "Times are local to each stop. Prices are for one adult."),
   ];
 }
@@ -99,7 +101,7 @@ function apiQuery(query) {
     max_changes: query.get("max_changes") ?? "1",
     per_page: "10",
     ...Object.fromEntries(
-      ["passengers", "sort", "available", "page"].map((name) => [name, query.get(name)]),
+      ["passengers", "sort", "available"].map((name) => [name, query.get(name)]),
     ),
   };
   const given = Object.entries(parameters).filter(([, value]) => value);

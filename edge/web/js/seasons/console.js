@@ -1,12 +1,15 @@
 // The console's pages for seasons.
 
+import { staffRequest } from "../console/api.js";
 import { checkbox, confirmAction, consolePage, fieldRow, table, withNote } from "../console/ui.js";
 import { go, read, write } from "../fleet/api.js";
 import { priceOf } from "../fleet/fields.js";
 import { amountField, readAmount } from "../ui/amount.js";
 import { fill, h } from "../ui/dom.js";
+import { FormError } from "../ui/errors.js";
 import { field, form, linkButton, submitButton } from "../ui/form.js";
 import { dateAndTime, joined, money } from "../ui/format.js";
+import { wholeList } from "../ui/paged-list.js";
 
 /** @typedef {import("#api").Schema<"Season">} Season */
 
@@ -15,7 +18,7 @@ export const sections = [
   {
     label: "Seasons",
     path: "/seasons",
-    permission: "catalog",
+    permission: "pricing",
     routes: [
       { path: /^\/seasons$/, page: seasonsPage },
       { path: /^\/seasons\/new$/, page: newSeasonPage },
@@ -73,15 +76,19 @@ function deleteButton({ id }) {
 
 /** @param {import("../console/frame.js").ConsoleContext} context */
 async function newSeasonPage({ query }) {
-  const filter = new URLSearchParams({ q: query.get("q") ?? "", per_page: "100" });
-  const found = await read(`/catalog/trips?${filter}`);
+  const q = query.get("q") ?? "";
+  /** @param {string} paging */
+  const find = (paging) =>
+    staffRequest("GET", `/catalog/trips?${new URLSearchParams({ q })}&${paging}`);
+  // The dates are chosen in one form, so the matches of a search are not split into pages.
+  const found = q ? await wholeList(find) : (await find("per_page=100")).data;
   const trips = found.filter(({ state }) => state === "on_sale");
   const search = form(
     (values) => go(`/seasons/new?${new URLSearchParams(values)}`),
     field(
       "Find trips and shows",
       { name: "q", type: "search", maxlength: 200, value: query.get("q") },
-      "The next 100 that match are listed below.",
+      "Without a search, the next 100 are listed below.",
     ),
     submitButton("Search", "secondary"),
   );
@@ -98,7 +105,7 @@ async function newSeasonPage({ query }) {
 
 /** @param {import("../fleet/api.js").Trip[]} trips */
 function seasonForm(trips) {
-  const [chosen, prices] = [new Set(), h("div")];
+  const [chosen, prices] = [new Set(), h("div", { "data-field": "prices" })];
   /** The first chosen date, with the zones that are for sale on all of them. */
   const first = () => {
     const dates = trips.filter(({ id }) => chosen.has(id));
@@ -124,7 +131,9 @@ function seasonForm(trips) {
   const element = form(
     async (values) => {
       const trip = first();
-      if (!trip || chosen.size < 2) throw new Error("Choose at least two dates.");
+      if (!trip || chosen.size < 2) {
+        throw new FormError("Choose at least two dates.", { field: "show_ids" });
+      }
       const season = await write("POST", "/catalog/seasons", {
         title: values.title,
         show_ids: [...chosen],
@@ -138,7 +147,11 @@ function seasonForm(trips) {
       else go("/seasons");
     },
     field("Title", { name: "title", required: "", maxlength: 200 }),
-    h("div", { class: "stack", role: "group", "aria-label": "Dates" }, ...boxes),
+    h(
+      "div",
+      { class: "stack", role: "group", "aria-label": "Dates", "data-field": "show_ids" },
+      ...boxes,
+    ),
     prices,
     checkbox("Refund returned dates at their share of the price", { name: "prorated_returns" }),
     h("small", {}, "Otherwise the dates that a buyer keeps cost their single prices."),

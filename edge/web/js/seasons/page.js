@@ -146,11 +146,12 @@ class SeasonSelection extends Selection {
     const headers = pass ? { "Queue-Token": pass } : undefined;
     const path = /** @type {const} */ (`/season-tickets/${this.#season}/reserve`);
     try {
-      const order = await this.submit(({ if_names, seats, zone, quantity }, key) =>
-        userRequest("POST", path, { body: { if_names, seats, zone, quantity }, key, headers }),
+      const order = await this.submit(({ if_names, seats, zone, quantity }) =>
+        userRequest("POST", path, { body: { if_names, seats, zone, quantity }, headers }),
       );
       return order.bookings[0];
     } catch (error) {
+      if (error instanceof ApiError && error.isUnansweredChange) throw error;
       // The summary knows only the waiting room of the date whose map it shows.
       const queue = error instanceof ApiError && error.code === "QUEUE_REQUIRED" && error.details;
       if (queue && queue.show_id !== this.availability.show.id) {

@@ -1,6 +1,6 @@
 // Places that staff have taken off sale.
 
-import { staffRequest } from "../console/api.js";
+import { staffQuery } from "../console/api.js";
 import { openDialog, panel, select, table } from "../console/ui.js";
 import { read, write } from "../fleet/api.js";
 import { openPlannedChange } from "../fleet/planned-change.js";
@@ -54,15 +54,23 @@ export function soldSeatButton(availability) {
       block: { seats: [seat], ...legs, reason },
       if_names: namesId,
     });
-    openPlannedChange("Block a sold seat", "Block and notify", {
-      fields: [
-        select("Seat", { name: "seat", required: "" }, [{ value: "", label: "Choose" }, ...seats]),
-        !show.event_id && h("p", "muted", stretch(availability, legs)),
-        reasonField(),
-      ],
-      preview: (values) => staffRequest("POST", `${path}/preview`, { body: request(values) }),
-      apply: (values, consent) => write("POST", path, { ...request(values), ...consent }),
-    });
+    openPlannedChange(
+      "Block a sold seat",
+      "Block and notify",
+      {
+        fields: [
+          select("Seat", { name: "seat", required: "" }, [
+            { value: "", label: "Choose" },
+            ...seats,
+          ]),
+          !show.event_id && h("p", "muted", stretch(availability, legs)),
+          reasonField(),
+        ],
+        request,
+        preview: (body) => staffQuery(`${path}/preview`, body),
+      },
+      (body) => write("POST", path, body),
+    );
   });
   availability.subscribe(() => (element.disabled = taken().length === 0));
   return element;
@@ -77,7 +85,7 @@ export function blockList(availability, mayEdit) {
   availability.subscribe(async () => {
     const { show, map } = availability;
     try {
-      const { blocks } = await read(`/operator/seat-maps/${show.id}/blocks?limit=1000`);
+      const blocks = await readBlocks(show.id);
       if (map !== availability.map || drawn === JSON.stringify(blocks)) return;
       drawn = JSON.stringify(blocks);
       fill(list, blockTable(availability, blocks, mayEdit));
@@ -88,6 +96,19 @@ export function blockList(availability, mayEdit) {
     }
   });
   return card;
+}
+
+/** @param {string} show */
+async function readBlocks(show) {
+  /** @type {Schema<"Block">[]} */
+  const blocks = [];
+  const query = new URLSearchParams({ limit: "1000" });
+  for (;;) {
+    const page = await read(`/operator/seat-maps/${show}/blocks?${query}`);
+    blocks.push(...page.blocks);
+    if (!page.next_page_token) return blocks;
+    query.set("page_token", page.next_page_token);
+  }
 }
 
 /** @param {Availability} availability @param {Schema<"Block">[]} blocks @param {boolean} mayEdit */

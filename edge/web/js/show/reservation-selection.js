@@ -94,10 +94,14 @@ export class ReservationSelection extends Selection {
     const { id, version } = this.#booking;
     if (!this.#isChanged) return this.#booking;
     const headers = pass ? { "Queue-Token": pass } : undefined;
-    return this.submit(({ if_names, seats, zone, quantity, passengers, wheelchair }, key) => {
+    return this.submit(({ if_names, seats, zone, quantity, passengers, wheelchair }) => {
       const places = { if_names, seats, zone, quantity, passengers, wheelchair };
       const body = { if_version: `${version}`, ...places };
-      return userRequest("POST", `/bookings/${id}/changes`, { body, key, headers });
+      return userRequest("POST", `/bookings/${id}/changes`, {
+        body,
+        headers,
+        subject: `${version}`,
+      });
     });
   }
 

@@ -6,6 +6,7 @@ import { reloadPage } from "../router.js";
 import { countdown } from "../ui/countdown.js";
 import { h } from "../ui/dom.js";
 import { count, joined, money } from "../ui/format.js";
+import { wholeList } from "../ui/paged-list.js";
 import { seatList } from "../ui/seats.js";
 
 /** @import { Booking } from "../api/types.js" */
@@ -114,8 +115,8 @@ export class Reservations {
 /** @param {string} show */
 async function read(show) {
   if (!currentUser()) return [];
-  const { data } = await userRequest("GET", "/bookings/pending?per_page=100");
-  return data.filter(({ show_id }) => show_id === show);
+  const all = await wholeList((paging) => userRequest("GET", `/bookings/pending?${paging}`));
+  return all.filter(({ show_id }) => show_id === show);
 }
 
 /** @param {Booking[]} bookings */

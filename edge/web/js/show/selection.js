@@ -1,18 +1,20 @@
 // What the buyer has chosen: named seats, or a quantity in one zone. It is kept per tab, so it
 // survives signing in, queueing and reloading, but not a change of the seats, zones or stops.
 
-import { ApiError, hasCode, newIdempotencyKey } from "../api/http.js";
-import { userRequest } from "../api/session.js";
+import { ApiError, hasCode } from "../api/http.js";
+import { forgetChange, userRequest } from "../api/session.js";
 import { reloadPage } from "../router.js";
 import { count } from "../ui/format.js";
 import { NAMES_CHANGED } from "./names.js";
 import { Observable } from "./observable.js";
 
 /** @import { Passenger } from "../api/types.js" */
+/** @typedef {import("#api").Input<"ReserveRequest">} ReserveRequest */
 /** @typedef {{seats: string[], zone: string, quantity: number, split?: boolean}} Choice */
 
 /** @type {Choice} */
 const EMPTY = { seats: [], zone: "", quantity: 0 };
+const BUYER_SCOPE = "selection";
 const REPLACED = "Your earlier selection was replaced. Book it separately to get both.";
 const OUTDATED = "The seats or stops have changed, so your selection was removed. Choose again.";
 
@@ -24,11 +26,6 @@ export class Selection extends Observable {
   /** Runs before a failure is reported. */
   onRefusal = async () => {};
   #storageKey;
-  /**
-   * A reservation that is in flight or unanswered.
-   * @type {{body: string, key: string} | null}
-   */
-  #attempt = null;
 
   /**
    * @param {import("./availability.js").Availability} availability
@@ -36,11 +33,11 @@ export class Selection extends Observable {
    * @param {string} scope Separates the selections of different pages for one show.
    * @param {Choice} own The places that the buyer holds already. They are chosen at first.
    */
-  constructor(availability, party, scope = "selection", own = EMPTY) {
+  constructor(availability, party, scope = BUYER_SCOPE, own = EMPTY) {
     super();
     this.availability = availability;
     this.own = own;
-    this.#storageKey = `seatgrid.${scope}.${availability.show.id}`;
+    this.#storageKey = storageKey(scope, availability.show.id);
     /** @type {Choice & {meaning?: string} | null} */
     const saved = JSON.parse(sessionStorage.getItem(this.#storageKey) ?? "null");
     const isValid = saved?.meaning === availability.meaning;
@@ -153,7 +150,7 @@ export class Selection extends Observable {
   }
 
   clear() {
-    this.#attempt = null;
+    this.#setUnanswered(false);
     this.#choose(EMPTY, "");
   }
 
@@ -163,32 +160,29 @@ export class Selection extends Observable {
    */
   reserve(pass) {
     const headers = pass ? { "Queue-Token": pass } : undefined;
-    return this.submit((body, key) =>
-      userRequest("POST", "/bookings/reserve", { body, key, headers }),
+    return this.submit((body, subject) =>
+      userRequest("POST", "/bookings/reserve", { body, subject, headers }),
     );
   }
 
   /**
-   * Repeating an unanswered request reuses its key, so it cannot take places twice.
    * @template T
-   * @param {(body: import("#api").Input<"ReserveRequest">, key: string) => Promise<{data: T}>} send
+   * @param {(body: ReserveRequest, subject: string) => Promise<{data: T}>} send
    */
   async submit(send) {
-    const body = this.#requestBody();
-    const key = this.#pendingKey() ?? newIdempotencyKey();
-    this.#attempt = { body: JSON.stringify(body), key };
+    this.#setUnanswered(true);
     this.isSubmitted = true;
     try {
-      const { data } = await send(body, key);
-      sessionStorage.removeItem(this.#storageKey);
-      sessionStorage.removeItem(`${this.#storageKey}.passengers`);
+      const { data } = await send(this.#requestBody(), this.availability.show.id);
+      clearStorage(this.#storageKey);
       return data;
     } catch (error) {
-      if (error instanceof ApiError && !error.outcomeUnknown) this.#attempt = null;
+      const isRefusal = error instanceof ApiError && !error.isUnansweredChange;
+      if (isRefusal) this.#setUnanswered(false);
       this.isSubmitted = false;
       this.#dropUnavailable();
       if (hasCode(error, NAMES_CHANGED)) reloadPage();
-      else if (!this.#attempt) await this.onRefusal();
+      else if (isRefusal) await this.onRefusal();
       throw error;
     }
   }
@@ -214,14 +208,22 @@ export class Selection extends Observable {
     sessionStorage.setItem(`${this.#storageKey}.passengers`, JSON.stringify(passengers));
   }
 
-  #pendingKey() {
-    if (!this.#attempt) return null;
-    return this.#attempt.body === JSON.stringify(this.#requestBody()) ? this.#attempt.key : null;
+  /** It outlasts a reload, so that the same request can be sent again. @param {boolean} isOpen */
+  #setUnanswered(isOpen) {
+    const key = `${this.#storageKey}.unanswered`;
+    if (isOpen) sessionStorage.setItem(key, this.#sentText());
+    else sessionStorage.removeItem(key);
+  }
+
+  #sentText() {
+    return JSON.stringify([this.availability.meaning, this.choice.seats, this.choice.quantity]);
   }
 
   #dropUnavailable() {
-    // During a reservation, the seats may be taken by the buyer's own hold.
-    if (this.#pendingKey()) return this.notify();
+    // Once they are sent, the places may be taken by the buyer's own hold.
+    const isUnanswered =
+      sessionStorage.getItem(`${this.#storageKey}.unanswered`) === this.#sentText();
+    if (this.isSubmitted || isUnanswered) return this.notify();
     const { seats, zone, quantity, split } = this.choice;
     const lost = seats.filter((name) => !this.isFree(name));
     const free = split ? this.most(zone) : this.free(zone);
@@ -263,6 +265,23 @@ export class Selection extends Observable {
     const { meaning } = this.availability;
     sessionStorage.setItem(this.#storageKey, JSON.stringify({ ...this.choice, meaning }));
   }
+}
+
+/** Ends an unanswered attempt to reserve, once a page shows the reservation. @param {string} show */
+export function forgetAttempt(show) {
+  forgetChange("/bookings/reserve", show);
+  const key = storageKey(BUYER_SCOPE, show);
+  if (sessionStorage.getItem(`${key}.unanswered`)) clearStorage(key);
+}
+
+/** @param {string} scope @param {string} show */
+function storageKey(scope, show) {
+  return `seatgrid.${scope}.${show}`;
+}
+
+/** @param {string} key */
+function clearStorage(key) {
+  for (const part of ["", ".passengers", ".unanswered"]) sessionStorage.removeItem(key + part);
 }
 
 /** @param {Choice} choice @param {import("./availability.js").Availability} availability */

@@ -1,6 +1,7 @@
 // Choosing where to board and alight.
 
 import { hasPassed } from "../api/clock.js";
+import { renameLocation } from "../router.js";
 import { fill, h } from "../ui/dom.js";
 import { alertBox, describeError } from "../ui/errors.js";
 import { labelled } from "../ui/form.js";
@@ -46,7 +47,7 @@ export function initialLegs(show, query, fallback) {
     // Otherwise a reload or a sign-in would undo a later choice.
     const rest = new URLSearchParams(query);
     for (const name of ["from", "to", "names"]) rest.delete(name);
-    history.replaceState(null, "", `#/shows/${show.id}${rest.size ? `?${rest}` : ""}`);
+    renameLocation(`#/shows/${show.id}${rest.size ? `?${rest}` : ""}`);
   }
   const saved = JSON.parse(sessionStorage.getItem(storageKey(show)) ?? "null");
   const isOutdated = saved !== null && saved.route !== routeOf(show);

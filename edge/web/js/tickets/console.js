@@ -2,6 +2,8 @@
 
 import { staffCommand, staffRequest } from "../console/api.js";
 import { consolePage, panel } from "../console/ui.js";
+import { keepInUrl } from "../router.js";
+import { refreshWith } from "../shown-again.js";
 import { holderLabel, holderNoun } from "../ui/audience.js";
 import { fill, h } from "../ui/dom.js";
 import { button, labelled, submitButton } from "../ui/form.js";
@@ -14,6 +16,9 @@ import { admitted, refused, verdict } from "./verdict.js";
 /** @import { Input, Schema } from "#api" */
 /** @typedef {Schema<"BoardingTrip">} BoardingTrip */
 /** @typedef {Input<"CheckInConditions">} Conditions */
+
+/** The end of a code tells tickets apart, and admits nobody. */
+const SUBJECT_CHARS = 12;
 
 /** @type {import("../console/frame.js").Section[]} */
 export const sections = [
@@ -29,8 +34,8 @@ export const sections = [
 ];
 
 /** @param {import("../console/frame.js").ConsoleContext} context */
-async function checkInPage({ org, signal }) {
-  const trips = await tripChooser(org.time_zone);
+async function checkInPage({ org, query, signal }) {
+  const trips = await tripChooser(org.time_zone, query.get("trip"));
   const waiting = verdict("neutral", "Ready", "The result of each scan appears here.");
   const result = h("div", { role: "status" }, waiting);
 
@@ -71,7 +76,9 @@ async function checkInPage({ org, signal }) {
 
   /** @param {string} code */
   const check = (code) =>
-    admit((conditions) => staffCommand("/operator/check-ins", { ...conditions, code }));
+    admit((conditions) =>
+      staffCommand("/operator/check-ins", { ...conditions, code }, code.slice(-SUBJECT_CHARS)),
+    );
   /** @type {ReturnType<typeof passengerFinder>} */
   const finder = passengerFinder(
     trips.showId,
@@ -81,6 +88,8 @@ async function checkInPage({ org, signal }) {
       ),
     showUndone,
   );
+  // The camera and the last verdict stay.
+  refreshWith(signal, () => [trips.reload(), finder.refresh()]);
   const scanner = panel(
     "Scan a ticket",
     trips.element,
@@ -115,20 +124,30 @@ function codeForm(check, trips) {
   return element;
 }
 
-/** @param {string} timeZone */
-async function tripChooser(timeZone) {
+/** @param {string} timeZone @param {string | null} chosen A trip's id. */
+async function tripChooser(timeZone, chosen) {
   /** @returns {Promise<BoardingTrip[]>} */
   const load = async () => (await staffRequest("GET", "/operator/boarding")).data;
   let trips = await load();
   const options = trips.map(({ trip_id, title, starts_at }) =>
     h("option", { value: trip_id }, joined(dateAndTime(starts_at, timeZone), title)),
   );
+  // Falling back to any trip would admit the tickets of the others.
+  if (chosen && trips.every(({ trip_id }) => trip_id !== chosen)) {
+    options.push(h("option", { value: chosen }, "Chosen earlier, and no longer listed"));
+  }
   const hasOnlyEvents = trips.length > 0 && trips.every((trip) => trip.event_id);
   const [label, noun] = hasOnlyEvents ? ["Show", "show"] : ["Trip", "trip"];
   const any = h("option", { value: "" }, `Any ${noun}`);
-  const select = h("select", { name: "trip", onchange: () => reload() }, any, ...options);
+  const select = h("select", { name: "trip", onchange: choose }, any, ...options);
+  select.value = chosen ?? "";
   const progress = h("p", "muted");
   const current = () => trips.find(({ trip_id }) => trip_id === select.value);
+
+  function choose() {
+    keepInUrl({ trip: select.value });
+    reload();
+  }
 
   function show() {
     const trip = current();

@@ -1,10 +1,14 @@
-// Forms that show their progress and their errors.
+// Forms that act once, and show their progress and their errors.
 
-import { ApiError } from "../api/http.js";
+import { asOnePress } from "../api/intents.js";
 import { assign, fill, h } from "./dom.js";
 import { alertBox, describeError } from "./errors.js";
+import { openSectionsAround, showError } from "./form-errors.js";
 
 /** @import { AttributeValue, Child } from "./dom.js" */
+
+/** The buttons that Enter in a field must not press. */
+const DELIBERATE = ".destructive, [data-moves-money]";
 
 /** Keeps ids unique where several forms have a field of the same name. */
 let fieldCount = 0;
@@ -14,30 +18,64 @@ let fieldCount = 0;
  * @param {...Child} children
  */
 export function form(submit, ...children) {
+  const element = h("form", "stack", ...children);
+  const buttons = [...element.querySelectorAll("button")].filter((it) => it.type === "submit");
   const alert = alertBox();
-  const element = h("form", "stack", alert, ...children);
-  element.addEventListener("reset", () => fill(alert));
+  // The user looks at the button, which can be far from the top of the form.
+  const buttonRow = [...element.children].find((child) => child.contains(buttons[0]));
+  element.insertBefore(alert, buttonRow ?? null);
+  // With several buttons, Enter would choose the first for the user.
+  const needsButton = buttons.length > 1 || buttons.some((it) => it.matches(DELIBERATE));
+  if (needsButton) alert.after(enterTrap());
+
+  let removeError = () => {};
+  element.addEventListener("reset", () => removeError());
+  element.addEventListener("invalid", revealInvalid, { capture: true });
   // The second half of a double click could land on the next step's button, such as Pay.
   element.addEventListener("click", (event) => {
     if (event.detail > 1 && event.target instanceof HTMLButtonElement) event.preventDefault();
   });
   element.addEventListener("submit", async (event) => {
     event.preventDefault();
+    // On Enter in its frame, a payment provider's script submits with a button of its own.
+    if (needsButton && !buttons.some((it) => it === event.submitter)) return;
     if (element.classList.contains("busy")) return;
     element.classList.add("busy");
-    fill(alert);
+    removeError();
     try {
-      const entries = [...new FormData(element, event.submitter)];
-      await submit(Object.fromEntries(entries.map(([name, value]) => [name, `${value}`])));
+      await asOnePress(() => submit(valuesOf(element, event.submitter)));
     } catch (error) {
-      fill(alert, describeError(error));
-      const input = error instanceof ApiError && element.elements.namedItem(error.field ?? "");
-      if (input instanceof HTMLElement) assign(input, { "aria-invalid": true }).focus();
+      removeError = showError(element, alert, error);
     } finally {
       element.classList.remove("busy");
     }
   });
   return element;
+}
+
+/**
+ * Enter in a field presses a form's first button, so this one comes first and does nothing. It is
+ * not disabled, because Chromium skips a disabled one for Enter in a checkbox.
+ */
+function enterTrap() {
+  const trap = h("button", { hidden: true });
+  trap.addEventListener("click", (event) => event.preventDefault());
+  return trap;
+}
+
+/** @param {Event} event */
+function revealInvalid({ target }) {
+  if (target instanceof Element) openSectionsAround(target);
+}
+
+/**
+ * @param {HTMLFormElement} element
+ * @param {HTMLElement | null} [submitter]
+ * @returns {Record<string, string>}
+ */
+export function valuesOf(element, submitter) {
+  const entries = [...new FormData(element, submitter)];
+  return Object.fromEntries(entries.map(([name, value]) => [name, `${value}`]));
 }
 
 /**
@@ -102,6 +140,14 @@ export function parsedField(label, attributes, normalize, hint) {
 /** @param {string} label @param {"primary" | "destructive" | "secondary"} [kind] */
 export function submitButton(label, kind = "primary") {
   return h("button", `button ${kind}`, label);
+}
+
+/**
+ * Submits a form that takes or pays out money. Enter in a field does not press it.
+ * @param {string} label
+ */
+export function moneyButton(label) {
+  return assign(submitButton(label), { "data-moves-money": "" });
 }
 
 /** @param {string} label @param {() => void} onclick */

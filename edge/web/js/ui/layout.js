@@ -1,11 +1,9 @@
 // Building blocks that several pages share.
 
 import { h } from "./dom.js";
-import { linkButton } from "./form.js";
 import { datePart } from "./format.js";
 import { icon } from "./icons.js";
 
-/** @import { Paging } from "../api/types.js" */
 /** @import { Child } from "./dom.js" */
 /** @import { IconName } from "./icons.js" */
 
@@ -57,24 +55,5 @@ export function dateTile(time, timeZone) {
     h("span", {}, datePart(time, { weekday: "short" }, timeZone)),
     h("strong", {}, datePart(time, { day: "numeric" }, timeZone)),
     h("span", {}, datePart(time, { month: "short" }, timeZone)),
-  );
-}
-
-/** @param {Paging} paging @param {string} path @param {URLSearchParams} query */
-export function pager({ page, per_page, total, total_capped }, path, query) {
-  const last = Math.ceil(total / per_page);
-  if (last <= 1) return null;
-  /** @param {string} label @param {number} target */
-  const link = (label, target) => {
-    if (target < 1 || target > last) return h("span");
-    const search = new URLSearchParams({ ...Object.fromEntries(query), page: `${target}` });
-    return linkButton(label, `#${path}?${search}`, "secondary");
-  };
-  return h(
-    "nav",
-    { class: "pager", "aria-label": "Pages" },
-    link("Previous", page - 1),
-    h("span", "muted", `Page ${page} of ${last}${total_capped ? "+" : ""}`),
-    link("Next", page + 1),
   );
 }

@@ -3,6 +3,7 @@
 import { sleep } from "../api/clock.js";
 import { ApiError } from "../api/http.js";
 import { announcePage } from "../router.js";
+import { forgetEdits, isInUse, refreshWith } from "../shown-again.js";
 import { fill, h, setText } from "./dom.js";
 import { alertBox, describeError } from "./errors.js";
 
@@ -21,7 +22,8 @@ const BACKGROUND_INTERVAL_MS = 10_000;
  * @param {object} view
  * @param {() => Promise<T>} view.load
  * @param {(value: T) => string} view.key The view is rebuilt only when this changes.
- * @param {(value: T) => boolean} view.isSettled True if only a user action changes the value.
+ * @param {(value: T) => boolean} view.isSettled True if polling can stop. The value is still
+ *   read when the page is shown again.
  * @param {(value: T) => number} [view.pauseMs] The least time until the next read.
  * @param {(value: T, context: ViewContext) => HTMLElement} view.render
  * @param {AbortSignal} signal
@@ -46,7 +48,9 @@ export async function polledView({ load, key, isSettled, pauseMs, render }, sign
     shown?.controller.abort();
     shown = { key: key(value), controller: new AbortController() };
     fill(content, render(value, { reload, signal: shown.controller.signal }));
-    if (content.isConnected) announcePage(content);
+    if (!content.isConnected) return;
+    forgetEdits();
+    announcePage(content);
   }
 
   async function poll() {
@@ -62,6 +66,9 @@ export async function polledView({ load, key, isSettled, pauseMs, render }, sign
 
   signal.addEventListener("abort", () => shown?.controller.abort());
   await reload();
+  refreshWith(signal, () => {
+    if (!isInUse()) reload().catch((error) => setText(alert, describeError(error)));
+  });
   poll();
   return h("div", "stack", alert, content);
 }

@@ -5,7 +5,7 @@ import { confirmAction, consolePage, table } from "../console/ui.js";
 import { reloadPage } from "../router.js";
 import { h } from "../ui/dom.js";
 import { dateAndTime, joined } from "../ui/format.js";
-import { pager } from "../ui/layout.js";
+import { pagedList } from "../ui/paged-list.js";
 import { partyOf, placeOf, stageBadge, stageOf } from "./entry.js";
 
 /** @import { Schema } from "#api" */
@@ -17,7 +17,7 @@ export const sections = [
   {
     label: "Waitlists",
     path: "/waitlist",
-    permission: "catalog",
+    permission: "orders",
     routes: [
       { path: /^\/waitlist$/, page: overviewPage },
       { path: /^\/waitlist\/([\w-]+)$/, page: partiesPage },
@@ -25,14 +25,11 @@ export const sections = [
   },
 ];
 
-/** @param {URLSearchParams} query */
-function pageOf(query) {
-  return Number(query.get("page")) || 1;
-}
-
 /** @param {ConsoleContext} context */
 async function overviewPage({ query, org }) {
-  const { data, meta } = await staffRequest("GET", `/operator/waitlists?page=${pageOf(query)}`);
+  const { rows, pager } = await pagedList(query, (page) =>
+    staffRequest("GET", `/operator/waitlists?page=${page}`),
+  );
   const intro = "Seats that you free or add are offered to waiting buyers first.";
   const list = table(
     "Waitlists",
@@ -47,17 +44,16 @@ async function overviewPage({ query, org }) {
       { label: "Offers made", numeric: true, cell: (row) => `${row.offers}` },
       { label: "Booked", numeric: true, cell: (row) => `${row.booked}` },
     ],
-    data,
+    rows,
     "No buyer has joined a waitlist yet.",
   );
-  return consolePage("Waitlists", { intro }, list, pager(meta, "/console/waitlist", query));
+  return consolePage("Waitlists", { intro }, list, pager);
 }
 
 /** @param {ConsoleContext} context */
 async function partiesPage({ id, query, org }) {
-  const { data, meta } = await staffRequest(
-    "GET",
-    `/operator/waitlists/${id}?page=${pageOf(query)}`,
+  const { rows, pager } = await pagedList(query, (page) =>
+    staffRequest("GET", `/operator/waitlists/${id}?page=${page}`),
   );
   const list = table(
     "Parties",
@@ -69,15 +65,15 @@ async function partiesPage({ id, query, org }) {
       { label: "Status", cell: stageBadge },
       { label: "Action", cell: (party) => stageOf(party) === "waiting" && removeButton(party) },
     ],
-    data,
+    rows,
     "No buyer has joined this waitlist.",
   );
   const header = {
     intro: "Free seats go to the first party that they fit. Positions count all sales channels.",
     back: { label: "All waitlists", href: "#/console/waitlist" },
   };
-  const title = data[0] ? `Waitlist: ${data[0].title}` : "Waitlist";
-  return consolePage(title, header, list, pager(meta, `/console/waitlist/${id}`, query));
+  const title = rows[0] ? `Waitlist: ${rows[0].title}` : "Waitlist";
+  return consolePage(title, header, list, pager);
 }
 
 /** @param {Party} party */

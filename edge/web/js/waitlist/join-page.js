@@ -1,8 +1,8 @@
 // The form that puts a party on a show's waitlist.
 
-import { ApiError, newIdempotencyKey, request } from "../api/http.js";
+import { ApiError, request } from "../api/http.js";
 import { queuePlace } from "../api/queue.js";
-import { userRequest } from "../api/session.js";
+import { forgetChange, userRequest } from "../api/session.js";
 import {
   MAX_PASSENGERS,
   PASSENGER_LABELS,
@@ -18,6 +18,7 @@ import {
   validLegs,
 } from "../show/stops.js";
 import { fill, h } from "../ui/dom.js";
+import { FormError } from "../ui/errors.js";
 import { field, form, labelled, submitButton } from "../ui/form.js";
 import { joined } from "../ui/format.js";
 import { backLink } from "../ui/layout.js";
@@ -44,6 +45,7 @@ export async function joinPage({ id, query, signal }) {
   const open = /** @type {Entry[]} */ (mine.data).find(
     ({ show_id, status }) => show_id === id && ["joining", "waiting"].includes(status),
   );
+  if (open) forgetChange("/waitlist", id);
   if (open && !signal.aborted) location.replace(`#/waitlist/${open.id}`);
   return h(
     "div",
@@ -76,7 +78,8 @@ function joinForm(availability, query) {
   return form(
     (values) => {
       const passengers = types.flatMap((type) => Array(Number(values[type])).fill(type));
-      if (!passengers.length) throw new Error("Choose at least one ticket.");
+      if (!passengers.length)
+        throw new FormError("Choose at least one ticket.", { field: "adult" });
       return join(availability, {
         passengers,
         zone: values.zone || null,
@@ -127,7 +130,7 @@ async function join({ show, legs, namesId }, party) {
     const { data } = await userRequest("POST", "/waitlist", {
       body,
       headers,
-      key: newIdempotencyKey(),
+      subject: show.id,
     });
     location.replace(`#/waitlist/${data.id}`);
   } catch (error) {

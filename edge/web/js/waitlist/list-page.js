@@ -3,15 +3,17 @@
 import { userRequest } from "../api/session.js";
 import { h } from "../ui/dom.js";
 import { joined, timeOfDay } from "../ui/format.js";
-import { backLink, dateTile, emptyList, pager } from "../ui/layout.js";
+import { backLink, dateTile, emptyList } from "../ui/layout.js";
+import { pagedList } from "../ui/paged-list.js";
 import { partyOf, placeOf, stageBadge } from "./entry.js";
 
 /** @import { Entry } from "./entry.js" */
 
 /** @param {import("../router.js").PageContext} context */
 export async function listPage({ query }) {
-  const page = Number(query.get("page")) || 1;
-  const { data: entries, meta } = await userRequest("GET", `/waitlist?page=${page}`);
+  const { rows: entries, pager } = await pagedList(query, (page) =>
+    userRequest("GET", `/waitlist?page=${page}`),
+  );
   const list = entries.length
     ? h("ul", "listings", ...entries.map(listing))
     : emptyList("clock", "You are not on any waitlist", "Find tickets");
@@ -21,7 +23,7 @@ export async function listPage({ query }) {
     backLink("My bookings", "#/bookings"),
     h("h1", {}, "My waitlists"),
     list,
-    pager(meta, "/waitlist", query),
+    pager,
   );
 }
 
