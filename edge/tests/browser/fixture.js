@@ -8,6 +8,7 @@ import { after, before } from "node:test";
 import { chromium } from "playwright-core";
 
 import { Buyer, DESKTOP } from "./buyer.js";
+import { unusedRoute } from "./lost-replies/routes.js";
 import { DEADLINE_MS, Shop } from "./shop.js";
 
 export function useShop(settings = {}, { gatewayOnly = false } = {}) {
@@ -25,7 +26,10 @@ export function useShop(settings = {}, { gatewayOnly = false } = {}) {
   });
   after(() => Promise.all([browser?.close(), shop.stop()]));
 
-  /** Opens a route or URL in a new profile. A script error or a CSP violation fails the test. */
+  /**
+   * Opens a route or URL in a new profile. A script error or a CSP violation fails the test. So does
+   * a change that the test of lost replies takes for unused.
+   */
   async function visit(t, route, { session = null, locale = "en-GB", ...profile } = {}) {
     const localStorage = [{ name: "seatgrid.session", value: JSON.stringify(session) }];
     const context = await browser.newContext({
@@ -42,6 +46,10 @@ export function useShop(settings = {}, { gatewayOnly = false } = {}) {
     context.on("weberror", (error) => errors.push(error.error().stack));
     context.on("console", (message) => {
       if (message.text().includes("Content Security Policy")) errors.push(message.text());
+    });
+    context.on("request", (request) => {
+      const route = unusedRoute(request.method(), new URL(request.url()).pathname);
+      if (route) errors.push(`a page has sent ${route}, so it needs a row in lost-replies/`);
     });
     t.after(async () => {
       await context.close();
