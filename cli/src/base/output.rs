@@ -105,9 +105,9 @@ impl Table {
 }
 
 /// Creates a borderless table, suitable for `cut` and `sort`.
-pub(crate) fn table<const N: usize>(header: [&str; N]) -> Table {
+pub(crate) fn table<'a>(header: impl IntoIterator<Item = &'a str>) -> Table {
     let mut table = comfy_table::Table::new();
-    table.load_style(presets::NOTHING).set_header(header);
+    table.load_style(presets::NOTHING).set_header(Vec::from_iter(header));
     Table(table)
 }
 

@@ -12,6 +12,15 @@ use crate::base::output::{Show, optional, table, table_text};
 use crate::context::Context;
 use crate::process::cpu_idle::disable_idle_states;
 
+/// The table leaves out those without any figure.
+const COLUMNS: [(System, &str); 5] = [
+    (System::Sdk, "SDK MS"),
+    (System::Http, "HTTP MS"),
+    (System::BaselineSdk, "BASELINE SDK MS"),
+    (System::BaselineHttp, "BASELINE HTTP MS"),
+    (System::Postgres, "POSTGRESQL MS"),
+];
+
 /// The results of one run.
 #[derive(Debug, Serialize)]
 struct Report {
@@ -43,8 +52,10 @@ pub(super) async fn run(context: &Context, args: &Args) -> Result<(), Failure> {
 impl Show for Report {
     fn text(&self) -> String {
         let Timings { rows, absent, failed } = &self.timings;
-        let mut lines =
-            table(["ON", "CALL", "SDK", "HTTP", "BASELINE SDK", "BASELINE HTTP", "POSTGRESQL"]);
+        let mut columns = Vec::from(COLUMNS);
+        columns.retain(|&(system, _)| rows.iter().any(|row| row.system == system));
+        let titles = columns.iter().map(|&(_, title)| title);
+        let mut lines = table(["ON", "CALL"].into_iter().chain(titles));
         let mut calls = Vec::new();
         for Row { on, call, .. } in rows {
             if !calls.contains(&(*on, *call)) {
@@ -56,17 +67,11 @@ impl Show for Report {
                 let is_wanted = |row: &&Row| (row.on, row.call, row.system) == (on, call, system);
                 optional(rows.iter().find(is_wanted).map(|row| format!("{:.2}", row.median_ms)))
             };
-            let systems = [
-                System::Sdk,
-                System::Http,
-                System::BaselineSdk,
-                System::BaselineHttp,
-                System::Postgres,
-            ];
+            let medians = columns.iter().map(|&(system, _)| median(system));
             let names = [on.name().to_owned(), call.to_owned()];
-            lines.add_row(names.into_iter().chain(systems.map(median)));
+            lines.add_row(names.into_iter().chain(medians));
         }
-        let mut text = table_text(&lines) + "\n\nMedians in milliseconds.";
+        let mut text = table_text(&lines) + "\n\nEach time is a median.";
         text.extend(absent.iter().map(|why| format!("\nskipped: {}", escape::inline(why))));
         text.extend(failed.iter().map(|why| format!("\nfailed: {}", escape::inline(why))));
         text
