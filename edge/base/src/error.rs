@@ -144,6 +144,19 @@ impl Error {
         self
     }
 
+    /// Replaces the start `from` of the field at fault with `to`, for the error of a check that
+    /// does not know its place in the request. An error about another field stays as it is.
+    #[doc(hidden)]
+    pub fn rename_field(mut self, from: &str, to: &str) -> Self {
+        let field = self.details.get("field").and_then(Value::as_str);
+        let Some(rest) = field.and_then(|field| field.strip_prefix(from)) else { return self };
+        let renamed = format!("{to}{rest}");
+        if let Some(reason) = self.message.strip_prefix(from) {
+            self.message = format!("{to}{reason}");
+        }
+        self.detail("field", renamed)
+    }
+
     #[doc(hidden)]
     pub fn with_details(self, details: Map<String, Value>) -> Self {
         Self { details, ..self }

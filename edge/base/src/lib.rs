@@ -24,6 +24,7 @@ pub mod tenant;
 pub mod time;
 pub mod turns;
 pub mod validate;
+pub mod version;
 
 /// Makes an `async fn` return a boxed future. Use it on functions that other crates call: each of
 /// them otherwise compiles the body again, with everything that it awaits.

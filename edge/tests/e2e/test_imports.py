@@ -285,11 +285,13 @@ def test_bad_rule_is_refused(fleet):
     path = f"operator/imports/{ok(fleet.upload(archive(FILES)), 201)['id']}/preview"
     bus = fleet.bus()["id"]
     settings = {"bus_id": bus, "from": day(2), "days": 1, "prices": PRICES}
-    for rule in (
-        {"routes": ["7"]},
-        {"bus_id": "unknown"},
-        {"bus_id": bus, "skip": True},
-        {"numbers": ["9-1"], "skip": True},
-        {"route_types": ["train"], "skip": True},
+    for rule, field in (
+        ({"routes": ["7"]}, "bus_id"),
+        ({"bus_id": "unknown"}, "bus_id"),
+        ({"bus_id": bus, "prices": []}, "prices"),
+        ({"bus_id": bus, "skip": True}, "skip"),
+        ({"numbers": ["9-1"], "skip": True}, "numbers"),
+        ({"route_types": ["train"], "skip": True}, "route_types"),
     ):
-        assert invalid(fleet.staff.post(path, **settings, fleet=[rule]))["field"] == "fleet"
+        details = invalid(fleet.staff.post(path, **settings, fleet=[rule]))
+        assert details["field"] == f"fleet[0].{field}"

@@ -38,8 +38,12 @@ def test_trips_take_what_has_changed_in_the_classes_of_their_schedule(shop):
 
     fleet.edit(schedule, body | {"classes": [SAVER | {"zone": None}]})
     assert [classes(show) for show in shows] == [[(499, 2, None)]] * 3
-    for bad in ([SAVER, SAVER], [SAVER | {"zone": "Roof"}], [SAVER | {"name": "regular"}]):
-        assert invalid(owner.post("operator/schedules", **body, classes=bad))["field"] == "classes"
+    for bad, field in (
+        ([SAVER, SAVER], "classes[1].name"),
+        ([SAVER | {"zone": "Roof"}], "classes[0].zone"),
+        ([SAVER | {"name": "regular"}], "classes[0].name"),
+    ):
+        assert invalid(owner.post("operator/schedules", **body, classes=bad))["field"] == field
     fleet.edit(schedule, body | {"classes": []})
     assert [classes(show) for show in shows] == [[]] * 3
 
@@ -72,3 +76,13 @@ def test_a_ride_with_a_seat_change_is_quoted_in_the_class_that_it_gets(shop):
     until_equal(quote, (0, 999, 999))
     request = {"show_id": show["id"], "quantity": 1, "split_seats": True}
     assert ok(shop.user().post("bookings/reserve", **request), 201)["amount"] == 999
+
+
+def test_a_price_that_the_provider_cannot_charge_is_named_by_its_row(shop):
+    fleet = Fleet(shop.org().owner)
+    body = fleet.schedule_body(prices=[{"amount": 900}])
+    for change, field in (
+        ({"prices": [{"amount": 900}, {"zone": "Standard", "amount": 1}]}, "prices[1]"),
+        ({"classes": [SAVER | {"amount": 1}]}, "classes[0].amount"),
+    ):
+        assert invalid(fleet.staff.post("operator/schedules", **body | change))["field"] == field

@@ -30,6 +30,31 @@ impl Default for Paging {
     }
 }
 
+/// [`Paging`] for a list whose clients get the largest page unless they ask for less.
+#[derive(Clone, Copy, Debug, Deserialize, IntoParams)]
+#[serde(default)]
+#[into_params(parameter_in = Query)]
+pub struct LongPaging {
+    /// Page number.
+    #[param(minimum = 1, default = 1)]
+    page: u32,
+    /// Page size.
+    #[param(minimum = 1, maximum = 100, default = 100)]
+    per_page: u32,
+}
+
+impl Default for LongPaging {
+    fn default() -> Self {
+        Self { page: 1, per_page: 100 }
+    }
+}
+
+impl From<LongPaging> for Paging {
+    fn from(LongPaging { page, per_page }: LongPaging) -> Self {
+        Self { page, per_page }
+    }
+}
+
 impl Paging {
     /// Reads this page of `source`, a table with its `WHERE` clause. `bind` adds the parameters.
     pub async fn select<T: Row>(
@@ -92,6 +117,11 @@ impl<T: Serialize> IntoResponse for Page<T> {
 }
 
 impl<T> Page<T> {
+    /// The same page with each row converted.
+    pub fn map<U>(self, convert: impl FnMut(T) -> U) -> Page<U> {
+        Page { success: true, data: self.data.into_iter().map(convert).collect(), meta: self.meta }
+    }
+
     /// The same page with its rows converted.
     pub fn with<U>(&self, data: Vec<U>) -> Page<U> {
         Page { success: true, data, meta: self.meta.clone() }

@@ -5,6 +5,7 @@ use base::error::{Code, Error, Result};
 use base::http::{Created, Data, Json};
 use base::store::{Row, Transaction, columns, sql};
 use base::tenant::PLATFORM;
+use base::version::Version;
 use base::{ids, money, validate};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -30,12 +31,20 @@ pub(super) struct Membership {
     org: Org,
     role: StaffRole,
     permissions: Vec<Permission>,
+    /// Of the settings that an update can change.
+    version: Version,
 }
 
 impl Membership {
     pub(super) fn new(org: Org, role: StaffRole) -> Self {
-        Self { org, role, permissions: role.permissions().collect() }
+        Self { version: version_of(&org), org, role, permissions: role.permissions().collect() }
     }
+}
+
+fn version_of(org: &Org) -> Version {
+    let Org { name, time_zone, has_time_zone, currency, seller, reply_to, guest_checkout, .. } =
+        org;
+    Version::of(&(name, time_zone, has_time_zone, currency, seller, reply_to, guest_checkout))
 }
 
 impl sqlx::FromRow<'_, sqlx::any::AnyRow> for Membership {
@@ -180,6 +189,7 @@ struct UpdateOrgRequest {
     /// An empty string removes the address.
     reply_to: Option<String>,
     guest_checkout: Option<bool>,
+    if_version: Option<Version>,
 }
 
 impl UpdateOrgRequest {
@@ -231,6 +241,7 @@ async fn update_org(
         reply_to = $6, guest_checkout = $7, has_time_zone = $8 WHERE id = $1";
     let mut tx = app.store.begin().await?;
     let old: Org = lock.one(&mut *tx).await?;
+    version_of(&old).require(body.if_version)?;
     let org = body.apply_to(old.clone())?;
     if org.currency != old.currency {
         super::currency::ensure_unused(&app, &old).await?;

@@ -3,6 +3,7 @@
 use axum::extract::State;
 use base::error::{Error, Result};
 use base::http::{Created, Data, IdempotencyKey, Json, Page, Paging, Path, Query};
+use base::version::Versioned;
 use client_sdk::new_command_id;
 use identity::audit::Actor;
 use identity::auth::{Caller, Organizer, Principal};
@@ -40,12 +41,12 @@ async fn owned(app: &App, user: &Principal, slug: &str) -> Result<(Event, Org)> 
 
 /// List events, newest first
 #[utoipa::path(get, path = "/api/v1/events", params(Paging),
-    responses((status = 200, body = Page<Event>)))]
+    responses((status = 200, body = Page<Versioned<Event>>)))]
 async fn list_events(
     State(app): State<App>,
     caller: Caller,
     Query(paging): Query<Paging>,
-) -> Result<Page<Event>> {
+) -> Result<Page<Versioned<Event>>> {
     let source = "events WHERE status <> 'cancelled' AND (tenant_id = $1 OR $2 = 'admin'
         OR status = 'published'
             AND tenant_id NOT IN (SELECT id FROM organisations WHERE suspended_at IS NOT NULL))";
@@ -54,55 +55,57 @@ async fn list_events(
         None => None,
     };
     let role = caller.user().map(|user| user.role);
-    paging.select(&app.store, source, "id DESC", |statement| statement.bind(&own).bind(&role)).await
+    let page = paging.select(&app.store, source, "id DESC", |it| it.bind(&own).bind(&role)).await?;
+    Ok(page.map(Versioned::new))
 }
 
 /// Create an event
 #[utoipa::path(post, path = "/api/v1/events", security(("token" = ["organizer"])),
-    responses((status = 201, body = Data<Event>)))]
+    responses((status = 201, body = Data<Versioned<Event>>)))]
 async fn create_event(
     State(app): State<App>,
     Organizer(user): Organizer,
     Json(body): Json<EventRequest>,
-) -> Result<Created<Event>> {
+) -> Result<Created<Versioned<Event>>> {
     let event = events::create(&app, &user.id, body).await?;
-    event.map(Created).ok_or_else(events::slug_taken)
+    event.map(Versioned::new).map(Created).ok_or_else(events::slug_taken)
 }
 
 /// Read an event
-#[utoipa::path(get, path = "/api/v1/events/{slug}", responses((status = 200, body = Data<Event>)))]
+#[utoipa::path(get, path = "/api/v1/events/{slug}", responses((status = 200, body = Data<Versioned<Event>>)))]
 async fn get_event(
     State(app): State<App>,
     caller: Caller,
     Path(slug): Path<String>,
-) -> Result<Data<Event>> {
-    Ok(visible(&app, caller.user(), &slug).await?.into())
+) -> Result<Data<Versioned<Event>>> {
+    Ok(Versioned::new(visible(&app, caller.user(), &slug).await?).into())
 }
 
 /// Update an event
 #[utoipa::path(put, path = "/api/v1/events/{slug}", security(("token" = ["organizer"])),
-    responses((status = 200, body = Data<Event>)))]
+    responses((status = 200, body = Data<Versioned<Event>>)))]
 async fn update_event(
     State(app): State<App>,
     Organizer(user): Organizer,
     Path(slug): Path<String>,
     Json(body): Json<EventRequest>,
-) -> Result<Data<Event>> {
+) -> Result<Data<Versioned<Event>>> {
     let (event, org) = owned(&app, &user, &slug).await?;
     let actor = Actor::user(&org.id, &user.id);
-    Ok(events::update(&app, actor, &event.id, body).await?.into())
+    Ok(Versioned::new(events::update(&app, actor, &event.id, body).await?).into())
 }
 
 /// Delete an event that has no live bookings
 #[utoipa::path(delete, path = "/api/v1/events/{slug}", security(("token" = ["organizer"])),
-    responses((status = 200, body = Data<Event>)))]
+    responses((status = 200, body = Data<Versioned<Event>>)))]
 async fn delete_event(
     State(app): State<App>,
     Organizer(user): Organizer,
     Path(slug): Path<String>,
-) -> Result<Data<Event>> {
+) -> Result<Data<Versioned<Event>>> {
     let (event, org) = owned(&app, &user, &slug).await?;
-    Ok(events::cancel(&app, Actor::user(&org.id, &user.id), &event.id).await?.into())
+    let cancelled = events::cancel(&app, Actor::user(&org.id, &user.id), &event.id).await?;
+    Ok(Versioned::new(cancelled).into())
 }
 
 /// List an event's shows

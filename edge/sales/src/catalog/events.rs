@@ -4,6 +4,7 @@ use base::error::{Code, Error, Result};
 use base::jobs::Payload as _;
 use base::store::{Store, Transaction, row, sql, text_enum};
 use base::time::Time;
+use base::version::Version;
 use base::{ids, validate};
 use client_sdk::pb;
 use identity::accounts::users::Role;
@@ -68,6 +69,7 @@ pub struct EventRequest {
     #[serde(default, deserialize_with = "present")]
     #[schema(value_type = Option<u32>, minimum = 1, maximum = 10000)]
     pub max_total_per_user: Option<Option<u32>>,
+    pub if_version: Option<Version>,
 }
 
 /// Tells null from an omitted field.
@@ -223,7 +225,9 @@ pub(super) async fn update(
     let sets_rules = request.sale_start_at.is_some() || request.max_per_user.is_some();
     let sets_total = request.max_total_per_user.is_some();
     let mut tx = app.store.begin().await?;
-    let event = lock(&mut tx, id).await?.updated(request)?;
+    let old = lock(&mut tx, id).await?;
+    Version::of(&old).require(request.if_version)?;
+    let event = old.updated(request)?;
     event.save(&mut tx).await?;
     let Event { slug, status, sale_start_at, max_per_user, .. } = &event;
     let mut details = json!({

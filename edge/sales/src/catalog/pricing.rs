@@ -57,7 +57,7 @@ pub struct PricedZone {
     amount: u32,
     per_leg: u32,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) is_off_sale: bool,
+    pub is_off_sale: bool,
 }
 
 impl PricedZone {
@@ -188,7 +188,12 @@ pub fn check_for_sale(prices: &[Price], names: &[impl AsRef<str>]) -> Result<()>
 /// Checks that the payment provider can charge these prices.
 pub fn check_payable(config: &Config, currency: &str, prices: &[Price]) -> Result<()> {
     let currency = currency.to_ascii_uppercase();
-    let mut charged =
-        prices.iter().filter(|it| it.is_for_sale() && (it.amount > 0 || it.per_leg > 0));
-    charged.try_for_each(|it| amounts::check_price(config, &currency, it.amount, it.per_leg))
+    for (index, price) in prices.iter().enumerate() {
+        let is_charged = price.is_for_sale() && (price.amount > 0 || price.per_leg > 0);
+        if is_charged {
+            amounts::check_price(config, &currency, price.amount, price.per_leg)
+                .map_err(|error| error.rename_field("prices", &format!("prices[{index}]")))?;
+        }
+    }
+    Ok(())
 }

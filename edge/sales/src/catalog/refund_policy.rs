@@ -3,9 +3,10 @@
 
 use base::error::Result;
 use base::store::columns::{from_json, stored_as, to_json};
-use base::store::{Store, Transaction, row, sql};
+use base::store::{Executor, Store, Transaction, row, sql};
 use base::time::Time;
 use base::validate;
+use base::version::Version;
 use identity::audit;
 use identity::orgs::{Member, suspension};
 use serde::{Deserialize, Serialize};
@@ -87,14 +88,16 @@ fn default_key(org: &str) -> String {
     format!("organisation:{org}")
 }
 
-/// The policy that an event or a schedule has of its own. `owner` is its id.
-pub async fn own(store: &Store, owner: &str) -> Result<Option<RefundPolicy>> {
-    let select = sql!("SELECT policy FROM refund_policies WHERE owner_id = $1", owner);
-    Ok(select.optional::<Stored>(&store.reader).await?.map(|it| it.policy))
-}
-
-pub async fn default_of(store: &Store, org: &str) -> Result<RefundPolicy> {
-    Ok(own(store, &default_key(org)).await?.unwrap_or_default())
+/// The policy that was set for an event or a schedule, whose id is `owner`. Without one, the
+/// organisation's default.
+pub async fn own(
+    db: impl Executor,
+    org: &str,
+    owner: Option<&str>,
+) -> Result<Option<RefundPolicy>> {
+    let key = owner.map_or_else(|| default_key(org), str::to_owned);
+    let select = sql!("SELECT policy FROM refund_policies WHERE owner_id = $1", key);
+    Ok(select.optional::<Stored>(db).await?.map(|it| it.policy))
 }
 
 /// Counts the organisation's default and the policies of its events. A fixed fee has no currency of
@@ -113,6 +116,7 @@ pub async fn set(
     staff: &Member,
     owner: Option<&str>,
     policy: Option<RefundPolicy>,
+    if_version: Option<Version>,
 ) -> Result<()> {
     let org = staff.org.id.as_str();
     let default = default_key(&staff.org.id);
@@ -121,6 +125,7 @@ pub async fn set(
     let mut tx = app.store.begin().await?;
     // Publishing takes this lock too, so no new show misses the change.
     suspension::lock_active(&mut tx, org).await?;
+    Version::of(&own(&mut *tx, org, owner).await?).require(if_version)?;
     delete(&mut tx, key).await?;
     if let Some(policy) = policy {
         validate::number("deadline_minutes", policy.deadline_minutes, 0..=MAX_DEADLINE_MINUTES)?;

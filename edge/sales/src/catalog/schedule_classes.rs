@@ -60,19 +60,24 @@ pub fn check(
     zones: &[String],
     classes: &mut [ScheduleClass],
 ) -> Result<()> {
-    let invalid = |reason: String| Err(Error::invalid("classes", reason));
     if classes.len() > MAX_CLASSES {
-        return invalid(format!("a schedule has at most {MAX_CLASSES} fare classes"));
+        let reason = format!("a schedule has at most {MAX_CLASSES} fare classes");
+        return Err(Error::invalid("classes", reason));
     }
     let mut names = BTreeSet::new();
-    for class in classes {
-        class.name = class_edit::valid_name("classes", &class.name)?;
+    for (index, class) in classes.iter_mut().enumerate() {
+        let field = |name: &str| format!("classes[{index}].{name}");
+        class.name = class_edit::valid_name(&field("name"), &class.name)?;
         if !names.insert(class.name.clone()) {
-            return invalid(format!("{} is listed twice", class.name));
-        } else if let Some(zone) = class.zone.as_ref().filter(|zone| !zones.contains(zone)) {
-            return invalid(format!("the vehicle has no zone {zone:.64}"));
-        } else if class.amount > 0 {
-            amounts::check_price(config, currency, class.amount, 0)?;
+            return Err(Error::invalid(&field("name"), format!("{} is listed twice", class.name)));
+        }
+        if let Some(zone) = class.zone.as_ref().filter(|zone| !zones.contains(zone)) {
+            let reason = format!("the vehicle has no zone {zone:.64}");
+            return Err(Error::invalid(&field("zone"), reason));
+        }
+        if class.amount > 0 {
+            amounts::check_price(config, currency, class.amount, 0)
+                .map_err(|error| error.rename_field("prices", &field("amount")))?;
         }
     }
     Ok(())
@@ -86,12 +91,13 @@ pub fn check_zones(
     old: &[ScheduleClass],
 ) -> Result<()> {
     let named = NamedZones::new(prices);
-    let unnamed = classes.iter().find(|class| class.zone.is_none() && !old.contains(class));
-    if let Some(ScheduleClass { name, .. }) = unnamed
+    let unnamed = classes.iter().position(|class| class.zone.is_none() && !old.contains(class));
+    if let Some(index) = unnamed
         && zones.iter().all(|zone| named.has_own_price(zone))
     {
+        let name = &classes[index].name;
         let reason = format!("{name} needs a zone, because every zone has a price of its own");
-        return Err(Error::invalid("classes", reason));
+        return Err(Error::invalid(&format!("classes[{index}].zone"), reason));
     }
     Ok(())
 }

@@ -4,6 +4,7 @@ use axum::extract::State;
 use base::error::{Code, Error, Result};
 use base::http::{Created, Data, Json, Page, Paging, Path, Query};
 use base::store::{Transaction, sql};
+use base::version::Version;
 use base::{ids, validate};
 use gateway::inventory::open::{LayoutFile, LayoutText};
 use identity::audit;
@@ -37,6 +38,7 @@ struct BusRequest {
     /// Seats of a standard coach, instead of a layout.
     #[schema(minimum = 1, maximum = 200)]
     capacity: Option<u32>,
+    if_version: Option<Version>,
 }
 
 fn layout_text(layout: Option<&LayoutFile>, capacity: Option<u32>) -> Result<Option<LayoutText>> {
@@ -52,6 +54,7 @@ fn layout_text(layout: Option<&LayoutFile>, capacity: Option<u32>) -> Result<Opt
 struct SavedBus {
     #[serde(flatten)]
     bus: Bus,
+    version: Version,
     /// The columns and cells of a seat list that are not used or may be misread.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     warnings: Vec<String>,
@@ -73,7 +76,7 @@ impl BusRequest {
         if bus.layout.is_empty() {
             return Err(Error::invalid("layout", "give a layout or a capacity"));
         }
-        Ok(SavedBus { bus, warnings })
+        Ok(SavedBus { version: bus.version(), bus, warnings })
     }
 }
 
@@ -116,7 +119,7 @@ async fn create_bus(
     Json(body): Json<BusRequest>,
 ) -> Result<Created<SavedBus>> {
     let plate = Default::default();
-    let SavedBus { bus, warnings } = body
+    let SavedBus { bus, version, warnings } = body
         .apply_to(
             &app,
             &staff.org,
@@ -138,13 +141,14 @@ async fn create_bus(
     let details = json!({"plate": bus.plate, "capacity": bus.capacity});
     audit::record(&mut tx, staff.actor(), "bus.create", &bus.id, details).await?;
     tx.commit().await?;
-    Ok(Created(SavedBus { bus, warnings }))
+    Ok(Created(SavedBus { bus, version, warnings }))
 }
 
 #[derive(Serialize, ToSchema)]
 struct BusDetails {
     #[serde(flatten)]
     bus: Bus,
+    version: Version,
     plan: SeatingPlan,
 }
 
@@ -158,7 +162,7 @@ async fn get_bus(
 ) -> Result<Data<BusDetails>> {
     let bus = buses::get(&app.store.reader, &staff.org.id, &id).await?;
     let plan = layouts::parse(&bus).await?.into();
-    Ok(BusDetails { bus, plan }.into())
+    Ok(BusDetails { version: bus.version(), bus, plan }.into())
 }
 
 /// Update a vehicle. Its layout is fixed while it is in use
@@ -171,11 +175,13 @@ async fn update_bus(
     Json(body): Json<BusRequest>,
 ) -> Result<Data<SavedBus>> {
     let org = &staff.org.id;
-    let SavedBus { bus, warnings } =
+    let if_version = body.if_version;
+    let SavedBus { bus, version, warnings } =
         body.apply_to(&app, &staff.org, buses::get(&app.store.reader, org, &id).await?).await?;
     let mut tx = app.store.begin().await?;
     orgs::lock(&mut tx, org).await?;
     let old = buses::get(&mut *tx, org, &id).await?;
+    old.version().require(if_version)?;
     let new_layout =
         (&old.layout, old.capacity, &old.zones) != (&bus.layout, bus.capacity, &bus.zones);
     if new_layout && buses::is_in_use(&mut tx, &id).await? {
@@ -185,7 +191,7 @@ async fn update_bus(
     let details = json!({"plate": bus.plate, "new_layout": new_layout});
     audit::record(&mut tx, staff.actor(), "bus.update", &id, details).await?;
     tx.commit().await?;
-    Ok(SavedBus { bus, warnings }.into())
+    Ok(SavedBus { bus, version, warnings }.into())
 }
 
 /// Delete a vehicle that is not in use

@@ -4,6 +4,7 @@ use base::config::Config;
 use base::error::{Error, Result};
 use base::store::{Executor, Transaction, row, sql};
 use base::time::Time;
+use base::version::Version;
 use client_sdk::pb;
 use sales::catalog::pricing::{self, Price};
 use sales::catalog::shows::Offer;
@@ -25,6 +26,10 @@ pub(super) struct Bus {
 row!(Bus: id, plate, name, capacity, zones, layout);
 
 impl Bus {
+    pub(super) fn version(&self) -> Version {
+        Version::of(&(&self.plate, &self.name, &self.layout))
+    }
+
     pub(super) async fn wire_layout(&self) -> Result<pb::Layout> {
         Ok(layouts::parse(self).await?.to_wire())
     }

@@ -1,7 +1,7 @@
 //! The staff assigned to a trip or a schedule.
 
 use base::error::{Error, Result};
-use base::store::{Store, Transaction, row, sql, text_enum};
+use base::store::{Executor, Transaction, row, sql, text_enum};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -26,11 +26,11 @@ pub(super) struct CrewMember {
 row!(CrewMember: user_id, duty);
 
 /// Leaves out users who are no longer on the staff.
-pub(super) async fn of(store: &Store, subject: &str) -> Result<Vec<CrewMember>> {
+pub(super) async fn of(db: impl Executor, subject: &str) -> Result<Vec<CrewMember>> {
     let select = "SELECT crew.user_id, duty FROM crew
         JOIN staff ON staff.user_id = crew.user_id AND staff.tenant_id = crew.tenant_id
         WHERE subject_id = $1 ORDER BY duty, crew.user_id";
-    sql!(select, subject).all(&store.reader).await
+    sql!(select, subject).all(db).await
 }
 
 pub(super) async fn replace(

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use base::error::{Error, Result};
 use client_sdk::pb;
-use gtfs::fleet::{Fleet, Rule, Selector, Vehicle};
+use gtfs::fleet::{Fleet, Rule, Selector, SelectorError, Vehicle};
 use identity::orgs::Org;
 use identity::orgs::plans::{self, Resource};
 use sales::catalog::pricing::Price;
@@ -72,25 +72,30 @@ impl Rules {
         let currency = settings.currency.as_ref().unwrap_or(&org.currency);
         let mut rules = Self { rules: Vec::new(), sales: Vec::new() };
         for (at, rule) in settings.rules().iter().enumerate() {
-            let invalid =
-                |cause: &str| Error::invalid("fleet", format!("rule {}: {cause}", at + 1));
+            let field = |name: &str| format!("fleet[{at}].{name}");
             let selector = Selector::new(&rule.routes, &rule.route_ids, &rule.numbers)
                 .and_then(|selector| selector.route_types(&rule.route_types))
-                .map_err(|error| invalid(&error.to_string()))?;
+                .map_err(|error| Error::invalid(&field(list_at_fault(&error)), error))?;
             let mut selection = Rule::new(selector, None);
             selection.optional = rule.optional;
             rules.rules.push(selection);
             if rule.skip {
                 if rule.bus_id.is_some() || rule.prices.is_some() {
-                    return Err(invalid("a rule that skips cannot have `bus_id` or `prices`"));
+                    let reason = "a rule that skips cannot have `bus_id` or `prices`";
+                    return Err(Error::invalid(&field("skip"), reason));
                 }
                 rules.sales.push(None);
                 continue;
             }
-            let bus = rule.bus_id.as_ref().ok_or_else(|| invalid("expected `bus_id` or `skip`"))?;
-            let bus = named_in("fleet", buses::get(&app.store.reader, &org.id, bus).await)?;
+            let Some(bus) = &rule.bus_id else {
+                return Err(Error::invalid(&field("bus_id"), "is required unless the rule skips"));
+            };
+            let bus =
+                named_in(&field("bus_id"), buses::get(&app.store.reader, &org.id, bus).await)?;
             let prices = rule.prices.as_ref().unwrap_or(&settings.prices);
-            rules.sales.push(Some(Sale::new(app, org, bus, currency, prices)?));
+            let sale = Sale::new(app, org, bus, currency, prices)
+                .map_err(|error| error.rename_field("prices", &field("prices")))?;
+            rules.sales.push(Some(sale));
         }
         let bus = buses::get(&app.store.reader, &org.id, &settings.bus_id).await;
         let bus = named_in("bus_id", bus)?;
@@ -114,6 +119,14 @@ impl Rules {
             rule.vehicle = sale.as_ref().map(vehicle);
         }
         Ok(fleet)
+    }
+}
+
+fn list_at_fault(error: &SelectorError) -> &'static str {
+    match error {
+        SelectorError::Empty(list) => list,
+        SelectorError::BackwardRange(_) => "numbers",
+        _ => "route_types",
     }
 }
 

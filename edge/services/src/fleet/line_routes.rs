@@ -7,6 +7,7 @@ use base::error::{Code, Result};
 use base::http::{Created, Data, Json, Page, Paging, Path, Query};
 use base::ids;
 use base::store::{Executor, created, sql};
+use base::version::{Version, Versioned};
 use identity::audit;
 use identity::orgs::{self, Member, Org, Staff, can};
 use sales::catalog::fare_tables;
@@ -33,24 +34,25 @@ pub(super) fn routes() -> Routes {
 
 /// List routes by name
 #[utoipa::path(get, path = "/api/v1/operator/routes", security(("token" = ["staff:view"])),
-    params(Paging), responses((status = 200, body = Page<Line>)))]
+    params(Paging), responses((status = 200, body = Page<Versioned<Line>>)))]
 async fn list_routes(
     State(app): State<App>,
     staff: Staff<can::View>,
     Query(paging): Query<Paging>,
-) -> Result<Page<Line>> {
+) -> Result<Page<Versioned<Line>>> {
     let source = "routes WHERE tenant_id = $1";
-    paging.select(&app.store, source, "name, id", |statement| statement.bind(&staff.org.id)).await
+    let page = paging.select(&app.store, source, "name, id", |it| it.bind(&staff.org.id)).await?;
+    Ok(page.map(Versioned::new))
 }
 
 /// Add a route
 #[utoipa::path(post, path = "/api/v1/operator/routes", security(("token" = ["staff:catalog"])),
-    responses((status = 201, body = Data<Line>)))]
+    responses((status = 201, body = Data<Versioned<Line>>)))]
 async fn create_route(
     State(app): State<App>,
     staff: Staff<can::Catalog>,
     Json(body): Json<RouteRequest>,
-) -> Result<Created<Line>> {
+) -> Result<Created<Versioned<Line>>> {
     let line = body.into_line(&app, ids::new(), &staff.org, &[])?;
     let org = &staff.org.id;
     let insert = "INSERT INTO routes (id, tenant_id, name, stops, default_time_zone)
@@ -67,37 +69,40 @@ async fn create_route(
     let details = json!({"name": line.name});
     audit::record(&mut tx, staff.actor(), "route.create", &line.id, details).await?;
     tx.commit().await?;
-    Ok(Created(line))
+    Ok(Created(Versioned::new(line)))
 }
 
 /// Read a route
 #[utoipa::path(get, path = "/api/v1/operator/routes/{id}", security(("token" = ["staff:view"])),
-    responses((status = 200, body = Data<Line>)))]
+    responses((status = 200, body = Data<Versioned<Line>>)))]
 async fn get_route(
     State(app): State<App>,
     staff: Staff<can::View>,
     Path(id): Path<String>,
-) -> Result<Data<Line>> {
-    Ok(get(&app.store.reader, &staff.org.id, &id).await?.into())
+) -> Result<Data<Versioned<Line>>> {
+    Ok(Versioned::new(get(&app.store.reader, &staff.org.id, &id).await?).into())
 }
 
 /// Replace a route. The upcoming trips of its schedules follow
 #[utoipa::path(put, path = "/api/v1/operator/routes/{id}", security(("token" = ["staff:catalog"])),
-    responses((status = 200, body = Data<Line>)))]
+    responses((status = 200, body = Data<Versioned<Line>>)))]
 async fn update_route(
     State(app): State<App>,
     staff: Staff<can::Catalog>,
     Path(id): Path<String>,
     Json(body): Json<RouteRequest>,
-) -> Result<Data<Line>> {
+) -> Result<Data<Versioned<Line>>> {
     let old = get(&app.store.reader, &staff.org.id, &id).await?;
-    Ok(replace(&app, &staff, old, body).await?.into())
+    // `replace` decides. This check keeps a stale request from being asked for consent first.
+    Version::of(&old).require(body.if_version)?;
+    Ok(Versioned::new(replace(&app, &staff, old, body).await?).into())
 }
 
 async fn replace(app: &App, staff: &Member, old: Line, body: RouteRequest) -> Result<Line> {
     let org = &staff.org;
     let old_stops = old.stop_names();
     let force = body.force;
+    let if_version = body.if_version;
     let plan_id = body.plan_id.clone();
     let allows_overlap = body.if_vehicle_free == Some(false);
     let line = body.into_line(app, old.id, org, &old.stops)?;
@@ -118,6 +123,7 @@ async fn replace(app: &App, staff: &Member, old: Line, body: RouteRequest) -> Re
     let mut tx = app.store.begin().await?;
     orgs::lock(&mut tx, &org.id).await?;
     let before = get(&mut *tx, &org.id, &line.id).await?;
+    Version::of(&before).require(if_version)?;
     sql!(update, line.id, line.name, line.stops, line.default_time_zone).execute(&mut *tx).await?;
     fares::follow_route(&mut tx, &org.id, &line).await?;
     renamed_stops.save(&mut tx, &org.id).await?;
@@ -172,12 +178,12 @@ async fn preview_route_update(
 
 /// Delete a route that has no schedule. Its trips stay on sale
 #[utoipa::path(delete, path = "/api/v1/operator/routes/{id}",
-    security(("token" = ["staff:catalog"])), responses((status = 200, body = Data<Line>)))]
+    security(("token" = ["staff:catalog"])), responses((status = 200, body = Data<Versioned<Line>>)))]
 async fn delete_route(
     State(app): State<App>,
     staff: Staff<can::Catalog>,
     Path(id): Path<String>,
-) -> Result<Data<Line>> {
+) -> Result<Data<Versioned<Line>>> {
     let mut tx = app.store.begin().await?;
     orgs::lock(&mut tx, &staff.org.id).await?;
     let line = get(&mut *tx, &staff.org.id, &id).await?;
@@ -189,5 +195,5 @@ async fn delete_route(
     fare_tables::delete(&mut tx, &id).await?;
     audit::record(&mut tx, staff.actor(), "route.delete", &id, json!({"name": line.name})).await?;
     tx.commit().await?;
-    Ok(line.into())
+    Ok(Versioned::new(line).into())
 }

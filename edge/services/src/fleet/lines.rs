@@ -8,6 +8,7 @@ use base::error::{Error, Result};
 use base::store::{Executor, Row, columns, sql};
 use base::time::Time;
 use base::validate;
+use base::version::Version;
 use client_sdk::pb;
 use identity::orgs::Org;
 use sales::catalog::local::{Day, TimeOfDay};
@@ -201,6 +202,8 @@ pub(super) struct RouteRequest {
     /// In an update: false allows the new times to give a vehicle two trips at once.
     #[schema(default = true)]
     pub(super) if_vehicle_free: Option<bool>,
+    /// A preview does not check it.
+    pub(super) if_version: Option<Version>,
 }
 
 impl RouteRequest {

@@ -7,6 +7,7 @@ use base::error::{Error, Result};
 use base::http::{Created, Data, Empty, Json, Page, Paging, Path, Query};
 use base::store::{Transaction, created, sql};
 use base::time::Time;
+use base::version::Version;
 use base::{ids, validate};
 use identity::audit;
 use identity::orgs::plans::{self, Resource};
@@ -78,6 +79,8 @@ struct ScheduleRequest {
     force: bool,
     /// The `plan_id` of a preview or refusal. `force` is refused if it would end other bookings.
     plan_id: Option<String>,
+    /// A preview does not check it.
+    if_version: Option<Version>,
 }
 
 impl ScheduleRequest {
@@ -129,6 +132,7 @@ struct ScheduleView {
     #[serde(flatten)]
     definition: Definition,
     crew: Vec<CrewMember>,
+    version: Version,
     /// Upcoming trips on sale.
     trips: i64,
     /// Whether the trips match the last edit.
@@ -147,12 +151,14 @@ async fn view(app: &App, schedule: Schedule) -> Result<ScheduleView> {
     let Schedule { id, tenant_id, route_id, bus_id, problem, .. } = &schedule;
     let count = "SELECT COUNT(*) FROM shows
         WHERE schedule_id = $1 AND starts_at > $2 AND trip_state = 'open'";
+    let crew = crew::of(db, id).await?;
     Ok(ScheduleView {
         id: id.clone(),
         route_id: route_id.clone(),
         route: lines::get(db, tenant_id, route_id).await?.name,
         bus_id: bus_id.clone(),
-        crew: crew::of(&app.store, id).await?,
+        version: schedule.version(&crew),
+        crew,
         trips: sql!(count, id, Time::now()).count(db).await?,
         up_to_date: schedule.applied_revision == schedule.revision,
         deleted: schedule.deleted == 1,
@@ -212,6 +218,8 @@ async fn update_schedule(
     Json(body): Json<ScheduleRequest>,
 ) -> Result<Data<ScheduleView>> {
     let old = schedules::get(&app.store.reader, &staff.org.id, &id).await?;
+    // `write` decides. This check keeps a stale request from being asked for consent first.
+    old.version(&crew::of(&app.store.reader, &id).await?).require(body.if_version)?;
     Ok(save(&app, &staff, Some(old), body).await?.into())
 }
 
@@ -355,6 +363,9 @@ async fn write(
     // First, because a retry would conflict with the schedule that it has created.
     if *revision == 1 {
         created::once(&mut tx, tenant_id, id).await?;
+    } else {
+        let stored = schedules::get(&mut *tx, tenant_id, id).await?;
+        stored.version(&crew::of(&mut *tx, id).await?).require(body.if_version)?;
     }
     // It may have been deleted before the lock was taken.
     named_in("bus_id", buses::get(&mut *tx, tenant_id, bus_id).await)?;

@@ -4,6 +4,7 @@ use base::error::{Error, Result};
 use base::store::columns::{from_json, stored_as, to_json};
 use base::store::{Executor, Store, row, sql};
 use base::time::Time;
+use base::version::Version;
 use client_sdk::ids::TripId;
 use identity::orgs::Org;
 use sales::catalog::local::{Day, TimeOfDay};
@@ -13,6 +14,7 @@ use sales::catalog::shows::{Show, TripState};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::crew::CrewMember;
 use super::endings::Endings;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
@@ -69,6 +71,11 @@ row!(Schedule: id, tenant_id, route_id, bus_id, definition, revision, applied_re
     deleted, problem);
 
 impl Schedule {
+    /// Unlike `revision`, it stays when only the route's stops change.
+    pub(super) fn version(&self, crew: &[CrewMember]) -> Version {
+        Version::of(&(&self.route_id, &self.bus_id, &self.definition, self.deleted, crew))
+    }
+
     /// Ignores the horizon.
     pub(super) fn runs_on(&self, day: Day) -> bool {
         let Definition { weekdays, first_day, last_day, except, .. } = &self.definition;

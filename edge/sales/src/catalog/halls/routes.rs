@@ -6,7 +6,7 @@ use axum::extract::State;
 use base::error::{Code, Error, Result};
 use base::http::{Created, Data, Json, Page, Paging, Path, Query};
 use base::store::columns::to_json;
-use base::store::{Transaction, row, sql};
+use base::store::{Statement, Transaction, row, sql};
 use base::time::Time;
 use base::{ids, validate};
 use gateway::inventory::open::LayoutFile;
@@ -15,6 +15,7 @@ use identity::orgs::plans::{self, Resource};
 use identity::orgs::{self, Org, Staff, can};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
+use sqlx::AssertSqlSafe;
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
@@ -23,13 +24,15 @@ use super::{HALLS, Hall};
 use crate::app::{App, Routes};
 
 const MAX_LISTED_SHOWS: u32 = 500;
+const UPCOMING_SHOWS: &str =
+    "shows WHERE hall_id = $1 AND listed_until > $2 AND trip_state IN ('open', 'unpriced')";
+const NEXT_FIRST: &str = "listed_until, id";
 
 pub(super) fn routes() -> Routes {
-    Routes::new().routes(routes!(list_halls, create_hall)).routes(routes!(
-        get_hall,
-        update_hall,
-        delete_hall
-    ))
+    Routes::new()
+        .routes(routes!(list_halls, create_hall))
+        .routes(routes!(get_hall, update_hall, delete_hall))
+        .routes(routes!(list_hall_shows))
 }
 
 /// A valid layout file.
@@ -139,7 +142,7 @@ struct HallDetails {
     layout: String,
     /// The zones that were renamed apart from the file, by their name in it.
     renamed_zones: BTreeMap<String, String>,
-    /// The next 500 shows that got their layout from this hall.
+    /// The next 500 shows that got their layout from this hall. Its list of shows has all.
     shows: Vec<HallShow>,
 }
 
@@ -160,6 +163,30 @@ struct ShowRow {
 }
 row!(ShowRow: id, title, starts_at, hall_layout_hash);
 
+impl ShowRow {
+    fn compared_with(self, layout_hash: &str) -> HallShow {
+        let Self { id, title, starts_at, hall_layout_hash } = self;
+        HallShow { id, title, starts_at, outdated: hall_layout_hash != layout_hash }
+    }
+}
+
+/// List the upcoming shows that got their layout from a hall, next first
+#[utoipa::path(get, path = "/api/v1/catalog/halls/{id}/shows", params(Paging),
+    security(("token" = ["staff:view"])), responses((status = 200, body = Page<HallShow>)))]
+async fn list_hall_shows(
+    State(app): State<App>,
+    staff: Staff<can::View>,
+    Path(id): Path<String>,
+    Query(paging): Query<Paging>,
+) -> Result<Page<HallShow>> {
+    let select = "SELECT layout_hash FROM halls WHERE tenant_id = $1 AND id = $2";
+    let hall = sql!(select, staff.org.id, id).optional(&app.store.reader).await?;
+    let (hash,): (String,) = hall.ok_or_else(|| Error::not_found("hall"))?;
+    let bind = |statement: Statement| statement.bind(&id).bind(&Time::now());
+    let page: Page<ShowRow> = paging.select(&app.store, UPCOMING_SHOWS, NEXT_FIRST, bind).await?;
+    Ok(page.map(|show| show.compared_with(&hash)))
+}
+
 /// Read a hall with its layout file and its upcoming shows
 #[utoipa::path(get, path = "/api/v1/catalog/halls/{id}", security(("token" = ["staff:view"])),
     responses((status = 200, body = Data<HallDetails>)))]
@@ -174,13 +201,10 @@ async fn get_hall(
     let file = sql!("SELECT layout, layout_hash FROM halls WHERE id = $1", id);
     let (layout, hash): (String, String) =
         file.optional(db).await?.ok_or_else(|| Error::not_found("hall"))?;
-    let select = "SELECT id, title, starts_at, hall_layout_hash FROM shows
-        WHERE hall_id = $1 AND listed_until > $2 AND trip_state IN ('open', 'unpriced')
-        ORDER BY listed_until, id LIMIT $3";
+    let select =
+        AssertSqlSafe(format!("SELECT * FROM {UPCOMING_SHOWS} ORDER BY {NEXT_FIRST} LIMIT $3"));
     let rows: Vec<ShowRow> = sql!(select, id, Time::now(), MAX_LISTED_SHOWS).all(db).await?;
-    let shows = rows.into_iter().map(|ShowRow { id, title, starts_at, hall_layout_hash }| {
-        HallShow { id, title, starts_at, outdated: hall_layout_hash != hash }
-    });
+    let shows = rows.into_iter().map(|show| show.compared_with(&hash));
     let renamed_zones = zones::own_names(&hall.zone_names);
     Ok(HallDetails { hall, layout, renamed_zones, shows: shows.collect() }.into())
 }

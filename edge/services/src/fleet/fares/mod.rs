@@ -72,7 +72,7 @@ fn check(app: &App, mut table: FareTable, zones: &[String]) -> Result<FareTable>
             return Err(invalid(&format!("no vehicle has the zone {zone:?}")));
         }
         pricing::check_payable(&app.config, &table.currency, &[Price::new(None, fare.amount, 0)])
-            .map_err(|error| invalid(error.message.trim_start_matches("prices: ")))?;
+            .map_err(|error| invalid(error.message.trim_start_matches("prices[0]: ")))?;
         if sorted.insert((from, to, fare.zone.clone()), fare).is_some() {
             return Err(invalid("it is listed twice"));
         }

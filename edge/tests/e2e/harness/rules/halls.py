@@ -23,6 +23,7 @@ RULES = [
     Rule("GET catalog/halls", can("view")),
     Rule("POST catalog/halls", CATALOG, NEW, max_body_bytes=MAX_FILE),
     Rule("GET catalog/halls/{hall}", can("view") - RIVAL),
+    Rule("GET catalog/halls/{hall}/shows", can("view") - RIVAL),
     Rule(
         "PUT catalog/halls/{hall}",
         CATALOG - RIVAL,
