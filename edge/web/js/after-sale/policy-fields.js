@@ -1,15 +1,19 @@
 // The refund policy in the organisation's settings, and in the forms of an event and of a schedule.
 
+import { ApiError } from "../api/http.js";
 import { staffRequest } from "../console/api.js";
 import { checkbox, fieldRow, select } from "../console/ui.js";
+import { may, whomToAsk } from "../orgs/roles.js";
 import { amountField, parseDecimal, readAmount } from "../ui/amount.js";
 import { fill, h } from "../ui/dom.js";
 import { FormError } from "../ui/errors.js";
 import { parsedField } from "../ui/form.js";
-import { UNITS, unitOf } from "./policy.js";
+import { Versioned } from "../ui/versioned.js";
+import { UNITS, policyText, unitOf } from "./policy.js";
 
 /** @typedef {import("#api").Schema<"RefundPolicy">} Policy */
 /** @typedef {`/catalog/events/${string}` | `/operator/schedules/${string}`} Owner */
+/** @typedef {{own: Policy | null, version: number}} Stored */
 
 const PREFIX = "policy_";
 const MAX_DEADLINE_DAYS = 365;
@@ -80,58 +84,104 @@ export function readPolicy(values, currency) {
   return policy;
 }
 
+/** @param {{data: Policy, meta: {inherited: boolean, version: number}}} reply @returns {Stored} */
+function storedIn({ data, meta }) {
+  return { own: meta.inherited ? null : data, version: meta.version };
+}
+
+/** @param {Policy | null} a @param {Policy | null} b */
+function isSame(a, b) {
+  return JSON.stringify(a) === JSON.stringify(b && { ...a, ...b });
+}
+
 /** The policy of an event or a schedule, which is its own or the organisation's default. */
 export class PolicyFields {
-  #own;
+  /** What the form was opened with. */
+  #shown;
+  /** Whether the last save may have gone through without a reply. */
+  #isUnanswered = false;
+  #record;
   #currency;
 
   /** @param {Owner | undefined} owner Undefined while it is new. @param {string} currency */
   static async load(owner, currency) {
-    const [standard, applied] = await Promise.all([
+    const read = owner && (() => staffRequest("GET", `${owner}/refund-policy`).then(storedIn));
+    const [standard, stored] = await Promise.all([
       staffRequest("GET", "/operator/refund-policy"),
-      owner && staffRequest("GET", `${owner}/refund-policy`),
+      read?.(),
     ]);
-    const own = applied && !applied.meta.inherited ? applied.data : null;
-    return new PolicyFields(own, standard.data, currency);
-  }
-
-  /** @param {Policy | null} own @param {Policy} standard @param {string} currency */
-  constructor(own, standard, currency) {
-    this.#own = own;
-    this.#currency = currency;
-    const follows = h("input", { type: "checkbox", name: `${PREFIX}inherited`, checked: !own });
-    const inputs = h("div", "stack", ...policyInputs(own ?? standard, currency));
-    // The fields always show what will be saved, so editing one leaves the default.
-    inputs.addEventListener("input", () => (follows.checked = false));
-    follows.addEventListener("change", () => {
-      if (follows.checked) fill(inputs, ...policyInputs(standard, currency));
-    });
-    this.element = h(
-      "div",
-      "stack",
-      h("h2", {}, "Refund policy"),
-      h("label", "checkbox", follows, "Use the organisation’s default policy"),
-      inputs,
-    );
+    return new PolicyFields(read && stored && new Versioned(stored, read), standard.data, currency);
   }
 
   /**
-   * Checks the fields before their owner is saved.
-   * @param {Record<string, string>} values
-   * @returns {{others: Record<string, string>, save: (owner: Owner) => Promise<unknown>}}
+   * @param {Versioned<Stored> | undefined} record
+   * @param {Policy} standard
+   * @param {string} currency
    */
-  read(values) {
-    const body = `${PREFIX}inherited` in values ? null : readPolicy(values, this.#currency);
-    const isSame = JSON.stringify(body) === JSON.stringify(this.#own && { ...body, ...this.#own });
-    return {
-      others: Object.fromEntries(
-        Object.entries(values).filter(([name]) => !name.startsWith(PREFIX)),
-      ),
-      save: async (owner) => {
-        if (isSame) return;
-        if (body) await staffRequest("PUT", `${owner}/refund-policy`, { body });
-        else await staffRequest("DELETE", `${owner}/refund-policy`);
-      },
+  constructor(record, standard, currency) {
+    this.#record = record;
+    this.#shown = record?.stored.own ?? null;
+    this.#currency = currency;
+    const content = may("pricing") ? this.#fields(standard) : this.#description(standard);
+    this.element = h("div", "stack", h("h2", {}, "Refund policy"), ...content);
+  }
+
+  /** @param {Policy} standard */
+  #fields(standard) {
+    const own = this.#shown;
+    const follows = h("input", { type: "checkbox", name: `${PREFIX}inherited`, checked: !own });
+    const inputs = h("div", "stack", ...policyInputs(own ?? standard, this.#currency));
+    // The fields always show what will be saved, so editing one leaves the default.
+    inputs.addEventListener("input", () => (follows.checked = false));
+    follows.addEventListener("change", () => {
+      if (follows.checked) fill(inputs, ...policyInputs(standard, this.#currency));
+    });
+    return [h("label", "checkbox", follows, "Use the organisation’s default policy"), inputs];
+  }
+
+  /** @param {Policy} standard */
+  #description(standard) {
+    const text = policyText({ refund_policy: this.#shown ?? standard, currency: this.#currency });
+    const advice = `Your role cannot change the refund policy. ${whomToAsk("pricing")}`;
+    return [h("p", {}, text), h("small", {}, advice)];
+  }
+
+  /**
+   * Checks the fields and the version before their owner is saved.
+   * @param {Record<string, string>} values
+   * @returns {Promise<{others: Record<string, string>, save: (owner: Owner) => Promise<unknown>}>}
+   */
+  async read(values) {
+    const others = Object.fromEntries(
+      Object.entries(values).filter(([name]) => !name.startsWith(PREFIX)),
+    );
+    const body = this.#entered(values);
+    if (isSame(body, this.#shown)) return { others, save: async () => {} };
+    // After a lost reply, the check would take the form's own change for somebody else's.
+    if (!this.#isUnanswered) await this.#record?.ensureUnchanged();
+    return { others, save: (owner) => this.#save(owner, body) };
+  }
+
+  /** @param {Owner} owner @param {Policy | null} body */
+  async #save(owner, body) {
+    const path = /** @type {const} */ (`${owner}/refund-policy`);
+    /** @param {typeof path | `${typeof path}?${string}`} target */
+    const write = async (target) => {
+      const reply = body ? staffRequest("PUT", target, { body }) : staffRequest("DELETE", target);
+      return storedIn(await reply);
     };
+    try {
+      if (!this.#record) return await write(path);
+      return await this.#record.save(({ version }) => write(`${path}?if_version=${version}`));
+    } catch (error) {
+      this.#isUnanswered = error instanceof ApiError && error.isUnansweredChange;
+      throw error;
+    }
+  }
+
+  /** Null stands for the default. @param {Record<string, string>} values */
+  #entered(values) {
+    if (!may("pricing")) return this.#shown;
+    return `${PREFIX}inherited` in values ? null : readPolicy(values, this.#currency);
   }
 }

@@ -7,6 +7,7 @@ import { fill, h } from "../ui/dom.js";
 import { alertBox, describeError } from "../ui/errors.js";
 import { readText } from "../ui/file-text.js";
 import { field, form, linkButton, submitButton } from "../ui/form.js";
+import { Versioned } from "../ui/versioned.js";
 import { go, read, readAll, write } from "./api.js";
 import { seatingPlan } from "./plan.js";
 
@@ -40,10 +41,14 @@ export async function busPage({ id }) {
   const path = /** @type {const} */ (`/operator/buses/${id}`);
   const bus = id === "new" ? null : await read(path);
   const seats = layoutChooser(bus?.plan);
+  /** @type {Versioned<{version: number}> | null} */
+  const record = bus && new Versioned(bus, () => read(path));
   const editor = form(
     async ({ plate, name }) => {
       const body = { plate, name, ...(await seats.chosen()) };
-      const saved = bus ? write("PUT", path, body) : write("POST", "/operator/buses", body);
+      const saved = record
+        ? record.save(({ version }) => write("PUT", path, { ...body, if_version: version }))
+        : write("POST", "/operator/buses", body);
       await saved.catch((error) => Promise.reject(seats.columns.offer(error)));
       go("/fleet");
     },

@@ -2,12 +2,21 @@
 
 import { select } from "../console/ui.js";
 import { amountField, readAmount } from "../ui/amount.js";
-import { h } from "../ui/dom.js";
+import { assign, h } from "../ui/dom.js";
 import { button, field } from "../ui/form.js";
+import { count, joined, money } from "../ui/format.js";
 
 /** @typedef {import("#api").Input<"ScheduleClass">} FareClass */
 
 const HINT = "A class sells the first places of every trip at a lower price, counted on each leg.";
+
+/** For a role that cannot change them. @param {FareClass[]} classes @param {string} currency */
+export function classList(classes, currency) {
+  const lines = classes.map(({ name, amount, limit, zone }) =>
+    h("p", {}, joined(name, money(amount, currency), count(limit, "place"), zone)),
+  );
+  return lines.length > 0 && h("div", "stack", h("h2", {}, "Fare classes"), ...lines);
+}
 
 export class ClassFields {
   #rows = h("div", { class: "class-rows", "data-field": "classes" });
@@ -57,6 +66,7 @@ export class ClassFields {
 
   /** @param {Record<string, string>} values @returns {FareClass[]} */
   read(values) {
+    this.#nameRows();
     const names = Array.from({ length: this.#added }, (_, index) => `class-${index}`);
     return names
       .filter((name) => name in values)
@@ -66,5 +76,15 @@ export class ClassFields {
         limit: Number(values[`${name}-limit`]),
         zone: values[`${name}-zone`] || null,
       }));
+  }
+
+  /** The API names a class by its place in the request. */
+  #nameRows() {
+    const keys = ["name", "amount", "limit", "zone"];
+    for (const [index, row] of [...this.#rows.children].entries()) {
+      for (const [column, control] of [...row.querySelectorAll("input, select")].entries()) {
+        assign(control, { "data-field": `classes[${index}].${keys[column]}` });
+      }
+    }
   }
 }

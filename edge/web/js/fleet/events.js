@@ -23,16 +23,20 @@ import { readText } from "../ui/file-text.js";
 import { fileWarnings } from "../ui/file-warnings.js";
 import { field, form, labelled, linkButton, submitButton } from "../ui/form.js";
 import { pagedList } from "../ui/paged-list.js";
+import { Versioned } from "../ui/versioned.js";
 import { go, read, readAll, write } from "./api.js";
-import { PriceFields, fromLocal, hallOptions, toLocal } from "./fields.js";
+import { fromLocal, hallOptions, toLocal } from "./fields.js";
+import { usePricesOfEvent } from "./known-prices.js";
 import { OverlapConsent } from "./overlap.js";
+import { priceFields } from "./price-fields.js";
 import { tripTable } from "./trips.js";
 
 /** @import { MappedLayout } from "../console/column-form.js" */
 /** @import { Schema } from "#api" */
 /** @import { ConsoleContext, Org } from "../console/frame.js" */
+/** @import { Prices } from "./price-fields.js" */
 
-/** @typedef {Schema<"Event">} SaleEvent */
+/** @typedef {Schema<"Event"> & {version: number}} SaleEvent */
 
 /** Not a valid slug, so that no event can have it. */
 const NEW = "_new";
@@ -86,7 +90,9 @@ export async function eventPage({ id, org, query }) {
 
 /** @param {Org} org @param {SaleEvent} [event] */
 async function eventForm({ time_zone, currency }, event) {
-  const policy = await PolicyFields.load(event && `/catalog/events/${event.slug}`, currency);
+  const path = /** @type {const} */ (`/catalog/events/${event?.slug}`);
+  const record = event && new Versioned(event, () => read(path));
+  const policy = await PolicyFields.load(event && path, currency);
   const statuses = [
     { value: "published", label: "Published" },
     { value: "draft", label: "Draft" },
@@ -99,7 +105,7 @@ async function eventForm({ time_zone, currency }, event) {
   const name = h("input", { name: "name", required: "", maxlength: 200, value: event?.name });
   return form(
     async (values) => {
-      const { others, save } = policy.read(values);
+      const { others, save } = await policy.read(values);
       const body = {
         ...others,
         max_per_user: Number(values.max_per_user),
@@ -109,8 +115,8 @@ async function eventForm({ time_zone, currency }, event) {
           ? fromLocal(values.sale_start_at, time_zone)
           : start && openedAt,
       };
-      const saved = await (event
-        ? write("PUT", `/catalog/events/${event.slug}`, body)
+      const saved = await (record
+        ? record.save(({ version }) => write("PUT", path, { ...body, if_version: version }))
         : write("POST", "/catalog/events", body));
       await save(`/catalog/events/${saved.slug}`);
       go(`/events/${saved.slug}`);
@@ -157,7 +163,7 @@ function slugField(name) {
 /**
  * A saved hall or a layout file. Shows the price fields of its zones.
  * @param {Schema<"Hall">[]} halls
- * @param {PriceFields} prices
+ * @param {Prices} prices
  */
 function layoutChooser(halls, prices) {
   const [problem, warnings] = [alertBox(), h("div", { hidden: true })];
@@ -214,8 +220,9 @@ function layoutChooser(halls, prices) {
 }
 
 /** @param {SaleEvent} event @param {Org} org @param {Schema<"Hall">[]} halls */
-function addShowButton({ slug }, { time_zone, currency }, halls) {
-  const prices = new PriceFields(currency, [], false);
+function addShowButton({ id, slug }, { time_zone, currency }, halls) {
+  const prices = priceFields(currency, [], false);
+  usePricesOfEvent(prices, id);
   const layout = layoutChooser(halls, prices);
   const overlap = new OverlapConsent();
   /** @param {Record<string, string>} values */
@@ -224,7 +231,7 @@ function addShowButton({ slug }, { time_zone, currency }, halls) {
       starts_at: fromLocal(values.starts_at, time_zone),
       ends_at: values.ends_at ? fromLocal(values.ends_at, time_zone) : null,
       ...layout.chosen(),
-      currency,
+      currency: prices.currency,
       prices: prices.read(values),
       waiting_room: Boolean(values.queue),
       if_hall_free: overlap.isMissing,

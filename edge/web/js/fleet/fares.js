@@ -10,6 +10,7 @@ import { form, submitButton } from "../ui/form.js";
 import { count } from "../ui/format.js";
 import { Versioned } from "../ui/versioned.js";
 import { go, read, readAll, write } from "./api.js";
+import { conversionForm } from "./fare-conversion.js";
 
 /** @import { Schema } from "#api" */
 /** @import { RouteStop, Trip } from "./api.js" */
@@ -19,7 +20,7 @@ import { go, read, readAll, write } from "./api.js";
 const MAX_OPEN_STOPS = 12;
 
 /** @param {import("../console/frame.js").ConsoleContext} context */
-export async function faresPage({ id, query }) {
+export async function faresPage({ id, query, org }) {
   const path = /** @type {const} */ (`/operator/routes/${id}/fares`);
   const [route, stored, buses] = await Promise.all([
     read(`/operator/routes/${id}`),
@@ -44,7 +45,10 @@ export async function faresPage({ id, query }) {
     if (!file) return;
     for (const notice of [saved, status, problem, warnings]) fill(notice);
     try {
-      const { data } = await staffQuery(`${path}.csv?dry_run=true`, file);
+      const { data } = await staffQuery(
+        `${path}.csv?dry_run=true&currency=${editor.currency}`,
+        file,
+      );
       editor.load(data.fares);
       const texts = data.warnings ?? [];
       fill(warnings, ...texts.map((text) => h("p", {}, `Check the file: ${text}.`)));
@@ -63,10 +67,12 @@ export async function faresPage({ id, query }) {
   const chooser = fileField("CSV file", { name: "file", accept: ".csv,.tsv,.txt" }, load, hint);
   const save = async () => {
     await record.save(({ version }) =>
-      write("PUT", path, { fares: editor.fares, currency, if_version: version }),
+      write("PUT", path, { fares: editor.fares, currency: editor.currency, if_version: version }),
     );
     go(`/routes/${id}/fares?saved`);
   };
+  const isIgnored = fares.length > 0 && currency !== org.currency;
+  const ignored = `These fares are in ${currency}, so trips in ${org.currency} do not use them.`;
   const saveFile = () => download(`${path}.csv`, `${route.name} fares.csv`);
   return consolePage(
     "Fare table",
@@ -77,25 +83,26 @@ export async function faresPage({ id, query }) {
       actions: [form(saveFile, submitButton("Download CSV", "secondary"))],
     },
     saved,
+    isIgnored && h("p", "notice warning", ignored),
     panel("Import", chooser, problem, status, warnings),
     panel("Fares", form(save, editor.element, submitButton("Save fares"))),
+    fares.length > 0 && panel("Currency", conversionForm(editor, id, org.currency)),
   );
 }
 
 /** Holds the fares of all zones, and shows those of one. */
-class FareEditor {
+export class FareEditor {
   element = h("div", "stack");
   /** @type {Map<string, Fare>} */
   #fares = new Map();
   #stops;
   #zones;
-  #currency;
 
   /** @param {RouteStop[]} stops @param {string[]} zones @param {string} currency */
   constructor(stops, zones, currency) {
     this.#stops = stops;
     this.#zones = zones;
-    this.#currency = currency;
+    this.currency = currency;
   }
 
   get fares() {
@@ -148,7 +155,7 @@ class FareEditor {
 
   /** @param {RouteStop} from @param {RouteStop} to @param {string | null} zone */
   #field(from, to, zone) {
-    const [pair, currency] = [{ from: from.id ?? "", to: to.id ?? "", zone }, this.#currency];
+    const [pair, currency] = [{ from: from.id ?? "", to: to.id ?? "", zone }, this.currency];
     const amount = this.#fares.get(keyOf(pair))?.amount;
     const element = amountField(`To ${to.name}`, {
       name: "fare",

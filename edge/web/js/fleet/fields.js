@@ -1,154 +1,23 @@
 // Form fields and headers that several of the fleet's pages share.
 
-import { checkbox, consolePage, fieldRow, select, tabs } from "../console/ui.js";
-import { amountField, amountText, readAmount } from "../ui/amount.js";
-import { fill, h } from "../ui/dom.js";
+import { consolePage, select, tabs } from "../console/ui.js";
+import { h } from "../ui/dom.js";
 import { linkButton } from "../ui/form.js";
 import { count, joined } from "../ui/format.js";
 
 /** @import { Input, Schema } from "#api" */
 /** @import { Child } from "../ui/dom.js" */
-/** @import { Bus, CrewMember, Price, Route, StaffMember } from "./api.js" */
+/** @import { Bus, CrewMember, Route, StaffMember } from "./api.js" */
+/** @import { Prices } from "./price-fields.js" */
 
 const DUTIES = { driver: "Driver", conductor: "Conductor", attendant: "Attendant" };
 const TIMETABLE_TABS = { schedules: "Schedules", routes: "Routes", imports: "GTFS uploads" };
-
-/** A fare and a price per leg for each zone, unless it is not for sale. */
-export class PriceFields {
-  element = h("div", "stack");
-  /** @type {string[]} */
-  #zones = [];
-  #currency;
-  #initial;
-  #hasLegs;
-  #scope;
-
-  /**
-   * @param {string} currency
-   * @param {Price[]} [initial]
-   * @param {boolean} [hasLegs]
-   * @param {string} [scope] Begins the name of each field, if a form has several of these.
-   */
-  constructor(currency, initial = [], hasLegs = true, scope = "") {
-    this.#currency = currency;
-    this.#initial = initial;
-    this.#hasLegs = hasLegs;
-    this.#scope = scope;
-    this.element.dataset.field = `${scope}prices`;
-  }
-
-  /** @param {"amount" | "leg" | "off-sale"} kind @param {number} index The zone's. */
-  #name(kind, index) {
-    return `${this.#scope}${kind}-${index}`;
-  }
-
-  /** @param {string[]} zones */
-  show(zones) {
-    if (zones.join("\n") === this.#zones.join("\n")) return this.element;
-    this.#zones = zones;
-    const currency = this.#currency;
-    const rows = zones.map((zone, index) => {
-      const price = priceOf(this.#initial, zone);
-      // A zone that never had a fare must not become free when it goes on sale.
-      const amount = price?.for_sale === false && price.amount === 0 ? undefined : price?.amount;
-      const prefix = zones.length > 1 ? `${zone}: ` : "";
-      const amounts = fieldRow(
-        amountField(`${prefix}Fare`, { name: this.#name("amount", index), currency, amount }),
-        this.#hasLegs &&
-          amountField(`${prefix}Plus per leg`, {
-            name: this.#name("leg", index),
-            currency,
-            amount: price?.per_leg ?? 0,
-          }),
-      );
-      if (zones.length === 1) return amounts;
-      const offSale = checkbox(`${zone} is not for sale`, {
-        name: this.#name("off-sale", index),
-        checked: price?.for_sale === false,
-        onchange: () => this.#disableOffSale(),
-      });
-      return h("div", "zone-price", amounts, offSale);
-    });
-    fill(this.element, ...rows);
-    this.#disableOffSale();
-    return this.element;
-  }
-
-  #disableOffSale() {
-    for (const row of this.element.querySelectorAll(".zone-price")) {
-      const inputs = [...row.querySelectorAll("input")];
-      const isOffSale = Boolean(inputs.pop()?.checked);
-      for (const input of inputs) input.disabled = isOffSale;
-    }
-  }
-
-  /** Fills in the prices of renamed zones. @param {Record<string, string>} renamed */
-  follow(renamed) {
-    for (const [from, to] of Object.entries(renamed)) {
-      const [price, index] = [priceOf(this.#initial, from), this.#zones.indexOf(to)];
-      if (!price || (priceOf(this.#initial, to)?.zone && !Object.hasOwn(renamed, to))) continue;
-      const amounts = {
-        [this.#name("amount", index)]: price.amount,
-        [this.#name("leg", index)]: price.per_leg,
-      };
-      for (const input of this.element.querySelectorAll("input")) {
-        // A default leaves alone what was typed.
-        if (input.name in amounts && (price.amount > 0 || price.for_sale !== false))
-          input.defaultValue = amountText(amounts[input.name], this.#currency);
-        if (input.name === this.#name("off-sale", index))
-          input.defaultChecked = price.for_sale === false;
-      }
-    }
-    this.#disableOffSale();
-  }
-
-  /** @param {Record<string, string>} values @returns {Input<"Price">[]} */
-  read(values) {
-    /** @param {string} name */
-    const minor = (name) => readAmount(values[name] ?? "0", this.#currency);
-    return this.#zones.map((zone, index) => {
-      if (!values[this.#name("off-sale", index)])
-        return {
-          zone,
-          amount: minor(this.#name("amount", index)),
-          per_leg: minor(this.#name("leg", index)),
-        };
-      // The amounts stay for the day on which the zone goes on sale again.
-      const { amount = 0, per_leg = 0 } = priceOf(this.#initial, zone) ?? {};
-      return { zone, amount, per_leg, for_sale: false };
-    });
-  }
-}
-
-/**
- * A form names every zone. One that still costs the default must not get a price of its own,
- * because the fares and classes for all zones would no longer apply to it.
- * @param {Price[]} before
- * @param {Input<"Price">[]} entered
- */
-export function keepDefault(before, entered) {
-  const usual = before.find(({ zone }) => !zone);
-  if (!usual || entered.some(({ zone }) => !zone)) return entered;
-  const others = entered.filter(({ zone }) => !before.some((price) => price.zone === zone));
-  /** @param {Input<"Price">} price */
-  const terms = ({ amount, per_leg = 0, for_sale }) => [amount, per_leg, for_sale !== false].join();
-  // If all zones without their own price now cost the same, that is the new default.
-  const isUniform = others.length > 0 && others.every((it) => terms(it) === terms(others[0]));
-  const fallback = isUniform && others[0].for_sale !== false ? others[0] : usual;
-  const own = entered.filter((it) => !others.includes(it) || terms(it) !== terms(fallback));
-  return own.length < entered.length ? [{ ...fallback, zone: null }, ...own] : entered;
-}
-
-/** @param {Price[]} prices @param {string} zone */
-export function priceOf(prices, zone) {
-  return prices.find((price) => price.zone === zone) ?? prices.find((price) => !price.zone);
-}
 
 /**
  * Chooses a vehicle, and shows the price fields of its zones.
  * @param {Bus[]} buses
  * @param {string | null | undefined} value
- * @param {PriceFields} prices
+ * @param {Prices | undefined} prices
  * @param {string} [fieldName]
  */
 export function busField(buses, value, prices, fieldName = "bus_id") {
@@ -158,7 +27,7 @@ export function busField(buses, value, prices, fieldName = "bus_id") {
   }));
   const element = select("Vehicle", { name: fieldName, value }, options);
   const update = () =>
-    prices.show(buses[element.querySelector("select")?.selectedIndex ?? 0].zones);
+    prices?.show(buses[element.querySelector("select")?.selectedIndex ?? 0].zones);
   element.addEventListener("change", update);
   update();
   return element;

@@ -3,6 +3,7 @@
 import { checkbox, table } from "../console/ui.js";
 import { h } from "../ui/dom.js";
 import { count } from "../ui/format.js";
+import { inLocalTime } from "./import-times.js";
 
 /** @import { Schema } from "#api" */
 
@@ -37,8 +38,8 @@ const ACCEPTANCES = [
   ["vehicle", "Sell all trips of these days with the seats that they have"],
 ];
 
-/** @param {Difference} difference @param {boolean} isApplied */
-export function closedTrips({ closed, closures = [] }, isApplied) {
+/** @param {Difference} difference @param {boolean} isApplied @param {string} timeZone */
+export function closedTrips({ closed, closures = [] }, isApplied, timeZone) {
   if (closures.length === 0) return null;
   const advice = Object.entries(closed ?? {}).map(([cause, trips]) =>
     h("li", {}, `${CAUSES[cause].label}, ${count(trips, "trip")}: ${CAUSES[cause].advice}`),
@@ -57,7 +58,7 @@ export function closedTrips({ closed, closures = [] }, isApplied) {
           label: "Off sale",
           cell: (it) => (it.stops.length ? `From and to ${it.stops.join(", ")}` : "All rides"),
         },
-        { label: "Reason", cell: (it) => it.reason },
+        { label: "Reason", cell: (it) => inLocalTime(it.reason, timeZone) },
       ],
       closures,
     ),

@@ -1,9 +1,11 @@
 // The rules that give some trips of a GTFS upload another vehicle, or skip them.
 
 import { checkbox, fieldRow, table } from "../console/ui.js";
-import { h } from "../ui/dom.js";
+import { may } from "../orgs/roles.js";
+import { assign, h } from "../ui/dom.js";
 import { button, field } from "../ui/form.js";
-import { PriceFields, busField } from "./fields.js";
+import { busField } from "./fields.js";
+import { PriceFields } from "./price-fields.js";
 
 /** @import { Input, Schema } from "#api" */
 /** @import { Bus } from "./api.js" */
@@ -11,6 +13,8 @@ import { PriceFields, busField } from "./fields.js";
 /** @typedef {Partial<Schema<"TimetableRule">>} Rule */
 
 const MAX_NAMES = 4;
+/** The parts of a rule that have one control. */
+const PARTS = ["routes", "numbers", "route_ids", "route_types", "skip", "bus_id"];
 
 /** A list of rules that can grow and shrink. */
 export class RuleFields {
@@ -31,13 +35,11 @@ export class RuleFields {
   #buses;
   #currency;
 
-  /** @param {Bus[]} buses @param {string} currency @param {Schema<"TimetableImport">["settings"]} settings */
-  constructor(buses, currency, settings) {
+  /** @param {Bus[]} buses @param {string} currency @param {Rule[]} initial */
+  constructor(buses, currency, initial) {
     this.#buses = buses;
     this.#currency = currency;
-    for (const rule of settings?.fleet ?? []) {
-      this.#add({ ...rule, prices: rule.prices ?? settings?.prices });
-    }
+    for (const rule of initial) this.#add(rule);
   }
 
   /** @param {Record<string, string>} values */
@@ -59,15 +61,13 @@ export class RuleFields {
   }
 
   #renumber() {
-    for (const [index, rule] of this.#rules.entries()) {
-      rule.legend.textContent = `Rule ${index + 1}`;
-    }
+    for (const [index, rule] of this.#rules.entries()) rule.moveTo(index);
   }
 }
 
 class RuleField {
-  legend = h("legend", {});
   element;
+  #legend = h("legend", {});
   #scope;
   #initial;
   #prices;
@@ -82,7 +82,10 @@ class RuleField {
   constructor(scope, initial, buses, currency, remove) {
     this.#scope = scope;
     this.#initial = initial;
-    this.#prices = new PriceFields(currency, initial.prices ?? [], true, scope);
+    // A rule without prices has those of the timetable.
+    this.#prices = may("pricing")
+      ? new PriceFields(currency, initial.prices ?? [], true, scope)
+      : undefined;
     const bus = busField(buses, initial.bus_id, this.#prices, `${scope}bus_id`);
     const choice = bus.querySelector("select");
     // The list would otherwise show another vehicle in place of one that has been deleted.
@@ -90,7 +93,7 @@ class RuleField {
       choice.selectedIndex = -1;
       choice.required = true;
     }
-    const sale = h("fieldset", "import-rule-sale stack", bus, this.#prices.element);
+    const sale = h("fieldset", "import-rule-sale stack", bus, this.#prices?.element);
     // The required fields of a disabled fieldset do not stop the form.
     const showSale = (/** @type {boolean} */ isShown) => {
       sale.disabled = !isShown;
@@ -102,7 +105,7 @@ class RuleField {
     this.element = h(
       "fieldset",
       "import-rule card stack",
-      this.legend,
+      this.#legend,
       fieldRow(
         field("Routes", list("routes"), "Such as ICE *, NJ 421"),
         field("Train numbers", list("numbers"), "Such as 17, 500-599"),
@@ -123,6 +126,16 @@ class RuleField {
     );
   }
 
+  /** The API names a rule by its place in the request. @param {number} index */
+  moveTo(index) {
+    this.#legend.textContent = `Rule ${index + 1}`;
+    for (const part of PARTS) {
+      const control = this.element.querySelector(`[name="${this.#scope}${part}"]`);
+      if (control) assign(control, { "data-field": `fleet[${index}].${part}` });
+    }
+    if (this.#prices) assign(this.#prices.element, { "data-field": `fleet[${index}].prices` });
+  }
+
   /** @param {Record<string, string>} values @returns {Input<"TimetableRule">} */
   read(values) {
     /** @param {"routes" | "numbers" | "route_ids" | "route_types"} key */
@@ -141,7 +154,7 @@ class RuleField {
       optional: Boolean(values[`${this.#scope}optional`]),
     };
     if (values[`${this.#scope}skip`]) return { ...trips, skip: true };
-    return { ...trips, bus_id: values[`${this.#scope}bus_id`], prices: this.#prices.read(values) };
+    return { ...trips, bus_id: values[`${this.#scope}bus_id`], prices: this.#prices?.read(values) };
   }
 }
 

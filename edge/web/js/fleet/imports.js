@@ -18,9 +18,12 @@ import { count, dateAndTime, dayText } from "../ui/format.js";
 import { polledView } from "../ui/polled-view.js";
 import { Preview } from "../ui/preview.js";
 import { CONSEQUENCES, go, read, readAll, write } from "./api.js";
-import { PriceFields, busField, prerequisite, timetablePage, today } from "./fields.js";
+import { prerequisite, timetablePage, today } from "./fields.js";
 import { acceptanceFields, closedTrips, readAcceptances } from "./import-closures.js";
-import { RuleFields, ruleMatches } from "./import-rules.js";
+import { ruleMatches } from "./import-rules.js";
+import { saleFields } from "./import-sale.js";
+import { inLocalTime, timeZoneOf } from "./import-times.js";
+import { cannotSetPrices } from "./known-prices.js";
 
 /** @import { Schema } from "#api" */
 /** @import { ConsoleContext, Org } from "../console/frame.js" */
@@ -85,7 +88,7 @@ export async function importsPage({ org }) {
     [
       { label: "Name", cell: (it) => h("a", { href: `#/console/imports/${it.id}` }, it.name) },
       { label: "Uploaded", cell: (it) => dateAndTime(it.created_at, org.time_zone) },
-      { label: "Calendar", cell: ({ feed }) => `${feed.first_day} to ${feed.last_day}` },
+      { label: "Calendar", cell: ({ feed }) => calendarOf(feed) },
       { label: "Status", cell: (it) => badge(STATES[it.state][0], STATES[it.state][1]) },
     ],
     imports,
@@ -116,6 +119,11 @@ export async function importPage({ id, org, signal }) {
   );
 }
 
+/** @param {Import["feed"]} feed */
+function calendarOf({ first_day, last_day }) {
+  return `${dayText(first_day)} to ${dayText(last_day)}`;
+}
+
 /** @param {Import} upload */
 function isRunning({ state }) {
   return state === "previewing" || state === "applying";
@@ -124,8 +132,7 @@ function isRunning({ state }) {
 /** @param {Import} upload @param {Bus[]} buses @param {Org} org @param {() => Promise<void>} reload */
 function importView(upload, buses, org, reload) {
   const { feed, state, error } = upload;
-  const days = [feed.first_day, feed.last_day].map(dayText).join(" to ");
-  const intro = `${count(feed.trips, "trip pattern")} from ${days} · ${feed.time_zones}`;
+  const intro = `${count(feed.trips, "trip pattern")} from ${calendarOf(feed)} · ${feed.time_zones}`;
   const rows = `${count(feed.skipped_rows, "row")} skipped, ${feed.corrected_rows} corrected`;
   const warnings = feed.warnings.map((warning) => h("li", {}, warning));
   const progress =
@@ -151,7 +158,8 @@ function importView(upload, buses, org, reload) {
 function differenceAndSettings(upload, buses, org, reload) {
   const settings =
     prerequisite(buses) ?? panel("Days and prices", settingsForm(upload, buses, org, reload));
-  const result = upload.difference && differencePanel(upload, upload.difference, reload);
+  const zone = timeZoneOf(upload.feed, org);
+  const result = upload.difference && differencePanel(upload, upload.difference, zone, reload);
   if (!result || upload.state === "applied") return [result, settings];
   const preview = new Preview("You have changed the settings. Preview them again.", settings);
   const show = preview.begin();
@@ -177,12 +185,12 @@ function unusedColumns(feed) {
 function settingsForm(upload, buses, org, reload) {
   const { id, feed, settings, difference, state } = upload;
   // Vehicles, prices and rules belong to the timetable. Days and consents belong to one upload.
-  const kept = upload.timetable_settings ?? settings;
+  const sale = saleFields(upload.timetable_settings ?? settings, buses, org);
+  if (!sale)
+    return h("p", "notice warning", `This timetable has no prices yet. ${cannotSetPrices()}`);
   const accepted = state === "applied" ? [] : (settings?.sell_anyway ?? []);
   const now = today(org.time_zone);
   const isPast = feed.last_day < now;
-  const prices = new PriceFields(org.currency, kept?.prices);
-  const rules = new RuleFields(buses, org.currency, kept);
   const from = settings?.from ?? (isPast || feed.first_day > now ? feed.first_day : now);
   const days = { name: "days", type: "number", min: 1, max: 366, required: "" };
   const shift = {
@@ -207,15 +215,13 @@ function settingsForm(upload, buses, org, reload) {
     async (values) => {
       const matches = ambiguous.map(({ trip }, index) => [trip, values[`match-${index}`]]);
       await write("POST", `/operator/imports/${id}/preview`, {
-        bus_id: values.bus_id,
+        ...sale.read(values),
         from: values.from,
         days: Number(values.days),
         shift_to: values.shift_to || null,
-        prices: prices.read(values),
         rename_stops: Boolean(values.rename),
         discard_changes: Boolean(values.discard),
         shorten_rides: Boolean(values.shorten),
-        fleet: rules.read(values),
         sell_anyway: readAcceptances(values),
         matches: Object.fromEntries(matches.filter(([, key]) => key)),
       });
@@ -226,15 +232,7 @@ function settingsForm(upload, buses, org, reload) {
       field("Number of days", { ...days, value: settings?.days ?? 14 }),
       field("Move to (optional)", shift, "Sells the first day’s trips on this date."),
     ),
-    busField(buses, kept?.bus_id, prices),
-    prices.element,
-    h(
-      "small",
-      {},
-      "The vehicle and prices are for new trips. A trip on sale keeps its own, and goes off sale if it has seats that this vehicle lacks.",
-    ),
-    rules.element,
-    h("small", {}, "The first rule that matches a trip replaces the vehicle and prices above."),
+    ...sale.fields,
     checkbox("Stops were renamed: match them by position", rename),
     checkbox("Undo changes by staff, such as closed stops and other platforms", discard),
     checkbox("If a trip loses stops, shorten its rides without asking", shorten),
@@ -244,8 +242,13 @@ function settingsForm(upload, buses, org, reload) {
   );
 }
 
-/** @param {Import} upload @param {Difference} difference @param {() => Promise<void>} reload */
-function differencePanel({ id, state }, difference, reload) {
+/**
+ * @param {Import} upload
+ * @param {Difference} difference
+ * @param {string} zone For the times.
+ * @param {() => Promise<void>} reload
+ */
+function differencePanel({ id, state }, difference, zone, reload) {
   const { counts, bookings, retimed, shrunk, plan_id, errors, unreadable_rows, trips } = difference;
   const isApplied = state === "applied";
   const needsForce = bookings + shrunk > 0;
@@ -261,7 +264,7 @@ function differencePanel({ id, state }, difference, reload) {
     [
       { label: "Trip", cell: (it) => it.trip },
       { label: "Status", cell: (it) => STATUSES[it.status] ?? it.status },
-      { label: "Changes", cell: (it) => [...it.details, it.error].filter(Boolean).join("; ") },
+      { label: "Changes", cell: (it) => changeList(it, zone) },
       { label: "Bookings affected", cell: (it) => `${it.bookings}`, numeric: true },
       { label: "Retimed", cell: (it) => `${it.retimed}`, numeric: true },
     ],
@@ -296,12 +299,19 @@ function differencePanel({ id, state }, difference, reload) {
         "Choose the departure of each ambiguous trip below, and preview again.",
       ),
     ruleMatches(difference),
-    closedTrips(difference, isApplied),
+    closedTrips(difference, isApplied, zone),
     errors > 0 && h("p", "notice danger", `${count(errors, "trip")} could not be imported.`),
     unreadable_rows > 0 &&
       h("p", "notice warning", `${count(unreadable_rows, "trip pattern")} cannot be read.`),
     list,
-    listed.length > 0 && h("small", {}, "The table has the first trips of each status."),
+    listed.length > 0 &&
+      h("small", {}, `The table has the first trips of each status. Times are in ${zone}.`),
     isApplied ? h("div", {}, linkButton("See the trips", "#/console/trips", "secondary")) : apply,
   );
+}
+
+/** @param {Difference["trips"][number]} trip @param {string} zone */
+function changeList({ details, error }, zone) {
+  const lines = error ? [...details, error] : details;
+  return h("div", {}, ...lines.map((line) => h("div", {}, inLocalTime(line, zone))));
 }

@@ -5,9 +5,11 @@ import { askInDialog, confirmAction, consolePage, select, table } from "../conso
 import { fill, h } from "../ui/dom.js";
 import { button, field, form, linkButton, submitButton } from "../ui/form.js";
 import { iconButton } from "../ui/icons.js";
-import { askingToForce, go, read, readAll, write } from "./api.js";
+import { Versioned } from "../ui/versioned.js";
+import { go, read, readAll, write } from "./api.js";
 import { timetablePage } from "./fields.js";
 import { OverlapConsent } from "./overlap.js";
+import { saveTimetableChange } from "./timetable-change.js";
 
 /** @import { ConsoleContext } from "../console/frame.js" */
 /** @import { Route, RouteStop } from "./api.js" */
@@ -48,6 +50,7 @@ function reversed(stops) {
 export async function routePage({ id, query, org }) {
   const path = /** @type {const} */ (`/operator/routes/${id}`);
   const route = id === "new" ? null : await read(path);
+  const record = route && new Versioned(route, () => read(path));
   const opposite = query.has("reverse") && (await read(`/operator/routes/${query.get("reverse")}`));
   const blank = () => ({
     id: "",
@@ -71,17 +74,16 @@ export async function routePage({ id, query, org }) {
       Object.assign(stops[0], { minutes: 0, dwell_minutes: 0 });
       stops[stops.length - 1].dwell_minutes = 0;
       const body = { name, stops, if_vehicle_free: overlap.isMissing };
-      if (!route) return write("POST", "/operator/routes", body).then(done);
+      if (!record) return write("POST", "/operator/routes", body).then(done);
       const identified = await identifyStops(stops, savedNames);
       if (!identified) return;
       const change = { ...body, stops: identified };
       const plan = (await staffQuery(`${path}/preview`, change).catch(overlap.ask)).data;
-      await askingToForce(
-        (consent) =>
-          write("PUT", path, { ...change, ...consent })
-            .catch(overlap.ask)
-            .then(done),
+      await saveTimetableChange(
+        record,
         plan,
+        (guards) => write("PUT", path, { ...change, ...guards }).catch(overlap.ask),
+        done,
       );
     },
     field("Route name", { name: "name", required: "", maxlength: 200, value: route?.name }),

@@ -3,28 +3,31 @@
 import { PolicyFields } from "../after-sale/policy-fields.js";
 import { staffQuery } from "../console/api.js";
 import { badge, checkbox, confirmAction, consolePage, fieldRow, table } from "../console/ui.js";
-import { capitalised } from "../orgs/roles.js";
+import { capitalised, may } from "../orgs/roles.js";
 import { readDates } from "../ui/dates.js";
 import { h } from "../ui/dom.js";
 import { field, form, linkButton, parsedField, submitButton } from "../ui/form.js";
 import { dayText } from "../ui/format.js";
+import { Versioned } from "../ui/versioned.js";
 import { askingToForce, go, read, readAll, write } from "./api.js";
-import { ClassFields } from "./class-fields.js";
+import { ClassFields, classList } from "./class-fields.js";
 import {
-  PriceFields,
   busField,
   crewFields,
-  keepDefault,
   prerequisite,
   readCrew,
   routeField,
   timetablePage,
   today,
 } from "./fields.js";
+import { usePricesOfRoute } from "./known-prices.js";
 import { OverlapConsent } from "./overlap.js";
+import { priceFields } from "./price-fields.js";
+import { saveTimetableChange } from "./timetable-change.js";
 
 /** @import { Schema } from "#api" */
-/** @import { ConsoleContext } from "../console/frame.js" */
+/** @import { ConsoleContext, Org } from "../console/frame.js" */
+/** @import { Bus, Route, StaffMember } from "./api.js" */
 
 /** @typedef {Schema<"Schedule">} Schedule */
 
@@ -78,45 +81,8 @@ export async function schedulePage({ id, org }) {
   const back = { label: "Schedules", href: "#/console/schedules" };
   const missing = prerequisite(buses, routes);
   if (missing) return consolePage("Add schedule", { back }, missing);
-  const currency = schedule?.currency ?? org.currency;
-  const prices = new PriceFields(currency, schedule?.prices);
-  const zones = new Set(buses.flatMap((bus) => bus.zones));
-  const classes = new ClassFields(currency, [...zones], schedule?.classes);
-  const policy = await PolicyFields.load(schedule && path, currency);
+  const editor = await scheduleForm(schedule, org, { buses, routes, staff });
   const done = () => go("/schedules");
-  const overlap = new OverlapConsent();
-  const editor = form(
-    async (values) => {
-      const body = {
-        ...definition(values),
-        prices: keepDefault(schedule?.prices ?? [], prices.read(values)),
-        classes: classes.read(values),
-        if_vehicle_free: overlap.isMissing,
-      };
-      const { save } = policy.read(values);
-      const finish = (/** @type {Schedule} */ saved) =>
-        save(`/operator/schedules/${saved.id}`).then(done);
-      if (!schedule)
-        return write("POST", "/operator/schedules", body).catch(overlap.ask).then(finish);
-      const plan = (await staffQuery(`${path}/preview`, body).catch(overlap.ask)).data;
-      await askingToForce(
-        (consent) => write("PUT", path, { ...body, ...consent }).then(finish),
-        plan,
-      );
-    },
-    fieldRow(routeField(routes, schedule?.route_id), busField(buses, schedule?.bus_id, prices)),
-    ...dayFields(schedule, today(org.time_zone)),
-    h("h2", {}, "Prices"),
-    prices.element,
-    h("small", {}, "Prices above 0 apply where the route’s fare table has no fare."),
-    classes.element,
-    checkbox("Buyers queue in a waiting room", { name: "queue", checked: schedule?.waiting_room }),
-    policy.element,
-    h("h2", {}, "Crew"),
-    crewFields(staff, schedule?.crew ?? []),
-    overlap.element,
-    submitButton(schedule ? "Save schedule" : "Publish schedule"),
-  );
   const remove = () =>
     askingToForce(({ force, plan_id = "" }) =>
       write("DELETE", `${path}?force=${force}&plan_id=${plan_id}`).then(done),
@@ -132,6 +98,60 @@ export async function schedulePage({ id, org }) {
     { back, actions, intro },
     schedule?.problem && h("p", "notice danger", problem),
     h("div", "card", editor),
+  );
+}
+
+/**
+ * @param {Schedule | undefined} schedule
+ * @param {Org} org
+ * @param {{buses: Bus[], routes: Route[], staff: StaffMember[]}} choices
+ */
+async function scheduleForm(schedule, org, { buses, routes, staff }) {
+  const path = /** @type {const} */ (`/operator/schedules/${schedule?.id}`);
+  const record = schedule && new Versioned(schedule, () => read(path));
+  const currency = schedule?.currency ?? org.currency;
+  const prices = priceFields(currency, schedule?.prices);
+  const route = routeField(routes, schedule?.route_id);
+  usePricesOfRoute(prices, route, schedule);
+  const zones = [...new Set(buses.flatMap((bus) => bus.zones))];
+  const classes = may("pricing") ? new ClassFields(currency, zones, schedule?.classes) : undefined;
+  const policy = await PolicyFields.load(schedule && path, currency);
+  const overlap = new OverlapConsent();
+  /** @param {Record<string, string>} values */
+  const submit = async (values) => {
+    const body = {
+      ...definition(values),
+      currency: prices.currency,
+      prices: prices.read(values, schedule?.prices),
+      classes: classes?.read(values),
+      if_vehicle_free: overlap.isMissing,
+    };
+    const { save } = await policy.read(values);
+    const finish = (/** @type {Schedule} */ saved) =>
+      save(`/operator/schedules/${saved.id}`).then(() => go("/schedules"));
+    if (!record) return write("POST", "/operator/schedules", body).catch(overlap.ask).then(finish);
+    const plan = (await staffQuery(`${path}/preview`, body).catch(overlap.ask)).data;
+    await saveTimetableChange(
+      record,
+      plan,
+      (guards) => write("PUT", path, { ...body, ...guards }),
+      finish,
+    );
+  };
+  return form(
+    submit,
+    fieldRow(route, busField(buses, schedule?.bus_id, prices)),
+    ...dayFields(schedule, today(org.time_zone)),
+    h("h2", {}, "Prices"),
+    prices.element,
+    h("small", {}, "Prices above 0 apply where the route’s fare table has no fare."),
+    classes?.element ?? classList(schedule?.classes ?? [], currency),
+    checkbox("Buyers queue in a waiting room", { name: "queue", checked: schedule?.waiting_room }),
+    policy.element,
+    h("h2", {}, "Crew"),
+    crewFields(staff, schedule?.crew ?? []),
+    overlap.element,
+    submitButton(schedule ? "Save schedule" : "Publish schedule"),
   );
 }
 

@@ -2,14 +2,18 @@
 
 import { currentUser } from "../api/session.js";
 import { staffRequest } from "../console/api.js";
-import { badge, checkbox, consolePage, fieldRow, table } from "../console/ui.js";
+import { badge, checkbox, consolePage, fieldRow, table, tabs } from "../console/ui.js";
+import { may } from "../orgs/roles.js";
+import { linkWith } from "../router.js";
 import { h } from "../ui/dom.js";
 import { field, form, linkButton, submitButton } from "../ui/form.js";
 import { dateAndTime } from "../ui/format.js";
 import { pagedList } from "../ui/paged-list.js";
 import { go, readAll, write } from "./api.js";
-import { PriceFields, busField, prerequisite, routeField, today } from "./fields.js";
+import { busField, prerequisite, routeField, today } from "./fields.js";
+import { usePricesOfRoute } from "./known-prices.js";
 import { OverlapConsent } from "./overlap.js";
+import { priceFields } from "./price-fields.js";
 import { offSaleBadge } from "./price-review.js";
 
 /** @import { ConsoleContext } from "../console/frame.js" */
@@ -31,6 +35,9 @@ const RESTRICTED_SALES = {
   paused: ["Sale paused", "warning"],
   closed: ["Sale closed", "neutral"],
 };
+
+/** What a link can limit the list to, by its parameter. */
+const SUBJECTS = { bus_id: "vehicle", schedule_id: "schedule", route_id: "route" };
 
 /** @param {Trip} trip */
 export function stateBadge({ state, sale_state }) {
@@ -88,15 +95,43 @@ export function tripTable(trips, emptyText) {
   );
 }
 
+/** @param {URLSearchParams} query @param {Record<string, string>} replacements */
+function readTrips(query, replacements) {
+  const search = new URLSearchParams({ ...Object.fromEntries(query), ...replacements });
+  return staffRequest("GET", `/catalog/trips?${search}`);
+}
+
+/**
+ * On a busy line, the trips that have left would fill the first pages. So they have a tab.
+ * @param {URLSearchParams} query
+ * @param {boolean} showsStarted
+ */
+async function periodTabs(query, showsStarted) {
+  const { meta } = await readTrips(query, { started: "true", page: "1", per_page: "1" });
+  if (meta.total === 0 && !showsStarted) return null;
+  return tabs("Period", [
+    { label: "Upcoming", href: linkWith({ started: "", page: "" }), current: !showsStarted },
+    {
+      label: `Under way or recent (${meta.total})`,
+      href: linkWith({ started: "true", page: "" }),
+      current: showsStarted,
+    },
+  ]);
+}
+
 /** @param {ConsoleContext} context */
-export async function tripsPage({ query, org }) {
-  const { rows, pager } = await pagedList(query, (page) => {
-    const search = new URLSearchParams({ ...Object.fromEntries(query), page });
-    return staffRequest("GET", `/catalog/trips?${search}`);
-  });
+export async function tripsPage({ query }) {
+  const isOneDay = query.has("date");
+  const showsStarted = query.get("started") === "true";
+  /** @type {Record<string, string>} */
+  const period = isOneDay ? {} : { started: `${showsStarted}` };
+  const [{ rows, pager }, periods] = await Promise.all([
+    pagedList(query, (page) => readTrips(query, { ...period, page })),
+    !isOneDay && periodTabs(query, showsStarted),
+  ]);
   const filter = form(
     ({ q, date, crew }) => {
-      const values = { ...Object.fromEntries(query), page: "", q, date, crew };
+      const values = { ...Object.fromEntries(query), page: "", started: "", q, date, crew };
       go(`/trips?${new URLSearchParams(Object.entries(values).filter(([, value]) => value))}`);
     },
     field("Title or stop", { name: "q", type: "search", maxlength: 200, value: query.get("q") }),
@@ -104,13 +139,13 @@ export async function tripsPage({ query, org }) {
     checkbox("My duties", { name: "crew", value: currentUser()?.id, checked: query.has("crew") }),
     submitButton("Filter", "secondary"),
   );
-  const actions = org.permissions.includes("catalog")
+  const actions = may("catalog")
     ? [
         linkButton("Add single trip", "#/console/trips/new", "secondary"),
         linkButton("Add schedule", "#/console/schedules/new"),
       ]
     : [];
-  const subject = query.has("bus_id") ? "vehicle" : query.has("schedule_id") && "schedule";
+  const subject = Object.entries(SUBJECTS).find(([name]) => query.has(name))?.[1];
   return consolePage(
     "Trips",
     {
@@ -118,6 +153,7 @@ export async function tripsPage({ query, org }) {
       actions,
     },
     h("div", "trip-filter", filter),
+    periods,
     tripTable(rows, query.size ? "No trips match." : "No upcoming trips."),
     pager,
   );
@@ -132,7 +168,9 @@ export async function newTripPage({ org }) {
   const header = { back: { label: "Trips", href: "#/console/trips" } };
   const missing = prerequisite(buses, routes);
   if (missing) return consolePage("Add single trip", header, missing);
-  const prices = new PriceFields(org.currency);
+  const prices = priceFields(org.currency);
+  const route = routeField(routes);
+  usePricesOfRoute(prices, route);
   const overlap = new OverlapConsent();
   const editor = form(
     async (values) => {
@@ -142,12 +180,13 @@ export async function newTripPage({ org }) {
         bus_id,
         date,
         departure,
+        currency: prices.currency,
         prices: prices.read(values),
         if_vehicle_free: overlap.isMissing,
       };
       go(`/trips/${(await write("POST", "/catalog/trips", body).catch(overlap.ask)).id}`);
     },
-    fieldRow(routeField(routes), busField(buses, null, prices)),
+    fieldRow(route, busField(buses, null, prices)),
     fieldRow(
       field("Day", { name: "date", type: "date", required: "", value: today(org.time_zone) }),
       field("Departure time", { name: "departure", type: "time", required: "" }),

@@ -1,5 +1,6 @@
 // The list of halls, and one hall with its plan and its shows.
 
+import { staffRequest } from "../console/api.js";
 import { ColumnForm } from "../console/column-form.js";
 import {
   badge,
@@ -18,6 +19,7 @@ import { alertBox, describeError } from "../ui/errors.js";
 import { readText } from "../ui/file-text.js";
 import { button, field, linkButton, submitButton } from "../ui/form.js";
 import { count, dateAndTime, joined } from "../ui/format.js";
+import { pagedList } from "../ui/paged-list.js";
 import { openFile } from "./file.js";
 import { SHOWS_KEEP_PLAN, notEditable, planPreview, saveLayout, versionedHall } from "./parts.js";
 
@@ -82,8 +84,11 @@ function upload() {
 }
 
 /** @param {ConsoleContext} context */
-export async function hallPage({ id, org }) {
-  const hall = await read(`/catalog/halls/${id}`);
+export async function hallPage({ id, org, query }) {
+  const [hall, shows] = await Promise.all([
+    read(`/catalog/halls/${id}`),
+    pagedList(query, (page) => staffRequest("GET", `/catalog/halls/${id}/shows?page=${page}`)),
+  ]);
   const opened = openFile(hall.layout);
   const remove = () => write("DELETE", `/catalog/halls/${id}`).then(() => go("/halls"));
   const actions = [
@@ -103,7 +108,12 @@ export async function hallPage({ id, org }) {
       "Plan",
       planPreview(() => ({ hall_id: hall.id })),
     ),
-    panel("Upcoming shows", h("p", "muted", SHOWS_KEEP_PLAN), ...showTable(hall, org.time_zone)),
+    panel(
+      "Upcoming shows",
+      h("p", "muted", SHOWS_KEEP_PLAN),
+      ...showTable(hall, shows.rows, org.time_zone),
+      shows.pager,
+    ),
   );
 }
 
@@ -157,8 +167,8 @@ function replaceFile(hall) {
   openDialog("Replace file", submitButton("Save hall"), submit, fields);
 }
 
-/** @param {Hall} hall @param {string} timeZone */
-function showTable(hall, timeZone) {
+/** @param {Hall} hall @param {Schema<"HallShow">[]} shows @param {string} timeZone */
+function showTable(hall, shows, timeZone) {
   const problem = alertBox();
   /** @param {string} id */
   const apply = (id) =>
@@ -184,7 +194,7 @@ function showTable(hall, timeZone) {
             : badge("Current", "success"),
       },
     ],
-    hall.shows,
+    shows,
     "None yet. Choose this hall when you add a show to an event.",
   );
   return [problem, list];

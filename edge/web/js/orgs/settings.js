@@ -10,21 +10,20 @@ import { parseDecimal } from "../ui/amount.js";
 import { h } from "../ui/dom.js";
 import { field, form, parsedField, submitButton } from "../ui/form.js";
 import { formPage } from "../ui/layout.js";
+import { Versioned } from "../ui/versioned.js";
+import { CurrencySteps, currencyField } from "./currency.js";
 
 /** @param {{name?: string, time_zone: string, currency: string}} org */
 function orgFields({ name, time_zone, currency }) {
-  /** @param {"timeZone" | "currency"} kind @param {string} present */
-  const options = (kind, present) =>
-    [...new Set([...Intl.supportedValuesOf(kind), present])]
-      .sort()
-      .map((value) => ({ value, label: value.replaceAll("_", " ") }));
+  const zones = [...new Set([...Intl.supportedValuesOf("timeZone"), time_zone || "UTC"])]
+    .sort()
+    .map((value) => ({ value, label: value.replaceAll("_", " ") }));
   // An organisation without a time zone starts with an empty choice, which cannot be saved.
-  const zones = options("timeZone", time_zone || "UTC");
   if (!time_zone) zones.unshift({ value: "", label: "Choose a time zone" });
   return [
     field("Organisation name", { name: "name", required: true, maxlength: 100, value: name }),
     select("Time zone", { name: "time_zone", required: true, value: time_zone }, zones),
-    select("Currency", { name: "currency", value: currency }, options("currency", currency)),
+    currencyField("Currency", currency),
   ];
 }
 
@@ -91,45 +90,73 @@ export function newOrgPage() {
   );
 }
 
-/** @param {import("../console/frame.js").ConsoleContext} context */
-export async function settingsPage({ org, query }) {
-  const policy = (await staffRequest("GET", "/operator/refund-policy")).data;
-  const showSaved = () =>
-    query.has("saved") ? reloadPage() : location.replace("#/console/settings?saved");
+/** @param {import("../console/frame.js").Org} org @param {() => void} showSaved */
+function detailsForm(org, showSaved) {
+  const record = new Versioned(org, async () => (await staffRequest("GET", "/orgs/current")).data);
+  const steps = new CurrencySteps(org.currency);
   /** @param {Record<string, string>} values */
   const save = async ({ name, time_zone, currency, reply_to, guests, rate, ...texts }) => {
     const seller = { ...texts, tax_percent: rate.trim() ? readPercent(rate) : null };
-    const body = { name, time_zone, currency, reply_to, guest_checkout: Boolean(guests), seller };
-    await staffRequest("PUT", "/orgs/current", { body });
+    const entries = {
+      name,
+      time_zone,
+      currency,
+      reply_to,
+      guest_checkout: Boolean(guests),
+      seller,
+    };
+    await record.save(async ({ version }) => {
+      const body = { ...entries, if_version: version };
+      return (await staffRequest("PUT", "/orgs/current", { body }).catch(steps.show)).data;
+    });
     showSaved();
   };
+  return form(
+    save,
+    ...orgFields({ ...org, time_zone: org.has_time_zone ? org.time_zone : "" }),
+    steps.element,
+    h(
+      "small",
+      {},
+      "Existing trips keep their time zone. The currency can change while nothing has a price in it.",
+    ),
+    ...sellerFields(org),
+    submitButton("Save changes"),
+  );
+}
+
+/** @param {string} currency @param {() => void} showSaved */
+async function policyForm(currency, showSaved) {
+  const path = "/operator/refund-policy";
+  const { data, meta } = await staffRequest("GET", path);
+  const record = new Versioned(meta, async () => (await staffRequest("GET", path)).meta);
   /** @param {Record<string, string>} values */
-  const savePolicy = async (values) => {
-    const body = readPolicy(values, org.currency);
-    await staffRequest("PUT", "/operator/refund-policy", { body });
+  const save = async (values) => {
+    const body = readPolicy(values, currency);
+    await record.save(
+      async ({ version }) =>
+        (await staffRequest("PUT", `${path}?if_version=${version}`, { body })).meta,
+    );
     showSaved();
   };
-  const defaults = "The time zone and currency are defaults. Existing trips keep theirs.";
+  return form(save, ...policyInputs(data, currency), submitButton("Save refund policy"));
+}
+
+/** @param {import("../console/frame.js").ConsoleContext} context */
+export async function settingsPage({ org, query }) {
+  const showSaved = () =>
+    query.has("saved") ? reloadPage() : location.replace("#/console/settings?saved");
   /** @param {string} term @param {string} value */
   const definition = (term, value) => h("div", {}, h("dt", {}, term), h("dd", {}, value));
   return consolePage(
     "Settings",
     {},
     query.has("saved") && h("p", { class: "notice success", role: "status" }, "Saved."),
-    panel(
-      "Details",
-      form(
-        save,
-        ...orgFields({ ...org, time_zone: org.has_time_zone ? org.time_zone : "" }),
-        h("small", {}, defaults),
-        ...sellerFields(org),
-        submitButton("Save changes"),
-      ),
-    ),
+    panel("Details", detailsForm(org, showSaved)),
     panel(
       "Default refund policy",
       h("p", "muted", "For all trips and shows whose schedule or event has no policy of its own."),
-      form(savePolicy, ...policyInputs(policy, org.currency), submitButton("Save refund policy")),
+      await policyForm(org.currency, showSaved),
     ),
     panel(
       "For the API",

@@ -18,7 +18,7 @@ const AMOUNTS = [
   { label: "Revenue", cell: (row) => money(row.revenue, row.currency) },
 ];
 
-/** @param {import("../console/frame.js").ConsoleContext} context */
+/** @param {import("./page.js").ReportContext} context */
 export async function breakdownPage(context) {
   const report = context.id === "shows" ? "shows" : "routes";
   const { from, to } = rangeOf(context, -13, 0);
@@ -28,7 +28,7 @@ export async function breakdownPage(context) {
   const { rows, pager } = await pagedList(context.query, (page) =>
     staffRequest("GET", `/operator/reports/${report}?${query}&page=${page}`),
   );
-  const label = report === "shows" ? "Show" : "Route or event";
+  const label = report === "shows" ? context.words.one : context.words.group;
   /** @param {Row} row */
   const cell = ({ name, starts_at }) =>
     h("div", {}, name, h("div", "muted", dateAndTime(starts_at, sales.time_zone)));
@@ -52,7 +52,7 @@ export async function breakdownPage(context) {
       h(
         "p",
         "muted",
-        "Sales and refunds count on the day on which they were made. An exchange moves its money to the new departure.",
+        "Sales and refunds count on the day on which they were made. An exchange moves its money to the new date.",
       ),
       table(title, columns, rows, "Nothing was reserved or sold on these days."),
       pager,

@@ -10,17 +10,23 @@ import { datePart } from "../ui/format.js";
 /** @import { Schema } from "#api" */
 /** @import { ConsoleContext } from "../console/frame.js" */
 /** @import { Child } from "../ui/dom.js" */
+/** @import { Words } from "./words.js" */
 
 /** @typedef {{from: string, to: string, by?: string}} Range */
 /** @typedef {Schema<"Period">} Period */
+/** @typedef {ConsoleContext & {words: Words}} ReportContext */
 
 const DAY_MS = 86_400_000;
-const TABS = [
-  { label: "Sales", path: "/reports" },
-  { label: "By show", path: "/reports/shows" },
-  { label: "By route", path: "/reports/routes" },
-  { label: "Load factor", path: "/reports/load" },
-];
+
+/** @param {Words} words */
+function tabsIn({ one, group, load }) {
+  return [
+    { label: "Sales", path: "/reports" },
+    { label: `By ${one.toLowerCase()}`, path: "/reports/shows" },
+    { label: `By ${group.toLowerCase()}`, path: "/reports/routes" },
+    { label: load, path: "/reports/load" },
+  ];
+}
 
 /**
  * The range in the address, or else the given days counted from today.
@@ -41,13 +47,13 @@ export function rangeOf({ query, org }, first, last) {
 }
 
 /**
- * @param {ConsoleContext} context
+ * @param {ReportContext} context
  * @param {string} path
  * @param {Range} range
  * @param {...Child} children
  */
-export function reportPage({ org }, path, range, ...children) {
-  const links = TABS.map((tab) => ({
+export function reportPage({ org, words }, path, range, ...children) {
+  const links = tabsIn(words).map((tab) => ({
     label: tab.label,
     href: `#/console${tab.path}`,
     current: tab.path === path,

@@ -14,7 +14,7 @@ import { ticketFigures, ticketsSold } from "./tickets.js";
 /** @typedef {Schema<"SalesFigures">} Figures */
 /** @typedef {Schema<"CurrencySales">} CurrencySales */
 
-/** @param {import("../console/frame.js").ConsoleContext} context */
+/** @param {import("./page.js").ReportContext} context */
 export async function salesPage(context) {
   const range = rangeOf(context, -13, 0);
   const path = /** @type {const} */ (`/operator/reports/sales?${new URLSearchParams(range)}`);

@@ -38,6 +38,13 @@ export class Versioned {
     }
   }
 
+  /** Reports a conflict before a form saves anything else, or asks for consent. */
+  async ensureUnchanged() {
+    const present = await this.#read();
+    if (present.version === this.stored.version) return;
+    throw new FormError(CONFLICT, { actions: this.#choices(present) });
+  }
+
   /** @param {Stored} present */
   #choices(present) {
     const compare = linkButton("See them in a new tab", location.href, "secondary");
