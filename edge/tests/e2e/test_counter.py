@@ -206,6 +206,32 @@ def test_the_list_has_every_passenger_and_each_is_admitted_once(shop: Shop) -> N
     refused(staff.post(f"operator/check-ins/{booking['id']}.1"), 410, "TICKET_CANCELLED")
 
 
+def test_a_cashier_reads_only_their_own_sales_again(shop: Shop) -> None:
+    org = shop.org()
+    show, cashier = org_show(shop, org), org.staff("cashier")
+    own, other = sold(cashier, show, "1A")["id"], sold(org.owner, show, "1B")["id"]
+    for staff in (cashier, org.owner):
+        assert ok(staff.get(f"operator/counter/sales/{own}"))["booking"]["seats"] == ["1A"]
+    refused(cashier.get(f"operator/counter/sales/{other}"), 404, "NOT_FOUND")
+
+
+def test_the_boarding_list_is_filtered_and_paged(shop: Shop) -> None:
+    org = shop.org()
+    shows = {at: org_show(shop, org, stops=stops(at, 5, 6)) for at in (2, -2, 1, -1)}
+    sold(org.owner, shows[2], "1A", "1B")
+
+    def listed(**query: object) -> list[tuple[int, int]]:
+        starts = {show["id"]: at for at, show in shows.items()}
+        trips = ok(org.owner.get("operator/boarding", **query))
+        return [(starts[trip["show_id"]], trip["booked"]) for trip in trips]
+
+    assert listed() == [(-2, 0), (-1, 0), (1, 0), (2, 2)]
+    assert listed(started="true") == [(-1, 0), (-2, 0)]
+    assert listed(started="false", on_sale="true", per_page=1, page=2) == [(2, 2)]
+    assert listed(trip_id=shows[1]["trip_id"], events="false") == [(1, 0)]
+    assert listed(events="true") == []
+
+
 def test_a_late_sale_and_its_payout_count_once_across_crashes(shop: Shop) -> None:
     org = shop.org()
     show, staff = org_show(shop, org, stops=stops(-1, 1, 2)), org.owner.keyed("sale")

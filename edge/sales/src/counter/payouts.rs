@@ -2,12 +2,12 @@
 
 use axum::extract::State;
 use base::error::Result;
-use base::http::{Data, Empty, Json, Page, Paging, Query};
+use base::http::{Data, Empty, Json, Page, Paging, Path, Query};
 use base::store::{Statement, row};
 use identity::accounts::users;
 use identity::orgs::{Staff, can};
 use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
+use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
 
 use crate::app::{App, Routes};
@@ -15,7 +15,7 @@ use crate::orders::{self, direct};
 use crate::payments::records::PaymentMethod;
 
 pub(super) fn routes() -> Routes {
-    Routes::new().routes(routes!(list_owed_cash, pay_out_cash))
+    Routes::new().routes(routes!(list_owed_cash, pay_out_cash)).routes(routes!(check_payout))
 }
 
 #[derive(Serialize, ToSchema)]
@@ -71,6 +71,36 @@ async fn owed(app: &App, org: &str, id: &str, method: PaymentMethod) -> Result<O
         currency: order.first().currency.clone(),
         reference: order.reference.unwrap_or_default(),
     })
+}
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct PayoutQuery {
+    /// `cash`, which is the default, or `terminal`.
+    #[param(inline)]
+    method: Option<PaymentMethod>,
+}
+
+#[derive(Serialize, ToSchema)]
+struct AllowedPayout {
+    /// In minor units.
+    amount: i64,
+    currency: String,
+}
+
+/// Read what may be handed back for an order now, or get the refusal that its payout would get
+#[utoipa::path(get, path = "/api/v1/operator/counter/payouts/{id}", params(PayoutQuery),
+    security(("token" = ["staff:counter"])), responses((status = 200, body = Data<AllowedPayout>)))]
+async fn check_payout(
+    State(app): State<App>,
+    staff: Staff<can::Counter>,
+    Path(id): Path<String>,
+    Query(query): Query<PayoutQuery>,
+) -> Result<Data<AllowedPayout>> {
+    let order = orders::get(&app.store, id.parse()?).await?;
+    let method = query.method.unwrap_or(PaymentMethod::Cash);
+    let amount = order.payable_at_counter(&staff.org.id, method)?;
+    Ok(AllowedPayout { amount, currency: order.first().currency.clone() }.into())
 }
 
 #[derive(Deserialize, ToSchema)]

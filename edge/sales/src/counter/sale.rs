@@ -3,7 +3,7 @@
 use axum::extract::State;
 use axum::response::{IntoResponse as _, Response};
 use base::error::{Code, Error, Result};
-use base::http::{Created, Data, IdempotencyKey, Json, mark_replayed};
+use base::http::{Created, Data, IdempotencyKey, Json, Path, mark_replayed};
 use base::store::columns::to_json;
 use base::{crash, ids, money, validate};
 use client_sdk::ids::HoldId;
@@ -21,7 +21,7 @@ use crate::admission::reserve::place;
 use crate::app::{App, Routes};
 use crate::catalog::{names, shows, stop_indexes};
 use crate::ids::OrderId;
-use crate::orders::bookings::{self, BookingStatus};
+use crate::orders::bookings::{self, Booking, BookingStatus};
 use crate::orders::locked::Locked;
 use crate::orders::{BookingView, Purchase, cancellation, direct, holders, places, saga};
 use crate::payments::records::PaymentMethod;
@@ -30,7 +30,7 @@ use crate::tickets::Link;
 const PRICE_CHANGED: Code = Code::new("PRICE_CHANGED", 409);
 
 pub(super) fn routes() -> Routes {
-    Routes::new().routes(routes!(sell_at_counter))
+    Routes::new().routes(routes!(sell_at_counter)).routes(routes!(get_counter_sale))
 }
 
 #[derive(Serialize, Deserialize, ToSchema)]
@@ -62,6 +62,32 @@ struct CounterSale {
     pdf_url: Option<String>,
 }
 
+impl CounterSale {
+    async fn of(app: &App, booking: &Booking) -> Result<Self> {
+        // A retry or a read after a code was replaced must not get the new one.
+        let link = || Link::new(app, booking.id, 0).path;
+        let pdf_url = (booking.status == BookingStatus::Confirmed).then(link);
+        Ok(Self { booking: booking.view(app).await?, pdf_url })
+    }
+}
+
+/// Read a sale again, by its booking's id. Other members' sales need the permission `orders`
+#[utoipa::path(get, path = "/api/v1/operator/counter/sales/{id}",
+    security(("token" = ["staff:counter"])), responses((status = 200, body = Data<CounterSale>)))]
+async fn get_counter_sale(
+    State(app): State<App>,
+    staff: Staff<can::Counter>,
+    Path(id): Path<String>,
+) -> Result<Data<CounterSale>> {
+    let booking = bookings::get_if(&app.store, &id, |_| true).await?;
+    // The reply leads to the tickets' codes.
+    let only = (!staff.may(Permission::Orders)).then_some(staff.user.id.as_str());
+    if !direct::has_sold(&app, &staff.org, only, &booking).await? {
+        return Err(Error::not_found("booking"));
+    }
+    Ok(CounterSale::of(&app, &booking).await?.into())
+}
+
 /// Sell tickets for cash or by card, or give them away, until the ride or show is over
 ///
 /// Needs an `Idempotency-Key`.
@@ -86,9 +112,7 @@ async fn sell_at_counter(
     let is_new = pay(&app, &staff, id, &body).await?;
     Box::pin(saga::confirm_order(&app, OrderId::of_first_booking(id))).await?;
     let booking = bookings::get(&app.store, id).await?;
-    // A retry after a code was replaced must not get the new one.
-    let pdf_url = (booking.status == BookingStatus::Confirmed).then(|| Link::new(&app, id, 0).path);
-    let sale = Created(CounterSale { booking: booking.view(&app).await?, pdf_url });
+    let sale = Created(CounterSale::of(&app, &booking).await?);
     Ok(if is_new { sale.into_response() } else { mark_replayed(sale) })
 }
 

@@ -13,6 +13,7 @@ use jiff::civil::Date;
 use jiff::tz::TimeZone;
 use serde_json::json;
 
+use super::bookings::Booking;
 use super::change::{Change, Effect};
 use super::ledger::Kind;
 use super::locked::Locked;
@@ -20,6 +21,8 @@ use super::{Order, Purchase};
 use crate::app::App;
 use crate::ids::OrderId;
 use crate::payments::records::{Payment, PaymentMethod};
+
+const DAY_S: u32 = 86_400;
 
 impl Order {
     /// Whether risk rules see it: an order that staff did not sell, or an exchange paid online.
@@ -38,6 +41,29 @@ impl Order {
 
     pub(crate) fn owed_at_counter(&self, org: &str, method: PaymentMethod) -> i64 {
         self.counter_debts(org).filter(|it| it.0.method == method).map(|(_, owed)| owed).sum()
+    }
+
+    /// What the organisation's staff may hand back now. Fails with the cause if that is nothing.
+    pub(crate) fn payable_at_counter(&self, org: &str, method: PaymentMethod) -> Result<i64> {
+        if self.bookings.iter().all(|booking| booking.tenant_id != org) {
+            return Err(Error::not_found("order"));
+        }
+        let nothing = match method {
+            PaymentMethod::Cash => "no cash",
+            PaymentMethod::Terminal => "no card refund",
+            _ => return Err(Error::invalid("method", "must be cash or terminal")),
+        };
+        let owed = self.owed_at_counter(org, method);
+        if owed == 0 {
+            let message = format!("{nothing} is owed; it may have been paid back already");
+            return Err(Code::CONFLICT.error(message));
+        }
+        if self.has_lost_action() {
+            let message =
+                "this may have been paid back before a restore; resolve its payment issue";
+            return Err(Code::CONFLICT.error(message).detail("issue_kind", "lost_action"));
+        }
+        Ok(owed)
     }
 }
 
@@ -126,24 +152,9 @@ pub(crate) async fn pay_out(
 ) -> Result<()> {
     let mut locked = Locked::begin(app, id).await?;
     let order = &locked.change.order;
-    if order.bookings.iter().all(|booking| booking.tenant_id != staff.org.id) {
-        return Err(Error::not_found("order"));
-    }
-    let owed = order.owed_at_counter(&staff.org.id, method);
+    let owed = order.payable_at_counter(&staff.org.id, method)?;
     let currency = &order.first().currency;
-    let (kind, what) = match method {
-        PaymentMethod::Cash => ("payout", "no cash"),
-        PaymentMethod::Terminal => ("terminal_payout", "no card refund"),
-        _ => return Err(Error::invalid("method", "must be cash or terminal")),
-    };
-    if owed == 0 {
-        let message = format!("{what} is owed; it may have been paid back already");
-        return Err(Code::CONFLICT.error(message));
-    }
-    if order.has_lost_action() {
-        let message = "this may have been paid back before a restore; resolve its payment issue";
-        return Err(Code::CONFLICT.error(message));
-    }
+    let kind = if method == PaymentMethod::Cash { "payout" } else { "terminal_payout" };
     if owed != amount {
         let message = format!("the amount to pay back is {}", money::format(owed, currency)?);
         return Err(Code::CONFLICT.error(message).detail("amount", owed));
@@ -157,10 +168,30 @@ pub(crate) async fn pay_out(
     Ok(())
 }
 
+/// Whether the booking is a sale at the organisation's counter, by `only` that member if given.
+pub(crate) async fn has_sold(
+    app: &App,
+    org: &Org,
+    only: Option<&str>,
+    booking: &Booking,
+) -> Result<bool> {
+    // The days let the statement use an index. They allow for a sale around midnight, and for a
+    // change of the time zone. The entry of an exchange has no tickets.
+    let select = "SELECT COUNT(*) FROM counter_entries WHERE tenant_id = $1 AND day >= $2
+        AND day <= $3 AND order_id = $4 AND tickets > 0 AND staff_id = COALESCE($5, staff_id)";
+    let around = [booking.created_at.minus_s(DAY_S), booking.created_at.plus_s(DAY_S)];
+    let [from, to] = around.map(|at| day_of(org, at).to_string());
+    let select = sql!(select, org.id, from, to, OrderId::of_first_booking(booking.id), only);
+    Ok(select.count(&app.store.reader).await? > 0)
+}
+
 /// The day that the organisation's entries count for at present.
 pub(crate) fn today(org: &Org) -> Date {
-    Time::now()
-        .timestamp()
+    day_of(org, Time::now())
+}
+
+fn day_of(org: &Org, at: Time) -> Date {
+    at.timestamp()
         .to_zoned_datetime(time_zones::get(&org.time_zone).unwrap_or(TimeZone::UTC))
         .date()
 }

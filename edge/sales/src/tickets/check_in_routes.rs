@@ -10,7 +10,7 @@ use serde::Deserialize;
 use utoipa::IntoParams;
 use utoipa_axum::routes;
 
-use super::door::{self, Admission, CheckInRequest, Inspector};
+use super::door::{self, Admission, CheckInRequest, CheckInState, Inspector};
 use super::gate_file::GateFile;
 use super::validity::Conditions;
 use crate::app::{App, Routes};
@@ -20,7 +20,7 @@ pub(super) fn routes() -> Routes {
         .routes(routes!(check_in_by_key))
         .routes(routes!(get_gate_keys))
         .routes(routes!(check_in_by_staff))
-        .routes(routes!(check_in_by_id, undo_check_in))
+        .routes(routes!(get_check_in, check_in_by_id, undo_check_in))
 }
 
 /// Admit a ticket, once. An organisation's key admits only its own
@@ -53,6 +53,17 @@ async fn check_in_by_staff(
 ) -> Result<Data<Admission>> {
     let inspector = inspector(&staff.user.id, Some(&staff.org.id), &key);
     Ok(door::admit(&app, inspector, request).await?.into())
+}
+
+/// Read a ticket and its check-in, without admitting it
+#[utoipa::path(get, path = "/api/v1/operator/check-ins/{id}",
+    security(("token" = ["staff:check_in"])), responses((status = 200, body = Data<CheckInState>)))]
+async fn get_check_in(
+    State(app): State<App>,
+    staff: Staff<can::CheckIn>,
+    Path(id): Path<String>,
+) -> Result<Data<CheckInState>> {
+    Ok(door::state(&app, &staff.org.id, id.parse()?).await?.into())
 }
 
 /// Admit a ticket without its code, after finding it by reference or name

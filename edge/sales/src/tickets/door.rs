@@ -24,7 +24,7 @@ use crate::orders::period::Period;
 use crate::orders::ride::Ride;
 use crate::orders::split::TicketSeatChange;
 use crate::orders::tickets::{self, Scan, TICKET_USED};
-use crate::orders::{Order, bookings, holders, sync};
+use crate::orders::{self, Order, bookings, holders, sync};
 use crate::payments::records::{Payment, PaymentMethod};
 
 #[derive(Serialize, Deserialize, ToSchema)]
@@ -44,6 +44,24 @@ pub(super) struct CheckInRequest {
 
 #[derive(Serialize, ToSchema)]
 pub(super) struct Admission {
+    #[serde(flatten)]
+    facts: TicketFacts,
+    /// The seat or the times have changed since the code was issued.
+    outdated: bool,
+    checked_in_at: Time,
+}
+
+#[derive(Serialize, ToSchema)]
+pub(super) struct CheckInState {
+    #[serde(flatten)]
+    facts: TicketFacts,
+    /// Null unless the ticket is checked in.
+    checked_in_at: Option<Time>,
+}
+
+/// What staff at the door are shown about a ticket that is not void.
+#[derive(Serialize, ToSchema)]
+struct TicketFacts {
     /// As it is now, whatever the code says.
     ticket: Ticket,
     /// Where the passenger changes seats, in travel order.
@@ -61,9 +79,27 @@ pub(super) struct Admission {
     time_zone: String,
     /// The passenger's name.
     holder: String,
-    /// The seat or the times have changed since the code was issued.
-    outdated: bool,
-    checked_in_at: Time,
+}
+
+impl TicketFacts {
+    /// `number` is that of the first ticket that the code stands for.
+    fn new(ticket: Ticket, number: u32, holder: &str, booking: &Booking, show: &Show) -> Self {
+        let ride = &booking.ride;
+        Self {
+            seat_changes: booking.changes_of(ticket.seat.as_ref()),
+            places: ride.places_of(number).to_vec(),
+            displaced: ride.lacks_place(number),
+            ticket,
+            title: ride.title.clone(),
+            venue: venue(show, ride),
+            time_zone: ride.origin.time_zone.clone(),
+            holder: holder.to_owned(),
+        }
+    }
+}
+
+fn venue(show: &Show, ride: &Ride) -> Option<String> {
+    show.event_id.as_ref().map(|_| ride.venue.clone())
 }
 
 pub(super) struct Inspector<'a> {
@@ -103,9 +139,51 @@ pub(super) async fn admit_ticket(
     let check = Check { app, inspector, id, scanned, conditions, show, is_replaced };
     Box::pin(check.run(&booking)).await.map_err(|error| {
         let ride = &booking.ride;
-        let error = error.detail("title", &*ride.title).detail("venue", check.venue(ride));
+        let error = error.detail("title", &*ride.title).detail("venue", venue(&check.show, ride));
         error.detail("time_zone", &*ride.origin.time_zone)
     })
+}
+
+/// Reads a ticket and its check-in. It admits nobody.
+pub(super) async fn state(app: &App, org: &str, id: TicketId) -> Result<CheckInState> {
+    let booking = bookings::get(&app.store, id.booking).await?;
+    if booking.tenant_id != org {
+        return Err(Error::not_found("booking"));
+    }
+    let show = shows::get(&app.store, &booking.show_id).await?;
+    let order = orders::get(&app.store, booking.order_id()).await?;
+    let Some((claims, first)) = live_code(app, &show, &order, &booking, id) else {
+        return Err(without_code(&order, id));
+    };
+    let names = holders::of_order(&app.store, order.id()).await?;
+    let facts = TicketFacts::new(claims.into(), first.id.number, names.get(id), &booking, &show);
+    Ok(CheckInState { facts, checked_in_at: first.checked_in_at })
+}
+
+/// What the ticket's code says now, with the first ticket that the code stands for. `None` if it is
+/// void.
+fn live_code(
+    app: &App,
+    show: &Show,
+    order: &Order,
+    booking: &Booking,
+    id: TicketId,
+) -> Option<(Claims, tickets::Ticket)> {
+    // The booking may not have followed the cancellation yet.
+    if show.trip_state == TripState::Cancelled && !booking.ride.is_on_cancelled_trip() {
+        return None;
+    }
+    let own = order.tickets_of(booking.id).find(|ticket| ticket.id == id);
+    let is_in_group = order.has_group_code(booking.id) && own.is_some_and(|it| !it.is_void());
+    let mut codes = content::claims(&app.config, order, booking, show).into_iter();
+    let (claims, first) = codes.find(|(claims, _)| is_in_group || claims.n == id.number)?;
+    Some((claims, first.clone()))
+}
+
+/// Why an id has no live code.
+fn without_code(order: &Order, id: TicketId) -> Error {
+    let is_issued = order.tickets_of(id.booking).any(|ticket| ticket.id == id);
+    if is_issued { TICKET_CANCELLED.error(VOID) } else { Error::not_found("ticket") }
 }
 
 /// One attempt to admit a ticket.
@@ -132,13 +210,10 @@ impl Check<'_> {
         let locked = Locked::for_check_in(self.app, stored.order_id()).await?;
         let booking = locked.change.order.booking(stored.id)?.clone();
         let order = &locked.change.order;
-        let live = self.live_code(order, &booking);
+        let live = live_code(self.app, &self.show, order, &booking, self.id);
         let present = match (&live, &self.scanned) {
             (Some((claims, _)), _) | (None, Some(claims)) => claims.clone(),
-            (None, None) if order.tickets_of(booking.id).any(|it| it.id == self.id) => {
-                return Err(TICKET_CANCELLED.error(VOID));
-            }
-            (None, None) => return Err(Error::not_found("ticket")),
+            (None, None) => return Err(without_code(order, self.id)),
         };
         let first = live.map(|(_, first)| first);
         let ride = &booking.ride;
@@ -167,37 +242,8 @@ impl Check<'_> {
             Some(at) => at,
             None => self.record(locked, &booking).await?,
         };
-        Ok(Admission {
-            seat_changes: booking.changes_of(ticket.seat.as_ref()),
-            places: ride.places_of(number).to_vec(),
-            displaced: ride.lacks_place(number),
-            ticket,
-            title: ride.title.clone(),
-            venue: self.venue(ride),
-            time_zone: ride.origin.time_zone.clone(),
-            holder: names.get(self.id).to_owned(),
-            outdated,
-            checked_in_at,
-        })
-    }
-
-    fn venue(&self, ride: &Ride) -> Option<String> {
-        self.show.event_id.as_ref().map(|_| ride.venue.clone())
-    }
-
-    /// What the ticket's code says now, with the first ticket that the code stands for. `None` if
-    /// it is void.
-    fn live_code(&self, order: &Order, booking: &Booking) -> Option<(Claims, tickets::Ticket)> {
-        // The booking may not have followed the cancellation yet.
-        if self.show.trip_state == TripState::Cancelled && !booking.ride.is_on_cancelled_trip() {
-            return None;
-        }
-        let own = order.tickets_of(booking.id).find(|ticket| ticket.id == self.id);
-        let is_in_group = order.has_group_code(booking.id) && own.is_some_and(|it| !it.is_void());
-        let mut codes = content::claims(&self.app.config, order, booking, &self.show).into_iter();
-        let (claims, first) =
-            codes.find(|(claims, _)| is_in_group || claims.n == self.id.number)?;
-        Some((claims, first.clone()))
+        let facts = TicketFacts::new(ticket, number, names.get(self.id), &booking, &self.show);
+        Ok(Admission { facts, outdated, checked_in_at })
     }
 
     /// Whether an earlier attempt of this request has checked the ticket in.

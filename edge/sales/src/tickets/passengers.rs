@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use axum::extract::State;
 use base::error::{Error, Result};
-use base::http::{Data, Path, Query};
+use base::http::{Data, LongPaging, Page, Paging, Path, Query};
 use base::store::{Statement, row, sql};
 use base::time::Time;
 use base::validate;
@@ -30,7 +30,6 @@ use crate::orders::ride::Ride;
 use crate::orders::split::{self, SeatChange, TicketSeatChange};
 use crate::pricing::Passenger;
 
-const MAX_FOUND: usize = 100;
 /// A driver gets the shop's own passengers rather than wait longer for a shard that is down.
 const CLUSTER_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -143,15 +142,16 @@ struct FoundPassenger {
     time_zone: String,
 }
 
-/// Find up to 100 tickets by their order's reference, or by a passenger's name on a trip
-#[utoipa::path(get, path = "/api/v1/operator/passengers", params(PassengerQuery),
+/// Find tickets by their order's reference, or by a passenger's name on a trip, the next ride first
+#[utoipa::path(get, path = "/api/v1/operator/passengers", params(PassengerQuery, LongPaging),
     security(("token" = ["staff:check_in"])),
-    responses((status = 200, body = Data<Vec<FoundPassenger>>)))]
+    responses((status = 200, body = Page<FoundPassenger>)))]
 async fn find_passengers(
     State(app): State<App>,
     staff: Staff<can::CheckIn>,
     Query(query): Query<PassengerQuery>,
-) -> Result<Data<Vec<FoundPassenger>>> {
+    Query(paging): Query<LongPaging>,
+) -> Result<Page<FoundPassenger>> {
     let typed = validate::line("q", &query.q, 2..=200)?;
     let mut found = by_reference(&app, &staff.org.id, &typed).await?;
     if let Some(id) = query.show_id.filter(|_| found.is_empty()) {
@@ -161,7 +161,7 @@ async fn find_passengers(
         rows.retain(|(row, _)| matching.contains(&row.id));
         found = results(rows, &names);
     }
-    Ok(found.into())
+    Paging::from(paging).slice(found)
 }
 
 async fn by_reference(app: &App, org: &str, typed: &str) -> Result<Vec<FoundPassenger>> {
@@ -183,8 +183,9 @@ async fn read(app: &App, [tickets, rides]: [Statement; 2]) -> Result<Rows> {
 }
 
 fn results(mut rows: Rows, names: &Holders) -> Vec<FoundPassenger> {
-    rows.sort_by_key(|(row, ride)| (ride.starts_at, row.id));
-    Vec::from_iter(rows.into_iter().take(MAX_FOUND).map(|(row, ride)| FoundPassenger {
+    let now = Time::now();
+    rows.sort_by_key(|(row, ride)| (ride.is_over(now), ride.starts_at, row.id));
+    Vec::from_iter(rows.into_iter().map(|(row, ride)| FoundPassenger {
         passenger: row.listed(&ride, names),
         title: ride.title.clone(),
         departs_at: ride.origin.time,

@@ -1,4 +1,4 @@
-//! Corrects an order's address and names, replaces a code, and sends its tickets again.
+//! Corrects an order's address and names, replaces a code, and sends or prints its tickets again.
 
 use std::collections::BTreeSet;
 
@@ -33,6 +33,7 @@ pub(super) fn routes() -> Routes {
     Routes::new()
         .routes(routes!(correct_order))
         .routes(routes!(reissue_code))
+        .routes(routes!(reprint_tickets))
         .routes(routes!(resend_tickets))
 }
 
@@ -182,6 +183,42 @@ async fn reissue_code(
     locked.commit().await?;
     app.auth.credentials.reload().await?;
     Ok(Reissued { pdf_url: Link::new(&app, booking.id, version).path }.into())
+}
+
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct ReprintRequest {
+    booking_id: String,
+}
+
+#[derive(Serialize, ToSchema)]
+struct Reprint {
+    /// A path on this server that needs no sign-in.
+    pdf_url: String,
+}
+
+/// Get a link to the PDF of a booking's present tickets. The order's history records who asked
+#[utoipa::path(post, path = "/api/v1/operator/orders/{id}/reprint", request_body = ReprintRequest,
+    security(("token" = ["staff:orders"])), responses((status = 200, body = Data<Reprint>)))]
+async fn reprint_tickets(
+    State(app): State<App>,
+    seller: Seller,
+    Path(id): Path<String>,
+    Json(body): Json<ReprintRequest>,
+) -> Result<Data<Reprint>> {
+    let order = super::find(&app, &seller, &id).await?;
+    let booking = order.bookings.iter().find(|it| it.id.to_string() == body.booking_id);
+    let booking = booking.ok_or_else(|| Error::not_found("booking"))?;
+    if booking.status != BookingStatus::Confirmed {
+        return Err(Code::CONFLICT.error("the booking has no valid tickets"));
+    }
+    let subject = order.id().to_string();
+    let details = json!({"quantity": booking.quantity});
+    let mut tx = app.store.begin().await?;
+    audit::record(&mut tx, seller.actor(), "order.reprint", &subject, details).await?;
+    tx.commit().await?;
+    let link = Link::new(&app, booking.id, order.code_version_of(booking.id));
+    Ok(Reprint { pdf_url: link.path }.into())
 }
 
 /// E-mail an order's present tickets again, in one message per confirmed booking

@@ -6,7 +6,9 @@ use base::http::{Data, Path};
 use base::store::Store;
 use base::time::Time;
 use identity::accounts::users;
-use sales::orders::bookings::Booking;
+use sales::catalog::shows::{self, TripState};
+use sales::orders::bookings::{Booking, BookingStatus};
+use sales::orders::ledger::summary::OrderBalance;
 use sales::orders::refunds::Refund;
 use sales::orders::tickets::Ticket;
 use sales::orders::{BookingView, Order, TicketView, contacts, holders};
@@ -35,6 +37,9 @@ struct SoldOrder {
     /// Those in which the organisation has a share.
     payments: Vec<PaymentSummary>,
     refunds: Vec<Refund>,
+    balance: OrderBalance,
+    /// The ids of the bookings whose trip is cancelled, and that have not been refunded for it.
+    unrefunded: Vec<String>,
 }
 
 #[derive(Serialize, ToSchema)]
@@ -93,6 +98,18 @@ impl From<Payment> for PaymentSummary {
     }
 }
 
+async fn unrefunded(app: &App, order: &Order) -> Result<Vec<String>> {
+    let mut ids = Vec::new();
+    for booking in order.bookings.iter().filter(|it| it.status == BookingStatus::Confirmed) {
+        let show = shows::get(&app.store, &booking.show_id).await?;
+        // A booking that has outlived the trip still has valid tickets.
+        if show.trip_state == TripState::Cancelled && !booking.ride.is_on_cancelled_trip() {
+            ids.push(booking.id.to_string());
+        }
+    }
+    Ok(ids)
+}
+
 /// Read one of the organisation's orders, by its id or its reference
 #[utoipa::path(get, path = "/api/v1/operator/orders/{id}", security(("token" = ["staff:orders"])),
     responses((status = 200, body = Data<SoldOrder>)))]
@@ -110,6 +127,8 @@ async fn get_sold_order(
         buyer: OrderBuyer::of(&app.store, order.first()).await?,
         bookings: order.views(&app).await?,
         tickets: NamedTicket::all(&app.store, &order).await?,
+        balance: order.money_summary(),
+        unrefunded: unrefunded(&app, &order).await?,
         reference: order.reference.unwrap_or_default(),
         payments: order.payments.into_iter().map(Into::into).collect(),
         refunds: order.refunds,

@@ -51,6 +51,8 @@ struct TicketQrCode {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     displaced: bool,
     zone: Option<String>,
+    /// The passenger type, such as `child`. Null on a group's ticket.
+    passenger: Option<String>,
     /// In modules. A scanner needs a light margin of four more on each side.
     size: usize,
     /// The dark modules, as SVG path data.
@@ -70,6 +72,7 @@ fn draw(page: Page) -> Result<TicketQrCode> {
         places: page.places,
         displaced: page.is_displaced,
         zone: claims.zone,
+        passenger: claims.fare,
         size,
         path,
     })

@@ -14,6 +14,7 @@ use utoipa_axum::routes;
 use super::resolve::{self, Decision};
 use super::{IssueKind, PaymentIssue, Resolution};
 use crate::app::{App, Routes};
+use crate::orders::ledger::summary::OrderBalance;
 use crate::orders::{self, BookingView};
 use crate::rules::RuleOwner;
 
@@ -30,12 +31,15 @@ struct PaymentIssueView {
     buyer_name: Option<String>,
     buyer_email: Option<String>,
     bookings: Vec<BookingView>,
+    /// The present money of `bookings`. Null without an order.
+    balance: Option<OrderBalance>,
 }
 
 async fn view(app: &App, issue: PaymentIssue) -> Result<PaymentIssueView> {
     let mut buyer_name = None;
     let mut buyer_email = None;
     let mut bookings = Vec::new();
+    let mut balance = None;
     let mut resolutions = issue.kind.resolutions().to_vec();
     if let Some(order) = issue.order_id {
         let mut order = orders::get(&app.store, order).await?;
@@ -51,6 +55,7 @@ async fn view(app: &App, issue: PaymentIssue) -> Result<PaymentIssueView> {
             order.bookings.retain(|booking| booking.tenant_id == issue.tenant_id);
         }
         bookings = order.views(app).await?;
+        balance = Some(order.money_summary());
         match buyer {
             Ok(buyer) => {
                 buyer_name = Some(buyer.full_name);
@@ -61,7 +66,7 @@ async fn view(app: &App, issue: PaymentIssue) -> Result<PaymentIssueView> {
             Err(error) => return Err(error),
         }
     }
-    Ok(PaymentIssueView { issue, resolutions, buyer_name, buyer_email, bookings })
+    Ok(PaymentIssueView { issue, resolutions, buyer_name, buyer_email, bookings, balance })
 }
 
 #[derive(Deserialize, IntoParams)]

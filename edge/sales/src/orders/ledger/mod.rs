@@ -6,6 +6,7 @@
 mod balancing;
 pub(super) mod opening;
 pub(super) mod rows;
+pub mod summary;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt;

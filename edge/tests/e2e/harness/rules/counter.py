@@ -30,6 +30,9 @@ class Resources(routes.Resources):
     def ticket(self) -> str:
         return sold(self.org.owner, self.own_show, "1A")["id"] + ".1"
 
+    def sale(self) -> str:
+        return sold(self.org.staff("cashier"), self.own_show, "1A")["id"]
+
     def owed_order(self) -> str:
         order = sold(self.org.owner, self.own_show, "1A")["id"]
         ok(self.shop.admin.post(f"bookings/{order}/cancel"))
@@ -56,11 +59,14 @@ RULES = [
         {"places": Resources.places, "method": "cash"},
         needs_key=True,
     ),
+    Rule("GET operator/counter/sales/{sale}", COUNTER),
     Rule("GET operator/counter/payouts", can("counter")),
+    Rule("GET operator/counter/payouts/{owed_order}", COUNTER),
     Rule("POST operator/counter/payouts", COUNTER, {"order_id": "{owed_order}", "amount": 1500}),
     Rule("GET operator/counter/totals", can("view")),
     Rule("GET operator/boarding/{show}", CHECK_IN),
     Rule("GET operator/passengers", CHECK_IN, {"q": "guest", "show_id": "{show}"}),
+    Rule("GET operator/check-ins/{ticket}", CHECK_IN),
     Rule(
         "POST operator/check-ins/{ticket}", CHECK_IN, {"any_time": True}, not_found="FOREIGN_TICKET"
     ),

@@ -27,6 +27,7 @@ RULES = [
     Rule("GET operator/orders/{sold}/history", SELLER),
     Rule("POST operator/orders/{sold}/correct", SELLER, {"email": "corrected@example.com"}),
     Rule("POST operator/orders/{sold}/reissue", SELLER, {"ticket_id": "{sold_ticket}"}),
+    Rule("POST operator/orders/{sold}/reprint", SELLER, {"booking_id": "{sold}"}),
     Rule("POST operator/orders/{sold}/resend", SELLER),
     Rule("GET bookings/{sold}/names", OWNER),
     Rule("PUT bookings/{sold}/names", OWNER, {"names": []}),
