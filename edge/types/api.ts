@@ -140,12 +140,16 @@ export interface ErrorDetails {
   column?: number;
   open_mapping?: OpenMapping;
   show_id?: string;
+  /** How many are in the way. */
+  bookings?: number;
   trip?: number;
   version?: number;
   suggestions?: string[];
   alternatives?: string[];
   ticket?: Schema<"Ticket">;
   checked_in_at?: string;
+  /** Of the payment issue that blocks a payout. */
+  issue_kind?: string;
   title?: string;
   venue?: string | null;
   time_zone?: string;

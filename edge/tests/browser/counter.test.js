@@ -79,11 +79,13 @@ test("staff set seats aside, sell to a latecomer and print the passenger list", 
   await staff.audit("counter");
   await staff.press("Pay back €20.00");
   await staff.press("Record as paid back");
+  await staff.press("Done");
   await staff.follow("Takings");
   await page.getByRole("row", { name: "Test Buyer 2 0 €40.00 €20.00 €20.00" }).waitFor();
   await staff.audit("takings");
   await shop.api(`/trips/${show.trip_id}/sale`, { action: "close" });
   await staff.follow(/^Trips$/);
+  await staff.follow("Under way or recent");
   await page.getByRole("cell", { name: "Sale closed" }).waitFor();
 });
 

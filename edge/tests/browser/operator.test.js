@@ -52,7 +52,7 @@ test("an operator sells, checks in and cancels, and the money adds up", async (t
   await second.page.reload();
   await second.assertSees("We have refunded €19.90");
   await manager.follow("Check-in");
-  await scan(manager, freed, "Cancelled and refunded");
+  await scan(manager, freed, "Cancelled");
 
   await readReports(manager);
 });
@@ -202,7 +202,7 @@ async function checkIn(manager, [adult, child], refunded) {
   await manager.press("Yes, undo");
   await manager.assertSees("Check-in undone");
   await scan(manager, adult, "Admitted");
-  await scan(manager, refunded, "Cancelled and refunded");
+  await scan(manager, refunded, "Cancelled");
   await manager.press("Scan with the camera");
   await manager.assertSees("2 of 2 passengers checked in");
   await manager.press("Stop the camera");

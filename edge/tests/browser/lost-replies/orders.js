@@ -130,6 +130,7 @@ export const ORDER_ROWS = [
     arrange: onOrder([/^Replace code/]),
     submit: "Replace",
   },
+  { route: "POST /operator/orders/{id}/reprint", arrange: onOrder([]), submit: "Reprint tickets" },
   {
     route: "POST /operator/orders/{id}/resend",
     arrange: onOrder(["Resend tickets"]),

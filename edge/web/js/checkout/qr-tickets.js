@@ -5,9 +5,10 @@ import { refreshWith } from "../shown-again.js";
 import { fill, h, svg } from "../ui/dom.js";
 import { alertBox, describeError } from "../ui/errors.js";
 import { count, dateAndTime, joined } from "../ui/format.js";
+import { PASSENGER_LABELS } from "./passengers.js";
 import { onTheWay, placeTitle } from "./stretches.js";
 
-/** @import { Booking } from "../api/types.js" */
+/** @import { Booking, Passenger } from "../api/types.js" */
 /** @typedef {import("#api").Data<"GET", "/bookings/{id}/qr-codes">[number]} Code */
 
 /** The light margin that scanners need, in modules. */
@@ -41,6 +42,8 @@ function ticketCard({ title, departs_at, time_zones, quantity }, code, isGroup) 
   );
   const ride = h("small", {}, joined(title, dateAndTime(departs_at, time_zones[0])));
   const changes = onTheWay(ticket).map((text) => h("p", {}, h("strong", {}, text)));
-  const heading = [h("h2", {}, place), ...changes, h("p", {}, holder)];
+  const passenger = /** @type {Passenger | null} */ (ticket.passenger);
+  const type = passenger && h("p", {}, h("strong", {}, PASSENGER_LABELS[passenger]));
+  const heading = [h("h2", {}, place), ...changes, h("p", {}, holder), type];
   return h("li", "card centered", ...heading, image, ride);
 }

@@ -1,7 +1,7 @@
 // Building blocks of the console's pages.
 
 import { reloadPage } from "../router.js";
-import { fill, h } from "../ui/dom.js";
+import { byId, fill, focusHeading, h } from "../ui/dom.js";
 import { sentence } from "../ui/errors.js";
 import { button, form, labelled, submitButton } from "../ui/form.js";
 import { backLink } from "../ui/layout.js";
@@ -185,12 +185,34 @@ export function confirmAction(label, consequence, action, ...fields) {
  * @param {Child[]} fields
  */
 export function openDialog(title, confirm, submit, fields) {
-  const dialog = h("dialog", { class: "card console-dialog", "aria-label": title });
   const close = () => dialog.close();
   const choices = h("div", "actions", button("Go back", close), confirm);
   const content = form((values) => submit(values).then(close), ...fields, choices);
+  const dialog = showDialog(title, content);
+  return dialog;
+}
+
+/**
+ * Shows the result of a change above the page, which is brought up to date.
+ * @param {string} title
+ * @param {...Child} children
+ */
+export function openNotice(title, ...children) {
+  reloadPage();
+  const done = h("div", "actions", submitButton("Done"));
+  const dialog = showDialog(
+    title,
+    form(() => dialog.close(), ...children, done),
+  );
+  // The button that had the focus is gone with the old page.
+  dialog.addEventListener("close", () => focusHeading(byId("page")));
+}
+
+/** @param {string} title @param {HTMLElement} content @returns {HTMLDialogElement} */
+export function showDialog(title, content) {
+  const dialog = h("dialog", { class: "card console-dialog", "aria-label": title });
   dialog.addEventListener("close", () => dialog.remove());
-  addEventListener("hashchange", close, { once: true });
+  addEventListener("hashchange", () => dialog.close(), { once: true });
   document.body.append(fill(dialog, h("h2", {}, title), content));
   dialog.showModal();
   return dialog;

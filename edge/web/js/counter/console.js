@@ -1,10 +1,11 @@
 // The console's pages for selling at the counter and for its totals.
 
-import { consolePage, table } from "../console/ui.js";
-import { read } from "../fleet/api.js";
+import { staffRequest } from "../console/api.js";
+import { consolePage, table, tabs } from "../console/ui.js";
 import { staffReceiptsPage } from "../pages/receipts.js";
 import { h } from "../ui/dom.js";
 import { dateAndTime } from "../ui/format.js";
+import { pagedList } from "../ui/paged-list.js";
 import { owedAtCounter } from "./payout.js";
 import { salePage } from "./sale.js";
 import { takingsPage } from "./takings.js";
@@ -31,9 +32,14 @@ export const sections = [
 
 /** @param {import("../console/frame.js").ConsoleContext} context */
 async function counterPage({ org, query }) {
-  const [trips, owed] = await Promise.all([read("/operator/boarding"), owedAtCounter(query)]);
+  const started = query.has("started");
+  const filter = `on_sale=true&started=${started}&per_page=20`;
+  const [{ rows, pager }, owed] = await Promise.all([
+    pagedList(query, (page) => staffRequest("GET", `/operator/boarding?${filter}&page=${page}`)),
+    owedAtCounter(query),
+  ]);
   const list = table(
-    "Next trips and shows",
+    started ? "Trips and shows that have started" : "Next trips and shows",
     [
       {
         label: "Trip or show",
@@ -42,10 +48,13 @@ async function counterPage({ org, query }) {
       { label: "Starts", cell: (it) => dateAndTime(it.starts_at, org.time_zone) },
       { label: "Tickets sold", cell: (it) => `${it.booked}`, numeric: true },
     ],
-    trips.filter((trip) => trip.on_sale),
-    "Nothing is on sale.",
+    rows,
+    started ? "Nothing is under way." : "Nothing that is on sale starts later.",
   );
-  const intro =
-    "Sell for cash or by card, also to latecomers. For a later date, start from the trip's page.";
-  return consolePage("Counter", { intro }, owed, list);
+  const choice = tabs("Trips and shows", [
+    { label: "Upcoming", href: "#/console/counter", current: !started },
+    { label: "Already started", href: "#/console/counter?started", current: started },
+  ]);
+  const intro = "Sell for cash or by card, also to latecomers.";
+  return consolePage("Counter", { intro }, owed, choice, list, pager);
 }

@@ -2,16 +2,17 @@
 
 import { hasPassed } from "../api/clock.js";
 import { hasCode, request } from "../api/http.js";
-import { seatSummary } from "../checkout/ticket.js";
 import { staffCommand } from "../console/api.js";
-import { consolePage, panel, select } from "../console/ui.js";
-import { announcePage, reloadPage } from "../router.js";
+import { consolePage, panel } from "../console/ui.js";
+import { read } from "../fleet/api.js";
+import { may } from "../orgs/roles.js";
+import { announcePage, keepInUrl } from "../router.js";
 import { activeChannels, counterSource, readMap } from "../seat-control/source.js";
 import { LiveMap } from "../show/live.js";
 import { passengerList } from "../show/passenger-list.js";
 import { seatPicker } from "../show/seat-picker.js";
 import { Selection } from "../show/selection.js";
-import { scheduleLine, stopPicker, validLegs } from "../show/stops.js";
+import { keepLegsInUrl, outdatedStopsNotice, scheduleLine, stopPicker } from "../show/stops.js";
 import { lineItems } from "../show/summary.js";
 import { wheelchairOption } from "../show/wheelchair.js";
 import { zoneList } from "../show/zones.js";
@@ -19,29 +20,47 @@ import { neverRefresh } from "../shown-again.js";
 import { holderLabel } from "../ui/audience.js";
 import { assign, fill, h, setText } from "../ui/dom.js";
 import { FormError, describeError } from "../ui/errors.js";
-import { button, field, form, linkButton, submitButton } from "../ui/form.js";
-import { count, joined, money } from "../ui/format.js";
-import { statusCard } from "../ui/layout.js";
+import { field, form, linkButton, submitButton } from "../ui/form.js";
+import { count, money } from "../ui/format.js";
+import { channelChooser, counterLegs, hasOpenRide, keepSourceInUrl } from "./choices.js";
+import { earlierSale, newSale } from "./outcome.js";
 
 /** @import { Availability } from "../show/availability.js" */
 /** @typedef {import("#api").Schema<"CounterSale">} Sale */
 /** @typedef {import("#api").Schema<"PaymentMethod">} Method */
 
+const BACK = { label: "Counter", href: "#/console/counter" };
+const CLOSED = "No ride can be sold, because the stops are closed.";
+
 /** @param {import("../console/frame.js").ConsoleContext} context */
-export async function salePage({ id, org, signal }) {
+export async function salePage({ id, org, query, signal }) {
+  const sale = encodeURIComponent(query.get("sale") ?? "");
+  if (sale) return earlierSale(await read(`/operator/counter/sales/${sale}`), org.time_zone);
   const show = (await request("GET", `/shows/${id}`)).data;
-  const legs = validLegs(show, nearestStop(show), -1, true);
+  if (!hasOpenRide(show)) {
+    return consolePage(show.title, { back: BACK }, h("p", "notice warning", CLOSED));
+  }
+  const { legs, isOutdated } = counterLegs(show, query);
   const channels = activeChannels(await readMap(show, legs)).map(({ name }) => name);
   // A change of the trip must not reload the page once it shows the result.
   const sold = new AbortController();
+  const selling = AbortSignal.any([signal, sold.signal]);
   neverRefresh(signal);
-  const live = new LiveMap(AbortSignal.any([signal, sold.signal]));
-  const availability = await live.load(show, legs, counterSource(undefined, false));
+  const live = new LiveMap(selling);
+  const wheelchair = query.has("wheelchair");
+  const availability = await live.load(show, legs, counterSource(undefined, wheelchair));
+  const channel = query.get("channel") ?? "";
+  const hasChannel = channels.includes(channel);
+  // The stream begins with the places on general sale.
+  if (hasChannel) await availability.setSource(counterSource(channel, wheelchair));
+  keepLegsInUrl(availability, { isOutdated, signal: selling });
+  keepSourceInUrl(availability, selling);
   const selection = new Selection(availability, [], "counter");
   /** @param {Sale} sale */
   const onSold = (sale) => {
     sold.abort();
-    announcePage(fill(page, outcome(sale)));
+    if (!signal.aborted) keepInUrl({ sale: sale.booking.id });
+    announcePage(fill(page, newSale(sale)));
   };
   const options = h(
     "div",
@@ -54,34 +73,16 @@ export async function salePage({ id, org, signal }) {
   );
   const page = consolePage(
     show.title,
-    { back: { label: "Counter", href: "#/console/counter" } },
+    { back: BACK },
     scheduleLine(availability),
+    isOutdated && outdatedStopsNotice(availability),
+    channel && !hasChannel && h("p", "notice warning", `The channel ${channel} has ended.`),
     !show.event_id && show.stops.length > 2 && stopPicker(availability, true),
     channels.length > 0 && channelChooser(availability, channels),
     availability.map.seats.length > 0 && seatPicker(selection, live.badge, { title: "Seats" }),
-    h("div", "counter", options, saleForm(selection, org.permissions.includes("pricing"), onSold)),
+    h("div", "counter", options, saleForm(selection, may("pricing"), onSold)),
   );
   return page;
-}
-
-/** The stop whose departure is closest to now. @param {import("../api/types.js").Show} show */
-function nearestStop({ stops }) {
-  const distances = stops
-    .slice(0, -1)
-    .map(({ departure }) => (departure ? Math.abs(Date.parse(departure) - Date.now()) : Infinity));
-  return distances.indexOf(Math.min(...distances));
-}
-
-/** @param {Availability} availability @param {string[]} channels */
-function channelChooser(availability, channels) {
-  const options = ["", ...channels].map((value) => ({ value, label: value || "General sale" }));
-  const element = form(
-    ({ channel }) =>
-      availability.setSource(counterSource(channel, Boolean(availability.source.wheelchair))),
-    select("Sell from", { name: "channel" }, options),
-  );
-  element.addEventListener("change", () => element.requestSubmit());
-  return element;
 }
 
 /** @param {Selection} selection @param {boolean} mayGive @param {(sale: Sale) => void} onSold */
@@ -167,46 +168,13 @@ async function sell(selection, values) {
     );
   } catch (error) {
     if (hasCode(error, "PRICE_CHANGED")) await availability.setLegs(availability.legs);
-    throw hasCode(error, "IDEMPOTENCY_MISMATCH") ? earlierSale(availability.show, error) : error;
+    throw hasCode(error, "IDEMPOTENCY_MISMATCH") ? lostSale(availability.show, error) : error;
   }
 }
 
 /** This page does not list sales. @param {Availability["show"]} show @param {unknown} cause */
-function earlierSale(show, cause) {
+function lostSale(show, cause) {
   const href = `#/console/passengers/${show.id}`;
   const actions = [linkButton(`${holderLabel(show)} list`, href, "secondary")];
   return new FormError(describeError(cause), { actions, cause });
-}
-
-/** @param {Sale} sale */
-function outcome({ booking, pdf_url }) {
-  const { id, show_id, order_reference, quantity, zone, amount, currency } = booking;
-  if (!pdf_url) {
-    const text = `Order ${order_reference} has ended because ${booking.end_reason}. Record any money as paid back.`;
-    return statusCard(
-      "alert",
-      "No tickets",
-      text,
-      linkButton("Back to the counter", "#/console/counter"),
-    );
-  }
-  const how = booking.payment_method === "terminal" ? " by card" : "";
-  return statusCard(
-    "check",
-    "Tickets issued",
-    joined(`Order ${order_reference}`, seatSummary(booking) || `${quantity} × ${zone}`),
-    h(
-      "p",
-      "total",
-      h("strong", {}, amount > 0 ? `Take ${money(amount, currency)}${how}` : "Nothing to pay"),
-    ),
-    h(
-      "div",
-      "toolbar sale-actions",
-      assign(linkButton("Print tickets", pdf_url), { target: "_blank" }),
-      amount > 0 && linkButton("Receipt", `#/console/receipts/${id}`, "secondary"),
-      linkButton(`${holderLabel(booking)} list`, `#/console/passengers/${show_id}`, "secondary"),
-      button("Next sale", reloadPage),
-    ),
-  );
 }

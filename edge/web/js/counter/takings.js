@@ -3,6 +3,7 @@
 import { consolePage, stats, table } from "../console/ui.js";
 import { go, read } from "../fleet/api.js";
 import { today } from "../fleet/fields.js";
+import { may } from "../orgs/roles.js";
 import { h } from "../ui/dom.js";
 import { alertBox, describeError } from "../ui/errors.js";
 import { button, field, form, submitButton } from "../ui/form.js";
@@ -25,7 +26,7 @@ export async function takingsPage({ org, query }) {
     (totals) => [sums(totals), cashTable(totals), cardTable(totals) || null],
     (error) => [alertBox(describeError(error))],
   );
-  const intro = org.permissions.includes("reports")
+  const intro = may("reports")
     ? "Cash, cards and complimentary tickets by day and staff member."
     : "Your sales at the counter by day.";
   return consolePage(

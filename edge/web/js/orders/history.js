@@ -66,7 +66,7 @@ function describe({ source, kind, details }, currency, timeZone) {
     return [`${CHANNELS[source]} ${status}: ${MESSAGES[kind] ?? words(kind)}`];
   }
   if (source === "event") {
-    const title = kind === "refunded" && Number(amount) < 0 ? "Refund failed" : EVENTS[kind];
+    const title = kind === "refunded" ? refundTitle(Number(amount)) : EVENTS[kind];
     // For an exchange, this event has the new price, not the difference that is being paid.
     const sum = amount !== undefined && kind !== "paying" && money(amount, own ?? currency);
     return [
@@ -75,4 +75,10 @@ function describe({ source, kind, details }, currency, timeZone) {
   }
   const title = source === "staff" ? actionText(kind) : "Checked in";
   return [title, joined(...detailLines(details, { currency, timeZone, labels: {} }))];
+}
+
+/** @param {number} amount A failure takes the refund back. */
+function refundTitle(amount) {
+  if (amount === 0) return "No refund";
+  return amount < 0 ? "Refund failed" : "Refunded";
 }

@@ -96,7 +96,7 @@ async function tripsOf(date) {
   const read = (paging) =>
     staffRequest("GET", `/catalog/trips?${withoutBlanks({ date })}&${paging}`);
   if (date) return { trips: await wholeList(read), isCut: false };
-  const { data, meta } = await read("per_page=100");
+  const { data, meta } = await read("started=false&per_page=100");
   return { trips: data, isCut: meta.total > data.length };
 }
 

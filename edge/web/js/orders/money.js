@@ -5,6 +5,7 @@ import { payoutButton } from "../counter/payout.js";
 import { capitalised } from "../orgs/roles.js";
 import { h } from "../ui/dom.js";
 import { dateAndTime, money } from "../ui/format.js";
+import { balanceFigures } from "./balance.js";
 
 /** @import { Schema } from "#api" */
 
@@ -16,8 +17,17 @@ const METHODS = {
   free: "Free of charge",
 };
 
+/** @type {Record<Schema<"Refund">["state"], Parameters<typeof badge>>} */
+const REFUND_STATES = {
+  due: ["Not paid back yet", "warning"],
+  refunded: ["Refunded"],
+  withheld: ["Withheld"],
+};
+
 /** @param {Schema<"SoldOrder">} order @param {string} timeZone */
-export function moneyPanel({ id, bookings: [{ currency }], payments, refunds }, timeZone) {
+export function moneyPanel(order, timeZone) {
+  const { id, bookings, payments, refunds, balance } = order;
+  const [{ currency }] = bookings;
   /** @param {Schema<"Refund">} refund */
   const currencyOf = (refund) =>
     payments.find((payment) => payment.id === refund.payment_id)?.currency ?? currency;
@@ -36,6 +46,7 @@ export function moneyPanel({ id, bookings: [{ currency }], payments, refunds }, 
   const payouts = [payout("cash"), payout("terminal")];
   return panel(
     "Payments and refunds",
+    balance.paid > 0 && balanceFigures(balance, currency),
     table(
       "Payments and refunds",
       [
@@ -59,16 +70,19 @@ function paymentRow({ created_at, method, status, amount, currency }) {
 }
 
 /** @param {Schema<"Refund">} refund @param {string} currency */
-function refundRow({ created_at, reason, fee, state, amount }, currency) {
+function refundRow({ created_at: at, kind, reason, fee, state, amount }, currency) {
+  const notes = [capitalised(reason), fee > 0 && `Fee kept: ${money(fee, currency)}`];
+  // The entry has the state `refunded`, although nothing has gone back.
+  if (amount === 0) {
+    const item = withNote(kind === "exchange" ? "Fee" : "No refund", ...notes);
+    return { at, item, state: badge("Kept"), amount, currency };
+  }
+  const isWithheld = state === "withheld";
   return {
-    at: created_at,
-    item: withNote(
-      amount ? "Refund" : "Fee",
-      capitalised(reason),
-      fee > 0 && `Fee kept: ${money(fee, currency)}`,
-    ),
-    state: badge(amount ? capitalised(state) : "Kept", state === "due" ? "warning" : "neutral"),
-    amount: amount && -amount,
+    at,
+    item: withNote("Refund", ...notes, isWithheld && `Not sent: ${money(amount, currency)}`),
+    state: badge(...REFUND_STATES[state]),
+    amount: isWithheld ? 0 : -amount,
     currency,
   };
 }

@@ -5,11 +5,21 @@ import { PASSENGER_LABELS } from "../checkout/passengers.js";
 import { stretchTexts } from "../checkout/stretches.js";
 import { endReason, placeOf, statusBadge } from "../checkout/ticket.js";
 import { staffCommand, staffRequest } from "../console/api.js";
-import { badge, checkbox, consolePage, openDialog, panel, table, withNote } from "../console/ui.js";
+import {
+  badge,
+  checkbox,
+  consolePage,
+  openDialog,
+  openNotice,
+  panel,
+  table,
+  withNote,
+} from "../console/ui.js";
+import { may, whomToAsk } from "../orgs/roles.js";
 import { reloadPage } from "../router.js";
 import { undoButton } from "../tickets/undo.js";
 import { assign, fill, h } from "../ui/dom.js";
-import { button, field, linkButton, submitButton } from "../ui/form.js";
+import { button, field, form, linkButton, submitButton } from "../ui/form.js";
 import { dateAndTime, joined, money } from "../ui/format.js";
 import { historyPanel } from "./history.js";
 import { moneyPanel } from "./money.js";
@@ -103,9 +113,14 @@ function bookingPanel(order, booking) {
   );
   const season =
     booking.season_title && h("span", "muted", `Season ticket: ${booking.season_title}`);
+  const isUnrefunded = order.unrefunded.includes(booking.id);
+  const cancelled = badge(`${booking.event_id ? "Show" : "Trip"} cancelled`, "warning");
+  const status = isUnrefunded ? cancelled : statusBadge(booking);
+  const canPrint = booking.status === "confirmed" && !isUnrefunded;
   return panel(
     booking.title,
-    h("p", "toolbar", statusBadge(booking), trip, season, endReason(booking)),
+    h("p", "toolbar", status, trip, season, endReason(booking)),
+    isUnrefunded && unrefundedNotice(),
     table(
       joined(`Tickets of booking ${order.bookings.indexOf(booking) + 1}`, booking.title),
       [
@@ -121,7 +136,35 @@ function bookingPanel(order, booking) {
       tickets,
       "No tickets have been issued.",
     ),
+    canPrint && reprintForm(order, booking),
   );
+}
+
+function unrefundedNotice() {
+  const step = may("pricing")
+    ? "To give money back all the same, use “Refund an amount”."
+    : `Your role cannot refund it. ${whomToAsk("pricing")}`;
+  const text = "The cancellation does not refund a ride or show that was already over.";
+  return h("p", "notice warning", `${text} ${step}`);
+}
+
+/** @param {Order} order @param {Schema<"Booking">} booking */
+function reprintForm(order, { id }) {
+  const reprint = async () => {
+    const path = /** @type {const} */ (`/operator/orders/${order.id}/reprint`);
+    const { data } = await staffCommand(path, { booking_id: id }, id);
+    openPrintLink("The tickets are ready", data.pdf_url);
+  };
+  return form(reprint, h("div", {}, submitButton("Reprint tickets", "secondary")));
+}
+
+/**
+ * A link, because a browser may block a window that opens after a request.
+ * @param {string} title
+ * @param {string} href
+ */
+function openPrintLink(title, href) {
+  openNotice(title, h("p", {}, h("a", { href, target: "_blank" }, "Print the tickets")));
 }
 
 /** @param {Ticket} ticket */
@@ -147,8 +190,7 @@ function reissueButton(order, ticket) {
   const replace = async () => {
     const body = { ticket_id: ticket.id };
     const { data } = await staffCommand(`/operator/orders/${order.id}/reissue`, body);
-    const pdf = h("a", { href: data.pdf_url, target: "_blank" }, "Print the tickets");
-    openDialog("Code replaced", submitButton("Done"), async () => reloadPage(), [h("p", {}, pdf)]);
+    openPrintLink("Code replaced", data.pdf_url);
   };
   const open = () =>
     openDialog(title, submitButton("Replace", "destructive"), replace, [

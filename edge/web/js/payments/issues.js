@@ -1,9 +1,12 @@
 // Failed refunds, disputes and other money that needs a decision.
 
+import { hasCode } from "../api/http.js";
 import { badge, consolePage, openDialog, table, tabs } from "../console/ui.js";
+import { balanceFigures } from "../orders/balance.js";
 import { ruleScope } from "../pricing/scope.js";
 import { reloadPage } from "../router.js";
 import { h } from "../ui/dom.js";
+import { FormError, describeError, reloadButton } from "../ui/errors.js";
 import { button, field, moneyButton } from "../ui/form.js";
 import { dateAndTime, joined, money } from "../ui/format.js";
 import { pagedList } from "../ui/paged-list.js";
@@ -11,6 +14,7 @@ import { pagedList } from "../ui/paged-list.js";
 /** @import { Schema } from "#api" */
 /** @import { Scope } from "../pricing/scope.js" */
 /** @typedef {Schema<"PaymentIssueView">} Issue */
+/** @typedef {Schema<"Membership">} Org */
 
 /** @type {Record<Issue["kind"], [title: string, advice: string]>} */
 const KINDS = {
@@ -104,7 +108,7 @@ export async function issuesPage(context) {
   );
   const content = closed
     ? [history(issues, org.time_zone)]
-    : issues.map((issue) => issueCard(issue, scope, org.time_zone));
+    : issues.map((issue) => issueCard(issue, scope, org));
   const intro = "Failed refunds, disputes and other money that needs a decision.";
   return consolePage(
     scope.title("Payment issues"),
@@ -119,21 +123,26 @@ export async function issuesPage(context) {
   );
 }
 
-/** @param {Issue} issue */
-function orderLink({ kind, bookings }) {
+/** The order's page shows only the organisation's own. @param {Issue} issue @param {Org} org */
+function orderLink({ organisation_id, bookings }, org) {
   const reference = bookings[0]?.order_reference;
-  if (!BOOKING_KINDS.includes(kind) || !reference) return reference;
+  if (organisation_id !== org.id || !reference) return reference;
   return h("a", { href: `#/console/orders/${reference}` }, reference);
 }
 
-/** @param {Issue} issue @param {Scope} scope @param {string} timeZone */
-function issueCard(issue, scope, timeZone) {
+/** An issue's own amount leaves out what staff have refunded since. @param {Issue} issue */
+function balanceOf({ balance, currency }) {
+  return balance && balance.paid > 0 && balanceFigures(balance, currency);
+}
+
+/** @param {Issue} issue @param {Scope} scope @param {Org} org */
+function issueCard(issue, scope, org) {
   const [title, advice] = KINDS[issue.kind];
   const buyer = joined(issue.buyer_name, issue.buyer_email);
   const facts = Object.entries({
-    Order: orderLink(issue),
+    Order: orderLink(issue, org),
     Bookings: issue.bookings.map((booking) => `${booking.title} (${booking.status})`).join(", "),
-    Noticed: dateAndTime(issue.created_at, timeZone),
+    Noticed: dateAndTime(issue.created_at, org.time_zone),
     [SUBJECTS[issue.kind] ?? "At the provider"]: issue.transaction_id,
   }).map(([term, value]) => value && h("div", {}, h("dt", {}, term), h("dd", {}, value)));
   return h(
@@ -143,10 +152,11 @@ function issueCard(issue, scope, timeZone) {
       "div",
       "spread total",
       h("div", {}, h("h2", {}, title), h("p", "muted", buyer)),
-      h("strong", {}, amountOf(issue)),
+      h("strong", {}, issue.kind === "shortened_ride" && "Price ", amountOf(issue)),
     ),
     h("p", "notice warning", advice),
     h("p", {}, h("strong", {}, "Cause: "), issue.detail),
+    balanceOf(issue),
     h("dl", "review-facts", ...facts),
     h("div", "toolbar", ...issue.resolutions.map((it) => resolveButton(issue, it, scope))),
   );
@@ -161,11 +171,16 @@ function resolveButton(issue, resolution, scope) {
     const decision = { resolution, note: note || null, if_amount: amount };
     return scope
       .request("POST", `/operator/payment-issues/${id}/resolve`, decision)
-      .then(reloadPage);
+      .then(reloadPage, (cause) => {
+        // The issue has changed, or somebody else has resolved it.
+        if (!hasCode(cause, "CONFLICT")) throw cause;
+        throw new FormError(describeError(cause), { actions: [reloadButton()], cause });
+      });
   };
   return button(action, () =>
     openDialog(`${action}: ${amountOf(issue)}`, moneyButton("Confirm"), resolve, [
       h("p", "muted", effect),
+      balanceOf(issue),
       field("Note", { name: "note", maxlength: 500 }, "Optional. Leave personal data out."),
     ]),
   );

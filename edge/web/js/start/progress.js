@@ -1,6 +1,5 @@
 // What an organisation has set up so far. It is read from its data, so no step is ticked by hand.
 
-import { hasPassed } from "../api/clock.js";
 import { staffRequest } from "../console/api.js";
 import { read } from "../fleet/api.js";
 
@@ -8,21 +7,21 @@ import { read } from "../fleet/api.js";
 
 /** Needs the permissions `reports` and `check_in`. */
 export async function readProgress() {
-  const [usage, events, routes, listed] = await Promise.all([
+  const [usage, events, routes, shows, trips] = await Promise.all([
     read("/orgs/usage"),
     staffRequest("GET", "/catalog/events?per_page=1"),
     staffRequest("GET", "/operator/routes?per_page=1"),
-    read("/operator/boarding"),
+    read("/operator/boarding?started=false&on_sale=true&events=true&per_page=1"),
+    read("/operator/boarding?started=false&on_sale=true&events=false&per_page=1"),
   ]);
-  const onSale = listed.filter((it) => it.on_sale && !hasPassed(it.starts_at));
   return {
     hasHall: usage.used.halls > 0,
     hasVehicle: usage.used.vehicles > 0,
     hasRoute: routes.data.length > 0,
     hasSold: usage.months.some((month) => month.tickets_sold > 0),
     newestEvent: events.data.at(0),
-    nextShow: onSale.find((it) => it.event_id),
-    nextTrip: onSale.find((it) => !it.event_id),
+    nextShow: shows.at(0),
+    nextTrip: trips.at(0),
   };
 }
 

@@ -11,9 +11,10 @@ const RESCAN_MS = 3000;
 
 /**
  * @param {(code: string) => Promise<void>} onCode
+ * @param {() => void} onStart Runs when the picture appears.
  * @param {AbortSignal} signal Switches the camera off.
  */
-export function cameraScanner(onCode, signal) {
+export function cameraScanner(onCode, onStart, signal) {
   if (!("BarcodeDetector" in window) || !navigator.mediaDevices) return null;
   const video = h("video", { class: "camera", playsinline: true, hidden: true });
   const alert = alertBox();
@@ -25,6 +26,7 @@ export function cameraScanner(onCode, signal) {
     setText(toggle, "Stop the camera");
     setText(alert, "");
     video.hidden = false;
+    onStart();
     await scan(video, onCode, running.signal).catch(() =>
       setText(alert, "The camera is not available. Check the browser's permission for this site."),
     );

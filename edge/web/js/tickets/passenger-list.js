@@ -9,7 +9,7 @@ import { read } from "../fleet/api.js";
 import { holderLabel, holderNoun } from "../ui/audience.js";
 import { assign, fill, h, setText } from "../ui/dom.js";
 import { describeError } from "../ui/errors.js";
-import { button, form, submitButton } from "../ui/form.js";
+import { button, form, linkButton, submitButton } from "../ui/form.js";
 import { count, dateAndTime, joined, timeOfDay } from "../ui/format.js";
 import { seatPhrase } from "../ui/seats.js";
 import { undoButton } from "./undo.js";
@@ -34,12 +34,13 @@ export async function passengerListPage({ id, org }) {
   showProgress();
   const cells = new CheckInCells(show, showProgress);
   const [timeZone] = show.time_zones;
+  const scanner = `#/console/check-in?${new URLSearchParams({ trip: show.trip_id })}`;
   return consolePage(
     `${holderLabel(show)} list`,
     {
       back: { label: show.title, href: `#/console/trips/${id}` },
       intro: joined(show.title, dateAndTime(show.starts_at, timeZone), show.venue),
-      actions: [button("Print", () => print())],
+      actions: [linkButton("Scan tickets", scanner, "secondary"), button("Print", () => print())],
     },
     !complete && h("p", "notice warning", INCOMPLETE),
     progress,

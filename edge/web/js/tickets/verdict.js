@@ -1,6 +1,6 @@
 // The result of one scan.
 
-import { ApiError } from "../api/http.js";
+import { now } from "../api/clock.js";
 import { onTheWay, placeTitle } from "../checkout/stretches.js";
 import { h } from "../ui/dom.js";
 import { describeError } from "../ui/errors.js";
@@ -10,6 +10,7 @@ import { seatTitle } from "../ui/seats.js";
 import { undoButton } from "./undo.js";
 
 /** @import { Schema } from "#api" */
+/** @import { ApiError } from "../api/http.js" */
 /** @import { Child } from "../ui/dom.js" */
 
 /** @typedef {Schema<"Ticket">} Ticket */
@@ -24,16 +25,26 @@ const REFUSALS = {
   FOREIGN_TICKET: "Another operator's ticket",
   INVALID_TICKET: "Not a valid ticket",
   RIDE_ENDED: "Already over",
-  TICKET_CANCELLED: "Cancelled and refunded",
+  TICKET_CANCELLED: "Cancelled",
   TICKET_EXPIRED: "Expired",
   TICKET_USED: "Already used",
   WRONG_DAY: "Not for today",
   WRONG_TRIP: "Wrong trip",
 };
 
+/** The outcome of a scan is this, or the code of a refusal. */
+export const ADMITTED = "admitted";
+/** Staff can admit in spite of these. */
+const OVERRIDABLE = ["WRONG_DAY", "RIDE_ENDED"];
+
+/** Whether it judges the ticket. Any other error leaves it undecided. @param {string} outcome */
+export function isVerdict(outcome) {
+  return outcome === ADMITTED || Object.hasOwn(REFUSALS, outcome);
+}
+
 /** @param {Admission} admission @param {() => void} onUndone */
 export function admitted({ ticket, holder, outdated, ...ride }, onUndone) {
-  const early = ticket.departs_at && Date.parse(ticket.departs_at) - Date.now() > EARLY_MS;
+  const early = ticket.departs_at && Date.parse(ticket.departs_at) - now() > EARLY_MS;
   const notes = [
     outdated && "The seat or the times have changed since this ticket was printed.",
     ride.displaced && "The ticket is valid, but a seat is missing on all or a part of the ride.",
@@ -41,7 +52,7 @@ export function admitted({ ticket, holder, outdated, ...ride }, onUndone) {
   ];
   return verdict(
     "success",
-    "Admitted",
+    joined("Admitted", ticketType(ticket)),
     holder,
     ...notes.map((note) => note && h("p", "notice warning", note)),
     facts(ticket, ride),
@@ -50,19 +61,16 @@ export function admitted({ ticket, holder, outdated, ...ride }, onUndone) {
 }
 
 /**
- * @param {unknown} error
+ * @param {ApiError} error Its code is a verdict.
  * @param {Child} override Offered for another day's ticket, and for a ride that is over.
  * @param {() => void} onUndone
  */
 export function refused(error, override, onUndone) {
-  if (!(error instanceof ApiError) || !(error.code in REFUSALS)) {
-    return verdict("warning", "Not checked", describeError(error));
-  }
   const { ticket, checked_in_at, ...ride } = error.details;
   const reason = checked_in_at
     ? `Checked in on ${dateAndTime(checked_in_at, ride.time_zone)}.`
     : describeError(error);
-  const mayOverride = ["WRONG_DAY", "RIDE_ENDED"].includes(error.code);
+  const mayOverride = OVERRIDABLE.includes(error.code);
   return verdict(
     mayOverride ? "warning" : "danger",
     REFUSALS[error.code],
@@ -71,6 +79,42 @@ export function refused(error, override, onUndone) {
     mayOverride && override,
     ticket && checked_in_at && undo(ticket, checked_in_at, onUndone),
   );
+}
+
+/**
+ * A scan that is shown again. Its text keeps it from being taken for the next passenger's.
+ * @param {string} outcome
+ * @param {Schema<"CheckInState"> | null} state Null if the code named no valid ticket.
+ * @param {Child} override
+ * @param {() => void} onUndone
+ */
+export function earlierScan(outcome, state, override, onUndone) {
+  const text = "This was the last scan.";
+  if (!state) return verdict("danger", REFUSALS[outcome] ?? REFUSALS.INVALID_TICKET, text);
+  const { ticket, holder, checked_in_at, ...ride } = state;
+  const details = facts(ticket, ride);
+  const isAboutCheckIn = outcome === ADMITTED || outcome === "TICKET_USED";
+  if (!isAboutCheckIn) {
+    const mayOverride = OVERRIDABLE.includes(outcome);
+    const tone = mayOverride ? "warning" : "danger";
+    return verdict(tone, REFUSALS[outcome], text, details, mayOverride && override);
+  }
+  // The URL alone never makes a ticket read as admitted.
+  if (!checked_in_at) {
+    return verdict("neutral", "Not checked in", `${text} Its check-in was undone.`, details);
+  }
+  return verdict(
+    outcome === ADMITTED ? "success" : "danger",
+    outcome === ADMITTED ? joined("Admitted", ticketType(ticket)) : REFUSALS[outcome],
+    joined(holder, `${text} Checked in on ${dateAndTime(checked_in_at, ride.time_zone)}.`),
+    details,
+    undo(ticket, checked_in_at, onUndone),
+  );
+}
+
+/** Such as "Child". A group's ticket has its size instead. @param {Ticket} ticket */
+function ticketType({ passenger, admits }) {
+  return passenger?.replace(/^./, (first) => first.toUpperCase()) ?? count(admits, "person");
 }
 
 /** @param {Ticket} ticket @param {string} checked_in_at @param {() => void} onUndone */
@@ -96,14 +140,13 @@ export function verdict(tone, title, text, ...children) {
 function facts(ticket, { title, venue, time_zone, seat_changes, places, displaced }) {
   const placed = { ...ticket, seat_changes, places, displaced };
   const isShow = typeof venue === "string";
-  const fare = ticket.passenger?.replace(/^./, (first) => first.toUpperCase());
   const rows = [
     [isShow ? "Show" : "Trip", title],
     isShow ? ["Venue", venue] : ["Journey", `${ticket.origin} → ${ticket.destination}`],
     [isShow ? "Starts" : "Departs", dateAndTime(ticket.departs_at, time_zone)],
     ["Place", placeTitle(placed)],
     ["On the way", onTheWay(placed).join(". ")],
-    [isShow ? "Ticket" : "Fare", fare ?? count(ticket.admits, "person")],
+    [isShow ? "Ticket" : "Fare", ticketType(ticket)],
   ];
   const shown = rows.filter(([, value]) => value);
   return h(

@@ -118,11 +118,14 @@ export function waysForward(error) {
   const signIn = (label) => [h("a", { class: "button primary", href: signInLink() }, label)];
   if (hasCode(error, "ACCOUNT_REQUIRED")) return signIn("Sign in or create an account");
   if (hasCode(error, "SIGNED_OUT", "EMAIL_TAKEN")) return signIn("Go to sign-in");
-  if (hasCode(error, "IDEMPOTENCY_MISMATCH", "NAMES_CHANGED")) {
-    const attributes = { class: "button secondary", type: "button", onclick: reloadPage };
-    return [h("button", attributes, "Reload the page")];
-  }
+  if (hasCode(error, "IDEMPOTENCY_MISMATCH", "NAMES_CHANGED")) return [reloadButton()];
   return error instanceof Error && error.cause ? waysForward(error.cause) : [];
+}
+
+/** The way forward from a refusal that says that the page is out of date. */
+export function reloadButton() {
+  const attributes = { class: "button secondary", type: "button", onclick: reloadPage };
+  return h("button", attributes, "Reload the page");
 }
 
 /** @param {string} text */

@@ -5,6 +5,7 @@ import { h } from "./dom.js";
 import { linkButton } from "./form.js";
 
 /** @import { Paging } from "../api/types.js" */
+/** @typedef {{parameter: string, label: string}} Pager Its name in the URL and on the page. */
 
 const MAX_PER_PAGE = 100;
 
@@ -13,13 +14,14 @@ const MAX_PER_PAGE = 100;
  * @template Row
  * @param {URLSearchParams} query
  * @param {(page: string) => Promise<{data: Row[], meta: Paging}>} read
+ * @param {Pager} [pages] For a second list on the same page.
  */
-export async function pagedList(query, read) {
-  const wanted = Number(query.get("page"));
+export async function pagedList(query, read, pages = { parameter: "page", label: "Pages" }) {
+  const wanted = Number(query.get(pages.parameter));
   let { data, meta } = await read(Number.isInteger(wanted) && wanted > 0 ? `${wanted}` : "1");
   // The list has shrunk, for example because its last row was dealt with.
   if (meta.page > lastPage(meta)) ({ data, meta } = await read(`${lastPage(meta)}`));
-  return { rows: data, meta, pager: pager(meta) };
+  return { rows: data, meta, pager: pager(meta, pages) };
 }
 
 /**
@@ -41,18 +43,18 @@ function lastPage({ total, per_page }) {
   return Math.max(1, Math.ceil(total / per_page));
 }
 
-/** @param {Paging} paging */
-function pager(paging) {
+/** @param {Paging} paging @param {Pager} pages */
+function pager(paging, pages) {
   const [{ page, total_capped }, last] = [paging, lastPage(paging)];
   if (last === 1) return null;
   /** @param {string} label @param {number} target */
   const link = (label, target) => {
     if (target < 1 || target > last) return h("span");
-    return linkButton(label, linkWith({ page: `${target}` }), "secondary");
+    return linkButton(label, linkWith({ [pages.parameter]: `${target}` }), "secondary");
   };
   return h(
     "nav",
-    { class: "pager", "aria-label": "Pages" },
+    { class: "pager", "aria-label": pages.label },
     link("Previous", page - 1),
     h("span", "muted", `Page ${page} of ${last}${total_capped ? "+" : ""}`),
     link("Next", page + 1),
