@@ -88,6 +88,8 @@ async fn ensure_allowed(store: &Store, seller: &str) -> Result<()> {
 struct CheckoutOptions {
     /// Whether the seller allows checkout without an account.
     guests: bool,
+    /// The id of the organisation. A guest can buy from only one.
+    seller_id: String,
 }
 
 /// Read whether a show is sold without an account
@@ -98,7 +100,8 @@ async fn get_checkout_options(
     Path(id): Path<String>,
 ) -> Result<Data<CheckoutOptions>> {
     let show = app.shows.published(&id).await?;
-    Ok(CheckoutOptions { guests: is_allowed(&app.store, &show.tenant_id).await? }.into())
+    let guests = is_allowed(&app.store, &show.tenant_id).await?;
+    Ok(CheckoutOptions { guests, seller_id: show.tenant_id.clone() }.into())
 }
 
 #[derive(Deserialize, ToSchema)]

@@ -105,7 +105,8 @@ struct Meta {
     page: u32,
     per_page: u32,
     total: i64,
-    /// Present if counting stopped at `total`, 10,000 rows from the start of this page.
+    /// Present if counting stopped at `total`. Most lists count 10,000 rows from the start of the
+    /// page.
     #[serde(skip_serializing_if = "Option::is_none")]
     total_capped: Option<bool>,
 }
@@ -117,6 +118,13 @@ impl<T: Serialize> IntoResponse for Page<T> {
 }
 
 impl<T> Page<T> {
+    /// Says that the list may have more rows than were counted.
+    #[must_use]
+    pub fn capped(mut self) -> Self {
+        self.meta.total_capped = Some(true);
+        self
+    }
+
     /// The same page with each row converted.
     pub fn map<U>(self, convert: impl FnMut(T) -> U) -> Page<U> {
         Page { success: true, data: self.data.into_iter().map(convert).collect(), meta: self.meta }

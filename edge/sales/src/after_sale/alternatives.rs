@@ -1,6 +1,7 @@
 //! The shows that a booking's tickets can be exchanged to.
 
 use base::error::{Error, Result};
+use base::http::{Page, Paging};
 use base::store::sql;
 use base::time::Time;
 use serde::{Deserialize, Serialize};
@@ -12,7 +13,6 @@ use crate::catalog::shows::{Show, like_pattern};
 use crate::orders::bookings::Booking;
 use crate::orders::ride::Ride;
 
-const MAX_LISTED: usize = 50;
 /// Shows that name both stops. About half of them run in the other direction.
 const MAX_READ: u32 = 400;
 
@@ -51,7 +51,7 @@ pub(super) fn stops(booking: &Booking, new: &Show) -> Result<(u16, u16)> {
 #[derive(Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(super) struct AlternativeFilter {
-    /// The default is now.
+    /// The default is now. Use it to go on if `total_capped` is set.
     #[param(inline)]
     starts_after: Option<Time>,
 }
@@ -74,7 +74,8 @@ pub(super) async fn list<'a>(
     agent: Agent<'a>,
     id: &str,
     filter: AlternativeFilter,
-) -> Result<Vec<Alternative>> {
+    paging: Paging,
+) -> Result<Page<Alternative>> {
     let booking = agent.booking(app, id).await?;
     let old = app.shows.get(&booking.show_id).await?;
     let after = filter.starts_after.map_or(Time::now(), |time| time.max(Time::now()));
@@ -87,10 +88,16 @@ pub(super) async fn list<'a>(
     let [origin, destination] = calls.map(|call| like_pattern(&call.name));
     let select =
         sql!(select, booking.tenant_id, after, old.event_id, origin, destination, MAX_READ);
+    let shows: Vec<Show> = select.all(&app.store.reader).await?;
+    let is_cut = shows.len() == MAX_READ as usize;
     let mut found = Vec::new();
-    for show in select.all::<Show>(&app.store.reader).await? {
+    for show in shows {
         let ride = check_show(&booking, &old, &show).and_then(|()| stops(&booking, &show));
         let Ok((from_stop, to_stop)) = ride else { continue };
+        let stop = |index: u16| &show.terms.stops[usize::from(index)];
+        if stop(from_stop).no_boarding || stop(to_stop).no_alighting {
+            continue;
+        }
         let Ride { title, starts_at, origin, .. } =
             Ride::new(&show, from_stop, to_stop, &app.config);
         if starts_at >= Some(after) {
@@ -101,6 +108,6 @@ pub(super) async fn list<'a>(
         }
     }
     found.sort_by_key(|alternative| alternative.departs_at);
-    found.truncate(MAX_LISTED);
-    Ok(found)
+    let page = paging.slice(found)?;
+    Ok(if is_cut { page.capped() } else { page })
 }

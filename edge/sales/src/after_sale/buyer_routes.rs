@@ -3,7 +3,7 @@
 use axum::extract::State;
 use axum::response::Response;
 use base::error::Result;
-use base::http::{Data, Empty, IdempotencyKey, Json, Path, Query};
+use base::http::{Data, Empty, IdempotencyKey, Json, LongPaging, Page, Path, Query};
 use utoipa_axum::routes;
 
 use super::agent::Buyer;
@@ -39,17 +39,18 @@ async fn get_booking_options(
     Ok(options::read(&app, buyer.agent(), &id).await?.into())
 }
 
-/// List the next 50 shows that a booking's tickets can be exchanged to
+/// List the shows that a booking's tickets can be exchanged to
 #[utoipa::path(get, path = "/api/v1/bookings/{id}/alternatives",
-    params(AlternativeFilter),
-    security(("token" = [])), responses((status = 200, body = Data<Vec<Alternative>>)))]
+    params(AlternativeFilter, LongPaging),
+    security(("token" = [])), responses((status = 200, body = Page<Alternative>)))]
 async fn list_alternatives(
     State(app): State<App>,
     buyer: Buyer,
     Path(id): Path<String>,
     Query(filter): Query<AlternativeFilter>,
-) -> Result<Data<Vec<Alternative>>> {
-    Ok(alternatives::list(&app, buyer.agent(), &id, filter).await?.into())
+    Query(paging): Query<LongPaging>,
+) -> Result<Page<Alternative>> {
+    alternatives::list(&app, buyer.agent(), &id, filter, paging.into()).await
 }
 
 /// Return some or all tickets of a booking

@@ -43,6 +43,9 @@ pub(super) enum Notice {
         reason: String,
         disputed: bool,
     },
+    RefundWithheld {
+        amount: i64,
+    },
     Refunded {
         amount: i64,
         earlier: i64,
@@ -72,19 +75,7 @@ impl Notice {
                 .booking(booking.id)
                 .value("missed_connection", order.missed_connection(booking.id).map(|it| &it.ride))
         };
-        let with_refund = |template| {
-            let own = || refunds.iter().filter(|refund| refund.booking_id == booking.id);
-            let through = |method| {
-                let has = |it: &&Refund| {
-                    order.payment(it.payment_id).is_some_and(|it| it.method == method)
-                };
-                own().filter(has).map(|it| it.amount).sum::<i64>()
-            };
-            message(template)
-                .value("refund", own().map(|it| it.amount).sum::<i64>())
-                .value("cash", through(PaymentMethod::Cash))
-                .value("terminal", through(PaymentMethod::Terminal))
-        };
+        let with_refund = |template| add_refund(message(template), order, booking, refunds);
         let returned = |tickets: &[Ticket], fee: i64, surcharge: i64| {
             with_refund("tickets_returned")
                 .value("seats", ride.seat_labels.texts(&tickets::seats(tickets)))
@@ -143,6 +134,7 @@ impl Notice {
             Self::RefundDelayed { reason, disputed } => {
                 message("refund_delayed").value("reason", reason).value("disputed", disputed)
             }
+            Self::RefundWithheld { amount } => message("refund_withheld").value("refund", amount),
             Self::Refunded { amount, earlier, reason, payment, goodwill } => {
                 let payment = order.payment(payment);
                 let through =
@@ -158,6 +150,23 @@ impl Notice {
             }
         }
     }
+}
+
+/// Adds what the change that has made `refunds` does with the booking's money.
+fn add_refund(message: Message, order: &Order, booking: &Booking, refunds: &[Refund]) -> Message {
+    let own = Vec::from_iter(refunds.iter().filter(|refund| refund.booking_id == booking.id));
+    let through = |method| {
+        let has = |it: &Refund| order.payment(it.payment_id).is_some_and(|it| it.method == method);
+        own.iter().filter(|it| has(it)).map(|it| it.amount).sum::<i64>()
+    };
+    // The shop promises no refund after a restore, and keeps the price of a transfer as a fee.
+    let is_kept = own.is_empty() || own.iter().any(|it| it.fee > 0);
+    message
+        .value("refund", own.iter().map(|it| it.amount).sum::<i64>())
+        .value("cash", through(PaymentMethod::Cash))
+        .value("terminal", through(PaymentMethod::Terminal))
+        .value("refunded_earlier", own.iter().map(|it| it.goodwill_offset).sum::<i64>())
+        .value("undecided", is_kept && booking.amount > 0)
 }
 
 fn has_other_bookings(order: &Order, booking: &Booking) -> bool {

@@ -149,6 +149,10 @@ impl Order {
 
     /// A neighbour of this booking in the journey that no longer connects with it.
     pub(super) fn missed_connection(&self, id: HoldId) -> Option<&Booking> {
+        // The dates of a season ticket are no connection, also once they have been exchanged.
+        if self.first().season_title.is_some() {
+            return None;
+        }
         let own = self.booking(id).ok().filter(|booking| !booking.has_ended())?;
         let mut others = self.affected(None);
         others.retain(|booking| !booking.is_open_exchange());
@@ -160,9 +164,7 @@ impl Order {
             let ends_elsewhere = first.ride.booked_to.is_some()
                 && first.ride.destination.name != second.ride.origin.name;
             let times = second.ride.starts_at.zip(first.ride.ends_at);
-            // The dates of a season ticket are no connection.
-            ends_elsewhere && first.season_title.is_none()
-                || times.is_some_and(|(start, end)| start < end)
+            ends_elsewhere || times.is_some_and(|(start, end)| start < end)
         };
         before.filter(|it| overlap(it, own)).or(after.filter(|it| overlap(own, it)))
     }
@@ -172,7 +174,7 @@ impl Order {
         let other = self.missed_connection(booking.id)?;
         let is_as_sold = |it: &Booking| {
             let was_connected = it.exchange.as_ref().is_none_or(|exchange| exchange.was_connected);
-            it.season_title.is_none() && (was_connected || it.is_rebooked())
+            was_connected || it.is_rebooked()
         };
         (is_as_sold(booking) && is_as_sold(other)).then_some(other)
     }

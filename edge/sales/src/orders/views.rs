@@ -9,6 +9,7 @@ use super::Order;
 use super::bookings::{Booking, BookingStatus};
 use super::disruption::{DisruptionView, Stretch};
 use super::exchange::Exchange;
+use super::ride::Ride;
 use super::split::SeatChange;
 use super::tickets::Ticket;
 use crate::app::App;
@@ -67,6 +68,10 @@ pub struct BookingView {
     fare_class: Option<String>,
     /// The total in minor units.
     pub amount: i64,
+    /// The total of its journey or season ticket, without bookings that have ended. Absent for
+    /// those, for a single booking and for an exchange.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    order_amount: Option<i64>,
     pub currency: String,
     status: BookingStatus,
     /// Present while it is unpaid. Changes with its places and prices; pass it as `if_version`.
@@ -87,8 +92,39 @@ pub struct BookingView {
     /// deadline, whatever the policy. Absent if false.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     terms_lifted: bool,
+    /// The previous or next ride of its journey, if that does not connect with this one. An
+    /// exchange has it before it is paid.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    missed_connection: Option<MissedConnection>,
     /// Set if the booking replaces tickets of another one.
     exchange: Option<ExchangeView>,
+}
+
+#[derive(Serialize, ToSchema)]
+struct MissedConnection {
+    booking_id: String,
+    title: String,
+    origin: String,
+    destination: String,
+    departs_at: Option<Time>,
+    arrives_at: Option<Time>,
+    /// Of the origin and the destination.
+    time_zones: Vec<String>,
+}
+
+impl From<&Booking> for MissedConnection {
+    fn from(booking: &Booking) -> Self {
+        let Ride { title, origin, destination, .. } = booking.ride.clone();
+        Self {
+            booking_id: booking.id.to_string(),
+            title,
+            origin: origin.name,
+            destination: destination.name,
+            departs_at: origin.time,
+            arrives_at: destination.time,
+            time_zones: vec![origin.time_zone, destination.time_zone],
+        }
+    }
 }
 
 /// Amounts are in minor units.
@@ -181,6 +217,14 @@ impl Order {
         Ok(views)
     }
 
+    fn total_with(&self, booking: &Booking) -> Option<i64> {
+        if booking.journey_id.is_none() || booking.exchange.is_some() || booking.has_ended() {
+            return None;
+        }
+        let live = self.affected(None).into_iter().filter(|it| !it.is_open_exchange());
+        Some(live.map(|it| it.amount).sum())
+    }
+
     pub fn view(&self, booking: &Booking, show: &Show) -> BookingView {
         let ride = booking.ride.clone();
         let expires = booking.is_unpaid() || booking.status == BookingStatus::Expired;
@@ -214,6 +258,7 @@ impl Order {
             fares: booking.fares.clone(),
             fare_class: booking.fare_class.clone(),
             amount: booking.amount,
+            order_amount: self.total_with(booking),
             currency: booking.currency.clone(),
             status: booking.visible_status(),
             version: booking.is_unpaid().then(|| booking.version()),
@@ -226,6 +271,7 @@ impl Order {
             refund_policy: booking.refund_policy,
             terms_lifted: booking.status == BookingStatus::Confirmed
                 && self.broken_connection(booking).is_some(),
+            missed_connection: self.missed_connection(booking.id).map(MissedConnection::from),
             exchange: booking.exchange.as_ref().map(ExchangeView::from),
         }
     }

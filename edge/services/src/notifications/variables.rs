@@ -54,6 +54,8 @@ pub(super) async fn of(
         variables["refund"] = json!(view.amount);
         variables["cash"] = json!(0);
         variables["terminal"] = json!(0);
+        variables["refunded_earlier"] = json!(0);
+        variables["undecided"] = json!(false);
         variables["surcharge"] = json!(0);
         variables["goodwill"] = json!(false);
         variables["ticket_number"] = Value::Null;

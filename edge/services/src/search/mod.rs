@@ -6,6 +6,7 @@
 mod connections;
 mod names;
 mod offers;
+mod party;
 mod places;
 mod rejected;
 mod routes;

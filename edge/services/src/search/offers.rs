@@ -17,10 +17,11 @@ use sales::catalog::no_price::NoPrice;
 use sales::catalog::pricing::PricedZone;
 use sales::catalog::shows::Show;
 use sales::catalog::time_zones;
-use sales::pricing::{Passenger, SplitOffers, Tariff, free_with_changes, totals_by_zone};
+use sales::pricing::{SplitOffers, Tariff, free_with_changes, totals_by_zone};
 use serde::Serialize;
 use utoipa::ToSchema;
 
+use super::party::Party;
 use super::places::{self, Places};
 use super::timetable::Ride;
 use crate::app::App;
@@ -50,8 +51,10 @@ pub(super) struct Itinerary {
     arrives_at: Time,
     minutes: i64,
     currency: String,
-    /// For one adult, in the cheapest zone of each part that has room.
+    /// For one adult, in the zones of `party_price`.
     pub(super) price: i64,
+    /// For all passengers, in the cheapest zone of each part that has room.
+    pub(super) party_price: i64,
     /// The free places of the fullest part.
     free: Option<u32>,
     availability: Availability,
@@ -72,7 +75,9 @@ pub(super) struct Part {
     from: Call,
     to: Call,
     currency: String,
+    /// For one adult.
     pub(super) price: i64,
+    party_price: i64,
     /// Places that are free on every leg between the two stops.
     free: Option<u32>,
     pub(super) availability: Availability,
@@ -99,27 +104,19 @@ struct Call {
 #[schema(as = ItineraryZone)]
 struct Zone {
     name: String,
+    /// For one adult.
     price: i64,
+    party_price: i64,
     /// The price rules were too much work for this request, so the base fare is shown.
     #[serde(skip_serializing_if = "Option::is_none")]
     estimated: Option<bool>,
     free: Option<u32>,
 }
 
-pub(super) struct Party<'a> {
-    pub(super) passengers: u32,
-    /// Considers only the zones of this name.
-    pub(super) zone: Option<&'a str>,
-}
-
 impl Party<'_> {
     /// Whether the show has a zone that the party accepts.
     pub(super) fn accepts(&self, show: &Show) -> bool {
         !wanted_zones(show, None, self).is_empty()
-    }
-
-    fn fits(&self, free: Option<u32>) -> bool {
-        free.is_some_and(|free| free >= self.passengers)
     }
 }
 
@@ -191,6 +188,7 @@ impl Itinerary {
             minutes: (last.to.time.0 - first.from.time.0) / 60_000,
             currency: first.currency.clone(),
             price: parts.iter().map(|part| part.price).sum(),
+            party_price: parts.iter().map(|part| part.party_price).sum(),
             free: parts.iter().map(|part| part.free).min().flatten(),
             availability: parts.iter().map(|part| part.availability).max()?,
             parts,
@@ -224,10 +222,10 @@ async fn part(
     let is_full = !wanted.iter().any(|&(_, free)| party.fits(free));
     let split = split_offers(app, &show, legs, trip.filter(|_| is_full)).await;
     let fits_with_changes = |zone: &str| party.fits(split.free.get(zone).copied());
-    let tariff = tariff.map(|it| it.for_party(party.passengers).with_changes(&show, &split));
+    let tariff = tariff.map(|it| it.for_party(party.size).with_changes(&show, &split));
     let zones = price_zones(&mut wanted, &BaseFares::load(app, &show, legs).await?, tariff, party);
     let rank = |zone: &&Zone| {
-        (!party.fits(zone.free), !fits_with_changes(&zone.name), zone.estimated, zone.price)
+        (!party.fits(zone.free), !fits_with_changes(&zone.name), zone.estimated, zone.party_price)
     };
     let Some(cheapest) = zones.iter().min_by_key(rank) else {
         return Ok(None);
@@ -252,6 +250,7 @@ async fn part(
         to,
         currency: show.terms.currency.clone(),
         price: cheapest.price,
+        party_price: cheapest.party_price,
         free: wanted.iter().map(|&(_, free)| free).sum(),
         availability,
         with_seat_changes,
@@ -332,16 +331,17 @@ fn price_zones<'a>(
     let mut priced = BTreeMap::new();
     for (_, fare, index) in ranked.into_iter().take(MAX_ZONES_PER_PART) {
         let (zone, free) = wanted[index];
-        let found = tariff.as_mut().map_or(Ok(fare), |it| it.price(zone, Passenger::Adult));
-        let (price, estimated) = match found {
-            Ok(price) => (price, None),
-            Err(NoPrice::TooMuchWork) => (fare, Some(true)),
+        let base_prices = (fare, fare * i64::from(party.size));
+        let found = tariff.as_mut().map_or(Ok(base_prices), |it| party.prices(it, zone));
+        let ((price, party_price), estimated) = match found {
+            Ok(prices) => (prices, None),
+            Err(NoPrice::TooMuchWork) => (base_prices, Some(true)),
             Err(_) => {
                 unpriced.insert(&zone.name);
                 continue;
             }
         };
-        priced.insert(index, Zone { name: zone.name.clone(), price, estimated, free });
+        priced.insert(index, Zone { name: zone.name.clone(), price, party_price, estimated, free });
     }
     wanted.retain(|(zone, _)| !unpriced.contains(&zone.name));
     priced.into_values().collect()

@@ -15,7 +15,8 @@ use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
 
 use super::connections::{self, MAX_TRANSFER_MINUTES};
-use super::offers::{self, Availability, Itinerary, Part, Party};
+use super::offers::{self, Availability, Itinerary, Part};
+use super::party::Party;
 use super::rejected::Rejected;
 use super::stations::{Station, Suggester};
 use super::timetable::{Ride, Timetable, Wanted};
@@ -56,8 +57,13 @@ struct SearchQuery {
     departs_after: Option<TimeOfDay>,
     #[param(inline)]
     departs_before: Option<TimeOfDay>,
+    /// The number of adults.
     #[param(minimum = 1, maximum = 100, default = 1)]
     passengers: Option<u32>,
+    /// Instead of `passengers`: the type of each one, which is `adult`, `child`, `student` or
+    /// `senior`.
+    #[param(example = "adult,child")]
+    party: Option<String>,
     #[param(minimum = 0, maximum = 1, default = 0)]
     max_changes: Option<u32>,
     #[param(minimum = 0, maximum = 360, default = 10)]
@@ -85,7 +91,7 @@ async fn search_trips(
     Query(paging): Query<Paging>,
 ) -> Result<Page<Itinerary>> {
     query.validate()?;
-    let party = Party { passengers: query.passengers.unwrap_or(1), zone: query.zone.as_deref() };
+    let party = Party::new(query.passengers, query.party.as_deref(), query.zone.as_deref())?;
     let by_price = query.sort == Some(SearchOrder::Price);
     let is_filtered =
         query.available == Some(true) || query.max_price.is_some() || query.zone.is_some();
@@ -95,7 +101,7 @@ async fn search_trips(
     }
     let mut all = query.find_accepted(&app, &party).await?;
     if by_price {
-        all.sort_by_key(|one| one.price);
+        all.sort_by_key(|one| one.party_price);
     }
     paging.slice(all)
 }
@@ -169,7 +175,6 @@ impl SearchQuery {
     fn validate(&self) -> Result<()> {
         validate::line("from", &self.from, 1..=128)?;
         validate::line("to", &self.to, 1..=128)?;
-        validate::number("passengers", self.passengers.unwrap_or(1), 1..=100)?;
         validate::number("max_changes", self.max_changes.unwrap_or(0), 0..=1)?;
         let transfer = self.min_transfer_minutes.unwrap_or(0);
         validate::number("min_transfer_minutes", transfer, 0..=MAX_TRANSFER_MINUTES).map(drop)

@@ -30,7 +30,7 @@ pub(super) struct Timetable {
     pub(super) trips: HashMap<u64, Trip>,
     by_show: HashMap<Arc<str>, u64>,
     next_number: u64,
-    /// Whether [`Self::changed_stations`] has returned the stations that have calls now.
+    /// Whether [`Self::changed_stations`] has returned the stations that have open calls now.
     stations_indexed: bool,
 }
 
@@ -38,6 +38,8 @@ pub(super) struct Station {
     name: String,
     pub(super) time_zone: TimeZone,
     calls: usize,
+    /// The calls at which the stop is not closed.
+    open_calls: usize,
     /// By local time.
     departures: BTreeSet<(DateTime, CallId)>,
     pub(super) arrivals: BTreeSet<(Time, CallId)>,
@@ -52,6 +54,8 @@ pub(super) struct Trip {
 
 pub(super) struct Call {
     pub(super) station: StationId,
+    /// False if the stop is closed for both boarding and alighting.
+    is_open: bool,
     /// `None` if passengers cannot alight.
     pub(super) arrival: Option<Time>,
     /// With its local time. `None` if passengers cannot board.
@@ -133,12 +137,16 @@ impl Timetable {
                 stop.arrival.or(stop.departure).filter(|_| !stop.no_alighting && index > 0);
             let id = self.station_named(&stop.name, zone.clone());
             let station = &mut self.stations[id];
-            self.stations_indexed &= station.calls > 0;
             station.calls += 1;
+            let is_open = !stop.no_boarding || !stop.no_alighting;
+            if is_open {
+                self.stations_indexed &= station.open_calls > 0;
+                station.open_calls += 1;
+            }
             station.departures.extend(departure.map(|(_, local)| (local, (number, index))));
             station.arrivals.extend(arrival.map(|time| (time, (number, index))));
             let code = stop.station.as_deref().map(Box::from);
-            Call { station: id, arrival, departure, time_zone: zone, code }
+            Call { station: id, is_open, arrival, departure, time_zone: zone, code }
         });
         let trip = Trip {
             calls: calls.collect(),
@@ -156,7 +164,10 @@ impl Timetable {
         for (index, call) in trip.calls.iter().enumerate() {
             let station = &mut self.stations[call.station];
             station.calls -= 1;
-            self.stations_indexed &= station.calls > 0;
+            if call.is_open {
+                station.open_calls -= 1;
+                self.stations_indexed &= station.open_calls > 0;
+            }
             if let Some((_, local)) = call.departure {
                 station.departures.remove(&(local, (number, index)));
             }
@@ -175,6 +186,7 @@ impl Timetable {
             name: name.to_owned(),
             time_zone,
             calls: 0,
+            open_calls: 0,
             departures: Default::default(),
             arrivals: Default::default(),
         };
@@ -187,13 +199,13 @@ impl Timetable {
         id
     }
 
-    /// The stations that have calls, busiest first, if they differ from the last result.
+    /// The stations that have open calls, busiest first, if they differ from the last result.
     pub(super) fn changed_stations(&mut self) -> Option<Vec<stations::Station>> {
         if std::mem::replace(&mut self.stations_indexed, true) {
             return None;
         }
-        let mut served = Vec::from_iter(self.stations.iter().filter(|station| station.calls > 0));
-        served.sort_by_key(|station| (Reverse(station.calls), &station.name));
+        let mut served = Vec::from_iter(self.stations.iter().filter(|it| it.open_calls > 0));
+        served.sort_by_key(|station| (Reverse(station.open_calls), &station.name));
         let view = |station: &Station| stations::Station {
             name: station.name.clone(),
             time_zone: time_zones::name(&station.time_zone),

@@ -23,6 +23,8 @@ pub(in crate::orders) struct DisruptionView {
     booked_from_stop: Option<String>,
     /// The zones that were sold, if passengers have places in others.
     booked_zones: Vec<String>,
+    /// The zones that those passengers travel in instead, on some or all legs.
+    other_zones: Vec<String>,
     /// Whether the tickets can be returned now without a fee, whatever the policy.
     full_refund: bool,
     /// What goes back by itself once the ride is over, in minor units. It is 0 after that.
@@ -67,6 +69,7 @@ impl DisruptionView {
             served: ride.is_served(),
             booked_from_stop: disruption.booked_from.clone(),
             booked_zones: booked_zones.into_iter().collect(),
+            other_zones: ride.other_zones().into_iter().cloned().collect(),
             full_refund: order.has_free_return(booking, Time::now()),
             refund_due: order.losses(booking).iter().map(|(_, loss)| loss).sum(),
             tickets,

@@ -18,6 +18,7 @@ use crate::orders::change::{Change, Effect};
 use crate::orders::jobs::RefundPayment;
 use crate::orders::ledger::Kind;
 use crate::orders::locked::Locked;
+use crate::orders::notices::Notice;
 use crate::orders::payment_sync::{self, sync_payment};
 use crate::orders::refunds::{Refund, RefundKind, RefundState};
 use crate::orders::{self, driver, restore, unknown};
@@ -212,6 +213,11 @@ impl Change {
                     payment.add_due(-amount, is_goodwill);
                     let kept = if is_goodwill { Kind::Goodwill } else { Kind::Withheld };
                     self.post(id, Kind::Owed.of(booking_id), kept.of(booking_id), amount);
+                    // The message about its delay has told the buyer that it is due.
+                    if self.order.refunds[index].delayed_since.is_some() {
+                        let notice = Notice::RefundWithheld { amount };
+                        self.effects.push(Effect::Announce(booking_id, notice));
+                    }
                 }
                 // An outside refund that replaced a part of them must not count towards later ones.
                 let surplus = payment.expected().sent - payment.refund_due;

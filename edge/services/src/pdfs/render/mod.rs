@@ -165,10 +165,14 @@ fn code(canvas: &mut Canvas<'_>, content: &Content, ticket: &Page) -> Result<()>
     let size = QR_SIZE - taken;
     canvas.qr_code(&ticket.code, [(WIDTH - size) / 2.0, 306.0 + taken], size)?;
     let sandbox = if content.sandbox { " (sandbox payment: no money was moved)" } else { "" };
+    let total = match content.season_title {
+        Some(_) => "This date's share of the season ticket",
+        None => "Total for the booking",
+    };
     let notes = [
         "Show this code on paper or on a screen. It can be used once.".to_owned(),
         format!("Order {}", content.reference),
-        format!("Total for the booking: {}{sandbox}", content.total),
+        format!("{total}: {}{sandbox}", content.total),
     ];
     for (line, note) in (0_u8..).zip(notes) {
         canvas.text(&note, [MARGIN, 523.0 + f32::from(line) * NOTE.height], INNER, NOTE);
