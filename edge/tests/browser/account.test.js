@@ -26,7 +26,7 @@ test("a forgotten password is reset through a link that works once", async (t) =
   await buyer.assertSees("your account starts empty");
   await buyer.audit("new-account");
   await buyer.signIn(email, "another password");
-  await buyer.assertSees("Find your seat");
+  await buyer.assertSees("No bookings yet");
   await buyer.page.goto(link);
   await buyer.submit("Change password", { "New password": "a third password" });
   await buyer.assertSees("This link is invalid");
@@ -52,6 +52,17 @@ test("the profile refuses a bad phone number and keeps a good one", async (t) =>
   await buyer.assertSees("Saved.");
   await buyer.page.reload();
   assert.equal(await buyer.page.getByLabel("Mobile number").inputValue(), "+12025550100");
+});
+
+test("a profile in an older tab does not undo the number that another has saved", async (t) => {
+  const session = await shop.register();
+  const buyer = await visit(t, "/profile", { session });
+  await buyer.page.getByLabel("Full name").fill("Ann Other");
+  await shop.request("PUT", "/auth/me", { phone: "+12025550100" }, session.access_token);
+  await buyer.press("Save changes");
+  await buyer.assertSees("Saved.");
+  const { full_name, phone } = await shop.api("/auth/me", undefined, session.access_token);
+  assert.deepEqual([full_name, phone], ["Ann Other", "+12025550100"]);
 });
 
 test("two tabs refresh a refused token once, and sign out together", async (t) => {

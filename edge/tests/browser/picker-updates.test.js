@@ -49,6 +49,18 @@ test("a selection stays only if it is the same seat at the same price", async (t
   assert.equal((await cart()).due, 2000);
 });
 
+test("a picker starts with the stops that are not closed", async (t) => {
+  const trip = { trip_id: crypto.randomUUID() };
+  const stops = stopsOf(STOPS);
+  stops[0].no_boarding = stops[3].no_alighting = true;
+  await shop.api("/trips", { ...trip, layout: seatList(SECTIONS), stops });
+  const { buyer, page, held } = await open(t, trip);
+  await buyer.seat("S1-A-1").click();
+  assert.deepEqual(await ride(page), ["Mainz", "Ulm"]);
+  await reserve(buyer);
+  assert.deepEqual(await held(), ["S1-A-1"]);
+});
+
 test("Reserve is refused if an update overtakes it", async (t) => {
   const { buyer, page, update, held } = await openPicker(t);
   await buyer.seat("S2-A-2").click();

@@ -119,6 +119,8 @@ test("staff leave a zone off sale, and a guest reserves a season ticket in anoth
   await guest.press("Reserve");
   await guest.assertSees("Review your order");
   await guest.page.goBack();
+  await guest.assertSees("You have already reserved these places.");
+  await guest.follow("Make a separate reservation");
   await guest.assertSees("cannot be changed on a season ticket");
   await ownSeat(guest, "2A").waitFor();
   await guest.follow("Go to checkout");

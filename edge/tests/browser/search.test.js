@@ -68,7 +68,8 @@ test("a schedule is published, and one of its trips is delayed, swapped and canc
   await staff.audit("fleet-trip");
   await staff.press("Cancel trip");
   await staff.submit("Yes, cancel trip", { Reason: "Snow" });
-  await staff.assertSees("Snow · Passengers are notified, and refunded unless rebooked.");
+  await staff.assertSees("Snow");
+  await staff.assertSees("Nothing has been refunded.");
 });
 
 test("a GTFS feed is previewed and applied, and an event gets a show", async (t) => {
@@ -126,7 +127,7 @@ test("a buyer picks stations from suggestions and selects a return with a change
   await page.keyboard.press("ArrowDown");
   await page.keyboard.press("Enter");
   assert.equal(await page.getByLabel("Origin").inputValue(), "Düsseldorf Hbf");
-  const fields = { Destination: "Dovr", Departure: day(3), Return: day(4), Passengers: "2" };
+  const fields = { Destination: "Dovr", Departure: day(3), Return: day(4), Adults: "2" };
   await buyer.submit("Find trips", fields);
   await buyer.assertSees("Which station is “Dovr”?");
   await buyer.follow("Dover");

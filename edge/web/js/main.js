@@ -128,11 +128,14 @@ function render() {
   /** @param {string} label @param {string} href */
   const link = (label, href) =>
     h("a", { href, "aria-current": href === location.hash && "page" }, label);
+  const signIn = link("Sign in", signInLink());
+  // The page may have put choices into its address since it was rendered.
+  signIn.addEventListener("click", () => (signIn.href = signInLink()));
   fill(
     byId("navigation"),
     link("My bookings", "#/bookings"),
     currentUser() && selectedOrgId() && link("Console", "#/console"),
-    currentUser() ? link("Profile", "#/profile") : link("Sign in", signInLink()),
+    currentUser() ? link("Profile", "#/profile") : signIn,
   );
   renderRoute(ROUTES);
 }

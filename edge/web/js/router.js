@@ -4,7 +4,7 @@ import { sleep } from "./api/clock.js";
 import { ApiError, hasCode } from "./api/http.js";
 import { currentUser } from "./api/session.js";
 import { shop } from "./api/shop.js";
-import { errorPage, notFoundPage } from "./pages/error.js";
+import { errorPage, notFoundPage, otherAccountPage } from "./pages/error.js";
 import { forgetEdits, isInUse, replaceInPlace } from "./shown-again.js";
 import { byId, fill, focusHeading } from "./ui/dom.js";
 import { loadStylesheet } from "./ui/styles.js";
@@ -22,6 +22,8 @@ import { loadStylesheet } from "./ui/styles.js";
 /** Together they outlast the shop's caches. */
 const RENDER_ATTEMPTS = 10;
 const RENDER_RETRY_MS = 400;
+/** These are on the way to the page in their parameter `next`. */
+const SIGN_IN_PAGES = ["/sign-in", "/register", "/guest", "/forgot", "/reset"];
 
 let controller = new AbortController();
 let shownHash = location.hash;
@@ -46,7 +48,8 @@ export async function renderRoute(routes) {
   try {
     content = await build(route, signal);
   } catch (error) {
-    content = errorPage(error);
+    const isForOthers = route.access === "user" && hasCode(error, "NOT_FOUND");
+    content = isForOthers ? otherAccountPage() : errorPage(error);
   }
   if (!signal.aborted) display(content);
 }
@@ -180,8 +183,8 @@ export function announcePage(page) {
 /** A link to the sign-in page that leads back to the current page. */
 export function signInLink() {
   const { path, query } = parseLocation();
-  const here = ["/forgot", "/reset"].includes(path) ? "/" : location.hash.slice(1);
-  return `#/sign-in?${new URLSearchParams({ next: query.get("next") ?? here })}`;
+  const next = SIGN_IN_PAGES.includes(path) ? (query.get("next") ?? "/") : location.hash.slice(1);
+  return `#/sign-in?${new URLSearchParams({ next })}`;
 }
 
 function parseLocation() {

@@ -293,6 +293,9 @@ export class Connection {
   /** @param {Seating} seating */
   #onSeating(seating) {
     const [model, { session }, before] = [this.#model, this, this.seating];
+    // The default is the whole trip. A ride that has been shown is never replaced unasked.
+    const served = !before && !this.#ride && withoutClosedEnds(seating);
+    if (served) return this.chooseRide(served);
     // The plan and the prices change together, so that no seat is shown at another one's price.
     this.#waiting = session?.matches(seating) === false ? seating : undefined;
     if (this.#waiting) return void this.refresh();
@@ -335,4 +338,16 @@ export class Connection {
     });
     this.#model.tokenPrices = prices.length > 0 ? Object.fromEntries(prices) : undefined;
   }
+}
+
+/**
+ * The longest ride on sale. Null if that is the seating's own, or if there is none.
+ * @param {Seating} seating
+ * @returns {Legs | null}
+ */
+function withoutClosedEnds({ stops, from, to }) {
+  if (!stops[from]?.no_boarding && !stops[to]?.no_alighting) return null;
+  const from_stop = stops.findIndex((stop) => !stop.no_boarding);
+  const to_stop = stops.findLastIndex((stop) => !stop.no_alighting);
+  return from_stop >= 0 && from_stop < to_stop ? { from_stop, to_stop } : null;
 }

@@ -22,7 +22,8 @@ export function stopsPanel({ texts }, connection) {
   const destinations = (origin) => stops().filter((it) => it.index > origin && !it.no_alighting);
   let drawn = "";
   element.addEventListener("change", () => {
-    const from_stop = Number(from.value);
+    // The field is empty if its stop has closed.
+    const from_stop = Number(from.value || from.options[0]?.value);
     const possible = destinations(from_stop).map(({ index }) => index);
     const to_stop = possible.includes(Number(to.value)) ? Number(to.value) : Math.max(...possible);
     connection.chooseRide({ from_stop, to_stop });

@@ -82,7 +82,6 @@ export const BUYER_ROWS = [
       return reserving(seller, `/journey?${query}`, []);
     },
     submit: "Reserve",
-    reload: true,
   },
   {
     route: "POST /season-tickets/{id}/reserve",

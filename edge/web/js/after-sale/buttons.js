@@ -4,6 +4,7 @@ import { hasPassed } from "../api/clock.js";
 import { form, submitButton } from "../ui/form.js";
 import { STAFF, loadSubject } from "./agent.js";
 import { openExchange } from "./exchange.js";
+import { openGiveUp } from "./give-up.js";
 import { openReturn, policyAllows } from "./returns.js";
 import { openSeatChange } from "./seat-change.js";
 
@@ -30,6 +31,8 @@ export function changeButtons(agent, booking, reload) {
   const isStaff = agent === STAFF;
   /** @param {Booking} replacement */
   const review = ({ id }) => (isStaff ? reload() : location.assign(`#/bookings/${id}`));
+  const mayGiveUp =
+    !isStaff && !policyAllows(booking, "refundable") && !hasPassed(booking.begins_at);
   return [
     booking.seats.length > 0 &&
       booking.seat_changes.length === 0 &&
@@ -40,5 +43,6 @@ export function changeButtons(agent, booking, reload) {
       changeButton(agent, booking, "Exchange tickets", (it) => openExchange(it, review)),
     (isStaff || policyAllows(booking, "refundable")) &&
       changeButton(agent, booking, "Return tickets", (it) => openReturn(it, reload)),
+    mayGiveUp && changeButton(agent, booking, "Give up tickets", (it) => openGiveUp(it, reload)),
   ];
 }

@@ -2,7 +2,10 @@
 
 import { ignoring } from "../api/http.js";
 import { userCommand } from "../api/session.js";
+import { connectionNotices } from "../checkout/disruption.js";
 import { paymentStep } from "../checkout/payment.js";
+import { refundText } from "../checkout/refunds.js";
+import { isUnpaid } from "../checkout/ticket.js";
 import { countdown } from "../ui/countdown.js";
 import { h } from "../ui/dom.js";
 import { sentence } from "../ui/errors.js";
@@ -12,17 +15,12 @@ import { iconNote } from "../ui/icons.js";
 import { statusCard } from "../ui/layout.js";
 import { policyText } from "./policy.js";
 
-/** @import { Booking, Journey, Payment } from "../api/types.js" */
+/** @import { Booking, Journey } from "../api/types.js" */
 /** @typedef {import("#api").Schema<"Exchange">} Exchange */
 
 /** Undefined unless the booking is an exchange without tickets. @param {Booking} booking */
 export function openExchangeOf({ exchange }) {
   return exchange?.completed === false ? exchange : undefined;
-}
-
-/** @param {{status: string}} booking */
-export function isUnpaid({ status }) {
-  return status === "reserved" || status === "paying";
 }
 
 /** @param {Booking} booking @param {Exchange} exchange */
@@ -59,11 +57,12 @@ export function addedTerms({ currency }, { amount_due, added_refund_policy: refu
 /**
  * @param {Journey} purchase
  * @param {Exchange} exchange
- * @param {Payment | null} payment
+ * @param {import("#api").Schema<"Order">} order
  * @param {import("../ui/polled-view.js").ViewContext} context
  */
-export function exchangeCard(purchase, exchange, payment, context) {
+export function exchangeCard(purchase, exchange, order, context) {
   const [booking] = purchase.bookings;
+  const payment = order.payments.find(({ id }) => id === booking.payment_id) ?? null;
   const old = `#/bookings/${exchange.from_booking_id}`;
   const cancel = () =>
     userCommand(`/exchanges/${booking.id}/cancel`).then(() => location.assign(old));
@@ -79,11 +78,13 @@ export function exchangeCard(purchase, exchange, payment, context) {
   }
   if (!isUnpaid(booking)) {
     const reason = sentence(booking.end_reason ?? "the time ran out");
-    const refund = payment ? " Any payment for the exchange is refunded." : "";
+    const pending =
+      payment?.status === "pending" ? "If your payment still arrives, we refund it." : "";
+    const refund = refundText(order, booking.id) || pending;
     return statusCard(
       "clock",
       "Tickets not exchanged",
-      reason + refund,
+      `${reason} ${refund}`.trim(),
       linkButton("Back to your booking", old),
     );
   }
@@ -97,6 +98,7 @@ export function exchangeCard(purchase, exchange, payment, context) {
     h("h1", {}, "Review your exchange"),
     h("p", "muted", "Your old tickets stay valid until the new ones are issued."),
     booking.expires_at && countdown("Reserved for you", booking.expires_at, context.signal),
+    ...connectionNotices([booking]),
     settlementLines(booking, exchange),
     addedTerms(booking, exchange),
     exchange.amount_due > 0

@@ -1,7 +1,7 @@
 // The dialog that reserves new places in exchange for tickets.
 
-import { checkbox, fieldRow, openDialog, select } from "../console/ui.js";
-import { fill, h } from "../ui/dom.js";
+import { fieldRow, openDialog, select } from "../console/ui.js";
+import { fill, h, setText } from "../ui/dom.js";
 import { FormError, alertBox, describeError } from "../ui/errors.js";
 import { labelled, submitButton } from "../ui/form.js";
 import { count, dateAndTime, dayBounds, joined } from "../ui/format.js";
@@ -12,11 +12,12 @@ import { ticketChoice } from "./ticket-choice.js";
 import { termsText } from "./ticket-terms.js";
 
 /** @import { Booking } from "../api/types.js" */
-/** @import { Subject } from "./agent.js" */
+/** @import { Subject, TicketOptions } from "./agent.js" */
 /** @import { PlaceChoice } from "./place-choice.js" */
 /** @typedef {import("#api").Schema<"ExchangeAlternative">} Alternative */
 
 const NO_RIDE = "Choose what to exchange the tickets to.";
+const MORE_RIDES = "Only the next ones are listed. Enter a day to see later ones.";
 
 /** @param {Subject} subject @param {(replacement: Booking) => unknown} done */
 export async function openExchange(subject, done) {
@@ -29,14 +30,17 @@ export async function openExchange(subject, done) {
 
   /** @param {Alternative | undefined} ride */
   async function showPlaces(ride) {
+    // Another search for a day keeps the seats that were chosen on the same ride.
+    if (ride && ride.show_id === places?.selection.availability.show.id) return;
     const own = ++loads;
     places = undefined;
     fill(area);
     if (!ride) return;
+    // The seats can be chosen before the tickets, so all tickets count.
     const loaded = await placeChoice(
       subject,
       ride,
-      () => choice.chosen().length,
+      subject.options.tickets.length,
       "Or choose seats",
     );
     if (own !== loads) return;
@@ -55,13 +59,7 @@ export async function openExchange(subject, done) {
     const tickets = choice.body();
     if (!places) throw new FormError(NO_RIDE, { field: "show_id" });
     const { show, source, map, namesId } = places.selection.availability;
-    const present = choice.chosen().flatMap(({ ticket }) => ticket.seat ?? []);
-    const seats = keep ? present : places.selection.choice.seats;
-    if (seats.length > 0 && seats.length !== tickets.tickets.length) {
-      throw new Error(
-        `Choose ${count(tickets.tickets.length, "seat")}, or none for the best available.`,
-      );
-    }
+    const seats = wantedSeats(choice.chosen(), places, Boolean(keep));
     // Seats for the whole ride come first, and the review shows any seat changes.
     const split_seats = map.zones.some((it) => it.name === zone && !it.general_admission);
     const wanted = seats.length > 0 ? { seats } : { zone, split_seats };
@@ -91,12 +89,28 @@ export async function openExchange(subject, done) {
 }
 
 /**
+ * Empty for the best available.
+ * @param {TicketOptions[]} tickets
+ * @param {PlaceChoice} places
+ * @param {boolean} keepsSeats
+ */
+function wantedSeats(tickets, { selection }, keepsSeats) {
+  const present = tickets.flatMap(({ ticket }) => ticket.seat ?? []);
+  const seats = keepsSeats ? present : selection.choice.seats;
+  if (seats.length === 0 || seats.length === tickets.length) return seats;
+  const chosen = `${count(tickets.length, "ticket")} and ${count(seats.length, "seat")}`;
+  const advice = "Choose one seat for each ticket, or none for the best available.";
+  throw new Error(`You have chosen ${chosen}. ${advice}`);
+}
+
+/**
  * @param {Subject} subject
  * @param {(ride: Alternative | undefined) => Promise<void>} onChoose
  * @param {HTMLElement} problem
  */
 async function rideFields({ agent, booking, options: { on_board } }, onChoose, problem) {
   const [day, list] = [h("input", { name: "day", type: "date" }), h("select", { name: "show_id" })];
+  const more = h("small", { role: "status" });
   /** @type {Alternative[]} */
   let rides = [];
   const choose = () => onChoose(rides.find(({ show_id }) => show_id === list.value));
@@ -106,7 +120,7 @@ async function rideFields({ agent, booking, options: { on_board } }, onChoose, p
     // A year that is still being typed is in the past.
     const isAhead = Date.parse(typed) > 0;
     const query = isAhead ? `starts_after=${dayBounds(typed, booking.time_zones[0])[0]}` : "";
-    const { data } = await agent.request(
+    const { data, meta } = await agent.request(
       "GET",
       `${agent.root}/bookings/${booking.id}/alternatives?${query}`,
     );
@@ -120,11 +134,14 @@ async function rideFields({ agent, booking, options: { on_board } }, onChoose, p
       const note = show_id === booking.show_id ? "as booked" : title !== booking.title && title;
       return h("option", { value: show_id }, joined(dateAndTime(departs_at, time_zone), note));
     });
+    const chosen = list.value;
     fill(
       list,
       h("option", { value: "" }, rides.length ? "Choose…" : "Nothing is on sale"),
       ...options,
     );
+    if (rides.some(({ show_id }) => show_id === chosen)) list.value = chosen;
+    setText(more, meta.total > data.length || meta.total_capped ? MORE_RIDES : "");
     await choose();
   }
 
@@ -137,10 +154,11 @@ async function rideFields({ agent, booking, options: { on_board } }, onChoose, p
   day.addEventListener("change", reporting(search));
   list.addEventListener("change", reporting(choose));
   await search();
-  return fieldRow(
+  const fields = fieldRow(
     labelled("On or after (optional)", day),
     labelled(booking.event_id ? "New show" : "New departure", list),
   );
+  return h("div", {}, fields, more);
 }
 
 /**
@@ -163,8 +181,16 @@ function placeFields(places, booking, types, problem) {
   const isOwnShow = places.selection.availability.show.id === booking.show_id;
   const hasWholeSeats = booking.seat_changes.length === 0 && !booking.disruption?.tickets.length;
   const mayKeep = isOwnShow && booking.seats.length > 0 && hasWholeSeats;
-  const keep = mayKeep && checkbox("Keep the present seats", { name: "keep" });
+  const keep = mayKeep && keepField(places);
   return [stopFields(places, showRide), types, keep, zone, places.element];
+}
+
+/** It and the seats on the map exclude each other, so the later choice ends the other. @param {PlaceChoice} places */
+function keepField({ selection }) {
+  const input = h("input", { type: "checkbox", name: "keep" });
+  input.addEventListener("change", () => input.checked && selection.clear());
+  selection.subscribe(() => selection.size > 0 && (input.checked = false));
+  return h("label", "checkbox", input, "Keep the present seats");
 }
 
 /** @param {PlaceChoice} places @param {Booking} booking */

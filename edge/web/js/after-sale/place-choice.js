@@ -8,7 +8,7 @@ import { seatPicker } from "../show/seat-picker.js";
 import { Selection } from "../show/selection.js";
 import { generalSale } from "../show/source.js";
 import { wheelchairOption } from "../show/wheelchair.js";
-import { h } from "../ui/dom.js";
+import { h, setText } from "../ui/dom.js";
 import { BUYER } from "./agent.js";
 
 /** @typedef {Awaited<ReturnType<typeof placeChoice>>} PlaceChoice */
@@ -16,13 +16,13 @@ import { BUYER } from "./agent.js";
 /**
  * @param {import("./agent.js").Subject} subject
  * @param {{show_id: string, from_stop: number, to_stop: number}} ride
- * @param {() => number} wanted With more seats than this, the earliest choice is dropped.
+ * @param {number} most With more seats than this, the earliest choice is dropped.
  * @param {string} title
  */
 export async function placeChoice(
   { agent, booking, options },
   { show_id, from_stop, to_stop },
-  wanted,
+  most,
   title,
 ) {
   const show = (await request("GET", `/shows/${show_id}`)).data;
@@ -38,9 +38,12 @@ export async function placeChoice(
   const pass = mustQueue ? (await queuePlace(show_id))?.queue_token : null;
   const selection = new Selection(availability, [], "replacement");
   selection.clear();
+  const status = h("p", { role: "status" });
   selection.subscribe(() => {
-    if (selection.size > Math.max(1, wanted()))
-      selection.chooseSeats(selection.choice.seats.slice(1));
+    if (selection.size > most) return selection.chooseSeats(selection.choice.seats.slice(1));
+    const { seats } = selection.choice;
+    const chosen = seats.length > 0 ? `Chosen: ${availability.seatList(seats)}.` : "";
+    setText(status, `${selection.notice} ${chosen}`.trim());
   });
   const href = `#/queue/${show_id}?next=/bookings/${booking.id}`;
   const queue = h("a", { href }, "Join the waiting room");
@@ -56,6 +59,7 @@ export async function placeChoice(
       wheelchairOption(availability, (needed) => availability.setSource(generalSale(needed))),
       availability.map.seats.length > 0 &&
         seatPicker(selection, h("span"), { title, singleSeats: true }),
+      status,
     ),
     /**
      * Shows the seats that were taken meanwhile, and throws the refusal.

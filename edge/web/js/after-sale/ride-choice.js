@@ -2,6 +2,7 @@
 
 import { PASSENGER_LABELS, PASSENGER_TYPES } from "../checkout/passengers.js";
 import { fieldRow, select } from "../console/ui.js";
+import { alightingStops, boardingStops } from "../show/stops.js";
 import { ticketName } from "./ticket-choice.js";
 
 /** @import { Passenger } from "../api/types.js" */
@@ -16,10 +17,17 @@ import { ticketName } from "./ticket-choice.js";
 export function stopFields({ selection: { availability } }, onChange) {
   const { show, legs } = availability;
   if (show.event_id || show.stops.length < 3) return null;
-  const stops = show.stops.map(({ name }, index) => ({ value: `${index}`, label: name }));
+  /** @param {number[]} open @param {number} own Stays a choice, because it is the present one. */
+  const choices = (open, own) =>
+    [...show.stops.entries()]
+      .filter(([index]) => index === own || open.includes(index))
+      .map(([index, { name }]) => ({ value: `${index}`, label: name }));
+  // Staff exchange tickets on board, so stops that were left count too.
+  const origins = choices(boardingStops(show, true), legs.from_stop);
+  const destinations = choices(alightingStops(show, 0), legs.to_stop);
   const row = fieldRow(
-    select("From", { name: "from_stop", value: `${legs.from_stop}` }, stops.slice(0, -1)),
-    select("To", { name: "to_stop", value: `${legs.to_stop}` }, stops.slice(1)),
+    select("From", { name: "from_stop", value: `${legs.from_stop}` }, origins),
+    select("To", { name: "to_stop", value: `${legs.to_stop}` }, destinations),
   );
   row.addEventListener("change", () => {
     const [from_stop, to_stop] = [...row.querySelectorAll("select")].map((it) => Number(it.value));

@@ -19,7 +19,7 @@ export async function openSeatChange(subject, done) {
   const { selection, headers, element, refuse } = await placeChoice(
     subject,
     booking,
-    () => 1,
+    1,
     "New seat",
   );
   /** @param {Record<string, string>} values */

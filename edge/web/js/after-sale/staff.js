@@ -1,6 +1,7 @@
 // What staff can do with the tickets on the console's order page.
 
-import { seatSummary } from "../checkout/ticket.js";
+import { connectionNotices } from "../checkout/disruption.js";
+import { isUnpaid, seatSummary } from "../checkout/ticket.js";
 import { staffCommand } from "../console/api.js";
 import { openDialog, panel } from "../console/ui.js";
 import { amountField, readAmount } from "../ui/amount.js";
@@ -9,7 +10,7 @@ import { form, submitButton } from "../ui/form.js";
 import { count, dateAndTime, joined, money, timeOfDay } from "../ui/format.js";
 import { STAFF } from "./agent.js";
 import { changeButton, changeButtons } from "./buttons.js";
-import { addedTerms, isUnpaid, openExchangeOf, settlementLines } from "./exchange-card.js";
+import { addedTerms, openExchangeOf, settlementLines } from "./exchange-card.js";
 import { ticketTerms } from "./ticket-terms.js";
 
 /** @import { Booking } from "../api/types.js" */
@@ -91,6 +92,7 @@ function exchangePanel(booking, reload) {
   return panel(
     "Exchange to complete",
     h("div", {}, h("p", {}, describe(booking)), h("small", {}, held + online)),
+    ...connectionNotices([booking]),
     settlementLines(booking, exchange),
     addedTerms(booking, exchange),
     form(

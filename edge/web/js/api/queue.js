@@ -4,6 +4,16 @@ import { ignoring, request } from "./http.js";
 import { userRequest } from "./session.js";
 
 /**
+ * A link to the waiting room that leads back to the present page.
+ * @param {string} showId
+ * @param {number} quantity
+ */
+export function queueLink(showId, quantity) {
+  const query = new URLSearchParams({ quantity: `${quantity}`, next: location.hash.slice(1) });
+  return `#/queue/${showId}?${query}`;
+}
+
+/**
  * @param {string} showId
  * @returns {Promise<import("./types.js").QueuePlace | null>} Null if the user has not joined.
  */

@@ -13,7 +13,7 @@ const ORGANISATION_KEY = "seatgrid.organisation";
 const LEASE_POLL_MS = 200;
 
 /** @returns {Session | null} */
-function storedSession() {
+export function storedSession() {
   return JSON.parse(localStorage.getItem(STORAGE_KEY) ?? "null");
 }
 

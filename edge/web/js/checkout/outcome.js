@@ -2,20 +2,17 @@
 
 import { h } from "../ui/dom.js";
 import { button, linkButton } from "../ui/form.js";
-import { money } from "../ui/format.js";
 import { statusCard } from "../ui/layout.js";
+import { chooseAgainLink } from "./choose-again.js";
+import { refundText } from "./refunds.js";
 import { endReason } from "./ticket.js";
 
-/** @import { Journey } from "../api/types.js" */
+/** @import { Booking, Journey } from "../api/types.js" */
 /** @typedef {import("#api").Schema<"Order">} Order */
 
 /** @param {Journey} purchase @param {Order} order */
 export function outcomeCard({ bookings, status }, order) {
   const [first] = bookings;
-  const again =
-    bookings.length > 1
-      ? linkButton("Find other trips", "#/")
-      : linkButton("Choose seats again", `#/shows/${first.show_id}`);
   switch (status) {
     case "confirmed":
       return confirmedCard(order);
@@ -34,12 +31,12 @@ export function outcomeCard({ bookings, status }, order) {
         "refund",
         "Booking cancelled",
         `${reason} ${refund}`.trim(),
-        again,
+        againLink(bookings),
         order.tickets.length > 0 && receiptLink(order),
       );
     }
     case "expired":
-      return statusCard("clock", "Reservation expired", expiryText(order), again);
+      return statusCard("clock", "Reservation expired", expiryText(order), againLink(bookings));
     default:
       return statusCard(
         "clock",
@@ -81,31 +78,9 @@ function expiryText(order) {
     : "The time ran out and the seats were released. You have not been charged.";
 }
 
-/** Empty if no money goes back and there was no fee. @param {Order} order */
-function refundText(order) {
-  const currencies = [...new Set(order.payments.map(({ currency }) => currency))];
-  const texts = currencies.map((currency) => refundTextIn(order, currency));
-  return texts.filter(Boolean).join(" ");
-}
-
-/** @param {Order} order @param {string} currency */
-function refundTextIn({ payments, refunds }, currency) {
-  const totals = { refunded: 0, due: 0, withheld: 0, cash: 0, terminal: 0, fees: 0 };
-  for (const { state, amount, fee, payment_id } of refunds) {
-    const payment = payments.find(({ id }) => id === payment_id);
-    if (payment?.currency !== currency) continue;
-    const { method } = payment;
-    if (state === "due" && (method === "cash" || method === "terminal")) totals[method] += amount;
-    else totals[state] += amount;
-    totals.fees += fee;
-  }
-  const { refunded, due, cash, terminal, fees } = totals;
-  const sentences = [
-    refunded && `We have refunded ${money(refunded, currency)}.`,
-    due && `We are refunding ${money(due, currency)}.`,
-    cash && `You can collect ${money(cash, currency)} at the counter.`,
-    terminal && `You can have ${money(terminal, currency)} refunded to your card at the counter.`,
-    fees && `Fees came to ${money(fees, currency)}.`,
-  ];
-  return sentences.filter(Boolean).join(" ");
+/** @param {Booking[]} bookings */
+function againLink(bookings) {
+  const [{ fares, time_zones }] = bookings;
+  const passengers = fares.flatMap(({ passenger, quantity }) => Array(quantity).fill(passenger));
+  return chooseAgainLink("Choose seats again", bookings, passengers, time_zones[0]);
 }

@@ -12,6 +12,14 @@ export const PASSENGER_LABELS = {
   senior: "Senior",
 };
 
+/** @type {Record<Passenger, string>} */
+export const PASSENGER_PLURALS = {
+  adult: "Adults",
+  child: "Children",
+  student: "Students",
+  senior: "Seniors",
+};
+
 export const PASSENGER_TYPES = /** @type {Passenger[]} */ (Object.keys(PASSENGER_LABELS));
 
 /**
@@ -24,6 +32,18 @@ export function passengersOf(query) {
   if (/^\d+$/.test(text)) return Array(Math.min(Number(text), MAX_PASSENGERS)).fill("adult");
   const types = text.split(",").flatMap((word) => PASSENGER_TYPES.filter((type) => type === word));
   return types.slice(0, MAX_PASSENGERS);
+}
+
+/**
+ * Reads a form that has a number field for some types. The fields' limits report other values.
+ * @param {Record<string, string>} values
+ * @returns {Passenger[]}
+ */
+export function passengersIn(values) {
+  return PASSENGER_TYPES.flatMap((type) => {
+    const length = Math.min(Number(values[type]) || 0, MAX_PASSENGERS);
+    return Array.from({ length }, () => type);
+  });
 }
 
 /**

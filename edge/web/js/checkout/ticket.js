@@ -21,6 +21,11 @@ const BADGES = {
   refunded: ["Refunded", "neutral"],
 };
 
+/** @param {{status: string}} booking */
+export function isUnpaid({ status }) {
+  return status === "reserved" || status === "paying";
+}
+
 /** @param {Booking} booking */
 export function wasExchanged({ end_reason }) {
   return end_reason === "the tickets were exchanged";
@@ -87,6 +92,18 @@ function seatLines({ seats, seat_labels, disruption }) {
   return seat_labels?.map((label) => h("span", {}, label)) ?? [seats.join(", ")];
 }
 
+/** @param {Booking} booking */
+function seasonText({ season_title, order_amount, currency }) {
+  if (!season_title || !order_amount) return season_title;
+  return joined(season_title, `${money(order_amount, currency)} for all dates`);
+}
+
+/** Names the price of one of an order's bookings. @param {Booking} booking */
+function shareLabel({ season_title, event_id }) {
+  if (season_title) return "This date";
+  return event_id ? "This booking" : "This trip";
+}
+
 /**
  * @param {Booking} booking
  * @param {Payment | null} payment
@@ -109,7 +126,7 @@ export function ticket(booking, payment, part, ...actions) {
       "Ends early",
       booking.booked_to_stop && `At ${booking.destination}, not at ${booking.booked_to_stop}`,
     ],
-    ["Season ticket", booking.season_title],
+    ["Season ticket", seasonText(booking)],
     ["Tickets", ...fareLines(booking)],
     ["Booked zone", disruption?.booked_zones.join(", ")],
     ["Seats", ...(hasStretches ? stretches : seatLines(booking))],
@@ -139,7 +156,7 @@ export function ticket(booking, payment, part, ...actions) {
       h("p", {}, placeOf(booking)),
     ),
     h("dl", "stack", ...rows),
-    h("p", "spread total", part && !event_id ? "This trip" : "Total", price),
+    h("p", "spread total", part ? shareLabel(booking) : "Total", price),
     actions.some(Boolean) && h("footer", "stack", ...actions),
   );
 }

@@ -1,19 +1,22 @@
 // Several trips as one order: passengers, a zone on each trip, and the total.
 
 import { ApiError, hasCode } from "../api/http.js";
-import { currentUser } from "../api/session.js";
+import { queueLink } from "../api/queue.js";
+import { currentUser, forgetChange } from "../api/session.js";
+import { findOwnOrder, noteOrder, ownOrderPage } from "../checkout/own-order.js";
 import { PASSENGER_LABELS, offeredTypes } from "../checkout/passengers.js";
 import { rememberQuote } from "../checkout/quoted.js";
 import { notFoundPage } from "../pages/error.js";
 import { reloadPage, signInLink } from "../router.js";
 import { NAMES_CHANGED } from "../show/names.js";
+import { Reservations } from "../show/reservations.js";
 import { assign, fill, h, setText } from "../ui/dom.js";
 import { describeError } from "../ui/errors.js";
 import { form, linkButton, submitButton } from "../ui/form.js";
 import { count, dateAndTime, duration, joined, money } from "../ui/format.js";
 import { iconButton, iconNote } from "../ui/icons.js";
 import { backLink, statusCard } from "../ui/layout.js";
-import { Plan } from "./plan.js";
+import { Plan, linkedTrips } from "./plan.js";
 
 /** @import { Part } from "./plan.js" */
 
@@ -23,9 +26,18 @@ const FEW_PLACES = 10;
 
 /** @param {import("../router.js").PageContext} context */
 export async function journeyPage({ query, signal }) {
-  const plan = await Plan.load(query);
-  if (!plan) return notFoundPage();
-  if (plan === "outdated") return outdatedPage();
+  const linked = linkedTrips(query);
+  if (!linked) return notFoundPage();
+  const shows = linked.map(({ id }) => id);
+  const reservations = await Reservations.load(...shows);
+  const order = await findOwnOrder(query, reservations.onAllShows);
+  if (order) {
+    forgetChange("/journeys", shows.join());
+    return ownOrderPage("Your journey", order, signal);
+  }
+  const plan = await Plan.load(linked, query);
+  if (!plan) return outdatedPage();
+  reservations.watch(plan, signal);
   const trips = plan.parts.flatMap((part, index) => [
     index > 0 && changeNote(plan.parts[index - 1], part),
     tripCard(plan, part, index),
@@ -39,6 +51,7 @@ export async function journeyPage({ query, signal }) {
     "container page medium stack",
     backLink("All trips and events", "#/"),
     h("div", {}, h("h1", {}, "Your journey"), h("p", "muted", intro)),
+    ...reservations.notices(signal),
     h(
       "div",
       "show",
@@ -50,7 +63,7 @@ export async function journeyPage({ query, signal }) {
 
 function outdatedPage() {
   const text =
-    "The seats or stops of a trip have changed since you chose it. Nothing was reserved.";
+    "A trip has other seats or stops than you chose, or is no longer on sale. Nothing was reserved.";
   const card = statusCard(
     "alert",
     "Your journey has changed",
@@ -179,15 +192,14 @@ async function reserve(plan, signal) {
   try {
     const { id } = await plan.reserve();
     rememberQuote(id, quoted);
+    noteOrder(id, signal);
     if (!signal.aborted) location.assign(`#/bookings/${id}`);
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
     if (hasCode(error, NAMES_CHANGED) && !signal.aborted) reloadPage();
     const { show_id, trip } = error.details;
-    if (hasCode(error, "QUEUE_REQUIRED")) {
-      const next = location.hash.slice(1);
-      const query = new URLSearchParams({ quantity: `${plan.passengers.length}`, next });
-      return location.assign(`#/queue/${show_id}?${query}`);
+    if (hasCode(error, "QUEUE_REQUIRED") && show_id) {
+      return location.assign(queueLink(show_id, plan.passengers.length));
     }
     if (trip === undefined || error.outcomeUnknown) throw error;
     const reason = error.field?.startsWith("trips[")

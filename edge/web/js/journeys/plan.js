@@ -1,6 +1,6 @@
 // A journey before it is reserved. The page's URL holds all choices, so they survive signing in.
 
-import { ApiError, request } from "../api/http.js";
+import { ApiError, ignoring, request } from "../api/http.js";
 import { queuePlace } from "../api/queue.js";
 import { userRequest } from "../api/session.js";
 import { MAX_PASSENGERS, PASSENGER_TYPES, passengersOf } from "../checkout/passengers.js";
@@ -8,32 +8,43 @@ import { renameLocation } from "../router.js";
 import { namesDiffer, tripText } from "../show/names.js";
 import { Observable } from "../show/observable.js";
 import { generalSale } from "../show/source.js";
+import { isOpenRide } from "../show/stops.js";
 
 /** @import { Journey, Passenger, Show, ZoneFares } from "../api/types.js" */
 /** @typedef {{show: Show, from: number, to: number, zone: string, fares: ZoneFares[]}} Part */
+/** @typedef {NonNullable<ReturnType<typeof linkedTrips>>[number]} LinkedTrip */
 
 const MAX_TRIPS = 6;
 /** SHOW_ID[.NAMES_ID]:FROM:TO[:ZONE] */
 const TRIP = /^([\w-]+)(?:\.(\w+))?:(\d+):(\d+)(?::(.+))?$/;
 
+/** The trips in a link. Null if it describes no journey. @param {URLSearchParams} query */
+export function linkedTrips(query) {
+  const trips = query.getAll("trip").map((text) => TRIP.exec(text));
+  const valid = trips.filter((match) => match !== null);
+  if (!trips.length || trips.length > MAX_TRIPS || valid.length < trips.length) return null;
+  return valid.map(([, id, names, from, to, zone]) => {
+    return { id, names, from_stop: Number(from), to_stop: Number(to), zone };
+  });
+}
+
 export class Plan extends Observable {
+  /** True from the moment it is sent, unless that fails. */
+  isSubmitted = false;
+  /** Runs before a refusal is reported. */
+  onRefusal = async () => {};
+
   /**
-   * Null if the query describes no journey, and "outdated" if one of its trips has changed since.
+   * Null if a trip is no longer on sale, has changed, or has closed one of the stops.
+   * @param {LinkedTrip[]} trips
    * @param {URLSearchParams} query
    */
-  static async load(query) {
-    const trips = query.getAll("trip").map((text) => TRIP.exec(text));
-    const valid = trips.filter((match) => match !== null);
-    if (!trips.length || trips.length > MAX_TRIPS || valid.length < trips.length) return null;
-    const shows = await Promise.all(valid.map(([, id]) => request("GET", `/shows/${id}`)));
-    if (valid.some(([, , names], at) => namesDiffer(names, shows[at].data.names_id)))
-      return "outdated";
-    const parts = valid.map(async ([, , , from, to, zone], at) => {
-      const ride = { show: shows[at].data, from: Number(from), to: Number(to) };
-      return { ...ride, zone, fares: await fetchFares(ride) };
-    });
+  static async load(trips, query) {
+    const loaded = await Promise.all(trips.map(loadPart));
+    const parts = loaded.filter((part) => part !== null);
+    if (parts.length < trips.length) return null;
     const passengers = passengersOf(query);
-    return new Plan(await Promise.all(parts), passengers.length ? passengers : ["adult"]);
+    return new Plan(parts, passengers.length ? passengers : ["adult"]);
   }
 
   /** @param {Part[]} parts @param {Passenger[]} passengers */
@@ -120,10 +131,13 @@ export class Plan extends Observable {
     const places = await Promise.all(queued.map(({ show }) => queuePlace(show.id)));
     const pass = places.flatMap((place) => place?.queue_token ?? []).join(",");
     const headers = pass ? { "Queue-Token": pass } : undefined;
+    this.isSubmitted = true;
     try {
       return (await userRequest("POST", "/journeys", { body: { trips }, subject, headers })).data;
     } catch (error) {
+      this.isSubmitted = false;
       if (error instanceof ApiError && !error.isUnansweredChange) {
+        await this.onRefusal();
         await Promise.allSettled(this.parts.map(refreshFares));
         this.#changed();
       }
@@ -143,16 +157,23 @@ export class Plan extends Observable {
 
   #changed() {
     this.#chooseZones();
-    const query = new URLSearchParams([
-      ...this.parts.map(({ show, from, to, zone }) => [
-        "trip",
-        `${tripText(show.id, show.names_id, from, to)}:${zone}`,
-      ]),
-      ["passengers", this.passengers.join(",")],
-    ]);
+    const query = new URLSearchParams(location.hash.split("?")[1]);
+    query.delete("trip");
+    for (const { show, from, to, zone } of this.parts) {
+      query.append("trip", `${tripText(show.id, show.names_id, from, to)}:${zone}`);
+    }
+    query.set("passengers", this.passengers.join(","));
     if (location.hash.startsWith("#/journey?")) renameLocation(`#/journey?${query}`);
     this.notify();
   }
+}
+
+/** @param {LinkedTrip} trip @returns {Promise<Part | null>} */
+async function loadPart(trip) {
+  const show = (await request("GET", `/shows/${trip.id}`).catch(ignoring("NOT_FOUND")))?.data;
+  if (!show || namesDiffer(trip.names, show.names_id) || !isOpenRide(show, trip)) return null;
+  const ride = { show, from: trip.from_stop, to: trip.to_stop };
+  return { ...ride, zone: trip.zone, fares: await fetchFares(ride) };
 }
 
 /** @param {Part} part */

@@ -2,6 +2,7 @@
 
 import { request } from "../api/http.js";
 import { currentUser, storeSession, userRequest } from "../api/session.js";
+import { switchSession } from "../api/switch-session.js";
 import { emailField, nameField, newPasswordField } from "../ui/account-fields.js";
 import { fill, h } from "../ui/dom.js";
 import { field, form, submitButton } from "../ui/form.js";
@@ -11,6 +12,8 @@ import { guestOption } from "./guest.js";
 /** @import { Schema } from "#api" */
 /** @import { PageContext } from "../router.js" */
 
+/** The page that the user was going to. The mailed link opens in another tab, and lacks it. */
+const AFTER_RESET_KEY = "seatgrid.after-reset";
 const NEW_ACCOUNT =
   "Your password is set. The address had not been confirmed, so your account starts empty. " +
   "Tickets that you bought before stay valid, and their seller can send them again.";
@@ -25,7 +28,7 @@ export async function signInPage({ query }) {
     await guestOption(query),
     form(
       ({ email, password }) =>
-        request("POST", "/auth/login", { body: { email, password } }).then(startSession),
+        startSession(() => request("POST", "/auth/login", { body: { email, password } })),
       emailField(),
       passwordField("Password"),
       submitButton("Sign in"),
@@ -43,9 +46,11 @@ export function registerPage({ query }) {
     "Keep all your tickets in one place.",
     form(
       ({ full_name, email, password }) =>
-        request("POST", "/auth/register", {
-          body: { full_name, email, password, send_verification: true },
-        }).then(startSession),
+        startSession(() =>
+          request("POST", "/auth/register", {
+            body: { full_name, email, password, send_verification: true },
+          }),
+        ),
       nameField(),
       emailField(),
       newPasswordField("Password"),
@@ -61,6 +66,7 @@ export function forgotPage({ query }) {
   /** @param {Record<string, string>} values */
   const submit = async ({ email }) => {
     await request("POST", "/auth/forgot-password", { body: { email } });
+    localStorage.setItem(AFTER_RESET_KEY, query.get("next") ?? "/");
     fill(status, `If ${email} has an account, a link is on its way. It is valid for an hour.`);
   };
   return formPage(
@@ -81,7 +87,9 @@ export function resetPage({ query }) {
     const send = currentUser() ? userRequest : request;
     const { data } = await send("POST", "/auth/reset-password", { body });
     storeSession(null);
-    location.replace(data.new_account ? "#/sign-in?new-account" : "#/sign-in?reset");
+    const next = new URLSearchParams({ next: localStorage.getItem(AFTER_RESET_KEY) ?? "/" });
+    localStorage.removeItem(AFTER_RESET_KEY);
+    location.replace(`#/sign-in?${data.new_account ? "new-account" : "reset"}&${next}`);
   };
   return formPage(
     "Choose a new password",
@@ -91,9 +99,9 @@ export function resetPage({ query }) {
   );
 }
 
-/** @param {{data: Schema<"Session">}} reply */
-function startSession({ data }) {
-  storeSession(data);
+/** @param {() => Promise<{data: Schema<"Session">}>} send */
+function startSession(send) {
+  return switchSession(async () => (await send()).data);
 }
 
 /** @param {string} label */

@@ -2,16 +2,17 @@
 
 import { BUYER } from "../after-sale/agent.js";
 import { changeButtons } from "../after-sale/buttons.js";
-import { exchangeCard, isUnpaid, openExchangeOf } from "../after-sale/exchange-card.js";
+import { exchangeCard, openExchangeOf } from "../after-sale/exchange-card.js";
 import { cancelButton } from "../after-sale/returns.js";
 import { ticketTerms } from "../after-sale/ticket-terms.js";
 import { userRequest } from "../api/session.js";
-import { disruptionNotice } from "../checkout/disruption.js";
+import { connectionNotices, disruptionNotice } from "../checkout/disruption.js";
+import { earlierGuestPage } from "../checkout/earlier-guests.js";
 import { returnFromPayment } from "../checkout/external.js";
 import { outcomeCard } from "../checkout/outcome.js";
 import { paymentCard } from "../checkout/payment.js";
 import { qrTickets } from "../checkout/qr-tickets.js";
-import { ticket, totalOf, wasExchanged } from "../checkout/ticket.js";
+import { isUnpaid, ticket, totalOf, wasExchanged } from "../checkout/ticket.js";
 import { passengerNames } from "../orders/names.js";
 import { ticketActions } from "../tickets/actions.js";
 import { h } from "../ui/dom.js";
@@ -27,6 +28,8 @@ const CHANGED = "Your reservation has changed. Check the places and the total be
 
 /** @param {import("../router.js").PageContext} context */
 export async function bookingPage({ id: linked, query, signal }) {
+  const resume = earlierGuestPage(linked);
+  if (resume) return resume;
   const paid = query.get("payment");
   const id = paid ? await returnFromPayment(linked, paid, signal) : linked;
   const booking = (await userRequest("GET", `/bookings/${id}`)).data;
@@ -75,7 +78,7 @@ function render(order, purchase, context) {
   const exchange = openExchangeOf(bookings[0]);
   const confirmed = bookings.filter(({ status }) => status === "confirmed");
   const card = exchange
-    ? exchangeCard(purchase, exchange, payment, context)
+    ? exchangeCard(purchase, exchange, order, context)
     : isUnpaid(purchase)
       ? paymentCard(purchase, payment, context)
       : outcomeCard(purchase, order);
@@ -90,7 +93,7 @@ function render(order, purchase, context) {
     h(
       "div",
       "stack",
-      ...(exchange ? [] : exchangeNotices(order)),
+      ...(exchange ? [] : [...exchangeNotices(order), ...connectionNotices(bookings)]),
       ...bookings.map(disruptionNotice),
       card,
       ...confirmed.map((booking) => qrTickets(booking, context.signal)),

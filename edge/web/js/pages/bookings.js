@@ -1,6 +1,7 @@
 // The user's bookings, newest first.
 
 import { userRequest } from "../api/session.js";
+import { earlierGuestNotices } from "../checkout/earlier-guests.js";
 import { placeOf, seatSummary, statusBadge } from "../checkout/ticket.js";
 import { h } from "../ui/dom.js";
 import { count, joined, money, timeOfDay } from "../ui/format.js";
@@ -22,6 +23,7 @@ export async function bookingsPage({ query }) {
     "div",
     "container page stack",
     h("div", "spread", h("h1", {}, "My bookings"), waitlistsLink()),
+    ...earlierGuestNotices(),
     list,
     pager,
   );
@@ -39,12 +41,15 @@ function listing(booking) {
       ? "exchange"
       : (booking.season_title ?? (booking.journey_id && `part of ${order}`)),
   );
+  const { amount, order_amount, currency } = booking;
+  const isShare = order_amount && order_amount !== amount;
+  const share = isShare ? h("small", {}, ` of ${money(order_amount, currency)}`) : null;
   return h(
     "li",
     "card listing",
     dateTile(booking.departs_at, booking.time_zones[0]),
     h("div", "listing-title", h("h2", {}, link), statusBadge(booking)),
     h("p", "listing-detail", h("strong", {}, placeOf(booking)), details),
-    h("p", "listing-price", h("strong", {}, money(booking.amount, booking.currency))),
+    h("p", "listing-price", h("strong", {}, money(amount, currency)), share),
   );
 }

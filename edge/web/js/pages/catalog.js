@@ -106,17 +106,21 @@ function listing(show) {
   return h("li", "card listing", tile, title, schedule(show), price);
 }
 
-/** @param {Show} show */
-function schedule({ event_id, venue, stops, time_zones, starts_at, ends_at }) {
+/** A trip that starts later or ends early is listed with the stops that it serves. @param {Show} show */
+function schedule({ event_id, venue, stops, time_zones, starts_at }) {
   /** @param {string | null} time @param {number} stop @param {string} [place] */
   const point = (time, stop, place = stops[stop].name) =>
     h("p", {}, h("strong", {}, timeOfDay(time, time_zones[stop])), place);
   if (event_id) return h("div", "listing-detail", point(starts_at, 0, venue));
+  const first = stops.findIndex((stop) => !stop.no_boarding);
+  const last = stops.findLastIndex((stop) => !stop.no_alighting);
+  if (first < 0 || last <= first) return h("div", "listing-detail", "No ride is on sale");
+  const [{ departure }, { arrival }] = [stops[first], stops[last]];
   return h(
     "div",
     "listing-detail journey",
-    point(starts_at, 0),
-    h("small", {}, duration(starts_at, ends_at) || "to"),
-    point(ends_at, stops.length - 1),
+    point(departure, first),
+    h("small", {}, duration(departure, arrival) || "to"),
+    point(arrival, last),
   );
 }

@@ -1,15 +1,31 @@
 // Shown in place of a page that cannot be loaded.
 
 import { hasCode } from "../api/http.js";
+import { currentUser } from "../api/session.js";
+import { signOut } from "../api/switch-session.js";
+import { signInLink } from "../router.js";
 import { h } from "../ui/dom.js";
 import { describeError, waysForward } from "../ui/errors.js";
-import { button, linkButton } from "../ui/form.js";
+import { button, form, linkButton, submitButton } from "../ui/form.js";
 import { statusCard } from "../ui/layout.js";
 
-export function notFoundPage() {
+/** @param {HTMLElement} [signIn] */
+export function notFoundPage(signIn) {
   const text = "The link may be out of date, or belong to another account.";
-  const card = statusCard("search", "Page not found", text, linkButton("Find tickets", "#/"));
+  const search = linkButton("Find tickets", "#/");
+  const card = statusCard("search", "Page not found", text, signIn, search);
   return h("div", "container page narrow", card);
+}
+
+/** For a link to something personal, such as a booking, that the present user does not have. */
+export function otherAccountPage() {
+  return notFoundPage(otherAccountButton());
+}
+
+/** Leads to the sign-in and back, on a page that needs a user. */
+export function otherAccountButton() {
+  if (currentUser()?.is_guest) return linkButton("Sign in", signInLink(), "secondary");
+  return form(signOut, submitButton("Sign in with another account", "secondary"));
 }
 
 /** @param {unknown} error */

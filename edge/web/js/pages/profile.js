@@ -1,10 +1,14 @@
 // The user's details, their export and erasure, and signing out.
 
+import { ApiError } from "../api/http.js";
 import { storeSession, userRequest } from "../api/session.js";
+import { signOut } from "../api/switch-session.js";
 import { nameField } from "../ui/account-fields.js";
 import { fill, h } from "../ui/dom.js";
 import { saveFile } from "../ui/download.js";
-import { confirmButton, field, form, submitButton } from "../ui/form.js";
+import { FormError } from "../ui/errors.js";
+import { confirmButton, field, form, linkButton, submitButton } from "../ui/form.js";
+import { count } from "../ui/format.js";
 import { formPage } from "../ui/layout.js";
 import { passwordField } from "./auth.js";
 import { accountName, unconfirmedDetails } from "./verification.js";
@@ -30,11 +34,18 @@ export async function profilePage({ query }) {
         ),
     );
   showDetails(user);
+  let shown = { full_name: user.full_name, phone: user.phone ?? "" };
   /** @param {Record<string, string>} values */
   const save = async ({ full_name, phone }) => {
     fill(status);
-    const body = { full_name, phone: phone.replace(/[\s()-]/g, "") };
+    const entered = { full_name, phone: phone.replace(/[\s()-]/g, "") };
+    // An untouched field must not undo an edit in another tab.
+    const body = {
+      ...(full_name !== shown.full_name && { full_name }),
+      ...(entered.phone !== shown.phone && { phone: entered.phone }),
+    };
     showDetails((await userRequest("PUT", "/auth/me", { body })).data);
+    shown = entered;
     fill(status, `Saved. Thank you, ${full_name}.`);
   };
   const phone = field(
@@ -69,12 +80,22 @@ function eraseButton(hasPassword) {
   return confirmButton(
     "Delete account",
     "Your name, contact details and tickets are erased for good. Payment records stay without them.",
-    (body) => userRequest("POST", "/auth/me/erase", { body }).then(() => storeSession(null)),
+    erase,
     hasPassword && passwordField("Your password"),
   );
 }
 
-/** Removes the tokens from this device even if the server cannot be reached. */
-async function signOut() {
-  await userRequest("POST", "/auth/logout").finally(() => storeSession(null));
+/** @param {Record<string, string>} body */
+async function erase(body) {
+  try {
+    await userRequest("POST", "/auth/me/erase", { body });
+  } catch (error) {
+    const bookings = error instanceof ApiError && error.details.bookings;
+    if (!bookings) throw error;
+    const reason =
+      `You still have ${count(bookings, "booking")}. Cancel each one first. If a ticket cannot be ` +
+      "refunded, you can give it up on its booking's page.";
+    throw new FormError(reason, { actions: [linkButton("Go to my bookings", "#/bookings")] });
+  }
+  storeSession(null);
 }

@@ -19,7 +19,13 @@ const WAITLIST_NOTICE =
   " waitlist when it is your turn, or once the show is sold out.";
 
 /** @param {string} page */
-const isWaitlist = (page) => page.endsWith("/waitlist");
+const isWaitlist = (page) => page.split("?")[0].endsWith("/waitlist");
+
+/** Keeps the stops and passengers of the show's own pages. @param {string} show @param {string} page */
+function waitlistOf(show, page) {
+  const [path, query = ""] = page.split("?");
+  return `#/shows/${show}/waitlist?${path.startsWith(`#/shows/${show}`) ? query : ""}`;
+}
 
 /** @param {import("../router.js").PageContext} context */
 export async function queuePage({ id, query, signal }) {
@@ -28,7 +34,7 @@ export async function queuePage({ id, query, signal }) {
   // The pass would be of no use, except for an exchange.
   const mustSignIn = isLinkSession() && !next.startsWith("#/bookings/");
   if ((!show.waiting_room_active || mustSignIn) && !signal.aborted) {
-    location.replace(show.waiting_room_active ? signInLink() : `#/shows/${id}`);
+    location.replace(show.waiting_room_active ? signInLink() : next);
   }
   const number = h("strong");
   const position = h("p", { class: "queue-position", role: "status" }, "Your position ", number);
@@ -92,7 +98,7 @@ function placeCard(place, { show_id, position, quantity, next }, { reload, signa
         "It is your turn",
         "Choose and reserve your tickets now.",
         place.expires_at && countdown("Time to choose", place.expires_at, signal),
-        linkButton("Choose seats", isWaitlist(next) ? `#/shows/${show_id}` : next),
+        linkButton("Choose seats", isWaitlist(next) ? next.replace("/waitlist", "") : next),
         isWaitlist(next) && linkButton("Join the waitlist instead", next, "secondary"),
       );
     case "sold_out":
@@ -101,7 +107,7 @@ function placeCard(place, { show_id, position, quantity, next }, { reload, signa
         "Sold out",
         "You keep your place, and we let you in if tickets are returned.",
         position,
-        linkButton("Join the waitlist instead", `#/shows/${show_id}/waitlist`, "secondary"),
+        linkButton("Join the waitlist instead", waitlistOf(show_id, next), "secondary"),
         leave,
       );
     case "closed":

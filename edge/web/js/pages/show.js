@@ -4,6 +4,7 @@ import { policyNotes } from "../after-sale/policy.js";
 import { request } from "../api/http.js";
 import { queuePlace } from "../api/queue.js";
 import { currentUser } from "../api/session.js";
+import { bookedNotice, findOwnOrder } from "../checkout/own-order.js";
 import { passengersOf } from "../checkout/passengers.js";
 import { LiveMap } from "../show/live.js";
 import { passengerList } from "../show/passenger-list.js";
@@ -11,7 +12,13 @@ import { ReservationSelection } from "../show/reservation-selection.js";
 import { Reservations } from "../show/reservations.js";
 import { seatPicker } from "../show/seat-picker.js";
 import { Selection, forgetAttempt } from "../show/selection.js";
-import { initialLegs, outdatedStopsNotice, scheduleLine, stopPicker } from "../show/stops.js";
+import {
+  keepLegsInUrl,
+  linkedLegs,
+  outdatedStopsNotice,
+  scheduleLine,
+  stopPicker,
+} from "../show/stops.js";
 import { selectionSummary } from "../show/summary.js";
 import { buyerSource, buyerWheelchairOption } from "../show/wheelchair.js";
 import { zoneList } from "../show/zones.js";
@@ -23,9 +30,10 @@ import { waitlistNotice } from "../waitlist/links.js";
 
 /** @param {import("../router.js").PageContext} context */
 export async function showPage({ id, query, signal }) {
-  const [{ data: show }, reservations] = await Promise.all([
+  const [{ data: show }, reservations, order] = await Promise.all([
     request("GET", `/shows/${id}`),
     Reservations.load(id),
+    findOwnOrder(query),
   ]);
   const { legs, edited, isOutdated } = startOf(show, query, reservations);
   if (edited) forgetAttempt(id);
@@ -39,6 +47,9 @@ export async function showPage({ id, query, signal }) {
   const selection = edited
     ? new ReservationSelection(availability, edited)
     : new Selection(availability, passengersOf(query));
+  if (!edited) keepLegsInUrl(availability, { isOutdated, signal });
+  // The buyer's own places must not be reported as sold out.
+  const wantsPlaces = query.has("separate") || (reservations.bookings.length === 0 && !order);
   const fixed = () => reservations.fixedSeats(availability.legs, edited);
   reservations.watch(selection, signal);
   const pass = place?.queue_token ?? null;
@@ -58,8 +69,9 @@ export async function showPage({ id, query, signal }) {
     show.description && h("p", "show-description", show.description),
     show.refund_policy && policyNotes([show]),
     ...reservations.notices(signal, edited),
+    bookedNotice(order),
     !edited && isOutdated && outdatedStopsNotice(availability),
-    !edited && waitlistNotice(selection),
+    !edited && wantsPlaces && waitlistNotice(selection),
     !edited && pass && place?.expires_at && countdown("Time to choose", place.expires_at, signal),
     h(
       "div",
@@ -87,7 +99,7 @@ function startOf(show, query, { changeable }) {
   const linked = changeable.find(({ id }) => id === query.get("booking"));
   const { legs, isOutdated } = linked
     ? { legs: linked, isOutdated: false }
-    : initialLegs(show, query, changeable[0]);
+    : linkedLegs(show, query, { fallback: changeable[0] });
   const { from_stop, to_stop } = legs;
   const newest = changeable.find((it) => it.from_stop === from_stop && it.to_stop === to_stop);
   const edited = linked ?? (query.has("separate") ? undefined : newest);

@@ -6,6 +6,7 @@ import { fill, h } from "../ui/dom.js";
 import { field, form, linkButton, submitButton } from "../ui/form.js";
 import { formPage } from "../ui/layout.js";
 import { passwordField } from "./auth.js";
+import { otherAccountButton } from "./error.js";
 
 /** @import { Schema } from "#api" */
 
@@ -29,6 +30,7 @@ export async function verifyPage({ query }) {
     "Confirm your contact details",
     `You are signed in as ${accountName(user)}. The link works only for the account that asked for it.`,
     form(confirm, submitButton("Confirm")),
+    otherAccountButton(),
     h("a", { class: "centered", href: "#/profile" }, "Request a new link"),
   );
 }

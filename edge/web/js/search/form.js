@@ -1,9 +1,18 @@
 // The form that searches between two stations.
 
+import {
+  MAX_PASSENGERS,
+  PASSENGER_PLURALS,
+  PASSENGER_TYPES,
+  passengersIn,
+  passengersOf,
+} from "../checkout/passengers.js";
 import { h } from "../ui/dom.js";
 import { FormError } from "../ui/errors.js";
 import { field, form, submitButton } from "../ui/form.js";
 import { StationField } from "./station-field.js";
+
+/** @import { Passenger } from "../api/types.js" */
 
 /** @param {URLSearchParams} query The values to start with. */
 export function journeyForm(query) {
@@ -21,13 +30,19 @@ export function journeyForm(query) {
   );
   const today = new Date().toLocaleDateString("sv");
   const day = { type: "date", max: "2999-12-31" };
-  const party = { name: "passengers", type: "number", min: 1, max: 10, required: "" };
   const search = form(
     (values) => {
       if (values.return && values.return < values.date) {
         throw new FormError("The return must not be before the departure.", { field: "return" });
       }
-      const given = Object.entries(values).filter(([, value]) => value);
+      const party = passengersIn(values);
+      if (party.length < 1 || party.length > MAX_PASSENGERS) {
+        throw new FormError(`Choose 1 to ${MAX_PASSENGERS} passengers.`, { field: "passengers" });
+      }
+      const given = ["from", "to", "date", "return"]
+        .filter((name) => values[name])
+        .map((name) => [name, values[name]]);
+      given.push(["passengers", party.join()]);
       location.assign(`#/search?${new URLSearchParams(given)}`);
     },
     from.element,
@@ -35,8 +50,25 @@ export function journeyForm(query) {
     to.element,
     field("Departure", { ...day, name: "date", required: "", value: query.get("date") ?? today }),
     field("Return (optional)", { ...day, name: "return", value: query.get("return") }),
-    field("Passengers", { ...party, value: query.get("passengers") ?? 1 }),
+    partyFields(searchedParty(query)),
     submitButton("Find trips"),
   );
   return h("div", { class: "card journey-search", role: "search", "aria-label": "Trips" }, search);
+}
+
+/** @param {URLSearchParams} query @returns {Passenger[]} */
+export function searchedParty(query) {
+  const party = passengersOf(query);
+  return party.length > 0 ? party : ["adult"];
+}
+
+/** @param {Passenger[]} party */
+function partyFields(party) {
+  const fields = PASSENGER_TYPES.map((name) => {
+    const value = `${party.filter((type) => type === name).length}`;
+    const attributes = { name, value, type: "number", min: 0, max: MAX_PASSENGERS };
+    return field(PASSENGER_PLURALS[name], attributes);
+  });
+  const group = { role: "group", "aria-label": "Passengers", "data-field": "passengers" };
+  return h("div", "search-party", h("div", group, ...fields));
 }

@@ -10,9 +10,13 @@ import { count, duration, joined, money, timeOfDay } from "../ui/format.js";
 
 const FEW_SEATS = 5;
 
-/** @param {Itinerary} itinerary @param {HTMLElement | null} action */
-export function itineraryCard(itinerary, action) {
-  const { parts, departs_at, arrives_at, price, currency } = itinerary;
+/**
+ * @param {Itinerary} itinerary
+ * @param {HTMLElement | null} action
+ * @param {boolean} isReserved The buyer holds the places that it lacks.
+ */
+export function itineraryCard(itinerary, action, isReserved) {
+  const { parts, departs_at, arrives_at, party_price, currency } = itinerary;
   const [from, to] = [parts[0].from, parts[parts.length - 1].to];
   const changes = parts.length === 1 ? "Direct" : count(parts.length - 1, "change");
   const times = h(
@@ -22,10 +26,11 @@ export function itineraryCard(itinerary, action) {
     h("small", {}, duration(departs_at, arrives_at), h("span", "changes", changes)),
     point(to, from),
   );
+  const stock = isReserved ? h("span", "badge info", "Reserved for you") : seats(itinerary);
   const offer = h(
     "div",
     "itinerary-offer",
-    h("p", "listing-price", h("strong", {}, money(price, currency)), seats(itinerary)),
+    h("p", "listing-price", h("strong", {}, money(party_price, currency)), stock),
     action,
   );
   return h("li", "card itinerary", times, h("ul", "rides", ...rides(parts)), offer);

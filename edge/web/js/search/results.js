@@ -1,15 +1,18 @@
 // Search results. A return journey is chosen in two steps, and the URL holds the first choice.
 
 import { ApiError, hasCode, request } from "../api/http.js";
+import { PASSENGER_LABELS, PASSENGER_PLURALS } from "../checkout/passengers.js";
 import { rideQuery, tripText } from "../show/names.js";
+import { Reservations } from "../show/reservations.js";
 import { h } from "../ui/dom.js";
 import { alertBox, describeError } from "../ui/errors.js";
 import { labelled, linkButton } from "../ui/form.js";
-import { count, dateAndTime, datePart } from "../ui/format.js";
+import { LOCALE, count, dateAndTime, datePart } from "../ui/format.js";
 import { pagedList } from "../ui/paged-list.js";
-import { journeyForm } from "./form.js";
+import { journeyForm, searchedParty } from "./form.js";
 import { itineraryCard } from "./itinerary.js";
 
+/** @import { Booking } from "../api/types.js" */
 /** @import { Itinerary } from "./itinerary.js" */
 
 const DAY_MS = 86_400_000;
@@ -76,16 +79,56 @@ async function results(query) {
   }
   const kind = isReturn ? "Return: " : query.has("return") ? "Outward: " : "";
   const title = h("h2", {}, `${kind}${query.get(from)} → ${query.get(to)}`);
-  const cards = found.rows.map((itinerary) => itineraryCard(itinerary, action(itinerary, query)));
+  const reservations = await reservationsOnFullTrips(found.rows);
+  const cards = found.rows.map((itinerary) => card(itinerary, query, reservations));
   return [
     isReturn && chosenOutward(query),
     h("div", "spread", title, h("p", "muted nowrap", count(found.meta.total, "result"))),
     days(query, date),
     filters(query),
+    cards.length > 0 && h("p", "muted", `Prices are for ${partyText(query)}.`),
     cards.length ? h("ul", "listings", ...cards) : nothingFound(),
     found.pager,
-    cards.length > 0 && h("small", {}, "Times are local to each stop. Prices are for one adult."),
   ];
+}
+
+/** Such as "2 adults and 1 child". @param {URLSearchParams} query */
+function partyText(query) {
+  const party = searchedParty(query);
+  const groups = [...new Set(party)].map((type) => {
+    const { length } = party.filter((it) => it === type);
+    const labels = length === 1 ? PASSENGER_LABELS : PASSENGER_PLURALS;
+    return `${length} ${labels[type].toLowerCase()}`;
+  });
+  return new Intl.ListFormat(LOCALE).format(groups);
+}
+
+/** @param {Itinerary} itinerary */
+function fullParts({ parts }) {
+  return parts.filter(({ availability }) => availability === "sold_out");
+}
+
+/** @param {Itinerary[]} itineraries */
+async function reservationsOnFullTrips(itineraries) {
+  const shows = itineraries.flatMap(fullParts).map(({ show_id }) => show_id);
+  return shows.length > 0 ? (await Reservations.load(...shows)).bookings : [];
+}
+
+/**
+ * A trip whose last places the buyer holds leads to that reservation, and not to the waitlist.
+ * @param {Itinerary} itinerary
+ * @param {URLSearchParams} query
+ * @param {Booking[]} reservations
+ */
+function card(itinerary, query, reservations) {
+  const own = fullParts(itinerary).map(({ show_id, from, to }) =>
+    reservations.find(
+      (it) => it.show_id === show_id && it.from_stop < to.stop && it.to_stop > from.stop,
+    ),
+  );
+  const reserved = own.every(Boolean) ? own[0] : undefined;
+  if (!reserved) return itineraryCard(itinerary, action(itinerary, query), false);
+  return itineraryCard(itinerary, linkButton("Checkout", `#/bookings/${reserved.id}`), true);
 }
 
 /** @param {URLSearchParams} query */
@@ -100,9 +143,9 @@ function apiQuery(query) {
     departs_before: before,
     max_changes: query.get("max_changes") ?? "1",
     per_page: "10",
-    ...Object.fromEntries(
-      ["passengers", "sort", "available"].map((name) => [name, query.get(name)]),
-    ),
+    party: searchedParty(query).join(),
+    sort: query.get("sort"),
+    available: query.get("available"),
   };
   const given = Object.entries(parameters).filter(([, value]) => value);
   return new URLSearchParams(given.map(([name, value]) => [name, `${value}`]));
@@ -111,7 +154,7 @@ function apiQuery(query) {
 /** The button of a result, or why it has none. @param {Itinerary} itinerary @param {URLSearchParams} query */
 function action({ parts, availability, departs_at, arrives_at, currency }, query) {
   const { isReturn } = step(query);
-  const passengers = query.get("passengers") ?? "1";
+  const passengers = searchedParty(query).join();
   /** @param {Itinerary["parts"][0]} part */
   const stops = ({ names_id, from, to }) =>
     new URLSearchParams([...rideQuery(names_id, from.stop, to.stop), ["passengers", passengers]]);

@@ -3,7 +3,7 @@
 import { staffRequest } from "../console/api.js";
 import { checkbox, confirmAction, consolePage, fieldRow, table, withNote } from "../console/ui.js";
 import { go, read, write } from "../fleet/api.js";
-import { priceOf } from "../fleet/fields.js";
+import { priceOf } from "../fleet/price-list.js";
 import { amountField, readAmount } from "../ui/amount.js";
 import { fill, h } from "../ui/dom.js";
 import { FormError } from "../ui/errors.js";
@@ -79,7 +79,7 @@ async function newSeasonPage({ query }) {
   const q = query.get("q") ?? "";
   /** @param {string} paging */
   const find = (paging) =>
-    staffRequest("GET", `/catalog/trips?${new URLSearchParams({ q })}&${paging}`);
+    staffRequest("GET", `/catalog/trips?${new URLSearchParams({ q, started: "false" })}&${paging}`);
   // The dates are chosen in one form, so the matches of a search are not split into pages.
   const found = q ? await wholeList(find) : (await find("per_page=100")).data;
   const trips = found.filter(({ state }) => state === "on_sale");

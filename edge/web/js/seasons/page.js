@@ -2,12 +2,13 @@
 
 import { policyNotes } from "../after-sale/policy.js";
 import { ApiError, ignoring, request } from "../api/http.js";
-import { queuePlace } from "../api/queue.js";
+import { queueLink, queuePlace } from "../api/queue.js";
 import { currentUser, userRequest } from "../api/session.js";
+import { findOwnOrder, ownOrderPage } from "../checkout/own-order.js";
 import { Availability } from "../show/availability.js";
 import { Reservations } from "../show/reservations.js";
 import { seatPicker } from "../show/seat-picker.js";
-import { Selection } from "../show/selection.js";
+import { Selection, forgetAttempt } from "../show/selection.js";
 import { generalSale } from "../show/source.js";
 import { selectionSummary } from "../show/summary.js";
 import { zoneList } from "../show/zones.js";
@@ -24,7 +25,7 @@ const PAUSED =
   "You can still buy tickets for single dates.";
 
 /** @param {import("../router.js").PageContext} context */
-export async function seasonPage({ id, signal }) {
+export async function seasonPage({ id, query, signal }) {
   const season = (await request("GET", `/season-tickets/${id}`)).data;
   const queued = season.shows.filter((it) => it.waiting_room_active);
   const places = currentUser() ? await Promise.all(queued.map((it) => queuePlace(it.id))) : [];
@@ -33,6 +34,13 @@ export async function seasonPage({ id, signal }) {
   const missing = queued.find((_, index) => !passes[index]);
   const show = missing ?? queued.at(0) ?? season.shows.at(0);
   if (!show) return offSale(season, "This season is no longer on sale.");
+  const reservations = await Reservations.load(show.id);
+  const reserved = reservations.bookings.find((it) => it.season_title === season.title);
+  const order = await findOwnOrder(query, reserved);
+  if (order) {
+    forgetAttempt(show.id, `/season-tickets/${id}/reserve`, `season.${id}`);
+    return ownOrderPage(season.title, order, signal);
+  }
   if (season.pause) return offSale(season, PAUSED);
   const legs = { from_stop: 0, to_stop: show.stops.length - 1 };
   // The cluster knows of a new layout before the shop does.
@@ -41,14 +49,13 @@ export async function seasonPage({ id, signal }) {
   );
   if (!availability) return offSale(season, PAUSED);
   const selection = new SeasonSelection(availability, id);
-  const reservations = await Reservations.load(show.id);
   const fixed = () => reservations.fixedSeats(legs);
   reservations.watch(selection, signal);
   const seated = availability.map.seats.length > 0;
   const dates = h("span", "badge neutral", count(season.shows.length, "date"));
   const texts = { legend_taken: "Taken on at least one date", state_sold: "taken on a date" };
   const pass = missing ? null : passes.join(",");
-  const summary = selectionSummary(selection, pass, signal, `/seasons/${id}`);
+  const summary = selectionSummary(selection, pass, signal);
   return h(
     "div",
     "container page stack",
@@ -146,17 +153,16 @@ class SeasonSelection extends Selection {
     const headers = pass ? { "Queue-Token": pass } : undefined;
     const path = /** @type {const} */ (`/season-tickets/${this.#season}/reserve`);
     try {
-      const order = await this.submit(({ if_names, seats, zone, quantity }) =>
-        userRequest("POST", path, { body: { if_names, seats, zone, quantity }, headers }),
+      const order = await this.submit(({ if_names, seats, zone, quantity }, subject) =>
+        userRequest("POST", path, { body: { if_names, seats, zone, quantity }, headers, subject }),
       );
       return order.bookings[0];
     } catch (error) {
       if (error instanceof ApiError && error.isUnansweredChange) throw error;
       // The summary knows only the waiting room of the date whose map it shows.
       const queue = error instanceof ApiError && error.code === "QUEUE_REQUIRED" && error.details;
-      if (queue && queue.show_id !== this.availability.show.id) {
-        const query = `quantity=${this.size}&next=/seasons/${this.#season}`;
-        location.assign(`#/queue/${queue.show_id}?${query}`);
+      if (queue && queue.show_id && queue.show_id !== this.availability.show.id) {
+        location.assign(queueLink(queue.show_id, this.size));
         throw new Error("Another date of this season has a waiting room.", { cause: error });
       }
       // The map is not live. If it cannot be read again, the refusal is the more useful error.

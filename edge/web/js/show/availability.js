@@ -6,6 +6,7 @@ import { dateAndTime, money } from "../ui/format.js";
 import { namesChanged, namesDiffer } from "./names.js";
 import { Observable } from "./observable.js";
 import { generalSale } from "./source.js";
+import { isOpenRide } from "./stops.js";
 
 /** @import { Passenger, SeatMap, Show, ZoneFares } from "../api/types.js" */
 /** @import { Source } from "./source.js" */
@@ -213,6 +214,7 @@ export class Availability extends Observable {
       return `On sale from ${dateAndTime(rules.sale_opens_at, this.show.time_zones[this.legs.from_stop])}.`;
     }
     if (frozen) return "Sales are paused.";
+    if (!isOpenRide(this.show, this.legs)) return "The trip does not serve these stops.";
     if (this.zonesForSale.length === 0) return "Tickets for this ride are not for sale.";
     const isFull = totals.free === 0 && !this.offersSeatChanges;
     return isFull ? "No tickets are available right now." : "";
@@ -221,7 +223,16 @@ export class Availability extends Observable {
 
 /** What a page draws only once. @param {SeatMap} map */
 function definition({ incarnation, names_id, stops, plan_url }) {
-  return JSON.stringify([incarnation, names_id, stops, plan_url]);
+  return JSON.stringify([incarnation, names_id, stops.map(asExpected), plan_url]);
+}
+
+/**
+ * A show has a delay in its stops' times. A seat map has it beside the planned ones.
+ * @param {SeatMap["stops"][number]} stop
+ */
+function asExpected({ expected_arrival, expected_departure, ...stop }) {
+  const arrival = expected_arrival ?? stop.arrival;
+  return { ...stop, arrival, departure: expected_departure ?? stop.departure };
 }
 
 /** @param {ZoneFares[]} fares */

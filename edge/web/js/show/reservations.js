@@ -1,7 +1,8 @@
-// The buyer's unpaid reservations for a show, on the page on which its seats are chosen.
+// The buyer's unpaid reservations for some shows, on the page on which their places are chosen.
 
 import { sleep } from "../api/clock.js";
 import { currentUser, userRequest } from "../api/session.js";
+import { RESERVED_KEY, orderIdOf } from "../checkout/own-order.js";
 import { reloadPage } from "../router.js";
 import { countdown } from "../ui/countdown.js";
 import { h } from "../ui/dom.js";
@@ -17,8 +18,8 @@ const OUTDATED = "Your reservation has changed in the meantime. This page now sh
 const ENDED = "Your reservation is no longer awaiting payment. ";
 const SEPARATE = "This seat is in another of your reservations. Change it with the link above.";
 
-/** The show whose page is being reloaded because its reservations have changed. */
-let outdatedShow = "";
+/** The shows whose page is being reloaded because its reservations have changed. */
+let outdatedShows = "";
 
 /** Why the buyer cannot change its places, or an empty string. @param {Booking} booking */
 export function whyFixed({ status, season_title, exchange, journey_id, seat_changes }) {
@@ -39,21 +40,30 @@ export function changeLink({ id, show_id }) {
 }
 
 export class Reservations {
-  #show;
+  #shows;
   #wasOutdated;
 
-  /** @param {string} show */
-  static async load(show) {
-    return new Reservations(show, await read(show));
+  /** @param {...string} shows */
+  static async load(...shows) {
+    return new Reservations(shows, await read(shows));
   }
 
-  /** @param {string} show @param {Booking[]} bookings Newest first. */
-  constructor(show, bookings) {
-    this.#show = show;
+  /** @param {string[]} shows @param {Booking[]} bookings Newest first. */
+  constructor(shows, bookings) {
+    this.#shows = shows;
     this.bookings = bookings;
     this.changeable = bookings.filter((booking) => !whyFixed(booking));
-    this.#wasOutdated = outdatedShow === show;
-    outdatedShow = "";
+    this.#wasOutdated = outdatedShows === shows.join();
+    outdatedShows = "";
+  }
+
+  /** A booking of the newest order that has places on all the shows. */
+  get onAllShows() {
+    const bought = this.bookings.filter(({ exchange }) => !exchange);
+    return bought.find((booking) => {
+      const order = bought.filter((it) => orderIdOf(it) === orderIdOf(booking));
+      return this.#shows.every((id) => order.some((it) => it.show_id === id));
+    });
   }
 
   /**
@@ -80,22 +90,23 @@ export class Reservations {
 
   /**
    * Reloads the page when another tab, staff or time has changed them.
-   * @param {import("./selection.js").Selection} selection
+   * @param {{isSubmitted: boolean, onRefusal: () => Promise<void>}} selection
    * @param {AbortSignal} signal
    */
   async watch(selection, signal) {
     const check = async () => {
       if (document.hidden || signal.aborted) return;
       // The next check repeats a read that fails, and the server refuses an outdated change.
-      const present = await read(this.#show).catch(() => this.bookings);
+      const present = await read(this.#shows).catch(() => this.bookings);
       if (signal.aborted || selection.isSubmitted || keyOf(present) === keyOf(this.bookings))
         return;
-      if (this.bookings.length > 0) outdatedShow = this.#show;
+      if (this.bookings.length > 0) outdatedShows = this.#shows.join();
       reloadPage();
     };
     if (this.bookings.length > 0) selection.onRefusal = check;
     document.addEventListener("visibilitychange", check, { signal });
     addEventListener("focus", check, { signal });
+    addEventListener("storage", ({ key }) => key === RESERVED_KEY && check(), { signal });
     // Visitors without a reservation cause no load.
     while (this.bookings.length > 0 && !signal.aborted) await sleep(POLL_MS).then(check);
   }
@@ -112,21 +123,27 @@ export class Reservations {
   }
 }
 
-/** @param {string} show */
-async function read(show) {
+/** @param {string[]} shows */
+async function read(shows) {
   if (!currentUser()) return [];
   const all = await wholeList((paging) => userRequest("GET", `/bookings/pending?${paging}`));
-  return all.filter(({ show_id }) => show_id === show);
+  return all.filter(({ show_id }) => shows.includes(show_id));
 }
 
 /** @param {Booking[]} bookings */
 function keyOf(bookings) {
-  return JSON.stringify(bookings.map(({ version, status }) => [version, status]));
+  return JSON.stringify(bookings.map(({ id, version, status }) => [id, version, status]));
+}
+
+/** What the checkout asks for. @param {Booking} booking */
+function priceOf({ amount, order_amount, season_title, currency }) {
+  if (!order_amount) return money(amount, currency);
+  return `${money(order_amount, currency)} for the ${season_title ? "season ticket" : "journey"}`;
 }
 
 /** @param {Booking} booking @param {boolean} isEdited */
 function notice(booking, isEdited) {
-  const { id, show_id, quantity, zone, amount, currency } = booking;
+  const { id, show_id, quantity, zone } = booking;
   const places = joined(count(quantity, "ticket"), seatList(booking) || zone);
   const reason = whyFixed(booking);
   const other = isEdited
@@ -138,7 +155,7 @@ function notice(booking, isEdited) {
     h(
       "p",
       {},
-      h("strong", {}, `Your reservation: ${joined(places, money(amount, currency))}. `),
+      h("strong", {}, `Your reservation: ${joined(places, priceOf(booking))}. `),
       isEdited ? "You can change it below." : reason,
     ),
     h("a", { href: `#/bookings/${id}` }, "Go to checkout"),

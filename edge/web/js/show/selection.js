@@ -267,10 +267,15 @@ export class Selection extends Observable {
   }
 }
 
-/** Ends an unanswered attempt to reserve, once a page shows the reservation. @param {string} show */
-export function forgetAttempt(show) {
-  forgetChange("/bookings/reserve", show);
-  const key = storageKey(BUYER_SCOPE, show);
+/**
+ * Ends an unanswered attempt to reserve, once a page shows the reservation.
+ * @param {string} show
+ * @param {string} path Of the request.
+ * @param {string} scope Of the selection.
+ */
+export function forgetAttempt(show, path = "/bookings/reserve", scope = BUYER_SCOPE) {
+  forgetChange(path, show);
+  const key = storageKey(scope, show);
   if (sessionStorage.getItem(`${key}.unanswered`)) clearStorage(key);
 }
 

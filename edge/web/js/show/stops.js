@@ -1,7 +1,7 @@
 // Choosing where to board and alight.
 
 import { hasPassed } from "../api/clock.js";
-import { renameLocation } from "../router.js";
+import { keepInUrl } from "../router.js";
 import { fill, h } from "../ui/dom.js";
 import { alertBox, describeError } from "../ui/errors.js";
 import { labelled } from "../ui/form.js";
@@ -11,48 +11,58 @@ import { namesDiffer } from "./names.js";
 /** @import { Show } from "../api/types.js" */
 /** @import { Availability, Legs } from "./availability.js" */
 
-/** @param {Show} show */
-const storageKey = (show) => `seatgrid.stops.${show.id}`;
-
-/** A saved choice of stops is valid while this stays the same. @param {Show} show */
-const routeOf = ({ stops }) => JSON.stringify(stops.map(({ name }) => name));
-
-/** @param {Show} show @param {Legs} legs */
-function saveLegs(show, legs) {
-  sessionStorage.setItem(storageKey(show), JSON.stringify({ ...legs, route: routeOf(show) }));
+/**
+ * The parameters of a link to a ride. The names show when an update has moved the indexes.
+ * @param {Show} show
+ * @param {Legs} legs
+ */
+export function legsInUrl({ stops }, { from_stop, to_stop }) {
+  const [origin, destination] = [stops[from_stop].name, stops[to_stop].name];
+  return { from: `${from_stop}`, to: `${to_stop}`, origin, destination };
 }
 
 /**
- * The stops in a link. Null if the trip has changed since the link was made.
+ * The stops in the URL, or else the `fallback`, or else the longest ride. `isOutdated` if those in
+ * the URL were replaced, because the trip has changed, or a stop is closed or has been left.
  * @param {Show} show
  * @param {URLSearchParams} query
+ * @param {{late?: boolean, fallback?: Legs}} [options] `late` allows stops that were left.
  */
-export function linkedLegs(show, query) {
-  if (namesDiffer(query.get("names"), show.names_id)) return null;
-  return validLegs(show, Number(query.get("from")), Number(query.get("to")));
+export function linkedLegs(show, query, { late = false, fallback } = {}) {
+  const usual = validLegs(show, fallback?.from_stop ?? -1, fallback?.to_stop ?? -1, late);
+  if (!query.has("from")) return { legs: usual, isOutdated: false };
+  const [from, to] = [Number(query.get("from")), Number(query.get("to"))];
+  /** @param {string} parameter @param {number} stop */
+  const hasMoved = (parameter, stop) =>
+    query.has(parameter) && query.get(parameter) !== show.stops[stop]?.name;
+  const meansOtherStops =
+    namesDiffer(query.get("names"), show.names_id) ||
+    hasMoved("origin", from) ||
+    hasMoved("destination", to);
+  if (meansOtherStops) return { legs: usual, isOutdated: true };
+  const legs = validLegs(show, from, to, late);
+  return { legs, isOutdated: legs.from_stop !== from || (query.has("to") && legs.to_stop !== to) };
 }
 
 /**
- * The stops in the link, those last chosen in this tab, the `fallback`, or the longest journey.
- * `isOutdated` if a choice was dropped, because the trip has changed.
- * @param {Show} show
- * @param {URLSearchParams} query
- * @param {Legs} [fallback]
+ * Outdated stops stay in the URL until others are chosen, so that a reload warns of them too.
+ * @param {Availability} availability
+ * @param {{isOutdated: boolean, signal?: AbortSignal}} options
  */
-export function initialLegs(show, query, fallback) {
-  if (query.has("from")) {
-    const legs = linkedLegs(show, query);
-    if (legs) saveLegs(show, legs);
-    else sessionStorage.setItem(storageKey(show), JSON.stringify({ route: null }));
-    // Otherwise a reload or a sign-in would undo a later choice.
-    const rest = new URLSearchParams(query);
-    for (const name of ["from", "to", "names"]) rest.delete(name);
-    renameLocation(`#/shows/${show.id}${rest.size ? `?${rest}` : ""}`);
-  }
-  const saved = JSON.parse(sessionStorage.getItem(storageKey(show)) ?? "null");
-  const isOutdated = saved !== null && saved.route !== routeOf(show);
-  const wanted = (!isOutdated && saved) || fallback;
-  return { legs: validLegs(show, wanted?.from_stop, wanted?.to_stop), isOutdated };
+export function keepLegsInUrl(availability, { isOutdated, signal }) {
+  if (availability.show.event_id) return;
+  let kept = isOutdated ? availability.legs : undefined;
+  availability.subscribe(() => {
+    if (availability.legs === kept || signal?.aborted) return;
+    kept = availability.legs;
+    keepInUrl({ ...legsInUrl(availability.show, kept), names: "" });
+  });
+}
+
+/** False if a stop is missing or closed. @param {Pick<Show, "stops">} show @param {Legs} legs */
+export function isOpenRide({ stops }, { from_stop, to_stop }) {
+  const [from, to] = [stops[from_stop], stops[to_stop]];
+  return Boolean(from && to) && !from.no_boarding && !to.no_alighting;
 }
 
 /** Asks for the stops again, until others are chosen. @param {Availability} availability */
@@ -99,7 +109,6 @@ export function stopPicker(availability, late = false) {
     try {
       await availability.setLegs(legs);
       if (availability.legs !== legs) return;
-      saveLegs(show, legs);
     } catch (error) {
       fill(alert, describeError(error));
     }
@@ -132,7 +141,7 @@ export function validLegs(show, from, to, late = false) {
 }
 
 /** @param {Show} show @param {boolean} late */
-function boardingStops({ stops, left_at }, late) {
+export function boardingStops({ stops, left_at }, late) {
   const last = stops.findLastIndex((stop) => !stop.no_alighting);
   return [...stops.keys()].filter(
     (index) => index < last && !stops[index].no_boarding && (late || !hasPassed(left_at[index])),
@@ -140,7 +149,7 @@ function boardingStops({ stops, left_at }, late) {
 }
 
 /** @param {Show} show @param {number} from */
-function alightingStops({ stops }, from) {
+export function alightingStops({ stops }, from) {
   return [...stops.keys()].filter((index) => index > from && !stops[index].no_alighting);
 }
 

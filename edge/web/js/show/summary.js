@@ -1,7 +1,9 @@
 // The selected tickets, their total, and the button that reserves them.
 
 import { ApiError, hasCode } from "../api/http.js";
+import { queueLink } from "../api/queue.js";
 import { currentUser } from "../api/session.js";
+import { noteOrder } from "../checkout/own-order.js";
 import { PASSENGER_LABELS } from "../checkout/passengers.js";
 import { rememberQuote } from "../checkout/quoted.js";
 import { signInLink } from "../router.js";
@@ -16,9 +18,8 @@ import { seatTitle } from "../ui/seats.js";
  * @param {Selection} selection
  * @param {string | null} pass
  * @param {AbortSignal} signal
- * @param {string} [page] Where the waiting room leads back to. The default is the show's page.
  */
-export function selectionSummary(selection, pass, signal, page) {
+export function selectionSummary(selection, pass, signal) {
   const { availability } = selection;
   const { show } = availability;
   // Giving up places and kept wheelchair places need no pass, so the server decides for those.
@@ -35,13 +36,14 @@ export function selectionSummary(selection, pass, signal, page) {
   let { choice } = selection;
 
   async function proceed() {
-    const queue = `#/queue/${show.id}?quantity=${selection.size}${page ? `&next=${page}` : ""}`;
+    const queue = queueLink(show.id, selection.size);
     if (mustQueue()) return location.assign(queue);
     if (!currentUser()) return location.assign(signInLink());
     const quoted = selection.total;
     const next = await selection.reserve(pass).then(
       ({ id, version }) => {
         rememberQuote(id, quoted, version);
+        noteOrder(id, signal);
         return `#/bookings/${id}`;
       },
       (error) => {

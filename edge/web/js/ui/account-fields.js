@@ -2,12 +2,14 @@
 
 import { field } from "./form.js";
 
-export function emailField() {
+/** @param {string | null} [value] */
+export function emailField(value) {
   return field("E-mail address", {
     name: "email",
     type: "email",
     autocomplete: "username",
     required: true,
+    value,
   });
 }
 

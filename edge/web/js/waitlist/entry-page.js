@@ -1,6 +1,7 @@
 // One waitlist entry: its position, then its offer.
 
 import { userCommand, userRequest } from "../api/session.js";
+import { chooseAgainLink } from "../checkout/choose-again.js";
 import { countdown } from "../ui/countdown.js";
 import { h, setText } from "../ui/dom.js";
 import { confirmButton, linkButton } from "../ui/form.js";
@@ -38,7 +39,8 @@ function entryCard(entry, position, context) {
   const { offer } = entry;
   const trip = summary(entry);
   const search = linkButton("Find other tickets", "#/");
-  const again = linkButton("Check availability", `#/shows/${entry.show_id}`);
+  const again = () =>
+    chooseAgainLink("Check availability", [entry], entry.passengers, entry.time_zone);
   switch (stageOf(entry)) {
     case "waiting":
       return waitingCard(entry, position, context);
@@ -49,14 +51,20 @@ function entryCard(entry, position, context) {
       return statusCard("check", "You have your tickets", "The wait is over.", trip, link);
     }
     case "expired":
-      return statusCard("clock", "The offer has expired", "It was not paid in time.", trip, again);
+      return statusCard(
+        "clock",
+        "The offer has expired",
+        "It was not paid in time.",
+        trip,
+        again(),
+      );
     case "cancelled":
       return statusCard(
         "ticket",
         "The offer was cancelled",
         "Its tickets were released.",
         trip,
-        again,
+        again(),
       );
     case "left":
       return statusCard(
@@ -64,7 +72,7 @@ function entryCard(entry, position, context) {
         "You have left the waitlist",
         "Nothing was charged.",
         trip,
-        again,
+        again(),
       );
     default: {
       const text = entry.end_reason

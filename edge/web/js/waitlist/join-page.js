@@ -1,25 +1,27 @@
 // The form that puts a party on a show's waitlist.
 
 import { ApiError, request } from "../api/http.js";
-import { queuePlace } from "../api/queue.js";
+import { queueLink, queuePlace } from "../api/queue.js";
 import { forgetChange, userRequest } from "../api/session.js";
 import {
   MAX_PASSENGERS,
   PASSENGER_LABELS,
   offeredTypes,
+  passengersIn,
   passengersOf,
 } from "../checkout/passengers.js";
+import { keepInUrl } from "../router.js";
 import { Availability } from "../show/availability.js";
 import {
+  keepLegsInUrl,
   linkedLegs,
   outdatedStopsNotice,
   scheduleLine,
   stopPicker,
-  validLegs,
 } from "../show/stops.js";
 import { fill, h } from "../ui/dom.js";
 import { FormError } from "../ui/errors.js";
-import { field, form, labelled, submitButton } from "../ui/form.js";
+import { field, form, labelled, submitButton, valuesOf } from "../ui/form.js";
 import { joined } from "../ui/format.js";
 import { backLink } from "../ui/layout.js";
 
@@ -27,6 +29,8 @@ import { backLink } from "../ui/layout.js";
 /** @import { Passenger } from "../api/types.js" */
 /** @import { Entry } from "./entry.js" */
 
+/** In the URL, where an empty value would stand for no choice. */
+const ANY_ZONE = "*";
 const STEPS = [
   "When tickets become free, we reserve them for the first party that they fit.",
   "You get an e-mail with the price and the time by which to pay.",
@@ -36,8 +40,7 @@ const STEPS = [
 /** @param {import("../router.js").PageContext} context */
 export async function joinPage({ id, query, signal }) {
   const show = (await request("GET", `/shows/${id}`)).data;
-  const linked = linkedLegs(show, query);
-  const legs = linked ?? validLegs(show, -1, -1);
+  const { legs, isOutdated } = linkedLegs(show, query);
   const [availability, mine] = await Promise.all([
     Availability.load(show, legs),
     userRequest("GET", "/waitlist"),
@@ -45,6 +48,7 @@ export async function joinPage({ id, query, signal }) {
   const open = /** @type {Entry[]} */ (mine.data).find(
     ({ show_id, status }) => show_id === id && ["joining", "waiting"].includes(status),
   );
+  keepLegsInUrl(availability, { isOutdated, signal });
   if (open) forgetChange("/waitlist", id);
   if (open && !signal.aborted) location.replace(`#/waitlist/${open.id}`);
   return h(
@@ -52,7 +56,7 @@ export async function joinPage({ id, query, signal }) {
     "container page narrow stack",
     backLink(show.title, `#/shows/${id}`),
     h("div", {}, h("h1", {}, "Join the waitlist"), scheduleLine(availability)),
-    !linked && !show.event_id && outdatedStopsNotice(availability),
+    isOutdated && !show.event_id && outdatedStopsNotice(availability),
     !show.event_id && show.stops.length > 2 && stopPicker(availability),
     h("div", "card", joinForm(availability, query)),
   );
@@ -74,10 +78,14 @@ function joinForm(availability, query) {
       value: `${party.filter((type) => type === name).length}`,
     }),
   );
-  const together = h("input", { type: "checkbox", name: "adjacent" });
-  return form(
+  const together = h("input", {
+    type: "checkbox",
+    name: "adjacent",
+    checked: query.has("adjacent"),
+  });
+  const element = form(
     (values) => {
-      const passengers = types.flatMap((type) => Array(Number(values[type])).fill(type));
+      const passengers = passengersIn(values);
       if (!passengers.length)
         throw new FormError("Choose at least one ticket.", { field: "adult" });
       return join(availability, {
@@ -93,6 +101,13 @@ function joinForm(availability, query) {
     h("ul", "waitlist-steps muted", ...STEPS.map((step) => h("li", {}, step))),
     submitButton("Join the waitlist"),
   );
+  // The entries then outlast a sign-in and the waiting room.
+  element.addEventListener("input", () => {
+    const values = valuesOf(element);
+    const adjacent = together.checked ? "1" : "";
+    keepInUrl({ passengers: passengersIn(values).join(), zone: values.zone || ANY_ZONE, adjacent });
+  });
+  return element;
 }
 
 /** @param {Availability} availability @param {string | null} linked */
@@ -135,7 +150,6 @@ async function join({ show, legs, namesId }, party) {
     location.replace(`#/waitlist/${data.id}`);
   } catch (error) {
     if (!(error instanceof ApiError && error.code === "QUEUE_REQUIRED")) throw error;
-    const next = `/shows/${show.id}/waitlist`;
-    location.assign(`#/queue/${show.id}?quantity=${party.passengers.length}&next=${next}`);
+    location.assign(queueLink(show.id, party.passengers.length));
   }
 }

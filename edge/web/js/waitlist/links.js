@@ -2,6 +2,7 @@
 
 import { hasPassed } from "../api/clock.js";
 import { rideQuery } from "../show/names.js";
+import { isOpenRide } from "../show/stops.js";
 import { h, setText } from "../ui/dom.js";
 import { linkButton } from "../ui/form.js";
 
@@ -48,7 +49,7 @@ function shortage({ show, legs, map, zonesForSale, offersSeatChanges }, party) {
   const ends = [map.rules.sale_closes_at, show.stops[legs.from_stop].departure];
   const opens = map.rules.sale_opens_at;
   if (map.closed || map.frozen || ends.some(hasPassed) || (opens && !hasPassed(opens))) return "";
-  if (zonesForSale.length === 0) return "";
+  if (zonesForSale.length === 0 || !isOpenRide(show, legs)) return "";
   if (offersSeatChanges && map.totals.free < Math.max(party, 1)) return ONLY_SPLIT;
   if (map.totals.free === 0) return "Sold out.";
   if (map.totals.free < party) return "Not enough tickets are left for your party.";
