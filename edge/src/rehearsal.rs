@@ -52,7 +52,7 @@ impl Rehearsal {
         let app = self.0.0.shop()?;
         let show = shows::get(&app.store, &shows::id_of(trip.as_str())).await?;
         let settings = Settings { admit_per_minute, auto_per_minute: None };
-        waiting_room::configure(app, Actor::system(&show.tenant_id), &show, settings).await?;
+        waiting_room::configure(app, Actor::system(&show.tenant_id), &show, settings, None).await?;
         Ok(show.id)
     }
 

@@ -8,6 +8,8 @@ use axum::http::request::Parts;
 use axum::response::Response;
 use base::error::{Error, Result};
 use base::http::{Created, Data, Empty, IdempotencyKey, Json, Path, Query};
+use base::time::Time;
+use base::version::Version;
 use base::{crash, validate};
 use client_sdk::ids::CommandId;
 use client_sdk::pb::pipeline_command::Command;
@@ -15,7 +17,7 @@ use client_sdk::{SetChannel, SetSale, Unblock, UpdateTrip, new_command_id, pb};
 use gateway::inventory::cache::{ReadQuery, Viewer};
 use gateway::inventory::seat_map::{LayoutSeat, SeatAvailability};
 use gateway::inventory::seating::{SeatMap, Seating};
-use gateway::inventory::views::Entitlement;
+use gateway::inventory::views::{Channel, Entitlement};
 use gateway::inventory::{BlockPage, BlockQuery, BlockRequest, ChannelRequest};
 use identity::audit;
 use identity::orgs::{Staff, can};
@@ -26,6 +28,7 @@ use utoipa_axum::routes;
 
 use crate::app::{App, Routes, Service};
 use crate::catalog::edit;
+use crate::catalog::names::NamesId;
 use crate::catalog::shows::{self, Show};
 
 pub(crate) const SERVICE: Service =
@@ -42,6 +45,7 @@ fn routes() -> Routes {
         .routes(routes!(stream_own_seating))
         .routes(routes!(list_own_blocks, create_own_block))
         .routes(routes!(remove_own_block))
+        .routes(routes!(list_own_channels))
         .routes(routes!(set_own_channel, remove_own_channel))
         .routes(routes!(pause_sale))
         .routes(routes!(keep_wheelchair_places))
@@ -133,6 +137,7 @@ struct Edit {
     staff: Staff<can::Catalog>,
     show: Show,
     rules: pb::SaleRules,
+    channels: Vec<pb::Channel>,
     id: CommandId,
 }
 
@@ -148,9 +153,11 @@ impl FromRequestParts<App> for Edit {
         let staff = Staff::<can::Catalog>::from_request_parts(parts, app).await?;
         let Path(ShowPath { id }) = Path::from_request_parts(parts, app).await?;
         let show = shows::of_org(&app.store, &staff.org.id, &id).await?;
-        let rules = edit::live_trip(app, &show).await?.rules.unwrap_or_default();
+        let pb::GetTripResponse { rules, channels, .. } = edit::live_trip(app, &show).await?;
+        let rules = rules.unwrap_or_default();
         let id = IdempotencyKey::from_request_parts(parts, app).await?.command_id(&staff.user.id);
-        Ok(Self { app: app.clone(), staff, show, rules, id: id.unwrap_or_else(new_command_id) })
+        let id = id.unwrap_or_else(new_command_id);
+        Ok(Self { app: app.clone(), staff, show, rules, channels, id })
     }
 }
 
@@ -206,14 +213,59 @@ async fn remove_own_block(
     call.record("block.remove", json!({"block_id": block})).await
 }
 
+#[derive(Serialize, ToSchema)]
+struct OwnChannels {
+    channels: Vec<Channel>,
+    /// Changes with any channel's places or release, but not with a sale. Pass it as `if_version`.
+    version: Version,
+}
+
+fn version_of(channels: &[pb::Channel]) -> Version {
+    let terms =
+        channels.iter().map(|it| (&it.name, &it.seats, &it.zone, it.quota, it.release_at_ms));
+    Version::of(&Vec::from_iter(terms))
+}
+
+/// List the sales channels of one of the organisation's trips
+#[utoipa::path(get, path = "/api/v1/operator/seat-maps/{id}/channels",
+    security(("token" = ["staff:view"])), responses((status = 200, body = Data<OwnChannels>)))]
+async fn list_own_channels(
+    State(app): State<App>,
+    staff: Staff<can::View>,
+    Path(id): Path<String>,
+) -> Result<Data<OwnChannels>> {
+    let show = shows::of_org(&app.store, &staff.org.id, &id).await?;
+    let channels = edit::live_trip(&app, &show).await?.channels;
+    let version = version_of(&channels);
+    Ok(OwnChannels { channels: channels.iter().map(Channel::from).collect(), version }.into())
+}
+
+/// Named seats, or a quota in a zone.
+#[derive(Default, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+struct OwnChannelRequest {
+    seats: Vec<String>,
+    zone: String,
+    /// Places per leg.
+    quota: u32,
+    /// When unsold places go on general sale.
+    release_at: Option<Time>,
+    if_names: Option<NamesId>,
+    /// The `version` of the trip's channels. Any other fails with `VERSION_MISMATCH`.
+    if_version: Option<Version>,
+}
+
 /// Create or replace a sales channel of one of the organisation's trips
 #[utoipa::path(put, path = "/api/v1/operator/seat-maps/{id}/channels/{channel}",
     security(("token" = ["staff:catalog"])), responses((status = 200, body = Data<Empty>)))]
 async fn set_own_channel(
     call: Edit,
     Path((_id, name)): Path<(String, String)>,
-    Json(body): Json<ChannelRequest>,
+    Json(body): Json<OwnChannelRequest>,
 ) -> Result<Data<Empty>> {
+    let OwnChannelRequest { seats, zone, quota, release_at, if_names, if_version } = body;
+    version_of(&call.channels).require(if_version)?;
+    let body = ChannelRequest { seats, zone, quota, release_at, if_names };
     let trip = &call.show.trip_id;
     let set = body.into_command(trip, validate::line("channel", &name, 1..=64)?)?.id(call.id);
     let channel = &set.channel;

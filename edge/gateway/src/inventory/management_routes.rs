@@ -228,13 +228,13 @@ async fn archive_trip(
 #[derive(Default, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct ChannelRequest {
-    seats: Vec<String>,
-    zone: String,
+    pub seats: Vec<String>,
+    pub zone: String,
     /// Places per leg.
-    quota: u32,
+    pub quota: u32,
     /// When unsold places go on general sale.
-    release_at: Option<Time>,
-    if_names: Option<NamesId>,
+    pub release_at: Option<Time>,
+    pub if_names: Option<NamesId>,
 }
 
 impl ChannelRequest {

@@ -3,6 +3,7 @@
 
 use base::error::{Error, Result};
 use base::validate;
+use base::version::Version;
 use client_sdk::{SetClass, SetClasses, pb};
 
 use super::classes::{self, REGULAR};
@@ -24,6 +25,11 @@ pub(super) fn valid_name(field: &str, name: &str) -> Result<String> {
         return Err(Error::invalid(field, "regular is the name of the ordinary fare"));
     }
     Ok(name)
+}
+
+/// The version of what a form for one entry of a class replaces.
+pub(crate) fn version(show: &Show, entry: Option<&pb::FareClass>) -> Version {
+    Version::of(&entry.map(|entry| (show.class_prices.of(&entry.name), entry.limit)))
 }
 
 /// Puts the changed classes on sale.
@@ -56,8 +62,12 @@ impl<'a> ClassEdit<'a> {
         self.zones(&self.name).is_empty()
     }
 
-    pub(super) fn exists_in(&self, zone: Option<&str>) -> bool {
-        self.zones(&self.name).iter().any(|own| own == zone.unwrap_or_default())
+    pub(crate) fn exists_in(&self, zone: Option<&str>) -> bool {
+        self.entry(zone).is_some()
+    }
+
+    pub(crate) fn entry(&self, zone: Option<&str>) -> Option<&pb::FareClass> {
+        self.before.iter().find(|it| it.name == self.name && it.zone == zone.unwrap_or_default())
     }
 
     /// The zones in which a class has an entry.

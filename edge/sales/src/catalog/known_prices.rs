@@ -85,3 +85,19 @@ pub async fn for_new<'a>(
         .find_map(|known| reuse(&known, &asked.prices, zones))
         .ok_or_else(|| staff.refusal(action, Permission::Pricing).detail("field", "prices"))
 }
+
+/// Leaves the zones that have no price off sale, until staff with the permission price them.
+/// Returns whether there was such a zone.
+pub fn leave_unpriced_off_sale(offer: &mut Offer, zones: &[String]) -> bool {
+    let unpriced = Vec::from_iter(zones.iter().filter(|zone| offer.price_of(zone).is_none()));
+    if unpriced.is_empty() {
+        return false;
+    }
+    let mut prices = offer.prices.clone();
+    for zone in unpriced {
+        prices.retain(|other| other.zone() != Some(zone.as_str()));
+        prices.push(Price::new(Some(zone), 0, 0).off_sale());
+    }
+    offer.set_prices(prices);
+    true
+}

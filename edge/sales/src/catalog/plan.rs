@@ -15,6 +15,7 @@ use utoipa::ToSchema;
 use super::seat_labels::SeatLabels;
 use super::shows::Show;
 use crate::app::App;
+use crate::orders::reads;
 
 const MAX_RELABELLINGS: usize = 100;
 
@@ -62,6 +63,8 @@ pub struct ChangePlan {
     zone_mapping: BTreeMap<String, String>,
     /// The seasons of this date that cannot be sold with its new layout.
     pub paused_seasons: Vec<PausedSeason>,
+    /// The zones of the new layout that are not for sale.
+    pub off_sale_zones: Vec<String>,
 }
 
 #[derive(Serialize, ToSchema)]
@@ -83,6 +86,11 @@ struct PresentBlock {
 
 #[derive(Serialize, ToSchema)]
 struct SwapMove {
+    /// The id of its booking in the cluster.
+    #[serde(skip)]
+    hold: Option<String>,
+    /// Null unless it belongs to an order of the shop.
+    order_reference: Option<String>,
     seats: Vec<String>,
     /// What to show for `seats`. Absent if they have no labels.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -202,6 +210,11 @@ fn id_text(id: &[u8]) -> Option<String> {
     HoldId::from_slice(id).ok().map(|id| id.to_string())
 }
 
+/// A later segment of a split booking has an id of its own.
+fn booking_id(hold: &pb::GetHoldResponse) -> Option<String> {
+    id_text(if hold.split_of.is_empty() { &hold.hold_id } else { &hold.split_of })
+}
+
 impl From<pb::PreviewUpdateResponse> for ChangePlan {
     fn from(plan: pb::PreviewUpdateResponse) -> Self {
         let unfit = || plan.moves.iter().filter(|one| !one.unfit_reason.is_empty());
@@ -210,6 +223,8 @@ impl From<pb::PreviewUpdateResponse> for ChangePlan {
         let unfit_holds = unfit().filter(|one| !one.is_kept && !is_block(one)).count();
         let departed_stops = plan.progress.as_ref().map_or(0, |it| it.departed_stops);
         let moves = plan.moves.into_iter().map(|one| SwapMove {
+            hold: one.hold.as_ref().and_then(booking_id),
+            order_reference: None,
             is_block: is_block(&one),
             block_id: match &one.hold {
                 Some(block) if is_block(&one) => id_text(&block.hold_id),
@@ -285,6 +300,7 @@ impl From<pb::PreviewUpdateResponse> for ChangePlan {
             blocks: Vec::new(),
             zone_mapping: zones.collect(),
             paused_seasons: Vec::new(),
+            off_sale_zones: Vec::new(),
         }
     }
 }
@@ -303,8 +319,8 @@ impl ChangePlan {
         Ok(Self { blocks: blocks.collect(), ..self })
     }
 
-    /// Adds the blocks, the labels of the seats that move, and the labels that change. `layout` is
-    /// the new one.
+    /// Adds the blocks, the orders and labels of the seats that move, and the labels that change.
+    /// `layout` is the new one.
     #[base::boxed]
     pub async fn labelled(
         self,
@@ -320,7 +336,9 @@ impl ChangePlan {
         let read = move || layout.map(|it| SeatLabels::of_plan(&Plan::from_layout(&it)));
         let new = spawn_blocking(read).await.map_err(Error::internal)?;
         plan.units.iter_mut().for_each(|one| one.seat_labels = old.list(&one.seats));
+        let references = reads::references_by_hold(&app.store, &show.id).await?;
         for one in &mut plan.moves {
+            one.order_reference = one.hold.as_ref().and_then(|hold| references.get(hold)).cloned();
             one.seat_labels = old.list(&one.seats);
             one.new_seat_labels = new.as_ref().unwrap_or(&old).list(&one.new_seats);
         }

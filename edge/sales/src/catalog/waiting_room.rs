@@ -1,8 +1,9 @@
 //! A show's waiting room settings. They are in its row, so reserving reads them from the cache.
 
 use base::error::Result;
-use base::store::sql;
+use base::store::{row, sql};
 use base::time::Time;
+use base::version::Version;
 use identity::audit::{self, Actor};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -25,15 +26,26 @@ pub struct Settings {
     /// default, and 0 never.
     pub auto_per_minute: Option<u32>,
 }
+row!(Settings: admit_per_minute, auto_per_minute);
 
 /// Settings without a threshold also switch off a room that has switched itself on.
-pub async fn configure(app: &App, actor: Actor<'_>, show: &Show, settings: Settings) -> Result<()> {
+pub async fn configure(
+    app: &App,
+    actor: Actor<'_>,
+    show: &Show,
+    settings: Settings,
+    if_version: Option<Version>,
+) -> Result<()> {
     let Settings { admit_per_minute, auto_per_minute } = settings;
     base::validate::number("admit_per_minute", admit_per_minute.unwrap_or(1), 1..=u32::MAX)?;
     let threshold = auto_per_minute.unwrap_or(app.config.waiting_room.auto_per_minute);
     let update = "UPDATE shows SET admit_per_minute = $2, auto_per_minute = $3,
         auto_until = CASE WHEN $4 > 0 THEN auto_until END WHERE id = $1";
+    let lock = "UPDATE shows SET auto_until = auto_until WHERE id = $1
+        RETURNING admit_per_minute, auto_per_minute";
     let mut tx = app.store.begin().await?;
+    let stored: Settings = sql!(lock, show.id).one(&mut *tx).await?;
+    Version::of(&stored).require(if_version)?;
     sql!(update, show.id, admit_per_minute, auto_per_minute, threshold).execute(&mut *tx).await?;
     audit::record(&mut tx, actor, "queue.configure", &show.id, json!(settings)).await?;
     tx.commit().await?;

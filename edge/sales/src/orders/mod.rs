@@ -65,6 +65,7 @@ pub(crate) mod testing;
 pub(crate) mod ticket_changes;
 pub mod tickets;
 mod trip_change;
+pub mod trip_refunds;
 mod trip_restore;
 mod unknown;
 pub mod unrefunded;

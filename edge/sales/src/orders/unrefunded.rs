@@ -20,12 +20,13 @@ const MAX_NAMED_IN_WARNING: usize = 10;
 #[schema(as = UnrefundedBookings)]
 pub struct Unrefunded {
     count: usize,
-    /// The first 100, by the time of their reservation.
+    /// The first 100, by the time of their reservation. `GET /catalog/trips/{id}/unrefunded` has
+    /// all of them.
     bookings: Vec<UnrefundedBooking>,
 }
 
 #[derive(Serialize, ToSchema)]
-struct UnrefundedBooking {
+pub struct UnrefundedBooking {
     id: String,
     order_id: String,
     order_reference: Option<String>,
@@ -36,24 +37,23 @@ struct UnrefundedBooking {
     currency: String,
 }
 
-impl Unrefunded {
-    /// `None` unless the trip is cancelled and has such bookings.
+impl UnrefundedBooking {
+    /// By the time of their reservation. Empty unless the trip is cancelled.
     #[base::boxed]
-    pub async fn of(app: &App, show: &Show) -> Result<Option<Self>> {
+    pub async fn list(app: &App, show: &Show) -> Result<Vec<Self>> {
         if show.trip_state != TripState::Cancelled {
-            return Ok(None);
+            return Ok(Vec::new());
         }
         let bookings = finished_rides(app, show, Time::now()).await?;
         if bookings.is_empty() {
-            return Ok(None);
+            return Ok(Vec::new());
         }
         let select = "SELECT b.id, o.reference FROM bookings b
             JOIN orders o ON o.id = COALESCE(b.journey_id, b.id)
             WHERE b.show_id = $1 AND b.status = 'confirmed' AND o.reference IS NOT NULL";
         let rows: Vec<(String, String)> = sql!(select, show.id).all(&app.store.reader).await?;
         let references: HashMap<String, String> = rows.into_iter().collect();
-        let count = bookings.len();
-        let listed = bookings.into_iter().take(MAX_LISTED).map(|booking| UnrefundedBooking {
+        let listed = bookings.into_iter().map(|booking| Self {
             id: booking.id.to_string(),
             order_id: booking.order_id().to_string(),
             order_reference: references.get(&booking.id.to_string()).cloned(),
@@ -62,7 +62,17 @@ impl Unrefunded {
             amount: booking.amount,
             currency: booking.currency,
         });
-        Ok(Some(Self { count, bookings: listed.collect() }))
+        Ok(listed.collect())
+    }
+}
+
+impl Unrefunded {
+    /// `None` unless the trip is cancelled and has such bookings.
+    pub async fn of(app: &App, show: &Show) -> Result<Option<Self>> {
+        let mut bookings = UnrefundedBooking::list(app, show).await?;
+        let count = bookings.len();
+        bookings.truncate(MAX_LISTED);
+        Ok((count > 0).then_some(Self { count, bookings }))
     }
 
     pub fn warning(&self) -> String {

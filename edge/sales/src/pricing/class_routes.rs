@@ -1,8 +1,9 @@
 //! Routes for a show's fare classes.
 
 use axum::extract::State;
-use base::error::Result;
+use base::error::{Code, Result};
 use base::http::{Data, Empty, Json, Path};
+use base::version::Version;
 use client_sdk::pb;
 use gateway::inventory::classes::ClassAvailability;
 use identity::audit;
@@ -29,6 +30,8 @@ struct PricedClass {
     class: ClassAvailability,
     /// In minor units. Null sells the class at the ordinary fare.
     amount: Option<u32>,
+    /// Changes with `amount` and `limit`. Pass it as `if_version`.
+    version: Version,
 }
 
 /// List the fare classes of one of the organisation's trips, cheapest first
@@ -45,6 +48,7 @@ async fn list_own_classes(
     let priced = |class: &pb::FareClass| PricedClass {
         class: class.into(),
         amount: show.class_prices.of(&class.name),
+        version: class_edit::version(&show, Some(class)),
     };
     Ok(Vec::from_iter(entries.iter().map(priced)).into())
 }
@@ -63,6 +67,12 @@ struct ClassOffer {
     zone: Option<String>,
     /// The `names_id` of the show that `zone` was read from.
     if_names: Option<NamesId>,
+    /// The `version` of the class in `zone` that was edited. Any other fails with
+    /// `VERSION_MISMATCH`.
+    if_version: Option<Version>,
+    /// Fails with `CONFLICT` if the class exists in `zone`.
+    #[serde(default)]
+    if_new: bool,
 }
 
 /// Create or change a fare class of one of the organisation's trips
@@ -77,6 +87,11 @@ async fn set_own_class(
     let show = shows::of_org(&app.store, &staff.org.id, &id).await?;
     let class = ClassEdit::new(&app, &show, &name).await?;
     NamesId::check(body.if_names, NamesId::from_wire(class.names_id))?;
+    class_edit::version(&show, class.entry(body.zone.as_deref())).require(body.if_version)?;
+    if body.if_new && class.exists_in(body.zone.as_deref()) {
+        let message = "a class with this name exists; change that one, or use another name";
+        return Err(Code::CONFLICT.error(message).detail("field", "class"));
+    }
     if class.is_new() && body.zone.as_deref().is_none_or(str::is_empty) {
         classes::check_for_all_zones(&app, &show).await?;
     }

@@ -2,6 +2,7 @@
 
 use base::error::{Error, Result};
 use base::store::{Executor, Transaction, row, sql, text_enum};
+use sales::catalog::shows::Show;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -31,6 +32,18 @@ pub(super) async fn of(db: impl Executor, subject: &str) -> Result<Vec<CrewMembe
         JOIN staff ON staff.user_id = crew.user_id AND staff.tenant_id = crew.tenant_id
         WHERE subject_id = $1 ORDER BY duty, crew.user_id";
     sql!(select, subject).all(db).await
+}
+
+/// Like [`of`]. A trip without a crew of its own has that of its schedule.
+pub(super) async fn of_trip(db: impl Executor, show: &Show) -> Result<Vec<CrewMember>> {
+    let select = "WITH members AS (
+            SELECT subject_id, crew.user_id, duty FROM crew
+            JOIN staff ON staff.user_id = crew.user_id AND staff.tenant_id = crew.tenant_id
+            WHERE subject_id IN ($1, $2))
+        SELECT user_id, duty FROM members
+        WHERE subject_id = $1 OR NOT EXISTS (SELECT 1 FROM members WHERE subject_id = $1)
+        ORDER BY duty, user_id";
+    sql!(select, show.id, show.schedule_id).all(db).await
 }
 
 pub(super) async fn replace(

@@ -32,8 +32,8 @@ pub(super) fn routes() -> Routes {
 struct HallChangeRequest {
     hall_id: String,
     /// Needed if the hall has a zone that the show's prices do not cover. A zone that replaces
-    /// another one takes its price. Without the permission `pricing`, each zone must keep that
-    /// price or be off sale; a preview does not check this.
+    /// another one takes its price. Without the permission `pricing`, omit this: the zones without
+    /// a price then stay off sale.
     prices: Option<Vec<Price>>,
     /// Consents to the preview's losses. Bookings that do not fit are kept as displaced. Unpaid
     /// reservations and blocks that do not fit end, and allocations shrink.

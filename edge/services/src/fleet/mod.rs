@@ -15,6 +15,7 @@ mod imports;
 mod layouts;
 mod line_routes;
 mod lines;
+mod load_routes;
 mod overlaps;
 mod progress_routes;
 mod rebook_routes;
@@ -90,6 +91,7 @@ fn routes() -> Routes {
         .merge(trip_routes::routes())
         .merge(trip_change_routes::routes())
         .merge(progress_routes::routes())
+        .merge(load_routes::routes())
         .merge(reseat_routes::routes())
         .merge(rebook_routes::routes())
         .merge(hall_routes::routes())

@@ -1,10 +1,11 @@
 //! Routes that move a trip's passengers to other trips. Their tickets follow the change feed.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 use axum::extract::State;
-use base::error::{Error, Result};
+use base::error::{Code, Error, Result};
 use base::http::{Data, Json, Path};
+use base::ids;
 use base::time::Time;
 use client_sdk::ids::HoldId;
 use client_sdk::pb;
@@ -39,10 +40,14 @@ struct RebookingRequest {
     /// Moves every booking whose ride is not over, and not only those without a place.
     #[serde(default)]
     all: bool,
+    /// The `plan_id` of a preview. The rebooking is refused if it would have other effects.
+    plan_id: Option<String>,
 }
 
 #[derive(Serialize, ToSchema)]
 struct RebookingPlan {
+    /// Pass that of a preview with the rebooking to apply exactly this plan.
+    plan_id: String,
     /// The bookings that move or are left, oldest first, whichever interface sold them.
     bookings: Vec<RebookedParty>,
     /// Without `to`: your next trips that serve these rides, earliest first.
@@ -142,12 +147,71 @@ impl RebookingRequest {
     }
 }
 
-async fn send(app: &App, from: &Show, request: pb::RebookRequest) -> Result<RebookingPlan> {
+/// Covers all that the plan tells staff. It names no seats, so a sale of other seats keeps it.
+fn plan_id(bookings: &[pb::Rebooking]) -> String {
+    let outcomes = bookings.iter().map(|it| {
+        let party = (hex::encode(&it.hold_id), it.quantity, &it.from_stop, &it.to_stop);
+        let ride = (&it.to_trip_id, it.departure_ms, it.later_by_ms, &it.missed_trip_ids);
+        json!([party, it.left, ride, it.other_zones]).to_string()
+    });
+    format!("{:.16}", ids::hash(outcomes.collect::<String>()))
+}
+
+#[base::boxed]
+async fn send(app: &App, from: &Show, request: pb::RebookRequest) -> Result<pb::RebookResponse> {
     let mut trips = vec![from.trip_id.clone()];
     for trip in &request.to_trip_ids {
         trips.push(trip.parse()?);
     }
-    let reply = app.cluster.call_on_all(&trips, |client| client.rebook(request)).await?;
+    app.cluster.call_on_all(&trips, |client| client.rebook(request)).await
+}
+
+/// The cluster takes no plan id, so bookings can still change after `plan` was made. Each target is
+/// therefore sent its bookings by id: no other booking moves, and none moves to another trip.
+#[base::boxed]
+async fn send_as_previewed(
+    app: &App,
+    from: &Show,
+    mut plan: pb::RebookResponse,
+) -> Result<pb::RebookResponse> {
+    let mut by_target = BTreeMap::<String, Vec<_>>::new();
+    for moved in plan.bookings.iter().filter(|it| it.left() == pb::LeftReason::Unspecified) {
+        by_target.entry(moved.to_trip_id.clone()).or_default().push(moved.hold_id.clone());
+    }
+    let mut results = HashMap::new();
+    for (target, hold_ids) in by_target {
+        let trip_id = from.trip_id.to_string();
+        let to_trip_ids = vec![target];
+        let request = pb::RebookRequest { trip_id, to_trip_ids, hold_ids, ..Default::default() };
+        let reply = send(app, from, request).await?;
+        results.extend(reply.bookings.into_iter().map(|it| (it.hold_id.clone(), it)));
+    }
+    // The cluster skips a booking that has ended meanwhile.
+    let outcome = |planned: pb::Rebooking| match planned.left() {
+        pb::LeftReason::Unspecified => results.remove(&planned.hold_id),
+        _ => Some(planned),
+    };
+    plan.bookings = plan.bookings.into_iter().filter_map(outcome).collect();
+    Ok(plan)
+}
+
+/// Fails unless the present plan is the one that was previewed.
+async fn confirmed_plan(
+    app: &App,
+    from: &Show,
+    request: &pb::RebookRequest,
+    previewed: &str,
+) -> Result<pb::RebookResponse> {
+    let plan = send(app, from, pb::RebookRequest { dry_run: true, ..request.clone() }).await?;
+    if plan_id(&plan.bookings) != previewed {
+        let message = "the bookings or the free places have changed; preview the rebooking again";
+        return Err(Code::from(pb::Code::VersionMismatch).error(message));
+    }
+    Ok(plan)
+}
+
+async fn describe(app: &App, from: &Show, reply: pb::RebookResponse) -> Result<RebookingPlan> {
+    let plan_id = plan_id(&reply.bookings);
     let references = reads::references_by_hold(&app.store, &from.id).await?;
     let bookings = reply.bookings.into_iter().map(|moved| RebookedParty::new(moved, &references));
     let bookings = bookings.collect::<Result<_>>()?;
@@ -164,12 +228,13 @@ async fn send(app: &App, from: &Show, request: pb::RebookRequest) -> Result<Rebo
             });
         }
     }
-    Ok(RebookingPlan { bookings, suggestions, remaining: reply.remaining })
+    Ok(RebookingPlan { plan_id, bookings, suggestions, remaining: reply.remaining })
 }
 
 /// Move a trip's passengers to other trips at no charge, and notify them
 ///
-/// After any failure, repeat it: each booking has moved completely or not at all.
+/// After any failure, each booking has moved completely or not at all. Repeat the request, with the
+/// `plan_id` of a new preview if it had one.
 #[utoipa::path(post, path = "/api/v1/catalog/trips/{id}/rebook",
     security(("token" = ["staff:catalog"])), responses((status = 200, body = Data<RebookingPlan>)))]
 async fn rebook_passengers(
@@ -183,10 +248,18 @@ async fn rebook_passengers(
         return Err(Error::invalid("to", "must list at least one trip; the preview suggests some"));
     }
     let request = body.to_wire(&app, &staff, &show).await?;
+    let mut plan = None;
+    if let Some(previewed) = &body.plan_id {
+        plan = Some(confirmed_plan(&app, &show, &request, previewed).await?);
+    }
     // Recorded first, because a call that fails can still have moved passengers.
     let details = json!({"to": body.to, "all": body.all});
     audit::submit(&app.store, staff.actor(), "show.rebook", &id, details).await?;
-    Ok(send(&app, &show, request).await?.into())
+    let reply = match plan {
+        Some(plan) => send_as_previewed(&app, &show, plan).await?,
+        None => send(&app, &show, request).await?,
+    };
+    Ok(describe(&app, &show, reply).await?.into())
 }
 
 /// Preview who would move to which trip, or suggest trips (dry run)
@@ -200,5 +273,6 @@ async fn preview_rebooking(
 ) -> Result<Data<RebookingPlan>> {
     let show = own(&app, &staff, &id).await?;
     let request = pb::RebookRequest { dry_run: true, ..body.to_wire(&app, &staff, &show).await? };
-    Ok(send(&app, &show, request).await?.into())
+    let reply = send(&app, &show, request).await?;
+    Ok(describe(&app, &show, reply).await?.into())
 }

@@ -99,6 +99,8 @@ impl Swap {
                 sets_prices = true;
                 repriced = reprice(app, show, &mut offer, prices, &zones).await?;
             }
+        } else if !may_set_prices {
+            repriced = known_prices::leave_unpriced_off_sale(&mut offer, &zones);
         }
         if let Some(zone) = zones.iter().find(|zone| offer.price_of(zone).is_none()) {
             return Err(Error::invalid("prices", format!("zone {zone:?} has no price")));
@@ -120,6 +122,8 @@ impl Swap {
         let mut plan = self.plan;
         if let Some(layout) = &self.change.layout {
             plan.paused_seasons = paused_seasons(app, show, layout).await?;
+            let zones = layout.zones.iter().filter_map(|zone| self.offer.price_of(&zone.name));
+            plan.off_sale_zones = zones.filter(|it| it.is_off_sale).map(|it| it.name).collect();
         }
         plan.labelled(app, show, self.change.layout).await
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use axum::extract::State;
 use base::error::{Code, Error, Result};
-use base::http::{Data, IdempotencyKey, Json, Path};
+use base::http::{Data, IdempotencyKey, Json, Page, Paging, Path, Query};
 use client_sdk::ids::CommandId;
 use client_sdk::{UpdateTrip, new_command_id, pb};
 use gateway::inventory::views::Stop;
@@ -20,7 +20,7 @@ use sales::catalog::plan::{self, ChangePlan};
 use sales::catalog::pricing::Price;
 use sales::catalog::shows::{self, Show};
 use sales::catalog::{known_prices, stop_indexes};
-use sales::orders::unrefunded::Unrefunded;
+use sales::orders::unrefunded::{Unrefunded, UnrefundedBooking};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use utoipa::ToSchema;
@@ -44,6 +44,7 @@ pub(super) fn routes() -> Routes {
         .routes(routes!(swap_vehicle))
         .routes(routes!(preview_vehicle_swap))
         .routes(routes!(cancel_catalog_trip))
+        .routes(routes!(list_unrefunded_bookings))
 }
 
 /// Preview a change of a trip's stops or times (dry run)
@@ -161,8 +162,8 @@ async fn delay_trip(
 struct VehicleSwapRequest {
     bus_id: String,
     /// Needed if the vehicle has a zone that the trip's prices do not cover. A zone that replaces
-    /// another one takes its price. Without the permission `pricing`, each zone must keep that
-    /// price or be off sale; a preview does not check this.
+    /// another one takes its price. Without the permission `pricing`, omit this: the zones without
+    /// a price then stay off sale.
     prices: Option<Vec<Price>>,
     /// Consents to the preview's losses. Bookings that do not fit are kept as displaced. Unpaid
     /// reservations and blocks that do not fit end, and allocations shrink.
@@ -317,4 +318,18 @@ async fn cancel_catalog_trip(
     let mut trip = present(&app, &staff, &id).await?;
     trip.show.warning = trip.unrefunded.as_ref().map(Unrefunded::warning);
     Ok(trip.into())
+}
+
+/// List the bookings of a cancelled trip that get no refund, because their ride was over
+#[utoipa::path(get, path = "/api/v1/catalog/trips/{id}/unrefunded", params(Paging),
+    security(("token" = ["staff:view"])),
+    responses((status = 200, body = Page<UnrefundedBooking>)))]
+async fn list_unrefunded_bookings(
+    State(app): State<App>,
+    staff: Staff<can::View>,
+    Path(id): Path<String>,
+    Query(paging): Query<Paging>,
+) -> Result<Page<UnrefundedBooking>> {
+    let show = own(&app, &staff, &id).await?;
+    paging.slice(UnrefundedBooking::list(&app, &show).await?)
 }

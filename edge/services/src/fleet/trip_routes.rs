@@ -6,11 +6,12 @@ use base::http::{Created, Data, IdempotencyKey, Json, Page, Paging, Path, Query}
 use base::store::{Statement, sql};
 use base::time::Time;
 use base::validate;
+use base::version::Version;
 use client_sdk::{OpenTrip, new_command_id};
 use futures::future::try_join_all;
 use identity::audit;
 use identity::orgs::plans::{self, Resource};
-use identity::orgs::{Member, Staff, can};
+use identity::orgs::{self, Member, Staff, can};
 use sales::catalog::edit::overrides::{self, Aspect};
 use sales::catalog::edit::{self, ShowEdit};
 use sales::catalog::facilities::{self, Facility, Need};
@@ -22,6 +23,7 @@ use sales::catalog::show_view::ShowView;
 use sales::catalog::shows::{self, Show, TripState};
 use sales::catalog::time_zones;
 use sales::orders::reads;
+use sales::orders::trip_refunds::TripRefunds;
 use sales::orders::unrefunded::Unrefunded;
 use sales::pricing::{Depth, PriceReview};
 use serde::{Deserialize, Serialize};
@@ -72,7 +74,12 @@ pub(super) struct CatalogTrip {
     /// trips leaves it out.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) unrefunded: Option<Unrefunded>,
+    /// Present if the trip is cancelled or ends early. A list of trips leaves it out.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    refunds: Option<TripRefunds>,
     prices: Vec<Price>,
+    /// Changes with `prices` and `use_fare_table`. Pass it as `if_prices_version`.
+    prices_version: Version,
     zones: Vec<String>,
     /// The zones that keep the trip off sale until they get a price. They are not in `zones`.
     unpriced_zones: Vec<String>,
@@ -104,15 +111,14 @@ pub(super) struct CatalogTrip {
     follows_schedule: bool,
     /// The aspects that were edited on this trip. It follows its schedule in the others.
     overrides: Vec<Aspect>,
+    /// Changes with `crew`. Pass it as `if_version` to assign another.
+    crew_version: Version,
     crew: Vec<CrewMember>,
 }
 
 async fn view(app: &App, show: &Show, depth: Depth) -> Result<CatalogTrip> {
     let plate = sql!("SELECT plate FROM buses WHERE id = $1", show.bus_id);
-    let mut crew = crew::of(&app.store, &show.id).await?;
-    if let Some(schedule) = show.schedule_id.as_ref().filter(|_| crew.is_empty()) {
-        crew = crew::of(&app.store, schedule).await?;
-    }
+    let crew = crew::of_trip(&app.store.reader, show).await?;
     let shop_tickets = reads::tickets_sold(&app.store, &show.id).await?;
     let live = sold::read(app, show).await;
     let trip = live.as_ref().map(|it| &it.0);
@@ -139,7 +145,9 @@ async fn view(app: &App, show: &Show, depth: Depth) -> Result<CatalogTrip> {
         departed_stops: show.departed_stops(),
         cancel_reason: show.cancel_reason.clone(),
         unrefunded: None,
+        refunds: None,
         prices: show.terms.offer().prices,
+        prices_version: edit::prices_version(show),
         zones: show.terms.all_zones().map(|it| it.name.clone()).collect(),
         unpriced_zones: show.terms.unpriced.iter().cloned().collect(),
         price_review: PriceReview::of(app, show, depth).await?,
@@ -157,6 +165,7 @@ async fn view(app: &App, show: &Show, depth: Depth) -> Result<CatalogTrip> {
         schedule_id: show.schedule_id.clone(),
         follows_schedule: show.schedule_id.is_some() && overrides.is_empty(),
         overrides,
+        crew_version: Version::of(&crew),
         crew,
     })
 }
@@ -170,7 +179,12 @@ pub(super) async fn present(app: &App, staff: &Member, id: &str) -> Result<Catal
     let unrefunded = Unrefunded::of(app, &show).await?;
     let trip = view(app, &show, Depth::Full).await?;
     let displaced = sold::stranded(app, &show).await.or(trip.displaced);
-    Ok(CatalogTrip { unrefunded, displaced, ..trip })
+    let ends_early = show.terms.stops.last().is_some_and(|stop| stop.no_alighting);
+    let mut refunds = None;
+    if ends_early || show.trip_state == TripState::Cancelled {
+        refunds = Some(TripRefunds::of(&app.store, &show).await?);
+    }
+    Ok(CatalogTrip { unrefunded, refunds, displaced, ..trip })
 }
 
 #[derive(Deserialize, IntoParams)]
@@ -180,6 +194,9 @@ struct TripFilter {
     /// have not left their last boarding stop more than six hours ago.
     #[param(inline)]
     date: Option<Day>,
+    /// False lists only the trips whose start is still to come. True lists the others, latest
+    /// first.
+    started: Option<bool>,
     /// Text in the title or the stops.
     #[param(max_length = 200)]
     q: Option<String>,
@@ -204,6 +221,7 @@ macro_rules! filtered {
             "AND ($6 IS NULL OR bus_id = $6)
             AND ($7 IS NULL OR schedule_id = $7) AND ($8 IS NULL OR event_id = $8)
             AND ($10 IS NULL OR route_id = $10)
+            AND ($11 IS NULL OR $11 = CASE WHEN starts_at <= $4 THEN 1 ELSE 0 END)
             AND ($9 IS NULL OR EXISTS (SELECT 1 FROM crew WHERE user_id = $9
                 AND subject_id = COALESCE(
                     (SELECT MIN(own.subject_id) FROM crew own WHERE own.subject_id = shows.id),
@@ -237,10 +255,16 @@ impl TripFilter {
         let bind = |statement: Statement| {
             let statement = statement.bind(&staff.org.id).bind(&from).bind(&until);
             let ids = [&self.bus_id, &self.schedule_id, &self.event_id, &self.crew, &self.route_id];
-            ids.into_iter().fold(statement.bind(&now).bind(&pattern), |all, id| all.bind(id))
+            let statement = statement.bind(&now).bind(&pattern);
+            let statement = ids.into_iter().fold(statement, |all, id| all.bind(id));
+            statement.bind(&self.started.map(u32::from))
         };
         // With `NULLS LAST`, SQLite would read all past shows in the order of an index.
-        paging.select(&app.store, source, "starts_at IS NULL, starts_at, id", bind).await
+        let order = match self.started {
+            Some(true) => "starts_at IS NULL, starts_at DESC, id",
+            _ => "starts_at IS NULL, starts_at, id",
+        };
+        paging.select(&app.store, source, order, bind).await
     }
 }
 
@@ -363,6 +387,8 @@ async fn update_catalog_trip(
 struct CrewRequest {
     /// An empty list gives the trip the crew of its schedule.
     crew: Vec<CrewMember>,
+    /// The `crew_version` that was edited. Any other fails with `VERSION_MISMATCH`.
+    if_version: Option<Version>,
 }
 
 /// Assign staff to a trip
@@ -376,6 +402,8 @@ async fn assign_crew(
 ) -> Result<Data<CatalogTrip>> {
     let show = own(&app, &staff, &id).await?;
     let mut tx = app.store.begin().await?;
+    orgs::lock(&mut tx, &staff.org.id).await?;
+    Version::of(&crew::of_trip(&mut *tx, &show).await?).require(body.if_version)?;
     crew::replace(&mut tx, &staff.org.id, &id, &body.crew).await?;
     audit::record(&mut tx, staff.actor(), "show.crew", &id, json!({"crew": body.crew})).await?;
     tx.commit().await?;

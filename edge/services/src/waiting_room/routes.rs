@@ -5,6 +5,7 @@ use base::error::{Code, Result};
 use base::http::{Data, Empty, Json, Path, Query};
 use base::time::Time;
 use base::validate;
+use base::version::Version;
 use gateway::waiting_room::admission;
 use gateway::waiting_room::queue::{self, QueuePlace};
 use identity::accounts::users::{self, Role};
@@ -177,14 +178,31 @@ struct WaitingRoom {
     /// Users who left are counted until their turn has passed.
     waiting: i64,
     settings: Settings,
+    /// Changes with `settings`. Pass it as `if_version`.
+    version: Version,
+}
+
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct WaitingRoomRequest {
+    /// The most buyers admitted per minute. Null sets no limit.
+    #[schema(minimum = 1)]
+    admit_per_minute: Option<u32>,
+    /// The requests per minute above which the room switches itself on. Null selects the shop's
+    /// default, and 0 never.
+    auto_per_minute: Option<u32>,
+    /// The `version` that was edited. Any other fails with `VERSION_MISMATCH`.
+    if_version: Option<Version>,
 }
 
 async fn describe(app: &App, show: &Show) -> Result<Data<WaitingRoom>> {
     let &Show { admit_per_minute, auto_per_minute, .. } = show;
+    let settings = Settings { admit_per_minute, auto_per_minute };
     Ok(Data::from(WaitingRoom {
         active: show.needs_pass(),
         waiting: queue::length(&app.store, &show.id).await?,
-        settings: Settings { admit_per_minute, auto_per_minute },
+        version: Version::of(&settings),
+        settings,
     }))
 }
 
@@ -208,13 +226,16 @@ async fn configure_waiting_room(
     State(app): State<App>,
     SignedIn(caller): SignedIn,
     Path(id): Path<String>,
-    Json(body): Json<Settings>,
+    Json(body): Json<WaitingRoomRequest>,
 ) -> Result<Data<WaitingRoom>> {
     let show = shows::get(&app.store, &id).await?;
     require_manager(&app, &caller, &show).await?;
     if caller.role != Role::Admin {
         app.auth.credentials.ensure_active(&show.tenant_id)?;
     }
-    waiting_room::configure(&app, Actor::user(&show.tenant_id, &caller.id), &show, body).await?;
+    let WaitingRoomRequest { admit_per_minute, auto_per_minute, if_version } = body;
+    let settings = Settings { admit_per_minute, auto_per_minute };
+    let actor = Actor::user(&show.tenant_id, &caller.id);
+    waiting_room::configure(&app, actor, &show, settings, if_version).await?;
     describe(&app, &shows::get(&app.store, &id).await?).await
 }

@@ -420,7 +420,7 @@ impl Places {
 }
 
 #[derive(Serialize, ToSchema)]
-pub(super) struct Channel {
+pub struct Channel {
     name: String,
     seats: Vec<String>,
     zone: Option<String>,

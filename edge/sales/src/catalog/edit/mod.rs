@@ -9,6 +9,7 @@ use base::jobs::Payload as _;
 use base::store::sql;
 use base::time::Time;
 use base::validate;
+use base::version::Version;
 use client_sdk::{CancelTrip, TripView, UpdateTrip, pb};
 use gateway::inventory::views::{Stop, StopPatch};
 use identity::audit::{self, Actor};
@@ -73,6 +74,13 @@ pub struct ShowEdit {
     plan_id: Option<String>,
     /// The `names_id` of the show whose zones and stops the edit names.
     if_names: Option<NamesId>,
+    /// The `prices_version` that was edited. Any other fails with `VERSION_MISMATCH`.
+    if_prices_version: Option<Version>,
+}
+
+/// The version of what a form for a show's prices replaces.
+pub fn prices_version(show: &Show) -> Version {
+    Version::of(&(show.terms.offer().prices, show.terms.ignores_fare_table))
 }
 
 impl ShowEdit {
@@ -183,6 +191,7 @@ pub async fn apply(app: &App, actor: Actor<'_>, show: &Show, edit: ShowEdit) -> 
     let trip = live_trip(app, show).await?;
     let names_id = NamesId::from_wire(trip.names_id);
     NamesId::check(edit.if_names, names_id)?;
+    prices_version(show).require(edit.if_prices_version)?;
     let change = edit.to_update(show.event_id.is_some(), &trip)?;
     let mut new_stops = change.stops.clone();
     if !change.stop_patches.is_empty() {

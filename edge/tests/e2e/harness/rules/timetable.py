@@ -25,5 +25,8 @@ RULES = [
     Rule("POST catalog/trips/{own_trip}/reseat/preview", OWN, {"block": {"seats": ["1A"]}}),
     Rule("POST catalog/trips/{own_trip}/rebook", OWN, TARGET),
     Rule("POST catalog/trips/{own_trip}/rebook/preview", OWN, {"all": True}),
+    Rule("GET catalog/trips/{own_trip}/unrefunded", fleet.VIEW - RIVAL),
+    Rule("GET operator/seat-maps/{own_trip}/load", fleet.VIEW - RIVAL),
+    Rule("GET operator/seat-maps/{own_trip}/channels", fleet.VIEW - RIVAL),
     Rule("POST catalog/trips/{scheduled_trip}/follow", OWN, {"aspects": ["times"]}),
 ]
