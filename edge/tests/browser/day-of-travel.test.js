@@ -81,7 +81,7 @@ test("a cancellation lists the bookings without a refund, and staff refund them"
   assert.equal((await readPayment()).status, "success");
   await owner.press("Refund them");
   await owner.press("Yes, refund them");
-  await owner.assertSees("Passengers are notified, and refunded unless rebooked.");
+  await owner.assertSees("€9.00 has been refunded.");
   await eventually("the refund", async () => (await readPayment()).status === "refunded");
 });
 

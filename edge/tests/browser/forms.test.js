@@ -89,6 +89,8 @@ test("an edit after a lost reply adds no second delay, but replaces a setting", 
   await staff.submit("Save prices", { "Fare (EUR)": "30" });
   await staff.assertSees("may or may not have gone through");
   await staff.submit("Save prices", { "Fare (EUR)": "35" });
+  // The first attempt has changed the version that the form showed.
+  await staff.press("Replace them");
   await eventually("the price", async () => (await read()).prices[0].amount === 3500);
 });
 

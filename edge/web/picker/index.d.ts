@@ -209,6 +209,8 @@ declare global {
     "seatgrid-cart": CustomEvent<{ cart: Cart | undefined }>;
     /** A hold has ended without the user's action. `holds` are the remaining ones. */
     "seatgrid-expire": CustomEvent<{ holds: Hold[] }>;
+    /** With the attribute `inspect`: the user has chosen a sold seat. */
+    "seatgrid-inspect": CustomEvent<{ seat: string }>;
     "seatgrid-error": CustomEvent<{ code: string; message: string }>;
   }
 }

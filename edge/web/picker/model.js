@@ -9,8 +9,8 @@ import { Texts } from "./texts.js";
 /** @import { Legs, Ride } from "./session.js" */
 /** @typedef {"free" | "selected" | "own" | Unavailable} Look */
 /** @typedef {"taken" | "held" | "sold" | "blocked" | "allocated"} Unavailable */
-/** A choice or a release that the user asked for, or the reason for refusing it. */
-/** @typedef {{choice?: Choice, release?: Place[], notice: string}} Proposal */
+/** What the user asked for, or the reason for refusing it. `inspect` names a sold seat. */
+/** @typedef {{choice?: Choice, release?: Place[], inspect?: string, notice: string}} Proposal */
 
 /** @type {Record<string, Unavailable>} */
 const STATES = { h: "held", p: "held", s: "sold", b: "blocked", a: "allocated" };
@@ -58,6 +58,8 @@ export class Model {
   vehicle = false;
   /** Tells apart the reasons why a seat is not free. */
   staff = false;
+  /** Reports a click on a sold seat. */
+  inspect = false;
   /** @type {Availability | undefined} */
   #availability;
   /** @type {Set<string>} */
@@ -126,6 +128,11 @@ export class Model {
   /** @param {string} name */
   #isReleasing(name) {
     return this.places.some(({ id, seat }) => seat === name && this.releasing.has(id));
+  }
+
+  /** @param {Seat} seat */
+  isInspectable(seat) {
+    return this.inspect && this.look(seat) === "sold";
   }
 
   /** Whether a click on it changes something. @param {Seat} seat */
@@ -276,6 +283,7 @@ export class Model {
   /** @param {Seat} seat @returns {Proposal | undefined} */
   toggle(seat) {
     const { seats, quantities } = this.choice;
+    if (this.isInspectable(seat)) return { inspect: seat.name, notice: "" };
     if (!this.isEnabled(seat)) return undefined;
     const place = this.#keptPlaces.find((it) => it.seat === seat.name);
     if (place) return { release: this.releasedWith(place), notice: "" };

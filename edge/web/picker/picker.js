@@ -17,7 +17,7 @@ import { View } from "./view.js";
  */
 
 const SOURCE_ATTRIBUTES = ["token", "trip", "api", "src", "from", "to"];
-const DRAWING_ATTRIBUTES = ["readonly", "vehicle", "staff", "map-only"];
+const DRAWING_ATTRIBUTES = ["readonly", "vehicle", "staff", "inspect", "map-only"];
 const OTHER_ATTRIBUTES = ["hold-on-click", "max", "currency", "locale"];
 const PROPERTIES = "plan availability prices texts selected quantities own fetch".split(" ");
 
@@ -316,6 +316,7 @@ export class SeatgridPicker extends Base {
     model.readonly = this.#has("readonly");
     model.vehicle = this.#has("vehicle");
     model.staff = this.#has("staff");
+    model.inspect = this.#has("inspect");
     model.holdOnClick = this.#has("hold-on-click") && session !== undefined;
     model.limit = Math.min(
       Number(this.getAttribute("max")) || Infinity,
@@ -328,6 +329,7 @@ export class SeatgridPicker extends Base {
   /** @param {Proposal | undefined} proposal */
   #onUser(proposal) {
     if (!proposal) return;
+    if (proposal.inspect) return void this.#emit("inspect", { seat: proposal.inspect });
     const [model, { choice, release }] = [this.#model, proposal];
     const { busy, changes } = this.#connection ?? {};
     const adds = choice !== undefined && placesIn(choice) > placesIn(model.choice);

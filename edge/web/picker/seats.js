@@ -92,7 +92,7 @@ export class SeatLayer {
     if (!model.readonly) {
       assign(drawn.element, {
         "aria-checked": `${look === "selected" || look === "own"}`,
-        "aria-disabled": !model.isEnabled(seat),
+        "aria-disabled": !model.isEnabled(seat) && !model.isInspectable(seat),
         "aria-label": model.describe(seat).join(", "),
       });
     }

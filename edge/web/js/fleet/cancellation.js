@@ -1,12 +1,16 @@
 // Cancelling a trip or show, and the bookings that get no refund for it.
 
+import { staffRequest } from "../console/api.js";
 import { checkbox, confirmAction, panel, select, table } from "../console/ui.js";
+import { may } from "../orgs/roles.js";
 import { reloadPage } from "../router.js";
 import { holderLabel } from "../ui/audience.js";
 import { h } from "../ui/dom.js";
 import { field } from "../ui/form.js";
 import { count, money } from "../ui/format.js";
+import { pagedList } from "../ui/paged-list.js";
 import { write } from "./api.js";
+import { orderLink } from "./order-link.js";
 
 /** @import { Trip } from "./api.js" */
 
@@ -69,11 +73,13 @@ function progressQuestion(trip) {
   ]);
 }
 
-/** Nothing if every booking is refunded. @param {Trip} trip @param {boolean} mayCancel */
-export function unrefundedPanel(trip, mayCancel) {
+/** Nothing if every booking is refunded. @param {Trip} trip @param {URLSearchParams} query */
+export async function unrefundedPanel(trip, query) {
   if (!trip.unrefunded) return null;
-  const { count: total, bookings } = trip.unrefunded;
-  const all = count(total, "booking");
+  const { rows, pager } = await pagedList(query, (page) =>
+    staffRequest("GET", `/catalog/trips/${trip.id}/unrefunded?page=${page}`),
+  );
+  const all = count(trip.unrefunded.count, "booking");
   const over = trip.event_id ? "the show was over" : "the ride was over";
   const refundAll = confirmAction(
     "Refund them",
@@ -86,20 +92,16 @@ export function unrefundedPanel(trip, mayCancel) {
     table(
       "Bookings without a refund",
       [
-        {
-          label: "Order",
-          cell: ({ order_reference: reference }) =>
-            reference && h("a", { href: `#/console/orders/${reference}` }, reference),
-        },
+        { label: "Order", cell: (it) => orderLink(it.order_reference) },
         {
           label: "Booking",
           cell: (it) => (trip.event_id ? trip.title : `${it.origin} → ${it.destination}`),
         },
         { label: "Paid", cell: (it) => money(it.amount, it.currency), numeric: true },
       ],
-      bookings,
+      rows,
     ),
-    total > bookings.length && h("p", "muted", `The list has the first ${bookings.length}.`),
-    mayCancel && h("div", "toolbar", h("span", {}, `${neverLeft(trip)}?`), refundAll),
+    pager,
+    may("catalog") && h("div", "toolbar", h("span", {}, `${neverLeft(trip)}?`), refundAll),
   );
 }

@@ -10,6 +10,7 @@ import { button } from "../ui/form.js";
 import { count } from "../ui/format.js";
 import { read, write } from "./api.js";
 import { refundRestButton } from "./cancellation.js";
+import { orderLink } from "./order-link.js";
 import { openPlannedChange } from "./planned-change.js";
 import { rebookButton } from "./rebooking.js";
 
@@ -37,7 +38,7 @@ export async function displacedPanel(trip, mayEdit) {
   const hasOtherZone = passengers.some((it) => trip.zones.some((zone) => zone !== it.zone));
   const allow = button("Allow another zone", () => openOtherZone(trip, passengers));
   const actions = [
-    !trip.event_id && rebookButton(trip),
+    !trip.event_id && rebookButton(trip, { all: false }),
     isCancelled ? refundRestButton(trip) : hasOtherZone && allow,
   ];
   return panel(
@@ -56,10 +57,7 @@ function passengerTable({ event_id, stops }, passengers) {
   const ride = (it) =>
     withNote(`${stops[it.from_stop]?.name} → ${stops[it.to_stop]?.name}`, ...onTheWay(it));
   /** @param {Passenger} it */
-  const order = ({ reference, ticket_id }) =>
-    reference && ticket_id
-      ? h("a", { href: `#/console/orders/${reference}` }, reference)
-      : reference;
+  const order = ({ reference, ticket_id }) => (ticket_id ? orderLink(reference) : reference);
   return table(
     "Tickets without a seat",
     [

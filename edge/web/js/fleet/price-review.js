@@ -1,6 +1,7 @@
 // Which tickets of a trip are off sale for want of a price, and which prices are not used.
 
 import { badge, panel, table } from "../console/ui.js";
+import { may, whomToAsk } from "../orgs/roles.js";
 import { h } from "../ui/dom.js";
 import { sentence } from "../ui/errors.js";
 
@@ -15,9 +16,10 @@ export function offSaleBadge({ price_review }) {
 /** @param {Trip} trip */
 export function offSalePanel({ price_review: { off_sale, complete } }) {
   if (off_sale.length === 0) return null;
+  const step = !may("pricing") && whomToAsk("pricing");
   return panel(
     "Off sale",
-    h("p", "notice warning", "These tickets have no price, so buyers cannot get them."),
+    h("p", "notice warning", "These tickets have no price, so buyers cannot get them. ", step),
     findingTable("Off sale", off_sale),
     !complete && h("small", {}, "The price rules were not checked for every ride."),
   );

@@ -8,9 +8,15 @@ import { write } from "./api.js";
 import { openPlannedChange } from "./planned-change.js";
 
 /** @import { Trip } from "./api.js" */
+/** @import { LiveTrip } from "./live-trip.js" */
+
+/** @param {LiveTrip} live */
+export function progressButton(live) {
+  return button("Correct position", () => openProgress(live.trip));
+}
 
 /** @param {Trip} trip */
-export function progressButton({ id, stops, departed_stops, names_id }) {
+function openProgress({ id, stops, departed_stops, names_id }) {
   const reached = stops.map(({ name }, index) =>
     index === stops.length - 1 ? `Has arrived at ${name}` : `Has left ${name}`,
   );
@@ -23,22 +29,25 @@ export function progressButton({ id, stops, departed_stops, names_id }) {
     const body = { departed_stops: Number(values.stops), if_names: names_id };
     return write("POST", `/catalog/trips/${id}/progress`, body).then(reloadPage);
   };
-  return button("Correct position", () =>
-    openDialog("Correct position", submitButton("Save position"), submit, [
-      select("The vehicle", { name: "stops", value: `${departed_stops}` }, options, hint),
-    ]),
-  );
+  openDialog("Correct position", submitButton("Save position"), submit, [
+    select("The vehicle", { name: "stops", value: `${departed_stops}` }, options, hint),
+  ]);
 }
 
-/** Nothing if the trip has no stop at which it could end. @param {Trip} trip */
-export function earlyEndButton(trip) {
-  const served = [...trip.stops.keys()].filter((index) => !trip.stops[index].no_alighting);
-  const ends = served.slice(0, -1).filter((index) => index > 0);
-  return ends.length > 0 && button("End early", () => openEarlyEnd(trip, ends));
+/** Nothing if the trip has no stop at which it could end. @param {LiveTrip} live */
+export function earlyEndButton(live) {
+  return possibleEnds(live.trip).length > 0 && button("End early", () => openEarlyEnd(live.trip));
 }
 
-/** @param {Trip} trip @param {number[]} ends */
-function openEarlyEnd(trip, ends) {
+/** @param {Trip} trip */
+function possibleEnds({ stops }) {
+  const served = [...stops.keys()].filter((index) => !stops[index].no_alighting);
+  return served.slice(0, -1).filter((index) => index > 0);
+}
+
+/** @param {Trip} trip */
+function openEarlyEnd(trip) {
+  const ends = possibleEnds(trip);
   const path = /** @type {const} */ (`/catalog/trips/${trip.id}/end`);
   const options = ends.map((index) => ({ value: `${index}`, label: trip.stops[index].name }));
   const next = ends.find((index) => index >= trip.departed_stops) ?? ends.at(-1);

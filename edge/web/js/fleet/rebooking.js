@@ -2,10 +2,10 @@
 
 import { staffQuery } from "../console/api.js";
 import { openPreviewDialog } from "../console/preview-dialog.js";
-import { checkbox, table, withNote } from "../console/ui.js";
-import { reloadPage } from "../router.js";
+import { checkbox, reloadWithWarning, table, withNote } from "../console/ui.js";
 import { h } from "../ui/dom.js";
-import { form, submitButton } from "../ui/form.js";
+import { FormError } from "../ui/errors.js";
+import { form, linkButton, submitButton } from "../ui/form.js";
 import { count, dateAndTime, joined } from "../ui/format.js";
 import { write } from "./api.js";
 
@@ -21,19 +21,24 @@ const REASONS = {
   try_again: "It has just changed; try again",
 };
 
-/** @param {Trip} trip */
-export function rebookButton(trip) {
-  return form(() => openRebooking(trip), submitButton("Rebook passengers", "secondary"));
+/**
+ * @param {Trip} trip
+ * @param {{all: boolean}} who With `all`, those who have a seat move too.
+ */
+export function rebookButton(trip, { all }) {
+  const title = all ? "Rebook everybody" : "Rebook passengers";
+  return form(() => openRebooking(trip, title, all), submitButton(title, "secondary"));
 }
 
-/** @param {Trip} trip */
-async function openRebooking(trip) {
+/** @param {Trip} trip @param {string} title @param {boolean} all */
+async function openRebooking(trip, title, all) {
   const path = /** @type {const} */ (`/catalog/trips/${trip.id}/rebook`);
   /** @param {{to: string[]}} body */
-  const preview = (body) => staffQuery(`${path}/preview`, body);
+  const preview = (body) => staffQuery(`${path}/preview`, { ...body, all });
   const { suggestions } = (await preview({ to: [] })).data;
   if (suggestions.length === 0) {
-    throw new Error("None of your later trips serves these rides. Add one, and try again.");
+    const actions = [linkButton("Add single trip", "#/console/trips/new", "secondary")];
+    throw new FormError("None of your later trips serves these rides.", { actions });
   }
   const names = new Map(
     suggestions.map(({ id, title, departs_at }) => [
@@ -52,14 +57,30 @@ async function openRebooking(trip) {
     return to.length > 0 ? { to } : null;
   };
   const hint = "Buyers get new tickets at no charge, and can still take a full refund.";
-  openPreviewDialog("Rebook passengers", "Rebook and notify", {
+  openPreviewDialog(title, "Rebook and notify", {
     fields: [h("p", "muted", hint), choice],
     request,
     preview,
     view: (plan) => planView(plan, names),
     canApply: (plan) => plan.bookings.some((party) => !party.left),
-    apply: (body) => write("POST", path, body).then(reloadPage),
+    async apply(body, plan) {
+      const result = await write("POST", path, { ...body, all, plan_id: plan.plan_id });
+      reloadWithWarning(shortfall(plan, result));
+    },
   });
+}
+
+/**
+ * A place can still be sold between the server's check of the plan and the move.
+ * @param {Plan} previewed
+ * @param {Plan} result
+ */
+function shortfall(previewed, result) {
+  /** @param {Plan} plan */
+  const moved = (plan) => plan.bookings.filter((party) => !party.left).length;
+  const missed = moved(previewed) - moved(result);
+  if (missed <= 0) return null;
+  return `${count(missed, "booking")} could not be moved after all. Rebook again for the rest.`;
 }
 
 /** @param {Plan} plan @param {Map<string, string>} names The trips, by id. */

@@ -1,7 +1,8 @@
 // Everything that a change of a trip would do, and the consent to its losses.
 
 import { NO_SEAT } from "../checkout/stretches.js";
-import { checkbox, table } from "../console/ui.js";
+import { checkbox, table, withNote } from "../console/ui.js";
+import { whomToAsk } from "../orgs/roles.js";
 import { h } from "../ui/dom.js";
 import { count } from "../ui/format.js";
 import { seatList } from "../ui/seats.js";
@@ -14,9 +15,11 @@ import { seatList } from "../ui/seats.js";
 /** @param {SwapPlan} plan @param {string[]} lifted The blocks that the change lifts. */
 export function planView(plan, lifted = []) {
   const { moved, unfit, shrunk, moves } = plan;
-  const hasLoss = unfit + shrunk > 0 || moves.some((move) => move.lost_attributes.length > 0);
+  /** @param {Move} move */
+  const isNotAsSold = (move) => move.lost_attributes.length + move.other_zones.length > 0;
+  const hasLoss = unfit + shrunk > 0 || moves.some(isNotAsSold);
   const columns = [
-    { label: "Now", cell: before },
+    { label: "Now", cell: (/** @type {Move} */ it) => withNote(before(it), it.order_reference) },
     { label: "Afterwards", cell: after },
   ];
   const [lines, consent, unlisted] = [
@@ -24,12 +27,15 @@ export function planView(plan, lifted = []) {
     losses(plan),
     moved + unfit - moves.length,
   ];
+  const offSale = plan.off_sale_zones.join(", ");
   return [
     h("p", `notice ${hasLoss ? "warning" : "info"}`, summary(plan, lifted)),
     moves.length > 0 && table("Changed bookings and blocks", columns, moves),
     unlisted > 0 && h("p", "muted", `The list leaves out ${count(unlisted, "further booking")}.`),
     ...relabelledSeats(plan),
     lines.length > 0 && h("ul", {}, ...lines.map((line) => h("li", {}, line))),
+    offSale &&
+      h("p", "notice warning", `Not for sale afterwards: ${offSale}. ${whomToAsk("pricing")}`),
     ...plan.paused_seasons.map(({ title, reason }) =>
       h("p", "notice warning", `After this change, the season ${title} cannot be sold: ${reason}.`),
     ),

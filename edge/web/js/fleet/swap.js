@@ -3,11 +3,13 @@
 import { staffQuery } from "../console/api.js";
 import { openPreviewDialog } from "../console/preview-dialog.js";
 import { reloadWithWarning, select } from "../console/ui.js";
+import { may } from "../orgs/roles.js";
 import { fill, h } from "../ui/dom.js";
 import { button } from "../ui/form.js";
 import { write } from "./api.js";
 import { BlockChoices } from "./block-choices.js";
-import { PriceFields, busField, hallOptions } from "./fields.js";
+import { busField, hallOptions } from "./fields.js";
+import { PriceFields } from "./price-fields.js";
 import { OverlapConsent } from "./overlap.js";
 import { consentTo } from "./planned-change.js";
 import { planView } from "./swap-plan.js";
@@ -17,7 +19,12 @@ import { planView } from "./swap-plan.js";
 
 /** @typedef {Schema<"SwapPlan">} SwapPlan */
 /** @typedef {Omit<Input<"HallChangeRequest">, "hall_id">} Change */
-/** @typedef {{id: string, unblock: string[]}} Target The choice, and the blocks to lift. */
+/**
+ * @typedef {object} Target
+ * @property {string} id The choice.
+ * @property {string[]} unblock The blocks to lift.
+ * @property {{zone: string, to: string}[]} other_zones
+ */
 /**
  * @typedef {object} LayoutSource
  * @property {string} title
@@ -29,6 +36,10 @@ import { planView } from "./swap-plan.js";
  * @property {(target: Target, body: Change) => Promise<{data: SwapPlan}>} preview
  * @property {(target: Target, body: Change) => Promise<{warning?: string | null}>} apply
  */
+
+/** The two prefixes of a zone field's value. */
+const RENAME = "rename:";
+const MOVE = "move:";
 
 /** @param {Trip} trip @param {Bus[]} buses */
 export function swapButton(trip, buses) {
@@ -48,13 +59,13 @@ function openSwap(trip, buses) {
     field: busField(buses, null, prices),
     consent: overlap.element,
     blocks,
-    preview: ({ id, unblock }, body) =>
-      staffQuery(`${path}/preview`, { ...body, bus_id: id, unblock, if_vehicle_free: false }),
-    apply: ({ id, unblock }, body) =>
+    preview: ({ id, ...rest }, body) =>
+      staffQuery(`${path}/preview`, { ...body, ...rest, bus_id: id, if_vehicle_free: false }),
+    apply: ({ id, ...rest }, body) =>
       write("POST", path, {
         ...body,
+        ...rest,
         bus_id: id,
-        unblock,
         if_vehicle_free: overlap.isMissing,
       }).catch(overlap.ask),
   });
@@ -92,30 +103,34 @@ function openLayoutChange(trip, prices, source) {
   choice.addEventListener("change", showZones);
   showZones();
   const request = () => {
-    const chosen = [...zones.querySelectorAll("select")].filter((it) => it.value);
+    const other_zones = chosenZones(zones, MOVE).map(([zone, to]) => ({ zone, to }));
     return {
-      target: { id: choice.value, unblock: source.blocks?.lifted ?? [] },
-      zone_mapping: Object.fromEntries(chosen.map((it) => [it.dataset.zone, it.value])),
+      target: { id: choice.value, unblock: source.blocks?.lifted ?? [], other_zones },
+      zone_mapping: Object.fromEntries(chosenZones(zones, RENAME)),
     };
   };
+  // Other roles send no prices. The server then keeps them, and leaves a new zone off sale.
+  const setsPrices = may("pricing");
   const hint =
     trip.route_id &&
     trip.use_fare_table &&
     h("small", {}, "Changing a price takes this trip off its route’s fare table, if there is one.");
+  const priceFields = setsPrices ? [prices.element, hint] : [];
   openPreviewDialog(source.title, `${source.verb} and notify`, {
     fields: [source.field, zones],
-    below: (outcome) => [source.blocks?.element, outcome, prices.element, hint, source.consent],
+    below: (outcome) => [source.blocks?.element, outcome, ...priceFields, source.consent],
     request,
     // The prices do not affect who fits.
     preview: ({ target, zone_mapping }) =>
-      source.preview(target, { zone_mapping, prices: [{ amount: 1 }] }),
+      source.preview(target, { zone_mapping, prices: setsPrices ? [{ amount: 1 }] : null }),
     view(plan, { target }) {
       prices.follow(plan.zone_mapping);
       source.blocks?.show(plan.blocks);
       return planView(plan, target.unblock);
     },
     async apply({ target, zone_mapping }, plan, values) {
-      const change = { zone_mapping, ...consentTo(plan, values), prices: prices.read(values) };
+      const entered = setsPrices ? prices.read(values) : null;
+      const change = { zone_mapping, ...consentTo(plan, values), prices: entered };
       reloadWithWarning((await source.apply(target, change)).warning);
     },
   });
@@ -123,11 +138,30 @@ function openLayoutChange(trip, prices, source) {
 
 /** A choice for each zone that the new layout lacks. @param {Trip} trip @param {string[]} zones */
 function zoneFields(trip, zones) {
+  const isHall = Boolean(trip.event_id);
+  // Passengers of a renamed zone count as having what they bought, and get no refund. So a
+  // vehicle's zone cannot be renamed to one that the trip has already.
+  const newNames = zones.filter((zone) => isHall || !trip.zones.includes(zone));
   const options = [
     { value: "", label: "Match automatically" },
-    ...zones.map((value) => ({ value, label: value })),
+    ...newNames.map((zone) => ({ value: RENAME + zone, label: `Is now called ${zone}` })),
+    ...(isHall ? [] : zones).map((zone) => ({
+      value: MOVE + zone,
+      label: `Move to ${zone}, and refund a lower fare`,
+    })),
   ];
   return trip.zones
     .filter((zone) => !zones.includes(zone))
     .map((zone) => select(`New zone for ${zone}`, { "data-zone": zone }, options));
+}
+
+/**
+ * @param {HTMLElement} fields
+ * @param {string} kind `RENAME` or `MOVE`.
+ * @returns {[string, string][]} The old and the new zone.
+ */
+function chosenZones(fields, kind) {
+  return [...fields.querySelectorAll("select")]
+    .filter(({ value }) => value.startsWith(kind))
+    .map(({ dataset, value }) => [dataset.zone ?? "", value.slice(kind.length)]);
 }

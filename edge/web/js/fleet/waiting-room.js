@@ -1,28 +1,40 @@
-// The admission rate of a show's waiting room, and the load at which it switches itself on.
+// A show's waiting room: its switch, its admission rate, and the load that switches it on.
 
-import { panel } from "../console/ui.js";
+import { checkbox, panel } from "../console/ui.js";
 import { reloadPage } from "../router.js";
 import { h } from "../ui/dom.js";
 import { field, form, submitButton } from "../ui/form.js";
 import { count } from "../ui/format.js";
+import { Versioned } from "../ui/versioned.js";
 import { read, write } from "./api.js";
 
-/** @param {string} id */
-export async function waitingRoomPanel(id) {
-  const { active, waiting, settings } = await read(`/shows/${id}/waiting-room`);
+/** @import { Trip } from "./api.js" */
+
+/** @param {Trip} trip */
+export async function waitingRoomPanel({ id, waiting_room }) {
+  const path = /** @type {const} */ (`/shows/${id}/waiting-room`);
+  const record = new Versioned(await read(path), () => read(path));
+  const { active, waiting, settings } = record.stored;
   /** @param {string} text */
   const optional = (text) => (text ? Number(text) : null);
   /** @param {Record<string, string>} values */
-  const save = ({ admit_per_minute, auto_per_minute }) =>
-    write("PUT", `/shows/${id}/waiting-room`, {
-      admit_per_minute: optional(admit_per_minute),
-      auto_per_minute: optional(auto_per_minute),
-    }).then(reloadPage);
+  const save = async (values) => {
+    const admit_per_minute = optional(values.admit_per_minute);
+    const auto_per_minute = optional(values.auto_per_minute);
+    await record.save(({ version }) =>
+      write("PUT", path, { admit_per_minute, auto_per_minute, if_version: version }),
+    );
+    // An untouched checkbox is not sent, so it cannot undo a change that was made elsewhere.
+    const isOn = Boolean(values.queue);
+    if (isOn !== waiting_room) await write("PUT", `/catalog/trips/${id}`, { waiting_room: isOn });
+    reloadPage();
+  };
   return panel(
     "Waiting room",
     form(
       save,
       h("p", "muted", active ? `On, with ${count(waiting, "buyer")} waiting.` : "Off."),
+      checkbox("Buyers queue in a waiting room", { name: "queue", checked: waiting_room }),
       field(
         "Buyers admitted per minute",
         {

@@ -43,37 +43,46 @@ function reasonField() {
 
 /** For a broken seat, whose passengers must get another. @param {Availability} availability */
 export function soldSeatButton(availability) {
-  const taken = () =>
-    availability.map.seats.filter(({ state }) => ["held", "paying", "sold"].includes(state));
-  const element = button("Block a sold seat", () => {
-    const { show, legs, namesId } = availability;
-    const path = /** @type {const} */ (`/catalog/trips/${show.id}/reseat`);
-    const seats = taken().map(({ name }) => ({ value: name, label: availability.seatText(name) }));
-    /** @param {Record<string, string>} values */
-    const request = ({ seat, reason }) => ({
-      block: { seats: [seat], ...legs, reason },
-      if_names: namesId,
-    });
-    openPlannedChange(
-      "Block a sold seat",
-      "Block and notify",
-      {
-        fields: [
-          select("Seat", { name: "seat", required: "" }, [
-            { value: "", label: "Choose" },
-            ...seats,
-          ]),
-          !show.event_id && h("p", "muted", stretch(availability, legs)),
-          reasonField(),
-        ],
-        request,
-        preview: (body) => staffQuery(`${path}/preview`, body),
-      },
-      (body) => write("POST", path, body),
-    );
-  });
-  availability.subscribe(() => (element.disabled = taken().length === 0));
+  const element = button("Block a sold seat", () => openSoldSeatBlock(availability));
+  availability.subscribe(() => (element.disabled = takenSeats(availability).length === 0));
   return element;
+}
+
+/** @param {Availability} availability */
+function takenSeats({ map }) {
+  return map.seats.filter(({ state }) => ["held", "paying", "sold"].includes(state));
+}
+
+/** @param {Availability} availability @param {string} [chosen] */
+export function openSoldSeatBlock(availability, chosen) {
+  const { show, legs, namesId } = availability;
+  const path = /** @type {const} */ (`/catalog/trips/${show.id}/reseat`);
+  const options = [
+    { value: "", label: "Choose" },
+    ...takenSeats(availability).map(({ name }) => ({
+      value: name,
+      label: availability.seatText(name),
+    })),
+  ];
+  /** @param {Record<string, string>} values */
+  const request = ({ seat, reason }) => ({
+    block: { seats: [seat], ...legs, reason },
+    if_names: namesId,
+  });
+  openPlannedChange(
+    "Block a sold seat",
+    "Block and notify",
+    {
+      fields: [
+        select("Seat", { name: "seat", value: chosen, required: "" }, options),
+        !show.event_id && h("p", "muted", stretch(availability, legs)),
+        reasonField(),
+      ],
+      request,
+      preview: (body) => staffQuery(`${path}/preview`, body),
+    },
+    (body) => write("POST", path, body),
+  );
 }
 
 /** @param {Availability} availability @param {boolean} mayEdit */

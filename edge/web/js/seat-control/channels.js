@@ -1,15 +1,20 @@
 // Places that are kept for a sales channel, such as the box office or an agent.
 
 import { openDialog, panel, table } from "../console/ui.js";
-import { write } from "../fleet/api.js";
+import { read, write } from "../fleet/api.js";
 import { fromLocal } from "../fleet/fields.js";
 import { fill, h } from "../ui/dom.js";
-import { button, field, form, submitButton } from "../ui/form.js";
+import { FormError } from "../ui/errors.js";
+import { field, form, submitButton } from "../ui/form.js";
 import { dateAndTime } from "../ui/format.js";
+import { Versioned } from "../ui/versioned.js";
 import { describePlaces, placeFields } from "./places.js";
 import { activeChannels, staffMap } from "./source.js";
 
 /** @import { Availability } from "../show/availability.js" */
+/** @import { Selection } from "../show/selection.js" */
+
+const MIXED_KINDS = "A channel has either seats or a quota. Remove it first, or use another name.";
 
 /** @param {Availability} availability @param {string} name */
 function pathOf({ show }, name) {
@@ -18,21 +23,24 @@ function pathOf({ show }, name) {
   );
 }
 
-/** @param {import("../show/selection.js").Selection} selection */
+/** @param {Selection} selection */
 export function channelButton(selection) {
+  return form(() => openChannel(selection), submitButton("Keep for a channel", "secondary"));
+}
+
+/** @param {Selection} selection */
+async function openChannel(selection) {
   const { availability } = selection;
+  const { seats } = selection.choice;
   const [timeZone] = availability.show.time_zones;
-  return button("Keep for a channel", () => {
-    const { seats } = selection.choice;
-    /** @param {Record<string, string>} values */
-    const submit = async ({ channel, zone, quantity, release_at }) => {
-      const known = activeChannels(staffMap(availability)).find(
-        ({ name }) => name === channel.trim(),
-      );
+  const readChannels = () => read(`/operator/seat-maps/${availability.show.id}/channels`);
+  const record = new Versioned(await readChannels(), readChannels);
+  /** @param {Record<string, string>} values */
+  const submit = async ({ channel, zone, quantity, release_at }) => {
+    await record.save(async (stored) => {
+      const known = activeChannels(stored).find(({ name }) => name === channel.trim());
       if (known && Boolean(known.zone) !== Boolean(zone)) {
-        throw new Error(
-          "A channel has either seats or a quota. Remove it first, or use another name.",
-        );
+        throw new FormError(MIXED_KINDS, { field: "channel" });
       }
       await write("PUT", pathOf(availability, channel), {
         ...(zone
@@ -40,29 +48,32 @@ export function channelButton(selection) {
           : { seats: [...new Set([...(known?.seats ?? []), ...seats])] }),
         release_at: release_at ? fromLocal(release_at, timeZone) : known?.release_at,
         if_names: availability.namesId,
+        if_version: stored.version,
       });
-      selection.clear();
-      await availability.refresh(0);
-    };
-    const hint =
-      seats.length > 0
-        ? "An existing channel gets these seats too."
-        : "An existing channel's quota is replaced.";
-    openDialog("Keep for a channel", submitButton("Save channel"), submit, [
-      h(
-        "p",
-        "muted",
-        "Only the counter or an API client that names the channel can sell these places.",
-      ),
-      placeFields(availability, seats, availability.map.zones),
-      field("Channel name", { name: "channel", required: true, maxlength: 64 }, hint),
-      field(
-        "On general sale from (optional)",
-        { name: "release_at", type: "datetime-local" },
-        timeZone,
-      ),
-    ]);
-  });
+      // A retry of this dialog must send the same request.
+      return stored;
+    });
+    selection.clear();
+    await availability.refresh(0);
+  };
+  const hint =
+    seats.length > 0
+      ? "An existing channel gets these seats too."
+      : "An existing channel's quota is replaced.";
+  openDialog("Keep for a channel", submitButton("Save channel"), submit, [
+    h(
+      "p",
+      "muted",
+      "Only the counter or an API client that names the channel can sell these places.",
+    ),
+    placeFields(availability, seats, availability.map.zones),
+    field("Channel name", { name: "channel", required: true, maxlength: 64 }, hint),
+    field(
+      "On general sale from (optional)",
+      { name: "release_at", type: "datetime-local" },
+      timeZone,
+    ),
+  ]);
 }
 
 /** @param {Availability} availability @param {boolean} mayEdit */

@@ -7,6 +7,7 @@ import { fill, h } from "../ui/dom.js";
 import { describeError } from "../ui/errors.js";
 import { button, field, submitButton } from "../ui/form.js";
 import { money } from "../ui/format.js";
+import { Versioned } from "../ui/versioned.js";
 
 /** @import { Availability } from "../show/availability.js" */
 /** @typedef {import("#api").Schema<"PricedClass">} FareClass */
@@ -77,19 +78,36 @@ function classTable(availability, classes, mayEdit) {
   );
 }
 
+/** @param {Availability} availability @param {FareClass} known */
+async function readAgain({ show }, { name, zone }) {
+  const all = await read(`/operator/seat-maps/${show.id}/classes`);
+  const present = all.find((it) => it.name === name && it.zone === zone);
+  if (!present) throw new Error("This class has been removed. Go back, and add it again.");
+  return present;
+}
+
 /** @param {Availability} availability @param {FareClass} [known] */
 function editClass(availability, known) {
   const { currency } = availability.show;
+  const record = known && new Versioned(known, () => readAgain(availability, known));
   /** @param {Record<string, string>} values */
   const submit = async (values) => {
     // An untouched limit is not sent, because another system may have changed it meanwhile.
     const isChanged = values.limit !== "" && Number(values.limit) !== known?.limit;
-    await write("PUT", pathOf(availability, known?.name ?? values.class), {
+    const body = {
       amount: readAmount(values.amount, currency),
       limit: isChanged ? Number(values.limit) : null,
       zone: known ? known.zone : values.zone || null,
       if_names: availability.namesId,
-    });
+    };
+    const path = pathOf(availability, known?.name ?? values.class);
+    if (record) {
+      await record.save((stored) =>
+        write("PUT", path, { ...body, if_version: stored.version }).then(() => stored),
+      );
+    } else {
+      await write("PUT", path, { ...body, if_new: true });
+    }
     await availability.refresh(0);
   };
   const names = ["", ...availability.map.zones.map(({ name }) => name)];

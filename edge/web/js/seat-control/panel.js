@@ -4,6 +4,7 @@ import { hasPassed, sleep } from "../api/clock.js";
 import { hasCode } from "../api/http.js";
 import { badge, panel } from "../console/ui.js";
 import { write } from "../fleet/api.js";
+import { may } from "../orgs/roles.js";
 import { reloadPage } from "../router.js";
 import { Availability } from "../show/availability.js";
 import { seatPicker } from "../show/seat-picker.js";
@@ -16,6 +17,7 @@ import { count, joined } from "../ui/format.js";
 import { blockButton, blockList, soldSeatButton } from "./blocks.js";
 import { channelButton, channelList } from "./channels.js";
 import { classPanel } from "./classes.js";
+import { openSoldSeat } from "./sold-seat.js";
 import { ALL_SEATS, staffMap } from "./source.js";
 
 /** @import { Show } from "../api/types.js" */
@@ -43,9 +45,12 @@ export async function seatControl(show, mayEdit, signal, onSaleChange) {
   const checkSale = saleCheck(availability, onSaleChange);
   availability.subscribe(checkSale);
   poll(availability, connection, signal, checkSale);
+  /** @param {string} seat */
+  const onSoldSeat = (seat) => openSoldSeat(availability, seat, mayEdit);
+  const options = { title: "Seats", staff: true, singleSeats: true };
   const card =
     availability.map.seats.length > 0
-      ? seatPicker(selection, connection, { title: "Seats", staff: true, singleSeats: true })
+      ? seatPicker(selection, connection, { ...options, ...(may("check_in") && { onSoldSeat }) })
       : h("section", "card stack", h("div", "spread", h("h2", {}, "Places"), connection));
   card.append(occupancy(availability), mayEdit ? controls(selection) : "");
   return h(
@@ -53,7 +58,7 @@ export async function seatControl(show, mayEdit, signal, onSaleChange) {
     "stack seat-control",
     !show.event_id && show.stops.length > 2 && stopPicker(availability, true),
     card,
-    classPanel(availability, mayEdit),
+    classPanel(availability, mayEdit && may("pricing")),
     blockList(availability, mayEdit),
     channelList(availability, mayEdit),
   );
@@ -83,15 +88,15 @@ async function poll(availability, connection, signal, onPoll) {
 
 /**
  * Returns a function that reports a change of the sale's state, which time alone can bring, or of
- * the number of passengers without a seat.
+ * the numbers of blocked places and of passengers without a seat.
  * @param {Availability} availability
  * @param {() => void} onChange
  */
 function saleCheck(availability, onChange) {
   const read = () => {
-    const { frozen, closed, rules, displaced } = staffMap(availability);
+    const { frozen, closed, rules, displaced, totals } = staffMap(availability);
     const passed = [rules.sale_opens_at, rules.sale_closes_at].map((it) => hasPassed(it ?? null));
-    return JSON.stringify([frozen, closed, rules, passed, displaced]);
+    return JSON.stringify([frozen, closed, rules, passed, displaced, totals.blocked]);
   };
   let known = read();
   return () => {
@@ -150,7 +155,8 @@ function controls(selection) {
   const { seats, closed } = availability.map;
   const status = h("small", { role: "status", hidden: seats.length === 0 });
   selection.subscribe(() => {
-    const hint = "Select free seats to block them or to keep them for a channel.";
+    const hint =
+      "Select free seats to block them or to keep them for a channel. A sold seat shows its order.";
     setText(
       status,
       selection.notice || (selection.size ? `${count(selection.size, "seat")} selected.` : hint),

@@ -44,7 +44,7 @@ export function staffMap({ map }) {
   return /** @type {StaffMap} */ (map);
 }
 
-/** @param {StaffMap} map */
+/** @param {Pick<StaffMap, "channels">} map */
 export function activeChannels({ channels }) {
   return channels.filter((channel) => !hasPassed(channel.release_at));
 }

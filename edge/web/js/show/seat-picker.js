@@ -22,13 +22,22 @@ const MAX_VEHICLE_ROW = 8;
  * @param {boolean} [options.singleSeats] Offers neither standing places nor whole tables.
  * @param {() => Map<string, string>} [options.fixed] The buyer's seats that cannot be changed here,
  *   each with the reason.
+ * @param {(seat: string) => void} [options.onSoldSeat] Makes the sold seats clickable.
  */
 export function seatPicker(selection, connection, options = {}) {
-  const { title = "Choose your seats", texts = {}, staff, singleSeats, fixed } = options;
+  const {
+    title = "Choose your seats",
+    texts = {},
+    staff,
+    singleSeats,
+    fixed,
+    onSoldSeat,
+  } = options;
   const { availability, own } = selection;
   const picker = h("seatgrid-picker", {
     "map-only": true,
     staff,
+    inspect: Boolean(onSoldSeat),
     vehicle: isVehicle(availability),
     currency: availability.show.currency,
     locale: LOCALE,
@@ -58,6 +67,7 @@ export function seatPicker(selection, connection, options = {}) {
     picker.selected = [...seats, ...others];
     picker.quantities = quantity ? { [zone]: quantity } : {};
   });
+  picker.addEventListener("seatgrid-inspect", ({ detail }) => onSoldSeat?.(detail.seat));
   picker.addEventListener("seatgrid-select", (event) => {
     event.preventDefault();
     const zone = increasedZone(selection, event.detail);
