@@ -35,6 +35,16 @@ async function assertRefusedAt({ page }, control, text) {
   assert.ok(described.split(" ").includes(await problem.getAttribute("id")));
 }
 
+/** Reaches a control with the Tab key, and types into it or presses it. */
+async function useByKeyboard({ page }, control, text) {
+  await control.waitFor();
+  for (let tabs = 0; !(await control.evaluate((it) => it === document.activeElement)); tabs++) {
+    assert.ok(tabs < 100, "Tab does not reach the control");
+    await page.keyboard.press("Tab");
+  }
+  await (text ? page.keyboard.type(text) : page.keyboard.press("Enter"));
+}
+
 async function previewed(seller, id, settings) {
   const path = `/operator/imports/${id}`;
   await seller.api(`${path}/preview`, { ...FEED_DAYS, prices: PRICES, ...settings });
@@ -64,7 +74,7 @@ test("the older of two tabs does not overwrite a schedule, and loses no entry", 
   await older.audit("schedule-conflict");
   const kept = await read();
   assert.deepEqual([kept.departure, kept.prices[0].amount], ["09:00", 2000]);
-  await older.page.getByRole("button", { name: "Replace them" }).press("Enter");
+  await useByKeyboard(older, older.page.getByRole("button", { name: "Replace them" }));
   await older.assertSees("A schedule puts one departure on sale");
   assert.equal((await read()).prices[0].amount, 2500);
 });
@@ -194,17 +204,18 @@ test("the currency changes only after its prices, and a fare table is converted"
   await assertRefusedAt(staff, page.getByRole("combobox", { name: "Currency" }), "prices in EUR");
   await staff.assertSees("Cancel 1 upcoming date");
   await staff.audit("currency-in-use");
-  await staff.follow("1 fare table");
+  await useByKeyboard(staff, page.getByRole("link", { name: "1 fare table" }));
   await staff.assertSees("A route lists its stops");
 
   await open(staff, `/routes/${id}/fares`, "Fare table");
-  await choose(staff, "New currency", "CHF");
-  await staff.submit("Convert fares", { "Exchange rate": "0,95" });
-  await staff.assertSees("The fares in EUR still apply to 1 trip");
-  await seller.api(`/catalog/trips/${trip.id}/cancel`, {});
-  await staff.press("Convert fares");
+  await useByKeyboard(staff, page.getByLabel("New currency"), "CHF");
+  await useByKeyboard(staff, page.getByLabel("Exchange rate"), "0,95\n");
   await staff.assertSees("Converted 1 fare to CHF");
+  await staff.press("Save fares");
+  await staff.assertSees("Trips on sale still use these fares in EUR (1)");
+  await page.getByRole("link", { name: "See the trips" }).waitFor();
   await staff.audit("fares-converted");
+  await seller.api(`/catalog/trips/${trip.id}/cancel`, {});
   await staff.press("Save fares");
   await staff.assertSees("trips in EUR do not use them");
   const { currency, fares } = await seller.api(path);
@@ -267,7 +278,7 @@ test("the list of trips begins with the next one, and has those under way in a t
   await staff.assertSees(next.title);
   assert.deepEqual(await titles(), [next.title]);
   await staff.audit("trips-upcoming");
-  await staff.follow("Under way or recent (1)");
+  await useByKeyboard(staff, staff.page.getByRole("link", { name: "Under way or recent (1)" }));
   await staff.assertSees("Early coach");
   assert.equal((await titles()).length, 1);
 });

@@ -8,7 +8,7 @@ use base::error::{Code, Result};
 use super::{Org, plans};
 use crate::app::App;
 
-const CURRENCY_IN_USE: Code = Code::new("CURRENCY_IN_USE", 409);
+pub const CURRENCY_IN_USE: Code = Code::new("CURRENCY_IN_USE", 409);
 
 /// The key in the error's details, and the step that ends the use. A service counts each of them
 /// under the name `KEY_in_currency`.

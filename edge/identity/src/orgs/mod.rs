@@ -31,6 +31,7 @@ use crate::app::Service;
 use crate::audit::{self, Actor};
 
 pub use self::access::{HEADER, Member, Staff, permissions, role_of};
+pub use self::currency::CURRENCY_IN_USE;
 pub use self::roles::{Permission, StaffRole, can};
 
 pub const SERVICE: Service = Service {

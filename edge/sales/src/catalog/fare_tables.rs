@@ -9,6 +9,7 @@ use base::error::{Code, Result};
 use base::store::{Executor, Transaction, row, sql};
 use base::time::Time;
 use gateway::inventory::views::Stop;
+use identity::orgs::CURRENCY_IN_USE;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -110,9 +111,7 @@ fn key(fare: &PairFare) -> (&str, &str, Option<&str>) {
 pub async fn delete(tx: &mut Transaction, route: &str) -> Result<()> {
     let delete = sql!("DELETE FROM fare_tables WHERE route_id = $1 RETURNING *", route);
     let Some(table) = delete.optional::<FareTable>(&mut **tx).await? else { return Ok(()) };
-    let on_sale = "SELECT * FROM shows
-        WHERE route_id = $1 AND listed_until > $2 AND trip_state IN ('open', 'unpriced')";
-    let shows: Vec<Show> = sql!(on_sale, route, Time::now()).all(&mut **tx).await?;
+    let shows = trips_on_sale(tx, route).await?;
     // Even an empty table keeps a trip's price of 0 from applying.
     let depends = |Show { terms, .. }: &Show| {
         let has_zero = !terms.ignores_fare_table && terms.zones.iter().any(free_fares::is_free);
@@ -122,6 +121,32 @@ pub async fn delete(tx: &mut Transaction, route: &str) -> Result<()> {
         return Err(Code::CONFLICT.error("trips on sale use this route's fare table"));
     }
     Ok(())
+}
+
+/// Refuses to give a table another currency while trips use its fares. They would ignore it from
+/// then on, and so change their prices.
+pub async fn check_currency(tx: &mut Transaction, route: &str, new: &FareTable) -> Result<()> {
+    let Some(old) = FareTable::find(&mut **tx, route).await? else { return Ok(()) };
+    if old.currency == new.currency || old.fares.is_empty() {
+        return Ok(());
+    }
+    let uses_table =
+        |show: &&Show| show.terms.currency == old.currency && !show.terms.ignores_fare_table;
+    let users = trips_on_sale(tx, route).await?.iter().filter(uses_table).count();
+    if users == 0 {
+        return Ok(());
+    }
+    let message = format!(
+        "trips on sale still use these fares in {} ({users}); first let them run, or cancel them",
+        old.currency
+    );
+    Err(CURRENCY_IN_USE.error(message).detail("trips", users).detail("field", "currency"))
+}
+
+async fn trips_on_sale(tx: &mut Transaction, route: &str) -> Result<Vec<Show>> {
+    let select = "SELECT * FROM shows
+        WHERE route_id = $1 AND listed_until > $2 AND trip_state IN ('open', 'unpriced')";
+    sql!(select, route, Time::now()).all(&mut **tx).await
 }
 
 /// By route.

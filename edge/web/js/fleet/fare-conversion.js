@@ -1,14 +1,13 @@
 // Converts the fares in the editor to another currency. They are saved with the table.
 
-import { staffRequest } from "../console/api.js";
+import { hasCode } from "../api/http.js";
 import { fieldRow } from "../console/ui.js";
 import { currencyField } from "../orgs/currency.js";
 import { parseDecimal } from "../ui/amount.js";
 import { fill, h } from "../ui/dom.js";
-import { FormError } from "../ui/errors.js";
-import { form, parsedField, submitButton } from "../ui/form.js";
+import { FormError, describeError } from "../ui/errors.js";
+import { form, linkButton, parsedField, submitButton } from "../ui/form.js";
 import { count, currencyDigits } from "../ui/format.js";
-import { wholeList } from "../ui/paged-list.js";
 
 /** @import { FareEditor } from "./fares.js" */
 
@@ -21,16 +20,14 @@ function readRate(text) {
   return rate;
 }
 
-/** @param {FareEditor} editor @param {string} routeId @param {string} suggested A currency. */
-export function conversionForm(editor, routeId, suggested) {
-  const savedCurrency = editor.currency;
+/** @param {FareEditor} editor @param {string} suggested A currency. */
+export function conversionForm(editor, suggested) {
   const status = h("p", { class: "notice info", role: "status" });
   /** @param {Record<string, string>} values */
-  const convert = async ({ currency, rate }) => {
+  const convert = ({ currency, rate }) => {
     if (currency === editor.currency) {
       throw new FormError(`The fares are in ${currency} already.`, { field: "currency" });
     }
-    if (currency !== savedCurrency) await ensureUnused(routeId, savedCurrency);
     const scale = 10 ** (currencyDigits(currency) - currencyDigits(editor.currency));
     const factor = readRate(rate) * scale;
     const fares = editor.fares.map((it) => ({ ...it, amount: Math.round(it.amount * factor) }));
@@ -59,25 +56,13 @@ export function conversionForm(editor, routeId, suggested) {
 }
 
 /**
- * Trips in the old currency would stop using the table, and so change their prices.
+ * Adds a link to the trips that keep the table in its currency.
+ * @param {unknown} error
  * @param {string} routeId
- * @param {string} currency
+ * @returns {never}
  */
-async function ensureUnused(routeId, currency) {
-  const trips = await wholeList((paging) =>
-    staffRequest("GET", `/catalog/trips?route_id=${routeId}&${paging}`),
-  );
-  const isOver = (/** @type {string} */ state) =>
-    ["departed", "cancelled", "removed"].includes(state);
-  const users = trips.filter(
-    (it) => it.currency === currency && it.use_fare_table && !isOver(it.state),
-  );
-  if (users.length === 0) return;
-  const reason =
-    `The fares in ${currency} still apply to ${count(users.length, "trip")}. ` +
-    "Convert them once those have run or are cancelled.";
-  const href = `#/console/trips?route_id=${routeId}`;
-  throw new FormError(reason, {
-    actions: [h("a", { class: "button secondary", href }, "See the trips")],
-  });
+export function explainCurrencyInUse(error, routeId) {
+  if (!hasCode(error, "CURRENCY_IN_USE")) throw error;
+  const link = linkButton("See the trips", `#/console/trips?route_id=${routeId}`, "secondary");
+  throw new FormError(describeError(error), { actions: [link], cause: error });
 }

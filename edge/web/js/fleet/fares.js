@@ -10,7 +10,7 @@ import { form, submitButton } from "../ui/form.js";
 import { count } from "../ui/format.js";
 import { Versioned } from "../ui/versioned.js";
 import { go, read, readAll, write } from "./api.js";
-import { conversionForm } from "./fare-conversion.js";
+import { conversionForm, explainCurrencyInUse } from "./fare-conversion.js";
 
 /** @import { Schema } from "#api" */
 /** @import { RouteStop, Trip } from "./api.js" */
@@ -66,9 +66,10 @@ export async function faresPage({ id, query, org }) {
     "Columns From, To, Fare and optionally Zone, or a grid of stops. It replaces the table.";
   const chooser = fileField("CSV file", { name: "file", accept: ".csv,.tsv,.txt" }, load, hint);
   const save = async () => {
-    await record.save(({ version }) =>
-      write("PUT", path, { fares: editor.fares, currency: editor.currency, if_version: version }),
-    );
+    const entries = { fares: editor.fares, currency: editor.currency };
+    await record
+      .save(({ version }) => write("PUT", path, { ...entries, if_version: version }))
+      .catch((error) => explainCurrencyInUse(error, id));
     go(`/routes/${id}/fares?saved`);
   };
   const isIgnored = fares.length > 0 && currency !== org.currency;
@@ -86,7 +87,7 @@ export async function faresPage({ id, query, org }) {
     isIgnored && h("p", "notice warning", ignored),
     panel("Import", chooser, problem, status, warnings),
     panel("Fares", form(save, editor.element, submitButton("Save fares"))),
-    fares.length > 0 && panel("Currency", conversionForm(editor, id, org.currency)),
+    fares.length > 0 && panel("Currency", conversionForm(editor, org.currency)),
   );
 }
 

@@ -23,15 +23,13 @@ export function cannotSetPrices() {
   return `Your role cannot set prices. ${whomToAsk("pricing")}`;
 }
 
-/** It has the methods of `PriceFields`. */
+/** A form shows and reads it like `PriceFields`. */
 export class KnownPrices {
   element = h("div", { class: "stack", role: "group", "aria-label": "Prices" });
   /** @type {string[]} */
   #zones = [];
   /** The zones that the user has taken off sale. @type {Set<string>} */
   #withdrawn = new Set();
-  /** The former name of each renamed zone. @type {Map<string, string>} */
-  #formerNames = new Map();
   /** Why there are no prices to use. */
   #problem = "";
   #loads = 0;
@@ -70,26 +68,9 @@ export class KnownPrices {
 
   /** @param {string[]} zones */
   show(zones) {
-    if (zones.join("\n") !== this.#zones.join("\n")) {
-      this.#withdrawn.clear();
-      this.#formerNames.clear();
-    }
+    if (zones.join("\n") !== this.#zones.join("\n")) this.#withdrawn.clear();
     this.#zones = zones;
     return this.#draw();
-  }
-
-  /** Gives renamed zones their prices. @param {Record<string, string>} renamed */
-  follow(renamed) {
-    const takesPrice = (/** @type {string} */ to) =>
-      !priceOf(this.#known, to)?.zone || Object.hasOwn(renamed, to);
-    const moves = Object.entries(renamed).filter(([, to]) => takesPrice(to));
-    this.#formerNames = new Map(moves.map(([from, to]) => [to, from]));
-    this.#draw();
-  }
-
-  /** @param {string} zone */
-  #priceOf(zone) {
-    return priceOf(this.#known, this.#formerNames.get(zone) ?? zone);
   }
 
   #draw() {
@@ -105,7 +86,7 @@ export class KnownPrices {
 
   /** @param {string} zone */
   #row(zone) {
-    const price = this.#priceOf(zone);
+    const price = priceOf(this.#known, zone);
     if (!price) return h("p", {}, `${zone} has no price, and stays off sale.`);
     const onchange = () => this.#withdrawn.delete(zone) || this.#withdrawn.add(zone);
     const canWithdraw = this.#zones.length > 1 && price.for_sale !== false;
@@ -126,7 +107,7 @@ export class KnownPrices {
   read(_values, before = []) {
     if (this.#problem) throw new FormError(this.#problem, {});
     const prices = this.#zones.map((zone) => {
-      const price = this.#priceOf(zone);
+      const price = priceOf(this.#known, zone);
       const { amount = 0, per_leg = 0 } = price ?? {};
       const isForSale = price && price.for_sale !== false && !this.#withdrawn.has(zone);
       return { zone, amount, per_leg, ...(!isForSale && { for_sale: false }) };

@@ -118,12 +118,12 @@ export class PriceFields {
    */
   read(values, before = []) {
     const prices = keepDefault(before, this.#entered(values));
-    this.#nameRows(prices);
+    this.nameRows(prices);
     return prices;
   }
 
   /** The API names a price by its place in the request. @param {Input<"Price">[]} sent */
-  #nameRows(sent) {
+  nameRows(sent) {
     for (const [index, zone] of this.#zones.entries()) {
       const own = sent.findIndex((price) => price.zone === zone);
       const place = own >= 0 ? own : sent.findIndex((price) => !price.zone);

@@ -90,6 +90,7 @@ async fn save(
     let mut tx = app.store.begin().await?;
     orgs::lock(&mut tx, &staff.org.id).await?;
     let line = lines::get(&mut *tx, &staff.org.id, route).await?;
+    fare_tables::check_currency(&mut tx, route, &table).await?;
     table.save(&mut tx, &staff.org.id, route).await?;
     if line.stop_names() != table.stops
         || if_version.is_some_and(|expected| i64::from(expected) != table.version - 1)

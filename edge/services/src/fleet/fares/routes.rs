@@ -38,7 +38,8 @@ async fn get_fare_table(
 #[serde(deny_unknown_fields)]
 struct FareTableRequest {
     fares: Vec<PairFare>,
-    /// The default is that of the saved fares, or else the organisation's.
+    /// The default is that of the saved fares, or else the organisation's. Another one fails with
+    /// `CURRENCY_IN_USE` while trips on sale use the saved fares.
     currency: Option<String>,
     /// Refuses the change if the saved table has another version.
     if_version: Option<u32>,
