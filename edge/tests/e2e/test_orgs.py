@@ -37,7 +37,9 @@ def test_the_founder_owns_a_new_organisation(shop):
     assert org | expected | {"role": "owner"} == org
     assert ok(user.get("/v1/orgs")) == [org] == [ok(user.get("orgs/current"))]
     updated = ok(user.put("orgs/current", time_zone="asia/dhaka"))
-    assert updated == org | {"time_zone": "Asia/Dhaka"}
+    assert updated == org | {"time_zone": "Asia/Dhaka", "version": updated["version"]}
+    stale = user.put("orgs/current", name="Stale", if_version=org["version"])
+    refused(stale, 409, "VERSION_MISMATCH")
     assert ok(shop.user().post("orgs", name="ঢাকা পরিবহন"), 201)["id"]
 
 
