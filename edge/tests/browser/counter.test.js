@@ -74,6 +74,14 @@ test("staff set seats aside, sell to a latecomer and print the passenger list", 
     async () =>
       (await shop.api("/operator/counter/payouts", undefined, session.access_token)).length,
   );
+  await payBackCash(staff);
+  await shop.api(`/trips/${show.trip_id}/sale`, { action: "close" });
+  await staff.follow(/^Trips$/);
+  await staff.follow("Under way or recent");
+  await page.getByRole("cell", { name: "Sale closed" }).waitFor();
+});
+
+async function payBackCash(staff) {
   await staff.follow("Counter");
   await staff.assertSees("Cash to pay back");
   await staff.audit("counter");
@@ -81,13 +89,9 @@ test("staff set seats aside, sell to a latecomer and print the passenger list", 
   await staff.press("Record as paid back");
   await staff.press("Done");
   await staff.follow("Takings");
-  await page.getByRole("row", { name: "Test Buyer 2 0 €40.00 €20.00 €20.00" }).waitFor();
+  await staff.page.getByRole("row", { name: "Test Buyer 2 0 €40.00 €20.00 €20.00" }).waitFor();
   await staff.audit("takings");
-  await shop.api(`/trips/${show.trip_id}/sale`, { action: "close" });
-  await staff.follow(/^Trips$/);
-  await staff.follow("Under way or recent");
-  await page.getByRole("cell", { name: "Sale closed" }).waitFor();
-});
+}
 
 test("a card sale is refunded to the card and totalled apart from cash", async (t) => {
   const session = await newOwner("ferry");

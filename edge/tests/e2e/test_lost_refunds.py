@@ -3,6 +3,7 @@
 import pytest
 
 from harness.client import ok, refused
+from harness.counter import sold
 from harness.journey import Journey
 from harness.order import await_saga
 from harness.payments import announce, await_issue, issues, last_mail, resolve
@@ -246,6 +247,25 @@ def test_a_return_whose_journal_is_read_late_keeps_its_fee(new_shop, tmp_path):
     assert await_issue(sale, "lost_action", staff)["amount"] == FEE
     await_saga(shop)
     assert shop.stripe.refunds(sale.payment) == [FARE - FEE]
+
+
+def test_a_payout_that_may_be_lost_is_refused_before_the_cash_is_handed_over(new_shop, tmp_path):
+    shop = new_shop()
+    staff = shop.shared_org.owner
+    sale = sold(staff, org_show(shop), "1A")
+    order, amount = sale["id"], sale["amount"]
+    with lost(shop, tmp_path):
+        ok(staff.post(f"operator/bookings/{order}/returns", tickets=[f"{order}.1"]))
+        ok(staff.post("operator/counter/payouts", order_id=order, amount=amount))
+    shop.cli("saga", "reconcile", "--after-restore", status=1)
+    resume(shop)
+
+    check = f"operator/counter/payouts/{order}"
+    assert refused(staff.get(check), 409, "CONFLICT")["issue_kind"] == "lost_action"
+    [issue] = ok(staff.get("operator/payment-issues"))
+    assert issue["balance"] == {"paid": amount, "refunded": 0, "owed": amount, "kept": 0}
+    ok(resolve(staff, issue, "refund"))
+    assert ok(staff.get(check))["amount"] == amount
 
 
 def test_lost_goodwill_without_a_journal_voids_no_ticket(new_shop, tmp_path):

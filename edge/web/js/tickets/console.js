@@ -43,13 +43,14 @@ async function checkInPage(context) {
     tripId: () => trips.tripId,
     onAdmitted: (passengers) => trips.count(passengers),
     onUndone,
+    onTriedById: () => void finder.refresh(),
     reveal,
     focusScanner,
   });
   /** @param {string} code */
   const check = (code) => result.admitByCode(code);
   /** @param {string} ticket @returns {Promise<void>} */
-  const admit = (ticket) => result.admitById(ticket).finally(finder.refresh);
+  const admit = (ticket) => result.admitById(ticket);
   const finder = passengerFinder(context, () => trips.showId, admit, onUndone);
   const scanner = panel("Scan a ticket", trips.element, codeForm(check));
   /** @type {HTMLElement} */

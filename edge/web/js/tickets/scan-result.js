@@ -18,6 +18,7 @@ import { ADMITTED, admitted, earlierScan, isVerdict, refused, verdict } from "./
  * @property {() => string | null} tripId
  * @property {(passengers: number) => void} onAdmitted
  * @property {() => void} onUndone
+ * @property {() => void} onTriedById Runs after each attempt without a code, whatever its outcome.
  * @property {() => void} reveal Scrolls a new verdict into view.
  * @property {() => void} focusScanner
  */
@@ -48,7 +49,7 @@ export class ScanResult {
 
   /** @param {string} ticket */
   admitById(ticket) {
-    return this.#admit(byId(ticket));
+    return this.#admit(this.#byId(ticket));
   }
 
   clear() {
@@ -67,7 +68,7 @@ export class ScanResult {
     try {
       const path = /** @type {const} */ (`/operator/check-ins/${encodeURIComponent(last.ticket)}`);
       const state = last.ticket ? await read(path) : null;
-      const override = this.#retryButton("Admit anyway", byId(last.ticket), true);
+      const override = this.#retryButton("Admit anyway", this.#byId(last.ticket), true);
       content = earlierScan(last.scan, state, override, this.#door.onUndone);
     } catch (error) {
       content = hasCode(error, "TICKET_CANCELLED")
@@ -102,6 +103,13 @@ export class ScanResult {
     door.reveal();
   }
 
+  /** @param {string} ticket @returns {Send} */
+  #byId(ticket) {
+    const id = encodeURIComponent(ticket);
+    return (conditions) =>
+      staffCommand(`/operator/check-ins/${id}`, conditions).finally(this.#door.onTriedById);
+  }
+
   /** @param {string} label @param {Send} send @param {boolean} any_time */
   #retryButton(label, send, any_time) {
     return button(label, () => {
@@ -121,10 +129,4 @@ export class ScanResult {
 
 function ready() {
   return verdict("neutral", "Ready", "The result of each scan appears here.");
-}
-
-/** @param {string} ticket @returns {Send} */
-function byId(ticket) {
-  const id = encodeURIComponent(ticket);
-  return (conditions) => staffCommand(`/operator/check-ins/${id}`, conditions);
 }
