@@ -63,7 +63,7 @@ test("a buyer gets a class price, a season ticket and a split ride", async (t) =
   await buyer.press("Continue to payment");
   await buyer.press("Pay €30.00");
   await buyer.assertSees(/(Booking|Journey) confirmed/);
-  await buyer.assertSees(/^Commuter$/);
+  await buyer.assertSees(/^Commuter · €30.00 for all dates$/);
   await buyer.audit("season-confirmed");
 
   const bus = { plate: "B-SG 48", capacity: 48 };
