@@ -140,6 +140,8 @@ export interface ErrorDetails {
   column?: number;
   open_mapping?: OpenMapping;
   show_id?: string;
+  /** The present one, if it differs from the one that was confirmed. */
+  amount?: number;
   /** How many are in the way. */
   bookings?: number;
   trip?: number;

@@ -160,7 +160,54 @@ test("a buyer gives up a ticket that cannot be refunded, and deletes the account
   await buyer.assertSees("The price of €20.00 was not refunded.");
   await buyer.follow("Profile");
   await deleteAccount();
-  await buyer.assertSees("Sign in to reserve seats");
+  await buyer.assertSees("Your account has been deleted.");
+});
+
+test("a refund that has changed since it was shown is confirmed again", async (t) => {
+  const seller = await sellerWith();
+  const booking = await seller.paidBooking(undefined, ["1A", "1B"]);
+  const buyer = await openBooking(t, seller, booking);
+  const status = async () => (await seller.asBuyer(`/bookings/${booking.id}`)).status;
+  const grant = (amount) => seller.api(`/operator/bookings/${booking.id}/refunds`, { amount });
+  await buyer.press("Return tickets");
+  await buyer.page.getByRole("checkbox", { name: "Seat 1A ·" }).check();
+  await buyer.assertSees("Refund: €20.00.");
+  await grant(2500);
+  await buyer.press("Return and refund");
+  await buyer.assertSees("The refund is now €15.00 instead of €20.00");
+  await buyer.press("Go back");
+
+  await buyer.press("Cancel and refund");
+  await buyer.assertSees("we refund €15.00");
+  await grant(500);
+  await buyer.press("Yes, cancel and refund");
+  await buyer.assertSees("The refund is now €10.00 instead of €15.00");
+  await buyer.audit("refund-changed");
+  assert.equal(await status(), "confirmed");
+  await buyer.press("Yes, cancel and refund");
+  await buyer.page.getByRole("dialog").waitFor({ state: "detached" });
+  assert.equal(await status(), "cancelled");
+});
+
+test("an exchange for another ticket type keeps the seat, and its refund or nothing", async (t) => {
+  const seller = await sellerWith();
+  const rules = [{ name: "Children", when: "passenger == 'child'", price: "price / 2" }];
+  await seller.put("/operator/pricing", { rules });
+  const booking = await seller.paidBooking();
+  const buyer = await openBooking(t, seller, booking);
+  const { page } = buyer;
+  await buyer.press("Exchange tickets");
+  await page.getByLabel("New departure").selectOption(booking.show_id);
+  await page.getByLabel("Ticket type: Seat 1A").selectOption("Child");
+  await page.getByRole("option", { name: "Standard · €10.00" }).waitFor({ state: "attached" });
+  await buyer.audit("exchange-type");
+  await buyer.press("Review exchange");
+  await buyer.assertSees(/Refund\s*€10.00/);
+  await page.getByRole("definition").getByText("1A").waitFor();
+  await seller.api(`/operator/bookings/${booking.id}/refunds`, { amount: 1500 });
+  await buyer.press("Confirm exchange");
+  await buyer.assertSees("Tickets not exchanged");
+  assert.equal((await seller.asBuyer(`/bookings/${booking.id}`)).status, "confirmed");
 });
 
 test("the trips for an exchange are paged, and leave out one whose stop is closed", async () => {

@@ -173,7 +173,7 @@ test("a guest's reservation outlasts another guest checkout", async (t) => {
   // With the same details, the guest stays the same.
   await guest.page.goto(`/#/sign-in?next=/shows/${first.id}`);
   await guest.follow("Continue without an account");
-  await guest.assertSees("Your unpaid reservations stay");
+  await guest.assertSees("Your reservations and tickets stay");
   await guest.press("Continue");
   await guest.assertSees("Your reservation: 1 ticket · 1A");
 
@@ -210,7 +210,7 @@ test("a guest signs in for a journey of two sellers, and returns to it", async (
   await guest.assertSees(/2 trips · 4 tickets\s*€70.00/);
 });
 
-test("from a mailed link, a guest signs in for a waitlist and keeps the entries", async (t) => {
+test("from a mailed link, a guest signs in for a waitlist and keeps the tickets", async (t) => {
   const [seller] = await sellers();
   const trip = await seller.trip({ hours: 25, layout: `${ONE_SEAT} 1B` });
   const { access_token } = await guestOf(trip, "mailed@example.com");
@@ -223,16 +223,27 @@ test("from a mailed link, a guest signs in for a waitlist and keeps the entries"
   await guest.assertSees("Booking confirmed");
 
   await guest.page.goto(`/#/shows/${trip.id}/waitlist`);
+  await guest.assertSees("The waitlist needs an account");
+  await guest.follow("Sign in or create an account");
+  await guest.assertSees("A waitlist needs an account.");
+  await guest.signIn((await shop.register()).user.email);
   await guest.page.getByLabel("From", { exact: true }).selectOption("1");
   await guest.assertSees(`${trip.stops[1].name} → `);
   await guest.page.getByLabel("Only seats next to each other").check();
-  await guest.submit("Join the waitlist", { "Child tickets": "1" });
-  await guest.follow("Sign in or create an account");
-  await guest.assertSees("A waitlist needs an account.");
-  await guest.signIn(seller.buyer.user.email);
+  await guest.page.getByLabel("Child tickets").fill("1");
+  await guest.page.reload();
   await guest.press("Join the waitlist");
   await guest.assertSees("2 tickets · seats together");
   await guest.assertSees(`${trip.stops[1].name} → ${trip.stops[2].name}`);
+
+  await guest.follow("My bookings");
+  await guest.assertSees("Bought as the guest mailed@example.com");
+  await guest.audit("guest-tickets-list");
+  await guest.page.locator(".notice").getByRole("link").click();
+  await guest.assertSees("You bought them as the guest");
+  await guest.audit("guest-tickets");
+  await guest.press("Continue as this guest");
+  await guest.assertSees("Booking confirmed");
 });
 
 test("an account's mailed link leads a guest or another user through the sign-in", async (t) => {

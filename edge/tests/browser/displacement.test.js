@@ -185,7 +185,6 @@ test("staff move a ticket to a blocked seat, and shorten its ride on that seat",
   await owner.page.getByLabel("New departure").selectOption(trip.id);
   await owner.page.getByLabel("To", { exact: true }).selectOption("Birch");
   await owner.page.getByLabel("Ticket type: Seat 1B").selectOption("Child");
-  await owner.page.getByLabel("Keep the present seats").check();
   await owner.audit("exchange-ride");
   await owner.press("Review exchange");
   await owner.press("Confirm exchange");

@@ -66,6 +66,25 @@ test("only a button sells, and a sale whose connection fails is made once", asyn
   await staff.submit("Sell for cash", { "Customer name": "Ann Private" });
   await staff.assertSees("Take €20.00");
   assert.equal(await orders(), 2);
+
+  const comeBack = [
+    () => page.reload(),
+    () => staff.submit("Sell for cash", { "Customer name": "" }),
+  ];
+  for (const [index, step] of comeBack.entries()) {
+    await staff.press("Next sale");
+    await staff.assertSees(/^0 tickets/);
+    await staff.press("Add a ticket");
+    await loseReply(staff, "**/counter/sales");
+    await staff.submit("Sell for cash", { "Customer name": "Dora" });
+    await staff.assertSees("may or may not have gone through");
+    await step();
+    await staff.assertSees("went through, although its answer was lost");
+    await staff.assertSees("Take €20.00");
+    await page.getByRole("link", { name: "Print tickets" }).waitFor();
+    assert.equal(await orders(), 3 + index);
+  }
+  await staff.audit("counter-recovered");
 });
 
 test("an edit after a lost reply adds no second delay, but replaces a setting", async (t) => {
@@ -261,7 +280,7 @@ test("an error is beside its field, in view and in the form's words", async (t) 
   assert.ok(await isInView(alert));
 });
 
-test("a refusal for want of an account links to a sign-in that returns", async (t) => {
+test("a page that needs an account links to a sign-in that returns", async (t) => {
   const seller = await theSeller();
   await seller.put("/orgs/current", { guest_checkout: true });
   const trip = await seller.trip({ hours: 25, layout: "name: Taxi\nzone: Standard\n1A" });
@@ -270,8 +289,7 @@ test("a refusal for want of an account links to a sign-in that returns", async (
   const session = await shop.api("/auth/guests", details);
   const route = `/shows/${trip.id}/waitlist?from=1&to=2`;
   const guest = await visit(t, route, { session, viewport: PHONE });
-  await guest.press("Join the waitlist");
-  await guest.assertSees("This needs an account");
+  await guest.assertSees("The waitlist needs an account");
   await guest.audit("form-needs-account");
   await guest.follow("Sign in or create an account");
   await guest.signIn(seller.buyer.user.email);

@@ -70,13 +70,13 @@ test("the trip and the verdict survive a reload, Back and a second tab", async (
   assert.ok(!`${page.url()}${stored}`.includes(own.split(".")[2]));
 
   await page.reload();
-  await heading(staff, "Admitted");
-  await staff.assertSees("This was the last scan.");
+  await heading(staff, "Last scan: checked in");
+  assert.equal(await page.locator(".verdict .success").count(), 0);
   await staff.audit("check-in-last-scan");
   await staff.follow("Passenger list");
   await heading(staff, "Passenger list");
   await page.goBack();
-  await heading(staff, "Admitted");
+  await heading(staff, "Last scan: checked in");
   const tab = await secondTab(staff);
   await tab.press("Undo check-in");
   await tab.press("Yes, undo");
@@ -89,7 +89,10 @@ test("the trip and the verdict survive a reload, Back and a second tab", async (
   await heading(staff, "Ready");
   await scan(staff, foreign, "Wrong trip");
   await page.reload();
-  await heading(staff, "Wrong trip");
+  await heading(staff, "Last scan: wrong trip");
+  // A handheld scanner types while the heading has the focus.
+  await page.keyboard.type(`${own}\n`);
+  await heading(staff, "Admitted");
   const { passengers } = await seller.api(`/operator/boarding/${other.id}`);
   assert.equal(passengers[0].checked_in_at, null);
 });
@@ -108,6 +111,7 @@ test("a ride that is over is refused, and its cancellation is not called a refun
   await scan(staff, code, /^Cancelled$/);
   await staff.page.goto(`/#/console/orders/${booking.id}`);
   await staff.assertSees("The cancellation does not refund");
+  await staff.page.getByRole("cell", { name: "Cancelled", exact: true }).waitFor();
   assert.equal(await figure(staff, "Already refunded"), "€0.00");
   await staff.audit("order-unrefunded");
 });

@@ -213,6 +213,11 @@ def test_a_cashier_reads_only_their_own_sales_again(shop: Shop) -> None:
     for staff in (cashier, org.owner):
         assert ok(staff.get(f"operator/counter/sales/{own}"))["booking"]["seats"] == ["1A"]
     refused(cashier.get(f"operator/counter/sales/{other}"), 404, "NOT_FOUND")
+    lost = sold(cashier.keyed("lost"), show, "2A")["id"]
+    attempt = "operator/counter/attempt"
+    assert ok(cashier.keyed("lost").get(attempt))["sale"]["booking"]["id"] == lost
+    for staff in (cashier.keyed("unused"), org.owner.keyed("lost")):
+        assert ok(staff.get(attempt))["sale"] is None
 
 
 def test_the_boarding_list_is_filtered_and_paged(shop: Shop) -> None:

@@ -31,7 +31,7 @@ use crate::orders::bookings::{self, Booking};
 use crate::orders::locked::Locked;
 use crate::orders::terms::Conditions;
 use crate::orders::tickets::{self, Ticket};
-use crate::orders::{BookingView, Order, Purchase, deadlines, direct, places, saga};
+use crate::orders::{BookingView, Order, Purchase, deadlines, direct, places, saga, shown_amount};
 use crate::payments::amounts;
 use crate::payments::records::PaymentMethod;
 use crate::pricing::{Passenger, free_with_changes};
@@ -303,6 +303,9 @@ enum Settlement {
 pub(super) struct ExchangeCompletion {
     /// Required if an amount is due.
     settlement: Option<Settlement>,
+    /// The amount that staff take, in minor units. If another is due, they get 409
+    /// `AMOUNT_CHANGED`. A waiver ignores it.
+    if_amount_due: Option<i64>,
 }
 
 async fn find(app: &App, agent: Agent<'_>, id: &str) -> Result<Booking> {
@@ -320,7 +323,7 @@ pub(super) async fn complete<'a>(
 ) -> Result<BookingView> {
     let booking = find(app, agent, id).await?;
     deadlines::current_order(app, booking.clone()).await?;
-    Box::pin(settle(app, agent, &booking, request.settlement)).await?;
+    Box::pin(settle(app, agent, &booking, request)).await?;
     saga::confirm_order(app, booking.order_id()).await?;
     let booking = bookings::get(&app.store, booking.id).await?;
     booking.ensure_live()?;
@@ -331,14 +334,19 @@ async fn settle(
     app: &App,
     agent: Agent<'_>,
     booking: &Booking,
-    settlement: Option<Settlement>,
+    request: ExchangeCompletion,
 ) -> Result<()> {
+    let ExchangeCompletion { settlement, if_amount_due } = request;
     let mut locked = Locked::begin(app, booking.order_id()).await?;
     let purchase = booking.purchase();
     let order = &locked.change.order;
     let present = order.lead(purchase);
     present.ensure_live()?;
     let due = order.amount_due(purchase);
+    // A waiver takes no money, and its retry finds nothing due.
+    if !matches!(settlement, Some(Settlement::Waive)) {
+        shown_amount::check("amount due", if_amount_due, due, &booking.currency)?;
+    }
     if !present.is_unpaid() {
         let payment = order.payments.iter().find(|it| Some(it.id) == present.payment_id);
         let is_online = payment.is_some_and(|payment| payment.method == PaymentMethod::Online);

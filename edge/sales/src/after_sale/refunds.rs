@@ -13,7 +13,7 @@ use utoipa::ToSchema;
 use super::agent::Agent;
 use crate::app::App;
 use crate::orders::locked::Locked;
-use crate::orders::{BookingView, payment_sync, places, tickets};
+use crate::orders::{BookingView, payment_sync, places, shown_amount, tickets};
 use crate::payments::amounts::Chargeable;
 
 #[derive(Deserialize, ToSchema)]
@@ -28,6 +28,10 @@ pub(super) struct ReturnRequest {
     /// Refused for a ticket that can be returned.
     #[serde(default)]
     without_refund: bool,
+    /// The refund that the user has confirmed, in minor units. Another gets 409 `AMOUNT_CHANGED`.
+    if_refund: Option<i64>,
+    /// The same for what the seller keeps: the fee, or the price of tickets that are given up.
+    if_fee: Option<i64>,
 }
 
 /// The tickets are void before their places are freed, so a place never has two valid tickets.
@@ -64,6 +68,8 @@ pub(super) async fn return_tickets<'a>(
     } else {
         locked.change.return_tickets(&booking, &chosen, conditions, true)?
     };
+    shown_amount::check("refund", request.if_refund, returned.refund, &booking.currency)?;
+    shown_amount::check("fee", request.if_fee, returned.fee, &booking.currency)?;
     let rest = locked.change.order.booking(booking.id)?.clone();
     let details = json!({"quantity": chosen.len(),
         "amount": returned.refund, "fee": returned.fee, "currency": booking.currency,

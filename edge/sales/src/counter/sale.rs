@@ -30,7 +30,10 @@ use crate::tickets::Link;
 const PRICE_CHANGED: Code = Code::new("PRICE_CHANGED", 409);
 
 pub(super) fn routes() -> Routes {
-    Routes::new().routes(routes!(sell_at_counter)).routes(routes!(get_counter_sale))
+    Routes::new()
+        .routes(routes!(sell_at_counter))
+        .routes(routes!(get_counter_sale))
+        .routes(routes!(get_counter_attempt))
 }
 
 #[derive(Serialize, Deserialize, ToSchema)]
@@ -86,6 +89,38 @@ async fn get_counter_sale(
         return Err(Error::not_found("booking"));
     }
     Ok(CounterSale::of(&app, &booking).await?.into())
+}
+
+#[derive(Serialize, ToSchema)]
+struct CounterAttempt {
+    /// Null if no payment is recorded under the key. Its request may still be running.
+    sale: Option<CounterSale>,
+}
+
+/// Find the sale that an unanswered request has made
+///
+/// Needs the `Idempotency-Key` of that request, from the same user.
+#[utoipa::path(get, path = "/api/v1/operator/counter/attempt",
+    params(("Idempotency-Key" = String, Header, description = "The key of the sale's request")),
+    security(("token" = ["staff:counter"])),
+    responses((status = 200, body = Data<CounterAttempt>)))]
+async fn get_counter_attempt(
+    State(app): State<App>,
+    staff: Staff<can::Counter>,
+    key: IdempotencyKey,
+) -> Result<Data<CounterAttempt>> {
+    let id = HoldId::from(key.required(&staff.user.id, "it identifies the sale")?);
+    if !bookings::exists(&app.store.reader, id).await? {
+        return Ok(CounterAttempt { sale: None }.into());
+    }
+    let booking = bookings::get(&app.store, id).await?;
+    if !direct::has_sold(&app, &staff.org, Some(staff.user.id.as_str()), &booking).await? {
+        return Ok(CounterAttempt { sale: None }.into());
+    }
+    // The request may have stopped between the payment and the confirmation.
+    Box::pin(saga::confirm_order(&app, booking.order_id())).await?;
+    let booking = bookings::get(&app.store, id).await?;
+    Ok(CounterAttempt { sale: Some(CounterSale::of(&app, &booking).await?) }.into())
 }
 
 /// Sell tickets for cash or by card, or give them away, until the ride or show is over

@@ -3,7 +3,7 @@
 use axum::extract::State;
 use axum::response::{IntoResponse as _, Response};
 use base::error::Result;
-use base::http::{Created, Data, Empty, Json, Path, mark_replayed};
+use base::http::{Created, Data, Json, Path, mark_replayed};
 use base::time::Time;
 use identity::auth::SignedIn;
 use serde::{Deserialize, Serialize};
@@ -16,6 +16,7 @@ use crate::admission::queue::RequestView;
 use crate::admission::reserve_routes::{Buyer, Outcome};
 use crate::app::{App, Routes};
 use crate::orders::bookings::{self, BookingStatus};
+use crate::orders::cancellation::BookingCancellation;
 use crate::orders::{self, BookingView, Order, cancellation, deadlines};
 
 pub(super) fn routes() -> Routes {
@@ -110,10 +111,10 @@ async fn cancel_journey(
     State(app): State<App>,
     SignedIn(user): SignedIn,
     Path(id): Path<String>,
-    Json(_body): Json<Empty>,
+    Json(body): Json<BookingCancellation>,
 ) -> Result<Data<JourneyView>> {
     let booking = bookings::get_if(&app.store, &id, |owner| user.is_admin_or(owner)).await?;
     let order = orders::of(&app.store, booking).await?;
-    cancellation::cancel_as(&app, &user, &order, None).await?;
+    cancellation::cancel_as(&app, &user, &order, None, body.if_refund).await?;
     Ok(view(&app, &orders::get(&app.store, order.id()).await?).await?.into())
 }

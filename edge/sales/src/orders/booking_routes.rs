@@ -3,7 +3,7 @@
 use axum::extract::State;
 use axum::http::StatusCode;
 use base::error::{Code, Error, Result};
-use base::http::{Data, Empty, Json, Page, Paging, Path, Query};
+use base::http::{Data, Json, Page, Paging, Path, Query};
 use base::spans;
 use base::store::Statement;
 use base::time::Time;
@@ -12,7 +12,7 @@ use tracing::Instrument as _;
 use utoipa_axum::routes;
 
 use super::bookings::{self, Booking, BookingStatus};
-use super::cancellation::cancel_as;
+use super::cancellation::{BookingCancellation, cancel_as};
 use super::driver::Driver;
 use super::{BookingView, Order, deadlines, saga};
 use crate::app::{App, Routes};
@@ -129,10 +129,11 @@ async fn cancel_booking(
     State(app): State<App>,
     SignedIn(user): SignedIn,
     Path(id): Path<String>,
-    Json(_body): Json<Empty>,
+    Json(body): Json<BookingCancellation>,
 ) -> Result<Data<BookingView>> {
     let booking = bookings::get_if(&app.store, &id, |owner| user.is_admin_or(owner)).await?;
     let id = booking.id;
-    cancel_as(&app, &user, &orders::of(&app.store, booking).await?, Some(id)).await?;
+    cancel_as(&app, &user, &orders::of(&app.store, booking).await?, Some(id), body.if_refund)
+        .await?;
     Ok(bookings::get(&app.store, id).await?.view(&app).await?.into())
 }

@@ -6,14 +6,23 @@ use client_sdk::ids::HoldId;
 use identity::accounts::users::Role;
 use identity::audit::{self, Actor};
 use identity::auth::Principal;
+use serde::Deserialize;
 use serde_json::json;
+use utoipa::ToSchema;
 
 use super::bookings::{self, BookingStatus};
 use super::change::CANCELLED;
 use super::locked::Locked;
 use super::terms::Conditions;
-use super::{Order, driver, kept_seats, places, sync};
+use super::{Order, driver, kept_seats, places, shown_amount, sync};
 use crate::app::App;
+
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct BookingCancellation {
+    /// The refund that the user has confirmed, in minor units. Another gets 409 `AMOUNT_CHANGED`.
+    pub(crate) if_refund: Option<i64>,
+}
 
 /// Ends a booking in any status and refunds it, once however often this is called. The rest of a
 /// confirmed journey stays booked. `reason` is shown to the buyer.
@@ -33,6 +42,7 @@ pub async fn cancel_as(
     user: &Principal,
     order: &Order,
     only: Option<HoldId>,
+    if_refund: Option<i64>,
 ) -> Result<()> {
     for booking in order.affected(only) {
         if sync::has_lost_sale(app, booking).await? {
@@ -69,6 +79,13 @@ pub async fn cancel_as(
     }
     locked.change.cancel(only, CANCELLED);
     let order = locked.change.order.clone();
+    // A retry finds nothing to end, and succeeds.
+    if let Some(first) = ending.first() {
+        let added = order.refunds.iter().skip(before.refunds.len());
+        let own = added.filter(|refund| ending.iter().any(|it| it.id == refund.booking_id));
+        let refund = own.map(|refund| refund.amount).sum();
+        shown_amount::check("refund", if_refund, refund, &first.currency)?;
+    }
     locked.commit().await?;
     crash::point("cancel_recorded");
     for booking in &ending {

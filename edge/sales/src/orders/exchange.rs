@@ -265,6 +265,12 @@ impl Order {
         }
     }
 
+    /// Whether refunds since its start leave less than this unpaid exchange has promised.
+    fn lacks_refund_of(&self, new: &Booking) -> bool {
+        let promised = new.exchange.as_ref().map_or(0, |exchange| exchange.refund);
+        new.is_unpaid() && promised > self.refundable(&new.tenant_id)
+    }
+
     pub(crate) fn was_replaced(&self, ticket: TicketId) -> bool {
         let mut exchanges = self.bookings.iter().filter_map(|booking| booking.exchange.as_ref());
         exchanges.any(|it| it.completed && it.old_tickets().any(|old| old == ticket))
@@ -398,6 +404,9 @@ impl Change {
     pub(crate) fn accept_if_covered(&mut self, id: HoldId) {
         let purchase = Purchase::Exchange(id);
         self.end_stale_exchanges();
+        if self.order.booking(id).is_ok_and(|new| self.order.lacks_refund_of(new)) {
+            return self.cancel(Some(id), COMPENSATED);
+        }
         if self.order.ensure_payable(purchase).is_ok() && self.order.amount_due(purchase) == 0 {
             // An attempt from before a waiver does not pay for it.
             self.order.bookings_of_mut(purchase).into_iter().for_each(|it| it.payment_id = None);

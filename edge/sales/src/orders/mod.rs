@@ -57,6 +57,7 @@ pub mod ride;
 pub(crate) mod rows;
 pub(crate) mod saga;
 mod settlement;
+pub(crate) mod shown_amount;
 pub mod split;
 pub(crate) mod successors;
 pub mod sync;

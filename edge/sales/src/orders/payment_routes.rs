@@ -104,7 +104,7 @@ async fn refund_payment(
         return Err(Code::CONFLICT.error("the payment has not been captured"));
     }
     if order.is_paid_by(payment.id) {
-        cancel_as(&app, &user, &order, order.purchase_of(payment.id).booking()).await?;
+        cancel_as(&app, &user, &order, order.purchase_of(payment.id).booking(), None).await?;
     }
     Ok(payments::get(&app.store.reader, payment.id).await?.into())
 }

@@ -1,22 +1,25 @@
 // The dialog that reserves new places in exchange for tickets.
 
+import { hasCode } from "../api/http.js";
 import { fieldRow, openDialog, select } from "../console/ui.js";
 import { fill, h, setText } from "../ui/dom.js";
 import { FormError, alertBox, describeError } from "../ui/errors.js";
 import { labelled, submitButton } from "../ui/form.js";
-import { count, dateAndTime, dayBounds, joined } from "../ui/format.js";
+import { count, dateAndTime, dayBounds, joined, money } from "../ui/format.js";
 import { iconNote } from "../ui/icons.js";
 import { placeChoice } from "./place-choice.js";
 import { passengerFields, readPassengers, stopFields } from "./ride-choice.js";
 import { ticketChoice } from "./ticket-choice.js";
 import { termsText } from "./ticket-terms.js";
 
-/** @import { Booking } from "../api/types.js" */
+/** @import { Booking, Passenger } from "../api/types.js" */
 /** @import { Subject, TicketOptions } from "./agent.js" */
 /** @import { PlaceChoice } from "./place-choice.js" */
 /** @typedef {import("#api").Schema<"ExchangeAlternative">} Alternative */
 
 const NO_RIDE = "Choose what to exchange the tickets to.";
+const CANNOT_KEEP =
+  "The present seats are not free for all of this ride. Choose others, or clear this box.";
 const MORE_RIDES = "Only the next ones are listed. Enter a day to see later ones.";
 
 /** @param {Subject} subject @param {(replacement: Booking) => unknown} done */
@@ -49,7 +52,8 @@ export async function openExchange(subject, done) {
   }
 
   const types = h("div", "stack");
-  const showTypes = () => fill(types, ...passengerFields(choice.chosen()));
+  const showTypes = () =>
+    fill(types, ...passengerFields(choice.chosen())).dispatchEvent(new Event("change"));
   choice.element.querySelector("fieldset")?.addEventListener("change", showTypes);
   showTypes();
 
@@ -75,7 +79,8 @@ export async function openExchange(subject, done) {
     const options = { body, headers: places.headers };
     const { data } = await agent
       .request("POST", `${agent.root}/bookings/${booking.id}/exchanges`, options)
-      .catch(places.refuse);
+      .catch(places.refuse)
+      .catch((error) => Promise.reject(keep ? whyNotKept(error) : error));
     await done(data);
   }
 
@@ -86,6 +91,13 @@ export async function openExchange(subject, done) {
     problem,
     area,
   ]);
+}
+
+/** @param {unknown} cause The refusal of an exchange that keeps the seats. */
+function whyNotKept(cause) {
+  return hasCode(cause, "SEAT_TAKEN")
+    ? new FormError(CANNOT_KEEP, { field: "keep", cause })
+    : cause;
 }
 
 /**
@@ -168,40 +180,70 @@ async function rideFields({ agent, booking, options: { on_board } }, onChoose, p
  * @param {HTMLElement} problem
  */
 function placeFields(places, booking, types, problem) {
-  const zone = h("div", {}, zoneField(places, booking));
+  const zone = h("div");
+  const showZones = () => {
+    const chosen = zone.querySelector("select")?.value ?? booking.zone ?? "";
+    const party = [...types.querySelectorAll("select")].map(
+      (list) => /** @type {Passenger} */ (list.value),
+    );
+    fill(zone, zoneField(places, chosen, party));
+  };
+  // This replaces the handler for the ride that was chosen before.
+  types.onchange = showZones;
+  showZones();
   /** @param {Promise<unknown>} change */
   const showRide = (change) =>
     change.then(
       () => {
         fill(problem);
-        fill(zone, zoneField(places, booking));
+        showZones();
       },
       (error) => fill(problem, describeError(error)),
     );
   const isOwnShow = places.selection.availability.show.id === booking.show_id;
   const hasWholeSeats = booking.seat_changes.length === 0 && !booking.disruption?.tickets.length;
   const mayKeep = isOwnShow && booking.seats.length > 0 && hasWholeSeats;
-  const keep = mayKeep && keepField(places);
+  const keep = mayKeep && keepField(places, zone);
   return [stopFields(places, showRide), types, keep, zone, places.element];
 }
 
-/** It and the seats on the map exclude each other, so the later choice ends the other. @param {PlaceChoice} places */
-function keepField({ selection }) {
-  const input = h("input", { type: "checkbox", name: "keep" });
+/**
+ * It excludes seats on the map and another zone, so the later choice ends the other.
+ * @param {PlaceChoice} places
+ * @param {HTMLElement} zone
+ */
+function keepField({ selection }, zone) {
+  const input = h("input", { type: "checkbox", name: "keep", checked: true });
   input.addEventListener("change", () => input.checked && selection.clear());
   selection.subscribe(() => selection.size > 0 && (input.checked = false));
+  zone.addEventListener("change", () => (input.checked = false));
   return h("label", "checkbox", input, "Keep the present seats");
 }
 
-/** @param {PlaceChoice} places @param {Booking} booking */
-function zoneField({ selection: { availability } }, booking) {
+/** @param {PlaceChoice} places @param {string} chosen @param {Passenger[]} party */
+function zoneField({ selection: { availability } }, chosen, party) {
   const zones = availability.zonesForSale.map(({ name }) => {
     const [free, most] = [availability.free(name), availability.freeWithChanges(name)];
     const split = most > free && `${most} with a seat change`;
     return {
       value: name,
-      label: joined(name, availability.priceText(name), `${free} left`, split),
+      label: joined(name, partyPrice(availability, name, party), `${free} left`, split),
     };
   });
-  return select("Best available in", { name: "zone", value: booking.zone }, zones);
+  return select("Best available in", { name: "zone", value: chosen }, zones);
+}
+
+/**
+ * An adult's price while no ticket is chosen.
+ * @param {import("../show/availability.js").Availability} availability
+ * @param {string} zone
+ * @param {Passenger[]} party
+ */
+function partyPrice(availability, zone, party) {
+  if (party.length === 0) return availability.priceText(zone);
+  const tickets = party.map((passenger) => ({ zone, passenger }));
+  if (!tickets.every((ticket) => availability.hasPrice(ticket))) return "not for this ticket type";
+  const total = availability.partyPrices(tickets).reduce((sum, price) => sum + price, 0);
+  const price = money(total, availability.show.currency);
+  return party.length > 1 ? `${price} for ${count(party.length, "ticket")}` : price;
 }

@@ -3,8 +3,10 @@
 import { userCommand } from "../api/session.js";
 import { openDialog } from "../console/ui.js";
 import { h, setText } from "../ui/dom.js";
+import { FormError } from "../ui/errors.js";
 import { submitButton } from "../ui/form.js";
 import { money } from "../ui/format.js";
+import { changedAmount } from "./shown-refund.js";
 import { ticketChoice } from "./ticket-choice.js";
 
 /** @import { Subject, TicketOptions } from "./agent.js" */
@@ -20,17 +22,28 @@ export function openGiveUp(subject, done) {
     "return_refusal",
   );
   const [consent, loss] = [h("input", { type: "checkbox", required: true }), h("span")];
-  const showLoss = () => {
-    const price = choice.chosen().reduce((sum, { ticket }) => sum + ticket.price, 0);
-    setText(loss, `I understand that I lose ${money(price, booking.currency)}.`);
+  let shownLoss = 0;
+  /** @param {number} amount */
+  const showLoss = (amount) => {
+    shownLoss = amount;
+    setText(loss, `I understand that I lose ${money(amount, booking.currency)}.`);
     // The consent was for another amount.
     consent.checked = false;
   };
-  choice.element.addEventListener("change", showLoss);
-  showLoss();
+  const showPrice = () => showLoss(choice.chosen().reduce((sum, it) => sum + it.ticket.price, 0));
+  choice.element.addEventListener("change", showPrice);
+  showPrice();
+  /** @param {unknown} cause */
+  const askAgain = (cause) => {
+    const amount = changedAmount(cause);
+    if (amount === undefined) throw cause;
+    showLoss(amount);
+    const text = "The tickets' price has changed, so nothing was done. Confirm the new amount.";
+    throw new FormError(text, { cause });
+  };
   const submit = async () => {
-    const body = { tickets: choice.body().tickets, without_refund: true };
-    await userCommand(`/bookings/${booking.id}/returns`, body);
+    const body = { tickets: choice.body().tickets, without_refund: true, if_fee: shownLoss };
+    await userCommand(`/bookings/${booking.id}/returns`, body).catch(askAgain);
     await done();
   };
   openDialog("Give up tickets", submitButton("Give up without a refund", "destructive"), submit, [

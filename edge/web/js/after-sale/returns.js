@@ -3,11 +3,11 @@
 import { hasPassed } from "../api/clock.js";
 import { userCommand } from "../api/session.js";
 import { openDialog } from "../console/ui.js";
-import { h, setText } from "../ui/dom.js";
+import { h } from "../ui/dom.js";
 import { form, submitButton } from "../ui/form.js";
-import { money } from "../ui/format.js";
 import { iconNote } from "../ui/icons.js";
 import { BUYER, loadSubject } from "./agent.js";
+import { ShownRefund } from "./shown-refund.js";
 import { ticketChoice } from "./ticket-choice.js";
 import { termsText } from "./ticket-terms.js";
 
@@ -41,38 +41,24 @@ function quote({ options }, tickets, isFree, keepsOthers) {
   return { fee, surcharge, refund, isCapped: refund < value };
 }
 
-/**
- * @param {{refund: number, fee: number, surcharge: number, isCapped?: boolean}} amounts
- * @param {string} currency
- */
-function refundText({ refund, fee, surcharge, isCapped }, currency) {
-  if (isCapped) return `${money(refund, currency)}, which is all that earlier refunds have left`;
-  const deductions = [
-    fee > 0 && `a fee of ${money(fee, currency)}`,
-    surcharge > 0 && `${money(surcharge, currency)} that the season's other dates then cost more`,
-  ].filter(Boolean);
-  return money(refund, currency) + (deductions.length ? `, after ${deductions.join(" and ")}` : "");
-}
-
 /** @param {Subject} subject @param {() => unknown} done */
 export function openReturn(subject, done) {
   const { agent, booking } = subject;
   const choice = ticketChoice(subject, "return_refusal");
-  const total = h("p", { class: "notice info", role: "status" });
-  const showTotal = () => {
-    const amounts = quote(subject, choice.chosen(), choice.overrides(), true);
-    setText(total, `Refund: ${refundText(amounts, booking.currency)}.`);
-  };
+  const total = new ShownRefund(booking.currency, (refund) => `Refund: ${refund}.`);
+  const showTotal = () => total.show(quote(subject, choice.chosen(), choice.overrides(), true));
   choice.element.addEventListener("change", showTotal);
   showTotal();
   const submit = async () => {
-    const body = choice.body();
-    await agent.request("POST", `${agent.root}/bookings/${booking.id}/returns`, { body });
+    await total.confirm((if_refund) => {
+      const body = { ...choice.body(), if_refund };
+      return agent.request("POST", `${agent.root}/bookings/${booking.id}/returns`, { body });
+    });
     await done();
   };
   const confirm = submitButton("Return and refund", "destructive");
   const terms = iconNote("refund", termsText(subject));
-  openDialog("Return tickets", confirm, submit, [terms, choice.element, total]);
+  openDialog("Return tickets", confirm, submit, [terms, choice.element, total.element]);
 }
 
 /**
@@ -94,9 +80,13 @@ export function cancelButton(label, path, bookings, done) {
       total.fee += fee;
       total.surcharge += surcharge;
     }
-    const text = `The tickets go back on sale and we refund ${refundText(total, bookings[0].currency)}.`;
+    const sentence = (/** @type {string} */ refund) =>
+      `The tickets go back on sale and we refund ${refund}.`;
+    const shown = new ShownRefund(bookings[0].currency, sentence);
+    shown.show(total);
+    const submit = () => shown.confirm((if_refund) => userCommand(path, { if_refund })).then(done);
     const confirm = submitButton(`Yes, ${label.toLowerCase()}`, "destructive");
-    openDialog(`${label}?`, confirm, () => userCommand(path).then(done), [h("p", "muted", text)]);
+    openDialog(`${label}?`, confirm, submit, [shown.element]);
   };
   return form(ask, h("button", "button quiet", label));
 }

@@ -6,11 +6,13 @@ import { staffCommand } from "../console/api.js";
 import { openDialog, panel } from "../console/ui.js";
 import { amountField, readAmount } from "../ui/amount.js";
 import { h } from "../ui/dom.js";
+import { FormError, reloadButton } from "../ui/errors.js";
 import { form, submitButton } from "../ui/form.js";
 import { count, dateAndTime, joined, money, timeOfDay } from "../ui/format.js";
 import { STAFF } from "./agent.js";
 import { changeButton, changeButtons } from "./buttons.js";
 import { addedTerms, openExchangeOf, settlementLines } from "./exchange-card.js";
+import { changedAmount } from "./shown-refund.js";
 import { ticketTerms } from "./ticket-terms.js";
 
 /** @import { Booking } from "../api/types.js" */
@@ -77,11 +79,19 @@ function exchangePanel(booking, reload) {
   if (!exchange) return null;
   const { id, currency, expires_at, time_zones } = booking;
   const [isDue, due] = [exchange.amount_due > 0, money(exchange.amount_due, currency)];
+  /** @param {unknown} cause */
+  const refuseOutdated = (cause) => {
+    const amount = changedAmount(cause);
+    if (amount === undefined) throw cause;
+    const text = `Do not take ${due}. The amount due is now ${money(amount, currency)}.`;
+    throw new FormError(text, { actions: [reloadButton()], cause });
+  };
   /** @param {Record<string, string>} values */
   const submit = async ({ action }) => {
     const settlement = /** @type {"cash" | "terminal" | "waive"} */ (action);
+    const body = { ...(isDue && { settlement }), if_amount_due: exchange.amount_due };
     if (action === "cancel") await staffCommand(`/operator/exchanges/${id}/cancel`);
-    else await staffCommand(`/operator/exchanges/${id}/complete`, isDue ? { settlement } : {});
+    else await staffCommand(`/operator/exchanges/${id}/complete`, body).catch(refuseOutdated);
     await reload();
   };
   /** @param {string} value @param {string} kind @param {string} label */

@@ -48,7 +48,7 @@ export async function asOnePress(action) {
  */
 export async function sendOnce(name, method, send) {
   const press = running;
-  const earlierKey = openKeys()[name]?.key;
+  const earlierKey = openKey(name);
   const key = earlierKey ?? newKey();
   store({ ...openKeys(), [name]: { key, at: Date.now() } });
   try {
@@ -72,6 +72,11 @@ export async function sendOnce(name, method, send) {
     }
     throw error;
   }
+}
+
+/** The key of an intent whose outcome is unknown. @param {string} name @returns {string | undefined} */
+export function openKey(name) {
+  return openKeys()[name]?.key;
 }
 
 /** Ends an intent whose outcome is known. @param {string} name */

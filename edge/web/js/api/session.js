@@ -2,10 +2,10 @@
 
 import { sleep } from "./clock.js";
 import { ApiError, ignoring, request } from "./http.js";
-import { forget, sendOnce } from "./intents.js";
+import { forget, openKey, sendOnce } from "./intents.js";
 import { acquireLease, releaseLease } from "./refresh-lease.js";
 
-/** @import { Command, RequestOptions, Requester } from "#api" */
+/** @import { Command, Requester } from "#api" */
 /** @import { Session } from "./types.js" */
 
 const STORAGE_KEY = "seatgrid.session";
@@ -56,7 +56,8 @@ export function onUserChange(listener) {
 export function userRequest(method, path, options = {}) {
   if (method === "GET" || options.idempotent) return authorisedRequest(method, path, options);
   const send = (/** @type {string} */ key) => authorisedRequest(method, path, { ...options, key });
-  return sendOnce(intentName(path, options), method, send);
+  const name = intentName(path, options.subject, options.headers?.["X-Organisation"]);
+  return sendOnce(name, method, send);
 }
 
 /** @type {Command} */
@@ -65,21 +66,33 @@ export function userCommand(path, body, subject) {
 }
 
 /**
- * For a page that has found the result of a buyer's unanswered change in another way.
+ * For a page that has found the result of an unanswered change in another way.
  * @param {string} path
  * @param {string} subject
+ * @param {string} [org] For a change by staff.
  */
-export function forgetChange(path, subject) {
-  forget(intentName(path, { subject }));
+export function forgetChange(path, subject, org) {
+  forget(intentName(path, subject, org));
+}
+
+/**
+ * The idempotency key of a change whose outcome is unknown, if there is one.
+ * @param {string} path
+ * @param {string} subject
+ * @param {string} [org] For a change by staff.
+ */
+export function unansweredKey(path, subject, org) {
+  return openKey(intentName(path, subject, org));
 }
 
 /**
  * It leaves out the method, so that a later change of the same resource ends the intent.
  * @param {string} path
- * @param {RequestOptions<unknown>} options
+ * @param {string} [subject]
+ * @param {string} [org]
  */
-function intentName(path, { headers, subject }) {
-  return [currentUser()?.id, headers?.["X-Organisation"], path.split("?")[0], subject].join(" ");
+function intentName(path, subject, org) {
+  return [currentUser()?.id, org, path.split("?")[0], subject].join(" ");
 }
 
 /**

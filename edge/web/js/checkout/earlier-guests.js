@@ -1,4 +1,4 @@
-// The reservations that a guest has made on this device before the present session began.
+// The bookings that a guest has made on this device before the present session began.
 
 import { currentUser } from "../api/session.js";
 import { earlierGuests, switchSession } from "../api/switch-session.js";
@@ -8,35 +8,41 @@ import { form, submitButton } from "../ui/form.js";
 import { timeOfDay } from "../ui/format.js";
 import { formPage } from "../ui/layout.js";
 
-/** A link to each of them. */
-export function earlierGuestNotices() {
-  return earlierGuests().flatMap(({ session, reservations }) =>
-    reservations.map(({ id, title, expires_at }) =>
-      h(
-        "p",
-        "notice info",
-        `Reserved as the guest ${session.user.email} until ${timeOfDay(expires_at)}: `,
-        h("a", { href: `#/bookings/${id}` }, title),
-      ),
-    ),
+/** A link to each of them. @param {{id: string}[]} listed Those that the present user has too. */
+export function earlierGuestNotices(listed) {
+  return earlierGuests().flatMap(({ session: { user }, bookings }) =>
+    bookings
+      .filter(({ id }) => listed.every((it) => it.id !== id))
+      .map(({ id, title, isPaid, until }) => {
+        const text = isPaid
+          ? `Bought as the guest ${user.email}: `
+          : `Reserved as the guest ${user.email} until ${timeOfDay(until)}: `;
+        return h("p", "notice info", text, h("a", { href: `#/bookings/${id}` }, title));
+      }),
   );
 }
 
 /**
- * The way back to such a reservation, or null for any other booking. It asks first, because all
- * tabs share one session.
- * @param {string} id
+ * The way back to such a booking, or null for any other. It asks first, because all tabs share one
+ * session.
+ * @param {string} id Of the booking or its order.
  */
 export function earlierGuestPage(id) {
-  const guest = earlierGuests().find(({ reservations }) => reservations.some((it) => it.id === id));
-  if (!guest) return null;
-  const resume = () => switchSession(async () => guest.session).then(reloadPage);
-  return formPage(
-    "Your reservation",
-    `You made it as the guest ${guest.session.user.email}, and it is still held for you.`,
-    signOutWarning(),
-    form(resume, submitButton("Continue as this guest")),
-  );
+  for (const { session, bookings } of earlierGuests()) {
+    const booking = bookings.find((it) => it.id === id || it.order === id);
+    if (!booking) continue;
+    const resume = () => switchSession(async () => session).then(reloadPage);
+    const { email } = session.user;
+    return formPage(
+      booking.isPaid ? "Your tickets" : "Your reservation",
+      booking.isPaid
+        ? `You bought them as the guest ${email}. The link in their e-mail opens them too.`
+        : `You made it as the guest ${email}, and it is still held for you.`,
+      signOutWarning(),
+      form(resume, submitButton("Continue as this guest")),
+    );
+  }
+  return null;
 }
 
 /** For a form that starts a guest's session. */

@@ -1,7 +1,8 @@
 // What a page for choosing places shows when the buyer comes back to it after reserving.
 
+import { cancelUnpaid } from "../after-sale/shown-refund.js";
 import { ignoring } from "../api/http.js";
-import { currentUser, userCommand, userRequest } from "../api/session.js";
+import { currentUser, userRequest } from "../api/session.js";
 import { keepInUrl, linkWith, reloadPage } from "../router.js";
 import { countdown } from "../ui/countdown.js";
 import { h } from "../ui/dom.js";
@@ -64,7 +65,7 @@ export function ownOrderPage(title, { id, bookings }, signal) {
   const release = async () => {
     // Another tab may have paid for it since this page was shown.
     const { data } = await userRequest("GET", `/bookings/${id}`);
-    if (isUnpaid(data)) await userCommand(`/bookings/${id}/cancel`);
+    if (isUnpaid(data)) await cancelUnpaid(id);
     reloadPage();
   };
   const separate = linkWith({ separate: "1", order: "" });

@@ -1,5 +1,6 @@
 // The checkout of an unpaid order: review, payment, and another attempt after a decline.
 
+import { cancelUnpaid } from "../after-sale/shown-refund.js";
 import { policyNotes } from "../after-sale/policy.js";
 import { hasCode, ignoring } from "../api/http.js";
 import { currentUser, userCommand } from "../api/session.js";
@@ -22,7 +23,7 @@ const STEPS = ["Seats", "Review", "Payment"];
 
 /** @param {Journey} order @param {Payment | null} payment @param {ViewContext} context */
 export function paymentCard(order, payment, context) {
-  const release = () => userCommand(`/bookings/${order.id}/cancel`).then(context.reload);
+  const release = () => cancelUnpaid(order.id).then(context.reload);
   const [first] = order.bookings;
   const change = first.seats.length > 0 ? "Change seats" : "Change tickets";
   return h(

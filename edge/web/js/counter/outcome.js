@@ -13,11 +13,24 @@ import { statusCard } from "../ui/layout.js";
 /** Only the channel stays. The trip may have reached another stop by the next sale. */
 const NEXT_SALE = { sale: "", wheelchair: "", from: "", to: "", origin: "", destination: "" };
 
-/** For a sale that was just recorded. @param {Sale} sale */
-export function newSale(sale) {
+/** For a sale that was just recorded. @param {Sale} sale @param {HTMLElement} [note] */
+export function newSale(sale, note) {
   const { amount, currency, payment_method } = sale.booking;
   const how = payment_method === "terminal" ? " by card" : "";
-  return outcome(sale, `Take ${money(amount, currency)}${how}`);
+  return outcome(sale, `Take ${money(amount, currency)}${how}`, note);
+}
+
+/**
+ * For a sale whose reply was lost, so that staff have not been told to take the money.
+ * @param {Sale} sale
+ * @param {string} timeZone
+ */
+export function recoveredSale(sale, timeZone) {
+  const time = dateAndTime(sale.booking.created_at, timeZone);
+  const text =
+    `Your sale of ${time} went through, although its answer was lost. Nothing else was sold. ` +
+    "Take any money only once.";
+  return newSale(sale, h("p", "notice warning", text));
 }
 
 /**
@@ -32,8 +45,8 @@ export function earlierSale(sale, timeZone) {
   return outcome(sale, `Sold for ${money(amount, currency)} ${how}`, time);
 }
 
-/** @param {Sale} sale @param {string} payment @param {HTMLElement} [time] */
-function outcome({ booking, pdf_url }, payment, time) {
+/** @param {Sale} sale @param {string} payment @param {HTMLElement} [note] */
+function outcome({ booking, pdf_url }, payment, note) {
   const { id, show_id, order_reference, quantity, zone, amount } = booking;
   if (!pdf_url) {
     const text = `Order ${order_reference} has ended because ${booking.end_reason}. The counter lists any money to pay back.`;
@@ -45,7 +58,7 @@ function outcome({ booking, pdf_url }, payment, time) {
     "Tickets issued",
     joined(`Order ${order_reference}`, seatSummary(booking) || `${quantity} × ${zone}`),
     h("p", "total", h("strong", {}, amount > 0 ? payment : "Nothing to pay")),
-    time,
+    note,
     h(
       "div",
       "toolbar sale-actions",

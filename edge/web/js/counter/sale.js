@@ -17,35 +17,46 @@ import { lineItems } from "../show/summary.js";
 import { wheelchairOption } from "../show/wheelchair.js";
 import { zoneList } from "../show/zones.js";
 import { neverRefresh } from "../shown-again.js";
-import { holderLabel } from "../ui/audience.js";
 import { assign, fill, h, setText } from "../ui/dom.js";
-import { FormError, describeError } from "../ui/errors.js";
-import { field, form, linkButton, submitButton } from "../ui/form.js";
+import { FormError } from "../ui/errors.js";
+import { field, form, submitButton } from "../ui/form.js";
 import { count, money } from "../ui/format.js";
+import { SALES, SELECTION_SCOPE, attemptKey, findSale } from "./attempt.js";
 import { channelChooser, counterLegs, hasOpenRide, keepSourceInUrl } from "./choices.js";
-import { earlierSale, newSale } from "./outcome.js";
+import { earlierSale, newSale, recoveredSale } from "./outcome.js";
 
-/** @import { Availability } from "../show/availability.js" */
 /** @typedef {import("#api").Schema<"CounterSale">} Sale */
+/** @typedef {{sale: Sale, isRecovered: boolean}} Sold `isRecovered` if an earlier press made it. */
 /** @typedef {import("#api").Schema<"PaymentMethod">} Method */
 
 const BACK = { label: "Counter", href: "#/console/counter" };
+const NOT_RECORDED =
+  "The sale that got no answer is not recorded. Sell again: it will not be made twice.";
+const UNFINISHED =
+  "Your earlier attempt has not sold anything, but may hold its places for some minutes. Sell " +
+  "again.";
 const CLOSED = "No ride can be sold, because the stops are closed.";
 
 /** @param {import("../console/frame.js").ConsoleContext} context */
 export async function salePage({ id, org, query, signal }) {
   const sale = encodeURIComponent(query.get("sale") ?? "");
   if (sale) return earlierSale(await read(`/operator/counter/sales/${sale}`), org.time_zone);
+  // A change of the trip must not reload the page once it shows a result.
+  neverRefresh(signal);
+  const lostKey = attemptKey(id);
+  const lost = lostKey && (await findSale(id, lostKey));
+  if (lost) {
+    if (!signal.aborted) keepInUrl({ sale: lost.booking.id });
+    return recoveredSale(lost, org.time_zone);
+  }
   const show = (await request("GET", `/shows/${id}`)).data;
   if (!hasOpenRide(show)) {
     return consolePage(show.title, { back: BACK }, h("p", "notice warning", CLOSED));
   }
   const { legs, isOutdated } = counterLegs(show, query);
   const channels = activeChannels(await readMap(show, legs)).map(({ name }) => name);
-  // A change of the trip must not reload the page once it shows the result.
   const sold = new AbortController();
   const selling = AbortSignal.any([signal, sold.signal]);
-  neverRefresh(signal);
   const live = new LiveMap(selling);
   const wheelchair = query.has("wheelchair");
   const availability = await live.load(show, legs, counterSource(undefined, wheelchair));
@@ -55,12 +66,12 @@ export async function salePage({ id, org, query, signal }) {
   if (hasChannel) await availability.setSource(counterSource(channel, wheelchair));
   keepLegsInUrl(availability, { isOutdated, signal: selling });
   keepSourceInUrl(availability, selling);
-  const selection = new Selection(availability, [], "counter");
-  /** @param {Sale} sale */
-  const onSold = (sale) => {
+  const selection = new Selection(availability, [], SELECTION_SCOPE);
+  /** @param {Sold} result */
+  const onSold = ({ sale, isRecovered }) => {
     sold.abort();
     if (!signal.aborted) keepInUrl({ sale: sale.booking.id });
-    announcePage(fill(page, newSale(sale)));
+    announcePage(fill(page, isRecovered ? recoveredSale(sale, org.time_zone) : newSale(sale)));
   };
   const options = h(
     "div",
@@ -75,6 +86,7 @@ export async function salePage({ id, org, query, signal }) {
     show.title,
     { back: BACK },
     scheduleLine(availability),
+    lostKey && h("p", "notice warning", NOT_RECORDED),
     isOutdated && outdatedStopsNotice(availability),
     channel && !hasChannel && h("p", "notice warning", `The channel ${channel} has ended.`),
     !show.event_id && show.stops.length > 2 && stopPicker(availability, true),
@@ -85,7 +97,7 @@ export async function salePage({ id, org, query, signal }) {
   return page;
 }
 
-/** @param {Selection} selection @param {boolean} mayGive @param {(sale: Sale) => void} onSold */
+/** @param {Selection} selection @param {boolean} mayGive @param {(result: Sold) => void} onSold */
 function saleForm(selection, mayGive, onSold) {
   const { availability } = selection;
   const notice = h("p", { class: "notice warning", role: "status" });
@@ -151,7 +163,7 @@ function nameLabels({ availability, tickets }) {
   );
 }
 
-/** @param {Selection} selection @param {Record<string, string>} values */
+/** @param {Selection} selection @param {Record<string, string>} values @returns {Promise<Sold>} */
 async function sell(selection, values) {
   const { availability } = selection;
   const details = {
@@ -162,19 +174,18 @@ async function sell(selection, values) {
     email: values.email || null,
     names: nameLabels(selection).map((label) => values[encodeURI(label)]),
   };
+  const lostKey = attemptKey(availability.show.id);
   try {
-    return await selection.submit((places, subject) =>
-      staffCommand("/operator/counter/sales", { ...details, places }, subject),
+    const sale = await selection.submit((places, subject) =>
+      staffCommand(SALES, { ...details, places }, subject),
     );
+    return { sale, isRecovered: false };
   } catch (error) {
     if (hasCode(error, "PRICE_CHANGED")) await availability.setLegs(availability.legs);
-    throw hasCode(error, "IDEMPOTENCY_MISMATCH") ? lostSale(availability.show, error) : error;
+    if (!lostKey || !hasCode(error, "IDEMPOTENCY_MISMATCH")) throw error;
+    // The entries differ from those of the unanswered attempt, which has reached the shop.
+    const sale = await findSale(availability.show.id, lostKey).catch(() => Promise.reject(error));
+    if (!sale) throw new FormError(UNFINISHED, { cause: error });
+    return { sale, isRecovered: true };
   }
-}
-
-/** This page does not list sales. @param {Availability["show"]} show @param {unknown} cause */
-function lostSale(show, cause) {
-  const href = `#/console/passengers/${show.id}`;
-  const actions = [linkButton(`${holderLabel(show)} list`, href, "secondary")];
-  return new FormError(describeError(cause), { actions, cause });
 }

@@ -116,6 +116,8 @@ function bookingPanel(order, booking) {
   const isUnrefunded = order.unrefunded.includes(booking.id);
   const cancelled = badge(`${booking.event_id ? "Show" : "Trip"} cancelled`, "warning");
   const status = isUnrefunded ? cancelled : statusBadge(booking);
+  // The check-in refuses such a ticket, although no refund has made it void.
+  const isCancelled = (/** @type {Ticket} */ { state }) => isUnrefunded && state === "valid";
   const canPrint = booking.status === "confirmed" && !isUnrefunded;
   return panel(
     booking.title,
@@ -129,9 +131,12 @@ function bookingPanel(order, booking) {
           cell: (ticket) => withNote(placeName(ticket), ticket.zone, ...stretchNotes(ticket)),
         },
         { label: "Name", cell: (it) => withNote(it.name, PASSENGER_LABELS[it.passenger]) },
-        { label: "State", cell: ({ state }) => badge(...STATES[state]) },
+        {
+          label: "State",
+          cell: (it) => (isCancelled(it) ? badge("Cancelled") : badge(...STATES[it.state])),
+        },
         { label: "Price", cell: ({ price }) => money(price, booking.currency), numeric: true },
-        { label: "Actions", cell: (it) => ticketAction(order, it) },
+        { label: "Actions", cell: (it) => !isCancelled(it) && ticketAction(order, it) },
       ],
       tickets,
       "No tickets have been issued.",

@@ -25,6 +25,7 @@ export async function signInPage({ query }) {
     "Sign in to reserve seats and manage your bookings.",
     query.has("reset") && h("p", "notice success", "Your password has been changed."),
     query.has("new-account") && h("p", "notice success", NEW_ACCOUNT),
+    query.has("deleted") && h("p", "notice success", "Your account has been deleted."),
     await guestOption(query),
     form(
       ({ email, password }) =>

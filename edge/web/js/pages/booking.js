@@ -5,6 +5,7 @@ import { changeButtons } from "../after-sale/buttons.js";
 import { exchangeCard, openExchangeOf } from "../after-sale/exchange-card.js";
 import { cancelButton } from "../after-sale/returns.js";
 import { ticketTerms } from "../after-sale/ticket-terms.js";
+import { ignoring } from "../api/http.js";
 import { userRequest } from "../api/session.js";
 import { connectionNotices, disruptionNotice } from "../checkout/disruption.js";
 import { earlierGuestPage } from "../checkout/earlier-guests.js";
@@ -29,7 +30,8 @@ const CHANGED = "Your reservation has changed. Check the places and the total be
 /** @param {import("../router.js").PageContext} context */
 export async function bookingPage({ id: linked, query, signal }) {
   const resume = earlierGuestPage(linked);
-  if (resume) return resume;
+  // A mailed link may have started another session for the same booking.
+  if (resume && !(await isOwn(linked))) return resume;
   const paid = query.get("payment");
   const id = paid ? await returnFromPayment(linked, paid, signal) : linked;
   const booking = (await userRequest("GET", `/bookings/${id}`)).data;
@@ -55,6 +57,11 @@ export async function bookingPage({ id: linked, query, signal }) {
     signal,
   );
   return h("div", "container page medium stack", backLink("My bookings", "#/bookings"), view);
+}
+
+/** @param {string} id */
+async function isOwn(id) {
+  return Boolean(await userRequest("GET", `/bookings/${id}`).catch(ignoring("NOT_FOUND")));
 }
 
 /**

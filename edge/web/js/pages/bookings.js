@@ -8,6 +8,7 @@ import { count, joined, money, timeOfDay } from "../ui/format.js";
 import { dateTile, emptyList } from "../ui/layout.js";
 import { pagedList } from "../ui/paged-list.js";
 import { waitlistsLink } from "../waitlist/links.js";
+import { GUEST_TICKETS } from "./error.js";
 
 /** @import { Booking } from "../api/types.js" */
 
@@ -16,15 +17,17 @@ export async function bookingsPage({ query }) {
   const { rows: bookings, pager } = await pagedList(query, (page) =>
     userRequest("GET", `/bookings?page=${page}`),
   );
+  const asGuest = earlierGuestNotices(bookings);
   const list = bookings.length
     ? h("ul", "listings", ...bookings.map(listing))
-    : emptyList("ticket", "No bookings yet", "Find tickets");
+    : asGuest.length === 0 && emptyList("ticket", "No bookings yet", "Find tickets");
   return h(
     "div",
     "container page stack",
     h("div", "spread", h("h1", {}, "My bookings"), waitlistsLink()),
-    ...earlierGuestNotices(),
+    ...asGuest,
     list,
+    bookings.length === 0 && h("p", "centered muted", GUEST_TICKETS),
     pager,
   );
 }

@@ -9,17 +9,21 @@ import { describeError, waysForward } from "../ui/errors.js";
 import { button, form, linkButton, submitButton } from "../ui/form.js";
 import { statusCard } from "../ui/layout.js";
 
-/** @param {HTMLElement} [signIn] */
-export function notFoundPage(signIn) {
+export const GUEST_TICKETS =
+  "Tickets bought without an account open from the link in their e-mail.";
+
+/** @param {...HTMLElement} ways Other ways to the page. */
+export function notFoundPage(...ways) {
   const text = "The link may be out of date, or belong to another account.";
   const search = linkButton("Find tickets", "#/");
-  const card = statusCard("search", "Page not found", text, signIn, search);
+  const card = statusCard("search", "Page not found", text, ...ways, search);
   return h("div", "container page narrow", card);
 }
 
 /** For a link to something personal, such as a booking, that the present user does not have. */
 export function otherAccountPage() {
-  return notFoundPage(otherAccountButton());
+  const hint = location.hash.startsWith("#/bookings/") ? [h("p", "muted", GUEST_TICKETS)] : [];
+  return notFoundPage(...hint, otherAccountButton());
 }
 
 /** Leads to the sign-in and back, on a page that needs a user. */

@@ -73,7 +73,7 @@ export function guestPage({ query }) {
   return formPage(
     "Continue without an account",
     "We e-mail you the tickets, and a link with which you can change or cancel them.",
-    guest && h("p", "notice info", "Your unpaid reservations stay under My bookings."),
+    guest && h("p", "notice info", "Your reservations and tickets stay under My bookings."),
     form(submit, nameField(guest?.full_name), emailField(guest?.email), submitButton("Continue")),
     h("a", { class: "centered", href: `#/sign-in?${query}` }, "Sign in instead"),
   );

@@ -1,8 +1,8 @@
 // The user's details, their export and erasure, and signing out.
 
 import { ApiError } from "../api/http.js";
-import { storeSession, userRequest } from "../api/session.js";
-import { signOut } from "../api/switch-session.js";
+import { userRequest } from "../api/session.js";
+import { removeSessions, signOut } from "../api/switch-session.js";
 import { nameField } from "../ui/account-fields.js";
 import { fill, h } from "../ui/dom.js";
 import { saveFile } from "../ui/download.js";
@@ -97,5 +97,6 @@ async function erase(body) {
       "refunded, you can give it up on its booking's page.";
     throw new FormError(reason, { actions: [linkButton("Go to my bookings", "#/bookings")] });
   }
-  storeSession(null);
+  removeSessions();
+  location.replace("#/sign-in?deleted");
 }

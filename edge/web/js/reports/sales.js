@@ -26,12 +26,17 @@ export async function salesPage(context) {
     !up_to_date && h("p", "notice info", "The newest orders are still being counted."),
     !currencies.length &&
       h("p", "table-empty muted", "Nothing was reserved or sold on these days."),
-    ...currencies.flatMap((sales) => inCurrency(sales, range, time_zone)),
+    ...currencies.flatMap((sales) => inCurrency(sales, range, time_zone, currencies.length > 1)),
   );
 }
 
-/** @param {CurrencySales} sales @param {Range} range @param {string} timeZone */
-function inCurrency({ currency, total, periods }, range, timeZone) {
+/**
+ * @param {CurrencySales} sales
+ * @param {Range} range
+ * @param {string} timeZone
+ * @param {boolean} hasOthers Whether the page also has sales in other currencies.
+ */
+function inCurrency({ currency, total, periods }, range, timeZone, hasOthers) {
   /** @param {number} amount */
   const price = (amount) => money(amount, currency);
   /** @type {{label: string, cell: (figures: Figures) => string}[]} */
@@ -59,6 +64,7 @@ function inCurrency({ currency, total, periods }, range, timeZone) {
       row.other_returns,
   );
   const title = `Sales in ${currency} by ${range.by}`;
+  const ticketsTitle = hasOthers ? `Tickets sold (${currency} orders)` : "Tickets sold";
   const columns = figures.map((figure) => ({ ...figure, numeric: true }));
   return [
     stats(figures.map(({ label, cell }) => ({ label, value: cell(total) }))),
@@ -66,7 +72,7 @@ function inCurrency({ currency, total, periods }, range, timeZone) {
       "div",
       "charts",
       barChart(`Revenue in ${currency}`, revenue, price),
-      barChart(`Tickets sold in ${currency}`, bars(ticketsSold), String),
+      barChart(ticketsTitle, bars(ticketsSold), String),
     ),
     tablePanel(
       title,

@@ -275,8 +275,13 @@ export class Selection extends Observable {
  */
 export function forgetAttempt(show, path = "/bookings/reserve", scope = BUYER_SCOPE) {
   forgetChange(path, show);
-  const key = storageKey(scope, show);
-  if (sessionStorage.getItem(`${key}.unanswered`)) clearStorage(key);
+  const isUnanswered = sessionStorage.getItem(`${storageKey(scope, show)}.unanswered`);
+  if (isUnanswered) forgetSelection(show, scope);
+}
+
+/** @param {string} show @param {string} scope */
+export function forgetSelection(show, scope) {
+  clearStorage(storageKey(scope, show));
 }
 
 /** @param {string} scope @param {string} show */

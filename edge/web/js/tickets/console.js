@@ -53,6 +53,7 @@ async function checkInPage(context) {
   const admit = (ticket) => result.admitById(ticket);
   const finder = passengerFinder(context, () => trips.showId, admit, onUndone);
   const scanner = panel("Scan a ticket", trips.element, codeForm(check));
+  catchScans(scanner, context.signal);
   /** @type {HTMLElement} */
   const stage = h(
     "div",
@@ -70,6 +71,27 @@ async function checkInPage(context) {
   await Promise.all([result.restore(), finder.refresh()]);
   const intro = "Each ticket is admitted once. Void tickets and those for other days are refused.";
   return consolePage("Check-in", { intro }, h("div", "check-in", scanner, stage), finder.element);
+}
+
+/**
+ * Moves the focus to the code's field at a scan's first character, which then lands there.
+ * @param {HTMLElement} scanner
+ * @param {AbortSignal} signal
+ */
+function catchScans(scanner, signal) {
+  /** @param {KeyboardEvent} event */
+  const redirect = ({ key, ctrlKey, metaKey, altKey }) => {
+    // Space presses the button that has the focus.
+    const isCharacter = key?.length === 1 && key !== " " && !ctrlKey && !metaKey && !altKey;
+    // A list is no text field: a scan into the list of trips would choose another trip.
+    const isTypingElsewhere = document.querySelector(":read-write:focus, dialog[open]") !== null;
+    if (!isCharacter || isTypingElsewhere) return;
+    const input = scanner.querySelector("input");
+    input?.focus({ preventScroll: true });
+    // Leftover text would spoil the code.
+    input?.select();
+  };
+  document.addEventListener("keydown", redirect, { signal });
 }
 
 /** @param {(code: string) => Promise<void>} check */

@@ -82,31 +82,29 @@ export function refused(error, override, onUndone) {
 }
 
 /**
- * A scan that is shown again. Its text keeps it from being taken for the next passenger's.
+ * A scan that is shown again. It has no colour, so that it is not taken for the next passenger's.
  * @param {string} outcome
  * @param {Schema<"CheckInState"> | null} state Null if the code named no valid ticket.
  * @param {Child} override
  * @param {() => void} onUndone
  */
 export function earlierScan(outcome, state, override, onUndone) {
-  const text = "This was the last scan.";
-  if (!state) return verdict("danger", REFUSALS[outcome] ?? REFUSALS.INVALID_TICKET, text);
+  /** @param {string} result @param {string} text @param {...Child} children */
+  const earlier = (result, text, ...children) =>
+    verdict("neutral", `Last scan: ${result.toLowerCase()}`, text, ...children);
+  const next = "Ready for the next ticket.";
+  if (!state) return earlier(REFUSALS[outcome] ?? REFUSALS.INVALID_TICKET, next);
   const { ticket, holder, checked_in_at, ...ride } = state;
   const details = facts(ticket, ride);
   const isAboutCheckIn = outcome === ADMITTED || outcome === "TICKET_USED";
   if (!isAboutCheckIn) {
-    const mayOverride = OVERRIDABLE.includes(outcome);
-    const tone = mayOverride ? "warning" : "danger";
-    return verdict(tone, REFUSALS[outcome], text, details, mayOverride && override);
+    return earlier(REFUSALS[outcome], next, details, OVERRIDABLE.includes(outcome) && override);
   }
   // The URL alone never makes a ticket read as admitted.
-  if (!checked_in_at) {
-    return verdict("neutral", "Not checked in", `${text} Its check-in was undone.`, details);
-  }
-  return verdict(
-    outcome === ADMITTED ? "success" : "danger",
-    outcome === ADMITTED ? joined("Admitted", ticketType(ticket)) : REFUSALS[outcome],
-    joined(holder, `${text} Checked in on ${dateAndTime(checked_in_at, ride.time_zone)}.`),
+  if (!checked_in_at) return earlier("Not checked in", `Its check-in was undone. ${next}`, details);
+  return earlier(
+    outcome === ADMITTED ? "Checked in" : REFUSALS[outcome],
+    joined(holder, `Checked in on ${dateAndTime(checked_in_at, ride.time_zone)}. ${next}`),
     details,
     undo(ticket, checked_in_at, onUndone),
   );

@@ -1,5 +1,6 @@
 // One waitlist entry: its position, then its offer.
 
+import { cancelUnpaid } from "../after-sale/shown-refund.js";
 import { userCommand, userRequest } from "../api/session.js";
 import { chooseAgainLink } from "../checkout/choose-again.js";
 import { countdown } from "../ui/countdown.js";
@@ -101,16 +102,15 @@ function waitingCard(entry, position, { reload }) {
 
 /** @param {Entry} entry @param {Offer} offer @param {ViewContext} context */
 function offerCard(entry, offer, { reload, signal }) {
-  const booking = /** @type {const} */ (`/bookings/${offer.booking_id}`);
   return statusCard(
     "check",
     "Tickets are waiting for you",
     "We have reserved them in your name. Pay in time to keep them.",
     countdown("Time to pay", offer.expires_at, signal),
     summary(entry),
-    linkButton("Review and pay", `#${booking}`),
+    linkButton("Review and pay", `#/bookings/${offer.booking_id}`),
     confirmButton("Decline the offer", "The tickets go to the next party on the waitlist.", () =>
-      userCommand(`${booking}/cancel`).then(reload),
+      cancelUnpaid(offer.booking_id).then(reload),
     ),
   );
 }

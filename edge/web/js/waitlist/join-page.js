@@ -2,7 +2,7 @@
 
 import { ApiError, request } from "../api/http.js";
 import { queueLink, queuePlace } from "../api/queue.js";
-import { forgetChange, userRequest } from "../api/session.js";
+import { currentUser, forgetChange, userRequest } from "../api/session.js";
 import {
   MAX_PASSENGERS,
   PASSENGER_LABELS,
@@ -10,7 +10,7 @@ import {
   passengersIn,
   passengersOf,
 } from "../checkout/passengers.js";
-import { keepInUrl } from "../router.js";
+import { keepInUrl, signInLink } from "../router.js";
 import { Availability } from "../show/availability.js";
 import {
   keepLegsInUrl,
@@ -21,9 +21,9 @@ import {
 } from "../show/stops.js";
 import { fill, h } from "../ui/dom.js";
 import { FormError } from "../ui/errors.js";
-import { field, form, labelled, submitButton, valuesOf } from "../ui/form.js";
+import { field, form, labelled, linkButton, submitButton, valuesOf } from "../ui/form.js";
 import { joined } from "../ui/format.js";
-import { backLink } from "../ui/layout.js";
+import { backLink, statusCard } from "../ui/layout.js";
 
 /** @import { Input } from "#api" */
 /** @import { Passenger } from "../api/types.js" */
@@ -40,6 +40,7 @@ const STEPS = [
 /** @param {import("../router.js").PageContext} context */
 export async function joinPage({ id, query, signal }) {
   const show = (await request("GET", `/shows/${id}`)).data;
+  if (currentUser()?.is_guest) return accountNeededPage(show);
   const { legs, isOutdated } = linkedLegs(show, query);
   const [availability, mine] = await Promise.all([
     Availability.load(show, legs),
@@ -59,6 +60,20 @@ export async function joinPage({ id, query, signal }) {
     isOutdated && !show.event_id && outdatedStopsNotice(availability),
     !show.event_id && show.stops.length > 2 && stopPicker(availability),
     h("div", "card", joinForm(availability, query)),
+  );
+}
+
+/** @param {import("../api/types.js").Show} show */
+function accountNeededPage({ id, title }) {
+  const text =
+    "You are booking as a guest. Your tickets stay valid when you sign in, and My bookings " +
+    "links to them.";
+  const signIn = linkButton("Sign in or create an account", signInLink());
+  return h(
+    "div",
+    "container page narrow stack",
+    backLink(title, `#/shows/${id}`),
+    statusCard("ticket", "The waitlist needs an account", text, signIn),
   );
 }
 
@@ -101,7 +116,7 @@ function joinForm(availability, query) {
     h("ul", "waitlist-steps muted", ...STEPS.map((step) => h("li", {}, step))),
     submitButton("Join the waitlist"),
   );
-  // The entries then outlast a sign-in and the waiting room.
+  // The entries then outlast a reload and the waiting room.
   element.addEventListener("input", () => {
     const values = valuesOf(element);
     const adjacent = together.checked ? "1" : "";

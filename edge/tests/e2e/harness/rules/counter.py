@@ -60,6 +60,7 @@ RULES = [
         needs_key=True,
     ),
     Rule("GET operator/counter/sales/{sale}", COUNTER),
+    Rule("GET operator/counter/attempt", can("counter"), needs_key=True),
     Rule("GET operator/counter/payouts", can("counter")),
     Rule("GET operator/counter/payouts/{owed_order}", COUNTER),
     Rule("POST operator/counter/payouts", COUNTER, {"order_id": "{owed_order}", "amount": 1500}),
