@@ -36,9 +36,10 @@ async function soldTrip(t) {
   return { owner, api, route, trip, account, booking: id, readPayment: () => call(payment) };
 }
 
-async function correctPosition(owner, position) {
+async function correctPosition(owner, position, consent) {
   await owner.press("Correct position");
   await owner.page.getByLabel("The vehicle").selectOption(position);
+  if (consent) await owner.page.getByLabel(consent).check();
   await owner.audit("trip-position");
   await owner.press("Save position");
 }
@@ -70,7 +71,7 @@ test("an early end shows its plan, and promises the buyer a refund for the rest"
 
 test("a cancellation lists the bookings without a refund, and staff refund them", async (t) => {
   const { owner, readPayment } = await soldTrip(t);
-  await correctPosition(owner, "Has arrived at Dale");
+  await correctPosition(owner, "Has arrived at Dale", "Yes, count 1 booking as travelled");
   await owner.page.getByRole("cell", { name: "Arrived" }).waitFor();
   await owner.press("Cancel trip");
   await owner.page.getByLabel("Did the trip run?").selectOption("yes");

@@ -5,47 +5,14 @@ import { test } from "node:test";
 
 import { PHONE } from "./buyer.js";
 import { useShop } from "./fixture.js";
-import { Seller } from "./seller.js";
 import { eventually } from "./shop.js";
+import { dialogClosed, TWO_PRICES, TWO_ZONES, valleyLine } from "./valley-line.js";
 
 const { shop, visit } = useShop();
-const TWO_ZONES = "name: Coach\nzone: First\nF1 F2\nzone: Standard\n1A 1B";
-const TWO_PRICES = [
-  { zone: "First", amount: 3500 },
-  { zone: "Standard", amount: 2000 },
-];
-
-async function createCompany() {
-  const seller = await Seller.create(shop, "valley");
-  const sessions = { owner: seller.owner };
-  for (const role of ["dispatcher", "conductor"]) {
-    const session = await shop.register();
-    await seller.api("/orgs/invites", { email: session.user.email, role });
-    const [, token] = (await shop.mail(session.user.email, /Seller/)).link.split("token=");
-    await shop.api("/orgs/invites/accept", { token }, session.access_token);
-    sessions[role] = session;
-  }
-  const names = ["Ash", "Birch", "Cedar", "Dale"];
-  const stops = names.map((name, index) => ({ name, minutes: 30 * index }));
-  const route = await seller.api("/operator/routes", { name: "Valley line", stops });
-  return { seller, sessions, route };
-}
-
-let created;
-
-/** A new trip from Ash to Dale. */
-async function newTrip(t, options) {
-  const { seller, sessions, route } = await (created ??= createCompany());
-  const trip = await seller.trip({ route_id: route.id, ...options });
-  const path = `/catalog/trips/${trip.id}`;
-  const openAs = (role, profile) =>
-    visit(t, `/console/trips/${trip.id}`, { session: sessions[role], ...profile });
-  return { seller, trip, path, openAs, map: `/operator/seat-maps/${trip.id}` };
-}
+const { newTrip } = valleyLine(shop, visit);
 
 const stopRow = ({ page }, name) =>
   page.getByRole("group", { name: "Stops" }).getByRole("row").filter({ hasText: name });
-const dialogClosed = ({ page }) => page.getByRole("dialog").waitFor({ state: "detached" });
 
 test("a conductor's phone shows the progress, each leg's load and the displaced", async (t) => {
   const { seller, trip, path, openAs } = await newTrip(t, { layout: TWO_ZONES });
@@ -145,6 +112,7 @@ test("a swap to other zones ends no booking, and a downgrade is shown and told",
   await dispatcher.assertSees("Not for sale afterwards: Deck. Ask an Owner or a Manager.");
   await page.getByLabel("New zone for First").selectOption("move:Standard");
   await outcome.getByText("Standard instead of First").waitFor();
+  await outcome.getByText("Refund: €15.00").waitFor();
   await dispatcher.audit("trip-swap-downgrade");
   await dispatcher.press("Swap and notify");
   await dialogClosed(dispatcher);

@@ -147,6 +147,13 @@ function announceReplay() {
   fill(byId("replay"), h("div", "notice info spread", text, close));
 }
 
+/** The notice is about the last press, so it ends when the user goes on. @param {Event} event */
+function endReplayNotice({ target }) {
+  const control = target instanceof Element && target.closest("a[href], button");
+  // A dialog with the result covers the notice until it is closed.
+  if (control && !control.closest("dialog")) fill(byId("replay"));
+}
+
 try {
   await loadShop();
   fill(byId("shop-name"), shop.name);
@@ -157,6 +164,7 @@ try {
   watchShownAgain(() => renderAgain(ROUTES));
   addEventListener(REPLAY_EVENT, announceReplay);
   addEventListener("submit", () => fill(byId("replay")));
+  addEventListener("click", endReplayNotice);
   render();
 } catch (error) {
   display(errorPage(error));

@@ -51,6 +51,7 @@ export const EXEMPT = {
     "POST /catalog/trips/{id}/end/preview",
     "POST /catalog/trips/{id}/hall/preview",
     "POST /catalog/trips/{id}/preview",
+    "POST /catalog/trips/{id}/progress/preview",
     "POST /catalog/trips/{id}/rebook/preview",
     "POST /catalog/trips/{id}/reseat/preview",
     "POST /catalog/trips/{id}/vehicle/preview",

@@ -23,6 +23,8 @@ export function disruptionNotice({ disruption, status, currency, booked_to_stop 
     booked_zones.length > 0 && `You travel all or part of the way in ${zones}.`,
     full_refund && "You can return your tickets for a full refund until you board.",
     refund_due > 0 && `As things stand, we refund ${money(refund_due, currency)} afterwards.`,
+    disruption.refund_unknown &&
+      "The difference in price is not known yet. The seller settles a lower price afterwards.",
     served && displaced && "If you board without a seat, the seller decides on the refund for it.",
   ].filter(Boolean);
   return sentences.length > 0 && h("p", "notice warning", sentences.join(" "));

@@ -50,6 +50,7 @@ export function openPreviewDialog(title, action, change) {
       : null;
   const isEdited = () => JSON.stringify(readRequest()) !== wanted;
 
+  /** @returns {Promise<void>} */
   async function load(pauseMs = 0) {
     const [own, request] = [++loads, readRequest()];
     wanted = JSON.stringify(request);
@@ -61,7 +62,10 @@ export function openPreviewDialog(title, action, change) {
     try {
       const { data: plan } = await change.preview(request);
       if (own !== loads) return;
-      fill(outcome, ...change.view(plan, request));
+      const content = change.view(plan, request);
+      // A view can fill in fields, such as the price of a renamed zone.
+      if (isEdited()) return load();
+      fill(outcome, ...content);
       shown = { request, plan };
       confirm.disabled = change.canApply?.(plan) === false;
     } catch (error) {

@@ -170,11 +170,23 @@ export function dialogButton(label, submitLabel, submit, ...fields) {
  * @param {...Child} fields
  */
 export function confirmAction(label, consequence, action, ...fields) {
-  const open = () => {
-    const confirm = submitButton(`Yes, ${label.toLowerCase()}`, "destructive");
-    openDialog(`${label}?`, confirm, action, [h("p", "muted", consequence), ...fields]);
-  };
-  return h("button", { class: "button quiet", type: "button", onclick: open }, label);
+  return quietButton(label, () => openConfirmation(label, consequence, action, fields));
+}
+
+/** @param {string} label @param {() => unknown} onclick */
+export function quietButton(label, onclick) {
+  return h("button", { class: "button quiet", type: "button", onclick }, label);
+}
+
+/**
+ * @param {string} label
+ * @param {Child} consequence
+ * @param {(values: Record<string, string>) => Promise<unknown>} action
+ * @param {Child[]} fields
+ */
+export function openConfirmation(label, consequence, action, fields) {
+  const confirm = submitButton(`Yes, ${label.toLowerCase()}`, "destructive");
+  openDialog(`${label}?`, confirm, action, [h("p", "muted", consequence), ...fields]);
 }
 
 /**

@@ -1,11 +1,19 @@
 // Cancelling a trip or show, and the bookings that get no refund for it.
 
 import { staffRequest } from "../console/api.js";
-import { checkbox, confirmAction, panel, select, table } from "../console/ui.js";
+import {
+  checkbox,
+  confirmAction,
+  openConfirmation,
+  panel,
+  quietButton,
+  select,
+  table,
+} from "../console/ui.js";
 import { may } from "../orgs/roles.js";
 import { reloadPage } from "../router.js";
 import { holderLabel } from "../ui/audience.js";
-import { h } from "../ui/dom.js";
+import { h, setText } from "../ui/dom.js";
 import { field } from "../ui/form.js";
 import { count, money } from "../ui/format.js";
 import { pagedList } from "../ui/paged-list.js";
@@ -13,6 +21,7 @@ import { write } from "./api.js";
 import { orderLink } from "./order-link.js";
 
 /** @import { Trip } from "./api.js" */
+/** @import { LiveTrip } from "./live-trip.js" */
 
 /** @param {Trip} trip */
 const neverLeft = (trip) => (trip.event_id ? "The show never began" : "The vehicle never left");
@@ -21,33 +30,52 @@ const neverLeft = (trip) => (trip.event_id ? "The show never began" : "The vehic
 const cancel = (trip, body) =>
   write("POST", `/catalog/trips/${trip.id}/cancel`, body).then(reloadPage);
 
-/** @param {Trip} trip */
-export function cancelButton(trip) {
-  const elsewhere = trip.tickets - trip.shop_tickets;
-  const others =
-    elsewhere > 0
-      ? ` Those sold elsewhere (${elsewhere}) end too; their seller must refund them.`
-      : "";
-  return confirmAction(
-    trip.event_id ? "Cancel show" : "Cancel trip",
-    `This cannot be undone. The shop's tickets (${trip.shop_tickets}) are refunded unless the ride or show is over, and their holders are notified.${others}`,
-    ({ reason, answer, keep }) =>
-      cancel(trip, {
-        reason,
-        not_departed: answer === "no",
-        ran: answer === "yes",
-        keep_bookings: Boolean(keep),
-      }),
-    field(
-      "Reason (optional)",
-      { name: "reason", maxlength: 200 },
-      `${holderLabel(trip)}s see this.`,
-    ),
-    trip.departed_stops > 0 && progressQuestion(trip),
-    !trip.event_id &&
-      trip.tickets > 0 &&
-      checkbox("Keep the bookings instead, to rebook them onto other trips", { name: "keep" }),
+/** @param {LiveTrip} live */
+export function cancelButton(live) {
+  const label = live.trip.event_id ? "Cancel show" : "Cancel trip";
+  return quietButton(label, () => openCancellation(live.trip, label));
+}
+
+/** @param {Trip} trip @param {string} label */
+function openCancellation(trip, label) {
+  const outcome = h("span", { role: "status" }, consequence(trip, false));
+  const keep = checkbox("Keep the bookings instead, to rebook them onto other trips", {
+    name: "keep",
+  });
+  keep.addEventListener("change", () =>
+    setText(outcome, consequence(trip, Boolean(keep.querySelector(":checked")))),
   );
+  /** @param {Record<string, string>} values */
+  const submit = (values) =>
+    cancel(trip, {
+      reason: values.reason,
+      not_departed: values.answer === "no",
+      ran: values.answer === "yes",
+      keep_bookings: Boolean(values.keep),
+    });
+  const hint = `${holderLabel(trip)}s see this.`;
+  openConfirmation(label, outcome, submit, [
+    field("Reason (optional)", { name: "reason", maxlength: 200 }, hint),
+    trip.departed_stops > 0 && progressQuestion(trip),
+    !trip.event_id && trip.tickets > 0 && keep,
+  ]);
+}
+
+/** @param {Trip} trip @param {boolean} keepsBookings */
+function consequence({ tickets, shop_tickets }, keepsBookings) {
+  const elsewhere = tickets - shop_tickets;
+  const sentences = keepsBookings
+    ? [
+        `The shop's tickets (${shop_tickets}) stay valid without a seat, and their holders are notified.`,
+        "Nothing is refunded now. Those that you do not rebook are refunded when their ride would be over.",
+        elsewhere > 0 && `Those sold elsewhere (${elsewhere}) are kept too.`,
+      ]
+    : [
+        `The shop's tickets (${shop_tickets}) are refunded unless the ride or show is over, and their holders are notified.`,
+        elsewhere > 0 &&
+          `Those sold elsewhere (${elsewhere}) end too; their seller must refund them.`,
+      ];
+  return ["This cannot be undone.", ...sentences].filter(Boolean).join(" ");
 }
 
 /** Ends the bookings that have outlived the cancellation of their trip. @param {Trip} trip */

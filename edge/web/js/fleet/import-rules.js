@@ -26,7 +26,7 @@ export class RuleFields {
     h(
       "div",
       {},
-      button("Add a rule for some trips", () => this.#add()),
+      button("Add a rule for some trips", () => this.#add().querySelector("input")?.focus()),
     ),
   );
   /** @type {RuleField[]} */
@@ -58,6 +58,7 @@ export class RuleFields {
     this.#rules.push(rule);
     this.#list.append(rule.element);
     this.#renumber();
+    return rule.element;
   }
 
   #renumber() {

@@ -1,6 +1,7 @@
 // Keeps the sections of a trip's page up to date, and leaves its forms alone.
 
 import { sleep } from "../api/clock.js";
+import { reloadPage } from "../router.js";
 import { fill, h, setText } from "../ui/dom.js";
 import { describeError } from "../ui/errors.js";
 import { read } from "./api.js";
@@ -18,12 +19,16 @@ export class LiveTrip {
   /** @type {((trip: Trip) => Promise<void>)[]} */
   #sections = [];
   #running = Promise.resolve();
+  #signal;
+  #wasLive;
 
   /** @param {Trip} trip @param {AbortSignal} signal */
   constructor(trip, signal) {
     /** As it was read last. */
     this.trip = trip;
-    this.#poll(signal);
+    this.#signal = signal;
+    this.#wasLive = isLive(trip);
+    this.#poll();
   }
 
   /** An element that follows the trip. It is hidden while it has no content. @param {Render} render */
@@ -53,6 +58,7 @@ export class LiveTrip {
   async #readAndDraw() {
     try {
       this.trip = await read(`/catalog/trips/${this.trip.id}`);
+      if (this.#needsNewPage()) return reloadPage();
       await Promise.all(this.#sections.map((draw) => draw(this.trip)));
       setText(this.warning, "");
     } catch (error) {
@@ -60,14 +66,25 @@ export class LiveTrip {
     }
   }
 
-  /** @param {AbortSignal} signal */
-  async #poll(signal) {
+  /** The seat map and the forms do not apply to a trip that has ended. */
+  #needsNewPage() {
+    // A reload would close the dialog, which may be waiting for the outcome of that very change.
+    const isInDialog = document.querySelector("dialog[open]") !== null;
+    return isLive(this.trip) !== this.#wasLive && !isInDialog && !this.#signal.aborted;
+  }
+
+  async #poll() {
     for (;;) {
       await sleep(isRefunding(this.trip) ? SHORT_INTERVAL_MS : INTERVAL_MS);
-      if (signal.aborted) return;
+      if (this.#signal.aborted) return;
       if (!document.hidden) await this.refresh();
     }
   }
+}
+
+/** Whether staff can still change it. @param {Trip} trip */
+export function isLive({ state }) {
+  return state !== "cancelled" && state !== "removed";
 }
 
 /** @param {Trip} trip */

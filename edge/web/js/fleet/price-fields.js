@@ -117,9 +117,25 @@ export class PriceFields {
    * @returns {Input<"Price">[]}
    */
   read(values, before = []) {
-    const prices = keepDefault(before, this.#entered(values));
+    const entered = this.#zones.map((_, index) => this.#priceAt(index, values));
+    const prices = keepDefault(before, entered);
     this.nameRows(prices);
     return prices;
+  }
+
+  /**
+   * For a preview: a zone whose fare is not entered yet has none, and so is off sale.
+   * @param {Record<string, string>} values
+   * @returns {Input<"Price">[]}
+   */
+  readSoFar(values) {
+    return this.#zones.map((zone, index) => {
+      try {
+        return this.#priceAt(index, values);
+      } catch {
+        return { zone, amount: 0, for_sale: false };
+      }
+    });
   }
 
   /** The API names a price by its place in the request. @param {Input<"Price">[]} sent */
@@ -132,20 +148,20 @@ export class PriceFields {
     }
   }
 
-  /** @param {Record<string, string>} values @returns {Input<"Price">[]} */
-  #entered(values) {
-    /** @param {string} name */
-    const minor = (name) => readAmount(values[name] ?? "0", this.currency);
-    return this.#zones.map((zone, index) => {
-      if (!values[this.#name("off-sale", index)])
-        return {
-          zone,
-          amount: minor(this.#name("amount", index)),
-          per_leg: minor(this.#name("leg", index)),
-        };
+  /**
+   * @param {number} index The zone's.
+   * @param {Record<string, string>} values
+   * @returns {Input<"Price">}
+   */
+  #priceAt(index, values) {
+    const zone = this.#zones[index];
+    if (values[this.#name("off-sale", index)]) {
       // The amounts stay for the day on which the zone goes on sale again.
       const { amount = 0, per_leg = 0 } = priceOf(this.#initial, zone) ?? {};
       return { zone, amount, per_leg, for_sale: false };
-    });
+    }
+    /** @param {"amount" | "leg"} kind */
+    const minor = (kind) => readAmount(values[this.#name(kind, index)] ?? "0", this.currency);
+    return { zone, amount: minor("amount"), per_leg: minor("leg") };
   }
 }

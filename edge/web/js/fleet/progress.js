@@ -1,12 +1,18 @@
 // The dialogs that correct how far a trip has come, and that end it early.
 
+import { hasPassed } from "../api/clock.js";
 import { staffQuery } from "../console/api.js";
-import { openDialog, select } from "../console/ui.js";
+import { openPreviewDialog } from "../console/preview-dialog.js";
+import { checkbox, select } from "../console/ui.js";
 import { reloadPage } from "../router.js";
-import { button, submitButton } from "../ui/form.js";
+import { h } from "../ui/dom.js";
+import { button } from "../ui/form.js";
+import { count, dateAndTime, money } from "../ui/format.js";
 import { write } from "./api.js";
 import { openPlannedChange } from "./planned-change.js";
+import { lastServed } from "./trip-progress.js";
 
+/** @import { Schema } from "#api" */
 /** @import { Trip } from "./api.js" */
 /** @import { LiveTrip } from "./live-trip.js" */
 
@@ -16,22 +22,59 @@ export function progressButton(live) {
 }
 
 /** @param {Trip} trip */
-function openProgress({ id, stops, departed_stops, names_id }) {
-  const reached = stops.map(({ name }, index) =>
-    index === stops.length - 1 ? `Has arrived at ${name}` : `Has left ${name}`,
-  );
+function openProgress(trip) {
+  const path = /** @type {const} */ (`/catalog/trips/${trip.id}/progress`);
+  const end = lastServed(trip);
+  const reached = trip.stops
+    .slice(0, end + 1)
+    .map(({ name }, index) => (index === end ? `Has arrived at ${name}` : `Has left ${name}`));
   const options = ["Has not departed", ...reached].map((label, n) => ({ value: `${n}`, label }));
-  const hint =
-    "An earlier position reopens sales and refunds, until the next time in the timetable. " +
-    "Report a delay as well, so that passengers are told.";
-  /** @param {Record<string, string>} values */
-  const submit = (values) => {
-    const body = { departed_stops: Number(values.stops), if_names: names_id };
-    return write("POST", `/catalog/trips/${id}/progress`, body).then(reloadPage);
-  };
-  openDialog("Correct position", submitButton("Save position"), submit, [
-    select("The vehicle", { name: "stops", value: `${departed_stops}` }, options, hint),
-  ]);
+  // The times of the stops after an early end pass too.
+  const present = Math.min(trip.departed_stops, end + 1);
+  openPreviewDialog("Correct position", "Save position", {
+    fields: [select("The vehicle", { name: "stops", value: `${present}` }, options)],
+    request: (values) => ({ departed_stops: Number(values.stops), if_names: trip.names_id }),
+    preview: (body) => staffQuery(`${path}/preview`, body),
+    view: (plan, body) => progressView(trip, plan, present, body.departed_stops),
+    apply: (body) => write("POST", path, body).then(reloadPage),
+  });
+}
+
+/**
+ * @param {Trip} trip
+ * @param {Schema<"ProgressPlan">} plan
+ * @param {number} present How many stops the trip has left.
+ * @param {number} corrected
+ */
+function progressView(trip, { rides_over, refund }, present, corrected) {
+  const boarding = trip.stops.slice(0, -1);
+  const passed = boarding.slice(Math.min(present, corrected), Math.max(present, corrected));
+  const names = passed.flatMap((stop) => (stop.no_boarding ? [] : stop.name)).join(", ");
+  const bookings = count(rides_over, "booking");
+  const lines = [
+    names && corrected > present && `Sales, returns and exchanges end at ${names}.`,
+    names &&
+      corrected < present &&
+      `Sales and refunds reopen at ${names}, until the next time in the timetable.`,
+    rides_over > 0 && `The ride is over for ${bookings} of the shop.`,
+    refund > 0 &&
+      `The shop refunds ${money(refund, trip.currency)} at once. That cannot be undone.`,
+    "Passengers get no message about the position. If the vehicle is late, report a delay as well.",
+  ];
+  return [
+    corrected > present && earlyWarning(trip, corrected - 1),
+    h("ul", {}, ...lines.map((line) => line && h("li", {}, line))),
+    rides_over > 0 && checkbox(`Yes, count ${bookings} as travelled`, { required: "" }),
+  ];
+}
+
+/** Nothing once the stop's time has passed. @param {Trip} trip @param {number} index */
+function earlyWarning(trip, index) {
+  const { arrival, departure } = trip.stops[index];
+  const due = index === lastServed(trip) ? (arrival ?? departure) : (departure ?? arrival);
+  if (!due || hasPassed(due)) return null;
+  const time = dateAndTime(due, trip.time_zones[index]);
+  return h("p", "notice warning", `This is ahead of the timetable, which has ${time}.`);
 }
 
 /** Nothing if the trip has no stop at which it could end. @param {LiveTrip} live */

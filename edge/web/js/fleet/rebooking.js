@@ -8,11 +8,14 @@ import { FormError } from "../ui/errors.js";
 import { form, linkButton, submitButton } from "../ui/form.js";
 import { count, dateAndTime, joined } from "../ui/format.js";
 import { write } from "./api.js";
+import { refundNote, refundNotice } from "./zone-refunds.js";
 
 /** @import { Trip } from "./api.js" */
 /** @typedef {import("#api").Schema<"RebookingPlan">} Plan */
 /** @typedef {Plan["bookings"][number]} Party */
 
+/** For one rebooking. */
+const MAX_TRIPS = 16;
 /** @type {Record<NonNullable<Party["left"]>, string>} */
 const REASONS = {
   not_served: "No chosen trip serves its ride",
@@ -46,8 +49,13 @@ async function openRebooking(trip, title, all) {
       joined(dateAndTime(departs_at, trip.time_zones[0]), title),
     ]),
   );
-  const boxes = [...names].map(([value, label], index) =>
-    checkbox(label, { value, checked: index === 0 }),
+  const ids = [...names.keys()].slice(0, MAX_TRIPS);
+  const { bookings } = (await preview({ to: ids })).data;
+  const used = bookings.flatMap((party) => party.to ?? []);
+  // If no trip has room, the preview of all of them says so.
+  const chosen = new Set(used.length > 0 ? used : ids);
+  const boxes = [...names].map(([value, label]) =>
+    checkbox(label, { value, checked: chosen.has(value) }),
   );
   const choice = h("fieldset", "ticket-choice", h("legend", {}, "Move them to"), ...boxes);
   const request = () => {
@@ -96,9 +104,12 @@ function planView({ bookings, remaining }, names) {
     );
   /** @param {Party} party */
   const result = (party) =>
-    party.left ? REASONS[party.left] : withNote(names.get(party.to ?? "") ?? "", notes(party));
+    party.left
+      ? REASONS[party.left]
+      : withNote(names.get(party.to ?? "") ?? "", notes(party), refundNote(party.refund));
   return [
     h("p", left > 0 ? "notice warning" : "notice info", summary),
+    refundNotice(bookings),
     table(
       "Who goes where",
       [

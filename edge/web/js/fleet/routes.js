@@ -62,8 +62,7 @@ export async function routePage({ id, query, org }) {
     no_alighting: false,
   });
   const stops = route?.stops ?? (opposite ? reversed(opposite.stops) : [blank(), blank()]);
-  const list = h("ol", "route-stops");
-  const draw = () => fill(list, ...stops.map((_, index) => stopRow(stops, index, blank, draw)));
+  const draw = stopList(stops, blank);
   const zones = Intl.supportedValuesOf("timeZone").map((value) => h("option", { value }));
   const done = () => go("/routes");
   const overlap = new OverlapConsent();
@@ -94,7 +93,7 @@ export async function routePage({ id, query, org }) {
     ),
     draw(),
     h("datalist", { id: "time-zones" }, ...zones),
-    button("Add stop", () => (stops.push(blank()), draw())),
+    button("Add stop", () => draw(stops.push(blank()) - 1)),
     route &&
       h(
         "p",
@@ -144,11 +143,27 @@ async function identifyStops(stops, savedNames) {
 }
 
 /**
+ * Returns the function that draws the list, and can move the focus to one stop's name.
+ * @param {RouteStop[]} stops
+ * @param {() => RouteStop} blank
+ */
+function stopList(stops, blank) {
+  const list = h("ol", "route-stops");
+  /** @returns {HTMLElement} */
+  const draw = (focused = -1) => {
+    fill(list, ...stops.map((_, index) => stopRow(stops, index, blank, draw)));
+    list.children[focused]?.querySelector("input")?.focus();
+    return list;
+  };
+  return draw;
+}
+
+/**
  * Edits the stop in place.
  * @param {RouteStop[]} stops
  * @param {number} index
  * @param {() => RouteStop} blank
- * @param {() => void} draw
+ * @param {(focused: number) => void} draw
  */
 function stopRow(stops, index, blank, draw) {
   const stop = stops[index];
@@ -169,8 +184,8 @@ function stopRow(stops, index, blank, draw) {
   };
   const [isFirst, isLast] = [index === 0, index === stops.length - 1];
   const number = { type: "number", min: 0 };
-  const insert = () => (stops.splice(index + 1, 0, blank()), draw());
-  const remove = () => (stops.splice(index, 1), draw());
+  const insert = () => (stops.splice(index + 1, 0, blank()), draw(index + 1));
+  const remove = () => (stops.splice(index, 1), draw(Math.min(index, stops.length - 1)));
   return h(
     "li",
     {},

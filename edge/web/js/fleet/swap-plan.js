@@ -2,10 +2,11 @@
 
 import { NO_SEAT } from "../checkout/stretches.js";
 import { checkbox, table, withNote } from "../console/ui.js";
-import { whomToAsk } from "../orgs/roles.js";
+import { may, whomToAsk } from "../orgs/roles.js";
 import { h } from "../ui/dom.js";
 import { count } from "../ui/format.js";
 import { seatList } from "../ui/seats.js";
+import { refundNote, refundNotice } from "./zone-refunds.js";
 
 /** @import { Schema } from "#api" */
 
@@ -20,16 +21,22 @@ export function planView(plan, lifted = []) {
   const hasLoss = unfit + shrunk > 0 || moves.some(isNotAsSold);
   const columns = [
     { label: "Now", cell: (/** @type {Move} */ it) => withNote(before(it), it.order_reference) },
-    { label: "Afterwards", cell: after },
+    {
+      label: "Afterwards",
+      cell: (/** @type {Move} */ it) => withNote(after(it, plan), refundNote(it.refund)),
+    },
   ];
   const [lines, consent, unlisted] = [
     otherChanges(plan),
     losses(plan),
     moved + unfit - moves.length,
   ];
-  const offSale = plan.off_sale_zones.join(", ");
+  // Staff who set prices see this in the fields for them.
+  const offSale = !may("pricing") && plan.off_sale_zones.join(", ");
   return [
     h("p", `notice ${hasLoss ? "warning" : "info"}`, summary(plan, lifted)),
+    refundNotice(moves),
+    mergeNotice(plan),
     moves.length > 0 && table("Changed bookings and blocks", columns, moves),
     unlisted > 0 && h("p", "muted", `The list leaves out ${count(unlisted, "further booking")}.`),
     ...relabelledSeats(plan),
@@ -50,14 +57,17 @@ function summary(plan, lifted) {
   const fitting = moves.filter((move) => !move.unfit_reason);
   const blocks = fitting.filter((move) => move.is_block);
   /** @param {Move} move */
-  const stays = (move) => move.same_seats || looksUnchanged(move);
+  const stays = (move) => move.same_seats || (looksUnchanged(move) && !hasNoPlace(move));
+  // A change needs no consent for a booking that lacks its place already.
+  const unseated = fitting.filter((it) => hasNoPlace(it) && !it.is_block).length;
   const staying = plan.same_seats + fitting.filter((it) => !it.same_seats && stays(it)).length;
-  const reseated = moved - staying - rides_over - blocks.filter((it) => !stays(it)).length;
+  const movedBlocks = blocks.filter((it) => !stays(it)).length;
+  const reseated = moved - staying - rides_over - unseated - movedBlocks;
   // The plan counts a block that stays as it is like a booking.
   const blockIds = new Set([...lifted, ...moves.map((move) => move.block_id)]);
   const keptBlocks = plan.blocks.filter((it) => !blockIds.has(it.block_id)).length;
   const same = kept + staying - keptBlocks - blocks.filter(stays).length;
-  const unfit = plan.unfit_bookings + plan.unfit_holds;
+  const unfit = plan.unfit_bookings + plan.unfit_holds + unseated;
   const inOtherZone = moves.filter((move) => move.other_zones.length > 0).length;
   return [
     `${count(same + reseated + rides_over + unfit, "booking")}: ${same} with the same seats, ${reseated} reseated, ${unfit} not as sold.`,
@@ -69,6 +79,14 @@ function summary(plan, lifted) {
   ]
     .filter(Boolean)
     .join(" ");
+}
+
+/** A plan lists no booking that keeps its seats, even if it loses its zone. @param {SwapPlan} plan */
+function mergeNotice({ zone_mapping, renamed_zones, kept }) {
+  const merged = Object.keys(zone_mapping).filter((zone) => !Object.hasOwn(renamed_zones, zone));
+  if (merged.length === 0 || kept === 0) return null;
+  const text = `Bookings in ${merged.join(", ")} that keep their seats are not listed. Any refund for them is not known yet.`;
+  return h("p", "notice warning", text);
 }
 
 /** @param {SwapPlan} plan */
@@ -98,24 +116,34 @@ function looksUnchanged(move) {
 }
 
 /** @param {Move} move */
+function hasNoPlace({ new_zones, same_seats, ride_over, joined }) {
+  return new_zones.length === 0 && !same_seats && !ride_over && !joined;
+}
+
+/** @param {Move} move */
 function before(move) {
   const zones = move.zones.join(", ");
   const places = seatList(move) || (zones ? `Unnumbered places in ${zones}` : NO_SEAT);
   return move.is_block ? `Block of ${places}` : places;
 }
 
-/** @param {Move} move */
-function after(move) {
+/** @param {Move} move @param {SwapPlan} plan */
+function after(move, { renamed_zones }) {
   if (move.unfit_reason && !move.is_kept)
     return `The ${move.is_block ? "block" : "reservation"} ends: ${move.unfit_reason}`;
   if (move.ride_over) return "Has arrived, and needs no place";
   if (move.joined) return "No seat change needed";
   const [zones, newZones] = [move.zones.join(", "), move.new_zones.join(", ")];
   if (move.is_kept && !newZones) return `${NO_SEAT}. The booking stays.`;
+  const newNames = new Map(Object.entries(renamed_zones));
+  const underNewNames = new Set(move.zones.map((zone) => newNames.get(zone) ?? zone));
+  const hasOtherZones =
+    underNewNames.size !== move.new_zones.length ||
+    move.new_zones.some((zone) => !underNewNames.has(zone));
   const kinds = move.lost_attributes.join(" or ").replaceAll("_", "-");
   const notes = [
     move.missing > 0 && `no seat yet for ${move.missing} on all or a part of the ride`,
-    zones && zones !== newZones && `${newZones} instead of ${zones}`,
+    zones && hasOtherZones && `${newZones} instead of ${zones}`,
     kinds && `no ${kinds} seat`,
     move.shortened && "a shorter ride",
   ].filter(Boolean);

@@ -5,7 +5,6 @@ import { openPreviewDialog } from "../console/preview-dialog.js";
 import { reloadWithWarning, select } from "../console/ui.js";
 import { may } from "../orgs/roles.js";
 import { fill, h } from "../ui/dom.js";
-import { button } from "../ui/form.js";
 import { write } from "./api.js";
 import { BlockChoices } from "./block-choices.js";
 import { busField, hallOptions } from "./fields.js";
@@ -42,12 +41,7 @@ const RENAME = "rename:";
 const MOVE = "move:";
 
 /** @param {Trip} trip @param {Bus[]} buses */
-export function swapButton(trip, buses) {
-  return button("Swap vehicle", () => openSwap(trip, buses));
-}
-
-/** @param {Trip} trip @param {Bus[]} buses */
-function openSwap(trip, buses) {
+export function openSwap(trip, buses) {
   const path = /** @type {const} */ (`/catalog/trips/${trip.id}/vehicle`);
   const prices = new PriceFields(trip.currency, trip.prices);
   const overlap = new OverlapConsent();
@@ -102,15 +96,18 @@ function openLayoutChange(trip, prices, source) {
     fill(zones, ...zoneFields(trip, source.choices[choice.selectedIndex].zones));
   choice.addEventListener("change", showZones);
   showZones();
-  const request = () => {
+  // Other roles send no prices. The server then keeps them, and leaves a new zone off sale.
+  const setsPrices = may("pricing");
+  /** @param {Record<string, string>} values */
+  const request = (values) => {
     const other_zones = chosenZones(zones, MOVE).map(([zone, to]) => ({ zone, to }));
     return {
       target: { id: choice.value, unblock: source.blocks?.lifted ?? [], other_zones },
       zone_mapping: Object.fromEntries(chosenZones(zones, RENAME)),
+      // They decide what a move to another zone refunds.
+      prices: setsPrices ? prices.readSoFar(values) : null,
     };
   };
-  // Other roles send no prices. The server then keeps them, and leaves a new zone off sale.
-  const setsPrices = may("pricing");
   const hint =
     trip.route_id &&
     trip.use_fare_table &&
@@ -118,11 +115,9 @@ function openLayoutChange(trip, prices, source) {
   const priceFields = setsPrices ? [prices.element, hint] : [];
   openPreviewDialog(source.title, `${source.verb} and notify`, {
     fields: [source.field, zones],
-    below: (outcome) => [source.blocks?.element, outcome, ...priceFields, source.consent],
+    below: (outcome) => [source.blocks?.element, ...priceFields, outcome, source.consent],
     request,
-    // The prices do not affect who fits.
-    preview: ({ target, zone_mapping }) =>
-      source.preview(target, { zone_mapping, prices: setsPrices ? [{ amount: 1 }] : null }),
+    preview: ({ target, ...change }) => source.preview(target, change),
     view(plan, { target }) {
       prices.follow(plan.zone_mapping);
       source.blocks?.show(plan.blocks);

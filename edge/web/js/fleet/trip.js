@@ -11,36 +11,36 @@ import { dateAndTime, joined } from "../ui/format.js";
 import { read, readAll, write } from "./api.js";
 import { cancelButton, unrefundedPanel } from "./cancellation.js";
 import { displacedPanel } from "./displaced.js";
-import { LiveTrip } from "./live-trip.js";
+import { isLive, LiveTrip } from "./live-trip.js";
 import { OverlapConsent } from "./overlap.js";
 import { offSalePanel } from "./price-review.js";
 import { earlyEndButton, progressButton } from "./progress.js";
 import { rebookButton } from "./rebooking.js";
 import { delayButton, rescheduleButton } from "./retime.js";
-import { openHallChange, swapButton } from "./swap.js";
-import { progressPanel } from "./trip-progress.js";
+import { openHallChange, openSwap } from "./swap.js";
+import { lastServed, progressPanel } from "./trip-progress.js";
 import { refundsPanel } from "./trip-refunds.js";
 import { crewPanel, pricePanel } from "./trip-settings.js";
 import { aspectNames, stateBadge, ticketCount } from "./trips.js";
 import { waitingRoomPanel } from "./waiting-room.js";
 
 /** @import { ConsoleContext } from "../console/frame.js" */
-/** @import { Trip } from "./api.js" */
+/** @import { Child } from "../ui/dom.js" */
+/** @import { Bus, Trip } from "./api.js" */
 
 /** @param {ConsoleContext} context */
 export async function tripPage({ id, query, signal }) {
   const trip = await read(`/catalog/trips/${id}`);
   const live = new LiveTrip(trip, signal);
-  const isLive = !["cancelled", "removed"].includes(trip.state);
   const isJourney = !trip.event_id;
-  const mayEdit = isLive && may("catalog");
+  const mayEdit = isLive(trip) && may("catalog");
   const back =
     !isJourney && may("catalog")
       ? { label: "Events", href: "#/console/events" }
       : { label: "Trips", href: "#/console/trips" };
   const intro = joined(dateAndTime(trip.starts_at, trip.time_zones[0]), trip.venue);
-  const [actions, ...sections] = await Promise.all([
-    isLive ? changeButtons(live) : [],
+  const [changes, ...sections] = await Promise.all([
+    isLive(trip) && changeButtons(live),
     live.section(summary),
     shortcuts(trip),
     offSalePanel(trip),
@@ -48,39 +48,48 @@ export async function tripPage({ id, query, signal }) {
     live.section((now) => unrefundedPanel(now, query)),
     may("check_in") && live.section((now) => displacedPanel(now, may("catalog"))),
     isJourney && live.section(progressPanel),
-    isLive && seatControl(trip, mayEdit, signal, () => live.refresh()),
+    isLive(trip) && seatControl(trip, mayEdit, signal, () => live.refresh()),
     pricePanel(trip, mayEdit && may("pricing")),
     mayEdit && waitingRoomPanel(trip),
-    isJourney && crewPanel(trip, isLive && may("fleet")),
+    isJourney && crewPanel(trip, isLive(trip) && may("fleet")),
   ]);
-  return consolePage(trip.title, { back, intro, actions }, live.warning, ...sections);
+  return consolePage(trip.title, { back, intro, actions: [changes] }, live.warning, ...sections);
 }
 
-/** @param {LiveTrip} live */
+/**
+ * They follow the trip. A button outlasts a refresh, so it reads the trip when it is pressed.
+ * @param {LiveTrip} live
+ */
 async function changeButtons(live) {
+  /** @param {Child[]} buttons */
+  const toolbar = (buttons) => (buttons.some(Boolean) ? h("div", "toolbar", ...buttons) : null);
+  if (!live.trip.event_id) {
+    const buses = may("fleet") ? await readAll("/operator/buses") : [];
+    return live.section((now) => (isLive(now) ? toolbar(journeyButtons(live, buses)) : null));
+  }
+  if (!may("catalog")) return null;
+  const halls = await readAll("/catalog/halls");
+  return toolbar([
+    rescheduleButton(live.trip),
+    halls.length > 0 && button("Change hall", () => openHallChange(live.trip, halls)),
+    cancelButton(live),
+  ]);
+}
+
+/** @param {LiveTrip} live @param {Bus[]} buses */
+function journeyButtons(live, buses) {
   const { trip } = live;
   const mayEdit = may("catalog");
-  const mayFollow = mayEdit && trip.state !== "departed";
-  if (trip.event_id) {
-    if (!mayEdit) return [];
-    const halls = await readAll("/catalog/halls");
-    return [
-      rescheduleButton(trip),
-      halls.length > 0 && button("Change hall", () => openHallChange(trip, halls)),
-      cancelButton(trip),
-    ];
-  }
-  const buses = may("fleet") ? await readAll("/operator/buses") : [];
-  const others = buses.filter((bus) => bus.id !== trip.bus_id);
-  const hasArrived = trip.departed_stops === trip.stops.length;
+  const otherBuses = () => buses.filter((bus) => bus.id !== live.trip.bus_id);
+  const hasArrived = trip.departed_stops > lastServed(trip);
   return [
     mayEdit && delayButton(live),
     mayEdit && progressButton(live),
     mayEdit && earlyEndButton(live),
-    others.length > 0 && swapButton(trip, others),
+    otherBuses().length > 0 && button("Swap vehicle", () => openSwap(live.trip, otherBuses())),
     mayEdit && trip.tickets > 0 && !hasArrived && rebookButton(trip, { all: true }),
-    mayFollow && followButton(trip),
-    mayEdit && cancelButton(trip),
+    mayEdit && trip.state !== "departed" && followButton(live),
+    mayEdit && cancelButton(live),
   ];
 }
 
@@ -126,10 +135,15 @@ function shortcuts(trip) {
   );
 }
 
-/** Nothing if the trip has no override that this role can drop. @param {Trip} trip */
-function followButton({ id, overrides }) {
-  const offered = overrides.filter((aspect) => aspect !== "prices" || may("pricing"));
-  if (offered.length === 0) return null;
+/** Nothing if the trip has no override that this role can drop. @param {LiveTrip} live */
+function followButton(live) {
+  const offered = () => live.trip.overrides.filter((it) => it !== "prices" || may("pricing"));
+  const open = () => openFollow(live.trip.id, offered());
+  return offered().length > 0 && button("Follow schedule", open);
+}
+
+/** @param {string} id @param {Trip["overrides"]} offered */
+function openFollow(id, offered) {
   const overlap = new OverlapConsent();
   /** @param {Record<string, string>} values */
   const submit = (values) => {
@@ -137,12 +151,10 @@ function followButton({ id, overrides }) {
     const body = { aspects, if_vehicle_free: overlap.isMissing };
     return write("POST", `/catalog/trips/${id}/follow`, body).catch(overlap.ask).then(reloadPage);
   };
-  return button("Follow schedule", () =>
-    openDialog("Follow schedule", submitButton("Apply and notify"), submit, [
-      ...offered.map((name) =>
-        checkbox(`Use the schedule's ${aspectNames([name])}`, { name, checked: true }),
-      ),
-      overlap.element,
-    ]),
-  );
+  openDialog("Follow schedule", submitButton("Apply and notify"), submit, [
+    ...offered.map((name) =>
+      checkbox(`Use the schedule's ${aspectNames([name])}`, { name, checked: true }),
+    ),
+    overlap.element,
+  ]);
 }

@@ -19,6 +19,7 @@ RULES = [
     Rule("POST operator/schedules/{schedule}/preview", OWN, fleet.SCHEDULE),
     Rule("POST catalog/trips/{own_trip}/delay/preview", OWN, {"minutes": 5}),
     Rule("POST catalog/trips/{own_trip}/progress", OWN, {"departed_stops": 0}),
+    Rule("POST catalog/trips/{own_trip}/progress/preview", OWN, {"departed_stops": 0}),
     Rule("POST catalog/trips/{own_trip}/end", OWN, {"last_stop": 1, "force": True}),
     Rule("POST catalog/trips/{own_trip}/end/preview", OWN, {"last_stop": 1}),
     Rule("POST catalog/trips/{own_trip}/reseat", OWN, {"block": {"seats": ["1A"]}}),
