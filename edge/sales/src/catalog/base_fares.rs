@@ -117,7 +117,14 @@ impl BaseFares {
         self.for_zone(&zone.name).is_none() && self.of(zone).is_ok_and(|it| it != for_all_zones)
     }
 
-    /// A value for comparing zones and dates, also where none of them is on sale. Never charge it.
+    /// The fare that a refund can be computed from. A zone that is off sale keeps its amounts, and
+    /// those are 0 if it never had a price.
+    pub(crate) fn known(&self, zone: &PricedZone) -> Option<i64> {
+        self.of(zone).ok().filter(|&fare| fare > 0 || !zone.is_off_sale)
+    }
+
+    /// A value for comparing zones and dates, also where none of them is on sale. Never charge or
+    /// refund it.
     pub(crate) fn weight(&self, zone: &PricedZone) -> i64 {
         let nearest = || self.listed(None).unwrap_or(0).max(zone.price(self.legs));
         self.of(zone).unwrap_or_else(|_| nearest())

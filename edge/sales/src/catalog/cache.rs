@@ -19,7 +19,7 @@ use super::fare_tables::{self, IndexedTable};
 use super::listing::{self, ShowFilter};
 use super::seat_labels::SeatLabels;
 use super::show_view::ShowView;
-use super::shows::{self, Show};
+use super::shows::{self, Show, Terms};
 use crate::app::App;
 
 /// How soon a change made by another process is seen.
@@ -34,11 +34,41 @@ const MAX_LABELS: u64 = 500_000;
 pub struct SeatZones {
     /// Each seat's index for `Terms::zone_at`, by its name in Unicode NFC.
     indexes: HashMap<String, usize>,
+    /// The seats of the zones without a price, each with its position in `Terms::unpriced`.
+    unpriced: HashMap<String, usize>,
     /// The trip had other names than the show when its seats were read.
     pub(crate) is_of_other_names: bool,
 }
 
 impl SeatZones {
+    /// `seats` has the name of each seat and of its zone.
+    pub(super) fn new<'a>(
+        terms: &Terms,
+        seats: impl Iterator<Item = (&'a String, &'a String)>,
+    ) -> Self {
+        let priced: HashMap<_, _> = terms.all_zones().map(|zone| &zone.name).zip(0..).collect();
+        let others: HashMap<_, _> = terms.unpriced.iter().zip(0..).collect();
+        let mut indexes = HashMap::new();
+        let mut unpriced = HashMap::new();
+        for (seat, zone) in seats {
+            if let Some(&index) = priced.get(zone) {
+                indexes.insert(seat.nfc().collect(), index);
+            } else if let Some(&position) = others.get(zone) {
+                unpriced.insert(seat.nfc().collect(), position);
+            }
+        }
+        Self { indexes, unpriced, is_of_other_names: false }
+    }
+
+    /// The name of the seat's zone, also if that has no price.
+    pub(crate) fn name<'a>(&self, terms: &'a Terms, seat: &str) -> Option<&'a String> {
+        let seat = String::from_iter(seat.nfc());
+        match self.indexes.get(&seat) {
+            Some(&index) => Some(&terms.zone_at(index).name),
+            None => terms.unpriced.iter().nth(*self.unpriced.get(&seat)?),
+        }
+    }
+
     pub(crate) fn get(&self, seat: &String) -> Option<&usize> {
         self.indexes.get(seat)
     }
@@ -62,7 +92,8 @@ pub struct ShowCache {
 
 impl ShowCache {
     pub fn new(store: Store) -> Self {
-        let weight = |seats: &Arc<SeatZones>| seats.indexes.len() as u32 + 1;
+        let weight =
+            |seats: &Arc<SeatZones>| (seats.indexes.len() + seats.unpriced.len()) as u32 + 1;
         Self {
             store,
             shows: Cache::new(MAX_SHOWS, Some(SHOW_TTL)),
@@ -110,14 +141,10 @@ impl ShowCache {
         let load = async {
             let read =
                 cluster.call(trip, |client| client.trip(trip, TripView::with_seats())).await?;
-            let zones: HashMap<_, _> =
-                show.terms.all_zones().map(|zone| &zone.name).zip(0..).collect();
-            let is_of_other_names = show.terms.has_other_names(read.names_id);
-            let seats = read
-                .seats
-                .into_iter()
-                .filter_map(|seat| Some((seat.name.nfc().collect(), *zones.get(&seat.zone)?)));
-            Result::<_>::Ok(Arc::new(SeatZones { indexes: seats.collect(), is_of_other_names }))
+            let seats = read.seats.iter().map(|seat| (&seat.name, &seat.zone));
+            let mut zones = SeatZones::new(&show.terms, seats);
+            zones.is_of_other_names = show.terms.has_other_names(read.names_id);
+            Result::<_>::Ok(Arc::new(zones))
         };
         let key = format!("{} {trip}", show.revision);
         let zones = self.seat_zones.get_or_load(&key, load).await?;

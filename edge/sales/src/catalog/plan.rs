@@ -1,6 +1,7 @@
 //! What an update or a vehicle swap would do, as staff see it.
 
 use std::collections::{BTreeMap, HashSet};
+use std::sync::Arc;
 
 use base::error::{Error, Result};
 use base::time::Time;
@@ -12,9 +13,11 @@ use serde::Serialize;
 use tokio::task::spawn_blocking;
 use utoipa::ToSchema;
 
+use super::cache::SeatZones;
 use super::seat_labels::SeatLabels;
 use super::shows::Show;
 use crate::app::App;
+use crate::orders::disruption::preview::{NewPlaces, ZoneRefund};
 use crate::orders::reads;
 
 const MAX_RELABELLINGS: usize = 100;
@@ -59,8 +62,10 @@ pub struct ChangePlan {
     waitlist: Vec<ChangedWaiting>,
     /// The present blocks, except in the plan of a delay. They carry over unless they are lifted.
     blocks: Vec<PresentBlock>,
-    /// The new name of each renamed zone.
+    /// The new name of each zone that is renamed or merged.
     zone_mapping: BTreeMap<String, String>,
+    /// The part of `zone_mapping` whose passengers have what they bought.
+    renamed_zones: BTreeMap<String, String>,
     /// The seasons of this date that cannot be sold with its new layout.
     pub paused_seasons: Vec<PausedSeason>,
     /// The zones of the new layout that are not for sale.
@@ -89,6 +94,12 @@ struct SwapMove {
     /// The id of its booking in the cluster.
     #[serde(skip)]
     hold: Option<String>,
+    /// `None` unless it is a booking that gets places.
+    #[serde(skip)]
+    new_places: Option<NewPlaces>,
+    /// Present if a booking of the shop travels in another zone afterwards.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    refund: Option<ZoneRefund>,
     /// Null unless it belongs to an order of the shop.
     order_reference: Option<String>,
     seats: Vec<String>,
@@ -224,6 +235,8 @@ impl From<pb::PreviewUpdateResponse> for ChangePlan {
         let departed_stops = plan.progress.as_ref().map_or(0, |it| it.departed_stops);
         let moves = plan.moves.into_iter().map(|one| SwapMove {
             hold: one.hold.as_ref().and_then(booking_id),
+            new_places: NewPlaces::of_move(&one),
+            refund: None,
             order_reference: None,
             is_block: is_block(&one),
             block_id: match &one.hold {
@@ -299,6 +312,7 @@ impl From<pb::PreviewUpdateResponse> for ChangePlan {
             waitlist: waitlist.collect(),
             blocks: Vec::new(),
             zone_mapping: zones.collect(),
+            renamed_zones: BTreeMap::new(),
             paused_seasons: Vec::new(),
             off_sale_zones: Vec::new(),
         }
@@ -346,6 +360,46 @@ impl ChangePlan {
             let id = &show.trip_id;
             let trip = app.cluster.call(id, |client| client.trip(id, TripView::with_seats()));
             plan.list_relabelled(trip.await?.seats, &old, &new);
+        }
+        Ok(plan)
+    }
+
+    /// Adds what moves to other zones would refund. `after` is the show with the zones and prices
+    /// that it would have, and `layout` its new one.
+    #[base::boxed]
+    pub async fn with_refunds(
+        self,
+        app: &App,
+        after: &Show,
+        layout: Option<pb::Layout>,
+    ) -> Result<Self> {
+        let mut plan = self;
+        plan.renamed_zones = plan.zone_mapping.clone();
+        plan.renamed_zones.retain(|old, new| after.terms.former_names(new).contains(old));
+        let renamed = &plan.renamed_zones;
+        let keeps_zones = |one: &SwapMove| {
+            let old = one.zones.iter().map(|zone| renamed.get(zone).unwrap_or(zone));
+            let old: HashSet<&String> = old.collect();
+            let new: HashSet<&String> = one.new_zones.iter().collect();
+            old == new && one.other_zones.is_empty()
+        };
+        let changing = Vec::from_iter(plan.moves.iter_mut().filter(|one| !keeps_zones(one)));
+        if changing.is_empty() {
+            return Ok(plan);
+        }
+        let zones = match layout {
+            None => app.shows.seat_zones(&app.cluster, after).await?,
+            Some(layout) => {
+                let read = spawn_blocking(move || Plan::from_layout(&layout));
+                let new = read.await.map_err(Error::internal)?;
+                let seats = new.seats.iter().map(|seat| (&seat.name, &new.zones[seat.zone].name));
+                Arc::new(SeatZones::new(&after.terms, seats))
+            }
+        };
+        for one in changing {
+            if let Some(places) = &one.new_places {
+                one.refund = ZoneRefund::of_move(app, after, places, &zones).await?;
+            }
         }
         Ok(plan)
     }

@@ -160,6 +160,15 @@ pub fn complete(prices: &[Price], fallback: &[Price], zones: &[String]) -> Vec<P
 
 /// Checks that every zone has exactly one price, and that one of them is for sale.
 pub fn check(prices: &[Price], names: &[&str]) -> Result<()> {
+    check_complete(prices, names)?;
+    if !names.is_empty() && names.iter().all(|name| is_off_sale(prices, name)) {
+        return Err(Error::invalid("prices", "at least one zone must be for sale"));
+    }
+    Ok(())
+}
+
+/// Checks that every zone has exactly one price.
+pub fn check_complete(prices: &[Price], names: &[&str]) -> Result<()> {
     let invalid = |reason: String| Error::invalid("prices", reason);
     let mut priced = std::collections::HashSet::new();
     for price in prices {
@@ -173,16 +182,8 @@ pub fn check(prices: &[Price], names: &[&str]) -> Result<()> {
     }
     match names.iter().find(|&&name| !priced.contains(&Some(name)) && !priced.contains(&None)) {
         Some(name) => Err(invalid(format!("zone {name:?} has no price"))),
-        None => check_for_sale(prices, names),
+        None => Ok(()),
     }
-}
-
-/// Checks that one of the zones is for sale.
-pub fn check_for_sale(prices: &[Price], names: &[impl AsRef<str>]) -> Result<()> {
-    if !names.is_empty() && names.iter().all(|name| is_off_sale(prices, name.as_ref())) {
-        return Err(Error::invalid("prices", "at least one zone must be for sale"));
-    }
-    Ok(())
 }
 
 /// Checks that the payment provider can charge these prices.

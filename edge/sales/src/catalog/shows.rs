@@ -197,6 +197,19 @@ impl Terms {
         }
     }
 
+    /// Gives the terms the zones of another layout, for a preview. Never store the result.
+    pub(super) fn replace_zones(&mut self, names: &[&String], offer: &Offer, former: FormerNames) {
+        self.dropped_zones = self.present_and_dropped_zones().cloned().collect();
+        let priced = names.iter().filter_map(|name| offer.price_of(name));
+        (self.off_sale, self.zones) = priced.partition(|zone| zone.is_off_sale);
+        let unpriced = names.iter().filter(|name| offer.price_of(name).is_none());
+        self.unpriced = unpriced.map(|&name| name.clone()).collect();
+        self.former_names = former;
+        self.prices = Some(offer.prices.clone());
+        self.named_zones = OnceLock::new();
+        self.ignores_fare_table = offer.ignores_fare_table;
+    }
+
     pub fn offer(&self) -> Offer {
         let by_zone = || self.zones.iter().map(PricedZone::to_price).collect();
         let prices = self.prices.clone().unwrap_or_else(by_zone);

@@ -183,7 +183,7 @@ async fn next_terms(
         let Some(mapping) = zone_mapping(app, show, &basis, trip).await? else { return Ok(None) };
         let change = ZoneChange::new(app, show, layout, &mapping).await?;
         change.apply(&mut followed);
-        former_names = change.former_names(&former_names, &followed);
+        former_names = change.former_names(&show.terms, &followed);
     }
     if trip_restore::is_ahead_of(show, trip) {
         trip_restore::withhold_lower_prices(&show.terms, trip, &mut followed);
@@ -302,7 +302,11 @@ async fn write(
     let has_other_ride = has_other_stops || has_other_places || has_other_title;
     // It also stores when its ride begins and is over, which decides on refunds.
     let has_other_progress = terms.correction() != show.terms.correction();
-    if is_restored || has_other_state || has_other_ride || has_other_progress {
+    // The refund for a move to a zone that was off sale may wait for its first price.
+    let may_have_first_price = !show.terms.off_sale.is_empty()
+        && to_json(&terms.off_sale) != to_json(&show.terms.off_sale);
+    let has_other_refunds = has_other_progress || may_have_first_price;
+    if is_restored || has_other_state || has_other_ride || has_other_refunds {
         FollowShow(show.id.clone()).job(&show.tenant_id).unique().enqueue(&mut tx).await?;
     }
     if has_other_state || to_json(&terms) != to_json(&show.terms) {

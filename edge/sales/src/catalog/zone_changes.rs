@@ -28,7 +28,7 @@ use tokio::task::spawn_blocking;
 
 use super::offer::Offer;
 use super::pricing::{Price, PricedZone};
-use super::shows::Show;
+use super::shows::{self, Show, Terms};
 use super::{definitions, fare_tables};
 use crate::app::App;
 
@@ -186,12 +186,24 @@ impl ZoneChange {
         true
     }
 
-    /// The former names of the new zones, from those of the old ones.
-    pub(super) fn former_names(&self, old: &FormerNames, offer: &Offer) -> FormerNames {
+    /// The show as it would be after the change, with this `offer`. It is only for a preview.
+    pub async fn preview(&self, app: &App, show: &Show, offer: &Offer) -> Result<Show> {
+        let mut followed = show.terms.offer();
+        self.apply(&mut followed);
+        let former_names = self.former_names(&show.terms, &followed);
+        let names = Vec::from_iter(self.zones.iter().map(|zone| &zone.name));
+        let mut after = shows::get(&app.store, &show.id).await?;
+        after.terms.replace_zones(&names, offer, former_names);
+        Ok(after)
+    }
+
+    /// The former names of the new zones, from those of the old ones. `offer` is for the new zones.
+    pub(super) fn former_names(&self, old: &Terms, offer: &Offer) -> FormerNames {
+        let old_offer = old.offer();
         let mut former = FormerNames::new();
         for zone in &self.zones {
-            let Some(source) = zone.predecessor(offer) else { continue };
-            let earlier = old.get(source).into_iter().flatten();
+            let Some(source) = zone.predecessor(&old_offer, offer) else { continue };
+            let earlier = old.former_names(source);
             let mut names = Vec::from_iter([source].into_iter().chain(earlier).cloned());
             // A zone that gets an earlier name back is as it was then.
             if let Some(at) = names.iter().position(|name| *name == zone.name) {
@@ -222,13 +234,16 @@ impl NewZone {
     }
 
     /// The old zone whose names it continues. `offer` is for the new zones.
-    fn predecessor(&self, offer: &Offer) -> Option<&String> {
+    fn predecessor(&self, old: &Offer, offer: &Offer) -> Option<&String> {
         if let Some(survivor) = self.mapped.iter().find(|old| **old == self.name) {
             return Some(survivor);
         }
-        // Zones that were merged at one price count as the first of them.
         let is_one_zone = self.mapped.len() == 1 || !offer.unpriced.contains(&self.name);
-        if is_one_zone { self.mapped.first() } else { None }
+        if !is_one_zone {
+            return None;
+        }
+        // Merged zones count as the cheapest of them, so the others' passengers get the difference.
+        self.mapped.iter().min_by_key(|zone| old.price_of(zone).map_or(i64::MAX, |it| it.price(1)))
     }
 
     /// Adds its price to `prices`, if it takes that of its sources.

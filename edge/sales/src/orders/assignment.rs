@@ -15,8 +15,7 @@ use crate::catalog::seat_labels::SeatLabels;
 pub(super) struct Place {
     /// At the start of the ride. `None` for general admission, and without a place there.
     pub(super) seat: Option<String>,
-    /// Of the first place. `None` without any, if the zone has no price, or if the seat is one of
-    /// an earlier vehicle.
+    /// Of the first place. `None` without any, or if the seat is one of an earlier vehicle.
     pub(super) zone: Option<String>,
     /// Empty unless the cluster says that the ride differs from what was sold.
     pub(super) stretches: Vec<Stretch>,

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use base::error::Result;
 use client_sdk::ids::Legs;
 use client_sdk::pb;
-use unicode_normalization::UnicodeNormalization as _;
 
 use super::assignment::Place;
 use super::bookings::Booking;
@@ -16,6 +15,7 @@ use super::ride::Ride;
 use super::split::{self, SeatChange};
 use crate::app::App;
 use crate::catalog::base_fares::BaseFares;
+use crate::catalog::cache::SeatZones;
 use crate::catalog::seat_labels::SeatLabels;
 use crate::catalog::shows::Show;
 
@@ -80,7 +80,20 @@ impl LiveHold<'_> {
     }
 
     pub(super) async fn places(&self, ride: &Ride) -> Result<Vec<Place>> {
-        let Self { app, show, hold, .. } = *self;
+        let mut zones = None;
+        if self.has_seats() && !self.hold.former_places {
+            zones = Some(self.app.shows.seat_zones(&self.app.cluster, self.show).await?);
+        }
+        self.places_in(ride, zones.as_deref()).await
+    }
+
+    /// `zones` are those of the layout that has the hold's seats.
+    pub(super) async fn places_in(
+        &self,
+        ride: &Ride,
+        zones: Option<&SeatZones>,
+    ) -> Result<Vec<Place>> {
+        let Self { show, hold, .. } = *self;
         let party = hold.party_size() as usize;
         if hold.ride_legs().is_none() {
             let [from_stop, to_stop] = self.legs();
@@ -95,14 +108,7 @@ impl LiveHold<'_> {
             };
             return Ok(vec![Place { stretches: vec![stretch], ..Place::default() }; party]);
         }
-        let mut zones = None;
-        if self.has_seats() && !hold.former_places {
-            zones = Some(app.shows.seat_zones(&app.cluster, show).await?);
-        }
-        let zone_of = |seat: &String| {
-            let index = zones.as_ref()?.get(&String::from_iter(seat.nfc()))?;
-            Some(show.terms.zone_at(*index).name.clone())
-        };
+        let zone_of = |seat: &String| zones?.name(&show.terms, seat).cloned();
         if hold.ride.is_some() {
             let labels = self.labels().await?;
             let passengers = disruption::places::of_passengers(show, hold, &labels, zone_of);
@@ -124,15 +130,13 @@ impl LiveHold<'_> {
     }
 
     pub(super) async fn state(&self, ride: &Ride, is_trip_cancelled: bool) -> Result<RideState> {
-        let Self { show, booking, hold, .. } = *self;
-        let [from, to] = self.legs();
+        let Self { booking, hold, .. } = *self;
         let may_have_other_zone = hold.ride.is_some()
             || booking.ride.disruption.is_some()
             || booking.ride.was_swapped_for(ride);
         let mut state = RideState::default();
         if may_have_other_zone {
-            // A leg is past once the trip has left the stop at which it ends.
-            state.past_legs = (from + 1..=to).take_while(|&stop| show.has_departed(stop)).count();
+            state.past_legs = self.past_legs();
             state.zones = Box::pin(self.zones()).await?;
         }
         let Some(sold) = &hold.ride else { return Ok(state) };
@@ -148,17 +152,23 @@ impl LiveHold<'_> {
         })
     }
 
+    /// A leg is past once the trip has left the stop at which it ends.
+    pub(super) fn past_legs(&self) -> usize {
+        let [from, to] = self.legs();
+        (from + 1..=to).take_while(|&stop| self.show.has_departed(stop)).count()
+    }
+
     pub(super) async fn zones(&self) -> Result<BTreeMap<String, Zone>> {
         let [from, to] = self.legs();
         let legs = Legs::new(from, to)?;
         let terms = &self.show.terms;
         let fares = BaseFares::load(self.app, self.show, legs).await?;
         let mut zones = BTreeMap::new();
-        for zone in terms.present_and_dropped_zones() {
-            zones.entry(zone.name.clone()).or_insert_with(|| Zone {
-                fare: fares.weight(zone),
-                former_names: terms.former_names(&zone.name).to_vec(),
-            });
+        let unpriced = terms.unpriced.iter().map(|name| (name, None));
+        let priced = terms.present_and_dropped_zones().map(|zone| (&zone.name, fares.known(zone)));
+        for (name, fare) in unpriced.chain(priced) {
+            let zone = || Zone { fare, former_names: terms.former_names(name).to_vec() };
+            zones.entry(name.clone()).or_insert_with(zone);
         }
         Ok(zones)
     }

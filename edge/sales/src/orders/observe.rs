@@ -12,6 +12,7 @@ use super::Order;
 use super::bookings::{Booking, BookingStatus};
 use super::disruption::record::{RideState, Zone};
 use super::follow::{Hold, Observation};
+use super::issues::questions::Question;
 use super::live_hold::LiveHold;
 use super::restore;
 use super::tickets::MAX_CODES;
@@ -137,6 +138,7 @@ impl Read {
                 let legs = live.legs();
                 ride = live.ride().await?;
                 state = live.state(&ride, trip.is_some_and(|trip| trip.cancelled)).await?;
+                state.are_fares_left_to_staff = order.has_asked(booking.id, Question::UnknownFare);
                 // A returned seat that is not free yet can hide a cancellation from the count.
                 let may_be_hidden = order.tickets_of(booking.id).any(|ticket| ticket.is_void())
                     && booking.seats.iter().any(|seat| !hold.seats.contains(seat));

@@ -58,7 +58,11 @@ impl TripChange {
             after.iter().any(|it| places(&old.ride, it) != places(&new.ride, it));
         let had_gap = after.iter().any(|it| old.ride.lacks_place(it.id.number));
         let mut zones = [BTreeSet::new(), BTreeSet::new()];
-        for (before, after) in before.iter().zip(after).filter(|(a, b)| a.zone != b.zone) {
+        for (before, after) in before.iter().zip(after) {
+            // A zone that only has a new name is still the same class.
+            if seen.state.is_same_zone(&before.zone, &after.zone) {
+                continue;
+            }
             zones[0].insert(before.zone.clone());
             zones[1].insert(after.zone.clone());
         }

@@ -13,6 +13,7 @@ use sales::catalog::names::NamesId;
 use sales::catalog::plan::{self, ChangePlan};
 use sales::catalog::shows::Show;
 use sales::catalog::stop_indexes;
+use sales::orders::disruption::preview::ProgressPlan;
 use serde::Deserialize;
 use serde_json::json;
 use utoipa::ToSchema;
@@ -24,6 +25,7 @@ use crate::app::{App, Routes};
 pub(super) fn routes() -> Routes {
     Routes::new()
         .routes(routes!(correct_progress))
+        .routes(routes!(preview_progress))
         .routes(routes!(end_trip_early))
         .routes(routes!(preview_early_end))
 }
@@ -49,6 +51,35 @@ struct ProgressRequest {
     if_names: Option<NamesId>,
 }
 
+impl ProgressRequest {
+    async fn checked_trip(&self, app: &App, show: &Show) -> Result<pb::GetTripResponse> {
+        let trip = trip_as_seen(app, show, self.if_names).await?;
+        if usize::from(self.departed_stops) > trip.stops.len() {
+            let reason = format!("the trip has only {} stops", trip.stops.len());
+            return Err(Error::invalid("departed_stops", reason));
+        }
+        // "It has not departed" names no stop.
+        if self.departed_stops > 0 {
+            stop_indexes::check(app, show, self.if_names).await?;
+        }
+        Ok(trip)
+    }
+}
+
+/// Preview a correction of a trip's progress (dry run)
+#[utoipa::path(post, path = "/api/v1/catalog/trips/{id}/progress/preview",
+    security(("token" = ["staff:catalog"])), responses((status = 200, body = Data<ProgressPlan>)))]
+async fn preview_progress(
+    State(app): State<App>,
+    staff: Staff<can::Catalog>,
+    Path(id): Path<String>,
+    Json(body): Json<ProgressRequest>,
+) -> Result<Data<ProgressPlan>> {
+    let show = own(&app, &staff, &id).await?;
+    body.checked_trip(&app, &show).await?;
+    Ok(ProgressPlan::new(&app, &show, body.departed_stops).await?.into())
+}
+
 /// Correct how many stops a trip has left
 #[utoipa::path(post, path = "/api/v1/catalog/trips/{id}/progress",
     security(("token" = ["staff:catalog"])), responses((status = 200, body = Data<CatalogTrip>)))]
@@ -60,15 +91,7 @@ async fn correct_progress(
     Json(body): Json<ProgressRequest>,
 ) -> Result<Data<CatalogTrip>> {
     let show = own(&app, &staff, &id).await?;
-    let trip = trip_as_seen(&app, &show, body.if_names).await?;
-    if usize::from(body.departed_stops) > trip.stops.len() {
-        let reason = format!("the trip has only {} stops", trip.stops.len());
-        return Err(Error::invalid("departed_stops", reason));
-    }
-    // "It has not departed" names no stop.
-    if body.departed_stops > 0 {
-        stop_indexes::check(&app, &show, body.if_names).await?;
-    }
+    let trip = body.checked_trip(&app, &show).await?;
     let departed_stops = Some(body.departed_stops.into());
     let change = pb::TripUpdate { departed_stops, ..Default::default() };
     let command = key.command_id(&staff.user.id).unwrap_or_else(new_command_id);

@@ -13,6 +13,7 @@ use identity::audit;
 use identity::orgs::{Member, Staff, can};
 use sales::catalog::edit;
 use sales::catalog::shows::{self, Show};
+use sales::orders::disruption::preview::ZoneRefund;
 use sales::orders::reads;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -70,6 +71,9 @@ struct RebookedParty {
     to: Option<String>,
     /// The zones of its new places that were not sold to it.
     other_zones: Vec<String>,
+    /// In a preview: present if a booking of the shop travels in another zone afterwards.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    refund: Option<ZoneRefund>,
     departs_at: Option<Time>,
     /// Its new arrival minus the one that was planned. Null if either is unknown.
     later_by_minutes: Option<i64>,
@@ -115,6 +119,7 @@ impl RebookedParty {
             to: left.is_none().then(|| shows::id_of(&moved.to_trip_id)),
             left,
             other_zones: moved.other_zones,
+            refund: None,
             departs_at: Time::from_wire(moved.departure_ms),
             later_by_minutes: moved.later_by_ms.map(|ms| ms / 60_000),
             misses_connection: !moved.missed_trip_ids.is_empty(),
@@ -274,5 +279,13 @@ async fn preview_rebooking(
     let show = own(&app, &staff, &id).await?;
     let request = pb::RebookRequest { dry_run: true, ..body.to_wire(&app, &staff, &show).await? };
     let reply = send(&app, &show, request).await?;
-    Ok(describe(&app, &show, reply).await?.into())
+    let mut refunds = Vec::new();
+    for moved in &reply.bookings {
+        refunds.push(ZoneRefund::of_rebooking(&app, &show, moved).await?);
+    }
+    let mut plan = describe(&app, &show, reply).await?;
+    for (party, refund) in plan.bookings.iter_mut().zip(refunds) {
+        party.refund = refund;
+    }
+    Ok(plan.into())
 }

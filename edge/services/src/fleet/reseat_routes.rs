@@ -122,5 +122,6 @@ async fn preview_reseating(
     let show = own(&app, &staff, &id).await?;
     let change = body.into_update(&app, &show, new_command_id()).await?.update;
     let plan = ChangePlan::from(plan::preview(&app, &show.trip_id, change).await?);
+    let plan = plan.with_refunds(&app, &show, None).await?;
     Ok(plan.labelled(&app, &show, None).await?.into())
 }

@@ -23,6 +23,7 @@ pub(super) struct NewLayout {
 
 pub(super) struct Swap {
     change: pb::TripUpdate,
+    zones: ZoneChange,
     offer: Offer,
     plan: ChangePlan,
     aspects: Vec<Aspect>,
@@ -39,14 +40,23 @@ pub(super) async fn carried_offer(
     layout: &pb::Layout,
     renamed: &[pb::ZoneMapping],
 ) -> Result<Offer> {
+    let mut offer = show.terms.offer();
+    zone_change(app, show, layout, renamed).await?.apply(&mut offer);
+    Ok(offer)
+}
+
+async fn zone_change(
+    app: &App,
+    show: &Show,
+    layout: &pb::Layout,
+    renamed: &[pb::ZoneMapping],
+) -> Result<ZoneChange> {
     let follow = |zone: &String| {
         let new = renamed.iter().find(|it| it.old_zone == *zone).map_or(zone, |it| &it.new_zone);
         (zone.clone(), Some(new.clone()))
     };
     let mapping = show.terms.zone_names().map(follow).collect();
-    let mut offer = show.terms.offer();
-    ZoneChange::new(app, show, layout, &mapping).await?.apply(&mut offer);
-    Ok(offer)
+    ZoneChange::new(app, show, layout, &mapping).await
 }
 
 /// Gives the offer new prices. Returns whether a zone is then sold differently.
@@ -68,7 +78,8 @@ async fn reprice(
 }
 
 impl Swap {
-    /// Fails unless every zone of the layout will have a price.
+    /// Fails unless every zone of the layout will have a price, or be off sale. All can be off
+    /// sale, because the passengers need the vehicle whether or not anybody can price it.
     pub(super) async fn plan(
         app: &App,
         staff: &Member,
@@ -85,12 +96,14 @@ impl Swap {
         let change =
             pb::TripUpdate { layout: Some(layout.clone()), zone_mapping: pairs.collect(), ..other };
         let preview = plan::preview(app, &show.trip_id, change.clone()).await?;
-        let mut offer = carried_offer(app, show, &layout, &preview.zone_mapping).await?;
+        let zone_change = zone_change(app, show, &layout, &preview.zone_mapping).await?;
+        let mut offer = show.terms.offer();
+        zone_change.apply(&mut offer);
         let may_set_prices = staff.may(Permission::Pricing);
         let mut sets_prices = false;
         let mut repriced = false;
         if let Some(prices) = prices {
-            pricing::check(prices, &Vec::from_iter(zones.iter().map(String::as_str)))?;
+            pricing::check_complete(prices, &Vec::from_iter(zones.iter().map(String::as_str)))?;
             pricing::check_payable(&app.config, &show.terms.currency, prices)?;
             if !may_set_prices && let Some(kept) = known_prices::reuse(&offer, prices, &zones) {
                 repriced = pricing::differ_in_sale(&offer.prices, &kept, &zones);
@@ -105,10 +118,10 @@ impl Swap {
         if let Some(zone) = zones.iter().find(|zone| offer.price_of(zone).is_none()) {
             return Err(Error::invalid("prices", format!("zone {zone:?} has no price")));
         }
-        pricing::check_for_sale(&offer.prices, &zones)?;
         sets_prices |= free_fares::frees_places(show, &offer, &zones, &preview.zone_mapping);
         Ok(Self {
             change,
+            zones: zone_change,
             offer,
             plan: preview.into(),
             aspects: Aspect::select([(Aspect::Vehicle, true), (Aspect::Prices, repriced)]),
@@ -125,6 +138,8 @@ impl Swap {
             let zones = layout.zones.iter().filter_map(|zone| self.offer.price_of(&zone.name));
             plan.off_sale_zones = zones.filter(|it| it.is_off_sale).map(|it| it.name).collect();
         }
+        let after = Box::pin(self.zones.preview(app, show, &self.offer)).await?;
+        let plan = plan.with_refunds(app, &after, self.change.layout.clone()).await?;
         plan.labelled(app, show, self.change.layout).await
     }
 

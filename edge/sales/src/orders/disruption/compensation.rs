@@ -5,6 +5,7 @@
 //! which that zone's fare was lower. The ticket then costs the rest.
 //!
 //! A passenger who has boarded may have travelled without a place, so staff decide on those legs.
+//! They also decide on a leg in another zone if one of the two fares is still unknown.
 //!
 //! For example, Ann pays 36.00 for three legs in First. She travels two of them in Standard, which
 //! costs half as much, and the trip ends before the third. She gets 6.00 + 6.00 + 12.00 back.
@@ -43,7 +44,9 @@ impl Group {
     fn loss(&self, price: i64, lost_legs: u16, may_have_stood: bool) -> i64 {
         let share = |service: &Service| match *service {
             Service::NoPlace if !may_have_stood => PRECISION,
-            Service::OtherZone { fare, booked_fare, .. } if fare < booked_fare => {
+            Service::OtherZone { fare: Some(fare), booked_fare: Some(booked_fare), .. }
+                if fare < booked_fare =>
+            {
                 PRECISION * i128::from(booked_fare - fare) / i128::from(booked_fare)
             }
             _ => 0,
@@ -52,6 +55,12 @@ impl Group {
         let whole = (lost + PRECISION * self.legs.len() as i128).max(1);
         let lost = lost + self.legs.iter().map(share).sum::<i128>();
         ((i128::from(price) * lost + whole / 2) / whole) as i64
+    }
+
+    /// The price of the legs in another zone whose loss is unknown.
+    fn unknown_loss(&self, price: i64, lost_legs: u16) -> i64 {
+        let unknown = self.legs.iter().filter(|service| service.lacks_fare()).count() as i64;
+        price * unknown / (i64::from(lost_legs) + self.legs.len() as i64).max(1)
     }
 }
 
@@ -98,26 +107,48 @@ impl Order {
         self.live_tickets(booking).into_iter().filter_map(loss).collect()
     }
 
-    /// The price of the legs on which passengers may have stood, until staff are asked about it.
-    fn undecided_loss(&self, booking: &Booking) -> i64 {
+    pub(super) fn refund_after_ride(&self, booking: &Booking) -> i64 {
+        self.losses(booking).iter().map(|(_, loss)| loss).sum()
+    }
+
+    /// The sum of what each live ticket may have lost, until staff are asked this `question`.
+    fn undecided_loss(
+        &self,
+        booking: &Booking,
+        question: Question,
+        loss: impl Fn(&Group, &Ticket, u16) -> i64,
+    ) -> i64 {
         let Some(disruption) = &booking.ride.disruption else { return 0 };
         let is_open = booking.status == BookingStatus::Confirmed
             && !self.is_compensated(booking.id)
-            && !self.has_asked(booking.id, Question::BoardedWithoutPlace);
+            && !self.has_asked(booking.id, question);
         if !is_open {
             return 0;
         }
         let undecided = |ticket: &Ticket| {
-            let group = disruption.group_of(ticket.id.number)?;
-            let loss =
-                |may_have_stood| group.loss(ticket.price, disruption.lost_legs, may_have_stood);
-            Some(loss(false) - loss(booking.ride.may_have_stood(ticket)))
+            Some(loss(disruption.group_of(ticket.id.number)?, ticket, disruption.lost_legs))
         };
         self.live_tickets(booking).iter().filter_map(undecided).sum()
     }
 
+    /// The price of the legs on which passengers may have stood.
+    fn standing_loss(&self, booking: &Booking) -> i64 {
+        self.undecided_loss(booking, Question::BoardedWithoutPlace, |group, ticket, lost_legs| {
+            let loss = |may_have_stood| group.loss(ticket.price, lost_legs, may_have_stood);
+            loss(false) - loss(booking.ride.may_have_stood(ticket))
+        })
+    }
+
+    /// The price of the legs in another zone for which a fare is missing.
+    pub(super) fn unknown_loss(&self, booking: &Booking) -> i64 {
+        self.undecided_loss(booking, Question::UnknownFare, |group, ticket, lost_legs| {
+            group.unknown_loss(ticket.price, lost_legs)
+        })
+    }
+
     fn compensation_time(&self, booking: &Booking) -> Option<Time> {
-        if self.losses(booking).is_empty() && self.undecided_loss(booking) == 0 {
+        let needs_staff = self.standing_loss(booking) > 0 || self.unknown_loss(booking) > 0;
+        if self.losses(booking).is_empty() && !needs_staff {
             return None;
         }
         booking.ride.settles_at()
@@ -143,13 +174,18 @@ impl Change {
             let reason = if booking.ride.is_served() { NO_PLACE } else { NOT_RUN };
             return self.cancel(Some(id), reason);
         }
-        let undecided = self.order.undecided_loss(&booking);
-        // The job would run again for an amount that is rounded to nothing.
-        let amount = match chargeable.round(undecided) {
-            0 => undecided,
-            rounded => rounded,
-        };
-        self.ask_staff(&booking, Question::BoardedWithoutPlace, amount);
+        let questions = [
+            (Question::BoardedWithoutPlace, self.order.standing_loss(&booking)),
+            (Question::UnknownFare, self.order.unknown_loss(&booking)),
+        ];
+        for (question, undecided) in questions {
+            // The job would run again for an amount that is rounded to nothing.
+            let amount = match chargeable.round(undecided) {
+                0 => undecided,
+                rounded => rounded,
+            };
+            self.ask_staff(&booking, question, amount);
+        }
         let losses = self.order.losses(&booking);
         if losses.is_empty() {
             return;

@@ -2,10 +2,11 @@
 //!
 //! The cluster keeps such a booking, so its tickets stay valid. `places.rs` divides its places
 //! among the passengers, `record.rs` notes the difference when tickets follow the cluster, and
-//! `compensation.rs` refunds it once the ride is over.
+//! `compensation.rs` refunds it once the ride is over. `preview.rs` tells staff the amount first.
 
 pub(super) mod compensation;
 pub(crate) mod places;
+pub mod preview;
 pub(super) mod record;
 mod view;
 
@@ -66,21 +67,30 @@ struct Group {
 enum Service {
     AsBooked,
     NoPlace,
-    /// The two ordinary fares are those of the time of the move. Later prices do not count.
+    /// The two ordinary fares are those of the time of the move. Later prices do not count, except
+    /// for the first one of a zone that had none.
     OtherZone {
         zone: String,
-        fare: i64,
-        booked_fare: i64,
+        fare: Option<i64>,
+        booked_fare: Option<i64>,
     },
 }
 
 impl Service {
+    /// A zone that may be cheaper counts as worse, which favours the buyer.
     fn is_worse(&self) -> bool {
         match self {
             Self::AsBooked => false,
             Self::NoPlace => true,
-            Self::OtherZone { fare, booked_fare, .. } => fare < booked_fare,
+            Self::OtherZone { fare, booked_fare, .. } => self.lacks_fare() || fare < booked_fare,
         }
+    }
+
+    fn lacks_fare(&self) -> bool {
+        matches!(
+            self,
+            Self::OtherZone { fare: None, .. } | Self::OtherZone { booked_fare: None, .. }
+        )
     }
 }
 
@@ -147,7 +157,7 @@ impl Ride {
         self.disruption.as_ref().is_some_and(|it| it.is_trip_cancelled)
     }
 
-    /// The zones at another fare in which passengers travel some or all legs.
+    /// The zones at another or an unknown fare in which passengers travel some or all legs.
     pub fn other_zones(&self) -> BTreeSet<&String> {
         let mut zones = BTreeSet::new();
         for service in self.disruption.iter().flat_map(|it| it.services()) {

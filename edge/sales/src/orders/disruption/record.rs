@@ -25,17 +25,19 @@ pub(in crate::orders) struct RideState {
     /// The trip's present and former zones. Empty unless an update can have moved the booking to
     /// another one: a passenger who is only swapped to another seat keeps the price.
     pub(in crate::orders) zones: BTreeMap<String, Zone>,
+    /// Staff were asked about a missing fare. A price that comes later must not refund it again.
+    pub(in crate::orders) are_fares_left_to_staff: bool,
 }
 
 pub(in crate::orders) struct Zone {
-    /// The ordinary fare for the ride.
-    pub(in crate::orders) fare: i64,
+    /// The ordinary fare for the ride. `None` if the zone has none.
+    pub(in crate::orders) fare: Option<i64>,
     pub(in crate::orders) former_names: Vec<String>,
 }
 
 impl RideState {
     /// Whether `zone` is `earlier`, perhaps under a new name.
-    fn is_same_zone(&self, earlier: &String, zone: &String) -> bool {
+    pub(in crate::orders) fn is_same_zone(&self, earlier: &String, zone: &String) -> bool {
         earlier == zone || self.zones.get(zone).is_some_and(|it| it.former_names.contains(earlier))
     }
 
@@ -50,13 +52,44 @@ impl RideState {
             }
             _ => None,
         });
-        let fare = |zone: &String| self.zones.get(zone).map(|it| it.fare);
-        match agreed.or_else(|| fare(zone).zip(fare(booked))) {
-            Some((fare, booked_fare)) if fare != booked_fare => {
-                Service::OtherZone { zone: zone.clone(), fare, booked_fare }
-            }
-            _ => Service::AsBooked,
+        match agreed {
+            Some((fare, booked_fare)) => self.in_other_zone(booked, zone, fare, booked_fare),
+            // No update has moved it.
+            None if self.zones.is_empty() => Service::AsBooked,
+            None => self.in_other_zone(booked, zone, self.fare(zone), self.fare(booked)),
         }
+    }
+
+    /// What a leg that lies behind the trip was to a ticket. Its zone may have got a price since.
+    fn past_service(&self, booked: &String, recorded: &Service) -> Service {
+        match recorded {
+            Service::OtherZone { zone, fare, booked_fare } => {
+                self.in_other_zone(booked, zone, *fare, *booked_fare)
+            }
+            other => other.clone(),
+        }
+    }
+
+    /// Fills in the fares that were missing. A zone at the same fare is as good as the booked one.
+    fn in_other_zone(
+        &self,
+        booked: &String,
+        zone: &String,
+        mut fare: Option<i64>,
+        mut booked_fare: Option<i64>,
+    ) -> Service {
+        if !self.are_fares_left_to_staff {
+            fare = fare.or_else(|| self.fare(zone));
+            booked_fare = booked_fare.or_else(|| self.fare(booked));
+        }
+        if fare.is_some() && fare == booked_fare {
+            return Service::AsBooked;
+        }
+        Service::OtherZone { zone: zone.clone(), fare, booked_fare }
+    }
+
+    fn fare(&self, zone: &String) -> Option<i64> {
+        self.zones.get(zone)?.fare
     }
 }
 
@@ -172,7 +205,8 @@ impl Recorder<'_> {
                 Some(stretch) if !stretch.has_place() => Service::NoPlace,
                 // A booking that moves under way has its new place for the whole ride.
                 _ if index < self.state.past_legs => {
-                    earlier.get(index).cloned().unwrap_or(Service::AsBooked)
+                    let past = |recorded| self.state.past_service(booked, recorded);
+                    earlier.get(index).map_or(Service::AsBooked, past)
                 }
                 Some(stretch) => in_zone(stretch.zone.as_ref()),
                 None => in_zone(place.zone.as_ref()),
@@ -182,7 +216,7 @@ impl Recorder<'_> {
         let is_as_booked = !legs.iter().any(|it| matches!(it, Service::OtherZone { .. }));
         let present_zone = if is_as_booked { place.zone.as_ref() } else { None };
         let booked_zone = present_zone.unwrap_or(booked).clone();
-        // A zone without a price has no name in the shop.
+        // A seat of an earlier vehicle has no zone.
         let with_zone = |stretch: &Stretch| {
             let zone = stretch.zone.clone().or(stretch.seat.as_ref().map(|_| booked_zone.clone()));
             Stretch { zone, ..stretch.clone() }

@@ -29,6 +29,9 @@ pub(in crate::orders) struct DisruptionView {
     full_refund: bool,
     /// What goes back by itself once the ride is over, in minor units. It is 0 after that.
     refund_due: i64,
+    /// More may go back, because a fare of the two zones is not known yet. If it is still unknown
+    /// after the ride, staff decide.
+    refund_unknown: bool,
     /// Empty unless the places have gaps or differ. `seats` are then only those at the start.
     tickets: Vec<TicketPlaces>,
 }
@@ -71,7 +74,8 @@ impl DisruptionView {
             booked_zones: booked_zones.into_iter().collect(),
             other_zones: ride.other_zones().into_iter().cloned().collect(),
             full_refund: order.has_free_return(booking, Time::now()),
-            refund_due: order.losses(booking).iter().map(|(_, loss)| loss).sum(),
+            refund_due: order.refund_after_ride(booking),
+            refund_unknown: order.unknown_loss(booking) > 0,
             tickets,
         })
     }

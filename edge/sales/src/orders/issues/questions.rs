@@ -25,15 +25,17 @@ pub(in crate::orders) enum Question {
     BoardedWithoutPlace,
     CancelledAfterRide,
     DeletedUnderWay,
+    UnknownFare,
 }
 
 impl Question {
-    pub(in crate::orders) const ALL: [Self; 5] = [
+    pub(in crate::orders) const ALL: [Self; 6] = [
         Self::Transferred,
         Self::CancelledAfterTransfer,
         Self::BoardedWithoutPlace,
         Self::CancelledAfterRide,
         Self::DeletedUnderWay,
+        Self::UnknownFare,
     ];
 
     /// Stored issues have these ids, so the keys must never change.
@@ -44,6 +46,7 @@ impl Question {
             Self::BoardedWithoutPlace => "boarded without place",
             Self::CancelledAfterRide => "cancelled after ride",
             Self::DeletedUnderWay => "deleted under way",
+            Self::UnknownFare => "unknown fare",
         };
         ids::derive(&["issue", &booking.to_string(), &KIND.to_string(), key]).to_string()
     }
@@ -69,6 +72,11 @@ impl Question {
             Self::DeletedUnderWay => {
                 "had begun, but was not over, when its trip was deleted; refund it if it was not \
                 served"
+            }
+            Self::UnknownFare => {
+                "was moved to another zone, and the trip has no fare for one of the two zones; the \
+                amount is the whole price of those legs; to refund only a difference, use the \
+                order's page and then keep the rest"
             }
         }
     }

@@ -4,6 +4,7 @@ mod classes;
 mod restores;
 mod routes;
 mod seats;
+mod unknown_fares;
 
 use anyhow::{Context as _, Result};
 use serde_json::{Value, json};

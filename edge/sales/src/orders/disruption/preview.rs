@@ -1,0 +1,196 @@
+//! Tells staff what a change would refund, before they make it.
+//!
+//! A copy of the booking follows its planned places with the code that the real change runs later.
+
+use std::collections::BTreeSet;
+
+use base::error::Result;
+use base::time::Time;
+use client_sdk::ids::HoldId;
+use client_sdk::pb;
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use super::Service;
+use super::record::Recorder;
+use crate::app::App;
+use crate::catalog::cache::SeatZones;
+use crate::catalog::shows::{self, Show};
+use crate::orders::assignment::assign;
+use crate::orders::bookings::{self, Booking, BookingStatus};
+use crate::orders::live_hold::LiveHold;
+use crate::orders::ride::Ride;
+use crate::orders::tickets::Ticket;
+use crate::orders::{self, Order};
+
+/// The places that an update would give a booking, in the form of its hold.
+pub(crate) struct NewPlaces {
+    hold: pb::GetHoldResponse,
+    /// The update lists each segment of a split booking by itself.
+    is_segment: bool,
+}
+
+impl NewPlaces {
+    /// `None` for a hold that ends, or gets no place.
+    pub(crate) fn of_move(one: &pb::Move) -> Option<Self> {
+        let old = one.hold.as_ref()?;
+        let first_zone = one.new_zones.first()?;
+        let is_standing = one.new_seats.is_empty();
+        let hold = pb::GetHoldResponse {
+            hold_id: if old.split_of.is_empty() { &old.hold_id } else { &old.split_of }.clone(),
+            seats: one.new_seats.clone(),
+            zone: if is_standing { first_zone.clone() } else { String::new() },
+            quantity: if is_standing { old.party_size() } else { 0 },
+            legs: one.new_legs.or(old.legs),
+            segments: one.new_segments.clone(),
+            ride: one.new_ride.clone(),
+            ..Default::default()
+        };
+        let is_split = !old.segments.is_empty() || !old.split_of.is_empty();
+        Some(Self { hold, is_segment: is_split && !one.is_kept })
+    }
+}
+
+/// What a booking that travels in another zone gets back after its ride.
+#[derive(Serialize, ToSchema)]
+pub struct ZoneRefund {
+    /// In minor units. Null if it is not known yet.
+    amount: Option<i64>,
+    currency: String,
+    /// The zones whose missing fare leaves the amount unknown.
+    zones_without_fare: BTreeSet<String>,
+}
+
+impl ZoneRefund {
+    /// `show` has the zones and prices after the update. `None` if the shop has no such booking, or
+    /// if it travels as it was sold.
+    #[base::boxed]
+    pub(crate) async fn of_move(
+        app: &App,
+        show: &Show,
+        places: &NewPlaces,
+        zones: &SeatZones,
+    ) -> Result<Option<Self>> {
+        let hold = &places.hold;
+        let Some((order, booking)) = paid_booking(app, show, &hold.hold_id).await? else {
+            return Ok(None);
+        };
+        if places.is_segment {
+            let zones_without_fare = BTreeSet::new();
+            return Ok(Some(Self { amount: None, currency: booking.currency, zones_without_fare }));
+        }
+        let tickets = order.live_tickets(&booking);
+        let moved = follow(LiveHold { app, show, booking: &booking, hold }, tickets, zones).await?;
+        Ok(Self::new(&order, &moved))
+    }
+
+    /// Likewise for a booking that leaves the trip `from`.
+    #[base::boxed]
+    pub async fn of_rebooking(
+        app: &App,
+        from: &Show,
+        moved: &pb::Rebooking,
+    ) -> Result<Option<Self>> {
+        let Some(places) = moved.places.as_ref().filter(|_| !moved.other_zones.is_empty()) else {
+            return Ok(None);
+        };
+        let Some((order, old)) = paid_booking(app, from, &moved.hold_id).await? else {
+            return Ok(None);
+        };
+        let hold = &pb::GetHoldResponse {
+            seats: places.seats.clone(),
+            zone: places.zone.clone(),
+            quantity: places.quantity,
+            legs: places.legs,
+            ..Default::default()
+        };
+        let show = &shows::get(&app.store, &shows::id_of(&moved.to_trip_id)).await?;
+        let as_sold = |ticket: Ticket| {
+            let zone = old.ride.booked_zone(ticket.id.number).unwrap_or(&ticket.zone).clone();
+            Ticket { seat: None, zone, ..ticket }
+        };
+        let tickets = Vec::from_iter(order.live_tickets(&old).into_iter().map(as_sold));
+        let legs = places.legs.unwrap_or_default();
+        let [from_stop, to_stop] = [legs.from as u16, legs.to as u16];
+        let ride = Ride::new(show, from_stop, to_stop, &app.config);
+        let booking = &Booking { from_stop, to_stop, ride, ..old };
+        let zones = app.shows.seat_zones(&app.cluster, show).await?;
+        let moved = follow(LiveHold { app, show, booking, hold }, tickets, &zones).await?;
+        Ok(Self::new(&order, &moved))
+    }
+
+    fn new(order: &Order, moved: &Booking) -> Option<Self> {
+        if moved.ride.other_zones().is_empty() {
+            return None;
+        }
+        let mut zones_without_fare = BTreeSet::new();
+        for group in &moved.ride.disruption.as_ref()?.groups {
+            for service in &group.legs {
+                let Service::OtherZone { zone, fare, booked_fare } = service else { continue };
+                zones_without_fare.extend(fare.is_none().then(|| zone.clone()));
+                zones_without_fare.extend(booked_fare.is_none().then(|| group.booked_zone.clone()));
+            }
+        }
+        let amount = zones_without_fare.is_empty().then(|| order.refund_after_ride(moved));
+        Some(Self { amount, currency: moved.currency.clone(), zones_without_fare })
+    }
+}
+
+async fn paid_booking(app: &App, show: &Show, hold: &[u8]) -> Result<Option<(Order, Booking)>> {
+    let booking = bookings::by_hold(&app.store, &show.id, HoldId::from_slice(hold)?).await?;
+    let Some(booking) = booking.filter(|it| it.status == BookingStatus::Confirmed) else {
+        return Ok(None);
+    };
+    Ok(Some((orders::get(&app.store, booking.order_id()).await?, booking)))
+}
+
+/// The booking once its `tickets` have the places of the hold.
+async fn follow(live: LiveHold<'_>, tickets: Vec<Ticket>, zones: &SeatZones) -> Result<Booking> {
+    let ride = live.ride().await?;
+    let mut state = live.state(&ride, false).await?;
+    state.zones = live.zones().await?;
+    state.past_legs = live.past_legs();
+    let places = live.places_in(&ride, Some(zones)).await?;
+    let (placed, _) = assign(tickets, &places, 0, &[], false);
+    let [from_stop, to_stop] = live.legs();
+    let mut moved = Booking { from_stop, to_stop, ride, ..live.booking.clone() };
+    let is_event = live.show.event_id.is_some();
+    Recorder { old: live.booking, state: &state, is_event }.run(&mut moved, placed, true);
+    Ok(moved)
+}
+
+/// What a correction of a trip's progress would do to the shop's bookings.
+#[derive(Default, Serialize, ToSchema)]
+pub struct ProgressPlan {
+    /// The bookings whose ride would be over from now on.
+    rides_over: u32,
+    /// What the shop would refund to those at once, in minor units.
+    refund: i64,
+}
+
+impl ProgressPlan {
+    #[base::boxed]
+    pub async fn new(app: &App, show: &Show, departed_stops: u16) -> Result<Self> {
+        let now = Time::now();
+        let mut plan = Self::default();
+        for booking in bookings::sold(&app.store, &show.id).await? {
+            let ride = &booking.ride;
+            let is_open = booking.status == BookingStatus::Confirmed
+                && ride.is_served()
+                && !ride.is_over(now);
+            let has_arrived = booking.to_stop < departed_stops;
+            if !is_open || !has_arrived {
+                continue;
+            }
+            plan.rides_over += 1;
+            let Some(disruption) = &ride.disruption else { continue };
+            // The refund of a shortened ride waits for the arrival that was booked.
+            let booked_end = disruption.booked.as_ref().and_then(|booked| booked.ends_at);
+            if booked_end.is_none_or(|end| end <= now) {
+                let order = orders::get(&app.store, booking.order_id()).await?;
+                plan.refund += order.refund_after_ride(&booking);
+            }
+        }
+        Ok(plan)
+    }
+}
