@@ -1,5 +1,6 @@
 //! The points at which the services above take part in a sale.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use base::error::Result;
@@ -43,6 +44,9 @@ pub trait Hooks: Send + Sync {
 
     /// Names the bookings of a cancelled show that get no refund, if there are any.
     fn refund_warning(self: Arc<Self>, show: &Show) -> Hook<'_, Option<String>>;
+
+    /// The references of a show's orders, by the id of each booking in the cluster.
+    fn order_references(self: Arc<Self>, show: &Show) -> Hook<'_, HashMap<String, String>>;
 
     /// Whether a cancellation now must say if the trip has run, because paid rides may be over.
     fn must_ask_if_run(self: Arc<Self>, show: &Show) -> Hook<'_, bool>;

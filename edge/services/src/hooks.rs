@@ -1,5 +1,6 @@
 //! Connects the services to the hooks of a sale.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use base::store::{Transaction, Writes};
@@ -13,7 +14,7 @@ use sales::hooks::{Hook, Hooks, Screening};
 use sales::ids::OrderId;
 use sales::orders::issues::unconfirmed_trip;
 use sales::orders::unrefunded::Unrefunded;
-use sales::orders::{Order, Purchase};
+use sales::orders::{Order, Purchase, reads};
 
 use crate::app::Services;
 use crate::fraud::{self, checks};
@@ -50,6 +51,10 @@ impl Hooks for Services {
 
     fn refund_warning(self: Arc<Self>, show: &Show) -> Hook<'_, Option<String>> {
         Box::pin(async move { Ok(Unrefunded::of(&self, show).await?.map(|it| it.warning())) })
+    }
+
+    fn order_references(self: Arc<Self>, show: &Show) -> Hook<'_, HashMap<String, String>> {
+        Box::pin(async move { reads::references_by_hold(&self.store, &show.id).await })
     }
 
     fn must_ask_if_run(self: Arc<Self>, show: &Show) -> Hook<'_, bool> {

@@ -42,7 +42,7 @@ pub struct SeatZones {
 
 impl SeatZones {
     /// `seats` has the name of each seat and of its zone.
-    pub(super) fn new<'a>(
+    pub(crate) fn new<'a>(
         terms: &Terms,
         seats: impl Iterator<Item = (&'a String, &'a String)>,
     ) -> Self {

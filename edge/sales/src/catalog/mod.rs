@@ -48,6 +48,7 @@ pub mod time_zones;
 pub mod trip_restore;
 pub mod waiting_room;
 pub mod zone_changes;
+pub mod zone_moves;
 
 use base::store::Table;
 

@@ -1,7 +1,6 @@
 //! What an update or a vehicle swap would do, as staff see it.
 
 use std::collections::{BTreeMap, HashSet};
-use std::sync::Arc;
 
 use base::error::{Error, Result};
 use base::time::Time;
@@ -13,12 +12,10 @@ use serde::Serialize;
 use tokio::task::spawn_blocking;
 use utoipa::ToSchema;
 
-use super::cache::SeatZones;
 use super::seat_labels::SeatLabels;
 use super::shows::Show;
+use super::zone_moves::{NewPlaces, ZoneRefund};
 use crate::app::App;
-use crate::orders::disruption::preview::{NewPlaces, ZoneRefund};
-use crate::orders::reads;
 
 const MAX_RELABELLINGS: usize = 100;
 
@@ -350,7 +347,7 @@ impl ChangePlan {
         let read = move || layout.map(|it| SeatLabels::of_plan(&Plan::from_layout(&it)));
         let new = spawn_blocking(read).await.map_err(Error::internal)?;
         plan.units.iter_mut().for_each(|one| one.seat_labels = old.list(&one.seats));
-        let references = reads::references_by_hold(&app.store, &show.id).await?;
+        let references = app.hooks()?.order_references(show).await?;
         for one in &mut plan.moves {
             one.order_reference = one.hold.as_ref().and_then(|hold| references.get(hold)).cloned();
             one.seat_labels = old.list(&one.seats);
@@ -364,44 +361,23 @@ impl ChangePlan {
         Ok(plan)
     }
 
-    /// Adds what moves to other zones would refund. `after` is the show with the zones and prices
-    /// that it would have, and `layout` its new one.
-    #[base::boxed]
-    pub async fn with_refunds(
-        self,
-        app: &App,
-        after: &Show,
-        layout: Option<pb::Layout>,
-    ) -> Result<Self> {
-        let mut plan = self;
-        plan.renamed_zones = plan.zone_mapping.clone();
-        plan.renamed_zones.retain(|old, new| after.terms.former_names(new).contains(old));
-        let renamed = &plan.renamed_zones;
+    /// `after` is the show with the zones that it would have.
+    pub(crate) fn note_renamed_zones(&mut self, after: &Show) {
+        self.renamed_zones = self.zone_mapping.clone();
+        self.renamed_zones.retain(|old, new| after.terms.former_names(new).contains(old));
+    }
+
+    /// The bookings that get places in another zone than a renamed one, each with its refund.
+    pub(crate) fn moves_between_zones(&mut self) -> Vec<(&NewPlaces, &mut Option<ZoneRefund>)> {
+        let renamed = &self.renamed_zones;
         let keeps_zones = |one: &SwapMove| {
             let old = one.zones.iter().map(|zone| renamed.get(zone).unwrap_or(zone));
             let old: HashSet<&String> = old.collect();
             let new: HashSet<&String> = one.new_zones.iter().collect();
             old == new && one.other_zones.is_empty()
         };
-        let changing = Vec::from_iter(plan.moves.iter_mut().filter(|one| !keeps_zones(one)));
-        if changing.is_empty() {
-            return Ok(plan);
-        }
-        let zones = match layout {
-            None => app.shows.seat_zones(&app.cluster, after).await?,
-            Some(layout) => {
-                let read = spawn_blocking(move || Plan::from_layout(&layout));
-                let new = read.await.map_err(Error::internal)?;
-                let seats = new.seats.iter().map(|seat| (&seat.name, &new.zones[seat.zone].name));
-                Arc::new(SeatZones::new(&after.terms, seats))
-            }
-        };
-        for one in changing {
-            if let Some(places) = &one.new_places {
-                one.refund = ZoneRefund::of_move(app, after, places, &zones).await?;
-            }
-        }
-        Ok(plan)
+        let changing = self.moves.iter_mut().filter(|one| !keeps_zones(one));
+        changing.filter_map(|one| Some((one.new_places.as_ref()?, &mut one.refund))).collect()
     }
 
     fn list_relabelled(&mut self, seats: Vec<pb::SeatInfo>, old: &SeatLabels, new: &SeatLabels) {

@@ -161,7 +161,12 @@ pub fn complete(prices: &[Price], fallback: &[Price], zones: &[String]) -> Vec<P
 /// Checks that every zone has exactly one price, and that one of them is for sale.
 pub fn check(prices: &[Price], names: &[&str]) -> Result<()> {
     check_complete(prices, names)?;
-    if !names.is_empty() && names.iter().all(|name| is_off_sale(prices, name)) {
+    check_for_sale(prices, names)
+}
+
+/// Checks that one of the zones is for sale.
+pub fn check_for_sale(prices: &[Price], names: &[impl AsRef<str>]) -> Result<()> {
+    if !names.is_empty() && names.iter().all(|name| is_off_sale(prices, name.as_ref())) {
         return Err(Error::invalid("prices", "at least one zone must be for sale"));
     }
     Ok(())

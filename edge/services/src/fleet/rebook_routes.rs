@@ -13,7 +13,7 @@ use identity::audit;
 use identity::orgs::{Member, Staff, can};
 use sales::catalog::edit;
 use sales::catalog::shows::{self, Show};
-use sales::orders::disruption::preview::ZoneRefund;
+use sales::catalog::zone_moves::ZoneRefund;
 use sales::orders::reads;
 use serde::{Deserialize, Serialize};
 use serde_json::json;

@@ -13,6 +13,7 @@ use sales::catalog::names::NamesId;
 use sales::catalog::plan::{self, ChangePlan};
 use sales::catalog::shows::Show;
 use sales::catalog::stop_indexes;
+use sales::orders::disruption::preview::add_refunds;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use utoipa::ToSchema;
@@ -121,7 +122,7 @@ async fn preview_reseating(
 ) -> Result<Data<ChangePlan>> {
     let show = own(&app, &staff, &id).await?;
     let change = body.into_update(&app, &show, new_command_id()).await?.update;
-    let plan = ChangePlan::from(plan::preview(&app, &show.trip_id, change).await?);
-    let plan = plan.with_refunds(&app, &show, None).await?;
+    let mut plan = ChangePlan::from(plan::preview(&app, &show.trip_id, change).await?);
+    add_refunds(&app, &mut plan, &show, None).await?;
     Ok(plan.labelled(&app, &show, None).await?.into())
 }

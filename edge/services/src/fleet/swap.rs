@@ -11,6 +11,7 @@ use sales::catalog::pricing::{self, Price};
 use sales::catalog::shows::{Offer, Show};
 use sales::catalog::zone_changes::ZoneChange;
 use sales::catalog::{edit, free_fares, known_prices, names};
+use sales::orders::disruption::preview::add_refunds;
 use sales::pricing::paused_seasons;
 
 use crate::app::App;
@@ -78,8 +79,7 @@ async fn reprice(
 }
 
 impl Swap {
-    /// Fails unless every zone of the layout will have a price, or be off sale. All can be off
-    /// sale, because the passengers need the vehicle whether or not anybody can price it.
+    /// Fails unless every zone of the layout will have a price, or be off sale.
     pub(super) async fn plan(
         app: &App,
         staff: &Member,
@@ -118,6 +118,10 @@ impl Swap {
         if let Some(zone) = zones.iter().find(|zone| offer.price_of(zone).is_none()) {
             return Err(Error::invalid("prices", format!("zone {zone:?} has no price")));
         }
+        // Other staff cannot price a zone, and the passengers need the vehicle anyway.
+        if may_set_prices {
+            pricing::check_for_sale(&offer.prices, &zones)?;
+        }
         sets_prices |= free_fares::frees_places(show, &offer, &zones, &preview.zone_mapping);
         Ok(Self {
             change,
@@ -139,7 +143,7 @@ impl Swap {
             plan.off_sale_zones = zones.filter(|it| it.is_off_sale).map(|it| it.name).collect();
         }
         let after = Box::pin(self.zones.preview(app, show, &self.offer)).await?;
-        let plan = plan.with_refunds(app, &after, self.change.layout.clone()).await?;
+        add_refunds(app, &mut plan, &after, self.change.layout.clone()).await?;
         plan.labelled(app, show, self.change.layout).await
     }
 

@@ -3,19 +3,24 @@
 //! A copy of the booking follows its planned places with the code that the real change runs later.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
-use base::error::Result;
+use base::error::{Error, Result};
 use base::time::Time;
 use client_sdk::ids::HoldId;
 use client_sdk::pb;
+use client_sdk::plan::Plan;
 use serde::Serialize;
+use tokio::task::spawn_blocking;
 use utoipa::ToSchema;
 
 use super::Service;
 use super::record::Recorder;
 use crate::app::App;
 use crate::catalog::cache::SeatZones;
+use crate::catalog::plan::ChangePlan;
 use crate::catalog::shows::{self, Show};
+use crate::catalog::zone_moves::{NewPlaces, ZoneRefund};
 use crate::orders::assignment::assign;
 use crate::orders::bookings::{self, Booking, BookingStatus};
 use crate::orders::live_hold::LiveHold;
@@ -23,49 +28,40 @@ use crate::orders::ride::Ride;
 use crate::orders::tickets::Ticket;
 use crate::orders::{self, Order};
 
-/// The places that an update would give a booking, in the form of its hold.
-pub(crate) struct NewPlaces {
-    hold: pb::GetHoldResponse,
-    /// The update lists each segment of a split booking by itself.
-    is_segment: bool,
-}
-
-impl NewPlaces {
-    /// `None` for a hold that ends, or gets no place.
-    pub(crate) fn of_move(one: &pb::Move) -> Option<Self> {
-        let old = one.hold.as_ref()?;
-        let first_zone = one.new_zones.first()?;
-        let is_standing = one.new_seats.is_empty();
-        let hold = pb::GetHoldResponse {
-            hold_id: if old.split_of.is_empty() { &old.hold_id } else { &old.split_of }.clone(),
-            seats: one.new_seats.clone(),
-            zone: if is_standing { first_zone.clone() } else { String::new() },
-            quantity: if is_standing { old.party_size() } else { 0 },
-            legs: one.new_legs.or(old.legs),
-            segments: one.new_segments.clone(),
-            ride: one.new_ride.clone(),
-            ..Default::default()
-        };
-        let is_split = !old.segments.is_empty() || !old.split_of.is_empty();
-        Some(Self { hold, is_segment: is_split && !one.is_kept })
+/// Adds to a plan what its moves to other zones would refund. `after` is the show with the zones and
+/// prices that it would have, and `layout` its new one.
+#[base::boxed]
+pub async fn add_refunds(
+    app: &App,
+    plan: &mut ChangePlan,
+    after: &Show,
+    layout: Option<pb::Layout>,
+) -> Result<()> {
+    plan.note_renamed_zones(after);
+    let changing = plan.moves_between_zones();
+    if changing.is_empty() {
+        return Ok(());
     }
-}
-
-/// What a booking that travels in another zone gets back after its ride.
-#[derive(Serialize, ToSchema)]
-pub struct ZoneRefund {
-    /// In minor units. Null if it is not known yet.
-    amount: Option<i64>,
-    currency: String,
-    /// The zones whose missing fare leaves the amount unknown.
-    zones_without_fare: BTreeSet<String>,
+    let zones = match layout {
+        None => app.shows.seat_zones(&app.cluster, after).await?,
+        Some(layout) => {
+            let read = spawn_blocking(move || Plan::from_layout(&layout));
+            let new = read.await.map_err(Error::internal)?;
+            let seats = new.seats.iter().map(|seat| (&seat.name, &new.zones[seat.zone].name));
+            Arc::new(SeatZones::new(&after.terms, seats))
+        }
+    };
+    for (places, refund) in changing {
+        *refund = ZoneRefund::of_move(app, after, places, &zones).await?;
+    }
+    Ok(())
 }
 
 impl ZoneRefund {
     /// `show` has the zones and prices after the update. `None` if the shop has no such booking, or
     /// if it travels as it was sold.
     #[base::boxed]
-    pub(crate) async fn of_move(
+    async fn of_move(
         app: &App,
         show: &Show,
         places: &NewPlaces,
