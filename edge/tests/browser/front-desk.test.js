@@ -230,7 +230,9 @@ test("the counter keeps its stops, channel and result, and offers no closed stop
   await tab.assertSees(/^Sold for €.* in cash/);
   await tab.audit("counter-sold-earlier");
   const pdf = await tab.page.getByRole("link", { name: "Print tickets" }).getAttribute("href");
-  assert.equal((await page.request.get(pdf)).headers()["content-type"], "application/pdf");
+  const file = await page.request.get(pdf);
+  if (!file.ok()) assert.fail(await file.text());
+  assert.equal(file.headers()["content-type"], "application/pdf");
   await tab.press("Next sale");
   await tab.seat("2B", { disabled: false }).waitFor();
   await tab.page.goBack();

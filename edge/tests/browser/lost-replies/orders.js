@@ -62,9 +62,9 @@ export const ORDER_ROWS = [
   {
     route: "POST /operator/counter/sales",
     arrange: onCounter,
+    // A reload shows the sale in place of this button. forms.test.js tests that.
     submit: "Sell for cash",
     money: true,
-    reload: true,
   },
   {
     route: "POST /operator/counter/payouts",
