@@ -118,11 +118,14 @@ impl Swap {
         if let Some(zone) = zones.iter().find(|zone| offer.price_of(zone).is_none()) {
             return Err(Error::invalid("prices", format!("zone {zone:?} has no price")));
         }
-        // Other staff cannot price a zone, and the passengers need the vehicle anyway.
-        if may_set_prices {
-            pricing::check_for_sale(&offer.prices, &zones)?;
-        }
         sets_prices |= free_fares::frees_places(show, &offer, &zones, &preview.zone_mapping);
+        // Only those who can price a zone must keep one on sale. For the others, the passengers
+        // need the vehicle anyway.
+        let refusal = if may_set_prices {
+            pricing::check_for_sale(&offer.prices, &zones).err()
+        } else {
+            sets_prices.then(|| known_prices::refusal(staff, "prices"))
+        };
         Ok(Self {
             change,
             zones: zone_change,
@@ -130,8 +133,7 @@ impl Swap {
             plan: preview.into(),
             aspects: Aspect::select([(Aspect::Vehicle, true), (Aspect::Prices, repriced)]),
             if_names: show.terms.if_names(),
-            refusal: (sets_prices && !may_set_prices)
-                .then(|| known_prices::refusal(staff, "prices")),
+            refusal,
         })
     }
 
