@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use base::error::Result;
+use base::time::Time;
 use client_sdk::ids::Legs;
 use client_sdk::pb;
 
@@ -136,7 +137,7 @@ impl LiveHold<'_> {
             || booking.ride.was_swapped_for(ride);
         let mut state = RideState::default();
         if may_have_other_zone {
-            state.past_legs = self.past_legs();
+            state.past_legs = Box::pin(self.legs_before_move()).await?;
             state.zones = Box::pin(self.zones()).await?;
         }
         let Some(sold) = &hold.ride else { return Ok(state) };
@@ -156,6 +157,30 @@ impl LiveHold<'_> {
     pub(super) fn past_legs(&self) -> usize {
         let [from, to] = self.legs();
         (from + 1..=to).take_while(|&stop| self.show.has_departed(stop)).count()
+    }
+
+    /// The legs that were past when the booking got seats that the shop does not know yet. The shop
+    /// can learn of a move late, and the legs since then were travelled on the new seats.
+    async fn legs_before_move(&self) -> Result<usize> {
+        let Self { app, show, booking, hold } = *self;
+        let past_legs = self.past_legs();
+        // The seats of an earlier vehicle have no history in the present one.
+        if past_legs == 0 || hold.former_places {
+            return Ok(past_legs);
+        }
+        let Some(seat) = hold.seats.iter().find(|seat| !booking.seats.contains(seat)) else {
+            return Ok(past_legs);
+        };
+        let trip = &show.trip_id;
+        let history = app.cluster.call(trip, |it| it.explain_seat(trip, seat, None)).await?.story;
+        let is_move = |change: &&pb::Change| {
+            change.hold_id == hold.hold_id && change.kind() == pb::ChangeKind::SwappedIn
+        };
+        let moved_at = history.iter().rfind(is_move).and_then(|it| Time::from_wire(it.at_ms));
+        let Some(moved_at) = moved_at else { return Ok(past_legs) };
+        let was_left = |&stop: &u16| show.terms.left_at(stop).is_some_and(|left| left <= moved_at);
+        let [from, to] = self.legs();
+        Ok((from + 1..=to).take(past_legs).take_while(was_left).count())
     }
 
     pub(super) async fn zones(&self) -> Result<BTreeMap<String, Zone>> {

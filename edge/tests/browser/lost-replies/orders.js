@@ -27,13 +27,7 @@ async function onExchange(seller) {
 
 async function onCounter(seller) {
   const { id } = await seller.trip();
-  const chooseSeat = async ({ page }) => {
-    // After a reload, the seat is still chosen although the first attempt has sold it.
-    await page.locator('[data-seat="1A"]').waitFor();
-    if (await page.getByText("Nothing selected yet.").isVisible()) {
-      await page.locator('[data-seat="1A"]').click();
-    }
-  };
+  const chooseSeat = ({ page }) => page.locator('[data-seat="1A"]').click();
   return {
     page: `/console/counter/${id}`,
     steps: [chooseSeat, { "Customer name": "Ann" }],

@@ -200,6 +200,13 @@ impl TestApp {
         self.settle().await
     }
 
+    /// Starts the stopped edge at a later time, and lets it catch up.
+    pub(crate) async fn start_edge_at(&self, time: Timestamp) -> Result<()> {
+        self.clock.advance_to(time);
+        self.edge.start().await?;
+        self.settle().await
+    }
+
     /// Lets 16 minutes pass in which the cluster answers. It takes a long step of the clock for an
     /// outage, and until then keeps the records that the step would have ended.
     pub(crate) async fn run_past_outage(&self) -> Result<()> {

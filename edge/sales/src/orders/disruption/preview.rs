@@ -87,9 +87,11 @@ impl ZoneRefund {
         from: &Show,
         moved: &pb::Rebooking,
     ) -> Result<Option<Self>> {
-        let Some(places) = moved.places.as_ref().filter(|_| !moved.other_zones.is_empty()) else {
+        let keeps_its_zones = moved.other_zones.is_empty();
+        if keeps_its_zones {
             return Ok(None);
-        };
+        }
+        let Some(places) = &moved.places else { return Ok(None) };
         let Some((order, old)) = paid_booking(app, from, &moved.hold_id).await? else {
             return Ok(None);
         };
@@ -123,8 +125,12 @@ impl ZoneRefund {
         for group in &moved.ride.disruption.as_ref()?.groups {
             for service in &group.legs {
                 let Service::OtherZone { zone, fare, booked_fare } = service else { continue };
-                zones_without_fare.extend(fare.is_none().then(|| zone.clone()));
-                zones_without_fare.extend(booked_fare.is_none().then(|| group.booked_zone.clone()));
+                if fare.is_none() {
+                    zones_without_fare.insert(zone.clone());
+                }
+                if booked_fare.is_none() {
+                    zones_without_fare.insert(group.booked_zone.clone());
+                }
             }
         }
         let amount = zones_without_fare.is_empty().then(|| order.refund_after_ride(moved));

@@ -1,6 +1,7 @@
 //! Passengers travel in another zone than they have booked.
 
 use anyhow::Result;
+use client_sdk::{UpdateTrip, pb};
 use serde_json::json;
 
 use super::{Coach, vehicle};
@@ -62,6 +63,25 @@ fn a_downgrade_under_way_is_refunded_for_the_remaining_legs() -> Result<()> {
         coach.swap_without_first(vehicle(0, 2, 0)).await?;
         coach.arrive().await?;
         assert_eq!((arrived.refunded().await?, aboard.refunded().await?), (0, 1000));
+        Ok(())
+    })
+}
+
+#[test]
+fn a_downgrade_counts_from_the_move_although_the_shop_learns_of_it_later() -> Result<()> {
+    run(async |app| {
+        let coach = Coach::open(app, vehicle(1, 1, 0)).await?;
+        let sold = coach.sell(&["1A"]).await?;
+        app.edge.stop().await?;
+        let update = pb::TripUpdate::default()
+            .with_block(pb::NewBlock::of_seats(["1A", "1B"]))
+            .with_other_zone("First", "Standard");
+        let update = UpdateTrip::new(&coach.show.trip_id.parse()?, update).displace(true);
+        app.cluster.update_trip(update).await?;
+        // The first of three legs is past by then.
+        app.start_edge_at(at(1, "09:30")).await?;
+        coach.arrive().await?;
+        assert_eq!(sold.refunded().await?, 1500);
         Ok(())
     })
 }
