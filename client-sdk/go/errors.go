@@ -153,6 +153,19 @@ func (f *failure) retryable() bool {
 	return f.mayHaveExecuted()
 }
 
+// namesCause reports whether a node has replied with more than a redirect.
+func (f *failure) namesCause() bool {
+	return f.isReply && f.Code != pb.Code_CODE_NOT_LEADER && !f.OtherCluster
+}
+
+// after adds the cause that an earlier attempt was given, if this one got no reply.
+func (f *failure) after(earlier *failure) *failure {
+	if f.isReply || earlier == nil {
+		return f
+	}
+	return failed(f.Code, "%s; an earlier attempt failed: %s", describe(f.Problem), describe(earlier.Problem))
+}
+
 func (f *failure) retryAfter() time.Duration {
 	return time.Duration(min(f.RetryAfterMs, 3_600_000)) * time.Millisecond
 }

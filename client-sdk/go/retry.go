@@ -27,6 +27,9 @@ type retrier struct {
 	finality
 	// lastFailure is the latest retryable one.
 	lastFailure *failure
+	// namedCause is the latest of those that names a cause. The deadline often interrupts the
+	// attempt after it.
+	namedCause *failure
 
 	// At due, the next attempt is sent if isRetryDue is set. Otherwise the newest one is reviewed.
 	due        time.Time
@@ -162,6 +165,9 @@ func (r *retrier) examine(ctx context.Context, a *attempt) bool {
 func (r *retrier) planRetry(ctx context.Context, a *attempt) {
 	f := a.failure
 	r.lastFailure = f
+	if f.namesCause() {
+		r.namedCause = f
+	}
 	if f.mayHaveExecuted() && !r.call.isRead() {
 		r.hasLostAttempt = true
 	}
@@ -303,7 +309,7 @@ func (r *retrier) giveUp(ctx context.Context) error {
 	f := r.refusal
 	if f == nil {
 		f = cmp.Or(r.lastFailure, lost("%s did not reply in time", r.newest.conn.address))
-		f = r.session.topology.explainForeign(f, r.call.shard)
+		f = r.session.topology.explainForeign(f.after(r.namedCause), r.call.shard)
 	}
 	return withCause(f.toError(r.inDoubt()), ctx.Err())
 }

@@ -134,6 +134,17 @@ def test_overload_is_retried_until_the_deadline(warm, observer, trip):
     assert observer.taken(trip)["1A"] == "HELD"
 
 
+def test_a_timeout_keeps_the_cause_that_a_node_has_named(warm, observer, proxies, trip):
+    held = warm().hold(trip=trip, seats=["1A"])
+    client = warm(deadline_ms=3000)
+    observer.order_fault(scope={"trip_id": trip}, refuse_overloaded={})
+    # A client may throttle a hold by itself, but not a release.
+    call = client.start("release", trip=trip, hold_id=held.hold_id)
+    until(lambda: observer.faults_met() >= 1)
+    proxies.pause("requests")
+    assert "too many commands are waiting for the shard" in call.error().message
+
+
 def test_a_killed_leader_loses_and_repeats_nothing(warm, cluster, observer, proxies, trip):
     """Commands, a watch, a tail and a consumer all continue at the next leader."""
     client = warm()

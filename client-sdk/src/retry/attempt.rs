@@ -42,6 +42,13 @@ impl Failure {
         }
     }
 
+    /// The node's error, unless it only sends the client elsewhere.
+    fn named_cause(&self) -> Option<&Problem> {
+        let Self::Problem(problem) = self else { return None };
+        let is_redirect = problem.code() == Code::NotLeader || problem.other_cluster;
+        (!is_redirect).then_some(problem)
+    }
+
     /// Whether the node could not get a request to a leader. Behind a load balancer, another
     /// connection may lead to a node that can.
     pub(crate) fn is_without_leader(&self) -> bool {
@@ -126,6 +133,9 @@ pub(crate) struct Attempts {
     /// How many marked attempts got such a refusal.
     marked_refusals: u32,
     last: Option<Failure>,
+    /// The latest cause that a node has named. The last attempt often ends without a reply, because
+    /// the deadline interrupts it.
+    named_cause: Option<Box<Problem>>,
 }
 
 impl Attempts {
@@ -138,6 +148,7 @@ impl Attempts {
             refusal: None,
             marked_refusals: 0,
             last: None,
+            named_cause: None,
         }
     }
 
@@ -195,6 +206,9 @@ impl Attempts {
             }
             retryable => {
                 let verdict = retry_after(&retryable);
+                if let Some(problem) = retryable.named_cause() {
+                    self.named_cause = Some(Box::new(problem.clone()));
+                }
                 self.last = Some(retryable);
                 verdict
             }
@@ -228,9 +242,7 @@ impl Attempts {
         let message = match last {
             None => why.to_owned(),
             Some(Failure::Problem(problem)) => format!("{}; {why}", problem.sentence()),
-            Some(Failure::Lost(Lost::NotSent)) => format!("no connection; {why}"),
-            Some(Failure::Lost(Lost::Broken)) => format!("connection lost; {why}"),
-            Some(Failure::Lost(Lost::TimedOut)) => format!("request timed out; {why}"),
+            Some(Failure::Lost(lost)) => format!("{}; {why}", self.describe(*lost)),
         };
         match last {
             _ if self.can_still_arrive() => Error::Unknown { message },
@@ -240,6 +252,18 @@ impl Attempts {
             }
             None => Error::DeadlineExceeded { message },
             Some(_) => Error::Unavailable { message },
+        }
+    }
+
+    fn describe(&self, lost: Lost) -> String {
+        let ending = match lost {
+            Lost::NotSent => "no connection",
+            Lost::Broken => "connection lost",
+            Lost::TimedOut => "request timed out",
+        };
+        match &self.named_cause {
+            Some(cause) => format!("{ending}; an earlier attempt failed: {}", cause.sentence()),
+            None => ending.to_owned(),
         }
     }
 }
@@ -396,6 +420,19 @@ mod tests {
         let mut attempts = overlapping(Class::Id);
         attempts.end(problem(Code::Overloaded), true);
         assert!(matches!(attempts.give_up("late"), Error::Unknown { .. }));
+    }
+
+    #[test]
+    fn an_attempt_without_a_reply_does_not_hide_the_cause_that_a_node_has_named() {
+        let mut attempts = Attempts::new(Class::Read, false);
+        fail(&mut attempts, problem(Code::Overloaded));
+        fail(&mut attempts, Problem::new(Code::NotLeader, "ask node 2").into());
+        attempts.begin();
+        let expected = "request timed out; an earlier attempt failed: because; late";
+        let interrupted = attempts.give_up("late").to_string();
+        assert!(interrupted.ends_with(expected), "{interrupted}");
+        attempts.end(Failure::Lost(Lost::TimedOut), false);
+        assert_eq!(attempts.give_up("late").to_string(), interrupted);
     }
 
     #[test]

@@ -100,7 +100,7 @@ fn a_full_budget_sheds_only_searches_and_health_names_it() {
     let evictions = || hosts.metric(1, "seatgrid_trip_memory_evictions_total");
     until("all three unused trips are unloaded", || evictions() >= 3.0);
 
-    let output = hosts.command("holds --timeout 2s").output().unwrap();
+    let output = hosts.command("holds").output().unwrap();
     let error = String::from_utf8(output.stderr).unwrap();
     assert!(error.contains("the trips in memory fill memory.trips_mib of node 1"), "{error}");
     let shed_reads = || hosts.metric(1, "seatgrid_trip_memory_shed_reads_total");

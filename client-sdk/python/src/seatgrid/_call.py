@@ -70,6 +70,8 @@ class _Call:
         self._nodes: dict[Attempt, Node] = {}
         #: The last retryable failure.
         self._failure: AttemptError | None = None
+        #: The last one that names a cause. The deadline often interrupts the attempt after it.
+        self._named_cause: AttemptError | None = None
         #: The last refusal that could not end the call, and how many marked attempts got one.
         self._refusal: AttemptError | None = None
         self._marked_refusals = 0
@@ -155,6 +157,8 @@ class _Call:
 
     def _handle_failure(self, attempt: Attempt, failure: AttemptError) -> None:
         self._failure = failure
+        if failure.names_cause:
+            self._named_cause = failure
         now, is_other_cluster = self._topology.loop.time(), failure.problem.other_cluster
         if attempt is not self._newest:
             if is_other_cluster:
@@ -298,6 +302,9 @@ class _Call:
         if sent or failure is None:
             waited_for = (sent or [newest])[-1].connection.address
             failure = lost(f"{waited_for} timed out", sent=bool(sent))
+        if failure.is_lost and self._named_cause is not None:
+            message = f"{failure}; an earlier attempt failed: {self._named_cause}"
+            failure = lost(message, sent=failure.sent)
         request.has_lost_attempt |= bool(sent) and not request.is_read
         if not request.is_in_doubt:
             return self._topology.to_error(self._refusal or failure)

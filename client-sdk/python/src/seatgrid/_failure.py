@@ -65,6 +65,12 @@ class AttemptError(Exception):
         return self.code in _INTERNAL and not any(self.problem.code in it for it in _REFUSAL_RANGES)
 
     @property
+    def names_cause(self) -> bool:
+        """Whether a node has replied with more than a redirect."""
+        is_redirect = self.code is Code.NOT_LEADER or self.problem.other_cluster
+        return self.sent and not self.is_lost and not is_redirect
+
+    @property
     def retry_after(self) -> float:
         return self.problem.retry_after_ms / 1000
 

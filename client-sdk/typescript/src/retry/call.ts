@@ -91,6 +91,8 @@ export class Call<T> implements Scheduled {
   #refusal: Failure | undefined;
   #markedRefusals = 0;
   #lastFailure: Failure | undefined;
+  /** The latest failure that names a cause. The deadline often interrupts the attempt after it. */
+  #namedCause: Failure | undefined;
   #attempts = 0;
   #backoffs = 0;
   #moves = 0;
@@ -220,6 +222,7 @@ export class Call<T> implements Scheduled {
   #receiveFailure(route: Route, attempt: Attempt, failure: Failure): void {
     this.#open.splice(this.#open.indexOf(attempt), 1);
     this.#lastFailure = failure;
+    if (failure.namesCause) this.#namedCause = failure;
     const needsDetour = this.context.router.recordFailure(route, attempt.channel, failure);
     if (attempt === this.#newest) this.#needsDetour = needsDetour;
     if (failure.retryable) this.#receiveRetryable(attempt, failure);
@@ -310,7 +313,8 @@ export class Call<T> implements Scheduled {
     }
     // A refusal that has not completed the call means that another attempt can still arrive.
     if (this.#refusal !== undefined) return this.#fail(unsettled(this.#refusal.message));
-    this.#fail(timeoutError(this.#lastFailure, this.#maybeDone, this.context.topology));
+    const last = this.#lastFailure?.after(this.#namedCause);
+    this.#fail(timeoutError(last, this.#maybeDone, this.context.topology));
   }
 
   #abort(): void {

@@ -113,6 +113,17 @@ export class Failure {
     return this.problem !== undefined;
   }
 
+  /** Whether a node has replied with more than a redirect. */
+  get namesCause(): boolean {
+    return this.isReply && this.code !== "NOT_LEADER" && !this.isOtherCluster;
+  }
+
+  /** Adds the cause that an earlier attempt was given, if this one got no reply. */
+  after(earlier: Failure | undefined): Failure {
+    if (this.isReply || earlier === undefined) return this;
+    return new Failure(this.code, `${this.message}; an earlier attempt failed: ${earlier.message}`);
+  }
+
   get deniesAccess(): boolean {
     return this.code === "UNAUTHENTICATED" || this.code === "PERMISSION_DENIED";
   }
