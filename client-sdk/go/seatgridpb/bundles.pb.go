@@ -1128,7 +1128,8 @@ type HoldExchangeRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// See `HoldBundleRequest`. It is also the id of each new booking.
 	BundleId []byte `protobuf:"bytes,1,opt,name=bundle_id,json=bundleId,proto3" json:"bundle_id,omitempty"`
-	// The new places: at least one part, each on another trip.
+	// The new places: at least one part, each on another trip. A part without a `buyer_id` or a
+	// `reference` gets that of the first booking in `replaces`.
 	Parts []*BundlePart `protobuf:"bytes,2,rep,name=parts,proto3" json:"parts,omitempty"`
 	// 1 to 16 bookings, on the same trips or on others. Both sides have at most 64 trips together.
 	Replaces []*ReplacedBooking `protobuf:"bytes,3,rep,name=replaces,proto3" json:"replaces,omitempty"`

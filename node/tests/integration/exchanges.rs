@@ -53,12 +53,13 @@ impl Cluster {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_exchange_books_one_side() {
-    let (cluster, trips) = Cluster::with_trips(6).await;
+    let (cluster, trips) = Cluster::with_trips(8).await;
     moves_to_another_trip(&cluster, &trips[..2]).await;
     one_of_two_agents_wins(&cluster, &trips[2..5]).await;
-    keeps_a_seat_on_the_same_trip(&cluster, &trips[5..]).await;
+    keeps_a_seat_on_the_same_trip(&cluster, &trips[5..6]).await;
     takes_a_blocked_seat(&cluster, &trips[5]).await;
     bad_requests_hold_nothing(&cluster, &trips[..2]).await;
+    keeps_the_buyer_and_the_reference(&cluster, &trips[6..]).await;
     cluster.audit().await;
     cluster.stop().await;
 }
@@ -89,6 +90,50 @@ async fn moves_to_another_trip(cluster: &Cluster, trips: &[String]) {
     assert_eq!(cluster.look_up(new, 3).await.unwrap().exchange.unwrap().replaces, link(old, 1));
     request.replaces[0].seats = names(&["1A"]);
     assert_eq!(cluster.exchange(&request).await.unwrap_err().code(), Code::IdReused);
+}
+
+async fn keeps_the_buyer_and_the_reference(cluster: &Cluster, trips: &[String]) {
+    let [old, new] = [&*trips[0], &trips[1]];
+    let seats = names(&["1A", "1B", "2A"]);
+    let hold = pb::HoldRequest { seats, reference: "order-7".into(), ..hold_request(old, 70, "") };
+    rpc!(cluster, Inventory.hold, hold).unwrap();
+    cluster.confirm(old, 70).await.unwrap();
+    let one_seat = |exchange: u128, seat: &str, [buyer, reference]: [&str; 2]| {
+        let mut request = at_once(exchange_of(exchange, (old, 70), (new, &[seat])));
+        request.replaces[0].seats = names(&[seat]);
+        let Some(Hold::Seats(hold)) = &mut request.parts[0].hold else { unreachable!() };
+        hold.buyer_id = buyer.into();
+        hold.reference = reference.into();
+        request
+    };
+    let owner = async |hold| {
+        let booking = cluster.look_up(new, hold).await.unwrap();
+        [booking.buyer_id, booking.reference]
+    };
+    cluster.exchange(&one_seat(71, "1A", ["", ""])).await.unwrap();
+    assert_eq!(owner(71).await, ["buyer-70", "order-7"]);
+    cluster.exchange(&one_seat(72, "1B", ["bea", ""])).await.unwrap();
+    assert_eq!(owner(72).await, ["bea", "order-7"]);
+
+    // A late retry would inherit another buyer.
+    let transfer = pb::TransferRequest {
+        trip_id: old.into(),
+        command_id: id(73),
+        hold_id: id(70),
+        buyer_id: "cy".into(),
+        ..Default::default()
+    };
+    rpc!(cluster, Management.transfer, transfer).unwrap();
+    let retry = rpc!(cluster, Bundles.hold_exchange, one_seat(71, "1A", ["", ""])).unwrap();
+    assert_eq!((retry.replayed, retry.superseded), (true, false));
+    assert_eq!(owner(71).await, ["buyer-70", "order-7"]);
+    for other in [["buyer-70", ""], ["", "order-8"]] {
+        let reused = cluster.exchange(&one_seat(71, "1A", other)).await.unwrap_err();
+        assert_eq!(reused.code(), Code::IdReused);
+    }
+    cluster.exchange(&one_seat(74, "2A", ["", "order-8"])).await.unwrap();
+    assert_eq!(owner(74).await, ["cy", "order-8"]);
+    assert_eq!(cluster.taken(trips).await, [0, 3]);
 }
 
 async fn one_of_two_agents_wins(cluster: &Cluster, trips: &[String]) {

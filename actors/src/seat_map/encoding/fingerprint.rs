@@ -8,7 +8,7 @@
 use std::borrow::Cow;
 
 use prost::Message as _;
-use proto::ids::{Fence, HoldId, Legs};
+use proto::ids::{BuyerId, BuyerRef, Fence, HoldId, Legs};
 use proto::pipeline::fields;
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -25,7 +25,7 @@ use crate::seat_map::model::{
 /// The fingerprint of a body, best taken over its canonical form.
 pub(crate) fn of(body: &BodyRef<'_>) -> u64 {
     let BodyRef { op, options, conditions } = body;
-    let base = of_op(op);
+    let base = if options.exchange.is_some() { of_op(&without_buyer(op)) } else { of_op(op) };
     if options.is_empty() && conditions.as_ref().is_none_or(|it| it.has_only_guards()) {
         return base;
     }
@@ -42,6 +42,19 @@ pub(crate) fn of(body: &BodyRef<'_>) -> u64 {
         }
     }
     hasher.0
+}
+
+/// A part of an exchange can inherit its buyer and its reference, which may have changed by the time
+/// of a retry. The request's hash in its bundle mark covers both as the caller has sent them.
+fn without_buyer<'a>(op: &OpRef<'a>) -> OpRef<'a> {
+    let mut op = op.clone();
+    match &mut op {
+        OpRef::Hold(hold) => hold.buyer = BuyerRef::default(),
+        OpRef::HoldBest(hold) => hold.buyer = BuyerId::default(),
+        OpRef::HoldQuantity(hold) => hold.buyer = BuyerId::default(),
+        _ => {}
+    }
+    op
 }
 
 pub(crate) fn of_manage(manage: Manage) -> u64 {
@@ -146,7 +159,10 @@ impl Fingerprinter {
             // A retry must match a hold from before cluster version 5, which had no links.
             let bundle = Some(BundleMark { links: None, ..mark.clone() }.into());
             let exchange = options.exchange.as_ref().map(|it| it.without_guards().into());
-            return self.options(base, &OptionsRef { bundle, exchange, ..options.clone() });
+            // See `without_buyer`.
+            let reference = if exchange.is_some() { "" } else { options.reference };
+            let hashed = OptionsRef { reference, bundle, exchange, ..options.clone() };
+            return self.options(base, &hashed);
         }
         let mut bytes = Vec::with_capacity(fields::ROOM_BYTES);
         fields::append(&mut bytes, |out| options::write(out, options));
@@ -255,7 +271,7 @@ impl Fingerprinter {
 
 #[cfg(test)]
 mod tests {
-    use proto::ids::{BuyerId, SeatNo, Timestamp, ZoneNo};
+    use proto::ids::{SeatNo, Timestamp, ZoneNo};
 
     use super::*;
     use crate::seat_map::model::{Attributes, Command, CommandBody, Hold, Note, Seats};

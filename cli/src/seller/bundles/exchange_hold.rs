@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use clap::builder::NonEmptyStringValueParser;
+use clap::builder::{NonEmptyStringValueParser, TypedValueParser as _};
 use client_sdk::ids::{BuyerId, Legs, TripId};
 use client_sdk::{Error, Hold, HoldBest, HoldQuantity, HoldWith, pb};
 
@@ -41,10 +41,10 @@ pub(super) struct Changes {
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     party: Option<u32>,
     /// The new buyer id.
-    #[arg(long)]
+    #[arg(long, value_parser = NonEmptyStringValueParser::new().try_map(|id| BuyerId::new(&id)))]
     buyer: Option<BuyerId>,
     /// The new order number.
-    #[arg(long)]
+    #[arg(long, value_parser = NonEmptyStringValueParser::new())]
     reference: Option<String>,
     /// Sell from the allocation of this channel, or with '' from general sale.
     #[arg(long)]
@@ -125,10 +125,6 @@ impl Changes {
         target: &pb::GetTripResponse,
     ) -> Result<HoldWith, Failure> {
         let booking = old.booking;
-        let buyer = match &self.buyer {
-            Some(buyer) => buyer.clone(),
-            None => BuyerId::new(&booking.buyer_id).map_err(Error::from)?,
-        };
         let class = match &self.fare {
             Fare { class: Some(class), .. } => class.as_str(),
             Fare { cheapest: true, .. } => "",
@@ -140,8 +136,8 @@ impl Changes {
         };
         let hold = self
             .with_ride(self.places(old, target)?, old, target)?
-            .buyer(buyer)
-            .reference(self.reference.as_ref().unwrap_or(&booking.reference))
+            .buyer(self.buyer.clone().unwrap_or_default())
+            .reference(self.reference.as_deref().unwrap_or_default())
             .channel(self.channel.as_ref().unwrap_or(&booking.channel))
             .fare_class(class)
             .cheapest_class(self.fare.cheapest)

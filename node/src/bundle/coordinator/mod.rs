@@ -11,6 +11,7 @@ mod change;
 mod confirm;
 mod finality;
 mod hold;
+mod inherit;
 mod join;
 mod machine;
 mod new_date;
@@ -81,9 +82,10 @@ pub async fn hold(trips: &impl Trips, new: NewBundle) -> Result<pb::HoldBundleRe
 /// Holds a bundle that replaces bookings, and confirms it if asked to.
 pub async fn exchange(
     trips: &impl Trips,
-    new: NewBundle,
+    mut new: NewBundle,
     confirms: bool,
 ) -> Result<pb::HoldExchangeResponse, Problem> {
+    inherit::buyer_and_reference(trips, &mut new).await?;
     let held = drive(trips, hold::machine(new).map_err(crate::wire::malformed)?).await?;
     let pb::HoldBundleResponse { mut bundle, replayed, superseded } = hold::response(&held);
     if confirms {
