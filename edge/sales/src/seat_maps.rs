@@ -137,7 +137,6 @@ struct Edit {
     staff: Staff<can::Catalog>,
     show: Show,
     rules: pb::SaleRules,
-    channels: Vec<pb::Channel>,
     id: CommandId,
 }
 
@@ -153,11 +152,10 @@ impl FromRequestParts<App> for Edit {
         let staff = Staff::<can::Catalog>::from_request_parts(parts, app).await?;
         let Path(ShowPath { id }) = Path::from_request_parts(parts, app).await?;
         let show = shows::of_org(&app.store, &staff.org.id, &id).await?;
-        let pb::GetTripResponse { rules, channels, .. } = edit::live_trip(app, &show).await?;
-        let rules = rules.unwrap_or_default();
+        let rules = edit::live_trip(app, &show).await?.rules.unwrap_or_default();
         let id = IdempotencyKey::from_request_parts(parts, app).await?.command_id(&staff.user.id);
         let id = id.unwrap_or_else(new_command_id);
-        Ok(Self { app: app.clone(), staff, show, rules, channels, id })
+        Ok(Self { app: app.clone(), staff, show, rules, id })
     }
 }
 
@@ -264,7 +262,8 @@ async fn set_own_channel(
     Json(body): Json<OwnChannelRequest>,
 ) -> Result<Data<Empty>> {
     let OwnChannelRequest { seats, zone, quota, release_at, if_names, if_version } = body;
-    version_of(&call.channels).require(if_version)?;
+    let (_turn, show) = edit::take_turn(&call.app, &call.show).await?;
+    version_of(&edit::live_trip(&call.app, &show).await?.channels).require(if_version)?;
     let body = ChannelRequest { seats, zone, quota, release_at, if_names };
     let trip = &call.show.trip_id;
     let set = body.into_command(trip, validate::line("channel", &name, 1..=64)?)?.id(call.id);

@@ -45,6 +45,22 @@ def test_a_trip_that_never_came_is_refunded_once_after_a_crash(new_shop, backend
     assert (refunded(sale), issues(shop)) == (sale.amount, [])
 
 
+def test_a_swap_keeps_its_prices_after_a_crash_and_a_downgrade_uses_them(new_shop, backend):
+    shop = new_shop(backend, payments=SANDBOX)
+    staff = shop.shared_org.owner
+    prices = [{"amount": 2000}, {"zone": "First", "amount": 3500}]
+    show = org_show(shop, prices=prices, stops=stops(1, 2, 3))
+    sale = Purchase(shop, show, "9A")
+    layout = {"name": "Van", "zones": [{"name": "Standard"}], "rows": [SEATS]}
+    bus = ok(staff.post("operator/buses", plate="VAN-1", layout=layout), 201)
+    swap = {"bus_id": bus["id"], "zone_mapping": {"First": "Standard"}, "force": True}
+    with crash_at(shop, "layout_swapped"):
+        staff.post(f"catalog/trips/{show['id']}/vehicle", prices=[{"amount": 1500}], **swap)
+    disruption = until(lambda: ok(sale.user.get(sale.path)).get("disruption"))
+    assert disruption["refund_due"] == 2000
+    assert Purchase(shop, show, "1D").amount == 1500
+
+
 def test_a_shortened_ride_is_refunded_once_after_a_crash(new_shop, backend):
     shop = new_shop(backend, payments=SANDBOX)
     sale, _ = sold_and_moved(shop, -1, 1, 2)

@@ -17,9 +17,10 @@ def sale_of(shop, **policy):
     return org, Sale(shop, show=org_show(shop, org))
 
 
-def give_up(client, sale, *numbers, prefix=""):
+def give_up(client, sale, *numbers, prefix="", **guards):
     tickets = [f"{sale.id}.{number}" for number in numbers]
-    return client.post(f"{prefix}{sale.path}/returns", tickets=tickets, without_refund=True)
+    path = f"{prefix}{sale.path}/returns"
+    return client.post(path, tickets=tickets, without_refund=True, **guards)
 
 
 def offered(sale):
@@ -33,9 +34,10 @@ def test_the_seats_go_on_sale_the_codes_are_void_and_no_money_moves(shop):
     assert "give up" in cause(erase(), 409, "CONFLICT")
     refused(sale.give_back(1), 403, "FORBIDDEN")
     refused(give_up(org.owner, sale, 1, prefix="operator/"), 403, "FORBIDDEN")
+    refused(give_up(sale.user, sale, 1, 2, if_fee=FARE), 409, "AMOUNT_CHANGED")
     assert offered(sale) == [True] * 3
 
-    ok(give_up(sale.user, sale, 2))
+    ok(give_up(sale.user, sale, 2, if_fee=FARE))
     sale.assert_left(["1A", "1C"], 0)
     until(lambda: any("No money is due" in body_of(it) for it in shop.mail.to(sale.user.email)))
     for _retry in range(2):

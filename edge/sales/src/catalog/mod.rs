@@ -43,6 +43,7 @@ pub(crate) mod split_offers;
 mod staff_event_routes;
 pub mod stop_indexes;
 mod suspension_routes;
+mod swap_prices;
 pub mod sync;
 pub mod time_zones;
 pub mod trip_restore;

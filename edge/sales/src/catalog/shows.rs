@@ -27,6 +27,7 @@ use super::progress::Progress;
 use super::refund_policy::RefundPolicy;
 use super::seating::SeatingHash;
 use super::spelling;
+use super::swap_prices::SwapPrices;
 use super::time_zones::TimeZones;
 use super::trip_restore;
 use super::zone_changes::FormerNames;
@@ -117,6 +118,8 @@ pub struct Terms {
     pub(super) dropped_zones: Vec<PricedZone>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) earlier_prices: Vec<EarlierPrices>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) swap_prices: Option<Box<SwapPrices>>,
     /// Identifies the latest restore of the trip that the show has followed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) restore_fence: Option<u64>,
@@ -179,6 +182,7 @@ impl Terms {
             former_names: FormerNames::new(),
             dropped_zones: Vec::new(),
             earlier_prices: Vec::new(),
+            swap_prices: None,
             restore_fence: trip_restore::fence(trip),
             waiting_room: offer.waiting_room,
             min_hold_ttl_ms: rules.min_hold_ttl_ms,

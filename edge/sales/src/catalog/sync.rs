@@ -30,7 +30,7 @@ use super::names::{self, NamesId};
 use super::offer::Basis;
 use super::shows::{self, Offer, Show, Terms, TripState};
 use super::zone_changes::ZoneChange;
-use super::{changes, classes, trip_restore};
+use super::{changes, classes, swap_prices, trip_restore};
 use crate::app::App;
 
 base::job!(
@@ -242,9 +242,15 @@ async fn write(
     offer: Option<&Offer>,
 ) -> Result<bool> {
     let definition = Definition::new(history, trip.clone());
+    let swap_offer = swap_prices::offer(&show.terms, trip);
+    let offer = offer.or(swap_offer.as_ref());
     let Some(mut terms) = next_terms(app, show, trip, &definition.layout, offer).await? else {
         return Ok(false);
     };
+    let may_await_swap = offer.is_none() && terms.seating == show.terms.seating;
+    if may_await_swap {
+        terms.swap_prices.clone_from(&show.terms.swap_prices);
+    }
     terms.dropped_zones = trip_restore::dropped_zones(&show.terms, &terms);
     terms.earlier_prices = earlier_prices::remember(&show.terms, &terms, offer);
     let renamed_stops = app.pricing.renamed_stops(app, show, &terms).await?;

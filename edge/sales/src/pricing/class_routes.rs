@@ -85,6 +85,7 @@ async fn set_own_class(
     Json(body): Json<ClassOffer>,
 ) -> Result<Data<Empty>> {
     let show = shows::of_org(&app.store, &staff.org.id, &id).await?;
+    let (_turn, show) = edit::take_turn(&app, &show).await?;
     let class = ClassEdit::new(&app, &show, &name).await?;
     NamesId::check(body.if_names, NamesId::from_wire(class.names_id))?;
     class_edit::version(&show, class.entry(body.zone.as_deref())).require(body.if_version)?;
@@ -110,6 +111,7 @@ async fn remove_own_class(
     Path((id, name)): Path<(String, String)>,
 ) -> Result<Data<Empty>> {
     let show = shows::of_org(&app.store, &staff.org.id, &id).await?;
+    let (_turn, show) = edit::take_turn(&app, &show).await?;
     let class = ClassEdit::new(&app, &show, &name).await?;
     class.remove().await?;
     record(&app, &staff, &show, "class.remove", json!({"class": class.name})).await

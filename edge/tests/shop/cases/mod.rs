@@ -32,6 +32,7 @@ mod reservation_changes;
 mod restored_trips;
 mod sale_states;
 mod seasons;
+mod simultaneous_edits;
 mod split_seats;
 mod suspended_sales;
 mod trip_changes;

@@ -8,6 +8,7 @@ use base::error::{Code, Error, Result};
 use base::jobs::Payload as _;
 use base::store::sql;
 use base::time::Time;
+use base::turns::Turn;
 use base::validate;
 use base::version::Version;
 use client_sdk::{CancelTrip, TripView, UpdateTrip, pb};
@@ -25,6 +26,7 @@ use super::plan::{self, ChangePlan};
 use super::pricing::{self, Price};
 use super::progress::Progress;
 use super::shows::{self, Offer, Show, TripState};
+use super::swap_prices::{self, SwapPrices};
 use super::sync::{self, FollowShow};
 use super::{fare_tables, free_fares, known_prices};
 use crate::app::App;
@@ -187,7 +189,15 @@ pub async fn preview(app: &App, show: &Show, edit: &ShowEdit) -> Result<ChangePl
     plan.labelled(app, show, None).await
 }
 
+/// Waits for this process's other edits of the show, and reads it again. Of two edits of the same
+/// version, the second then finds the first.
+pub(crate) async fn take_turn<'a>(app: &'a App, show: &Show) -> Result<(Turn<'a>, Show)> {
+    let turn = app.show_turns.take(show.id.clone(), app.config.http.timeout()).await;
+    Ok((turn, shows::get(&app.store, &show.id).await?))
+}
+
 pub async fn apply(app: &App, actor: Actor<'_>, show: &Show, edit: ShowEdit) -> Result<()> {
+    let (_turn, show) = &take_turn(app, show).await?;
     let trip = live_trip(app, show).await?;
     let names_id = NamesId::from_wire(trip.names_id);
     NamesId::check(edit.if_names, names_id)?;
@@ -303,9 +313,26 @@ pub async fn update_alone(
     offer: Option<&Offer>,
     aspects: &[Aspect],
 ) -> Result<()> {
-    send(app, request).await?;
+    match request.update.layout.as_ref().zip(offer) {
+        Some((layout, offer)) => {
+            let prices = SwapPrices::new(layout, offer);
+            Box::pin(send_swap(app, show, request, prices)).await?;
+        }
+        None => send(app, request).await?,
+    }
     overrides::add(&app.store, show, aspects).await?;
     sync::run(app, &show.trip_id, offer).await
+}
+
+/// Records the prices first, so that they apply whichever task sees the new layout first.
+async fn send_swap(app: &App, show: &Show, request: UpdateTrip, prices: SwapPrices) -> Result<()> {
+    swap_prices::store(app, &show.id, Some(prices)).await?;
+    let result = send(app, request).await;
+    let is_refused = result.as_ref().is_err_and(|error| error.status() < 500);
+    if is_refused {
+        swap_prices::store(app, &show.id, None).await?;
+    }
+    result.inspect(|()| crash::point("layout_swapped"))
 }
 
 /// The cluster's hint names its own kinds of consent. The shop has one, which keeps bookings.

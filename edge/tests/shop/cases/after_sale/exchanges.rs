@@ -211,9 +211,12 @@ async fn staff_settle_in_cash_or_waive(app: &TestApp) -> Result<()> {
         let new = theatre.act(id, "exchanges", request).await?.text("id")?;
         let path = format!("operator/exchanges/{new}/complete");
         assert_eq!(staff.post(&path, json!({})).await?.error["details"]["field"], "settlement");
+        let stale = staff.post(&path, json!({"settlement": "cash", "if_amount_due": 1})).await?;
+        assert_eq!(stale.code(), "AMOUNT_CHANGED");
+        let due = &stale.error["details"]["amount"];
+        let request = json!({"settlement": settlement, "if_amount_due": due});
         for _ in 0..2 {
-            let done: Booking =
-                staff.post(&path, json!({"settlement": settlement})).await?.parse()?;
+            let done: Booking = staff.post(&path, request.clone()).await?.parse()?;
             assert_eq!((done.is_confirmed(), done.amount), (true, price));
         }
         theatre.act(&new, "returns", tickets(&new, &[1])).await?.ok()?;
