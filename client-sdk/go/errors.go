@@ -163,7 +163,8 @@ func (f *failure) after(earlier *failure) *failure {
 	if f.isReply || earlier == nil {
 		return f
 	}
-	return failed(f.Code, "%s; an earlier attempt failed: %s", describe(f.Problem), describe(earlier.Problem))
+	ending, cause := describe(f.Problem), describe(earlier.Problem)
+	return failed(f.Code, "%s; an earlier attempt failed: %s", ending, cause)
 }
 
 func (f *failure) retryAfter() time.Duration {

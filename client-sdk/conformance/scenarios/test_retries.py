@@ -142,7 +142,7 @@ def test_a_timeout_keeps_the_cause_that_a_node_has_named(warm, observer, proxies
     call = client.start("release", trip=trip, hold_id=held.hold_id)
     until(lambda: observer.faults_met() >= 1)
     proxies.pause("requests")
-    assert "too many commands are waiting for the shard" in call.error().message
+    assert "injected fault: the command was not executed" in call.error().message
 
 
 def test_a_killed_leader_loses_and_repeats_nothing(warm, cluster, observer, proxies, trip):
