@@ -4,7 +4,7 @@ use proto::pb::bundle_part::Hold;
 use proto::pb::{self, Code, HoldState, Problem};
 
 use crate::bundles::on_bundle;
-use crate::calls::{id, names};
+use crate::calls::{coach, id, names};
 use crate::support::{Cluster, hold_request};
 
 /// Replaces the booking `old` on one trip by seats on another.
@@ -134,6 +134,14 @@ async fn keeps_the_buyer_and_the_reference(cluster: &Cluster, trips: &[String]) 
     cluster.exchange(&one_seat(74, "2A", ["", "order-8"])).await.unwrap();
     assert_eq!(owner(74).await, ["cy", "order-8"]);
     assert_eq!(cluster.taken(trips).await, [0, 3]);
+
+    let rules = pb::SaleRules { max_seats_per_buyer: 2, ..Default::default() };
+    let open = pb::OpenTripRequest { rules: Some(rules), ..coach("limited") };
+    rpc!(cluster, Inventory.open_trip, open).unwrap();
+    let mut mistyped = exchange_of(75, (old, 79), ("limited", &["1A"]));
+    let Some(Hold::Seats(hold)) = &mut mistyped.parts[0].hold else { unreachable!() };
+    hold.buyer_id.clear();
+    assert_eq!(cluster.exchange(&mistyped).await.unwrap_err().code(), Code::UnknownHold);
 }
 
 async fn one_of_two_agents_wins(cluster: &Cluster, trips: &[String]) {

@@ -44,8 +44,8 @@ pub(crate) fn of(body: &BodyRef<'_>) -> u64 {
     hasher.0
 }
 
-/// A part of an exchange can inherit its buyer and its reference, which may have changed by the time
-/// of a retry. The request's hash in its bundle mark covers both as the caller has sent them.
+/// A part of an exchange can inherit its buyer and its reference, and a retry may find other ones.
+/// The request's hash in its bundle mark covers both as the caller has sent them.
 fn without_buyer<'a>(op: &OpRef<'a>) -> OpRef<'a> {
     let mut op = op.clone();
     match &mut op {

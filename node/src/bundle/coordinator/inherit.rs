@@ -7,21 +7,24 @@ use proto::pb::{Code, GetHoldResponse, Problem};
 use super::problems::at;
 use super::{Call, NewBundle, NewPart, Trips};
 
-/// Copies them from the first booking that the exchange replaces.
+/// Copies them from the first booking that the exchange replaces. Returns why that booking was not
+/// found, if it was not.
 ///
 /// A retry can find other values, or none. It still matches, because the fingerprint of such a
 /// part leaves both out.
 pub(super) async fn buyer_and_reference(
     trips: &impl Trips,
     new: &mut NewBundle,
-) -> Result<(), Problem> {
-    let Some(source) = new.parts.iter_mut().find_map(source_of) else { return Ok(()) };
+) -> Result<Option<Problem>, Problem> {
+    let Some(source) = new.parts.iter_mut().find_map(source_of) else { return Ok(None) };
     let trip = TripId::new(&source.trip).expect("the request was validated");
     let id = HoldId::from_slice(&source.hold).expect("the request was validated");
     let booking = match trips.call(&trip, id, Call::Read).await {
         Ok(reply) => reply.hold.unwrap_or_default(),
         // The hold refuses a new request, and replays an earlier one.
-        Err(why) if matches!(why.code(), Code::UnknownHold | Code::TripNotFound) => return Ok(()),
+        Err(why) if matches!(why.code(), Code::UnknownHold | Code::TripNotFound) => {
+            return Ok(Some(at(&trip, why)));
+        }
         Err(why) => return Err(at(&trip, why)),
     };
     let mut has_inherited_buyer = false;
@@ -38,7 +41,15 @@ pub(super) async fn buyer_and_reference(
     if has_inherited_buyer {
         guard_against_transfer(new, &trip, &booking);
     }
-    Ok(())
+    Ok(None)
+}
+
+/// A part lacks its buyer only because the booking is `missing`, so the refusal names that.
+pub(super) fn explain(refusal: Problem, missing: Option<Problem>) -> Problem {
+    match missing.filter(|_| refusal.code() == Code::BuyerRequired) {
+        Some(cause) => Problem { is_final: refusal.is_final, replayed: refusal.replayed, ..cause },
+        None => refusal,
+    }
 }
 
 /// The booking to inherit from, if the part lacks anything. A rebooking states all that it has.

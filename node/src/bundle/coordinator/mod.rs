@@ -85,8 +85,9 @@ pub async fn exchange(
     mut new: NewBundle,
     confirms: bool,
 ) -> Result<pb::HoldExchangeResponse, Problem> {
-    inherit::buyer_and_reference(trips, &mut new).await?;
-    let held = drive(trips, hold::machine(new).map_err(crate::wire::malformed)?).await?;
+    let missing = inherit::buyer_and_reference(trips, &mut new).await?;
+    let held = drive(trips, hold::machine(new).map_err(crate::wire::malformed)?).await;
+    let held = held.map_err(|why| inherit::explain(why, missing))?;
     let pb::HoldBundleResponse { mut bundle, replayed, superseded } = hold::response(&held);
     if confirms {
         let id = held.view.id;
