@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, HashSet};
 
 use base::error::{Error, Result};
+use base::store::columns::to_json;
 use base::time::Time;
 use client_sdk::ids::{HoldId, TripId};
 use client_sdk::plan::Plan;
@@ -13,7 +14,7 @@ use tokio::task::spawn_blocking;
 use utoipa::ToSchema;
 
 use super::seat_labels::SeatLabels;
-use super::shows::Show;
+use super::shows::{Offer, Show};
 use super::zone_moves::{NewPlaces, ZoneRefund};
 use crate::app::App;
 
@@ -411,6 +412,28 @@ pub async fn preview(
         return Ok(page);
     }
     app.cluster.call(trip, |client| client.preview_update(trip, &change)).await
+}
+
+/// The prices that the refunds of a plan depend on. The cluster's `plan_id` does not cover them.
+#[derive(Clone, Copy)]
+pub struct PlanPrices(u64);
+
+impl PlanPrices {
+    /// `offer` is the one that the change stores. Only a move to another zone previews a refund.
+    pub fn new(show: &Show, change: &pb::TripUpdate, offer: Option<&Offer>) -> Self {
+        if change.other_zones.is_empty() {
+            return Self(0);
+        }
+        let old = show.terms.offer();
+        let prices = [&old, offer.unwrap_or(&old)].map(|it| (&it.prices, it.ignores_fare_table));
+        Self(xxhash_rust::xxh3::xxh3_64(to_json(&prices).as_bytes()))
+    }
+
+    /// Turns the cluster's id of a plan into the shop's, and back. With other prices, the way back
+    /// gives another id, which the cluster refuses. 0 stands for no plan, and stays.
+    pub fn convert(self, plan_id: u64) -> u64 {
+        if plan_id == 0 { 0 } else { plan_id ^ self.0 }
+    }
 }
 
 /// The value for `if_plan`.

@@ -10,7 +10,7 @@ use identity::audit;
 use identity::orgs::{Staff, can};
 use sales::catalog::edit;
 use sales::catalog::names::NamesId;
-use sales::catalog::plan::{self, ChangePlan};
+use sales::catalog::plan::{self, ChangePlan, PlanPrices};
 use sales::catalog::shows::Show;
 use sales::catalog::stop_indexes;
 use sales::orders::disruption::preview::add_refunds;
@@ -83,8 +83,10 @@ impl ReseatRequest {
             }
             change = change.with_block(pb::NewBlock { seats, zone, quantity, legs, reason });
         }
+        let plan_id = plan::parse_id(self.plan_id.as_deref())?;
+        let plan_id = PlanPrices::new(show, &change, None).convert(plan_id);
         let request = UpdateTrip::new(&show.trip_id, change).id(id).displace(self.force);
-        Ok(request.if_plan(plan::parse_id(self.plan_id.as_deref())?).if_names(trip.names_id))
+        Ok(request.if_plan(plan_id).if_names(trip.names_id))
     }
 }
 
@@ -122,7 +124,10 @@ async fn preview_reseating(
 ) -> Result<Data<ChangePlan>> {
     let show = own(&app, &staff, &id).await?;
     let change = body.into_update(&app, &show, new_command_id()).await?.update;
-    let mut plan = ChangePlan::from(plan::preview(&app, &show.trip_id, change).await?);
+    let prices = PlanPrices::new(&show, &change, None);
+    let mut preview = plan::preview(&app, &show.trip_id, change).await?;
+    preview.plan_id = prices.convert(preview.plan_id);
+    let mut plan = ChangePlan::from(preview);
     add_refunds(&app, &mut plan, &show, None).await?;
     Ok(plan.labelled(&app, &show, None).await?.into())
 }

@@ -6,7 +6,7 @@ use base::error::{Error, Result};
 use client_sdk::{UpdateTrip, pb};
 use identity::orgs::{Member, Permission};
 use sales::catalog::edit::overrides::Aspect;
-use sales::catalog::plan::{self, ChangePlan};
+use sales::catalog::plan::{self, ChangePlan, PlanPrices};
 use sales::catalog::pricing::{self, Price};
 use sales::catalog::shows::{Offer, Show};
 use sales::catalog::zone_changes::ZoneChange;
@@ -27,6 +27,7 @@ pub(super) struct Swap {
     zones: ZoneChange,
     offer: Offer,
     plan: ChangePlan,
+    plan_prices: PlanPrices,
     aspects: Vec<Aspect>,
     /// Of the trip whose prices the offer has carried over.
     if_names: u64,
@@ -95,7 +96,7 @@ impl Swap {
         let pairs = pairs.map(|(old_zone, new_zone)| pb::ZoneMapping { old_zone, new_zone });
         let change =
             pb::TripUpdate { layout: Some(layout.clone()), zone_mapping: pairs.collect(), ..other };
-        let preview = plan::preview(app, &show.trip_id, change.clone()).await?;
+        let mut preview = plan::preview(app, &show.trip_id, change.clone()).await?;
         let zone_change = zone_change(app, show, &layout, &preview.zone_mapping).await?;
         let mut offer = show.terms.offer();
         zone_change.apply(&mut offer);
@@ -126,11 +127,14 @@ impl Swap {
         } else {
             sets_prices.then(|| known_prices::refusal(staff, "prices"))
         };
+        let plan_prices = PlanPrices::new(show, &change, Some(&offer));
+        preview.plan_id = plan_prices.convert(preview.plan_id);
         Ok(Self {
             change,
             zones: zone_change,
             offer,
             plan: preview.into(),
+            plan_prices,
             aspects: Aspect::select([(Aspect::Vehicle, true), (Aspect::Prices, repriced)]),
             if_names: show.terms.if_names(),
             refusal,
@@ -159,9 +163,8 @@ impl Swap {
         if let Some(refusal) = self.refusal {
             return Err(refusal);
         }
-        let request =
-            UpdateTrip::new(&show.trip_id, self.change).displace(has_consent).if_plan(plan_id);
-        let request = request.if_names(self.if_names);
+        let request = UpdateTrip::new(&show.trip_id, self.change).displace(has_consent);
+        let request = request.if_plan(self.plan_prices.convert(plan_id)).if_names(self.if_names);
         edit::update_alone(app, show, request, Some(&self.offer), &self.aspects).await
     }
 }

@@ -337,9 +337,10 @@ async fn send_swap(app: &App, show: &Show, request: UpdateTrip, prices: SwapPric
 
 /// The cluster's hint names its own kinds of consent. The shop has one, which keeps bookings.
 fn with_own_hint(mut error: Error) -> Error {
-    if let Some((cause, _)) = error.message.split_once(" Set displace") {
-        error.message =
-            format!("{cause} Where a change has force, it consents to that and keeps the bookings");
+    if let Some((cause, _)) = error.message.split_once("; set displace") {
+        error.message = format!(
+            "{cause}; where a change has force, it consents to that and keeps the bookings"
+        );
     }
     error
 }

@@ -2,14 +2,14 @@
 
 use anyhow::Result;
 use client_sdk::{UpdateTrip, pb};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::{Coach, vehicle};
 use crate::app::clock::{at, date};
 use crate::app::{run, until};
 
 impl Coach<'_> {
-    async fn swap_without_first(&self, layout: serde_json::Value) -> Result<()> {
+    async fn swap_without_first(&self, layout: Value) -> Result<()> {
         let bus = self.bus(layout).await?;
         let swap = json!({"bus_id": bus, "zone_mapping": {"First": "Standard"}});
         self.staff("/vehicle", swap).await.map(drop)
@@ -49,6 +49,50 @@ fn a_downgrade_is_named_and_its_difference_is_refunded_once_after_the_ride() -> 
             json!([total["revenue"], total["cancelled_sales"], total["cancelled_tickets"]]),
             json!([4000, 1500, 0])
         );
+        Ok(())
+    })
+}
+
+#[test]
+fn a_plan_is_refused_once_other_prices_would_change_its_refund() -> Result<()> {
+    run(async |app| {
+        let coach = Coach::open(app, vehicle(1, 1, 0)).await?;
+        let sold = coach.sell(&["1A"]).await?;
+        let zones = json!([{"zone": "First", "to": "Standard"}]);
+        let bus = coach.bus(vehicle(0, 2, 0)).await?;
+        let swap = |amount: u32| {
+            let prices = json!([{"amount": amount}]);
+            json!({"bus_id": bus, "other_zones": zones, "prices": prices})
+        };
+        let reseat = json!({"block": {"seats": ["1A", "1B"]}, "other_zones": zones});
+        let preview =
+            async |route: &str, body: Value| coach.staff(&format!("{route}/preview"), body).await;
+        let apply = async |route: &str, mut body: Value, plan: &Value| {
+            body["force"] = json!(true);
+            body["plan_id"] = plan["plan_id"].clone();
+            coach.org.staff.post(&coach.show.console(route), body).await
+        };
+        let swap_plan = preview("/vehicle", swap(3000)).await?;
+        let reseat_plan = preview("/reseat", reseat.clone()).await?;
+        assert_eq!(swap_plan["moves"][0]["refund"]["amount"], 500);
+        assert_eq!(apply("/vehicle", swap(500), &swap_plan).await?.code(), "VERSION_MISMATCH");
+
+        let prices = json!({"prices": [{"amount": 2000}, {"zone": "First", "amount": 7000}]});
+        coach.org.staff.put(&coach.show.console(""), prices).await?.ok()?;
+        assert_eq!(apply("/vehicle", swap(3000), &swap_plan).await?.code(), "VERSION_MISMATCH");
+        assert_eq!(
+            apply("/reseat", reseat.clone(), &reseat_plan).await?.code(),
+            "VERSION_MISMATCH"
+        );
+
+        let plan = preview("/reseat", reseat.clone()).await?;
+        apply("/reseat", reseat, &plan).await?.ok()?;
+        app.settle().await?;
+        let plan = preview("/vehicle", swap(3000)).await?;
+        apply("/vehicle", swap(3000), &plan).await?.ok()?;
+        coach.arrive().await?;
+        // Standard cost two sevenths of First when the passenger was moved.
+        assert_eq!(sold.refunded().await?, 2500);
         Ok(())
     })
 }

@@ -22,7 +22,11 @@ fn a_passenger_without_a_seat_keeps_the_ticket_and_gets_the_next_free_seat() -> 
         );
         let refused = coach.org.staff.post(&coach.show.console("/vehicle"), swap).await?;
         assert_eq!(refused.code(), "BOOKINGS_AFFECTED");
-        assert!(!refused.error["message"].to_string().contains("Set displace"), "{refused:?}");
+        let message = refused.error["message"].to_string();
+        assert!(
+            message.contains("force, it consents") && !message.contains("displace"),
+            "{message}"
+        );
 
         assert_eq!(coach.swap(vehicle(0, 1, 0)).await?["displaced"], 1);
         coach.check(&[&pair, &single]).await?;
