@@ -16,6 +16,7 @@ pub mod fare_tables;
 pub mod free_fares;
 pub mod halls;
 pub mod known_prices;
+pub(crate) mod late_swap;
 mod layout_routes;
 pub mod legacy;
 mod listing;

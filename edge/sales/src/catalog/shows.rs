@@ -20,6 +20,7 @@ use unicode_normalization::UnicodeNormalization as _;
 use super::classes::{ClassPrices, REGULAR};
 use super::earlier_prices::EarlierPrices;
 use super::events::Status;
+use super::late_swap::LateSwap;
 use super::no_price::NOT_FOR_SALE;
 use super::offer::Basis;
 use super::pricing::{NamedZones, Price, PricedZone};
@@ -120,6 +121,9 @@ pub struct Terms {
     pub(super) earlier_prices: Vec<EarlierPrices>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) swap_prices: Option<Box<SwapPrices>>,
+    /// Only about the latest change of layout.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) late_swap: Option<LateSwap>,
     /// Identifies the latest restore of the trip that the show has followed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) restore_fence: Option<u64>,
@@ -183,6 +187,7 @@ impl Terms {
             dropped_zones: Vec::new(),
             earlier_prices: Vec::new(),
             swap_prices: None,
+            late_swap: None,
             restore_fence: trip_restore::fence(trip),
             waiting_room: offer.waiting_room,
             min_hold_ttl_ms: rules.min_hold_ttl_ms,

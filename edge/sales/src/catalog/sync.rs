@@ -30,7 +30,7 @@ use super::names::{self, NamesId};
 use super::offer::Basis;
 use super::shows::{self, Offer, Show, Terms, TripState};
 use super::zone_changes::ZoneChange;
-use super::{changes, classes, swap_prices, trip_restore};
+use super::{changes, classes, late_swap, swap_prices, trip_restore};
 use crate::app::App;
 
 base::job!(
@@ -250,6 +250,11 @@ async fn write(
     let may_await_swap = offer.is_none() && terms.seating == show.terms.seating;
     if may_await_swap {
         terms.swap_prices.clone_from(&show.terms.swap_prices);
+    }
+    if !show.terms.was_swapped(&terms) {
+        terms.late_swap = show.terms.late_swap;
+    } else if terms.names_id != show.terms.names_id {
+        terms.late_swap = late_swap::find(app, show, &terms).await?;
     }
     terms.dropped_zones = trip_restore::dropped_zones(&show.terms, &terms);
     terms.earlier_prices = earlier_prices::remember(&show.terms, &terms, offer);

@@ -159,28 +159,47 @@ impl LiveHold<'_> {
         (from + 1..=to).take_while(|&stop| self.show.has_departed(stop)).count()
     }
 
-    /// The legs that were past when the booking got seats that the shop does not know yet. The shop
-    /// can learn of a move late, and the legs since then were travelled on the new seats.
+    /// The legs that were past when the booking got places that the shop does not know yet. The
+    /// shop can learn of a move late, and the legs since then were travelled on the new places.
     async fn legs_before_move(&self) -> Result<usize> {
-        let Self { app, show, booking, hold } = *self;
         let past_legs = self.past_legs();
         // The seats of an earlier vehicle have no history in the present one.
-        if past_legs == 0 || hold.former_places {
+        if past_legs == 0 || self.hold.former_places {
             return Ok(past_legs);
         }
-        let Some(seat) = hold.seats.iter().find(|seat| !booking.seats.contains(seat)) else {
-            return Ok(past_legs);
-        };
-        let trip = &show.trip_id;
-        let history = app.cluster.call(trip, |it| it.explain_seat(trip, seat, None)).await?.story;
-        let is_move = |change: &&pb::Change| {
-            change.hold_id == hold.hold_id && change.kind() == pb::ChangeKind::SwappedIn
-        };
-        let moved_at = history.iter().rfind(is_move).and_then(|it| Time::from_wire(it.at_ms));
-        let Some(moved_at) = moved_at else { return Ok(past_legs) };
-        let was_left = |&stop: &u16| show.terms.left_at(stop).is_some_and(|left| left <= moved_at);
+        let Some(moved_at) = self.moved_at().await? else { return Ok(past_legs) };
+        let terms = &self.show.terms;
+        let was_left = |&stop: &u16| terms.left_at(stop).is_some_and(|left| left < moved_at);
         let [from, to] = self.legs();
         Ok((from + 1..=to).take(past_legs).take_while(was_left).count())
+    }
+
+    /// When the booking got those places, if a seat's history or the trip's tells.
+    async fn moved_at(&self) -> Result<Option<Time>> {
+        let Self { show, booking, hold, .. } = *self;
+        if let Some(new_seat) = hold.seats.iter().find(|seat| !booking.seats.contains(seat)) {
+            return self.last_change(new_seat, pb::ChangeKind::SwappedIn).await;
+        }
+        if booking.ride.vehicle != show.vehicle() {
+            let swap = show.terms.late_swap.filter(|it| it.former_vehicle == booking.ride.vehicle);
+            return Ok(swap.map(|it| it.done_by));
+        }
+        let is_standing_throughout = hold.quantity > 0 && hold.segments.is_empty();
+        match booking.seats.first() {
+            Some(old_seat) if is_standing_throughout => {
+                self.last_change(old_seat, pb::ChangeKind::SwappedOut).await
+            }
+            _ => Ok(None),
+        }
+    }
+
+    /// The time of the booking's last change of this kind on the seat.
+    async fn last_change(&self, seat: &str, kind: pb::ChangeKind) -> Result<Option<Time>> {
+        let trip = &self.show.trip_id;
+        let read = self.app.cluster.call(trip, |client| client.explain_seat(trip, seat, None));
+        let history = read.await?.story;
+        let is_wanted = |it: &&pb::Change| it.hold_id == self.hold.hold_id && it.kind() == kind;
+        Ok(history.iter().rfind(is_wanted).and_then(|it| Time::from_wire(it.at_ms)))
     }
 
     pub(super) async fn zones(&self) -> Result<BTreeMap<String, Zone>> {

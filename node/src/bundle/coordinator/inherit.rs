@@ -46,10 +46,11 @@ pub(super) async fn buyer_and_reference(
 
 /// A part lacks its buyer only because the booking is `missing`, so the refusal names that.
 pub(super) fn explain(refusal: Problem, missing: Option<Problem>) -> Problem {
-    match missing.filter(|_| refusal.code() == Code::BuyerRequired) {
-        Some(cause) => Problem { is_final: refusal.is_final, replayed: refusal.replayed, ..cause },
-        None => refusal,
+    let Some(cause) = missing else { return refusal };
+    if refusal.code() != Code::BuyerRequired {
+        return refusal;
     }
+    Problem { is_final: refusal.is_final, replayed: refusal.replayed, ..cause }
 }
 
 /// The booking to inherit from, if the part lacks anything. A rebooking states all that it has.
@@ -57,8 +58,10 @@ fn source_of(part: &mut NewPart) -> Option<BookingLink> {
     let is_complete =
         !part.options.reference.is_empty() && !buyer_of(&mut part.hold).as_str().is_empty();
     let exchange = part.options.exchange.as_ref()?;
-    let inherits = !is_complete && !part.is_ending() && !exchange.is_rebooking;
-    exchange.replaces.first().filter(|_| inherits).cloned()
+    if is_complete || part.is_ending() || exchange.is_rebooking {
+        return None;
+    }
+    exchange.replaces.first().cloned()
 }
 
 fn buyer_of(hold: &mut CommandBody) -> &mut BuyerId {

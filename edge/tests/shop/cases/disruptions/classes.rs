@@ -131,6 +131,46 @@ fn a_downgrade_counts_from_the_move_although_the_shop_learns_of_it_later() -> Re
 }
 
 #[test]
+fn so_does_a_downgrade_to_standing_room_or_to_a_seat_of_the_same_name() -> Result<()> {
+    run(async |app| {
+        let to_standing = pb::TripUpdate::default()
+            .with_block(pb::NewBlock::of_seats(["1A", "1B"]))
+            .with_other_zone("First", "Standing");
+        let swap = |name: &str, general_admission_capacity, seat: Option<&str>| {
+            let zone = pb::Zone { name: name.into(), general_admission_capacity };
+            let place = |seat: &str| pb::Place { seat: seat.into(), ..Default::default() };
+            let row = |seat| pb::Row { places: vec![place(seat)], ..Default::default() };
+            let rows = Vec::from_iter(seat.map(row));
+            let layout =
+                pb::Layout { name: "Van".into(), zones: vec![zone], rows, ..Default::default() };
+            pb::TripUpdate { layout: Some(layout), ..Default::default() }
+                .with_other_zone("First", name)
+        };
+        let updates = [
+            (to_standing, 2300),
+            (swap("Standard", None, Some("1A")), 1500),
+            (swap("Standing", Some(2), None), 2300),
+        ];
+        let mut cases = Vec::new();
+        for (update, refund) in updates {
+            let coach = Coach::open(app, vehicle(1, 1, 2)).await?;
+            let update = UpdateTrip::new(&coach.show.trip_id.parse()?, update).displace(true);
+            cases.push((coach.sell(&["1A"]).await?, update, refund));
+        }
+        app.edge.stop().await?;
+        for (_, update, _) in &cases {
+            app.cluster.update_trip(update.clone()).await?;
+        }
+        app.start_edge_at(at(1, "09:30")).await?;
+        app.advance_to(at(1, "11:05")).await?;
+        for (sold, _, refund) in cases {
+            assert_eq!(sold.refunded().await?, refund, "{:?}", sold.current().await?.seats);
+        }
+        Ok(())
+    })
+}
+
+#[test]
 fn a_downgrade_on_a_later_leg_is_named_too() -> Result<()> {
     run(async |app| {
         let coach = Coach::open(app, vehicle(1, 1, 0)).await?;
